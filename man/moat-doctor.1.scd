@@ -361,6 +361,9 @@ _client-dir-damaged_, _client-dir-exposed_, _client-cert-expired_ (error)
 _client-renewal-overdue_ (warning)
 	The client certificate was not renewed.
 
+_ca-rotation-blocked_ (warning)
+	A member or client delays the rotation.
+
 _ca-damaged_ (error)
 	*moat pki verify* finds a fault.
 

@@ -57,7 +57,7 @@ while that user is logged in, unless *loginctl enable-linger* is set. Without a 
 
 ## Renewal
 
-*moat join --renew* fetches renewed certificates and the current members' URLs into the default client
+*moat join --renew* fetches renewed certificates, new CAs and the current members' URLs into the default client
 directory, and into those that the account has written with *--dir*. *moat-pki*(1) gives the schedule. The key does not change.
 
 # OPTIONS

@@ -81,8 +81,14 @@ Every command is safe to repeat, even if interrupted. Concurrent commands wait f
 	Create a certificate revocation list (CRL). Every command that uses the CA's key replaces a CRL that is
 	incomplete or past half its lifetime.
 
+*pki rotate-ca --recovery-key* _FILE_ [*--grace* _7d_] [*--keep* _ID_] [*--force*] [*--yes*]
+	Replace both CAs of a cluster. Clients follow with *moat join --renew*. After the grace period, the attendant
+	drops the old CAs and their tokens once all clients have confirmed, or with *--force*. *--status* lists
+	the others. Adopted machines need *--keep*. Repeat the command to change these options.
+	Another rotation within 30 days needs *--again*.
+
 *pki rotate-ca* [*--endpoints* _URL_,...] [*--status*] [*--members*] [*--again*]
-	Replace the CA without downtime. Each *rotate-ca* call performs one step and prints which files to copy:
+	Replace one CA by hand. Each call performs one step and prints which files to copy:
 
 	. Create a new CA and add it to the trusted CAs.
 	. When all servers trust the new CA, start signing with it. Then run *pki renew --all*.

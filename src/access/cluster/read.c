@@ -49,7 +49,12 @@ static enum rc get_all(struct calls *c, struct access_cluster *out)
     }
     for (size_t i = 0; i < out->roles_n && rc == RC_OK; i++) {
         out->roles[i].perms = g.roles[i].perm;
-        out->roles[i].perms_n = g.roles[i].perm_n;
+        /* During a rotation, the attendant lends each client one key, and takes it back itself. */
+        for (size_t k = 0; k < g.roles[i].perm_n; k++) {
+            const struct pb_permission *p = &g.roles[i].perm[k];
+            if (p->range_end.n > 0 || !slice_has_prefix(p->key, SLICE_LIT(MAILBOX_RENEWED_PREFIX)))
+                out->roles[i].perms[out->roles[i].perms_n++] = *p;
+        }
     }
     return rc;
 }

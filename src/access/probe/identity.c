@@ -8,6 +8,7 @@
 #include "core/base/secret.h"
 #include "core/os/atomic_file.h"
 #include "core/x509/cert.h"
+#include "wire/mailbox.h"
 
 #include <stdlib.h>
 
@@ -65,6 +66,9 @@ static void add_grants(struct probe_run *p, struct slice role,
             g.mode = ACCESS_READ;
         else if (perm->perm_type == PB_PERMISSION_TYPE_WRITE)
             g.mode = ACCESS_WRITE;
+        if (perm->range_end.n == 0 &&
+            slice_has_prefix(perm->key, SLICE_LIT(MAILBOX_RENEWED_PREFIX)))
+            continue; /* lent for a rotation of the CAs */
         if (key_interval_of_range(&p->arena, perm->key, perm->range_end, &g.keys))
             buf_append(grants, &g, sizeof(g));
     }

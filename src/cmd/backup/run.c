@@ -75,7 +75,7 @@ static void renew_certificate(void *arg)
 {
     struct service *s = arg;
     if (s->cluster.choice.directory.identity)
-        renew_if_due(&s->cluster.choice.directory.profile, &s->cluster.loop);
+        renew_briefly(&s->cluster.choice.directory.profile, &s->cluster.loop);
 }
 
 static void prepare_process(void)

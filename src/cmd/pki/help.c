@@ -123,12 +123,23 @@ const struct flag pki_revoke_flags[] = {
 };
 
 const char about_pki_rotate[] =
-    "Replaces the CA for client and server certificates without downtime, in three steps: create\n"
-    "and trust the new CA, start signing with it, and stop trusting the old CA. Each run performs\n"
-    "the next step, provided that all servers are ready for it, and prints which files to copy to\n"
-    "which machines.";
+    "Replaces CAs without downtime.\n\n"
+    "With --recovery-key, replaces both CAs of a cluster that `moat init` created. The members\n"
+    "follow by themselves, and each client follows at its next `moat join --renew`. The old CAs\n"
+    "are dropped after the grace period, once all clients have confirmed. The command returns\n"
+    "before a long wait, and the attendant continues. Repeat it to change --grace, --keep or\n"
+    "--force. After a theft, use a short grace period.\n\n"
+    "Without --recovery-key, replaces one CA in three steps: trust the new CA, sign with it, and\n"
+    "drop the old CA. Each run performs the next step, provided that all servers are ready for\n"
+    "it, and prints which files to copy to which machines.";
 
 const struct flag pki_rotate_flags[] = {
+    {"recovery-key", FLAG_STRING, NULL, "file with the cluster's recovery key"},
+    {"grace", FLAG_DURATION, "7d", "time for clients to renew, and for their programs to restart"},
+    {"keep", FLAG_STRINGS, NULL,
+     "IDs of machines to renew although they were adopted from the cluster"},
+    {"force", FLAG_BOOL, NULL, "after the grace period, lock out clients that have not confirmed"},
+    {"yes", FLAG_BOOL, NULL, "do not ask for confirmation"},
     {"endpoints", FLAG_STRINGS, NULL,
      "client and peer URLs of all servers, to check which CAs they trust"},
     {"members", FLAG_BOOL, NULL,

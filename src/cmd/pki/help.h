@@ -23,7 +23,7 @@ extern const struct flag pki_renew_flags[3];
 extern const char about_pki_revoke[];
 extern const struct flag pki_revoke_flags[2];
 extern const char about_pki_rotate[];
-extern const struct flag pki_rotate_flags[4];
+extern const struct flag pki_rotate_flags[9];
 extern const char about_pki_ssh[];
 extern const char about_pki_ssh_init[];
 extern const char about_pki_ssh_host[];

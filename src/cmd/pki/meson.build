@@ -13,6 +13,7 @@ lib = static_library(folder.underscorify(), files(
   'revoke.c',
   'rotate.c',
   'seal.c',
+  'rotate_cluster.c',
   'show.c',
   'ssh.c',
 ), kwargs: folder_options)

@@ -84,6 +84,11 @@ MUST_USE enum rc pki_request(struct pki *p, const struct request *r, int stop_fd
 /* Run this command line there, and print its output. pki_end then returns its exit status. */
 MUST_USE enum rc pki_forward(struct pki *p, enum request_action action, const char **output);
 
+/* ---- The automatic form of `moat pki rotate-ca` (rotate_cluster.c) ---- */
+
+bool pki_rotation_is_automatic(const struct pki *p);
+int pki_rotate_cluster(struct pki *p);
+
 /* ---- Output ---- */
 
 /* Append a JSON object member whose value is the time at_s, in the format of RFC 3339. */

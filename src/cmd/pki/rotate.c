@@ -19,8 +19,7 @@ static void print_state(const struct pki *p, const struct rotation_server *s, st
                BOOL(s->ready));
 }
 
-/* A cluster distributes CRLs and clients' certificates, but never which CAs to trust: whoever can
- * write to its keys could otherwise add a CA. */
+/* Without the recovery key, no trust bundle can be signed, so the CA files are copied by hand. */
 static void print_next_for_cluster(const struct pki *p, const struct rotation_check *w,
                                    struct buf *out)
 {
@@ -106,12 +105,21 @@ static void print(const struct pki *p, struct rotation_check *w)
             JSON_PUT(&json, "next", STR(w->r.next->id));
         if (w->r.old)
             JSON_PUT(&json, "old", STR(w->r.old->id));
+        if (authority_exists(p->dir)) /* no automatic rotation is running */
+            JSON_PUT(&json, "phase", STR("none"));
         JSON_PUT(&json, "left", U64(w->r.left));
         JSON_PUT_RAW(&json, "servers", "[%.*s]", (int)servers.n, (const char *)servers.p);
         json_finish_line(&json);
     } else {
         buf_append_slice(&out, buf_slice(&servers));
-        print_next(p, w, &out);
+        if (authority_exists(p->dir) && flag_bool(&p->cli->flags, "status") && !w->r.next &&
+            !w->r.old)
+            buf_printf(
+                &out,
+                "No rotation is running. %s is the only trusted CA, and signs all certificates.\n",
+                w->r.signer->id);
+        else
+            print_next(p, w, &out);
     }
     cli_print(&out, stdout);
 }
@@ -129,6 +137,8 @@ int moat_pki_rotate(struct cli *cli)
     int status = 0;
     if (!pki_begin(&p, cli, 0, 0, &status))
         return status;
+    if (pki_rotation_is_automatic(&p))
+        return pki_rotate_cluster(&p);
     enum rc rc = look_only ? pki_open(&p, CHAIN_LOG_READ) : pki_unlock(&p);
     bool unlocked = rc == RC_OK;
     if (rc == RC_OK && !ca_signer(&p.a, w.role))

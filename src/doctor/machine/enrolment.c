@@ -6,6 +6,7 @@
 #include "doctor/machine/inner.h"
 #include "pki/ca/verify.h"
 #include "pki/trust/recovery_key.h"
+#include "setup/invite/rotation.h"
 #include "setup/profile/places.h"
 #include "setup/profile/profile.h"
 #include "setup/profile/renew.h"
@@ -120,6 +121,16 @@ static bool is_unattended(const void *subject, struct rule_values *w)
     return true;
 }
 
+static bool is_rotation_blocked(const void *subject, struct rule_values *w)
+{
+    AUTO(arena_fini) struct arena arena = {0};
+    struct rotation_file f;
+    struct err why = {0};
+    enum rc rc = rotation_file_read(((const struct subject *)subject)->dir, &arena, &f, &why);
+    WORD(w->got, "%s", rc == RC_OK ? f.waits_for : why.text);
+    return rc != RC_OK || f.blocked;
+}
+
 static const struct diag_rule rules[] = {
     {"client-dir-damaged", quote, "{got}", "`moat ctl` needs all files of the client directory",
      "run `moat invite --user NAME` on the CA's machine, and the `moat join` command that it "
@@ -139,6 +150,9 @@ static const struct diag_rule rules[] = {
      "other users can replace the files in the client directory",
      "only its owner should be able to change a client directory", "chmod go-w {path}",
      ABOUT_CLIENT},
+    {"ca-rotation-blocked", is_rotation_blocked, "the rotation of the CAs waits, because {got}",
+     "the old CAs stay trusted until the rotation has finished",
+     "moat pki rotate-ca --status --dir {path}", ABOUT_CA, .warning = true},
     {"ca-damaged", quote_fault, "{got}",
      "the files of a CA directory must match its record file, and its keys must be private",
      "{fix}", ABOUT_FAULT},

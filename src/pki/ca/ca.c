@@ -135,6 +135,7 @@ static enum rc apply(struct ca_dir *a, const struct event *e, struct err *err)
         ca->signs = ca->signs || e->kind == EVENT_CA;
         ca->alone = is_trusted_alone(e);
         ca->retired = e->kind == EVENT_RETIRE;
+        ca->retired_s = ca->retired ? e->at_s : 0;
         ca->crl_outdated = e->kind == EVENT_CA; /* its list has to have what others revoked, too */
         return RC_OK;
     }

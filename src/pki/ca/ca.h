@@ -70,6 +70,7 @@ struct ca {
     const char *id;
     enum ca_role role;
     const char *pem; /* the CA's certificate, followed by its issuers */
+    int64_t retired_s;
     int64_t added_s; /* when the CA was added to this directory */
     int64_t until_s;
     struct pki_chain chain; /* the certificates of `pem`, parsed */

@@ -108,6 +108,42 @@ enum rc accounts_add(struct client *client, const char *user, const struct accou
     return calls_explain(&c, rc, action, err);
 }
 
+/* `moat access apply` may have given the user's own role another number, and an operator may have
+ * replaced it. Returns an empty name for a user that has no role, or has the role root. */
+static struct slice choose_role(const struct pb_auth_user_get_response *user)
+{
+    struct slice role = {0};
+    for (size_t i = 0; i < user->roles_n; i++) {
+        if (slice_is(user->roles[i], ROOT))
+            return (struct slice){0};
+        if (i == 0 || slice_has_prefix(user->roles[i], SLICE_LIT("moat-user-")))
+            role = user->roles[i];
+    }
+    return role;
+}
+
+enum rc accounts_lend_key(struct calls *c, const char *user, const char *key, bool lend)
+{
+    struct pb_permission p = permission_of(&c->arena, key, PB_PERMISSION_TYPE_READWRITE);
+    struct pb_auth_user_get_response found = {0};
+    struct pb_auth_role_get_response has = {0};
+    bool lent = false;
+    enum rc rc =
+        calls_run(c, METHOD_USER_GET, &(struct pb_auth_user_get_request){slice_str(user)}, &found);
+    const struct slice role = choose_role(&found);
+    if (role.n > 0)
+        rc = calls_run(c, METHOD_ROLE_GET, &(struct pb_auth_role_get_request){role}, &has);
+    for (size_t i = 0; i < has.perm_n; i++)
+        lent = lent || slice_eq(has.perm[i].key, p.key);
+    if (rc == RC_OK && role.n > 0 && lend && !lent)
+        rc = calls_run(c, METHOD_ROLE_GRANT_PERMISSION,
+                       &(struct pb_auth_role_grant_permission_request){role, &p}, NULL);
+    else if (rc == RC_OK && !lend && lent)
+        rc = calls_run(c, METHOD_ROLE_REVOKE_PERMISSION,
+                       &(struct pb_auth_role_revoke_permission_request){role, p.key}, NULL);
+    return rc == RC_INVALID ? RC_OK : rc;
+}
+
 enum rc accounts_remove(struct client *client, const char *user, struct err *err)
 {
     AUTO(calls_fini) struct calls c = {.client = client, .retry = CALLS_RETRY_UNAVAILABLE};

@@ -29,6 +29,10 @@ const char *accounts_task_role(const char *task);
 MUST_USE enum rc accounts_add(struct client *c, const char *user,
                               const struct accounts_rights *rights, struct err *err);
 
+/* Give a user access to one more key, or take that back. A missing user is ignored. */
+struct calls;
+MUST_USE enum rc accounts_lend_key(struct calls *c, const char *user, const char *key, bool lend);
+
 /* Delete a user and the role that accounts_add made for it. Either may be missing. */
 MUST_USE enum rc accounts_remove(struct client *c, const char *user, struct err *err);
 

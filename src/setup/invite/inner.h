@@ -12,6 +12,7 @@
 #include "setup/invite/custody.h"
 #include "setup/invite/identity.h"
 #include "setup/invite/request.h"
+#include "setup/invite/rotation.h"
 
 #define MEMBER_PROFILE "member"
 
@@ -77,6 +78,8 @@ struct attendant {
     bool admitted;         /* the cluster has accepted this directory */
     bool superseded;       /* it never will again */
     bool unsealed;         /* the last change could not be sealed */
+    uint64_t rotation_due_ns; /* when a rotation is checked again */
+    uint64_t rotation_pause_ms;
     size_t voters;
     size_t learners;
     struct invitations known;            /* as last reported */
@@ -201,6 +204,21 @@ MUST_USE enum rc respond_all(struct step *s); /* releases the attendants' lock *
 MUST_USE enum rc reissue_grant(struct step *s, const char *member, const struct request *r,
                                struct request_answer *out);
 MUST_USE enum rc reissue_settle(struct step *s); /* revokes the issuers that moves have left */
+
+/* ---- rotation_*.c ---- */
+
+/* Advance a rotation, if the step holds the lock. Call this after publish_all. */
+MUST_USE enum rc rotation_attend(struct step *s);
+/* Sets *changed if the file had other contents. */
+MUST_USE enum rc rotation_file_write(struct step *s, const struct rotation_file *f, bool *changed);
+bool rotation_is_old(const struct ca_dir *ca, const struct ca *one); /* its role has a later CA */
+/* These two return what the rotation must wait for, or "". */
+const char *rotation_check_clocks(struct step *s);
+const char *rotation_check_members(struct step *s, const struct ca_dir *ca, unsigned phase);
+/* Add new confirmations to f, let the other clients confirm, and count those. */
+MUST_USE enum rc rotation_check_clients(struct step *s, const struct ca_dir *ca,
+                                        struct rotation_file *f, size_t *missing);
+MUST_USE enum rc rotation_forget_clients(struct step *s, const struct ca_dir *ca);
 
 /* ---- publish.c ---- */
 

@@ -272,6 +272,8 @@ enum rc node_install(struct node *n, const struct message_answer *a, bool standb
     enum rc rc = install_issuer(n, a);
     if (rc == RC_OK)
         rc = profile_write(n->client_dir, &contents, &s->err);
+    if (rc == RC_OK && n->managed) /* the server's start triggers moat-renew.path */
+        (void)!renew_remember(n->client_dir, &(struct err){0});
     if (rc == RC_OK)
         (void)unlink(setup_text(s, "%s/" CLIENT_KEY_FILE, n->dir));
     return rc;

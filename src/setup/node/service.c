@@ -3,7 +3,7 @@
 #include "core/base/mem.h"
 #include "core/os/notify.h"
 #include "core/os/process.h"
-#include "pki/trust/bundle.h"
+#include "pki/trust/sealed.h"
 #include "setup/node/child.h"
 #include "setup/node/ports.h"
 #include "setup/node/removal.h"
@@ -21,6 +21,7 @@
 #define LOG_TAIL_BYTES 4096
 #define LOG_TAIL_LINES 5
 #define RENEW_MS       3000u /* the attendant waits meanwhile */
+#define RENEW_SOON_MS  500u  /* after a change of the CA */
 #define RENEW_FIRST_S  15    /* by then, the other new members have usually joined */
 
 static void advise_log_file(struct node *n)
@@ -145,12 +146,14 @@ static unsigned renew_one(const char *dir, struct err *reported)
     enum rc rc = renew_dir(dir, RENEW_MS, &result, &why);
     if (rc == RC_OK && result.state == RENEW_RENEWED)
         setup_say("%s", result.text);
-    if (rc == RC_OK && result.state == RENEW_OVERDUE)
+    if (rc == RC_OK && (result.state == RENEW_OVERDUE || result.state == RENEW_IGNORED))
         err_set(&why, RC_AGAIN, "%s", result.text);
     /* While the cluster is unavailable, the server's own log says so. */
     if (why.rc != RC_OK && why.rc != RC_TIMEOUT && why.rc != reported->rc)
         setup_say("Warning: %s", why.text);
     *reported = why;
+    if (rc == RC_OK && result.rotating)
+        return result.state == RENEW_RENEWED ? 0 : RENEW_RETRY_S;
     return rc != RC_OK || result.due ? RENEW_RETRY_S : RENEW_INTERVAL_S;
 }
 
@@ -213,6 +216,19 @@ static void attend(struct node *n, struct attending *a)
         setup_sleep_ms(SERVICE_POLL_MS);
 }
 
+/* The server replaces its sealed copy after each step of a rotation. Under systemd, moat-renew.path
+ * watches the same file. */
+static bool ca_has_changed(const struct node *n, struct timespec *known)
+{
+    AUTO(mem_free_at) char *path = mem_printf("%s/" SEALED_MEMBER_FILE, n->places.data);
+    struct stat st;
+    if (stat(path, &st) != 0 ||
+        (st.st_mtim.tv_sec == known->tv_sec && st.st_mtim.tv_nsec == known->tv_nsec))
+        return false;
+    *known = st.st_mtim;
+    return true;
+}
+
 enum rc service_stay(struct node *n, struct attendant *attendant)
 {
     AUTO(attending_fini) struct attending attending = {attendant};
@@ -225,7 +241,10 @@ enum rc service_stay(struct node *n, struct attendant *attendant)
     setup_say("The server runs until you stop this command. To start it again, run: %s",
               plan_start_command(n->s, &n->plan, n->places.dir));
     (void)!notify_send(NOTIFY_READY);
+    struct timespec sealed = {0};
     for (uint64_t due_ns = blocking_deadline(RENEW_FIRST_S * 1000UL); child_is_running();) {
+        if (ca_has_changed(n, &sealed) && due_ns > blocking_deadline(RENEW_SOON_MS))
+            due_ns = blocking_deadline(RENEW_SOON_MS);
         if (blocking_now_ns() >= due_ns) {
             due_ns = blocking_deadline(service_renew(n) * 1000UL);
             /* The other members may have been down when the server started. */

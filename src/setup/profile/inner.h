@@ -3,6 +3,7 @@
 #define MOAT_SETUP_PROFILE_INNER_H
 
 #include "core/base/buf.h"
+#include "core/x509/cert.h"
 #include "setup/profile/profile.h"
 #include "wire/etcd.h"
 
@@ -31,11 +32,17 @@ struct url_list endpoints_of_learners(struct slice answered,
 MUST_USE enum rc profile_set_members(const struct profile *p, const struct slice *v, size_t n,
                                      const struct url_list *learners, struct err *err);
 
+/* How far a directory with this certificate has followed a rotation, according to its pin. During a
+ * rotation, *new_ca is set to the new CA for clients, which the caller frees. */
+enum renewal_stage { STAGE_NO_ROTATION, STAGE_OLD_CERT, STAGE_NEW_CERT };
+enum renewal_stage renewal_find_stage(const char *dir, struct slice cert, struct pki_cert **new_ca);
+
 struct renewal_input { /* the texts are PEM */
     struct slice cert;
     struct slice servers;
     struct slice offered; /* untrusted; may hold the certificates of several keys */
     int64_t now_s;
+    const struct pki_cert *new_ca; /* NULL without a rotation */
 };
 
 /* Append the new contents of cert.pem to out. Returns RC_NOT_FOUND if no later certificate is

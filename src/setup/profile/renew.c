@@ -1,10 +1,13 @@
 #include "setup/profile/renew.h"
 
 #include "core/base/mem.h"
+#include "core/base/secret.h"
 #include "core/text/host_pattern.h"
 #include "core/text/shell_quote.h"
-#include "core/x509/cert.h"
+#include "core/x509/signed_text.h"
 #include "etcd/client/client.h"
+#include "pki/ca/machines.h"
+#include "pki/trust/bundle.h"
 #include "setup/profile/inner.h"
 #include "ssh/client/bastion.h"
 #include "wire/mailbox.h"
@@ -30,12 +33,14 @@ struct visit {
     bool denied;          /* the user may not read that key */
     bool current;         /* the endpoint has a quorum, so its answers are up to date */
     struct pb_member_list_response members; /* valid if `current` is set */
+    struct pki_cert *new_ca;                /* of a rotation, or NULL */
 };
 
 static void visit_fini(struct visit *v)
 {
     client_free(v->client);
     client_status_fini(&v->status);
+    pki_cert_free(v->new_ca);
 }
 
 static const char *date_text(int64_t at_s, char out[DATE_TEXT_MAX])
@@ -100,7 +105,7 @@ static enum rc check_dates(const struct profile *p, const struct pki_life *life,
     return enrol_again(p, cause, err);
 }
 
-enum rc renew_explain(const struct profile *p, const char *failure, struct err *err)
+static enum rc explain_own_cert(const struct profile *p, const char *failure, struct err *err)
 {
     AUTO(buf_fini) struct buf pem = {0};
     struct pki_life life = {0};
@@ -108,6 +113,22 @@ enum rc renew_explain(const struct profile *p, const char *failure, struct err *
         return enrol_again(p, "has been revoked", err);
     enum rc rc = read_cert(p, &pem, &life, err);
     return rc == RC_OK ? check_dates(p, &life, err) : rc;
+}
+
+static bool is_unknown_ca(const char *failure)
+{
+    return strstr(failure, "signed by unknown authority") ||
+           strstr(failure, "remote error: tls: unknown certificate authority");
+}
+
+enum rc renew_explain(const struct profile *p, const char *failure, struct err *err)
+{
+    if (!is_unknown_ca(failure))
+        return explain_own_cert(p, failure, err);
+    return enrol_again(p,
+                       "is from a CA that the server does not use: this machine has missed a "
+                       "rotation of the CAs, or the server belongs to another cluster",
+                       err);
 }
 
 /* ---- Calls ---- */
@@ -169,7 +190,7 @@ static enum rc try_endpoint(struct visit *v, struct slice url, uint64_t ms, stru
                                                              .arg = v});
     v->url = url;
     if (read_offer(v, true, deadline_ns) != RC_OK)
-        return renew_explain(p, v->trouble.text, err) == RC_OK ? RC_AGAIN : RC_PERMISSION;
+        return explain_own_cert(p, v->trouble.text, err) == RC_OK ? RC_AGAIN : RC_PERMISSION;
     v->current = call(v, &(struct client_request){METHOD_MEMBER_LIST, &ask, deadline_ns},
                       &v->members) == RC_OK;
     if (v->current) /* the first read may have missed a renewal that was just published */
@@ -204,6 +225,8 @@ static enum rc ask_cluster(struct visit *v, struct err *err)
     }
     if (answered)
         return RC_OK;
+    if (is_unknown_ca(first.text))
+        return renew_explain(v->profile, first.text, err);
     /* A long cause, such as an SSH server's refusal, has its own fix, which must not be cut off. */
     const char *moved = strlen(first.text) > CAUSE_SHORT_MAX
                             ? ""
@@ -258,6 +281,56 @@ struct url_list renew_ask_members(const struct profile *p, uint64_t timeout_ms, 
 
 /* ---- Renewal ---- */
 
+/* A member without a quorum may still have an earlier bundle. */
+static void take_bundle(const struct visit *v, struct err *rejected)
+{
+    struct trust_bundle next;
+    struct err why = {0};
+    enum rc rc = trust_parse(v->offered, v->arena, &next, &why);
+    if (rc == RC_NOT_FOUND)
+        return;
+    if (rc == RC_OK)
+        rc = profile_set_trust(v->profile, &next, false, &why);
+    if (rc != RC_OK && rc != RC_END && (rc != RC_EXISTS || v->current))
+        err_set(rejected, rc, "trust bundle in the key " MAILBOX_CERT_PREFIX "%s: %s%s",
+                v->profile->settings.user, why.text,
+                rc == RC_PERMISSION ? ". If an operator has replaced the recovery key, run the "
+                                      "`moat join --trust` command that was printed then"
+                                    : "");
+}
+
+/* A user may use its key only until the attendant has seen the confirmation, so a denial is normal.
+ */
+static enum rc confirm_rotation(struct visit *v, struct slice cert, struct err *err)
+{
+    AUTO(secret_buf_fini) struct buf pem = {0};
+    AUTO(buf_fini) struct buf text = {0};
+    struct pki_key *key = NULL;
+    struct pb_range_response found;
+    char id[CA_KEY_HASH_LEN + 1];
+    if (profile_read_file(v->profile->dir, PROFILE_KEY_FILE, &pem, err) != RC_OK ||
+        pki_key_read(buf_slice(&pem), NULL, &key, err) != RC_OK)
+        return RC_CORRUPT;
+    ca_key_hash(key, id);
+    signed_text_write(RENEW_CONFIRM_LABEL, key, cert, &text);
+    const struct pb_range_request get = {
+        .key =
+            slice_str(arena_printf(v->arena, MAILBOX_RENEWED_PREFIX "%.*s", MACHINE_ID_LEN, id))};
+    const struct pb_put_request put = {.key = get.key, .value = buf_slice(&text)};
+    enum rc rc = call(v, &(struct client_request){METHOD_RANGE, &get, v->deadline_ns}, &found);
+    struct slice old = rc == RC_OK && found.kvs_n > 0 ? found.kvs[0].value : SLICE_LIT("");
+    if (rc == RC_OK && !(slice_eq(signed_text_body(old), cert) &&
+                         signed_text_verify(RENEW_CONFIRM_LABEL, key, old)))
+        rc = call(v, &(struct client_request){METHOD_PUT, &put, v->deadline_ns},
+                  &(struct pb_put_response){0});
+    pki_key_free(key);
+    if (rc == RC_OK || v->status.code == GRPC_PERMISSION_DENIED)
+        return RC_OK;
+    return err_set(err, RC_TIMEOUT,
+                   "cannot confirm that %s trusts the new CAs (%s); run `moat join --renew` again",
+                   v->profile->dir, v->trouble.text);
+}
+
 /* Store the published certificate if it is a renewal, and update *life. Returns RC_NOT_FOUND if it
  * is none; `rejected` then has the reason if the published certificate is invalid. */
 static enum rc take_offer(const struct visit *v, struct slice own, struct pki_life *life,
@@ -269,11 +342,15 @@ static enum rc take_offer(const struct visit *v, struct slice own, struct pki_li
         return RC_NOT_FOUND;
     if (profile_read_file(v->profile->dir, PROFILE_SERVERS_FILE, &servers, err) != RC_OK)
         return RC_CORRUPT;
-    const struct renewal_input in = {own, buf_slice(&servers), v->offered, time(NULL)};
-    if (renewal_choose(&in, &chosen, rejected) != RC_OK)
-        return RC_NOT_FOUND;
+    const struct renewal_input in = {own, buf_slice(&servers), v->offered, time(NULL), v->new_ca};
     struct err why = {0};
-    enum rc rc = profile_set_cert(v->profile, own, buf_slice(&chosen), &why);
+    enum rc rc = renewal_choose(&in, &chosen, &why);
+    if (rc == RC_INVALID)
+        err_set(rejected, rc, "certificate in the key " MAILBOX_CERT_PREFIX "%s, because %s",
+                v->profile->settings.user, why.text);
+    if (rc != RC_OK)
+        return RC_NOT_FOUND;
+    rc = profile_set_cert(v->profile, own, buf_slice(&chosen), &why);
     if (rc != RC_OK && rc != RC_AGAIN) /* RC_AGAIN: another process was faster */
         return err_set(err, RC_IO, "%s", why.text);
     return life_of(buf_slice(&chosen), life, err);
@@ -290,10 +367,14 @@ static void describe(const struct profile *p, const struct pki_life *life,
     if (out->state == RENEW_RENEWED)
         err_set(&line, RC_END, "%s: renewed the certificate; it is valid until %s", p->dir, until);
     else if (rejected->rc != RC_OK)
+        err_set(&line, RC_END, "%s: ignored the %s; the current certificate is valid until %s",
+                p->dir, rejected->text, until);
+    else if (out->rotating)
         err_set(&line, RC_END,
-                "%s: ignored the certificate in the key " MAILBOX_CERT_PREFIX "%s, because %s; the "
-                "current certificate is valid until %s",
-                p->dir, p->settings.user, rejected->text, until);
+                "%s: trusts the new CAs of a rotation, but its new certificate is not published "
+                "yet; renew again later. For the reason, run `moat pki rotate-ca --status` on the "
+                "machine with the CA",
+                p->dir);
     else if (out->due)
         err_set(&line, RC_END,
                 "%s: the certificate has been due for renewal since %s, but no renewal has been "
@@ -326,14 +407,22 @@ static enum rc renew_on(const struct profile *p, struct blocking_loop *loop, uin
                            "cannot be renewed: its user was deleted, or may not read its key "
                            "under " MAILBOX_CERT_PREFIX,
                            err);
+    take_bundle(&v, &rejected);
+    /* Only a later call confirms a new certificate. It has then been seen to work, and a second
+     * directory with the same key has had its turn. */
+    enum renewal_stage stage = renewal_find_stage(p->dir, buf_slice(&own), &v.new_ca);
+    if (stage == STAGE_NEW_CERT && (rc = confirm_rotation(&v, buf_slice(&own), err)) != RC_OK)
+        return rc;
     rc = take_offer(&v, buf_slice(&own), &life, &rejected, err);
     if (rc != RC_OK && rc != RC_NOT_FOUND)
         return rc;
     int64_t late_s = time(NULL) - due_s(&life);
-    *out = (struct renew_result){.state = rc == RC_OK              ? RENEW_RENEWED
+    *out = (struct renew_result){.state = rejected.rc != RC_OK     ? RENEW_IGNORED
+                                          : rc == RC_OK            ? RENEW_RENEWED
                                           : late_s > RENEW_GRACE_S ? RENEW_OVERDUE
                                                                    : RENEW_CURRENT,
                                  .due = late_s >= 0,
+                                 .rotating = stage == STAGE_OLD_CERT && rejected.rc == RC_OK,
                                  .endpoints_changed = changed,
                                  .until_s = life.to_s};
     describe(p, &life, &rejected, out);
@@ -407,8 +496,15 @@ void renew_if_due(const struct profile *p, struct blocking_loop *loop)
 {
     AUTO(buf_fini) struct buf pem = {0};
     struct pki_life life = {0};
-    struct renew_result result;
-    if (read_cert(p, &pem, &life, NULL) == RC_OK && time(NULL) >= due_s(&life) &&
-        access(p->dir, W_OK) == 0)
+    if (read_cert(p, &pem, &life, NULL) == RC_OK && time(NULL) >= due_s(&life))
+        renew_briefly(p, loop);
+}
+
+void renew_briefly(const struct profile *p, struct blocking_loop *loop)
+{
+    struct renew_result result = {0};
+    if (access(p->dir, W_OK) == 0)
+        (void)renew_on(p, loop, RENEW_BRIEF_MS, &result, NULL);
+    if (result.rotating && result.state == RENEW_RENEWED)
         (void)renew_on(p, loop, RENEW_BRIEF_MS, &result, NULL);
 }

@@ -2,7 +2,8 @@
  *
  * The CA's attendant publishes each user's newest certificate in the cluster (wire/mailbox.h). The
  * cluster is not trusted, so a certificate is accepted only if it has the same key and subject, is
- * signed by a CA in servers.pem, and expires later than the current one. */
+ * signed by a CA in servers.pem, and is newer than the current one. The same key has the trust
+ * bundle, through which the directory follows a rotation of the CAs. */
 #ifndef MOAT_SETUP_PROFILE_RENEW_H
 #define MOAT_SETUP_PROFILE_RENEW_H
 
@@ -12,19 +13,23 @@
 #define RENEW_GRACE_S    (7 * 86400L)  /* a renewal that is this late is reported */
 #define RENEW_TIMEOUT_MS 10000u        /* the default timeout for one directory */
 #define RENEW_BRIEF_MS   1500u         /* the timeout of renew_if_due */
-#define RENEW_INTERVAL_S 60            /* the time between runs of a loop */
+#define RENEW_INTERVAL_S 30            /* the time between runs of a loop */
 #define RENEW_RETRY_S    10            /* the same while a renewal is due, or after a failure */
 #define RENEW_DIRS_MAX   256           /* the most directories that one account's list holds */
+/* A client confirms a rotation with a signed text whose body is its new cert.pem. */
+#define RENEW_CONFIRM_LABEL "moat renewed 1"
 
 enum renew_state {
     RENEW_CURRENT, /* there is no newer certificate, and none is expected yet */
     RENEW_RENEWED,
     RENEW_OVERDUE, /* a renewal is overdue, but none has been published; the certificate is valid */
+    RENEW_IGNORED, /* the published certificate or trust bundle is not acceptable */
 };
 
 struct renew_result {
     enum renew_state state;
-    bool due; /* the certificate, after this call, is old enough to be renewed */
+    bool due;      /* the certificate, after this call, is old enough to be renewed */
+    bool rotating; /* call again soon, to fetch or to confirm the certificate from a new CA */
     bool endpoints_changed;
     int64_t until_s;         /* expiry of the certificate after this call */
     char text[ERR_TEXT_MAX]; /* one line for the user that describes the state */
@@ -47,8 +52,12 @@ MUST_USE enum rc renew_moved_dir(const char *dir, const struct slice *endpoints,
 struct blocking_loop;
 void renew_if_due(const struct profile *p, struct blocking_loop *loop);
 
+/* The same at any age of the certificate, so that a long-running program follows a rotation. */
+void renew_briefly(const struct profile *p, struct blocking_loop *loop);
+
 /* Check whether the directory's certificate has caused a connection failure with this text. If it
- * has expired, is revoked or is damaged, return an error with the cause and the next command. */
+ * has expired, is revoked, is damaged or has missed a rotation, return an error with the cause and
+ * the next command. */
 MUST_USE enum rc renew_explain(const struct profile *p, const char *failure, struct err *err);
 
 /* Add dir to this account's list of client directories, after `moat join --dir`. */

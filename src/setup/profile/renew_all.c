@@ -17,7 +17,8 @@
 #include <sys/file.h>
 #include <unistd.h>
 
-#define LIST_FILE "client-dirs"
+#define LIST_FILE       "client-dirs"
+#define ROTATION_ROUNDS 6 /* a second apart, while a rotation's certificate is expected */
 
 static bool is_client_dir(const char *dir)
 {
@@ -112,8 +113,10 @@ bool renew_has_dirs(void)
 struct round {
     bool quiet;
     bool changed;
-    struct pki_list problems;  /* the failures and overdue renewals of this round */
-    bool hurry;                /* a renewal is due, or a directory has failed */
+    struct pki_list problems; /* the failures and overdue renewals of this round */
+    bool hurry;               /* a renewal is due, or a directory has failed */
+    bool rotating;            /* as in struct renew_result */
+    bool renewed;
     const struct slice *moved; /* the endpoints that replace the stored ones; may be NULL */
     size_t moved_n;
 };
@@ -136,7 +139,9 @@ static void renew_one(struct round *r, const char *dir)
     }
     r->hurry |= result.due;
     r->changed |= result.state == RENEW_RENEWED || result.endpoints_changed;
-    if (result.state == RENEW_OVERDUE)
+    r->rotating |= result.rotating;
+    r->renewed |= result.state == RENEW_RENEWED;
+    if (result.state == RENEW_OVERDUE || result.state == RENEW_IGNORED)
         note_problem(r, RC_AGAIN, result.text);
     else if (result.state == RENEW_RENEWED || !r->quiet)
         printf("%s\n", result.text);
@@ -172,6 +177,12 @@ static void run_round(struct round *r, const char *dir)
 static struct renew_summary run_and_report(struct round r, const char *dir)
 {
     run_round(&r, dir);
+    for (int i = 0; r.rotating && (i < ROTATION_ROUNDS || r.renewed); i++) {
+        (void)poll(NULL, 0, r.renewed ? 0 : 1000);
+        pki_list_fini(&r.problems);
+        r = (struct round){.quiet = true, .changed = r.changed};
+        run_round(&r, dir);
+    }
     for (size_t i = 0; i < r.problems.n; i++)
         fprintf(stderr, "moat: %s\n", r.problems.v[i].text);
     struct renew_summary summary = {(unsigned)r.problems.n,
@@ -222,7 +233,9 @@ void renew_follow(const char *dir, int stop_fd)
         report_new(&r.problems, &before, &reported);
         pki_list_fini(&before);
         before = r.problems;
-        unsigned longest_s = r.hurry ? RENEW_RETRY_S : RENEW_INTERVAL_S;
+        unsigned longest_s = r.rotating && r.renewed ? 1
+                             : r.hurry || r.rotating ? RENEW_RETRY_S
+                                                     : RENEW_INTERVAL_S;
         pause_s = pause_s < longest_s ? pause_s : longest_s;
         if (poll(&stop, 1, (int)pause_s * 1000) > 0)
             return;

@@ -1,0 +1,113 @@
+#include "setup/invite/rotation.h"
+
+#include "pki/ca/machines.h"
+#include "pki/ca/rotate.h"
+#include "setup/invite/custody.h"
+#include "setup/invite/inner.h"
+
+#define PATIENCE_MS 10000u /* how long a command waits without progress */
+#define POLL_MS     250u
+
+static enum rc keep_machines(struct step *s, struct ca_dir *ca, struct texts ids, bool *changed)
+{
+    const struct machines list = machines_list(ca, &s->calls.arena);
+    enum rc rc = RC_OK;
+    for (size_t k = 0; k < ids.n && rc == RC_OK; k++) {
+        const struct machine *found = NULL;
+        rc = machines_find(list, ids.v[k], &found, s->err);
+        if (rc != RC_OK || !found->adopted)
+            continue;
+        struct machine kept = *found;
+        kept.adopted = false;
+        *changed = true;
+        rc = machine_update(ca, &kept, s->err);
+    }
+    return rc;
+}
+
+/* A role may have its new CA already, from an interrupted command, from the step-by-step form or
+ * from a recovery. */
+static enum rc create_cas(struct step *s, struct ca_dir *ca)
+{
+    enum rc rc = RC_OK;
+    for (enum ca_role role = 0; role < CA_ROLE_COUNT && rc == RC_OK; role++) {
+        struct rotation r;
+        rotation_status(ca, role, &r);
+        if (!r.next && !r.old)
+            rc = rotation_begin(ca, role, s->a->opt.passphrase, s->err);
+    }
+    return rc;
+}
+
+static enum rc apply_options(struct step *s, const struct rotation_options *opt,
+                             struct rotation_file *f, bool *changed)
+{
+    struct ca_dir ca;
+    bool prepares = f->phase <= ROTATION_PREPARE && opt->key;
+    const char *clocks = prepares ? rotation_check_clocks(s) : "";
+    if (*clocks)
+        return err_set(s->err, RC_INVALID, "cannot create the new CAs, because %s", clocks);
+    f->phase = prepares ? ROTATION_PREPARE : f->phase;
+    f->grace_s = opt->grace_s < 0 ? f->grace_s : opt->grace_s;
+    f->force = f->force || opt->force;
+    enum rc rc = step_open_ca(s, &ca);
+    if (rc == RC_OK)
+        rc = keep_machines(s, &ca, opt->keep, changed);
+    if (rc == RC_OK)
+        rc = rotation_file_write(s, f, changed);
+    if (rc == RC_OK && prepares)
+        rc = create_cas(s, &ca);
+    if (rc == RC_OK && opt->key)
+        rc = custody_sign(&ca, opt->key, 0, s->err);
+    rc = step_close_ca(s, &ca, rc);
+    f->phase = prepares ? ROTATION_TRUST : f->phase;
+    return rc == RC_OK ? rotation_file_write(s, f, changed) : rc;
+}
+
+enum rc rotation_request(struct attendant *a, const struct rotation_options *opt, bool begin,
+                         bool *changed, struct err *err)
+{
+    struct step s;
+    struct rotation_file f = {0};
+    enum rc rc = step_begin(&s, a, err);
+    if (rc == RC_OK)
+        rc = step_connect(&s);
+    if (rc == RC_OK)
+        rc = step_lock(&s, true);
+    if (rc == RC_OK)
+        rc = rotation_file_read(a->opt.dir, &s.calls.arena, &f, err);
+    if (rc == RC_OK && (begin || f.phase != ROTATION_NONE))
+        rc = apply_options(&s, opt, &f, changed);
+    return step_end(&s, rc);
+}
+
+enum rc rotation_drive(struct attendant *a, struct err *err)
+{
+    static const char *const news[] = {
+        [ROTATION_TRUST] = "1/4: The members add the new CAs.",
+        [ROTATION_CLIENTS] = "2/4: The clients get new certificates.",
+        [ROTATION_ISSUERS] = "3/4: The members get new certificates.",
+        [ROTATION_RETIRE] = "4/4: The members drop the old CAs."};
+    AUTO(arena_fini) struct arena arena = {0};
+    struct rotation_file f = {.confirmed = ""};
+    for (uint64_t deadline_ns = 0;;) {
+        const struct rotation_file before = f;
+        struct err why = {0};
+        enum rc rc = rotation_file_read(a->opt.dir, &arena, &f, err);
+        if (rc != RC_OK || f.phase <= ROTATION_PREPARE)
+            return rc == RC_OK ? attendant_publish(a, err) : rc;
+        if (f.phase != before.phase)
+            a->opt.report(a->opt.arg,
+                          &(struct attendant_event){ATTENDANT_PROGRESS, "", news[f.phase]});
+        a->rotation_due_ns = 0;
+        rc = attendant_step(a, &why);
+        int64_t grace_left_s =
+            f.phase == ROTATION_CLIENTS ? f.reissued_s + f.grace_s - calls_now_s() : 0;
+        if (f.phase != before.phase || strcmp(f.confirmed, before.confirmed) != 0 ||
+            grace_left_s > 0)
+            deadline_ns = blocking_deadline(PATIENCE_MS);
+        if (blocking_now_ns() >= deadline_ns || grace_left_s > PATIENCE_MS / 1000)
+            return rc == RC_OK ? rc : err_set(err, rc, "%s", why.text);
+        (void)!calls_pause(&a->loop, blocking_deadline(POLL_MS));
+    }
+}

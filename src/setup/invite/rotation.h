@@ -1,0 +1,83 @@
+/* rotation - replaces both CAs of a cluster (docs/internals/formats/authority.md).
+ *
+ * A command that has the recovery key creates the new CAs, signs two trust bundles, and writes the
+ * file `rotation` into the CA directory. Any attendant then runs the phases, and deletes that file
+ * at the end. The file changes only under the attendants' lock. */
+#ifndef MOAT_SETUP_INVITE_ROTATION_H
+#define MOAT_SETUP_INVITE_ROTATION_H
+
+#include "pki/ca/ca.h"
+#include "pki/trust/recovery_key.h"
+#include "setup/invite/attendant.h"
+
+#define ROTATION_FILE    "rotation"
+#define ROTATION_GRACE_S (7 * 86400L)
+
+enum rotation_phase {
+    ROTATION_NONE,
+    ROTATION_PREPARE, /* the command creates the CAs and signs the bundles */
+    ROTATION_TRUST,   /* the members add the new CAs */
+    ROTATION_CLIENTS, /* the clients renew and confirm */
+    ROTATION_ISSUERS, /* the members adopt their new issuers */
+    ROTATION_RETIRE,  /* the members drop the old CAs */
+};
+extern const char *const rotation_phases[];
+
+struct rotation_file {
+    unsigned phase;
+    int64_t grace_s;
+    int64_t reissued_s; /* when the grace period began */
+    bool force;
+    const char *confirmed; /* the hashes of the clients' keys, each followed by a space */
+    const char *waits_for; /* a sentence from the attendant's last check, or "" */
+    bool blocked;          /* that wait does not end by itself at a known time */
+};
+
+/* Without a file, the phase is ROTATION_NONE. */
+MUST_USE enum rc rotation_file_read(const char *dir, struct arena *arena, struct rotation_file *out,
+                                    struct err *err);
+
+enum rotation_fate {
+    ROTATION_READY,
+    ROTATION_UNCONFIRMED,
+    ROTATION_BY_HAND, /* from `moat pki issue`; it cannot confirm */
+    ROTATION_ADOPTED, /* it is not renewed, and does not delay the rotation */
+    ROTATION_FATES
+};
+
+struct rotation_client {
+    enum rotation_fate fate;
+    const char *id; /* the machine's; "" with ROTATION_BY_HAND */
+    const char *user;
+    const char *from;
+    const struct issued *cert;
+};
+
+struct rotation_clients {
+    struct rotation_client *v;
+    size_t n;
+    size_t count[ROTATION_FATES];
+};
+
+/* List the holders of valid certificates from the old CAs. Before a rotation, all CAs are old. */
+struct rotation_clients rotation_list(const struct ca_dir *ca, const struct rotation_file *f,
+                                      struct arena *arena);
+
+/* Return whether both CAs were replaced in the last 30 days, and no other rotation has begun. */
+bool rotation_is_recent(const struct ca_dir *ca);
+
+struct rotation_options {
+    const struct recovery_key *key; /* may be NULL after ROTATION_PREPARE */
+    int64_t grace_s;                /* negative if not given */
+    bool force;
+    struct texts keep; /* the IDs of adopted machines to renew */
+};
+
+/* Change the options of the running rotation. If there is none, begin one if `begin` is set. */
+MUST_USE enum rc rotation_request(struct attendant *a, const struct rotation_options *opt,
+                                  bool begin, bool *changed, struct err *err);
+/* Attend until the rotation has finished, or needs a long wait. Each new phase is reported as
+ * ATTENDANT_PROGRESS. */
+MUST_USE enum rc rotation_drive(struct attendant *a, struct err *err);
+
+#endif

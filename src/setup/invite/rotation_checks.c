@@ -1,0 +1,135 @@
+/* rotation_checks - finds out whether the members and the clients have followed a rotation. */
+#include "core/x509/signed_text.h"
+#include "pki/ca/machines.h"
+#include "pki/doctor/dial.h"
+#include "pki/doctor/trust.h"
+#include "setup/invite/inner.h"
+#include "setup/invite/newcomer.h"
+#include "setup/profile/renew.h"
+#include "wire/mailbox.h"
+
+#include <stdlib.h>
+
+#define CLOCK_ASK_MS 1000u
+
+/* ---- Members ---- */
+
+/* Returns 0 if the member does not answer. */
+static int64_t clock_offset_s(struct step *s, const struct pb_member *m)
+{
+    const struct tls_options files = identity_options(&s->a->identity);
+    AUTO(calls_fini) struct calls c = {.timeout_ms = CLOCK_ASK_MS};
+    struct pb_diagnose_response seen;
+    struct tls *tls = m->client_urls_n > 0 ? client_tls_new(&files, &(struct err){0}) : NULL;
+    if (!tls)
+        return 0;
+    c.client = client_new(
+        &s->a->loop,
+        &(struct client_options){.endpoints = m->client_urls, .endpoints_n = 1, .tls = tls});
+    enum rc rc = calls_run(&c, METHOD_DIAGNOSE, &(struct pb_diagnose_request){0}, &seen);
+    client_free(c.client);
+    return rc == RC_OK ? calls_now_s() - seen.time_ns / (int64_t)NS_PER_S : 0;
+}
+
+const char *rotation_check_clocks(struct step *s)
+{
+    for (size_t i = 0; i < s->members.members_n; i++) {
+        const struct pb_member *m = &s->members.members[i];
+        if (llabs(clock_offset_s(s, m)) > NEWCOMER_CLOCK_S_MAX)
+            return step_printf(s,
+                               "the clocks of the CA's machine and of the member %.*s differ by "
+                               "more than %d s: set the wrong clock",
+                               (int)m->name.n, m->name.p, NEWCOMER_CLOCK_S_MAX);
+    }
+    return "";
+}
+
+/* `role` is that of the CAs with which the URL verifies its clients. */
+static const char *check_url(struct step *s, const struct ca_dir *ca, unsigned phase,
+                             struct slice url, enum ca_role role)
+{
+    AUTO(fetch_endpoint_fini) struct fetch_endpoint to = {0};
+    AUTO(probe_fini) struct probe seen = {0};
+    fetch_endpoint_parse(url, &to);
+    if (!to.tls)
+        return NULL;
+    probe_server(&s->a->loop, &to, &(struct probe_options){.host = to.host, .out = &seen});
+    if (!seen.handshake_done)
+        return step_printf(s, "does not answer at %.*s: start or remove it", (int)url.n, url.p);
+    for (const struct ca *one = ca->cas; one < ca->cas + ca->cas_n; one++) {
+        enum trust trust = trust_in(&seen, slice_str(one->pem));
+        bool old = rotation_is_old(ca, one);
+        if (!old && one->role == role && trust != TRUST_YES && trust != TRUST_NO_CLIENT_AUTH)
+            return "does not trust the new CAs yet: upgrade it, or see its log";
+        if (old && phase >= ROTATION_ISSUERS && trust_is_issuer(&seen, slice_str(one->pem)))
+            return "does not present its new certificate yet: see its log, and use --keep if it "
+                   "was adopted";
+        if (old && phase == ROTATION_RETIRE && trust == TRUST_YES)
+            return "still trusts the old CAs: see its log";
+    }
+    return NULL;
+}
+
+const char *rotation_check_members(struct step *s, const struct ca_dir *ca, unsigned phase)
+{
+    const char *all = "";
+    for (size_t i = 0; i < s->members.members_n; i++) {
+        const struct pb_member *m = &s->members.members[i];
+        const char *why = NULL;
+        if (m->peer_urls_n > 0)
+            why = check_url(s, ca, phase, m->peer_urls[0], CA_ROLE_MEMBERS);
+        if (!why && m->client_urls_n > 0)
+            why = check_url(s, ca, phase, m->client_urls[0], CA_ROLE_TLS);
+        if (why)
+            all = step_printf(s, "%s%sthe member %.*s %s", all, *all ? "; " : "", (int)m->name.n,
+                              m->name.p, why);
+    }
+    return all;
+}
+
+/* ---- Clients ---- */
+
+/* A confirmation from an earlier rotation names a certificate of an old CA. */
+static bool is_confirmation(const struct ca_dir *ca, const struct issued *own, struct slice text)
+{
+    for (const struct issued *i = own; i < ca->issued.v + ca->issued.n; i++)
+        if (i->key == own->key && !rotation_is_old(ca, ca_issuer_of(ca, i)) &&
+            slice_has_prefix(signed_text_body(text), slice_str(i->cert)))
+            return signed_text_verify_any(RENEW_CONFIRM_LABEL, slice_str(i->cert), text);
+    return false;
+}
+
+enum rc rotation_check_clients(struct step *s, const struct ca_dir *ca, struct rotation_file *f,
+                               size_t *missing)
+{
+    const struct rotation_clients list = rotation_list(ca, f, &s->calls.arena);
+    struct pb_range_response keys = {0};
+    enum rc rc = calls_get_prefix(&s->calls, MAILBOX_RENEWED_PREFIX, false, &keys);
+    *missing = list.count[ROTATION_BY_HAND];
+    for (const struct rotation_client *c = list.v; c < list.v + list.n && rc == RC_OK; c++) {
+        if (c->fate != ROTATION_UNCONFIRMED)
+            continue;
+        const char *key = step_printf(s, MAILBOX_RENEWED_PREFIX "%.*s", MACHINE_ID_LEN, c->id);
+        struct slice text = calls_find(&keys, key).value;
+        bool confirmed = text.n > 0 && is_confirmation(ca, c->cert, text);
+        rc = accounts_lend_key(&s->calls, c->user, key, !confirmed);
+        if (rc == RC_OK && confirmed)
+            f->confirmed = step_printf(s, "%s%s ", f->confirmed, c->cert->key->hash);
+        *missing += !confirmed;
+    }
+    return calls_explain(&s->calls, rc, "collect the clients' confirmations", s->err);
+}
+
+enum rc rotation_forget_clients(struct step *s, const struct ca_dir *ca)
+{
+    const struct machines list = machines_list(ca, &s->calls.arena);
+    enum rc rc = RC_OK;
+    for (const struct machine *m = list.v; m < list.v + list.n && rc == RC_OK; m++)
+        if (m->client)
+            rc = accounts_lend_key(
+                &s->calls, m->user,
+                step_printf(s, MAILBOX_RENEWED_PREFIX "%.*s", MACHINE_ID_LEN, m->id), false);
+    if (rc == RC_OK)
+        rc = calls_delete(&s->calls, MAILBOX_RENEWED_PREFIX, true);
+    return calls_explain(&s->calls, rc, "delete the clients' confirmations", s->err);
+}

@@ -1,0 +1,186 @@
+/* rotation_phases - the attendant's part of a rotation. A phase is saved before its actions, and
+ * each action can be repeated. The attendant's ordinary work renews and publishes the results. */
+#include "core/os/atomic_file.h"
+#include "pki/ca/issue.h"
+#include "pki/ca/machines.h"
+#include "pki/ca/rotate.h"
+#include "setup/invite/custody.h"
+#include "setup/invite/inner.h"
+
+#include <fcntl.h>
+#include <unistd.h>
+
+#define PAUSE_STEP_MS 200u /* the pause grows by this much while nothing changes */
+#define PAUSE_MS_MAX  10000u
+#define REPEAT                                                                                     \
+    "the trust bundles are not signed yet: run `moat pki rotate-ca --recovery-key FILE` again"
+
+/* ---- Actions ---- */
+
+static const char *find_old_issuer(struct step *s, const struct ca_dir *ca)
+{
+    const struct machines list = machines_list(ca, &s->calls.arena);
+    for (const struct machine *m = list.v; m < list.v + list.n; m++)
+        if (!m->adopted && ca_is_valid(ca, m->issuer) && !m->issuer->replaced &&
+            !ca_issuer_of(ca, m->issuer)->retired &&
+            rotation_is_old(ca, ca_issuer_of(ca, m->issuer)))
+            return m->member;
+    return NULL;
+}
+
+/* Make the next change that the phase needs in the record. Returns RC_END if there is none. If
+ * `write` is not set, only find out whether there is one. */
+static enum rc change_record(struct step *s, struct ca_dir *ca, unsigned phase, bool write)
+{
+    static const unsigned signs_from[CA_ROLE_COUNT] = {ROTATION_CLIENTS, ROTATION_ISSUERS};
+    for (const struct ca *one = ca->cas; one < ca->cas + ca->cas_n; one++) {
+        bool old = rotation_is_old(ca, one);
+        if (!old && !one->signs && phase >= signs_from[one->role])
+            return write ? rotation_switch(ca, one->role, s->err) : RC_OK;
+        if (old && !one->retired && phase == ROTATION_RETIRE)
+            return write ? ca_log_event(ca, &(struct event){.kind = EVENT_RETIRE, .ca = one->id},
+                                        s->err)
+                         : RC_OK;
+    }
+    const char *member = phase == ROTATION_ISSUERS ? find_old_issuer(s, ca) : NULL;
+    if (!member)
+        return RC_END;
+    return write ? ca_renew(ca, member, false, s->err) : RC_OK;
+}
+
+static enum rc update_record(struct step *s, unsigned phase)
+{
+    struct ca_dir ca;
+    enum rc rc = step_open_ca(s, &ca);
+    while (rc == RC_OK)
+        rc = change_record(s, &ca, phase, true);
+    return step_close_ca(s, &ca, rc == RC_END ? RC_OK : rc);
+}
+
+/* A token cannot be renewed, and must not delay the end of a CA whose key has leaked. */
+static enum rc cancel_old_tokens(struct step *s, const struct ca_dir *ca)
+{
+    enum rc rc = RC_OK;
+    for (size_t k = 0; k < s->list.n && rc == RC_OK; k++) {
+        struct invitation *i = &s->list.v[k];
+        const struct issued *cert =
+            ca_find(ca, step_printf(s, ACCOUNTS_INVITATION_PREFIX "%s", i->id));
+        if (i->state != INVITATION_OPEN || i->cancelled || !cert ||
+            !rotation_is_old(ca, ca_issuer_of(ca, cert)))
+            continue;
+        i->cancelled = true;
+        rc = step_note(s, i, "The token %s is from a CA that is being replaced: create another.",
+                       i->id);
+    }
+    return rc;
+}
+
+/* Returns false if the directory has no signed bundle without the old CAs. */
+static bool pin_final_bundle(struct step *s, const struct ca_dir *ca)
+{
+    AUTO(buf_fini) struct buf text = {0};
+    const char *path = step_printf(s, "%s/" CUSTODY_FINAL_FILE, ca->dir);
+    struct trust_bundle pin;
+    struct trust_bundle final;
+    if (trust_read(ca->dir, &s->calls.arena, &pin, NULL) != RC_OK || !pin.pem)
+        return false;
+    if (strcmp(pin.members, ca_signer(ca, CA_ROLE_MEMBERS)->pem) == 0)
+        return true;
+    return atomic_file_read(path, &text, NULL) == RC_OK &&
+           trust_parse(buf_slice(&text), &s->calls.arena, &final, NULL) == RC_OK &&
+           trust_check_next(&pin, SLICE_LIT(""), &final, NULL) == RC_OK &&
+           atomic_file_commit(AT_FDCWD, path, step_printf(s, "%s/" TRUST_FILE, ca->dir));
+}
+
+/* ---- Waiting ---- */
+
+static const char *check_grace(struct step *s, struct rotation_file *f, size_t missing)
+{
+    char end[EVENT_TIME_LEN + 1];
+    event_time(f->reissued_s + f->grace_s, end);
+    f->blocked = s->now_s >= f->reissued_s + f->grace_s;
+    if (!f->blocked)
+        return step_printf(s, "the grace period lasts until %s", end);
+    if (missing == 0 || f->force)
+        return "";
+    return "some clients have not confirmed the new CAs: renew or revoke them, or run `moat pki "
+           "rotate-ca --force` to finish without them";
+}
+
+/* Set f->waits_for, which is "" if the phase is complete. */
+static enum rc check_phase(struct step *s, const struct ca_dir *ca, struct rotation_file *f)
+{
+    size_t missing = 0;
+    enum rc rc = RC_OK;
+    f->waits_for = "";
+    f->blocked = true;
+    if (f->phase == ROTATION_PREPARE || (f->phase == ROTATION_RETIRE && !pin_final_bundle(s, ca)))
+        f->waits_for = REPEAT;
+    else if (f->phase < ROTATION_RETIRE)
+        rc = rotation_check_clients(s, ca, f, &missing);
+    if (f->phase == ROTATION_CLIENTS)
+        f->waits_for = check_grace(s, f, missing);
+    if (rc == RC_OK && f->phase == ROTATION_ISSUERS)
+        rc = cancel_old_tokens(s, ca);
+    if (rc == RC_OK && !*f->waits_for)
+        f->waits_for = rotation_check_members(s, ca, f->phase);
+    if (rc == RC_OK && !*f->waits_for && f->phase != ROTATION_RETIRE)
+        f->waits_for = rotation_check_clocks(s);
+    return rc;
+}
+
+static enum rc finish(struct step *s, const struct ca_dir *ca)
+{
+    enum rc rc = rotation_forget_clients(s, ca);
+    if (rc != RC_OK)
+        return rc;
+    (void)unlink(step_printf(s, "%s/" CUSTODY_FINAL_FILE, ca->dir));
+    (void)unlink(step_printf(s, "%s/" ROTATION_FILE, ca->dir));
+    step_report(s, "The rotation of the CAs has finished.");
+    return RC_OK;
+}
+
+static enum rc advance(struct step *s, struct rotation_file *f, bool *changed)
+{
+    AUTO(ca_close) struct ca_dir ca;
+    enum rc rc = step_read_ca(s, &ca);
+    if (rc == RC_OK && change_record(s, &ca, f->phase, false) == RC_OK) {
+        *changed = true;
+        return update_record(s, f->phase);
+    }
+    /* The clients' certificates were published earlier in this step. */
+    if (f->phase == ROTATION_CLIENTS && f->reissued_s == 0)
+        f->reissued_s = calls_now_s();
+    if (rc == RC_OK) /* under the lock, no member is added */
+        rc = step_list_members(s);
+    if (rc == RC_OK)
+        rc = check_phase(s, &ca, f);
+    if (rc != RC_OK)
+        return rc;
+    if (!*f->waits_for && f->phase == ROTATION_RETIRE)
+        return finish(s, &ca);
+    if (!*f->waits_for) {
+        f->blocked = false;
+        step_report(s, "The rotation of the CAs enters the phase \"%s\".",
+                    rotation_phases[++f->phase]);
+    }
+    return rotation_file_write(s, f, changed);
+}
+
+enum rc rotation_attend(struct step *s)
+{
+    struct attendant *a = s->a;
+    struct rotation_file f;
+    bool changed = false;
+    if (s->lock_fd < 0 || blocking_now_ns() < a->rotation_due_ns)
+        return RC_OK;
+    enum rc rc = rotation_file_read(a->opt.dir, &s->calls.arena, &f, s->err);
+    if (rc == RC_OK && f.phase != ROTATION_NONE)
+        rc = advance(s, &f, &changed);
+    if (rc != RC_OK || changed || f.phase == ROTATION_NONE)
+        a->rotation_pause_ms = 0;
+    else if (a->rotation_pause_ms < PAUSE_MS_MAX)
+        a->rotation_pause_ms += PAUSE_STEP_MS;
+    a->rotation_due_ns = blocking_now_ns() + a->rotation_pause_ms * NS_PER_MS;
+    return rc;
+}

@@ -1,0 +1,109 @@
+/* rotation_state - what the CA directory says about a rotation. */
+#include "core/os/atomic_file.h"
+#include "pki/ca/machines.h"
+#include "setup/invite/inner.h"
+
+#define RECENT_S (30 * 86400L)
+
+const char *const rotation_phases[] = {"none",    "prepare", "trust", "clients",
+                                       "issuers", "retire",  NULL};
+
+static const struct field file_fields[] = {
+    {"phase", FIELD_WORD, offsetof(struct rotation_file, phase), rotation_phases},
+    {"grace", FIELD_NUMBER, offsetof(struct rotation_file, grace_s)},
+    {"reissued", FIELD_NUMBER, offsetof(struct rotation_file, reissued_s)},
+    {"force", FIELD_BOOL, offsetof(struct rotation_file, force)},
+    {"confirmed", FIELD_TEXT, offsetof(struct rotation_file, confirmed)},
+    {"waits_for", FIELD_TEXT, offsetof(struct rotation_file, waits_for)},
+    {"blocked", FIELD_BOOL, offsetof(struct rotation_file, blocked)},
+    {0},
+};
+
+enum rc rotation_file_read(const char *dir, struct arena *arena, struct rotation_file *out,
+                           struct err *err)
+{
+    CA_OWNER_SCOPE(dir);
+    AUTO(buf_fini) struct buf text = {0};
+    const char *path = arena_printf(arena, "%s/" ROTATION_FILE, dir);
+    struct err why = {0};
+    *out = (struct rotation_file){.grace_s = ROTATION_GRACE_S, .confirmed = "", .waits_for = ""};
+    enum rc rc = atomic_file_read(path, &text, &why);
+    if (rc != RC_OK)
+        return rc == RC_NOT_FOUND ? RC_OK : err_set(err, rc, "%s", why.text);
+    if (fields_read(file_fields, buf_slice(&text), arena, out) == RC_OK &&
+        out->phase != ROTATION_NONE)
+        return RC_OK;
+    return err_set(
+        err, RC_CORRUPT,
+        "%s is damaged: delete it, and continue with `moat pki rotate-ca --recovery-key FILE`",
+        path);
+}
+
+enum rc rotation_file_write(struct step *s, const struct rotation_file *f, bool *changed)
+{
+    AUTO(buf_fini) struct buf old = {0};
+    AUTO(buf_fini) struct buf text = {0};
+    const char *path = step_printf(s, "%s/" ROTATION_FILE, s->a->opt.dir);
+    fields_write(file_fields, f, &text);
+    if (atomic_file_read(path, &old, NULL) == RC_OK && slice_eq(buf_slice(&old), buf_slice(&text)))
+        return RC_OK;
+    *changed = true;
+    return atomic_file_write(path, buf_slice(&text), ATOMIC_FILE_PUBLIC, s->err);
+}
+
+bool rotation_is_old(const struct ca_dir *ca, const struct ca *one)
+{
+    for (const struct ca *later = one + 1; later < ca->cas + ca->cas_n; later++)
+        if (later->role == one->role)
+            return true;
+    return false;
+}
+
+bool rotation_is_recent(const struct ca_dir *ca)
+{
+    bool recent[CA_ROLE_COUNT] = {0};
+    for (const struct ca *one = ca->cas; one < ca->cas + ca->cas_n; one++)
+        if (rotation_is_old(ca, one))
+            recent[one->role] = one->retired && ca->now_s - one->retired_s < RECENT_S;
+    return recent[CA_ROLE_TLS] && recent[CA_ROLE_MEMBERS];
+}
+
+static bool is_affected(const struct ca_dir *ca, const struct rotation_file *f,
+                        const struct issued *i)
+{
+    const struct ca *by = ca_issuer_of(ca, i);
+    return i->name && ca_is_valid(ca, i) && !by->retired &&
+           (f->phase <= ROTATION_PREPARE || rotation_is_old(ca, by)) &&
+           strcmp(i->profile, RULES_INVITATION) != 0;
+}
+
+static void add_once(struct rotation_clients *list, struct rotation_client c)
+{
+    for (size_t k = 0; k < list->n; k++)
+        if (strcmp(list->v[k].id, c.id) == 0 && strcmp(list->v[k].user, c.user) == 0)
+            return;
+    list->v[list->n++] = c;
+    list->count[c.fate]++;
+}
+
+struct rotation_clients rotation_list(const struct ca_dir *ca, const struct rotation_file *f,
+                                      struct arena *arena)
+{
+    const struct machines machines = machines_list(ca, arena);
+    struct rotation_clients list = {arena_alloc(arena, (ca->issued.n + 1) * sizeof(*list.v))};
+    for (const struct issued *i = ca->issued.v; i < ca->issued.v + ca->issued.n; i++) {
+        if (!is_affected(ca, f, i))
+            continue;
+        const struct machine *m = machines_with_key(machines, i->key);
+        if (!i->key)
+            add_once(&list, (struct rotation_client){ROTATION_BY_HAND, "", i->name, "", i});
+        if (!m || !(m->adopted || (m->client && m->client->key == i->key)))
+            continue;
+        enum rotation_fate fate = m->adopted                     ? ROTATION_ADOPTED
+                                  : strstr(f->confirmed, m->key) ? ROTATION_READY
+                                                                 : ROTATION_UNCONFIRMED;
+        add_once(&list,
+                 (struct rotation_client){fate, m->id, *m->user ? m->user : m->member, m->from, i});
+    }
+    return list;
+}
