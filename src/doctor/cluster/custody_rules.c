@@ -88,14 +88,15 @@ static const struct diag_rule rules[] = {
 static void compare_with_list(struct custody *c)
 {
     AUTO(pki_chain_fini) struct pki_chain cas = {0};
-    const struct slice record = c->copy.record;
+    AUTO(buf_fini) struct buf revoked = {0};
     char serial[EVENT_SERIAL_LEN + 1];
     if (pki_chain_read(slice_str(c->copy.bundle.ca), &cas, NULL) != RC_OK ||
         !pki_crl_read_signed(value_of(c, MAILBOX_CRL_CLIENTS), cas.v[0], c->e->texts, &c->crl))
         c->crl = (struct pki_crl){0};
+    sealed_list_revoked(c->copy.record, &revoked);
     for (size_t i = 0; i < c->crl.n; i++) {
         event_serial(slice_of(c->crl.v[i].serial.p, c->crl.v[i].serial.n), serial);
-        if (!memmem(record.p, record.n, serial, strlen(serial)))
+        if (revoked.n == 0 || !memmem(revoked.p, revoked.n, serial, strlen(serial)))
             err_set(&c->fault, RC_EXISTS, "it is outdated, and lacks a published revocation");
     }
 }

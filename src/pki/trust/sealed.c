@@ -118,8 +118,7 @@ enum rc sealed_save(const char *path, const struct sealed_copy *c, struct err *e
     return atomic_file_write(path, buf_slice(&text), ATOMIC_FILE_SECRET, err);
 }
 
-/* Append the serial numbers that a record revokes, each followed by a space. */
-static void list_revoked(struct slice record, struct buf *out)
+void sealed_list_revoked(struct slice record, struct buf *out)
 {
     struct line {
         const char *did;
@@ -137,14 +136,14 @@ static void list_revoked(struct slice record, struct buf *out)
     }
 }
 
-bool sealed_has_revocations(struct slice record, struct slice of)
+static bool has_revocations(struct slice record, struct slice of)
 {
     AUTO(buf_fini) struct buf has = {0};
     AUTO(buf_fini) struct buf needs = {0};
     if (slice_has_prefix(record, of))
         return true;
-    list_revoked(record, &has);
-    list_revoked(of, &needs);
+    sealed_list_revoked(record, &has);
+    sealed_list_revoked(of, &needs);
     for (struct slice rest = buf_slice(&needs); rest.n > 0;) {
         struct slice serial = slice_take_until(&rest, ' ');
         if (has.n == 0 || !memmem(has.p, has.n, serial.p, serial.n + 1))
@@ -161,8 +160,7 @@ bool sealed_is_newer(const struct sealed_copy *next, const struct sealed_copy *o
         return true;
     if (a->number != b->number || a->generation != b->generation)
         return a->number >= b->number && a->generation >= b->generation;
-    return next->head.sequence > old->head.sequence &&
-           sealed_has_revocations(next->record, old->record);
+    return next->head.sequence > old->head.sequence && has_revocations(next->record, old->record);
 }
 
 bool sealed_is_by_hand(const struct sealed_copy *c)

@@ -51,8 +51,8 @@ MUST_USE enum rc sealed_save(const char *path, const struct sealed_copy *c, stru
 
 /* Return whether `next` replaces `old`, which may be {0}. The caller has checked next's bundle. */
 bool sealed_is_newer(const struct sealed_copy *next, const struct sealed_copy *old);
-/* Return whether `record` revokes everything that the record `of` revokes. */
-bool sealed_has_revocations(struct slice record, struct slice of);
+/* Append the serial numbers that a record revokes, each followed by a space. */
+void sealed_list_revoked(struct slice record, struct buf *out);
 /* Return whether no attendant is expected to run: none ever has, or the CA has a passphrase. */
 bool sealed_is_by_hand(const struct sealed_copy *c);
 

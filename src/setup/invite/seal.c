@@ -41,6 +41,9 @@ static const char *find_conflict(struct step *s, const struct trust_bundle *own,
     if (other->generation == own->generation && strcmp(other->holder, own->holder) != 0)
         return step_printf(s, "another machine has claimed generation %" PRId64 " first",
                            own->generation);
+    if (other->generation == own->generation && other->number == own->number &&
+        strcmp(other->servers, own->servers) != 0)
+        return "another copy has begun a rotation first";
     return NULL;
 }
 
@@ -88,11 +91,24 @@ static const struct ca *find_signer(const struct ca_dir *ca, const struct trust_
     return NULL;
 }
 
+static enum rc read_record(struct step *s, const struct ca_dir *ca, struct sealed_copy *c)
+{
+    AUTO(buf_fini) struct buf text = {0};
+    enum rc rc = atomic_file_read_large(ca->record.path, CHAIN_LOG_BYTES_MAX, &text, s->err);
+    if (text.n > (size_t)ca->record.bytes)
+        text.n = (size_t)ca->record.bytes;
+    c->record = arena_copy(&s->calls.arena, buf_slice(&text));
+    return rc;
+}
+
 enum rc seal_merge(struct step *s, struct seal *seal, struct merge *m)
 {
     const struct ca *signer = find_signer(m->ca, &seal->published.bundle);
     enum rc rc = check_bundle(s, value_of(&seal->keys, MAILBOX_TRUST), &seal->own.bundle);
     if (rc != RC_OK || !seal->own.bundle.pem || !signer || signer->retired)
+        return rc;
+    rc = read_record(s, m->ca, &seal->own);
+    if (rc != RC_OK || slice_has_prefix(seal->own.record, seal->published.record))
         return rc;
     if (merge_record(m, seal->published.record, AUTHORITY_USER) ||
         strcmp(seal->published.bundle.pem, seal->own.bundle.pem) != 0)
@@ -108,11 +124,7 @@ static enum rc read_directory(struct step *s, const struct ca_dir *ca, struct se
     AUTO(buf_fini) struct buf text = {0};
     (void)!atomic_file_read(step_printf(s, "%s/" SEALED_CA_FILE, ca->dir), &text, NULL);
     c->sealed = arena_copy(&s->calls.arena, buf_slice(&text));
-    buf_clear(&text);
-    enum rc rc = atomic_file_read_large(ca->record.path, CHAIN_LOG_BYTES_MAX, &text, s->err);
-    if (text.n > (size_t)ca->record.bytes)
-        text.n = (size_t)ca->record.bytes;
-    c->record = arena_copy(&s->calls.arena, buf_slice(&text));
+    enum rc rc = read_record(s, ca, c);
     for (size_t i = 0; i < ca->cas_n && rc == RC_OK; i++)
         rc = sealed_add_file(ca->cas[i].retired ? NULL : ca->dir,
                              step_printf(s, "ca/%s/key.pem", ca->cas[i].id), files, s->err);

@@ -91,7 +91,7 @@ def missing(scratch):
     files = "/home/ann/.config/moat"
     Web(scratch, "--endpoints=https://127.0.0.1:2379", f"--cacert={files}/servers.pem",
         f"--cert={files}/cert.pem", f"--key={files}/key.pem").shows("", "attendant is not running")
-    cluster.attend()
+    cluster.start("moat pki attend --dir ca")
     wait_for(lambda: not findings(cluster), WAIT_S, "no finding")
 
 

@@ -1,7 +1,9 @@
 foreach name : [
+  'sealed',
 ]
   test(folder / name,
     executable('test_' + name, name + '.c',
-      dependencies: [folders['pki/trust'], cmocka]),
+      c_args: '-DSAMPLE="@0@/sample"'.format(meson.current_source_dir()),
+      dependencies: [folders['pki/trust'], folders['pki/ca'], cmocka]),
     kwargs: tap)
 endforeach
