@@ -61,7 +61,7 @@ static void sniff_timeout(struct http_conn *c)
 /* A client that has begun a request gets an error in its own protocol. */
 static void sniff_shutdown(struct http_conn *c)
 {
-    if (c->sniffed_count == 0)
+    if (c->sniffed_count == 0 && !c->draining)
         http_conn_finish(c);
 }
 
