@@ -144,3 +144,14 @@ def upgrade(scratch):
         for host in LOOPBACK:
             wait_for(lambda host=host, port=port: put(grpcio, host, port=port).returncode == 0, WAIT_S,
                      f"a put by grpcio at {host}:{port}")
+
+
+@test("grpcio connects through the names of init --san and pki names")
+def shared_names(scratch):
+    cluster = machine(scratch).form(1, f"--address {ADDRESS} --san etcd-1.test")
+    cluster.lab.write("/etc/hosts", f"{ADDRESS} lb.test\n", mode="a")
+    done = put(grpcio, "etcd-1.test", ".config/moat")
+    same(done.returncode, 0, done.stdout)
+    check(put(grpcio, "lb.test", ".config/moat").returncode != 0, "the name was not added yet")
+    cluster.sh("moat pki names --san lb.test")
+    wait_for(lambda: put(grpcio, "lb.test", ".config/moat").returncode == 0, WAIT_S, "a put at lb.test")
