@@ -86,6 +86,9 @@ The server stores accepted lists, so changing or deleting the keys does not undo
 *tls.crl\_updated* and the metric *moat\_tls\_crl\_number* show the lists in use, and *tls.crl\_ignored* reports
 a rejected value.
 
+Newer CAs and issuers from /\_moat/ replace the files in the *--pki* directory; the events are *pki.updated* and
+*pki.not\_updated*. *moat\_ca\_attended* is 0 while an expected attendant is missing.
+
 A member knows only the lists that it has read, so give ordinary users no write permission below /\_moat/.
 See "Invitations" in SECURITY.md.
 

@@ -127,7 +127,7 @@ def drained(scratch):
     wire = h2.Wire("10.77.0.1:2379", preface=False)
     wire.socket = old.wrap_socket(wire.socket, server_hostname="10.77.0.1")
     wire.send(h2.PREFACE + h2.frame(h2.SETTINGS, 0, 0))
-    wire.settle().send(h2.request(1, b"/etcdserverpb.Watch/Watch", flags=0))
+    wire.settle().send(h2.request(1, "/etcdserverpb.Watch/Watch", flags=0))
     pool = concurrent.futures.ThreadPoolExecutor(6)
     writers = [pool.submit(write_until, stop, m, m.connect(old)) for m in cluster.members * 2]
     try:
