@@ -7,7 +7,7 @@
 #include "pki/ca/names.h"
 #include "setup/invite/inner.h"
 
-static bool has_host(struct texts hosts, const char *host)
+bool issuers_has_host(struct texts hosts, const char *host)
 {
     for (size_t i = 0; i < hosts.n; i++)
         if (ip_is_same_host(hosts.v[i], host))
@@ -24,8 +24,7 @@ static enum rc read_names(const char *dir, struct arena *arena, struct texts *ou
     return rc;
 }
 
-/* Returns false unless i is an issuer that members accept. */
-static bool read_issuer(const struct ca_dir *ca, const struct issued *i, struct pki_template *out)
+bool issuers_read(const struct ca_dir *ca, const struct issued *i, struct pki_template *out)
 {
     const struct ca *by = ca_issuer_of(ca, i);
     return by->role == CA_ROLE_MEMBERS && !by->retired && ca_is_valid(ca, i) &&
@@ -49,7 +48,7 @@ enum rc issuers_check_names(struct texts names, const char *peer_host, struct er
                                ? "use one DNS name or IP address, not a wildcard"
                                : names_host_hint(name));
     }
-    if (!has_host(names, peer_host))
+    if (!issuers_has_host(names, peer_host))
         return RC_OK;
     return err_set(err, RC_INVALID,
                    "%s is a member's peer host, so the other members must not have that name: "
@@ -64,7 +63,7 @@ enum rc issuers_require_names(const char *dir, struct texts names, struct err *e
     struct texts stored;
     enum rc rc = read_names(dir, &arena, &stored, err);
     for (size_t i = 0; i < names.n && rc == RC_OK; i++)
-        if (!has_host(stored, names.v[i]))
+        if (!issuers_has_host(stored, names.v[i]))
             rc = err_set(err, RC_INVALID,
                          "the cluster was already created without the name %s. Omit that --san, "
                          "and then run: moat pki names --san %s",
@@ -79,7 +78,7 @@ enum rc issuers_check_peer_url(const struct ca_dir *ca, const char *url, struct 
     enum rc rc = grant_parse_url(url, &peer, err);
     for (size_t k = 0; k < ca->issued.n && rc == RC_OK; k++) {
         AUTO(pki_template_fini) struct pki_template t = {0};
-        (void)read_issuer(ca, &ca->issued.v[k], &t);
+        (void)issuers_read(ca, &ca->issued.v[k], &t);
         for (size_t i = 0; i < t.names.n; i++)
             if (ip_is_same_host(t.names.v[i].text, peer.name))
                 return err_set(err, RC_INVALID,
@@ -87,34 +86,6 @@ enum rc issuers_check_peer_url(const struct ca_dir *ca, const char *url, struct 
                                "cannot identify one member: choose another --address. A removed "
                                "name is free again after `moat pki rotate-ca`",
                                peer.name);
-    }
-    return rc;
-}
-
-/* An issuer's first host also counts, because the member may be moving there. */
-static enum rc check_members(struct step *s, const struct ca_dir *ca, struct texts names)
-{
-    enum rc rc = issuers_check_names(names, "", s->err);
-    for (size_t k = 0; k < s->members.members_n; k++) {
-        const struct pb_member *m = &s->members.members[k];
-        struct address peer;
-        for (size_t i = 0; i < m->peer_urls_n && rc == RC_OK; i++)
-            if (grant_parse_url(arena_string(&s->calls.arena, m->peer_urls[i]), &peer, NULL) ==
-                RC_OK)
-                rc = issuers_check_names(names, peer.name, s->err);
-    }
-    for (size_t k = 0; k < ca->issued.n && rc == RC_OK; k++) {
-        AUTO(pki_template_fini) struct pki_template t = {0};
-        AUTO(pki_list_fini) struct pki_list hosts = {0};
-        const struct issued *i = &ca->issued.v[k];
-        if (i->replaced || !read_issuer(ca, i, &t))
-            continue;
-        if (ca_issuer_of(ca, i) != ca_signer(ca, CA_ROLE_MEMBERS))
-            return err_set(s->err, RC_INVALID,
-                           "the CA of %s is being rotated: repeat the command after the rotation",
-                           i->name);
-        pki_member_hosts(&t, &hosts);
-        rc = hosts.n > 0 ? issuers_check_names(names, hosts.v[0].text, s->err) : RC_OK;
     }
     return rc;
 }
@@ -161,64 +132,13 @@ enum rc issuers_update(struct ca_dir *ca, bool *changed, struct err *err)
     enum rc rc = read_names(ca->dir, &arena, &names, err);
     for (size_t k = 0; k < ca->issued.n && rc == RC_OK; k++) {
         AUTO(pki_template_fini) struct pki_template t = {0};
-        if (ca->issued.v[k].replaced || !read_issuer(ca, &ca->issued.v[k], &t))
+        if (ca->issued.v[k].replaced || !issuers_read(ca, &ca->issued.v[k], &t))
             continue;
         bool same = t.names.n == names.n;
         for (size_t i = 0; i < t.names.n; i++)
-            same = same && has_host(names, t.names.v[i].text);
+            same = same && issuers_has_host(names, t.names.v[i].text);
         *changed = *changed || !same;
         rc = same ? RC_OK : issuers_reissue(ca, &ca->issued.v[k++], err);
     }
     return rc;
-}
-
-/* ---- Changing the names ---- */
-
-static void keep_names(struct step *s, struct texts from, struct names_change *c)
-{
-    for (size_t i = 0; i < from.n; i++)
-        if (!has_host(c->remove, from.v[i]) && !has_host(c->names, from.v[i]))
-            texts_add(&c->names, &s->a->kept, from.v[i]);
-}
-
-static enum rc store_names(struct step *s, struct ca_dir *ca, struct names_change *c)
-{
-    for (size_t i = 0; i < c->add.n; i++)
-        if (has_host(c->remove, c->add.v[i]))
-            return err_set(s->err, RC_INVALID, "--san and --remove have the same name: omit one");
-    enum rc rc = cluster_file_read(ca->dir, &s->calls.arena, &s->cluster, s->err);
-    if (rc != RC_OK)
-        return rc;
-    keep_names(s, s->cluster.names, c);
-    keep_names(s, c->add, c);
-    rc = check_members(s, ca, c->names);
-    if (rc != RC_OK)
-        return rc;
-    s->cluster.names = c->names;
-    return cluster_file_write(ca, &s->cluster, s->err);
-}
-
-enum rc issuers_change_names(struct step *s, struct names_change *c)
-{
-    struct ca_dir ca;
-    if (c->add.n + c->remove.n == 0) {
-        keep_names(s, s->cluster.names, c);
-        return RC_OK;
-    }
-    enum rc rc = step_open_ca(s, &ca);
-    if (rc == RC_OK)
-        rc = store_names(s, &ca, c);
-    if (rc == RC_OK)
-        rc = issuers_update(&ca, &c->changed, s->err);
-    rc = step_close_ca(s, &ca, rc);
-    return rc == RC_OK ? publish_all(s) : rc;
-}
-
-enum rc attendant_change_names(struct attendant *a, struct names_change *c, struct err *err)
-{
-    struct step s;
-    enum rc rc = step_begin(&s, a, err);
-    if (rc == RC_OK && c->add.n + c->remove.n > 0)
-        rc = step_connect(&s);
-    return step_end(&s, rc == RC_OK ? issuers_change_names(&s, c) : rc);
 }

@@ -27,6 +27,10 @@ MUST_USE enum rc attendant_change_names(struct attendant *a, struct names_change
 /* The same within a step that has connected (setup/invite/inner.h). */
 MUST_USE enum rc issuers_change_names(struct step *s, struct names_change *c);
 
+bool issuers_has_host(struct texts hosts, const char *host); /* in any spelling */
+/* Parse i into out, which must be {0}. Returns false unless i is an issuer that members accept. */
+bool issuers_read(const struct ca_dir *ca, const struct issued *i, struct pki_template *out);
+
 /* Return RC_INVALID if a name is malformed, or is this peer host. */
 MUST_USE enum rc issuers_check_names(struct texts names, const char *peer_host, struct err *err);
 /* Return RC_INVALID if a cluster's CA directory lacks one of the names. */

@@ -3,6 +3,7 @@ lib = static_library(folder.underscorify(), files(
   'admit.c',
   'attendant.c',
   'authority.c',
+  'change_names.c',
   'custody.c',
   'grant.c',
   'greeting.c',

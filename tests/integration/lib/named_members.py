@@ -20,6 +20,8 @@ def context(directory="a/client"):
 
 
 class Member(Logged):
+    """One member, as its files and its client port show it."""
+
     def __init__(self, name):
         number = "abc".index(name) + 1
         self.dir = HOME / name
@@ -55,6 +57,8 @@ class Member(Logged):
 
 
 class Named(Local):
+    """The member a has the CA."""
+
     def __init__(self, scratch):
         super().__init__(scratch)
         self.members = [Member(name) for name in "abc"]
