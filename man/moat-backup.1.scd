@@ -8,7 +8,7 @@ moat-backup - back up a cluster continuously to S3 or a directory, and restore a
 
 *moat backup init* _URL_ [*--key* _FILE_] [*--recipient* _KEY_]... [*--plaintext*] [_options_]++
 *moat backup run* [*--every* _DURATION_] [*--base-every* _DURATION_] [*--keep* _DURATION_] [*--no-prune*] [*--once*]++
-*moat backup status* [*--max-age* _DURATION_] [*--verify*]++
+*moat backup status* [*--max-age* _DURATION_] [*--verify*] [*--wait* _DURATION_]++
 *moat backup log* *--key* _FILE_ [*--prefix* _PREFIX_] [*--since* _TIME_] [*--until* _TIME_] [*--values*]++
 *moat backup restore* *--key* _FILE_ [*--revision* _N_ | *--time* _TIME_] *--out* _FILE_ | *--data-dir* _DIR_++
 *moat backup restore* *--key* _FILE_ [*--revision* _N_ | *--time* _TIME_] *--prefix* _PREFIX_ *--to-cluster*++
@@ -210,6 +210,9 @@ older logs, but altered ones only with *--verify*. These findings give status 1:
 
 *--max-age* _DURATION_
 	The default is *every* plus 5 minutes; *0* accepts any age. With *run --once*, choose more than the timer's interval.
+
+*--wait* _DURATION_
+	Wait this long for the first snapshot.
 
 *--verify*
 	Read and verify all objects.

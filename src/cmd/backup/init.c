@@ -11,6 +11,8 @@
 #include "core/os/disk.h"
 #include "core/text/json_write.h"
 #include "core/text/shell_quote.h"
+#include "pki/trust/bundle.h"
+#include "setup/profile/places.h"
 #include "setup/profile/profile.h"
 
 #include <stdio.h>
@@ -87,6 +89,26 @@ static int read_recipients(struct init *in)
     return 0;
 }
 
+/* The holder of such a backup's key could open the sealed CA in it. A bare key has no comment that
+ * shows its purpose, but an enrolled machine knows the recovery key's public half. */
+static int refuse_recovery_key(const struct init *in)
+{
+    AUTO(arena_fini) struct arena arena = {0};
+    AUTO(mem_free_at) char *usual = places_client_dir();
+    const struct backup_config *c = &in->s.config;
+    const char *dir = *c->cluster.client_dir ? c->cluster.client_dir : usual;
+    struct trust_bundle pin;
+    if (!dir || trust_read(dir, &arena, &pin, NULL) != RC_OK || !pin.pem)
+        return 0;
+    const char *flag = backup_keys_has_recipient(&in->extra, &pin.recipient) ? "--recipient" : NULL;
+    for (size_t i = 0; i < c->keys.identities_n; i++)
+        if (memcmp(&c->keys.identities[i].recipient, &pin.recipient, sizeof(pin.recipient)) == 0)
+            flag = "--key";
+    if (!flag)
+        return 0;
+    return backup_fail(BACKUP_EXIT_UNKNOWN, "%s is the cluster's recovery key, and one key must not open both the backup and the CA; remove that flag", flag);
+}
+
 static bool names_descriptor(const char *path)
 {
     return strcmp(path, "/dev/stdin") == 0 ||
@@ -152,6 +174,8 @@ static int read_command_line(struct init *in, const struct cli *cli)
         status = refuse_pipes(&in->s.config);
     if (status == 0)
         status = read_recipients(in);
+    if (status == 0)
+        status = refuse_recovery_key(in);
     return status == 0 ? choose_paths(in) : status;
 }
 

@@ -6,9 +6,12 @@
 #include "core/env/env.h"
 #include "core/os/clock.h"
 
+#include <unistd.h>
+
 /* Without --verify, status stays cheap enough for a monitoring system to run it often. */
 #define STATUS_OBJECTS_MAX 1000u
 #define STATUS_BYTES_MAX   (64u << 20)
+#define WAIT_POLL_US 500000
 #define LISTINGS_MAX       5
 #define STATUS_GRACE_MS    300000 /* the default --max-age exceeds --every by this much */
 
@@ -22,6 +25,7 @@ const struct flag backup_status_flags[] = {
     {"max-age", FLAG_DURATION, NULL,
      "fail if the backup is older; 0 for no limit (default: the writer's --every plus 5m)"},
     {"verify", FLAG_BOOL, NULL, "read and verify all objects, and not only the newest"},
+    {"wait", FLAG_DURATION, NULL, "wait this long for the first snapshot"},
     BACKUP_FLAG_WRITE_OUT,
 };
 
@@ -99,10 +103,15 @@ int moat_backup_status(struct cli *cli)
     int status = backup_open(&i.session, cli, BACKUP_VERIFIES);
     if (status != 0)
         return status;
-    /* The age is measured to the start of the listing, because --verify can take hours. */
-    report.now_ms = os_clock_wall_ms();
-    if (inspect(&i, flag_bool(&cli->flags, "verify"), &summary, &report.unread, &err) != RC_OK)
-        return backup_fail(BACKUP_EXIT_UNKNOWN, "%s", err.text);
+    int64_t until_ms = os_clock_wall_ms() + flag_duration(&cli->flags, "wait") / (int64_t)NS_PER_MS;
+    for (;; usleep(WAIT_POLL_US)) {
+        /* The age is measured to the start of the listing, because --verify can take hours. */
+        report.now_ms = os_clock_wall_ms();
+        if (inspect(&i, flag_bool(&cli->flags, "verify"), &summary, &report.unread, &err) != RC_OK)
+            return backup_fail(BACKUP_EXIT_UNKNOWN, "%s", err.text);
+        if (summary.revision > 0 || report.now_ms >= until_ms)
+            break;
+    }
     report.catalog = i.catalog;
     report.max_age_ms = i.session.config.every_ms + STATUS_GRACE_MS;
     if (limited)

@@ -5,7 +5,7 @@
 #include "core/cli/cli.h"
 
 extern const char backup_status_about[];
-extern const struct flag backup_status_flags[3];
+extern const struct flag backup_status_flags[4];
 int moat_backup_status(struct cli *cli);
 
 #endif
