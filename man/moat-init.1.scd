@@ -85,6 +85,17 @@ the next command to run.
 	must have authentication disabled. Its clients need certificates afterwards, and v2 keys are no longer
 	served.
 
+*--restore* _URL_|_SNAPSHOT_
+	Restore the data with a raised revision, and revoke all former members. The CA is the backup's newest verified
+	copy, even for older data; it needs *--recovery-key*. Revocations in an existing CA directory are kept. For a backup
+	from before *moat pki seal*, name a copy of the CA with *--ca-dir*. The command refuses while the former cluster has a leader.
+
+*--new-ca*
+	Restore with a new CA, for a test copy or without the recovery key. Clients must enrol again.
+
+*--key*, *--revision*, *--time*, *--timeline*, *--older-metadata*, *--scratch-dir*, *--s3-endpoint*, *--s3-region*, *--s3-profile*, *--s3-path-style*, *--s3-cacert*, *--s3-credential-command*
+	As in *moat-backup*(1).
+
 *--valid* _TIME_
 	How long the tokens are valid. The default is 1h. After that, repeat the command for new tokens.
 

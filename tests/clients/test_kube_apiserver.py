@@ -80,7 +80,8 @@ def from_a_bucket(scratch):
     scratch.not_on("etcd-3.7", "is not what the how-to is about")
     site = Site(scratch, *backup_howto.MEMBERS)
     backup_howto.create_cluster(site)
-    backup_howto.start_backup(site.shell, buckets.Mock(scratch))
+    bucket = buckets.Mock(scratch)
+    backup_howto.start_backup(site.shell, bucket)
     token, = tokens_in(site.sh("etcd-1", "moat invite --no-wait --user kube --root"))
     site.shell.sh(f"moat join --dir kube {token} && {MAKE_FILES}")
     server = start_apiserver(site)
@@ -91,7 +92,7 @@ def from_a_bucket(scratch):
     seen = int(create("lost")["metadata"]["resourceVersion"])  # an informer would resume from here
     server.kill()
 
-    site.shell.follow(backup_howto.PAGE, "Restore")
+    backup_howto.restore(site, bucket)
     start_apiserver(site)
     same(request("GET", MAPS)[1]["items"], [{k: kept[k] for k in ("metadata", "data")}])
     _, event = request("GET", f"{MAPS}?watch=1&resourceVersion={seen}&timeoutSeconds=10")

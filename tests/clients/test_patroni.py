@@ -541,7 +541,7 @@ def from_a_bucket(scratch):
             same(two.sql("create table t as select 1 as n"), "SELECT 1")  # only the new primary has it
             site.on(site.names, "kill -KILL $(cat /run/host/moat.pid) && rm -r /var/lib/moat/moat")
 
-    restored = re.search(r"starts at revision (\d+)", site.shell.follow(backup_howto.PAGE, "Restore"))[1]
+    restored = re.search(r"starts at revision (\d+)", backup_howto.restore(site, bucket))[1]
     leader = "moat ctl get /service/test/leader --print-value-only"
     same(site.shell.sh(f"{leader} --rev {restored}"), "one\n")
     backup_howto.follow(site.shell, blocks(backup_howto.PAGE, "Patroni"), {"SCOPE=main": "SCOPE=test"})

@@ -20,13 +20,12 @@ writer()
     on a timeout 120 moat init --members 1
     on a moat ctl put greeting hello
     for account in moat-backup moat-backup-drill; do
-        on a moat invite --no-wait --user backup --read '*' --may snapshot >"$work/invitation"
-        sed -n 's/^ *moat join \(moat1\.[^ ]*\).*/\1/p' "$work/invitation" | head -n 1 |
+        on a moat invite --no-wait --user backup --read '*' --may snapshot |
             on a timeout 120 moat join - --owner $account
     done
     on a moat backup init /var/backups/moat/etcd --config /etc/moat/backup.yaml
     on a systemctl enable --now moat-backup moat-backup-drill.timer
-    soon on a moat backup status
+    on a moat backup status --wait 2m
 }
 
 drill()

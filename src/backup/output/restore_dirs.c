@@ -226,12 +226,17 @@ static void each_key(const void *image, bool (*fn)(void *arg, struct slice key, 
     backup_image_keys(image, fn, arg);
 }
 
+struct import_keys restore_dirs_keys(const struct backup_image *image)
+{
+    return (struct import_keys){each_key, image, backup_image_facts(image)->size};
+}
+
 enum rc restore_dirs_write(const struct restore_dirs *d, struct backup_reader *reader,
                            struct backup_image *image, uint64_t bump, struct err *err)
 {
     struct writing w = {.dirs = d, .reader = reader};
     struct bbolt snapshot;
-    const struct import_keys keys = {each_key, image, backup_image_facts(image)->size};
+    const struct import_keys keys = restore_dirs_keys(image);
     const struct restore_options opt = {
         .snapshot = &snapshot,
         .import = {.bump_revision = bump, .keys = keys, .progress = on_import, .arg = &w}};

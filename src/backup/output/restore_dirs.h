@@ -4,6 +4,7 @@
 #define MOAT_BACKUP_OUTPUT_RESTORE_DIRS_H
 
 #include "backup/restore/image.h"
+#include "db/snapshot/import.h"
 #include "etcd/conf/conf.h"
 
 #define RESTORE_MEMBER_WORDS_MAX 6
@@ -34,6 +35,8 @@ struct restore_dirs { /* {0} is empty */
  * a directory is in use. Call restore_dirs_fini in either case. */
 MUST_USE enum rc restore_dirs_plan(struct restore_dirs *d, const struct restore_dirs_options *opt,
                                    struct err *err);
+/* Return the keys that backup_image_map_without_keys omits. */
+struct import_keys restore_dirs_keys(const struct backup_image *image);
 /* Create the directories. If bump is not 0, it is added to the revision, which is then marked
  * compacted. After a failure, SIGINT or SIGTERM, none of the directories remains. */
 MUST_USE enum rc restore_dirs_write(const struct restore_dirs *d, struct backup_reader *reader,

@@ -93,7 +93,7 @@ static enum rc list_base(struct backup_changes *l, struct backup_timeline *t,
     }
     l->untimed = l->since_ms != INT64_MIN ? base : NULL;
     if (load_base(l, t, base, &image) == RC_OK && image) {
-        l->compacted = backup_image_facts(image)->compact_revision;
+        l->compacted = l->lists_compacted ? 0 : backup_image_facts(image)->compact_revision;
         backup_image_keys(image, show_row, l);
     }
     backup_image_free(image);

@@ -9,8 +9,9 @@ struct backup_changes {
     /* Set by the caller, and borrowed. All other fields begin as zero. */
     struct backup_reader *reader;
     struct slice prefix;
-    int64_t since_ms; /* INT64_MIN for no limit */
-    int64_t until_ms; /* INT64_MAX for no limit */
+    bool lists_compacted; /* also list the keys that the oldest base has from before a compaction */
+    int64_t since_ms;     /* INT64_MIN for no limit */
+    int64_t until_ms;     /* INT64_MAX for no limit */
     /* time_ms is 0 if it is unknown. The event is valid only during the call. */
     void (*change)(void *arg, int64_t revision, int64_t time_ms, const struct backup_event *e);
     /* Explains changes that are left out or have no times. `kind` is "note: " or "warning: ". */

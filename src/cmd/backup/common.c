@@ -9,6 +9,7 @@
 #include "core/base/text.h"
 #include "core/cli/environment.h"
 #include "core/text/shell_quote.h"
+#include "setup/node/output.h"
 
 #include <stdio.h>
 
@@ -21,6 +22,10 @@ int backup_fail(int status, const char *fmt, ...)
     va_start(args, fmt);
     cli_print_escaped(BACKUP_ERROR_PREFIX, fmt, args);
     va_end(args);
+    va_start(args, fmt);
+    AUTO(mem_free_at) char *text = mem_vprintf(fmt, args);
+    va_end(args);
+    output_failure(text, (struct slice){0}); /* for `moat init --restore -w json` */
     return status;
 }
 

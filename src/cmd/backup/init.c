@@ -106,7 +106,10 @@ static int refuse_recovery_key(const struct init *in)
             flag = "--key";
     if (!flag)
         return 0;
-    return backup_fail(BACKUP_EXIT_UNKNOWN, "%s is the cluster's recovery key, and one key must not open both the backup and the CA; remove that flag", flag);
+    return backup_fail(BACKUP_EXIT_UNKNOWN,
+                       "%s is the cluster's recovery key, and one key must not open both the "
+                       "backup and the CA; remove that flag",
+                       flag);
 }
 
 static bool names_descriptor(const char *path)

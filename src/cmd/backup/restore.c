@@ -1,6 +1,7 @@
 #include "cmd/backup/restore.h"
 
 #include "backup/output/restore_file.h"
+#include "cmd/backup/flags.h"
 #include "cmd/backup/reading.h"
 #include "cmd/backup/restore_report.h"
 #include "cmd/backup/status_report.h"
@@ -13,8 +14,6 @@
 
 #include <inttypes.h>
 #include <stdlib.h>
-
-#define BUMP_STEP INT64_C(1000000000) /* the amount that etcd's documentation suggests */
 
 const char backup_restore_about[] =
     "Restore the newest revision, or the one that --revision or --time selects.\n"
@@ -32,10 +31,7 @@ const char backup_restore_about[] =
     "  moat backup restore --key restore.key --revision 90411 --prefix /service/ --to-cluster";
 
 const struct flag backup_restore_flags[] = {
-    {"revision", FLAG_INT, NULL, "restore this revision (default: the newest)"},
-    {"time", FLAG_STRING, NULL,
-     "restore the last revision at this time (UTC unless it has a zone), or this long ago"},
-    {"timeline", FLAG_STRING, NULL, "restore from this timeline (default: the newest)"},
+    BACKUP_REVISION_FLAGS,
     {"out", FLAG_STRING, NULL, "write a snapshot to this new file; - is standard output"},
     {"compact", FLAG_BOOL, NULL, "leave out the history before the restored revision"},
     {"data-dir", FLAG_STRING, NULL, "create this data directory, or one below it for each member"},
@@ -57,8 +53,6 @@ const struct flag backup_restore_flags[] = {
     {"values", FLAG_BOOL, NULL, "with --to-cluster: show the values, and not only their sizes"},
     {"grant-leases", FLAG_BOOL, NULL,
      "with --to-cluster: grant ended leases again instead of skipping their keys"},
-    {"older-metadata", FLAG_BOOL, NULL,
-     "use older users, roles and leases if the revision's copy is missing or damaged"},
     {"scratch-dir", FLAG_STRING, NULL,
      "directory for temporary files (default: beside the output)"},
     BACKUP_FLAG_WRITE_OUT,
@@ -76,6 +70,8 @@ struct restore {
     struct backup_image_options options;
     struct backup_image *image;
     uint64_t bump;
+    char *url;       /* of `moat init --restore`, or NULL */
+    struct cli init; /* that command line, with the URL as its argument */
 };
 
 /* ---- The command line ---- */
@@ -102,6 +98,19 @@ static const struct {
 
 static const char *const nonempty_flags[] = {"out", "data-dir", "time", "timeline", "scratch-dir"};
 
+int backup_restore_check_request(const struct cli *cli)
+{
+    const struct flag_values *f = &cli->flags;
+    for (size_t i = 0; i < ARRAY_LEN(nonempty_flags); i++)
+        if (flag_changed(f, nonempty_flags[i]) && !*flag_string(f, nonempty_flags[i]))
+            return cli_usage_error(cli, "--%s is empty", nonempty_flags[i]);
+    if (flag_changed(f, "revision") && flag_changed(f, "time"))
+        return cli_usage_error(cli, "give either --revision or --time, not both");
+    if (flag_changed(f, "revision") && flag_int(f, "revision") < 1)
+        return cli_usage_error(cli, "--revision must be at least 1");
+    return 0;
+}
+
 static int check_flags(const struct cli *cli)
 {
     const struct flag_values *f = &cli->flags;
@@ -113,13 +122,9 @@ static int check_flags(const struct cli *cli)
         if (flag_changed(f, dependent_flags[i].flag) && !flag_changed(f, dependent_flags[i].needs))
             return cli_usage_error(cli, "--%s can only be used with --%s", dependent_flags[i].flag,
                                    dependent_flags[i].needs);
-    for (size_t i = 0; i < ARRAY_LEN(nonempty_flags); i++)
-        if (flag_changed(f, nonempty_flags[i]) && !*flag_string(f, nonempty_flags[i]))
-            return cli_usage_error(cli, "--%s is empty", nonempty_flags[i]);
-    if (flag_changed(f, "revision") && flag_changed(f, "time"))
-        return cli_usage_error(cli, "give either --revision or --time, not both");
-    if (flag_changed(f, "revision") && flag_int(f, "revision") < 1)
-        return cli_usage_error(cli, "--revision must be at least 1");
+    int status = backup_restore_check_request(cli);
+    if (status != 0)
+        return status;
     if (flag_changed(f, "bump-revision") && flag_changed(f, "mark-compacted") &&
         (flag_uint(f, "bump-revision") > 0) != flag_bool(f, "mark-compacted"))
         return cli_usage_error(cli, "--mark-compacted must be set if and only if --bump-revision "
@@ -224,8 +229,8 @@ static void append_flag(struct buf *out, const struct flag_value *v)
  * because the changes differ. --config and --s3-* are in session.flags. */
 static bool is_repeated(const char *flag)
 {
-    static const char *const omitted[] = {"revision", "time",     "timeline",      "yes",
-                                          "config",   "password", "auth-jwt-token"};
+    static const char *const omitted[] = {"revision", "time",     "timeline",       "yes",
+                                          "config",   "password", "auth-jwt-token", "restore"};
     for (size_t i = 0; i < ARRAY_LEN(omitted); i++)
         if (strcmp(flag, omitted[i]) == 0)
             return false;
@@ -238,7 +243,8 @@ static void suggest(const struct restore *r, const char *lead, const char *timel
 {
     const struct flag_values *f = &r->cli->flags;
     struct buf out = {0};
-    buf_printf(&out, "%s:\n  moat backup restore%s", lead, r->session.flags);
+    buf_printf(&out, "%s:\n  moat %s%s", lead, r->url ? "init --restore" : "backup restore",
+               r->session.flags);
     for (size_t i = 0; i < f->n; i++)
         if (f->v[i].changed && is_repeated(f->v[i].flag->name))
             append_flag(&out, &f->v[i]);
@@ -263,7 +269,7 @@ static int fail_with_loss(struct restore *r, const struct err *err,
 /* ---- The revision of the new cluster ---- */
 
 /* Clients may have seen any revision of any timeline, and some that the backup lacks. The amount is
- * a multiple of BUMP_STEP, so that it rarely depends on the time of the restore. */
+ * a multiple of REBUILD_BUMP, so that it rarely depends on the time of the restore. */
 static enum rc default_bump(struct restore *r, uint64_t *out, struct err *err)
 {
     struct backup_summary summary;
@@ -276,7 +282,7 @@ static enum rc default_bump(struct restore *r, uint64_t *out, struct err *err)
             newest = summary.timelines[i].newest.name.last;
     backup_summary_fini(&summary);
     uint64_t ahead = (uint64_t)(newest - r->options.target.revision);
-    *out = ((ahead + BUMP_STEP / 2) / BUMP_STEP + 1) * BUMP_STEP;
+    *out = ((ahead + REBUILD_BUMP / 2) / REBUILD_BUMP + 1) * REBUILD_BUMP;
     return RC_OK;
 }
 
@@ -289,7 +295,7 @@ static enum rc choose_bump(struct restore *r, struct err *err)
         return RC_OK;
     enum rc rc = default_bump(r, &r->bump, err);
     /* The higher revisions may be those of the new cluster, which the other members have formed. */
-    if (rc == RC_OK && r->dirs.partial && r->bump != BUMP_STEP)
+    if (rc == RC_OK && r->dirs.partial && r->bump != REBUILD_BUMP)
         return err_set(err, RC_INVALID,
                        "the backup has revisions of a cluster that was already restored, so "
                        "--bump-revision is needed. Every member must use the same amount: use the "
@@ -344,9 +350,9 @@ static int load(struct restore *r)
     if (rc == RC_OK && r->options.target.loss.rc != RC_OK)
         return refuse_after_loss(r);
     if (rc == RC_OK)
-        rc = choose_bump(r, &err);
+        rc = r->url ? default_bump(r, &r->bump, &err) : choose_bump(r, &err);
     /* The history of a whole day could exceed the quota before the server has compacted it. */
-    if (flag_bool(f, "compact") || (r->dirs.n > 0 && r->bump > 0))
+    if (r->url || flag_bool(f, "compact") || (r->dirs.n > 0 && r->bump > 0))
         r->options.compact = r->options.target.revision;
     r->options.older_meta = flag_bool(f, "older-metadata") || r->to_cluster;
     if (rc == RC_OK)
@@ -380,6 +386,16 @@ static int write_output(struct restore *r)
     return 0;
 }
 
+static void restore_fini(struct restore *r)
+{
+    backup_image_free(r->image);
+    backup_reading_close(&r->reading);
+    backup_close(&r->session);
+    restore_dirs_fini(&r->dirs);
+    free(r->scratch_dir);
+    free(r->url);
+}
+
 int moat_backup_restore(struct cli *cli)
 {
     struct restore r = {.cli = cli};
@@ -396,10 +412,37 @@ int moat_backup_restore(struct cli *cli)
         status = load(&r);
     if (status == 0)
         status = r.to_cluster ? backup_restore_to_cluster(&r.session, r.image) : write_output(&r);
-    backup_image_free(r.image);
-    backup_reading_close(&r.reading);
-    backup_close(&r.session);
-    restore_dirs_fini(&r.dirs);
-    free(r.scratch_dir);
+    restore_fini(&r);
     return status;
+}
+
+/* ---- For `moat init --restore` ---- */
+
+enum rc backup_restore_open(const struct cli *cli, struct rebuild_backup *out, struct err *err)
+{
+    struct restore *r = mem_calloc(1, sizeof(*r));
+    const char *scratch_dir = flag_given(&cli->flags, "scratch-dir");
+    *r = (struct restore){.cli = &r->init,
+                          .init = *cli,
+                          .url = mem_strdup(flag_string(&cli->flags, "restore")),
+                          .scratch_dir = scratch_dir ? mem_strdup(scratch_dir) : NULL};
+    r->init.args = (struct flag_args){&r->url, 1};
+    out->handle = r;
+    if (read_request(r) != 0 || backup_open(&r->session, r->cli, BACKUP_DECRYPTS) != 0 ||
+        check_outside_backup(r) != 0)
+        return err_set(err, RC_INVALID,
+                       "cannot open the backup with this key and these options, for the reason "
+                       "that is printed above");
+    if (load(r) != 0)
+        return err_set(err, RC_NOT_FOUND,
+                       "cannot restore that revision, for the reason that is printed above");
+    *out = (struct rebuild_backup){&r->reading.reader, r->options.target.timeline, r->image,
+                                   r->bump, r};
+    return RC_OK;
+}
+
+void backup_restore_close(void *handle)
+{
+    restore_fini(handle);
+    free(handle);
 }

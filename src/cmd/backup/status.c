@@ -11,7 +11,7 @@
 /* Without --verify, status stays cheap enough for a monitoring system to run it often. */
 #define STATUS_OBJECTS_MAX 1000u
 #define STATUS_BYTES_MAX   (64u << 20)
-#define WAIT_POLL_US 500000
+#define WAIT_POLL_US       500000
 #define LISTINGS_MAX       5
 #define STATUS_GRACE_MS    300000 /* the default --max-age exceeds --every by this much */
 

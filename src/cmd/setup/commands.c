@@ -1,5 +1,6 @@
 #include "cmd/setup/commands.h"
 
+#include "cmd/backup/flags.h"
 #include "cmd/common/cmd.h"
 #include "core/base/mem.h"
 
@@ -8,7 +9,9 @@ const char setup_init_about[] =
     "`moat join` command for each other member, and waits until they have joined.\n\n"
     "As root, with a package or the tarball, systemd runs the server. Otherwise it runs until\n"
     "this command is stopped. Repeat the command to continue after an interruption, or to start\n"
-    "the same member again. See moat-init(1).";
+    "the same member again. See moat-init(1).\n\n"
+    "To rebuild a lost cluster for its old clients, with its data and its CA:\n"
+    "  moat init --restore s3://acme/etcd --key restore.key --recovery-key recovery.key";
 
 const char setup_join_about[] =
     "Joins a cluster with a token from `moat init` or `moat invite`; \"-\" reads the token from\n"
@@ -48,6 +51,11 @@ const struct flag setup_init_flags[] = {
     {"passphrase-file", FLAG_STRING, NULL,
      "read that passphrase from this file (- for standard input)"},
     {"recovery-key", FLAG_STRING, NULL, "use or create this key file (default: beside moat.yaml)"},
+    {"restore", FLAG_STRING, NULL, "restore the cluster from this backup's URL or snapshot file"},
+    {"new-ca", FLAG_BOOL, NULL, "with --restore, create a new CA; clients enrol again"},
+    {"scratch-dir", FLAG_STRING, NULL, "with --restore, where to decrypt (default: /var/tmp)"},
+    BACKUP_SOURCE_FLAGS,
+    BACKUP_REVISION_FLAGS,
     {"san", FLAG_STRINGS, NULL, "additional name or IP address of all members, for clients"},
     {"valid", FLAG_DURATION, "1h", "how long the tokens are valid"},
     FORMAT_FLAG,

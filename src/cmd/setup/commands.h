@@ -3,11 +3,11 @@
 #define MOAT_CMD_SETUP_COMMANDS_H
 
 #include "core/cli/cli.h"
-#include "setup/node/setup.h"
+#include "setup/node/init.h"
 
 extern const char setup_init_about[];
 extern const char setup_join_about[];
-extern const struct flag setup_init_flags[19];
+extern const struct flag setup_init_flags[33];
 extern const struct flag setup_join_flags[13];
 extern const char setup_leave_about[];
 extern const struct flag setup_leave_flags[5];
@@ -19,6 +19,10 @@ int setup_usage_error(const struct cli *cli, const char *fmt, ...) PRINTF(2, 3);
 
 /* Return the options that both commands have. The strings belong to `flags`. */
 struct setup_options setup_options_of(const struct flag_values *flags);
+
+/* restore.c: check the flags that belong to --restore, and restore. Both return an exit status. */
+MUST_USE int setup_check_restore(const struct cli *cli);
+int setup_restore(const struct setup *s, struct init_options init);
 
 /* Each returns the exit status. */
 int moat_init(struct cli *cli);

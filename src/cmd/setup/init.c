@@ -37,6 +37,9 @@ int moat_init(struct cli *cli)
         return setup_usage_error(cli, "--members must be between 1 and %d", INIT_MEMBERS_MAX);
     if (valid_s < 1 || valid_s > INVITATION_VALID_S_MAX)
         return setup_usage_error(cli, "--valid must be between 1s and 30d");
+    int status = setup_check_restore(cli);
+    if (status != 0)
+        return status;
     const struct flag_values *f = &cli->flags;
     const struct flag_value *san = flag_strings(f, "san");
     const struct init_options opt = {.ca_dir = flag_string(f, "ca-dir"),
@@ -51,5 +54,6 @@ int moat_init(struct cli *cli)
                                      .no_wait = flag_bool(f, "no-wait"),
                                      .check_no_etcd = empty_store_check_machine,
                                      .read_passphrase = read_passphrase};
-    return init_cluster(&(struct setup){.options = setup_options_of(f), .cli = cli}, &opt);
+    const struct setup s = {.options = setup_options_of(f), .cli = cli};
+    return flag_changed(f, "restore") ? setup_restore(&s, opt) : init_cluster(&s, &opt);
 }

@@ -3,4 +3,5 @@ lib = static_library(folder.underscorify(), files(
   'init.c',
   'join.c',
   'leave.c',
+  'restore.c',
 ), kwargs: folder_options)

@@ -191,6 +191,8 @@ static bool import_auth(void *arg, struct slice key, struct slice value)
         return damaged(im, "a key is unknown");
     if (value.n != (enabled ? 1 : 8))
         return damaged(im, "a value has the wrong length");
+    if (enabled && im->opt->unlocks)
+        return true;
     uint8_t *number = keep(im, 8);
     uint64_t revision = enabled ? 0 : load_u64_big(value.p);
     /* As etcd's start makes it. */
@@ -273,6 +275,8 @@ static enum rc import_bucket(struct import *im, size_t which)
     struct bbolt_bucket bucket;
     im->bucket = buckets[which].name;
     if (im->opt->omits_moat && slice_has_prefix(slice_str(im->bucket), SLICE_LIT("moat_")))
+        return RC_OK;
+    if (im->opt->unlocks && buckets[which].row == import_alarm)
         return RC_OK;
     enum rc rc = bbolt_find(im->file, slice_str(im->bucket), &bucket);
     if (rc == RC_NOT_FOUND && !buckets[which].needed)

@@ -36,6 +36,7 @@ struct import_options {
     /* Ignore the limits and the v2 store, which etcd keeps unused after restoring moat's snapshot.
      */
     bool omits_moat;
+    bool unlocks;     /* omit the alarms, and turn authentication off */
     bool skips_check; /* the caller loads the key space next */
     void *arg;
     void (*progress)(void *arg, uint64_t done, uint64_t bytes); /* may be NULL */

@@ -164,7 +164,7 @@ static enum rc check_same_cluster(const struct ca_dir *ca, const struct authorit
                        "the member %s was revoked by the CA in %s. To add this machine to that "
                        "cluster again, run: moat invite --member --ca-dir %s",
                        opt->name, opt->dir, word);
-    if (own || !authority_exists(opt->dir))
+    if (own || opt->refounded || !authority_exists(opt->dir))
         return RC_OK;
     return err_set(err, RC_EXISTS,
                    "%s is the CA of an existing cluster. To create another cluster, move that "

@@ -24,8 +24,9 @@ struct authority_options {
     const char *peer_url;
     const char *client_url;
     const struct pki_key *issuer_key;
-    const struct pki_key *client_key;    /* the key of the user root */
-    struct texts names;                  /* that all members share (setup/invite/issuers.h) */
+    const struct pki_key *client_key; /* the key of the user root */
+    bool refounded;     /* the directory is an earlier cluster's (setup/invite/refound.h) */
+    struct texts names; /* that all members share (setup/invite/issuers.h) */
     const struct recovery_key *recovery; /* signs the first trust bundle; NULL for none */
 };
 

@@ -19,6 +19,7 @@ lib = static_library(folder.underscorify(), files(
   'reissue.c',
   'request.c',
   'respond.c',
+  'refound.c',
   'review.c',
   'rotation.c',
   'rotation_checks.c',

@@ -144,6 +144,8 @@ static void format(const struct node *n, const char *initial_cluster, struct buf
     buf_append_str(out, "\n# Keep the last hour of key history.\nauto-compaction-retention: 1h\n"
                         "# Reject writes when the database reaches this many bytes. The default is "
                         "2 GiB.\n#quota-backend-bytes: 8589934592\n");
+    if (n->plan.quota_bytes > 0)
+        buf_printf(out, "quota-backend-bytes: %lld\n", (long long)n->plan.quota_bytes);
     buf_printf(out, "# New members and standbys are learners.\nmax-learners: %d\n", LEARNERS_MAX);
     put_log(n, out);
     buf_append_str(out, "\n# These settings matter only if the member has no data. \"existing\" "

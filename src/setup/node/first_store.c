@@ -23,7 +23,7 @@ static const char *staging_dir(struct node *n)
     return setup_text(n->s, "%s/prepared-by-setup", n->places.data);
 }
 
-static enum rc fork_server(struct first_store *f, struct node *n)
+enum rc first_store_fork(struct first_store *f, struct node *n)
 {
     struct setup *s = n->s;
     const struct plan *p = &n->plan;
@@ -34,6 +34,7 @@ static enum rc fork_server(struct first_store *f, struct node *n)
         setup_text(s, "--advertise-client-urls=%s", plan_url(s, p, p->client_port)),
         setup_text(s, "--initial-advertise-peer-urls=%s", peer_url),
         setup_text(s, "--initial-cluster=%s=%s", p->name, peer_url),
+        setup_text(s, "--quota-backend-bytes=%lld", (long long)p->quota_bytes),
         setup_text(s, "--initial-cluster-token=%s", p->cluster_token)};
     enum conf_action action;
     *f = (struct first_store){0};
@@ -130,9 +131,12 @@ enum rc first_store_open(struct first_store *f, struct node *n)
 {
     enum rc rc = n->plan.adopt && n->account.name ? check_owner(n) : RC_OK;
     if (rc == RC_OK)
-        rc = fork_server(f, n);
-    if (rc != RC_OK)
-        return rc;
+        rc = first_store_fork(f, n);
+    return rc == RC_OK ? first_store_start(f, n) : rc;
+}
+
+enum rc first_store_start(struct first_store *f, struct node *n)
+{
     const char *socket_path = f->server.url + strlen("unix://");
     temp_server_start(&f->server);
     while (access(socket_path, F_OK) != 0) {
@@ -146,7 +150,7 @@ enum rc first_store_open(struct first_store *f, struct node *n)
     if (!n->plan.adopt || plan_is_preparing_data(&n->plan))
         return RC_OK;
     AUTO(session_close) struct session c = {0};
-    rc = session_open(&c, f, n);
+    enum rc rc = session_open(&c, f, n);
     return rc == RC_OK ? check_adoptable(&c) : rc;
 }
 

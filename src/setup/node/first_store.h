@@ -16,6 +16,9 @@ struct first_store {
 /* Start the temporary server. For data that is to be adopted, check that it can be. Call this
  * before the CA's key is in memory, and call first_store_close afterwards, even on failure. */
 MUST_USE enum rc first_store_open(struct first_store *f, struct node *n);
+/* The two halves of first_store_open. In between, the caller may fill f->conf's data directory. */
+MUST_USE enum rc first_store_fork(struct first_store *f, struct node *n);
+MUST_USE enum rc first_store_start(struct first_store *f, struct node *n);
 void first_store_close(struct first_store *f);
 
 /* Enable authentication, and stop the server. */

@@ -38,6 +38,8 @@ static enum rc read_passphrase(struct init *c)
     bool given = c->opt->has_passphrase;
     bool exists = authority_exists(dir);
     bool needed = exists && authority_needs_passphrase(dir);
+    if (c->cluster)
+        return RC_OK;
     /* A complete cluster starts without its CA. */
     if (plan_is_done(&c->n.plan) ? !needed || !given || c->n.managed : !needed && !given)
         return RC_OK;
@@ -93,6 +95,7 @@ static enum rc make_plan(struct init *c)
                        .cluster_token = setup_text(s, "moat-%016" PRIx64, token),
                        .ca_dir = setup_text(s, "%s", ca_path),
                        .members = c->opt->members,
+                       .restores = c->opt->restores,
                        .adopt = c->opt->adopt};
     enum rc rc = host_choose_name(s, &p->name);
     if (rc == RC_OK)
@@ -104,7 +107,7 @@ static enum rc check_ca_is_new(struct init *c)
 {
     struct setup *s = &c->s;
     const char *dir = c->n.plan.ca_dir;
-    if (!authority_exists(dir))
+    if (c->cluster || !authority_exists(dir))
         return RC_OK;
     setup_advise(s, "To add a member to that cluster, run:");
     setup_advise(s, "  moat invite --member --ca-dir %s", setup_word(s, dir));
@@ -160,7 +163,7 @@ static enum rc plan_new_cluster(struct init *c)
     if (rc == RC_OK)
         rc = init_key_check(n, c->opt->recovery_key);
     if (rc == RC_OK)
-        rc = node_check_client_dir(n, "no cluster yet");
+        rc = node_check_client_dir(n, c->cluster ? c->cluster : "no cluster yet");
     if (rc == RC_OK)
         rc = read_passphrase(c);
     if (rc == RC_OK && untouched)
@@ -254,6 +257,7 @@ enum rc init_create_certificates(void *arg)
                                         .passphrase = passphrase_of(c),
                                         .name = n->plan.name,
                                         .names = c->opt->names,
+                                        .refounded = c->cluster,
                                         .peer_url = plan_url(s, &n->plan, n->plan.peer_port),
                                         .client_url = plan_url(s, &n->plan, n->plan.client_port),
                                         .recovery = key.path ? &key : NULL,
@@ -461,9 +465,30 @@ static void resume_attending(struct init *c)
         setup_say("Invitations and renewals need `moat pki attend`: %s", why.text);
 }
 
+/* An unfinished restore must not become an empty cluster, and no other member a restored one. */
+static enum rc check_same_source(struct init *c)
+{
+    const struct plan *p = &c->n.plan;
+    const char *wanted = c->opt->restores;
+    if (!plan_exists(p) || plan_has_failed(p) ||
+        (wanted ? strcmp(wanted, p->restores) == 0 : !*p->restores || plan_has_prepared_data(p)))
+        return RC_OK;
+    setup_advise(&c->s, "To set that member's data aside and begin again, first run:");
+    setup_advise(&c->s, "  %s --force", node_leave_command(&c->n));
+    if (*p->restores && !plan_is_done(p))
+        return err_set(
+            &c->s.err, RC_EXISTS,
+            "`moat init --restore %s` has not finished here; repeat that command to continue",
+            p->restores);
+    return err_set(&c->s.err, RC_EXISTS, "cannot restore, because %s already holds the member %s",
+                   c->n.dir, p->name);
+}
+
 static enum rc run(struct init *c, const struct operation *op)
 {
     enum rc rc = open_node(c);
+    if (rc == RC_OK)
+        rc = check_same_source(c);
     bool was_done = plan_is_done(&c->n.plan);
     if (rc == RC_OK && !*c->n.plan.invitation)
         rc = move_if_wanted(&c->n, c->opt->read_passphrase, &c->passphrase);

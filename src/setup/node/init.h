@@ -11,6 +11,7 @@ struct init_options {
     const char *ca_dir;       /* "" unless given */
     struct texts names;       /* --san */
     const char *recovery_key; /* NULL unless given */
+    const char *restores;     /* what --restore and its flags select, or NULL */
     int64_t members;
     int64_t valid_s; /* lifetime of the tokens */
     bool has_members, has_passphrase, adopt, no_wait;

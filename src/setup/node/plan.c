@@ -31,6 +31,8 @@ static const struct field plan_fields[] = {
     {"cluster_token", FIELD_TEXT, offsetof(struct plan, cluster_token)},
     {"ca_dir", FIELD_TEXT, offsetof(struct plan, ca_dir)},
     {"members", FIELD_NUMBER, offsetof(struct plan, members)},
+    {"restores", FIELD_TEXT, offsetof(struct plan, restores)},
+    {"quota_bytes", FIELD_NUMBER, offsetof(struct plan, quota_bytes)},
     {"adopt", FIELD_BOOL, offsetof(struct plan, adopt)},
     {"recovery_key", FIELD_TEXT, offsetof(struct plan, recovery_key)},
     {"ends_cluster", FIELD_BOOL, offsetof(struct plan, ends_cluster)},

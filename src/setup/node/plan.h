@@ -41,6 +41,8 @@ struct plan {               /* no string of a loaded plan is NULL */
     const char *ca_dir;
     int64_t members;
     bool adopt;
+    const char *restores;     /* as in struct init_options */
+    int64_t quota_bytes;      /* 0 for the default */
     const char *recovery_key; /* the path of the file, which the operator may have moved */
     bool ends_cluster;        /* for leave: no other voter remains */
 };

@@ -185,7 +185,7 @@ static int remove_entry(const char *path, const struct stat *st, int kind, struc
     return 0;
 }
 
-static void remove_tree(const char *path)
+void store_remove_tree(const char *path)
 {
     const struct account owner = account_owning(path);
     account_enter(&owner);
@@ -198,11 +198,11 @@ static void remove_tree(const char *path)
 enum rc store_delete(struct node *n, const char *path)
 {
     const char *trash = setup_text(n->s, "%s/deleted-by-setup", n->places.data);
-    remove_tree(trash);
+    store_remove_tree(trash);
     if (access(path, F_OK) != 0)
         return RC_OK;
     enum rc rc = store_rename(n, path, trash);
-    remove_tree(trash);
+    store_remove_tree(trash);
     return rc;
 }
 

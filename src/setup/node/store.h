@@ -28,6 +28,7 @@ bool store_is_in_use(struct node *n); /* by a server */
 /* Give the server of a killed command some time to exit. Returns false if it still runs. */
 bool store_await_unlocked(struct node *n);
 
+void store_remove_tree(const char *path); /* as its owner, and as far as possible */
 /* Delete a directory inside the data directory. It disappears at once, even if the command is
  * interrupted. */
 MUST_USE enum rc store_delete(struct node *n, const char *path);

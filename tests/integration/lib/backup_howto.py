@@ -2,6 +2,7 @@
 
 import buckets
 from howto import blocks
+from init_site import Reader
 from invited import form, tokens_in
 
 PAGE = "docs/howto/backup-and-restore.md"
@@ -12,6 +13,7 @@ ENDPOINT = "https://s3.example.org"
 def create_cluster(site):
     """What the page needs: a secure cluster, and the role root on the admin host."""
     form(site, *MEMBERS)
+    site.lab.write("recovery.key", site.sh("etcd-1", "cd /etc/moat && cat recovery.key && rm recovery.key"))
     token, = tokens_in(site.sh("etcd-1", "moat invite --no-wait --user admin --root"))
     site.shell.sh(f"mkdir -p /etc/moat && moat join {token}")
 
@@ -44,12 +46,31 @@ def await_backup(shell):
     return revision
 
 
+def restore(site, bucket, remaining=MEMBERS):
+    """Follow "Restore" with the keys that the admin host has. Return what init has printed."""
+    leave, init, *joins, renew = blocks(PAGE, "Restore")
+    for host in remaining:
+        site.sh(host, leave.text)
+    site.shell.sh("chmod 600 ~/recovery.key && scp -p /etc/moat/restore.key ~/recovery.key root@etcd-1:")
+    for example, value in bucket_values(bucket).items():
+        init = init._replace(text=init.text.replace(example, value))
+    # The bucket listens on the admin host's loopback address.
+    address = bucket.endpoint.partition("//")[2]
+    site.shell.sh(f"ssh -O forward -R {address}:{address} root@etcd-1")
+    reader = Reader(site)
+    reader.run(init)
+    program = reader.waiting[0]
+    reader.follow(joins)
+    site.sh("etcd-1", "rm restore.key recovery.key")
+    site.shell.run(renew)
+    return program.log()
+
+
 def restore_snapshot(shell, third="etcd-3", third_is_late=False):
     """A late member starts only after the page's commands have shown that they are waiting for it."""
-    stop, _, start, *_ = blocks(PAGE, "Restore")
+    _, replace, start = blocks(PAGE, "Plain snapshots")
     if third_is_late:
         late = (f"(until grep -qs 'unstarted.*//etcd-3:' {shell.prefix}.out; do sleep 0.1; done\n"
                 " ssh root@etcd-3 systemctl start moat) &\n")
         start = start._replace(text=late + start.text.replace("$HOSTS", "etcd-1 etcd-2"))
-    steps = [stop, blocks(PAGE, "Plain snapshots")[1], start]
-    return follow(shell, steps, {"/app/": "greeting", "etcd-3": third})
+    follow(shell, [replace, start], {"etcd-3": third})

@@ -4,12 +4,12 @@ import json
 import shutil
 
 import buckets
-from backup_howto import MEMBERS, PAGE, await_backup, bucket_values, create_cluster, follow, start_backup
+from backup_howto import (MEMBERS, PAGE, await_backup, bucket_values, create_cluster, follow, restore,
+                          start_backup)
 from certificates import Certificates
 from harness import check, has, peer, same, test, wait_for
 from hosts import Site
 from howto import blocks
-from invited import roles, tokens_in
 
 AS_WRITER = "runuser -u moat-backup -- env HOME=/home/moat-backup moat ctl"
 
@@ -37,14 +37,12 @@ def recover_without_moat(site, bucket):
     site.shell.sh("cd && moat etcdutl snapshot status recovered.db && grep -q /app/config recovered.db")
 
 
-def restore_lost_data(site):
-    token, = tokens_in(site.sh("etcd-1", "moat invite --member --standby --no-wait"))
-    site.sh("etcd-4", f"moat join {token}")
+def restore_lost_data(site, bucket):
+    """The old machines are used again, and the writer keeps running."""
     await_backup(site.shell)
     site.on(MEMBERS, "kill -KILL $(cat /run/host/moat.pid) && rm -r /var/lib/moat/moat")
-    standby = {'STANDBYS=""': "STANDBYS=etcd-4"}
-    has(follow(site.shell, blocks(PAGE, "Restore"), standby), "/app/config", "/app/newer")
-    same(roles(site.sh("etcd-1", "moat ctl member list -w json"))["etcd-4"], "learner")
+    restore(site, bucket)
+    same((value(site, "/app/config"), value(site, "/app/newer")), ("v1", "yes"))
     site.shell.sh("moat ctl put /app/config v2")
     check(await_backup(site.shell) > 10**9, "the revision was not raised")
     site.shell.sh("systemctl start moat-backup-drill")
@@ -64,22 +62,19 @@ def change_endpoints(site):
 
 
 def restore_lost_machines(site, bucket):
-    """Only the bucket and one line of restore.key are left."""
+    """Only the bucket, the recovery key, one line of restore.key and root's client are left."""
     key = site.shell.sh("grep ^AGE /etc/moat/restore.key")
-    site.shell.sh("systemctl stop moat-backup && rm -r /etc/moat/* ~/.config /home/moat-backup*/.config")
-    site.sh("etcd-4", "systemctl stop moat")
+    site.shell.sh("systemctl stop moat-backup && rm -r /etc/moat/* /home/moat-backup*/.config")
     site.on(MEMBERS, "systemctl stop moat-ca && systemctl stop moat && "
                      "find /var/lib/moat /var/lib/moat-ca /etc/moat /home/root -mindepth 1 -delete")
-    create_cluster(site)
     site.lab.write("/etc/moat/restore.key", key)
-    enrol, credentials, init, *_ = blocks(PAGE, "Start the backup")
+    restore(site, bucket, remaining=())
     again = {"--config": "--key /etc/moat/restore.key --config", "Created": "Found"}
-    follow(site.shell, [credentials, init], bucket_values(bucket) | again)
-    *restore, start_writer, _ = blocks(PAGE, "Restore")
-    follow(site.shell, [*restore, enrol, start_writer], {})
+    enrol, credentials, init, start, _ = blocks(PAGE, "Start the backup")
+    follow(site.shell, [enrol, credentials, init, start], bucket_values(bucket) | again)
     same(value(site, "/app/config"), "v2")
     check(await_backup(site.shell) > 2 * 10**9, "the writer does not follow the restored cluster")
-    site.sh("etcd-1", "moat doctor && moat pki revoke backup")  # replaces the lost CA's revocation list
+    site.sh("etcd-1", "moat doctor && moat pki revoke backup")
     asks = f"{AS_WRITER} --command-timeout 1s get a"
     wait_for(lambda: "revoked" in site.lab.run(asks)[2], 60, "the revocation")
 
@@ -87,7 +82,7 @@ def restore_lost_machines(site, bucket):
 @test("backup-and-restore: enrolment, a drill, an undo, new endpoints, lost data and machines, and age",
       tier="ci")
 def page(scratch):
-    site = Site(scratch, *MEMBERS, "etcd-4")
+    site = Site(scratch, *MEMBERS)
     bucket = buckets.Mock(scratch)
     create_cluster(site)
     site.shell.sh("moat ctl put /app/config v1")
@@ -97,7 +92,7 @@ def page(scratch):
     site.shell.fails("runuser -u moat-backup -- cat /etc/moat/restore.key")
     undo(site)
     change_endpoints(site)
-    restore_lost_data(site)
+    restore_lost_data(site, bucket)
     restore_lost_machines(site, bucket)
     recover_without_moat(site, bucket)
 

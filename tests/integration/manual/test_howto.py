@@ -120,7 +120,7 @@ def backup(scratch):
     save_snapshot(site.shell)
     site.shell.sh("moat ctl del greeting; moat ctl put later yes")
     site.on(["etcd-2"], "systemctl stop moat && rm -r /var/lib/moat/moat")
-    has(restore_snapshot(site.shell), "greeting")
+    restore_snapshot(site.shell)
     for host in MEMBERS:
         same((value(site, host, "greeting"), value(site, host, "later")), ("hello", ""), host)
     same(voters(site), list(MEMBERS))
