@@ -98,6 +98,10 @@ directory, and into those that the account has written with *--dir*. *moat-pki*(
 *--renew*
 	Renew instead of joining.
 
+*--trust* _BUNDLE_
+	Approve the result of *--new-ca* or *--new-key* (*moat-pki*(1)) for this account's member and client directories.
+	_BUNDLE_ is the printed word, a file, or *-*. Its signer gains full access.
+
 *--endpoints* _URLS_
 	With *--renew*, find the cluster at these comma-separated URLs, and store them in the client directories. Use this when
 	no member is left at the stored endpoints. A directory is changed only if a member of its cluster answers there.

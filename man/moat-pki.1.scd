@@ -70,8 +70,13 @@ Every command is safe to repeat, even if interrupted. Concurrent commands wait f
 	Run the attendant of a cluster that *moat init* created, until SIGINT or SIGTERM. See CLUSTERS.
 	It exits with 3 if another directory has taken over.
 
-*pki seal* *--recovery-key* _FILE_ [*--yes*]
+*pki seal* *--recovery-key* _FILE_ [*--yes*] [*--new-key*]
 	Keep an encrypted CA in the cluster. Repeat after step-by-step rotations.
+	*--new-key* replaces the recovery key.
+
+*pki recover* *--recovery-key* _FILE_ [*--new-ca*] [*--ca-dir* _DIR_] [*--yes*] [*--force*]
+	Rebuild the lost CA on this member, even without a quorum. Here, *--dir* names the member's directory.
+	*--force* moves a CA whose attendant still runs. Without the key, *--new-ca* creates a CA and a key; then rotate with *--keep*.
 
 *pki names* [*--san* _NAME_] [*--remove* _NAME_]
 	List or change the DNS names and IP addresses that all members present to clients, such as a load balancer's.

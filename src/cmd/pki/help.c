@@ -39,6 +39,8 @@ const char about_pki_seal[] =
     "The first run lists the members and root clients for confirmation.";
 
 const struct flag pki_seal_flags[] = {
+    {"new-key", FLAG_BOOL, NULL,
+     "replace a lost or leaked recovery key; all machines must approve"},
     {"recovery-key", FLAG_STRING, NULL, "the recovery key's file; the first run can create it"},
     {"yes", FLAG_BOOL, NULL, "do not ask for confirmation"},
 };

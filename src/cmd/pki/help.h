@@ -8,7 +8,7 @@ extern const char about_invite[];
 extern const struct flag invite_flags[17];
 extern const char about_pki_attend[];
 extern const char about_pki_seal[];
-extern const struct flag pki_seal_flags[2];
+extern const struct flag pki_seal_flags[3];
 extern const char about_pki[];
 extern const struct flag pki_flags[3];
 extern const char about_pki_init[];

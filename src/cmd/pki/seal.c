@@ -35,14 +35,28 @@ static enum rc confirm(struct pki *p, struct machines list, const char *key_file
         dir, key);
 }
 
-static void print_result(const struct pki *p, const struct upgrade *u, const char *key_file)
+static void print_result(const struct pki *p, struct upgrade *u, const char *key_file)
 {
+    const char *word = u->new_key ? trust_word(&u->bundle, &u->arena) : NULL;
     struct buf out = {0};
     if (p->json) {
         struct json_writer w = json_begin(&out, JSON_PROTO);
         JSON_PUT(&w, "changed", BOOL(u->changed), "recovery_key_file", STR(key_file), "number",
                  I64(u->bundle.number), "generation", I64(u->bundle.generation));
+        if (word)
+            JSON_PUT(&w, "trust", STR(word));
         json_finish_line(&w);
+    } else if (word) {
+        buf_printf(&out,
+                   "%s %s\n"
+                   "Every member and client, including this machine, trusts the former key until "
+                   "you run there:\n  moat join --trust %s\n"
+                   "The former key still opens old backups. If it has leaked, then run `moat pki "
+                   "rotate-ca`.\n",
+                   key_file,
+                   u->changed ? "has the new recovery key. Move it away from the cluster."
+                              : "is already the recovery key. To replace it, name a new file.",
+                   word);
     } else {
         buf_printf(&out, "The CA %s sealed, and the cluster holds a current copy.\n",
                    u->changed ? "is" : "was already");
@@ -60,14 +74,14 @@ static enum rc seal(struct pki *p, const char *key_file)
     const struct attendant_options opt = {p->dir, (const char *)p->passphrase.p, .stop_fd = -1};
     AUTO(recovery_key_fini) struct recovery_key key = {0};
     struct attendant *a = NULL;
-    struct upgrade u = {0};
+    struct upgrade u = {.new_key = flag_bool(&p->cli->flags, "new-key")};
     struct err why = {0};
     enum rc rc = attendant_new(&opt, &a, &p->err);
     if (rc == RC_OK)
         rc = upgrade_plan(a, &u, &p->err);
     if (rc == RC_OK && !u.bundle.pem)
         rc = confirm(p, u.machines, key_file);
-    if (rc == RC_OK && !u.bundle.pem)
+    if (rc == RC_OK && (!u.bundle.pem || u.new_key))
         rc = recovery_key_ensure(key_file, &key, &(bool){0}, &p->err);
     else if (rc == RC_OK && recovery_key_read(key_file, &key, &why) != RC_OK)
         rc = err_set(&p->err, why.rc,
@@ -88,6 +102,8 @@ int moat_pki_seal(struct cli *cli)
     const char *key_file = flag_given(&cli->flags, "recovery-key");
     struct pki p;
     int status = 0;
+    if (!key_file && flag_bool(&cli->flags, "new-key"))
+        key_file = "new-" RECOVERY_KEY_FILE;
     if (!key_file || !*key_file)
         return cli_usage_error(cli, "name the recovery key's file with --recovery-key");
     if (!pki_begin(&p, cli, 0, 0, &status))

@@ -68,6 +68,8 @@ const struct flag setup_join_flags[] = {
     {"follow", FLAG_BOOL, NULL, "with --renew, keep running and renew whenever that is due"},
     {"owner", FLAG_STRING, NULL, "as root, write a user's files for this account"},
     {"renew", FLAG_BOOL, NULL, "fetch renewed client certificates; needs no token"},
+    {"trust", FLAG_STRING, NULL,
+     "approve a new CA or recovery key: the printed word, a file, or -"},
     FORMAT_FLAG,
 };
 

@@ -6,7 +6,7 @@
 #include "setup/invite/invitation.h"
 #include "setup/node/install.h"
 
-static enum rc read_passphrase(struct setup *s, bool fresh, struct buf *out)
+enum rc setup_read_passphrase(struct setup *s, bool fresh, struct buf *out)
 {
     struct pki p = {.cli = s->cli};
     enum rc rc = pki_passphrase(&p, PKI_CA_KEY, fresh, out);
@@ -53,7 +53,7 @@ int moat_init(struct cli *cli)
                                      .adopt = flag_bool(f, "adopt"),
                                      .no_wait = flag_bool(f, "no-wait"),
                                      .check_no_etcd = empty_store_check_machine,
-                                     .read_passphrase = read_passphrase};
+                                     .read_passphrase = setup_read_passphrase};
     const struct setup s = {.options = setup_options_of(f), .cli = cli};
     return flag_changed(f, "restore") ? setup_restore(&s, opt) : init_cluster(&s, &opt);
 }

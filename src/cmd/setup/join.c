@@ -147,6 +147,8 @@ int moat_join(struct cli *cli)
 {
     if (!setup_choose_format(cli))
         return 2;
+    if (flag_changed(&cli->flags, "trust"))
+        return moat_join_trust(cli);
     if (flag_bool(&cli->flags, "renew"))
         return renew(cli);
     if (flag_bool(&cli->flags, "follow"))

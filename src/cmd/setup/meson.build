@@ -3,5 +3,6 @@ lib = static_library(folder.underscorify(), files(
   'init.c',
   'join.c',
   'leave.c',
+  'recover.c',
   'restore.c',
 ), kwargs: folder_options)

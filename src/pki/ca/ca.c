@@ -143,12 +143,15 @@ static enum rc apply(struct ca_dir *a, const struct event *e, struct err *err)
         ca->crl_outdated = false;
         ca->crl_number = e->number;
         ca->crl_until_s = e->until_s;
+        ca->last_crl = e->cert ? e->cert : ca->last_crl;
         return RC_OK;
     }
     enum rc rc = take_issued(a, &a->issued, e, err);
     struct ca *signer = ca_signer(a, ca->role);
-    if (rc == RC_OK && e->kind == EVENT_REVOKE && signer && !ca->retired)
-        ca->crl_outdated = signer->crl_outdated = true;
+    if (rc == RC_OK && e->kind == EVENT_REVOKE && signer && !ca->retired) {
+        ca->crl_outdated = !ca->last_crl;
+        signer->crl_outdated = true;
+    }
     return rc;
 }
 
@@ -352,7 +355,7 @@ enum rc ca_unlock(struct ca_dir *a, const char *passphrase, struct err *err)
     for (size_t i = 0; i < a->cas_n && rc == RC_OK; i++) {
         struct ca *ca = &a->cas[i];
         struct err why = {0};
-        if (ca->retired)
+        if (ca->retired || ca->last_crl)
             continue;
         rc = unlock(a, ca, passphrase, &why);
         if (rc == RC_NOT_FOUND && ca != ca_signer(a, ca->role))

@@ -78,6 +78,7 @@ struct ca {
     struct buf intermediates;
     uint64_t crl_number; /* number of the latest CRL; 0 if there is no CRL yet */
     int64_t crl_until_s;
+    const char *last_crl; /* NULL unless the key is lost; the record then holds this CRL, or "" */
     bool signs;          /* the CA signs certificates, or did before a rotation (pki/ca/rotate.h) */
     bool alone;          /* ca.pem omits the issuers of this imported intermediate CA */
     bool retired;        /* a rotation has finished, and this CA must not be trusted */

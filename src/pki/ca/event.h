@@ -15,7 +15,9 @@ enum event_kind {
     EVENT_ISSUE,  /* A certificate was issued. Fields: name, profile, ca, serial, until, cert. */
     /* A certificate was revoked. Fields: ca, serial; also until and name if it was issued here. */
     EVENT_REVOKE,
-    EVENT_CRL, /* A CRL was generated. Fields: ca, until, number. */
+    /* A CRL was generated. Fields: ca, until, number; also cert, the last CRL, if the key is lost.
+     */
+    EVENT_CRL,
     EVENT_KINDS
 };
 

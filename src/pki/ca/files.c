@@ -112,7 +112,9 @@ enum rc ca_append_crls(const struct ca_dir *a, enum ca_role role, struct buf *ou
     for (size_t i = 0; i <= a->cas_n && rc == RC_OK; i++) {
         const struct ca *ca = nth_trusted_ca(a, role, i);
         AUTO(mem_free_at) char *path = ca_path(a, "ca/%s/crl.pem", ca ? ca->id : "");
-        if (ca && ca->crl_number > 0)
+        if (ca && ca->last_crl)
+            buf_append_str(out, ca->last_crl);
+        else if (ca && ca->crl_number > 0)
             rc = atomic_file_read(path, out, err);
     }
     return rc;

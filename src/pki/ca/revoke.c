@@ -20,6 +20,14 @@ static enum rc revoke_one(struct ca_dir *a, const struct issued *i, struct err *
                       .ca = i->ca,
                       .serial = i->serial,
                       .until_s = i->until_s};
+    const struct ca *by = ca_issuer_of(a, i);
+    /* Another CA can revoke a key, but not a serial number. A lost CA's tokens grant nothing. */
+    if (by->last_crl && !by->retired && !i->key &&
+        !(i->profile && strcmp(i->profile, RULES_INVITATION) == 0))
+        return err_set(err, RC_NOT_FOUND,
+                       "cannot revoke the certificate %s, because the key of its CA is lost: "
+                       "finish `moat pki rotate-ca`, which ends all certificates of that CA",
+                       i->serial);
     return ca_log_event(a, &e, err);
 }
 
@@ -209,6 +217,8 @@ enum rc ca_check_crl(const struct ca_dir *a, const struct ca *ca, struct err *er
     AUTO(mem_free_at) char *path = ca_path(a, "ca/%s/crl.pem", ca->id);
     AUTO(buf_fini) struct buf list = {0};
     uint64_t number = 0;
+    if (ca->last_crl)
+        return RC_OK;
     enum rc rc = atomic_file_read(path, &list, err);
     if (rc != RC_OK)
         return rc;
@@ -266,7 +276,7 @@ static bool is_due(const struct ca_dir *a, const struct ca *ca)
 bool ca_crls_are_due(const struct ca_dir *a)
 {
     for (size_t i = 0; i < a->cas_n; i++)
-        if (!a->cas[i].retired && is_due(a, &a->cas[i]))
+        if (!a->cas[i].retired && !a->cas[i].last_crl && is_due(a, &a->cas[i]))
             return true;
     return false;
 }

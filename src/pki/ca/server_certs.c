@@ -14,6 +14,7 @@ static bool is_issuer(const struct ca_dir *a, const struct issued *i)
 static bool is_covered(const struct ca_dir *a, const struct issued *i)
 {
     return is_issuer(a, i) && ca_is_valid(a, i) && !ca_issuer_of(a, i)->retired &&
+           !ca_issuer_of(a, i)->last_crl &&
            (size_t)(ca_find(a, i->name) - i) < SERVER_CERTS_ISSUERS_MAX;
 }
 

@@ -175,3 +175,27 @@ enum rc trust_check_key(const struct trust_bundle *b, const struct recovery_key 
         "%s is not the recovery key of this cluster: use the file whose public key is %s",
         key->path, age_recipient_text(&b->recipient, recipient));
 }
+
+/* The suffix shows where a wrapped word ends. */
+const char *trust_word(const struct trust_bundle *b, struct arena *arena)
+{
+    AUTO(buf_fini) struct buf digits = {0};
+    for (const char *c = b->pem + strlen(BEGIN_LINE); *c != '-'; c++)
+        buf_append(&digits, c, *c != '\n');
+    return arena_printf(arena, TRUST_WORD_PREFIX "%.*s.end", (int)digits.n, digits.p);
+}
+
+enum rc trust_parse_pasted(struct slice text, struct arena *arena, struct trust_bundle *out,
+                           struct err *err)
+{
+    AUTO(buf_fini) struct buf plain = {0};
+    for (size_t i = 0; i < text.n; i++) /* drop what mail, web pages and UTF-16 add */
+        buf_append(&plain, text.p + i, text.p[i] >= ' ' && text.p[i] < 0x7f && text.p[i] != '>');
+    const char *pem = arena_string(arena, buf_slice(&plain));
+    const char *word = strstr(pem, TRUST_WORD_PREFIX);
+    if (word) {
+        word += strlen(TRUST_WORD_PREFIX);
+        pem = arena_printf(arena, BEGIN_LINE "%.*s", (int)strcspn(word, "."), word);
+    }
+    return trust_parse(slice_str(pem), arena, out, err);
+}

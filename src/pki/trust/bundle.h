@@ -13,8 +13,9 @@
 #include "core/x509/key.h"
 #include "pki/trust/recovery_key.h"
 
-#define TRUST_FILE      "trust.pem"
-#define TRUST_BYTES_MAX (256u << 10)
+#define TRUST_FILE        "trust.pem"
+#define TRUST_WORD_PREFIX "moattrust1."
+#define TRUST_BYTES_MAX   (256u << 10)
 
 struct trust_bundle {    /* no string of a parsed bundle is NULL */
     const char *cluster; /* as in a token */
@@ -58,5 +59,11 @@ MUST_USE enum rc trust_check_next(const struct trust_bundle *pin, struct slice t
 /* Return RC_PERMISSION, with a complete message, unless this recovery key has signed b. */
 MUST_USE enum rc trust_check_key(const struct trust_bundle *b, const struct recovery_key *key,
                                  struct err *err);
+
+/* Return the bundle as one word for a command line. */
+const char *trust_word(const struct trust_bundle *b, struct arena *arena);
+/* Like trust_parse, but also find that word, even if it was wrapped into several lines. */
+MUST_USE enum rc trust_parse_pasted(struct slice text, struct arena *arena,
+                                    struct trust_bundle *out, struct err *err);
 
 #endif

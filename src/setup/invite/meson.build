@@ -11,6 +11,7 @@ lib = static_library(folder.underscorify(), files(
   'identity.c',
   'invitation.c',
   'issuers.c',
+  'lost_ca.c',
   'members.c',
   'message.c',
   'newcomer.c',

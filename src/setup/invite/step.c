@@ -77,9 +77,9 @@ static bool use_decrypted_keys(const struct attendant *a, struct ca_dir *ca)
     bool all = a->keys_n == ca->cas_n;
     for (size_t i = 0; i < ca->cas_n && all; i++) {
         struct ca *one = &ca->cas[i];
-        all =
-            one->retired || (pki_key_read(buf_slice(&a->keys[i]), NULL, &one->key, NULL) == RC_OK &&
-                             pki_cert_matches_key(one->chain.v[0], one->key));
+        all = one->retired || one->last_crl ||
+              (pki_key_read(buf_slice(&a->keys[i]), NULL, &one->key, NULL) == RC_OK &&
+               pki_cert_matches_key(one->chain.v[0], one->key));
     }
     return all;
 }

@@ -51,7 +51,7 @@ enum rc upgrade_apply(struct attendant *a, struct upgrade *u, const struct recov
     for (size_t k = 0; k < u->machines.n && rc == RC_OK; k++)
         rc = machine_update(&ca, &u->machines.v[k], err);
     if (rc == RC_OK)
-        rc = custody_sign(&ca, key, 0, err);
+        rc = custody_sign(&ca, key, u->new_key ? CUSTODY_NEW_KEY : 0, err);
     if (rc == RC_OK)
         rc = trust_read(ca.dir, &u->arena, &u->bundle, err);
     u->changed = u->bundle.number != number;

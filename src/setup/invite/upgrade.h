@@ -13,6 +13,7 @@ struct upgrade { /* the caller frees the arena */
     /* The cluster supplies these facts, so the operator must confirm them. A machine with neither
      * member_id nor root is a former member. The list is empty once the CA is sealed. */
     struct machines machines;
+    bool new_key; /* set by the caller: the key may differ from the bundle's */
     bool changed; /* upgrade_apply has signed a bundle */
 };
 

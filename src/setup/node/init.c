@@ -7,6 +7,7 @@
 #include "core/os/random.h"
 #include "setup/invite/authority.h"
 #include "setup/invite/issuers.h"
+#include "setup/node/ca_home.h"
 #include "setup/node/child.h"
 #include "setup/node/config.h"
 #include "setup/node/host.h"
@@ -19,12 +20,9 @@
 #include "setup/node/service.h"
 #include "setup/node/siblings.h"
 #include "setup/node/store.h"
-#include "setup/node/systemd.h"
 
-#include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>
-#include <sys/stat.h>
 #include <unistd.h>
 
 static const char *passphrase_of(const struct init *c)
@@ -116,30 +114,6 @@ static enum rc check_ca_is_new(struct init *c)
     return err_set(&s->err, RC_EXISTS, "%s already holds the CA of a cluster", dir);
 }
 
-static bool has_system_ca(const struct init *c)
-{
-    return c->n.places.system && strcmp(c->n.plan.ca_dir, PLACES_SYSTEM_CA) == 0;
-}
-
-static enum rc make_ca_dir(struct init *c)
-{
-    struct setup *s = &c->s;
-    const char *dir = c->n.plan.ca_dir;
-    bool empty = access(setup_text(s, "%s/record", dir), F_OK) != 0;
-    struct account owner = {0};
-    if (has_system_ca(c) && empty)
-        owner = account_for_service(s, "moat-ca");
-    enum rc rc = account_make_dir(&owner, dir, &s->err);
-    if (rc == RC_OK && access(dir, W_OK | X_OK) != 0)
-        rc = err_set(&s->err, RC_PERMISSION, "cannot write to %s: %s", dir,
-                     rc_text(rc_of_errno(errno)));
-    if (rc == RC_OK && owner.uid != 0) /* it may be a mount point */
-        (void)chmod(dir, 0700);
-    if (rc != RC_OK)
-        setup_advise(s, "Choose a writable directory for the CA with --ca-dir.");
-    return rc;
-}
-
 /* Until the CA exists, a repeated command may have other flags. */
 static enum rc plan_new_cluster(struct init *c)
 {
@@ -182,11 +156,11 @@ static enum rc plan_new_cluster(struct init *c)
         rc = first_store_open(&c->store, n);
     bool had_ca_dir = rc != RC_OK || access(n->plan.ca_dir, F_OK) == 0;
     if (rc == RC_OK)
-        rc = make_ca_dir(c);
+        rc = ca_home_make(n);
     if (rc == RC_OK)
         rc = preflight_commit(n);
     if (rc == RC_OK) /* again, because the CA's account may be new */
-        rc = make_ca_dir(c);
+        rc = ca_home_make(n);
     if (rc != RC_OK && !had_ca_dir)
         (void)rmdir(n->plan.ca_dir);
     if (rc != RC_OK) {
@@ -321,11 +295,7 @@ enum rc init_start_member(void *arg)
     if (p->recovery_key && access(p->recovery_key, F_OK) == 0)
         setup_say("Its recovery key is in %s. Move that file to a safe place outside the cluster.",
                   p->recovery_key);
-    bool unattended = n->managed && has_system_ca(c) && !passphrase_of(c) &&
-                      systemd_try(s, "enable --now moat-ca.service");
-    if (n->managed && !unattended)
-        setup_say("Client certificates are renewed only while this runs: moat pki attend --dir %s",
-                  setup_word(s, p->ca_dir));
+    ca_home_start(n, passphrase_of(c));
     return RC_OK;
 }
 

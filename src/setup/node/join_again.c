@@ -1,6 +1,4 @@
 /* join_again - `moat join` without a token: starts the member that has joined on this machine. */
-#include "core/base/mem.h"
-#include "core/os/disk.h"
 #include "setup/node/joining.h"
 #include "setup/node/move.h"
 #include "setup/node/preflight.h"
@@ -9,30 +7,6 @@
 #include "setup/node/store.h"
 
 #include <unistd.h>
-
-/* List the members that the flags can mean. */
-static enum rc list_members(struct setup *s, struct siblings *all)
-{
-    const char *dir = s->options.dir;
-    const char *name = s->options.name;
-    size_t kept = 0;
-    siblings_open(all, s);
-    siblings_close(all);
-    if (*dir || geteuid() == 0) {
-        AUTO(mem_free_at) char *system_dir = os_disk_parent(PLACES_SYSTEM_CONFIG);
-        all->v = arena_zalloc(&s->arena, sizeof(*all->v));
-        all->n = 1;
-        *all->v = (struct sibling){.dir_name = "", .dir = *dir ? dir : NULL};
-        if (plan_load(s, *dir ? dir : system_dir, &all->v->plan, &s->err) != RC_OK)
-            return s->err.rc;
-        name = NULL; /* plan_check_flags explains another name */
-    }
-    for (size_t i = 0; i < all->n; i++)
-        if (plan_is_startable(&all->v[i].plan) && (!name || strcmp(all->v[i].plan.name, name) == 0))
-            all->v[kept++] = all->v[i];
-    all->n = kept;
-    return RC_OK;
-}
 
 /* Choose the only member that has joined, or else the only one of them that is stopped. */
 static enum rc open_member(struct setup *s, const struct siblings *all, struct node *n)
@@ -83,7 +57,7 @@ int join_again(struct setup *s)
 {
     struct node n = {0};
     struct siblings all = {0};
-    enum rc rc = list_members(s, &all);
+    enum rc rc = siblings_list_members(s, &all);
     if (rc == RC_OK && all.n == 0) {
         (void)setup_end(s, RC_OK);
         return JOIN_NO_MEMBER;

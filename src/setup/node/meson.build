@@ -2,6 +2,8 @@ install_files = custom_target(output: 'install_files.c', depfile: 'install_files
   command: [files('../../../tools/embed-services'), '@OUTPUT@', '@DEPFILE@'])
 lib = static_library(folder.underscorify(), install_files, files(
   'account.c',
+  'approve.c',
+  'ca_home.c',
   'child.c',
   'config.c',
   'first_store.c',
@@ -23,6 +25,8 @@ lib = static_library(folder.underscorify(), install_files, files(
   'plan.c',
   'ports.c',
   'preflight.c',
+  'recover.c',
+  'remains.c',
   'removal.c',
   'service.c',
   'setup.c',

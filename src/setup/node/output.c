@@ -46,6 +46,8 @@ void output_result(const struct output *o, bool changed)
         JSON_PUT(&w, "member_id", STR(""));
     JSON_PUT(&w, "state", STR(o->state ? o->state : ""));
     json_put_strings(&w, "endpoints", p.settings.endpoints, p.settings.endpoints_n);
+    if (o->trust)
+        JSON_PUT(&w, "trust", STR(o->trust), "recovery_key_file", STR(o->recovery_key_file));
     if (o->is_init) {
         JSON_PUT(&w, "recovery_key_file", STR(o->recovery_key_file ? o->recovery_key_file : ""));
         json_begin_array(&w, "tokens");

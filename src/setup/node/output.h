@@ -12,6 +12,7 @@ struct output { /* a NULL string is printed as "" */
     uint64_t member_id;
     const char *state;
     const char *client_dir; /* supplies the endpoints, and the name if that is NULL */
+    const char *trust;      /* a bundle to approve; printed only if it is set */
     bool is_init;           /* print the following fields */
     struct texts tokens;
     const char *recovery_key_file;

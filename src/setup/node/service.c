@@ -192,6 +192,19 @@ static int64_t pin_time(const char *dir)
     return path && stat(path, &st) == 0 ? st.st_mtime : -1;
 }
 
+static void reload_ca_dir(struct node *n, struct attending *a)
+{
+    struct setup scratch = {0};
+    struct plan p;
+    if (plan_load(&scratch, n->dir, &p, NULL) == RC_OK && (a->superseded || !node_find_ca(n)) &&
+        strcmp(p.ca_dir, n->plan.ca_dir) != 0) {
+        n->plan.ca_dir = setup_text(n->s, "%s", p.ca_dir);
+        attending_fini(a);
+        *a = (struct attending){0};
+    }
+    arena_fini(&scratch.arena);
+}
+
 /* Attend or sleep for a moment. `moat pki recover` can create or replace the CA at any time. */
 static void attend(struct node *n, struct attending *a)
 {
@@ -251,6 +264,7 @@ enum rc service_stay(struct node *n, struct attendant *attendant)
             if (n->renew_problems[0].rc == RC_PERMISSION && stop_if_removed(n) != RC_OK)
                 return n->s->err.rc;
         }
+        reload_ca_dir(n, &attending);
         attend(n, &attending);
         if (is_leaving(n))
             child_stop();

@@ -2,6 +2,7 @@
 
 #include "core/base/mem.h"
 #include "core/os/atomic_file.h"
+#include "core/os/disk.h"
 #include "setup/node/store.h"
 #include "setup/profile/places.h"
 
@@ -85,4 +86,27 @@ enum rc siblings_check_new_data_dir(const char *data_dir, struct err *err)
                          plan_start_command(&s, &all.v[i].plan, all.v[i].dir));
     arena_fini(&s.arena);
     return rc;
+}
+
+enum rc siblings_list_members(struct setup *s, struct siblings *all)
+{
+    const char *dir = s->options.dir;
+    const char *name = s->options.name;
+    size_t kept = 0;
+    siblings_open(all, s);
+    siblings_close(all);
+    if (*dir || geteuid() == 0) {
+        AUTO(mem_free_at) char *system_dir = os_disk_parent(PLACES_SYSTEM_CONFIG);
+        all->v = arena_zalloc(&s->arena, sizeof(*all->v));
+        all->n = 1;
+        *all->v = (struct sibling){.dir_name = "", .dir = *dir ? dir : NULL};
+        if (plan_load(s, *dir ? dir : system_dir, &all->v->plan, &s->err) != RC_OK)
+            return s->err.rc;
+        name = NULL; /* plan_check_flags explains another name */
+    }
+    for (size_t i = 0; i < all->n; i++)
+        if (plan_is_startable(&all->v[i].plan) && (!name || strcmp(all->v[i].plan.name, name) == 0))
+            all->v[kept++] = all->v[i];
+    all->n = kept;
+    return RC_OK;
 }

@@ -31,4 +31,7 @@ bool siblings_is_running(const struct sibling *b);
  * or its account's home directory, which is the volume of the container image. */
 MUST_USE enum rc siblings_check_new_data_dir(const char *data_dir, struct err *err);
 
+/* List the configured members that the flags can mean, also for root and with --dir. */
+MUST_USE enum rc siblings_list_members(struct setup *s, struct siblings *all);
+
 #endif

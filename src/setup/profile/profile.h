@@ -115,6 +115,8 @@ struct trust_bundle;
 MUST_USE enum rc profile_set_trust(const struct profile *p, const struct trust_bundle *b,
                                    bool approved, struct err *err);
 
+/* Store ca_dir, if dir (as for profile_read) is a writable client directory of this cluster. */
+void profile_set_ca_dir(const char *dir, const char *cluster, const char *ca_dir);
 /* Return the CA directory that `moat init` created for this account: the one that the default
  * client directory names, or else places_default_ca. Returns NULL if neither exists. The caller
  * frees the result. */

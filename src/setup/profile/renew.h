@@ -66,6 +66,10 @@ MUST_USE enum rc renew_remember(const char *dir, struct err *err);
 /* Return whether this account has a client directory to renew. */
 bool renew_has_dirs(void);
 
+/* Add the default client directory and the remembered ones, which need not exist. */
+struct pki_list;
+MUST_USE enum rc renew_list_dirs(struct pki_list *dirs, struct err *err);
+
 /* The outcome of renew_all. */
 struct renew_summary {
     unsigned failed; /* directories that could not be renewed, or are overdue */

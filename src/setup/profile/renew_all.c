@@ -108,6 +108,15 @@ bool renew_has_dirs(void)
     return found;
 }
 
+enum rc renew_list_dirs(struct pki_list *dirs, struct err *err)
+{
+    AUTO(mem_free_at) char *first = places_client_dir();
+    AUTO(mem_free_at) char *state = places_state_dir();
+    if (first)
+        add_dir(dirs, slice_str(first));
+    return state ? read_list(state, dirs, err) : RC_OK;
+}
+
 /* ---- Renewing ---- */
 
 struct round {
@@ -156,13 +165,12 @@ static void renew_one(struct round *r, const char *dir)
 static void run_round(struct round *r, const char *dir)
 {
     AUTO(mem_free_at) char *first = dir ? places_absolute(dir) : places_client_dir();
-    AUTO(mem_free_at) char *state = dir ? NULL : places_state_dir();
     AUTO(pki_list_fini) struct pki_list dirs = {0};
     struct err err = {0};
     bool any = false;
-    if (first)
+    if (dir)
         add_dir(&dirs, slice_str(first));
-    if (state && read_list(state, &dirs, &err) != RC_OK)
+    else if (renew_list_dirs(&dirs, &err) != RC_OK)
         note_problem(r, err.rc, err.text);
     for (size_t i = 0; i < dirs.n; i++) {
         if (!is_client_dir(dirs.v[i].text))

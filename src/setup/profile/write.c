@@ -409,3 +409,18 @@ enum rc profile_set_trust(const struct profile *p, const struct trust_bundle *b,
     size_t first = b->number > pin.number ? 0 : 1;
     return rc == RC_OK ? replace_files(&d, files + first, ARRAY_LEN(files) - first, err) : rc;
 }
+
+void profile_set_ca_dir(const char *dir, const char *cluster, const char *ca_dir)
+{
+    AUTO(profile_fini) struct profile p = {0};
+    AUTO(buf_fini) struct buf text = {0};
+    AUTO(unlock_dir) struct locked_dir d = {.fd = -1};
+    if (profile_read(&p, dir, NULL) != RC_OK || lock_dir(&d, p.dir, NULL) != RC_OK ||
+        profile_read_settings(p.dir, &p.arena, &p.settings, NULL) != RC_OK ||
+        strcmp(p.settings.cluster, cluster) != 0 || strcmp(p.settings.ca_dir, ca_dir) == 0)
+        return;
+    p.settings.ca_dir = ca_dir;
+    if (format_checked(&p.settings, &text, NULL) == RC_OK)
+        (void)replace_files(&d, &(struct new_file){PROFILE_SETTINGS_FILE, buf_slice(&text), 0644},
+                            1, NULL);
+}

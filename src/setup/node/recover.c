@@ -1,0 +1,375 @@
+#include "setup/node/recover.h"
+
+#include "core/base/mem.h"
+#include "core/base/secret.h"
+#include "core/cli/prompt.h"
+#include "core/os/atomic_file.h"
+#include "core/os/disk.h"
+#include "pki/ca/owner.h"
+#include "pki/ca/revoke.h"
+#include "setup/invite/attendant.h"
+#include "setup/invite/authority.h"
+#include "setup/node/approve.h"
+#include "setup/node/ca_home.h"
+#include "setup/node/remains.h"
+#include "setup/node/siblings.h"
+#include "setup/node/store.h"
+#include "setup/profile/profile.h"
+
+#include <dirent.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <sys/file.h>
+#include <unistd.h>
+
+struct recovery {
+    struct recover_options opt;
+    struct setup *s;
+    struct node n;
+    struct remains remains;
+    struct recovery_key key;
+    struct buf passphrase; /* NUL-terminated; empty if there is none */
+    const char *dir;
+    const char *draft;     /* the subdirectory while it is incomplete */
+    const char *committed; /* the subdirectory afterwards */
+    int lock;
+};
+
+/* ---- The directories ---- */
+
+/* Of an account's members of one cluster, a running one has the newest files. */
+static enum rc find_member(struct recovery *r)
+{
+    struct setup *s = r->s;
+    struct siblings all = {0};
+    if (siblings_list_members(s, &all) != RC_OK)
+        return s->err.rc;
+    const struct sibling *chosen = all.n > 0 ? all.v : NULL;
+    for (size_t i = 1; i < all.n && chosen; i++)
+        if (strcmp(all.v[i].plan.cluster, chosen->plan.cluster) != 0)
+            chosen = NULL;
+        else if (!siblings_is_running(chosen))
+            chosen = &all.v[i];
+    if (!chosen) {
+        setup_advise(s, "Run the command on a member, as the account that ran `moat join` there. "
+                        "--dir names the member's directory.");
+        return err_set(&s->err, RC_NOT_FOUND, "cannot recover the CA: found %s",
+                       all.n > 0 ? "members of several clusters" : "no member");
+    }
+    if (node_find(&r->n, s, chosen->dir_name) != RC_OK)
+        return s->err.rc;
+    if (account_owning(r->n.dir).uid != 0 && !r->n.places.system)
+        return err_set(&s->err, RC_PERMISSION, "run the command as the owner of %s", r->n.dir);
+    r->n.plan = chosen->plan;
+    const char *dir = r->opt.ca_dir ? r->opt.ca_dir : node_find_ca(&r->n);
+    AUTO(mem_free_at) char *path = places_absolute(dir ? dir : r->n.places.ca);
+    r->n.plan.ca_dir = r->dir = setup_text(s, "%s", path);
+    r->draft = setup_text(s, "%s/recovering", path);
+    r->committed = setup_text(s, "%s/recovered", path);
+    return RC_OK;
+}
+
+static enum rc move_up(struct recovery *r, const char *name)
+{
+    return store_rename(&r->n, setup_text(r->s, "%s/%s", r->committed, name),
+                        setup_text(r->s, "%s/%s", r->dir, name));
+}
+
+static enum rc install_committed(struct recovery *r)
+{
+    CA_OWNER_SCOPE(r->dir);
+    enum rc rc = RC_OK;
+    DIR *d = authority_exists(r->dir) ? NULL : opendir(r->committed);
+    /* NOLINTNEXTLINE(concurrency-mt-unsafe): the stream is our own */
+    for (const struct dirent *e; d && rc == RC_OK && (e = readdir(d));)
+        if (e->d_name[0] != '.' && strcmp(e->d_name, CA_CLUSTER_FILE) != 0)
+            rc = move_up(r, e->d_name);
+    if (d) {
+        closedir(d);
+        r->s->changed = true;
+        rc = rc == RC_OK ? move_up(r, CA_CLUSTER_FILE) : rc;
+    }
+    (void)rmdir(r->committed);
+    return rc;
+}
+
+static enum rc open_dir(struct recovery *r)
+{
+    if (ca_home_make(&r->n) != RC_OK)
+        return r->s->err.rc;
+    close(r->lock);
+    r->lock = open(r->dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    if (flock(r->lock, LOCK_EX | LOCK_NB) != 0 && errno == EWOULDBLOCK)
+        return err_set(&r->s->err, RC_LOCKED, "another `moat pki recover` is running in %s",
+                       r->dir);
+    store_remove_tree(r->draft);
+    enum rc rc = install_committed(r);
+    if (rc != RC_OK || authority_is_of(r->dir, r->n.plan.cluster) ||
+        os_disk_count_entries(r->lock, ".") == (faccessat(r->lock, "lost+found", F_OK, 0) == 0))
+        return rc;
+    setup_advise(r->s, "Choose another directory with --ca-dir, or move this one away:");
+    setup_advise(r->s, "  mv -T %s %s", setup_word(r->s, r->dir),
+                 setup_word(r->s, setup_free_path(r->s, r->dir)));
+    return err_set(&r->s->err, RC_EXISTS, "%s is not empty, and is not the CA of this cluster",
+                   r->dir);
+}
+
+static enum rc set_aside(struct recovery *r)
+{
+    const char *old = setup_free_path(r->s, r->dir);
+    if (store_rename(&r->n, r->dir, old) != RC_OK) {
+        setup_advise(r->s, "That CA is superseded. Move its files away, and repeat the command.");
+        return r->s->err.rc;
+    }
+    setup_say("The superseded CA directory is now %s. It still contains keys.", old);
+    return open_dir(r);
+}
+
+static enum rc read_bundle(struct recovery *r, struct trust_bundle *out, struct err *err)
+{
+    CA_OWNER_SCOPE(r->dir);
+    return trust_read(r->dir, &r->s->arena, out, err);
+}
+
+/* After --new-ca, the directory may have a key that the member has not approved yet. */
+static bool has_current_ca(struct recovery *r)
+{
+    const struct ca_remains *known = &r->remains.ca;
+    struct trust_bundle newest = known->copy.bundle.pem ? known->copy.bundle : known->pin;
+    struct trust_bundle own;
+    if (!authority_exists(r->dir) || read_bundle(r, &own, NULL) != RC_OK)
+        return false;
+    newest.key = own.key;
+    return !newest.pem ||
+           (own.pem && trust_check_next(&newest, SLICE_LIT(""), &own, NULL) != RC_EXISTS);
+}
+
+/* ---- Building ---- */
+
+static enum rc ask_passphrase(struct recovery *r, const char *dir)
+{
+    bool fresh = !authority_exists(dir);
+    if (r->passphrase.n > 0 || !(fresh ? r->opt.has_passphrase : authority_needs_passphrase(dir)))
+        return RC_OK;
+    return r->opt.read_passphrase(r->s, fresh, &r->passphrase);
+}
+
+static enum rc take_over(struct recovery *r)
+{
+    CA_OWNER_SCOPE(r->dir);
+    AUTO(ca_close) struct ca_dir ca = {.record.fd = -1};
+    const char *passphrase = (const char *)r->passphrase.p;
+    struct err *err = &r->s->err;
+    enum rc rc = r->opt.new_ca ? lost_ca_open(&ca, r->draft, &r->remains.ca, err)
+                               : ca_open(&ca, r->draft, CHAIN_LOG_WRITE, calls_now_s(), err);
+    if (rc == RC_OK && !r->opt.force)
+        rc = remains_check_dates(&r->remains, &ca);
+    if (rc == RC_OK)
+        rc = remains_merge(&r->remains, &ca);
+    if (rc == RC_OK)
+        rc = r->opt.new_ca ? lost_ca_replace(&ca, &r->remains.ca, &r->key, passphrase, err)
+                           : ca_unlock(&ca, passphrase, err);
+    if (rc == RC_OK)
+        rc = custody_take_over(&ca, &r->key, err);
+    return rc == RC_OK ? ca_finish(&ca, err) : rc;
+}
+
+static enum rc build_draft(struct recovery *r)
+{
+    struct ca_owner owner = ca_owner_enter(r->dir);
+    enum rc rc = r->opt.new_ca ? atomic_file_make_dir(r->draft, &r->s->err)
+                               : sealed_unpack(&r->remains.ca.copy, &r->key, r->draft, &r->s->err);
+    ca_owner_leave(&owner);
+    if (rc == RC_OK)
+        rc = ask_passphrase(r, r->draft);
+    return rc == RC_OK ? take_over(r) : rc;
+}
+
+/* ---- Checks ---- */
+
+/* If the member's own certificate is unusable, the copy on its disk can issue one. */
+static enum rc survey(struct recovery *r)
+{
+    struct remains *found = &r->remains;
+    struct err why = {0};
+    enum rc rc = remains_read_disk(found);
+    if (rc == RC_OK && remains_ask_cluster(found, r->n.client_dir, &why) == RC_PERMISSION &&
+        found->ca.copy.bundle.pem && !r->opt.new_ca && (rc = build_draft(r)) == RC_OK) {
+        CA_OWNER_SCOPE(r->dir);
+        why = (struct err){0};
+        (void)!remains_ask_cluster(found, setup_text(r->s, "%s/issued/" AUTHORITY_USER, r->draft),
+                                   &why);
+    }
+    store_remove_tree(r->draft);
+    if (rc != RC_OK || found->keys.header)
+        return rc == RC_OK ? remains_check_clock(found) : rc;
+    if (why.rc != RC_PERMISSION || r->opt.force) {
+        setup_say("Warning: using only this member's disk, because no member answers: %s",
+                  why.text);
+        return RC_OK;
+    }
+    setup_advise(r->s,
+                 "Check this machine's clock, or use another member. To rely on this member's "
+                 "disk alone, add --force.");
+    return err_set(&r->s->err, why.rc, "cannot read the cluster's copy of the CA: %s", why.text);
+}
+
+static enum rc check_copy(struct recovery *r)
+{
+    if (r->remains.ca.copy.bundle.pem)
+        return sealed_unpack(&r->remains.ca.copy, &r->key, NULL, &r->s->err);
+    setup_advise(r->s, "Try another member. If none has a copy, or `moat pki seal` was never run:");
+    setup_advise(r->s, "  moat pki recover --new-ca");
+    return err_set(&r->s->err, RC_NOT_FOUND, "found no current sealed copy of the CA");
+}
+
+static enum rc confirm(struct recovery *r)
+{
+    if (r->opt.new_ca)
+        setup_say("This creates a new CA in %s, which you must then approve on every member and "
+                  "client. If you have the recovery key, omit --new-ca.",
+                  r->dir);
+    else
+        setup_say("This recovers the CA into %s, stops its former attendant, and revokes all open "
+                  "tokens.",
+                  r->dir);
+    if (r->opt.yes || prompt_confirm("Continue?") == RC_OK)
+        return RC_OK;
+    setup_advise(r->s, "To confirm it, run:");
+    setup_advise(r->s, "  %s", setup_command(r->s, "yes", NULL));
+    return err_set(&r->s->err, RC_CANCELED, "the recovery was not confirmed; nothing was changed");
+}
+
+static enum rc make_key(struct recovery *r)
+{
+    const struct trust_bundle *old = &r->remains.ca.copy.bundle;
+    enum rc rc = recovery_key_ensure(r->opt.key_file, &r->key, &(bool){0}, &r->s->err);
+    if (rc != RC_OK || !old->pem || trust_check_key(old, &r->key, NULL) != RC_OK)
+        return rc;
+    setup_advise(r->s, "To recover the CA with it, pass it to --recovery-key and omit --new-ca. To "
+                       "replace it, pass the name of a new file.");
+    return err_set(&r->s->err, RC_EXISTS, "%s is the current recovery key", r->opt.key_file);
+}
+
+/* ---- The command ---- */
+
+static enum rc create(struct recovery *r)
+{
+    enum rc rc = r->opt.new_ca ? RC_OK : check_copy(r);
+    if (rc == RC_OK)
+        rc = confirm(r);
+    if (rc == RC_OK && !r->opt.force)
+        rc = remains_check_unattended(&r->remains);
+    if (rc == RC_OK && r->opt.new_ca)
+        rc = make_key(r);
+    if (rc == RC_OK && authority_exists(r->dir))
+        rc = set_aside(r);
+    if (rc != RC_OK)
+        return rc;
+    rc = build_draft(r);
+    if (rc == RC_OK)
+        rc = store_rename(&r->n, r->draft, r->committed);
+    store_remove_tree(r->draft);
+    return rc == RC_OK ? install_committed(r) : rc;
+}
+
+/* Of two simultaneous recoveries, the one that publishes first wins. The members accept a new CA
+ * only after its approval. */
+static enum rc publish(struct recovery *r)
+{
+    const struct attendant_options opt = {r->dir, (const char *)r->passphrase.p, .stop_fd = -1};
+    struct attendant *a = NULL;
+    struct err why = {0};
+    if (attendant_new(&opt, &a, &r->s->err) != RC_OK) {
+        setup_advise(r->s, "If %s is damaged, move it away and repeat the command.", r->dir);
+        return r->s->err.rc;
+    }
+    enum rc rc = r->remains.keys.header && !r->opt.new_ca ? attendant_publish(a, &why) : RC_OK;
+    attendant_free(a);
+    if (rc == RC_FOREIGN)
+        return err_set(&r->s->err, rc, "%s", why.text);
+    if (rc != RC_OK || !r->remains.keys.header)
+        setup_say("Warning: the former attendant and its tokens stay valid until the new attendant "
+                  "reaches a quorum%s%s.",
+                  *why.text ? ": " : "", why.text);
+    return RC_OK;
+}
+
+static enum rc announce_new_ca(struct recovery *r, const struct trust_bundle *b)
+{
+    struct setup *s = r->s;
+    if (approve_bundle(s, b) != RC_OK)
+        return s->err.rc;
+    s->result.trust = trust_word(b, &s->arena);
+    s->result.recovery_key_file = r->opt.key_file;
+    setup_say("The new recovery key is in %s. Move it away from the cluster.", r->opt.key_file);
+    setup_say("Run this on every other member and on every client:");
+    setup_say("  moat join --trust %s", s->result.trust);
+    setup_say("The lost CAs are trusted until you replace or remove any lost member, and run:");
+    setup_say("  moat pki rotate-ca --recovery-key %s", setup_word(s, r->opt.key_file));
+    return RC_OK;
+}
+
+static enum rc start(struct recovery *r)
+{
+    struct setup *s = r->s;
+    struct trust_bundle b;
+    enum rc rc = read_bundle(r, &b, &s->err);
+    if (rc == RC_OK && (!b.pem || (r->opt.new_ca && !lost_ca_is_recorded(r->dir)))) {
+        setup_advise(s, "For a new recovery key, run: moat pki seal%s --recovery-key FILE",
+                     b.pem ? " --new-key" : "");
+        return err_set(&s->err, RC_EXISTS, "the CA is not lost: it is in %s", r->dir);
+    }
+    if (rc == RC_OK && !r->opt.new_ca)
+        rc = trust_check_key(&b, &r->key, &s->err);
+    if (rc == RC_OK)
+        rc = ask_passphrase(r, r->dir);
+    if (rc == RC_OK)
+        rc = publish(r);
+    if (rc == RC_OK)
+        rc = node_save(&r->n);
+    if (rc != RC_OK)
+        return rc;
+    profile_set_ca_dir(r->n.client_dir, b.cluster, r->dir);
+    profile_set_ca_dir(NULL, b.cluster, r->dir);
+    setup_say("The CA is %s in %s.", s->changed ? "now" : "already", r->dir);
+    ca_home_start(&r->n, r->passphrase.n > 0);
+    if (!r->n.managed && r->passphrase.n > 0)
+        setup_say("Invitations and renewals need: moat pki attend --dir %s", setup_word(s, r->dir));
+    if (r->opt.new_ca)
+        return announce_new_ca(r, &b);
+    setup_say("To replace a lost member, run: moat invite --member --replace NAME");
+    setup_say(
+        "If its disk may be in other hands, then run: moat pki rotate-ca --recovery-key FILE");
+    return RC_OK;
+}
+
+enum rc recover_ca(struct setup *s, const struct recover_options *opt)
+{
+    struct recovery r = {.opt = *opt, .s = s, .remains.n = &r.n, .lock = -1};
+    enum rc rc = find_member(&r);
+    bool had_dir = rc != RC_OK || access(r.dir, F_OK) == 0;
+    if (rc == RC_OK && !opt->key_file)
+        r.opt.key_file = setup_text(s, "%s/" RECOVERY_KEY_FILE, r.n.dir);
+    if (rc == RC_OK && !opt->new_ca)
+        rc = recovery_key_read(opt->key_file, &r.key, &s->err);
+    if (rc == RC_OK)
+        rc = open_dir(&r);
+    if (rc == RC_OK)
+        rc = survey(&r);
+    if (rc == RC_OK && !has_current_ca(&r))
+        rc = create(&r);
+    connect_close(&r.remains.link);
+    if (rc == RC_OK)
+        rc = start(&r);
+    if (!had_dir)
+        (void)rmdir(r.dir); /* succeeds only if nothing was written */
+    s->result.name = r.n.plan.name;
+    s->result.state = "recovered";
+    s->result.client_dir = r.n.client_dir;
+    close(r.lock);
+    recovery_key_fini(&r.key);
+    secret_buf_fini(&r.passphrase);
+    node_close(&r.n);
+    return rc;
+}

@@ -1,0 +1,30 @@
+/* remains - collects what a member and its cluster know about their CA, for a recovery. */
+#ifndef MOAT_SETUP_NODE_REMAINS_H
+#define MOAT_SETUP_NODE_REMAINS_H
+
+#include "setup/connect/connection.h"
+#include "setup/invite/lost_ca.h"
+#include "setup/node/node.h"
+
+struct remains { /* {0} apart from n is empty; its texts are in the setup's arena */
+    struct node *n;
+    struct ca_remains ca;
+    struct connection link;        /* the caller closes it */
+    struct pb_range_response keys; /* below MAILBOX_PREFIX; no header if no member has answered */
+};
+
+MUST_USE enum rc remains_read_disk(struct remains *r);
+/* Add what any member has, even without a quorum. dir has the files of a client. Returns
+ * RC_PERMISSION if a certificate is the cause of the failure. */
+MUST_USE enum rc remains_ask_cluster(struct remains *r, const char *dir, struct err *why);
+
+/* Record the revocations and certificates that a directory, which is open for writing, lacks. */
+MUST_USE enum rc remains_merge(struct remains *r, struct ca_dir *ca);
+
+/* Compare this machine's clock with the member that has answered, and with the CA's record. */
+MUST_USE enum rc remains_check_clock(struct remains *r);
+MUST_USE enum rc remains_check_dates(struct remains *r, const struct ca_dir *ca);
+/* Wait until the heartbeat shows that no attendant runs. Fails if it is renewed. */
+MUST_USE enum rc remains_check_unattended(struct remains *r);
+
+#endif

@@ -1,0 +1,283 @@
+"""moat pki recover, with and without the recovery key, seal --new-key, and join --trust."""
+
+import json
+import random
+import re
+import shutil
+import textwrap
+from pathlib import Path
+
+from harness import by_tier, check, has, same, test, wait_for
+from hosts import Site
+from invited import CA, Local, form, tokens_in
+from mailbox_peer import clock
+from previous_release import LATEST, require
+from sshlab import WAIT_S
+
+RUNNING = "The server runs until"
+HOME = Path("/home/ann")
+RECOVER = "moat pki recover --recovery-key a/recovery.key --yes"
+ALIVE = "/_moat/authority/alive"
+
+
+class Members(Local):
+    """Members in the directories of their names, the client app, and the revoked client gone."""
+
+    def __init__(self, scratch, names="abc", old=False):
+        super().__init__(scratch)
+        moat = shutil.copy(require(LATEST), HOME / "moat") if old else "moat"
+        self.running = {"a": self.start(f"{moat} init --members {len(names)} --name a --dir a")}
+        self.running["a"].logs("Waiting for them" if names[1:] else RUNNING)
+        for name, token in zip(names[1:], tokens_in(self.running["a"].log())):
+            self.join(name, token, moat)
+        for program in self.programs:
+            program.logs(RUNNING)
+        for user in ("app", "gone"):
+            token = tokens_in(self.sh(f"{moat} invite --no-wait --user {user} --write '*'"))[0]
+            self.sh(f"XDG_STATE_HOME=~/{user}-state {moat} join --dir {user} {token}")
+        self.sh(f"{moat} pki revoke gone")
+
+    def join(self, name, token="", moat="moat"):
+        port = 4000 + 10 * ord(name)
+        self.running[name] = self.start(f"{moat} join --name {name} --dir {name} --client-port {port} "
+                                        f"--peer-port {port + 1} {token}")
+        return self.running[name]
+
+    def on(self, name, line):
+        return self.sh(line, MOAT_CLIENT_DIR=f"/home/ann/{name}/client")
+
+    def stored(self, name, holder="a"):
+        """Wait until a member's disk has the CA's whole record."""
+        copy = HOME / name / "data/fixtures/authority"
+        wait_for(lambda: copy.exists() and copy.read_bytes().endswith((HOME / holder / "ca/record").read_bytes()),
+                 WAIT_S, "the stored copy")
+
+    def lose_first(self):
+        """Deleting the heartbeat saves the wait for its silence."""
+        self.stop(self.running["a"])
+        self.on("b", f"mv a/ca lost && rm -r .config/moat && moat ctl del {ALIVE}")
+
+    def refuses(self, client, cause="revoked"):
+        wait_for(lambda: cause in self.lab.run(f"moat join --renew --dir {client}", "ann")[2], WAIT_S,
+                 f"the refusal of {client}")
+
+    def replace_first(self):
+        token = tokens_in(self.on("b", "moat invite --member --replace a --no-wait"))[0]
+        self.start(f"moat join --dir d {token}").logs(RUNNING)
+
+    def finish_rotation(self, holder, key, members):
+        rotation = self.start(f"moat pki rotate-ca --dir {holder}/ca --recovery-key {key} --grace 0s --yes")
+
+        def finished():
+            for client in ("app", *(f"{name}/client" for name in members)):
+                self.lab.run(f"moat join --renew --dir {client}", "ann")
+            return not rotation.alive() and not (HOME / holder / "ca/rotation").exists()
+
+        wait_for(finished, WAIT_S, "the end of the rotation")
+        same(rotation.ends(), 0, rotation.log())
+        for name in members:
+            trusted = (HOME / name / "pki/servers.pem").read_text()
+            same(trusted.count("BEGIN"), 2)
+            check((HOME / "lost/ca/tls-1/cert.pem").read_text() not in trusted, "the old CA is trusted")
+        self.sh(f"MOAT_CLIENT_DIR=app moat ctl put k rotated && moat pki verify --dir {holder}/ca")
+        self.fails("moat join --renew --dir gone")
+
+
+@test("a member recovers the CA from its disk after `del --prefix /`, and the former CA is refused")
+def recovers(scratch):
+    cluster = Members(scratch)
+    token = cluster.invite("--user late --root")
+    cluster.stored("b")
+    cluster.lose_first()
+    cluster.on("b", "moat ctl del --prefix /")
+    has(cluster.fails("moat pki recover --recovery-key a/recovery.key --dir b"), "not confirmed", "--yes")
+    has(cluster.fails(RECOVER), "found no member", "--dir")
+    check(not (HOME / "b/ca").exists(), "a refused command has left a directory")
+    has(cluster.sh(f"{RECOVER} --dir b"), "The CA is now in /home/ann/b/ca")
+    cluster.running["b"].logs("also attends")
+    same(json.loads(cluster.sh(f"{RECOVER} --dir b --force -w json"))["changed"], False)
+    cluster.refuses("gone")
+    cluster.fails(f"moat join --dir late {token}")
+    cluster.sh("cp -r app former && cp lost/issued/moat-ca/*.pem former")
+    cluster.refuses("former")
+    cluster.replace_first()
+    cluster.refuses("a/client")
+    cluster.finish_rotation("b", "a/recovery.key", "bcd")
+
+
+@test("recover refuses a wrong key, another cluster's or an outdated copy, and foreign files")
+def refusals(scratch):
+    cluster = Members(scratch, "a")
+    cluster.start("moat init --members 1 --dir o --client-port 7000 --peer-port 7001 "
+                  "--recovery-key a/recovery.key").logs(RUNNING)
+    cluster.stored("o", "o")
+    cluster.stored("a")
+    has(cluster.fails("moat pki recover --new-ca --dir a --yes"), "not lost", "seal --new-key")
+    copy = "a/data/fixtures/authority"
+    cluster.sh(f"cp {copy} outdated && cp o/data/fixtures/authority foreign && head -c 5000 {copy} >cut")
+    cluster.sh(f"mv a/ca lost && {RECOVER} --dir a --force")
+    cluster.stored("a")
+    cluster.sh("moat pki seal --dir o/ca --new-key --recovery-key other.key")
+    cluster.stop(cluster.running["a"])
+    cluster.sh("rm -r a/ca")
+    cluster.start("moat init --dir a").logs(RUNNING)
+    has(cluster.fails(f"{RECOVER} --dir a --recovery-key other.key"), "not the recovery key of this cluster")
+    has(cluster.fails("moat pki recover --new-ca --dir a --yes --force"), "is the current recovery key")
+    has(cluster.fails(f"{RECOVER} --dir a --ca-dir o/ca"), "not the CA of this cluster")
+    has(cluster.fails("moat join --dir a --trust o/ca/trust.pem"), "another cluster")
+    has(cluster.fails("moat join --dir a --trust lost/trust.pem"), "outdated")
+    cluster.sh("moat ctl del --prefix / && moat pki verify --dir o/ca")
+    for name, cause in (("outdated", "is outdated"), ("foreign", "another cluster"), ("cut", "incomplete")):
+        has(cluster.fails(f"cp {name} {copy} && {RECOVER} --dir a >&2"), cause, "no current sealed copy")
+
+
+@test("recover keeps a revocation that only the member's CRL has, without the cluster", tier="ci")
+def offline(scratch):
+    cluster = Members(scratch, "a")
+    cluster.stored("a")
+    cluster.sh("cp a/data/fixtures/authority before && moat pki revoke app")
+    cluster.refuses("app")
+    cluster.stop(cluster.running["a"])
+    cluster.sh("mv a/ca lost && cp before a/data/fixtures/authority")
+    has(cluster.fails(f"{RECOVER} --dir a", **clock("-2d")), "clock")
+    has(cluster.sh(f"{RECOVER} --dir a"), "only this member's disk", "The CA is now")
+    serial = cluster.sh("openssl x509 -noout -serial -in app/cert.pem").strip().split("=")[1]
+    has(cluster.sh("openssl crl -noout -text -in a/ca/crl.pem"), serial)
+
+
+@test("a running attendant and a wrong clock stop a recovery, and one of two forced ones wins", tier="ci")
+def moves(scratch):
+    cluster = Members(scratch)
+    cluster.stored("b")
+    for offset in ("+1h", "+900d"):
+        has(cluster.fails(f"{RECOVER} --dir b", **clock(offset)), "clock")
+    cluster.sh("echo damaged >b/client/cert.pem")
+    has(cluster.fails(f"{RECOVER} --dir b"), "its attendant still runs", "--force")
+    # Both read the same copy before either one continues.
+    rivals = [cluster.start(f"script -qec '{RECOVER}=false --force --dir {name}' /dev/null").logs("Continue?")
+              for name in "bc"]
+    for rival in rivals:
+        rival.process.stdin.write(b"y\n")
+        rival.process.stdin.flush()
+    same(sorted(rival.ends() for rival in rivals), [0, 1])
+    has("".join(rival.log() for rival in rivals), "another machine has claimed generation 2")
+    cluster.running["a"].logs("superseded")
+    has(cluster.sh(f"{RECOVER} --dir a --force"), "superseded CA directory is now /home/ann/a/ca.old")
+    cluster.sh("moat pki verify --dir a/ca.old")
+    cluster.enrol("--user back", "--dir back")
+
+
+@test("a forged heartbeat only delays a recovery, which needs no quorum", tier="soak")
+def forged_heartbeat(scratch):
+    cluster = Members(scratch)
+    cluster.stored("b")
+    cluster.lose_first()
+    cluster.on("b", f"moat ctl put {ALIVE} x --lease $(moat ctl lease grant 999999 | cut -d' ' -f2)")
+    has(cluster.sh(f"{RECOVER} --dir c"), "Waiting up to", "The CA is now")
+    cluster.stored("b", "c")
+    cluster.stop(cluster.running["c"])
+    has(cluster.sh(f"{RECOVER} --dir b"), "reaches a quorum", "The CA is now")
+    cluster.join("c").logs("superseded")
+    cluster.replace_first()
+
+
+@test("a recovery that is killed can be repeated, and continues a rotation", tier="ci")
+def killed(scratch):
+    cluster = Members(scratch, "a")
+    cluster.lab.needs("strace")
+    cluster.sh("moat pki rotate-ca --recovery-key a/recovery.key --yes && cp -r a/ca lost")
+    calls = "rename,renameat,renameat2"
+    for count in random.Random(1).sample(range(1, 50), by_tier(4, soak=49)):
+        cluster.stored("a")
+        cluster.sh(f"mv a/ca lost{count}")
+        cluster.lab.run(f"strace -o /dev/null -e {calls} -e inject={calls}:signal=KILL:when={count} "
+                        f"{RECOVER} --dir a --force", "ann")
+        cluster.sh(f"{RECOVER} --dir a --force && moat pki verify && ! ls a/ca | grep recover")
+    cluster.finish_rotation("a", "a/recovery.key", "a")
+
+
+@test("a CA with a passphrase still needs it after an ordinary user's recovery", tier="ci")
+def passphrase(scratch):
+    cluster = Local(scratch)
+    cluster.sh("echo right >right && echo wrong >wrong")
+    cluster.form(1, "--passphrase-file right --recovery-key key")
+    recover = "moat pki recover --recovery-key - <key --yes --force"
+    cluster.sh(f"mv {CA} lost")
+    has(cluster.fails(recover), "--passphrase-file")
+    has(cluster.fails(f"{recover} --passphrase-file wrong"), "passphrase")
+    has(cluster.sh(f"{recover} --passphrase-file right"), f"moat pki attend --dir {CA}")
+    cluster.sh(f"grep ENCRYPTED {CA}/ca/tls-1/key.pem && moat pki crl --passphrase-file right")
+
+
+@test("root's recovery gives the CA to moat-ca, and starts its service", tier="ci")
+def system(scratch):
+    site = Site(scratch, "etcd-1", "etcd-2")
+    form(site, *site.names)
+    site.lab.sh("ssh root@etcd-1 cat /etc/moat/recovery.key | ssh root@etcd-2 'cat >key'")
+    site.sh("etcd-2", "moat pki recover --recovery-key key --yes --force && systemctl is-active moat-ca")
+    same(site.sh("etcd-2", "find /var/lib/moat-ca ! -user moat-ca"), "")
+    token = tokens_in(site.sh("etcd-2", "moat invite --no-wait --user app"))[0]
+    site.sh("etcd-1", f"moat join --dir app {token}")
+    word = json.loads(site.sh("etcd-2", "moat pki seal --new-key -w json"))["trust"]
+    has(site.sh("etcd-1", f"moat join --trust {word}"), "/etc/moat/pki", "/etc/moat/client", "root/app")
+    same(site.sh("etcd-1", "find /etc/moat/pki ! -user moat"), "")
+
+
+def install_new_ca(cluster):
+    line = "moat pki recover --new-ca --dir b --yes -w json"
+    result = json.loads(cluster.sh(line))
+    again = json.loads(cluster.sh(line))
+    same((result["changed"], again["changed"], again["trust"]), (True, False, result["trust"]))
+    check("moat CA-" not in cluster.sh("openssl x509 -noout -subject -in c/pki/ca.pem"), "no approval")
+    for name in ("c", "app", "gone"):
+        has(cluster.sh(f"moat join --dir {name} --trust {result['trust']}"), "now trusts", "full access")
+    cluster.sh("MOAT_CLIENT_DIR=app moat ctl put k 1 && moat pki verify --dir b/ca")
+    cluster.replace_first()
+    cluster.refuses("gone --endpoints https://127.0.0.1:2379")  # by the new member
+    cluster.on("b", "moat pki revoke root")
+    cluster.refuses("a/client")
+    listed = cluster.fails("moat pki rotate-ca --dir b/ca --recovery-key b/recovery.key >&2")
+    adopted = re.findall(r"^  (\w{8})  (\S+)", listed.split("were adopted")[1], re.M)
+    same(sorted(user for _, user in adopted), ["app", "b-admin", "c-admin"])
+    cluster.finish_rotation("b", "b/recovery.key --keep " + ",".join(key for key, _ in adopted), "bcd")
+    cluster.on("b", "moat leave --dir c --yes")
+    wait_for(lambda: "c-admin" not in cluster.on("b", "moat ctl user list"), WAIT_S, "the revocation")
+
+
+@test("--new-ca needs each machine's approval, keeps revocations, and ends with a rotation", tier="ci")
+def new_ca(scratch):
+    cluster = Members(scratch)
+    cluster.stored("b")
+    cluster.lose_first()
+    cluster.on("b", "moat ctl del --prefix /")
+    install_new_ca(cluster)
+
+
+@test("--new-ca works for a cluster of 0.3.0 that was never sealed", tier="ci")
+def never_sealed(scratch):
+    cluster = Members(scratch, old=True)
+    for name in "bc":
+        cluster.stop(cluster.running[name])
+        cluster.join(name).logs(RUNNING)
+    cluster.lose_first()
+    install_new_ca(cluster)
+
+
+@test("after seal --new-key and its approval, only the new key recovers the CA")
+def new_key(scratch):
+    cluster = Members(scratch, "a")
+    word = re.search(r"--trust (\S+)", cluster.sh("moat pki seal --new-key"))[1]
+    again = json.loads(cluster.sh("moat pki seal --new-key -w json"))
+    same((again["changed"], again["trust"]), (False, word))
+    cluster.lab.run("moat join --renew --dir app", "ann")
+    for at in random.Random(1).sample(range(len(word) - 10), 5):
+        for damaged in (word[:at], word[:at] + word[at + 1:]):
+            has(cluster.fails(f"moat join --dir app --trust {damaged}"), "Pass the whole word")
+    has(cluster.sh("moat join --dir app --trust " + " ".join(textwrap.wrap(word))), "now trusts")
+    (HOME / "mail").write_text("> moat join --trust " + "\r\n> ".join(textwrap.wrap(word)) + "\r\nAnn", "utf-16")
+    for source in ("mail", "- <mail", "a/ca/trust.pem"):
+        same(json.loads(cluster.sh(f"moat join -w json --dir app --trust {source}"))["changed"], False)
+    cluster.sh(f"moat join --dir a --trust {word} && mv a/ca lost")
+    has(cluster.fails(f"{RECOVER} --dir a"), "not the recovery key")
+    cluster.sh(f"{RECOVER} --dir a --force --recovery-key new-recovery.key --ca-dir elsewhere")
+    cluster.enrol("--user later", "--dir later")
