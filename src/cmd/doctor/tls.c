@@ -177,8 +177,9 @@ static void examine(const struct cli *cli, const struct connect_choice *files,
 
 static bool has_something_to_check(const struct flag_values *flags)
 {
-    return flag_given(flags, "endpoint") || flag_given(flags, "cert") || flag_given(flags, "key") ||
-           flag_given(flags, "cacert") || flag_given(flags, "crl");
+    return flag_given(flags, "endpoint") || flag_changed(flags, "endpoints") ||
+           flag_given(flags, "cert") || flag_given(flags, "key") || flag_given(flags, "cacert") ||
+           flag_given(flags, "crl");
 }
 
 static const struct connect_policy *choose_policy(const struct flag_values *flags)
@@ -251,6 +252,8 @@ int moat_doctor_tls(struct cli *cli)
         return cli_usage_error(cli, "--server needs --cert, the server's certificate");
     if (connect_resolve(&sources, choose_policy(flags), &choice, &err) != RC_OK)
         return cli_fail(1, "%s", err.text);
+    if (url && flag_changed(flags, "endpoints"))
+        return cli_usage_error(cli, "specify either --endpoint or --endpoints");
     if (!has_something_to_check(flags) && !connect_uses(&choice, CONNECT_VARIABLE) &&
         !choice.directory.applies)
         return cli_usage_error(

@@ -36,6 +36,7 @@ static const char about_doctor_tls[] =
 
 static const struct flag doctor_tls_flags[] = {
     {"endpoint", FLAG_STRING, NULL, "URL of the server: https://HOST:PORT"},
+    {"endpoints", FLAG_STRINGS, NULL, "URLs of several servers"},
     {"cert", FLAG_STRING, NULL,
      "client certificate file; with --server, comma-separated server certificate files"},
     {"key", FLAG_STRING, NULL, "private key file for --cert"},
@@ -432,8 +433,8 @@ static const struct cmd commands[] = {
      .is.text = setup_recover_about, COMMAND_FLAGS(setup_recover_flags), .run = moat_pki_recover},
     {"pki renew", "<name>... | --all", "renew certificates before they expire",
      .is.text = about_pki_renew, COMMAND_FLAGS(pki_renew_flags), .run = moat_pki_renew},
-    {"pki revoke", "<name> | --serial SERIAL", "revoke certificates", .is.text = about_pki_revoke,
-     COMMAND_FLAGS(pki_revoke_flags), .run = moat_pki_revoke},
+    {"pki revoke", "<name> | --machine ID | --serial SERIAL", "revoke certificates",
+     .is.text = about_pki_revoke, COMMAND_FLAGS(pki_revoke_flags), .run = moat_pki_revoke},
     {"pki rotate-ca", "[--endpoints URL,...]", "replace the CA with a new one, without downtime",
      .is.text = about_pki_rotate, COMMAND_FLAGS(pki_rotate_flags), .run = moat_pki_rotate},
     {"pki seal", "--recovery-key FILE", "keep an encrypted copy of the CA in the cluster",

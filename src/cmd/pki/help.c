@@ -109,6 +109,7 @@ const struct flag pki_renew_flags[] = {
     {"all", FLAG_BOOL, NULL, "renew every certificate that is not revoked"},
     {"before", FLAG_DURATION, NULL,
      "renew only certificates that expire within this time, such as 30d"},
+    {"keep", FLAG_STRINGS, NULL, "ID of an adopted machine that a new CA may renew"},
     {"new-key", FLAG_BOOL, NULL, "also generate new private keys"},
 };
 
@@ -119,9 +120,10 @@ const char about_pki_revoke[] =
     "publishes it in the cluster instead, and cancels the name's open invitations.";
 
 const struct flag pki_revoke_flags[] = {
-    {"force", FLAG_BOOL, NULL, "with --serial, accept a serial number that the CA does not know"},
+    {"force", FLAG_BOOL, NULL, "revoke a current member, or an unknown serial number"},
+    {"machine", FLAG_STRING, NULL, "revoke the machine with this ID from `moat pki list`"},
     {"serial", FLAG_STRING, NULL,
-     "revoke only the certificate with this hexadecimal serial number"},
+     "revoke the certificate with this hexadecimal serial number, or its enrolled machine"},
 };
 
 const char about_pki_rotate[] =

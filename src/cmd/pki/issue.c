@@ -119,6 +119,19 @@ static void print_renewed(const struct pki *p, struct buf *out)
         cli_print(out, stdout);
 }
 
+static void warn_of_adopted(const struct pki *p)
+{
+    AUTO(arena_fini) struct arena arena = {0};
+    const struct machines list = machines_list(&p->a, &arena);
+    for (const struct machine *m = list.v; m < list.v + list.n; m++)
+        if (!m->revoked && ((m->client && ca_key_is_unconfirmed(&p->a, m->client->key)) ||
+                            (m->issuer && ca_key_is_unconfirmed(&p->a, m->issuer->key))))
+            fprintf(stderr,
+                    "moat: a machine of %s is not renewed, because another copy of the old CA has "
+                    "enrolled it. If you know that machine, add --keep %s\n",
+                    *m->member ? m->member : m->user, m->id);
+}
+
 int moat_pki_renew(struct cli *cli)
 {
     bool all = flag_bool(&cli->flags, "all");
@@ -130,6 +143,10 @@ int moat_pki_renew(struct cli *cli)
     if (!pki_begin(&p, cli, 0, SIZE_MAX, &status))
         return status;
     enum rc rc = pki_unlock(&p);
+    const struct flag_value *keep = flag_strings(&cli->flags, "keep");
+    if (rc == RC_OK)
+        rc = machines_keep(&p.a, (struct texts){(const char *const *)keep->list, keep->list_n},
+                           &p.err);
     if (rc == RC_OK) {
         bool limited = flag_changed(&cli->flags, "before");
         const struct ca_renewal renewal = {.due_s = limited ? p.now_s + pki_seconds(cli, "before")
@@ -142,6 +159,7 @@ int moat_pki_renew(struct cli *cli)
                                   &p.err);
         p.publish = r.out.n > 0;
         print_renewed(&p, &r.out);
+        warn_of_adopted(&p);
     }
     buf_fini(&r.out);
     return pki_end(&p, rc);

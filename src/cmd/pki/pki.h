@@ -5,7 +5,7 @@
 
 #include "cmd/common/cmd.h"
 #include "core/text/json_write.h"
-#include "pki/ca/ca.h"
+#include "pki/ca/machines.h"
 #include "pki/ca/owner.h"
 #include "setup/invite/request.h"
 
@@ -96,6 +96,8 @@ void pki_time(struct json_writer *w, const char *name, int64_t at_s);
 
 /* Append an issued certificate and the paths of its files as a JSON object (show.c). */
 void pki_issued_json(const struct pki *p, const struct issued *i, struct buf *out);
+void pki_machines_json(const struct pki *p, struct machines list, const char *name,
+                       struct json_writer *w);
 /* Return the status of a certificate, such as "good" or "revoked". */
 const char *pki_state(const struct pki *p, const struct issued *i);
 

@@ -2,28 +2,39 @@
 #include "pki/ca/revoke.h"
 #include "cmd/pki/pki.h"
 #include "core/base/mem.h"
+#include "core/base/text.h"
 #include "core/text/json_write.h"
 #include "core/text/shell_quote.h"
-#include "setup/invite/attendant.h"
-#include "setup/invite/authority.h"
+#include "setup/invite/dismiss.h"
 
 #include <stdio.h>
 
 /* The lists that are new. */
-static void print_lists(const struct pki *p, size_t count, const char *what)
+static void print_lists(const struct pki *p, const struct dismissal *d, const char *what)
 {
     struct buf out = {0};
     struct json_writer w = {&out, JSON_PROTO};
     if (p->json) {
         json_begin_object(&w, NULL);
-        JSON_PUT(&w, "revoked", U64(count));
+        JSON_PUT(&w, "revoked", U64(d->revoked));
+        if (what)
+            pki_machines_json(p, d->invited, "invited", &w);
         json_begin_array(&w, "lists");
     }
     if (!p->json && what)
         buf_printf(&out,
-                   count ? "%s: %zu certificate(s) revoked\n"
-                         : "%s: no certificates left to revoke\n",
-                   what, count);
+                   d->revoked ? "%s: %zu certificate(s) revoked\n"
+                              : "%s: no certificates left to revoke\n",
+                   what, d->revoked);
+    if (!p->json && d->invited.n > 0)
+        buf_printf(&out, "%s has invited these machines, which stay valid. To revoke one, run:\n",
+                   what);
+    for (size_t k = 0; !p->json && k < d->invited.n; k++) {
+        buf_printf(&out, "  moat pki revoke --machine %s  # %s from ", d->invited.v[k].id,
+                   d->invited.v[k].user);
+        text_append_shown(slice_str(d->invited.v[k].from), &out);
+        buf_append_u8(&out, '\n');
+    }
     for (enum ca_role r = 0; r < CA_ROLE_COUNT; r++) {
         const struct ca *ca = ca_signer(&p->a, r);
         AUTO(mem_free_at) char *path = ca_path(&p->a, "%s", ca_names[r].revoked);
@@ -63,76 +74,73 @@ void pki_warn_of_valid(const struct pki *p, const char *name)
                     name, ssh ? "SSH" : "TLS", ssh ? "ssh " : "", name, dir);
 }
 
-/* An older copy of the directory learns of newer certificates from the cluster. */
-static enum rc unlock_for(struct pki *p, const char *what, bool is_serial)
+static enum rc revoke_in_cluster(struct pki *p, struct dismissal *d)
+{
+    const struct attendant_options opt = {.dir = p->dir,
+                                          .passphrase = (const char *)p->passphrase.p,
+                                          .verified = true,
+                                          .stop_fd = -1};
+    ca_close(&p->a);
+    enum rc rc = dismiss(&opt, d, &p->err);
+    return rc == RC_OK ? pki_open(p, CHAIN_LOG_READ) : rc;
+}
+
+static enum rc revoke_any(struct pki *p, struct dismissal *d)
 {
     enum rc rc = pki_unlock(p);
-    if (rc != RC_OK || !p->of_cluster ||
-        (is_serial ? ca_find_serial(&p->a, what) : ca_find(&p->a, what)))
+    if (rc != RC_OK)
         return rc;
-    (void)!pki_publish(p, NULL);
-    return pki_unlock(p);
+    if (p->of_cluster || d->machine)
+        return revoke_in_cluster(p, d);
+    return d->serial ? ca_revoke_serial(&p->a, d->serial, d->force, &d->revoked, &p->err)
+                     : ca_revoke(&p->a, d->name, &d->revoked, &p->err);
 }
 
-/* The invitations go first, so that none issues a certificate after the revocation. A failure to
- * cancel one is stored in `uncancelled`, and does not hold up the revocation. */
-static enum rc revoke_name(struct pki *p, const char *name, size_t *count, struct err *uncancelled)
+static void print_revoked(const struct pki *p, const struct dismissal *d, const char *what)
 {
-    size_t cancelled = 0;
-    bool invites = authority_exists(p->dir);
-    enum rc rc = invites ? pki_ask_passphrase_if_needed(p) : RC_OK;
-    const struct attendant_options opt = {p->dir, (const char *)p->passphrase.p, .stop_fd = -1};
-    if (rc == RC_OK && invites)
-        uncancelled->rc = attendant_cancel_name(&opt, name, &cancelled, uncancelled);
-    if (cancelled > 0)
-        fprintf(p->json ? stderr : stdout, "%s: %zu invitation(s) cancelled\n", name, cancelled);
-    if (rc == RC_OK)
-        rc = unlock_for(p, name, false);
-    if (rc != RC_OK || ((cancelled > 0 || uncancelled->rc != RC_OK) && !ca_find(&p->a, name)))
-        return rc;
-    return authority_revoke(&p->a, name, count, &p->err);
-}
-
-static enum rc revoke_serial(struct pki *p, const char *serial, size_t *count)
-{
-    enum rc rc = unlock_for(p, serial, true);
-    if (rc == RC_OK)
-        rc = ca_revoke_serial(&p->a, serial, flag_bool(&p->cli->flags, "force"), count, &p->err);
-    if (rc == RC_OK && !ca_find_serial(&p->a, serial))
+    const struct issued *known = d->serial ? ca_find_serial(&p->a, d->serial) : NULL;
+    bool listed = true;
+    if (d->cancelled > 0)
+        fprintf(p->json ? stderr : stdout, "%s: %zu invitation(s) cancelled\n", what, d->cancelled);
+    if (d->serial && !known)
         fprintf(stderr,
                 "moat: the hexadecimal serial number %s is unknown, so revoking it has an effect "
                 "only if this CA signed the certificate elsewhere. " CA_MEMBER_SERIAL_HINT "\n",
-                serial);
-    return rc;
+                d->serial);
+    for (size_t i = 0; i < p->a.cas_n; i++)
+        listed = listed && !p->a.cas[i].crl_outdated;
+    if (listed || p->of_cluster) /* whatever else went wrong */
+        print_lists(p, d, what);
+    pki_warn_of_valid(p, known ? known->name : what);
 }
 
 int moat_pki_revoke(struct cli *cli)
 {
-    const char *serial = flag_given(&cli->flags, "serial");
-    const char *what = serial ? serial : cli->args.n > 0 ? cli->args.v[0] : NULL;
+    AUTO(arena_fini) struct arena arena = {0};
+    struct dismissal d = {.name = cli->args.n > 0 ? cli->args.v[0] : NULL,
+                          .machine = flag_given(&cli->flags, "machine"),
+                          .serial = flag_given(&cli->flags, "serial"),
+                          .force = flag_bool(&cli->flags, "force"),
+                          .arena = &arena};
+    const char *what = d.serial ? d.serial : d.machine ? d.machine : d.name;
+    size_t args = d.serial || d.machine ? 0 : 1;
     struct pki p;
     int status = 0;
-    size_t count = 0;
-    if (!pki_begin(&p, cli, serial ? 0 : 1, serial ? 0 : 1, &status))
+    if (d.serial && d.machine)
+        return cli_usage_error(cli, "specify either --machine or --serial");
+    if (!pki_begin(&p, cli, args, args, &status))
         return status;
-    struct err uncancelled = {0};
-    enum rc rc =
-        serial ? revoke_serial(&p, serial, &count) : revoke_name(&p, what, &count, &uncancelled);
+    enum rc rc = revoke_any(&p, &d);
     p.publish = true;
     if (rc == RC_OK) {
-        rc = ca_finish(&p.a, &p.err);
-        bool listed = true;
-        for (size_t i = 0; i < p.a.cas_n; i++)
-            listed = listed && !p.a.cas[i].crl_outdated;
-        if (listed) /* whatever else went wrong */
-            print_lists(&p, count, what);
-        const struct issued *known = serial ? ca_find_serial(&p.a, serial) : NULL;
-        pki_warn_of_valid(&p, known ? known->name : what);
+        rc = p.of_cluster ? RC_OK : ca_finish(&p.a, &p.err);
+        print_revoked(&p, &d, what);
     }
-    if (rc == RC_OK && uncancelled.rc != RC_OK)
-        rc = err_set(&p.err, uncancelled.rc,
-                     "an invitation for %s may still be open: %s. Then run this command again",
-                     what, uncancelled.text);
+    if (rc != RC_OK && d.incomplete.rc != RC_OK)
+        fprintf(stderr, "moat: %s\n", d.incomplete.text);
+    else if (d.incomplete.rc != RC_OK)
+        rc = err_set(&p.err, d.incomplete.rc, "%s. Then run this command again", d.incomplete.text);
+    p.of_cluster = p.of_cluster && rc != RC_TIMEOUT; /* publishing would wait a second time */
     return pki_end(&p, rc);
 }
 
@@ -147,6 +155,6 @@ int moat_pki_crl(struct cli *cli)
         rc = ca_renew_crls(&p.a, &p.err);
     p.publish = true;
     if (rc == RC_OK)
-        print_lists(&p, 0, NULL);
+        print_lists(&p, &(struct dismissal){0}, NULL);
     return pki_end(&p, rc);
 }

@@ -1,6 +1,7 @@
 /* show - the commands `moat pki list` and `moat pki inspect`. */
 #include "cmd/pki/pki.h"
 #include "core/base/mem.h"
+#include "core/base/text.h"
 #include "core/cli/table.h"
 #include "core/text/json_write.h"
 
@@ -8,16 +9,21 @@
 #include <stdio.h>
 #include <string.h>
 
-#define SOON_DAYS 30 /* how long before its end a certificate is called to mind */
-#define DAY_S     86400
+#define SOON_DAYS           30 /* how long before its end a certificate is called to mind */
+#define CERTIFICATE_COLUMNS 4
+#define DAY_S               86400
 
 /* ---- A certificate in words ---- */
 
 const char *pki_state(const struct pki *p, const struct issued *i)
 {
+    /* Each of a user's machines has its own current certificate. */
+    bool replaced = i->replaced && !(i->key && i->key->newest == i->order &&
+                                     strcmp(i->profile, RULES_ENROLLED) == 0 &&
+                                     strcmp(i->name, MACHINE_ATTENDANT) != 0);
     return i->revoked_s             ? "revoked"
            : i->until_s <= p->now_s ? "expired"
-           : i->replaced            ? "replaced"
+           : replaced               ? "replaced"
                                     : "good";
 }
 
@@ -66,8 +72,57 @@ void pki_issued_json(const struct pki *p, const struct issued *i, struct buf *ou
 
 /* ---- list ---- */
 
+/* Return the certificate that says most about a machine's access, or NULL. */
+static const struct issued *machine_certificate(const struct machine *m)
+{
+    return m->client && (!m->client->revoked_s || !m->issuer) ? m->client : m->issuer;
+}
+
+static const char *machine_state(const struct pki *p, const struct machine *m)
+{
+    const struct issued *i = machine_certificate(m);
+    return m->revoked                             ? "revoked"
+           : i && i->until_s <= p->now_s          ? "expired"
+           : i && ca_issuer_of(&p->a, i)->retired ? "retired"
+           : m->adopted                           ? "adopted"
+                                                  : "good";
+}
+
+static const char *ca_state(const struct pki *p, const struct ca *ca)
+{
+    return ca->retired ? "retired" : ca->until_s <= p->now_s ? "expired" : "good";
+}
+
+void pki_machines_json(const struct pki *p, struct machines list, const char *name,
+                       struct json_writer *w)
+{
+    json_begin_array(w, name);
+    for (size_t k = 0; k < list.n; k++) {
+        const struct machine *m = &list.v[k];
+        const struct issued *i = machine_certificate(m);
+        json_begin_object(w, NULL);
+        JSON_PUT(w, "id", STR(m->id), "state", STR(machine_state(p, m)), "user", STR(m->user),
+                 "member", STR(m->member), "from", STR(m->from), "inviter", STR(m->inviter), "root",
+                 BOOL(m->root));
+        if (m->member_id)
+            JSON_PUT(w, "member_id", HEX64(m->member_id));
+        if (i) {
+            JSON_PUT(w, "serial", STR(i->serial));
+            pki_time(w, "until", i->until_s);
+        }
+        json_end(w);
+    }
+    json_end(w);
+}
+
+/* The issuers of a CA that `moat init` did not create are listed as certificates. */
+static struct machines list_machines(const struct pki *p, struct arena *arena)
+{
+    return ca_find(&p->a, MACHINE_ATTENDANT) ? machines_list(&p->a, arena) : (struct machines){0};
+}
+
 static void add_row(struct text_table *b, int64_t until_s, const char *state, const char *profile,
-                    const char *name)
+                    const char *name, const struct machine *m)
 {
     char day[EVENT_TIME_LEN + 1];
     event_time(until_s, day);
@@ -75,49 +130,79 @@ static void add_row(struct text_table *b, int64_t until_s, const char *state, co
     buf_append_str(table_cell(b), state);
     buf_append_str(table_cell(b), profile);
     buf_append_str(table_cell(b), name);
+    if (b->columns == CERTIFICATE_COLUMNS)
+        return;
+    buf_append_str(table_cell(b), m ? m->id : "-");
+    struct buf *from = table_cell(b);
+    text_append_shown(slice_str(m && *m->from ? m->from : "-"), from);
+    if (m && *m->member && *m->user)
+        buf_printf(from, ", user %s%s", m->user,
+                   m->client->revoked_s && !m->revoked ? " (revoked)" : "");
+    if (m && m->root)
+        buf_append_str(from, ", with --root");
+    if (m && *m->inviter)
+        buf_printf(from, ", invited by %s", m->inviter);
 }
 
-/* What lives for a day is renewed daily, and not called to mind. */
 /* The certificates in tokens are shown by `moat invite --list`. */
 static bool is_listed(const struct issued *i)
 {
     return i->name && !i->replaced && strcmp(i->profile, RULES_INVITATION) != 0;
 }
 
-static void add_rows(const struct pki *p, const struct issued_list *list, bool all,
-                     struct text_table *box)
+static bool is_revoked_key(const struct issued *i)
+{
+    return !i->name && slice_has_prefix(slice_str(i->serial), SLICE_LIT(KEY_SERIAL_PREFIX_HEX));
+}
+
+/* A certificate that lives for a day is renewed daily, so its days are not counted. */
+static void add_rows(const struct pki *p, const struct issued_list *list, struct machines machines,
+                     bool all, struct text_table *box, struct buf *warnings)
 {
     for (size_t i = 0; i < list->n; i++) {
         const struct issued *is = &list->v[i];
+        bool shown = all || (is->key && is->key->newest == is->order);
+        const struct machine *m = shown ? machines_with_key(machines, is->key) : NULL;
+        bool current = m ? is == machine_certificate(m) : is_listed(is);
         int64_t days = (is->until_s - p->now_s) / DAY_S;
         char left[32];
-        if (!all && !is_listed(is))
+        if (all ? is_revoked_key(is) : !current)
             continue;
-        const char *state = pki_state(p, is);
+        const char *state = m && current ? machine_state(p, m) : pki_state(p, is);
+        const struct issued *named = m && m->issuer && !all ? m->issuer : is;
         bool soon = days < SOON_DAYS && is->until_s - is->at_s >= SOON_DAYS * (int64_t)DAY_S;
         snprintf(left, sizeof(left), "%" PRId64 " days left", days);
         add_row(box, is->until_s, soon && strcmp(state, "good") == 0 ? left : state,
-                is->name ? is->profile : "-", is->name ? is->name : is->serial);
+                is->name ? named->profile : "-", is->name ? named->name : is->serial, m);
+        if (current && list == &p->a.issued && strcmp(state, "expired") == 0)
+            buf_printf(warnings,
+                       "moat: warning: the certificate of %s has expired. If it is still needed, "
+                       "run: moat %s %s\n",
+                       is->name, m && is == m->client ? "invite --user" : "pki renew", is->name);
     }
 }
 
 static void list_for_people(const struct pki *p, bool all)
 {
-    static const char *const head[] = {"until", "state", "profile", "name"};
+    static const char *const head[] = {"until", "state", "profile", "name", "machine", "from"};
+    AUTO(arena_fini) struct arena arena = {0};
+    const struct machines machines = list_machines(p, &arena);
     struct buf out = {0};
+    struct buf warnings = {0};
     struct text_table box;
-    table_init(&box, head, ARRAY_LEN(head));
+    table_init(&box, head, machines.n > 0 ? ARRAY_LEN(head) : CERTIFICATE_COLUMNS);
     for (size_t i = 0; i < p->a.cas_n; i++)
-        add_row(&box, p->a.cas[i].until_s, p->a.cas[i].until_s <= p->now_s ? "expired" : "good",
-                "ca", p->a.cas[i].id);
+        add_row(&box, p->a.cas[i].until_s, ca_state(p, &p->a.cas[i]), "ca", p->a.cas[i].id, NULL);
     for (enum ssh_cert_kind k = SSH_CERT_USER; k < SSH_CERT_KINDS; k++)
         if (p->a.ssh_cas[k])
-            add_row(&box, 0, "good", "ca", ca_ssh_ids[k]);
-    add_rows(p, &p->a.issued, all, &box);
-    add_rows(p, &p->a.ssh, all, &box);
+            add_row(&box, 0, "good", "ca", ca_ssh_ids[k], NULL);
+    add_rows(p, &p->a.issued, machines, all, &box, &warnings);
+    add_rows(p, &p->a.ssh, machines, all, &box, &warnings);
     table_columns(&box, &out);
     table_fini(&box);
     cli_print(&out, stdout);
+    fflush(stdout);
+    cli_print(&warnings, stderr);
 }
 
 static void list_for_scripts(const struct pki *p, bool all)
@@ -127,14 +212,16 @@ static void list_for_scripts(const struct pki *p, bool all)
     json_begin_array(&w, "cas");
     for (size_t i = 0; i < p->a.cas_n; i++) {
         json_begin_object(&w, NULL);
-        JSON_PUT(&w, "ca", STR(p->a.cas[i].id));
+        JSON_PUT(&w, "ca", STR(p->a.cas[i].id), "state", STR(ca_state(p, &p->a.cas[i])));
         pki_time(&w, "until", p->a.cas[i].until_s);
         json_end(&w);
     }
     json_end(&w);
+    AUTO(arena_fini) struct arena arena = {0};
+    pki_machines_json(p, list_machines(p, &arena), "machines", &w);
     json_begin_array(&w, "issued");
     for (size_t i = 0; i < p->a.issued.n; i++)
-        if (all || is_listed(&p->a.issued.v[i]))
+        if (all ? !is_revoked_key(&p->a.issued.v[i]) : is_listed(&p->a.issued.v[i]))
             pki_issued_json(p, &p->a.issued.v[i], json_next(&w, NULL));
     json_end(&w);
     json_begin_array(&w, "ssh");

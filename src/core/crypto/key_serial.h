@@ -10,4 +10,12 @@
 #define KEY_SERIAL_PREFIX_HEX "6B65793A"
 #define KEY_SERIAL_HASH_BYTES 16
 
+struct key_serial {
+    unsigned char prefix[sizeof(KEY_SERIAL_PREFIX) - 1];
+    unsigned char hash[KEY_SERIAL_HASH_BYTES];
+};
+
+struct x509_st;
+void key_serial_of(const struct x509_st *x, struct key_serial *out);
+
 #endif

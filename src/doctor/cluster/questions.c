@@ -136,6 +136,14 @@ static bool has_learner(const struct pb_member_list_response *list)
     return false;
 }
 
+static bool is_root(const struct pb_auth_user_get_response *user)
+{
+    for (size_t i = 0; user && i < user->roles_n; i++)
+        if (slice_is(user->roles[i], "root"))
+            return true;
+    return false;
+}
+
 void questions_ask_cluster(struct target *t, const char *cert_user)
 {
     const struct survey_options *opt = t->shared->opt;
@@ -151,6 +159,10 @@ void questions_ask_cluster(struct target *t, const char *cert_user)
         opt->connect.token.n == 0)
         target_ask(t, ASK_OWN_USER, METHOD_USER_GET,
                    &(struct pb_auth_user_get_request){slice_str(cert_user)});
+    if (is_root(t->questions[ASK_OWN_USER].response))
+        target_ask(t, ASK_CERTIFICATES, METHOD_RANGE,
+                   &(struct pb_range_request){.key = SLICE_LIT(MAILBOX_CERT_PREFIX),
+                                              .range_end = SLICE_LIT(MAILBOX_PREFIX "cert0")});
     if (is_over(t, ASK_MEMBERS) && has_learner(t->questions[ASK_MEMBERS].response))
         target_ask(t, ASK_LEARNER_MARKS, METHOD_RANGE,
                    &(struct pb_range_request){.key = SLICE_LIT(SURVEY_LEARNER_PREFIX),
@@ -171,6 +183,7 @@ void questions_take_cluster(const struct target *t, struct survey_result *out)
         out->cert_user_exists = SURVEY_YES;
     else if (client_status_is(&own->status, ETCD_USER_NOT_FOUND))
         out->cert_user_exists = SURVEY_NO;
+    out->certificates = t->questions[ASK_CERTIFICATES].response;
     out->users = t->questions[ASK_USERS].response;
     out->learner_marks = t->questions[ASK_LEARNER_MARKS].response;
     out->ca_keys = t->questions[ASK_CA_KEYS].response;

@@ -4,9 +4,11 @@
 #include "doctor/cluster/inner.h"
 #include "doctor/cluster/metric.h"
 #include "pki/ca/ca.h"
+#include "pki/ca/names.h"
 #include "wire/mailbox.h"
 
 #include <inttypes.h>
+#include <openssl/x509v3.h>
 #include <stdlib.h>
 
 #define CRL_METRIC "moat_tls_crl_number"
@@ -219,11 +221,52 @@ static void examine_issued_certificates(const struct exam *e)
             exam_has_user(e->r, c->name))
             continue;
         const char *name = say_quoted(e, slice_str(c->name));
+        const char *rest = strcmp(c->name, MACHINE_ATTENDANT) == 0
+                               ? say(e, "&& %s user grant-role -- %s root", say_ctl(e), name)
+                               : say(e, " # or: moat pki revoke --dir %s %s",
+                                     say_quoted(e, slice_str(ca->dir)), name);
         rule_report_add(
             e->report, &rule, ca->dir,
             say(e, "the client certificate of %s is valid, but there is no such user", c->name),
-            say(e, "%s user add --no-password -- %s  # or: moat pki revoke --dir %s %s", say_ctl(e),
-                name, say_quoted(e, slice_str(ca->dir)), name));
+            say(e, "%s user add --no-password -- %s %s", say_ctl(e), name, rest));
+    }
+}
+
+/* ---- Removed members ---- */
+
+static bool is_issuer_of_no_member(const struct survey_result *r, const char *name,
+                                   struct slice pem)
+{
+    AUTO(pem_file_fini) struct pem_file file = {.path = "", .role = ROLE_CERT};
+    for (size_t i = 0; i < r->members_n; i++) /* a member has no name until it has started */
+        if (r->members[i].listed->name.n == 0 || slice_is(r->members[i].listed->name, name))
+            return false;
+    if (!exam_has_user(r, name))
+        pem_file_parse(&file, pem);
+    return sk_X509_num(file.certs) > 0 && X509_check_ca(sk_X509_value(file.certs, 0)) != 0;
+}
+
+/* The CA withdraws a member's published issuer when it revokes the member. */
+static void examine_removed_members(const struct exam *e)
+{
+    static const struct diag_rule rule = {
+        "revocation-pending", .about = THOROUGH | CLUSTER_RULE_TRANSIENT, .warning = true,
+        .rule = "the attendant revokes a removed member only if a majority of the other members "
+                "confirms the removal, and the cluster ID is unchanged"};
+    const struct pb_range_response *published = e->r->reference ? e->r->certificates : NULL;
+    for (size_t i = 0; published && i < published->kvs_n; i++) {
+        const struct pb_key_value *kv = &published->kvs[i];
+        if (!slice_has_prefix(kv->key, SLICE_LIT(MAILBOX_CERT_PREFIX)))
+            continue;
+        const char *name = say_text(e, slice_skip(kv->key, strlen(MAILBOX_CERT_PREFIX)));
+        if (names_check(name, NULL) == RC_OK && is_issuer_of_no_member(e->r, name, kv->value))
+            rule_report_add(e->report, &rule, say_cluster(e),
+                            say(e,
+                                "%s is not a member any more, but its revocation is pending, so "
+                                "its machine is still root",
+                                name),
+                            say(e, "moat pki revoke %s  # on the CA's machine",
+                                say_quoted(e, slice_str(name))));
     }
 }
 
@@ -360,6 +403,7 @@ void examine_security(struct exam *e)
     (void)rule_apply(user_rules, ARRAY_LEN(user_rules), e->about, &cluster, say_cluster(e),
                      e->report);
     examine_issued_certificates(e);
+    examine_removed_members(e);
     (void)rule_apply(list_rules, ARRAY_LEN(list_rules), e->about, &cluster, say_cluster(e),
                      e->report);
 }

@@ -152,6 +152,7 @@ struct survey_result {
     const char *cert_user;                          /* the common name of the client certificate */
     enum survey_fact cert_user_exists;              /* known only if it is used to log in */
     const struct pb_auth_user_list_response *users; /* needs the role root */
+    const struct pb_range_response *certificates;   /* that the CA has published */
     const struct pb_range_response *learner_marks;  /* why learners are not to be promoted */
     const struct pb_range_response *ca_keys;        /* what the CA publishes; needs the role root */
     const struct pb_level_response *level;

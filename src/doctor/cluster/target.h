@@ -22,6 +22,7 @@ enum question_id {
     ASK_AUTH_BY_LOGIN, /* for etcd 3.4, which has no AuthStatus */
     ASK_OWN_USER,
     ASK_USERS,
+    ASK_CERTIFICATES,
     ASK_LEARNER_MARKS,
     ASK_CA_KEYS,
     ASK_LEVEL,

@@ -51,6 +51,7 @@ static bool is_overdue(const void *subject, struct rule_values *w)
 {
     const struct subject *s = subject;
     int64_t age_s = -cert_text_seconds_until(X509_get0_notBefore(s->cert), s->scan->opt->now_s);
+    WORD(w->who, "%s", s->profile->settings.user);
     WORD(w->want, "%lld", (long long)(age_s / 86400));
     return age_s > RENEW_AGE_S + RENEW_GRACE_S;
 }

@@ -2,6 +2,7 @@
 
 #include "core/base/mem.h"
 #include "core/base/must.h"
+#include "core/crypto/key_serial.h"
 #include "core/crypto/x509.h"
 #include "core/diag/pem_load.h"
 #include "net/tls/inner.h"
@@ -21,6 +22,12 @@ struct published {
 const STACK_OF(X509_CRL) *published_lists(const struct published *p)
 {
     return p ? p->lists : NULL;
+}
+
+/* The first search would otherwise sort them while another thread reads them. */
+static void sort_entries(X509_CRL *crl)
+{
+    sk_X509_REVOKED_sort(X509_CRL_get_REVOKED(crl));
 }
 
 static void add_list(STACK_OF(X509_CRL) *to, X509_CRL *crl)
@@ -47,6 +54,8 @@ enum rc published_read(const char *path, struct published **out, struct err *err
         return RC_NOT_FOUND;
     if (pem_load_check_file(&f, err) != RC_OK)
         return RC_CORRUPT;
+    for (int i = 0; i < sk_X509_CRL_num(f.crls); i++)
+        sort_entries(sk_X509_CRL_value(f.crls, i));
     *out = copy_of(f.crls);
     return RC_OK;
 }
@@ -113,6 +122,33 @@ static bool find_highest(X509 *ca, const STACK_OF(X509_CRL) *lists, uint64_t *hi
     return found;
 }
 
+static bool has_serial(X509_CRL *crl, const ASN1_INTEGER *serial)
+{
+    X509_REVOKED *entry;
+    return X509_CRL_get0_by_serial(crl, &entry, serial) == 1;
+}
+
+/* Return true if crl revokes a key that no other list does. An outdated copy of a CA may sign a
+ * list with any number, so the numbers alone would let it undo, or fail to make, such a revocation.
+ */
+static bool is_needed(X509_CRL *crl, const STACK_OF(X509_CRL) *lists)
+{
+    const STACK_OF(X509_REVOKED) *entries = X509_CRL_get_REVOKED(crl);
+    for (int i = 0; i < sk_X509_REVOKED_num(entries); i++) {
+        const ASN1_INTEGER *serial =
+            X509_REVOKED_get0_serialNumber(sk_X509_REVOKED_value(entries, i));
+        bool needed = ASN1_STRING_length(serial) == sizeof(struct key_serial) &&
+                      memcmp(ASN1_STRING_get0_data(serial), KEY_SERIAL_PREFIX,
+                             strlen(KEY_SERIAL_PREFIX)) == 0;
+        for (int k = 0; needed && k < sk_X509_CRL_num(lists); k++)
+            needed = sk_X509_CRL_value(lists, k) == crl ||
+                     !has_serial(sk_X509_CRL_value(lists, k), serial);
+        if (needed)
+            return true;
+    }
+    return false;
+}
+
 struct merge {
     struct published *set; /* a copy, to which the accepted lists are applied */
     bool changed;
@@ -136,6 +172,12 @@ static enum rc merge_list(struct merge *m, X509_CRL *crl, struct err *err)
                        issuer);
     bool known = find_highest(ca, m->set->lists, &in_use);
     known |= find_highest(ca, m->configured.crls, &in_use);
+    sort_entries(crl);
+    if (known && number <= in_use && is_needed(crl, m->set->lists)) {
+        add_list(m->set->lists, crl);
+        m->changed = true;
+        return RC_OK;
+    }
     if (known && number == in_use)
         return RC_OK;
     if (known && number < in_use)
@@ -143,10 +185,12 @@ static enum rc merge_list(struct merge *m, X509_CRL *crl, struct err *err)
                        "the list of \"%s\" has number %" PRIu64 ", but number %" PRIu64
                        " is already in use",
                        issuer, number, in_use);
-    for (int i = sk_X509_CRL_num(m->set->lists) - 1; i >= 0; i--)
-        if (has_signed(ca, sk_X509_CRL_value(m->set->lists, i)))
-            X509_CRL_free(sk_X509_CRL_delete(m->set->lists, i));
     add_list(m->set->lists, crl);
+    for (int i = sk_X509_CRL_num(m->set->lists) - 2; i >= 0; i--) {
+        X509_CRL *old = sk_X509_CRL_value(m->set->lists, i);
+        if (has_signed(ca, old) && !is_needed(old, m->set->lists))
+            X509_CRL_free(sk_X509_CRL_delete(m->set->lists, i));
+    }
     m->changed = true;
     return RC_OK;
 }
@@ -198,6 +242,14 @@ void published_use(struct tls *t, const struct published *p)
 bool crl_revokes(X509_CRL *crl, X509 *x)
 {
     X509_REVOKED *entry;
+    struct key_serial key;
+    key_serial_of(x, &key);
+    /* A key stays revoked under the next CA of a rotation, but one CA cannot revoke another. */
+    if (!(X509_get_extension_flags(x) & EXFLAG_SI) &&
+        has_serial(crl, &(ASN1_INTEGER){.length = sizeof(key),
+                                        .type = V_ASN1_INTEGER,
+                                        .data = (unsigned char *)&key}))
+        return true;
     return X509_NAME_cmp(X509_CRL_get_issuer(crl), X509_get_issuer_name(x)) == 0 &&
            X509_CRL_get0_by_cert(crl, &entry, x) == 1;
 }

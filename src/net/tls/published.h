@@ -20,7 +20,8 @@ void published_free(struct published *p);
 
 /* Merge the lists in the PEM text `offered` into *set. A list is accepted only if a CA in the file
  * opt->cacert has signed it, and its CRL number is higher than that of the CA's lists in *set and
- * in the file opt->clients.crl. It then replaces the CA's list in the set.
+ * in the file opt->clients.crl. It then replaces the CA's list in the set. Whatever its number, a
+ * list is accepted and kept while no other revokes the same keys (core/crypto/key_serial.h).
  *
  * If a list is accepted, *set becomes a new set, and the caller still owns the old one. That can
  * also happen when the call fails because of another list: with RC_MALFORMED for a damaged text,

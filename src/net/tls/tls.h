@@ -32,6 +32,9 @@ struct tls_clients {
     size_t name_count;
     const char *const *hosts;
     size_t host_count;
+    /* If any are given, the chain must have one of these keys (core/crypto/key_serial.h). */
+    const char *const *keys; /* hashes in hexadecimal */
+    size_t key_count;
 };
 
 /* Maximum number of certificate and key pairs in one set of TLS settings. With this limit, the keys

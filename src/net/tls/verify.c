@@ -7,6 +7,8 @@
  * (server/peer/identity.c). */
 #include "core/base/ip.h"
 #include "core/base/must.h"
+#include "core/base/value.h"
+#include "core/crypto/key_serial.h"
 #include "core/crypto/paths.h"
 #include "core/crypto/x509.h"
 #include "net/tls/inner.h"
@@ -163,10 +165,25 @@ static struct finding check_allowed_names(const struct candidate *c)
     return (struct finding){TLS_CAUSE_NOT_ALLOWED, X509_V_ERR_HOSTNAME_MISMATCH, 0};
 }
 
+static struct finding check_allowed_keys(const struct candidate *c)
+{
+    const struct tls_clients *allowed = &c->opt->clients;
+    bool found = allowed->key_count == 0;
+    for (int i = 0; !found && i < sk_X509_num(c->path); i++) {
+        struct key_serial key;
+        char hash[2 * sizeof(key.hash) + 1];
+        key_serial_of(sk_X509_value(c->path, i), &key);
+        value_hex_write(slice_of(key.hash, sizeof(key.hash)), hash);
+        for (size_t k = 0; k < allowed->key_count; k++)
+            found = found || strcmp(hash, allowed->keys[k]) == 0;
+    }
+    return found ? passed : (struct finding){TLS_CAUSE_NOT_ALLOWED, X509_V_ERR_CERT_REJECTED, 0};
+}
+
 static struct finding (*const checks[])(const struct candidate *c) = {
     check_signatures_and_constraints, check_ca_not_rejected, check_dates,
     check_extended_key_usage,         check_not_revoked,     check_dialed_host,
-    check_discovery_domain,           check_allowed_names,
+    check_discovery_domain,           check_allowed_names,   check_allowed_keys,
 };
 
 /* ---- Trying each path ---- */

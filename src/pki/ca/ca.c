@@ -209,6 +209,15 @@ const struct issued *ca_find(const struct ca_dir *a, const char *name)
     return issued_find(&a->issued, name);
 }
 
+const struct issued *ca_renewable(const struct ca_dir *a, const struct issued *newest)
+{
+    const struct issued *i = newest;
+    for (; i && i->key && (i->key->revoked || ca_key_is_unconfirmed(a, i->key)); i--)
+        if (i == a->issued.v || !i[-1].replaced)
+            return newest;
+    return i;
+}
+
 struct pki_key *issued_key(const struct issued *i)
 {
     struct pki_cert *cert = NULL;

@@ -129,6 +129,9 @@ const struct ca *ca_issuer_of(const struct ca_dir *a, const struct issued *i);
 /* Return the newest certificate issued for a name, or NULL if there is none. */
 const struct issued *issued_find(const struct issued_list *list, const char *name);
 const struct issued *ca_find(const struct ca_dir *a, const char *name);
+/* Given the newest certificate of a name, or NULL, return the one that a renewal of the name
+ * repeats. Revoked and unconfirmed keys are skipped, unless the name has no other. */
+const struct issued *ca_renewable(const struct ca_dir *a, const struct issued *newest);
 /* Return the newest certificate of a name that has this public key, or NULL if there is none. */
 const struct issued *ca_find_for_key(const struct ca_dir *a, const char *name,
                                      const struct pki_key *key);

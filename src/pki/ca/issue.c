@@ -443,7 +443,7 @@ static enum rc read_old(const struct issued *is, struct pki_cert **cert, struct 
 
 enum rc ca_renew(struct ca_dir *a, const char *name, bool new_key, struct err *err)
 {
-    const struct issued *is = ca_find(a, name);
+    const struct issued *is = ca_renewable(a, ca_find(a, name));
     const struct rules_profile *profile = NULL;
     struct pki_cert *old = NULL;
     struct pki_cert *cert = NULL;
@@ -491,7 +491,7 @@ enum rc ca_renew_names(struct ca_dir *a, const struct ca_renewal *r, const char 
 {
     size_t failed = 0;
     for (size_t i = 0; i < n; i++) {
-        const struct issued *is = ca_find(a, names[i]);
+        const struct issued *is = ca_renewable(a, ca_find(a, names[i]));
         struct err why = {0};
         if (is && is->until_s > r->due_s)
             continue;
@@ -510,8 +510,11 @@ enum rc ca_renew_all(struct ca_dir *a, const struct ca_renewal *r, struct err *e
     AUTO(mem_free_at) const char **names = mem_calloc(a->issued.n + 1, sizeof(*names));
     size_t n = 0;
     for (size_t i = 0; i < a->issued.n; i++) {
-        const struct issued *is = &a->issued.v[i];
-        if (is->name && !is->replaced && !is->revoked_s && is->until_s <= r->due_s &&
+        const struct issued *is = a->issued.v[i].replaced ? NULL : ca_renewable(a, &a->issued.v[i]);
+        if (is && is->key && is->key->note.adopted &&
+            (ca_key_is_unconfirmed(a, is->key) || !ca_is_valid(a, is)))
+            continue;
+        if (is && is->name && !is->revoked_s && is->until_s <= r->due_s &&
             strcmp(is->profile, RULES_INVITATION) != 0)
             names[n++] = is->name;
     }

@@ -57,7 +57,8 @@ struct ca_renewal {
  * and the result is RC_INVALID. */
 MUST_USE enum rc ca_renew_names(struct ca_dir *a, const struct ca_renewal *r,
                                 const char *const *names, size_t n, struct err *err);
-/* Like ca_renew_names, for all names except revoked ones and those of invitations. */
+/* Like ca_renew_names, for all names except revoked and unconfirmed ones and those of invitations.
+ */
 MUST_USE enum rc ca_renew_all(struct ca_dir *a, const struct ca_renewal *r, struct err *err);
 
 #endif

@@ -94,13 +94,18 @@ static void apply_revoke(struct ca_dir *a, struct issued *i)
     const struct slice prefix = SLICE_LIT(KEY_SERIAL_PREFIX_HEX);
     uint8_t bytes[KEY_SERIAL_HASH_BYTES];
     char hash[CA_KEY_HASH_LEN + 1];
-    if (i->key && i->key->newest == i->order)
+    if (i->key && i->key->newest == i->order) {
         i->key->end = a->issued.n;
+        /* Earlier releases revoked only certificates. */
+        i->key->revoked |= strcmp(i->profile, RULES_ENROLLED) == 0 &&
+                           !slice_has_suffix(slice_str(i->name), SLICE_LIT(MACHINE_ADMIN_SUFFIX));
+    }
     if (!slice_has_prefix(slice_str(i->serial), prefix) ||
         !value_hex_read(slice_str(i->serial + prefix.n), sizeof(bytes), bytes))
         return;
     value_hex_write(slice_of(bytes, sizeof(bytes)), hash);
-    find_or_add(a, hash)->revoked = true;
+    struct ca_key *k = find_or_add(a, hash);
+    k->revoked = k->listed = true;
 }
 
 void ca_key_apply(struct ca_dir *a, const struct event *e, struct issued *i)

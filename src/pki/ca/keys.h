@@ -7,7 +7,9 @@
 #include "core/x509/key.h"
 #include "pki/ca/event.h"
 
-#define CA_KEY_HASH_LEN ((size_t)2 * KEY_SERIAL_HASH_BYTES)
+#define CA_KEY_HASH_LEN      ((size_t)2 * KEY_SERIAL_HASH_BYTES)
+#define MACHINE_ATTENDANT    "moat-ca"
+#define MACHINE_ADMIN_SUFFIX "-admin"
 
 struct ca_dir;
 struct issued;
@@ -23,7 +25,8 @@ struct ca_key { /* valid until ca_close */
     size_t first;
     size_t newest;
     size_t end;
-    bool revoked; /* permanently; a join that is undone revokes only certificates */
+    bool revoked; /* permanently; a member's join that is undone revokes only certificates */
+    bool listed;  /* the revocation lists have the key itself */
 };
 
 void ca_key_hash(const struct pki_key *key, char out[CA_KEY_HASH_LEN + 1]);

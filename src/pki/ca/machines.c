@@ -194,6 +194,23 @@ enum rc machine_update(struct ca_dir *a, const struct machine *m, struct err *er
     return rc == RC_OK ? ca_key_note(a, note, err) : rc;
 }
 
+enum rc machines_keep(struct ca_dir *a, struct texts ids, struct err *err)
+{
+    AUTO(arena_fini) struct arena arena = {0};
+    const struct machines list = machines_list(a, &arena);
+    enum rc rc = RC_OK;
+    for (size_t k = 0; k < ids.n && rc == RC_OK; k++) {
+        const struct machine *m = NULL;
+        rc = machines_find(list, ids.v[k], &m, err);
+        if (!m || !m->adopted)
+            continue;
+        struct machine kept = *m;
+        kept.adopted = false;
+        rc = machine_update(a, &kept, err);
+    }
+    return rc;
+}
+
 enum rc machine_revoke(struct ca_dir *a, const struct machine *m, size_t *count, struct err *err)
 {
     enum rc rc = RC_OK;

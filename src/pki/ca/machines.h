@@ -6,9 +6,7 @@
 #include "core/text/fields.h"
 #include "pki/ca/ca.h"
 
-#define MACHINE_ID_LEN       8 /* hexadecimal digits of the SHA-256 of the SubjectPublicKeyInfo */
-#define MACHINE_ATTENDANT    "moat-ca"
-#define MACHINE_ADMIN_SUFFIX "-admin"
+#define MACHINE_ID_LEN 8 /* hexadecimal digits of the SHA-256 of the SubjectPublicKeyInfo */
 
 struct machine { /* no string is NULL; what the record does not say is "", 0 or false */
     char
@@ -49,6 +47,8 @@ const struct machine *machines_with_key(struct machines list, const struct ca_ke
 /* Record the fields of m from `member_id` to `adopted`. Later certificates for its keys keep them.
  */
 MUST_USE enum rc machine_update(struct ca_dir *a, const struct machine *m, struct err *err);
+/* Confirm the adopted machines with these IDs, so that a new CA renews them. */
+MUST_USE enum rc machines_keep(struct ca_dir *a, struct texts ids, struct err *err);
 /* Revoke every certificate of the machine's keys, and add their number to *count. The CA never
  * signs these keys again. */
 MUST_USE enum rc machine_revoke(struct ca_dir *a, const struct machine *m, size_t *count,

@@ -17,14 +17,15 @@ static void record(struct merge *m, struct event *e)
 
 /* ---- Certificates ---- */
 
+/* This machine's clock must not decide which certificates a revocation covers. */
 static const struct ca *find_issuer(const struct ca_dir *a, const struct pki_cert *cert,
                                     const struct pki_template *t)
 {
     for (size_t i = 0; i < a->cas_n; i++) {
         const struct ca *ca = &a->cas[i];
         if (!ca->retired && ca->role == (t->ca ? CA_ROLE_MEMBERS : CA_ROLE_TLS) &&
-            pki_chain_verify(&ca->chain, cert, t->ca ? 0 : TO(PKI_CLIENT_AUTH), a->now_s, NULL) ==
-                RC_OK)
+            pki_chain_verify(&ca->chain, cert, t->ca ? 0 : TO(PKI_CLIENT_AUTH),
+                             t->life.from_s + CA_BACKDATE_S, NULL) == RC_OK)
             return ca;
     }
     return NULL;
@@ -53,6 +54,8 @@ static bool adopt_key(struct merge *m, struct slice name, const struct pki_cert 
     bool used = ca_key_is_in_use(known);
     if (used && (!slice_is(name, known->name) ||
                  ca_issuer_of(m->ca, &(struct issued){.ca = known->ca})->role != by->role))
+        return false;
+    if (used && pki_cert_not_after_s(cert) <= m->ca->now_s) /* it would end the renewals */
         return false;
     struct event note = known ? known->note : (struct event){0};
     note.key = hash;
@@ -113,7 +116,8 @@ static bool lists(const struct pki_crl *crl, const char *serial)
 static bool is_own(const struct ca_dir *a, enum ca_role role, struct slice pem)
 {
     AUTO(buf_fini) struct buf own = {0};
-    return ca_append_crls(a, role, &own, NULL) == RC_OK && slice_eq(buf_slice(&own), pem);
+    return ca_append_crls(a, role, &own, NULL) == RC_OK && pem.n > 0 && own.n > 0 &&
+           memmem(own.p, own.n, pem.p, pem.n);
 }
 
 static bool suffices(const struct ca_dir *a, const struct ca *signer, const struct pki_crl *crl)
@@ -123,8 +127,7 @@ static bool suffices(const struct ca_dir *a, const struct ca *signer, const stru
             return false;
     for (size_t i = 0; i < a->issued.n; i++) {
         const struct issued *is = &a->issued.v[i];
-        if (is->revoked_s && ca_issuer_of(a, is) == signer &&
-            (is->until_s == 0 || is->until_s > a->now_s) && !lists(crl, is->serial))
+        if (ca_must_list(a, is) && ca_issuer_of(a, is) == signer && !lists(crl, is->serial))
             return false;
     }
     return crl->number >= signer->crl_number &&
@@ -140,12 +143,11 @@ bool merge_crl_suffices(const struct ca_dir *a, enum ca_role role, struct slice 
            pki_crl_read_signed(pem, signer->chain.v[0], &arena, &crl) && suffices(a, signer, &crl);
 }
 
-void merge_crl(struct merge *m, enum ca_role role, struct slice pem)
+static void merge_list(struct merge *m, const struct ca *signer, struct slice pem)
 {
     AUTO(arena_fini) struct arena arena = {0};
-    const struct ca *signer = ca_signer(m->ca, role);
     struct pki_crl crl;
-    if (!signer || is_own(m->ca, role, pem) ||
+    if (is_own(m->ca, signer->role, pem) ||
         !pki_crl_read_signed(pem, signer->chain.v[0], &arena, &crl))
         return;
     for (size_t i = 0; i < crl.n; i++) {
@@ -221,4 +223,19 @@ bool merge_record(struct merge *m, struct slice other, const char *except)
             merge_event(m, list, &e);
     }
     return complete;
+}
+
+/* The oldest CA goes first, because the next one's list repeats its serial numbers. */
+void merge_crl(struct merge *m, enum ca_role role, struct slice pem)
+{
+    const struct slice last_line = SLICE_LIT("-----END X509 CRL-----\n");
+    for (size_t i = 0; i < m->ca->cas_n; i++) {
+        const struct ca *ca = &m->ca->cas[i];
+        for (struct slice rest = pem; ca->role == role && !ca->retired && rest.n > 0;) {
+            const uint8_t *end = memmem(rest.p, rest.n, last_line.p, last_line.n);
+            size_t n = end ? (size_t)(end - rest.p) + last_line.n : rest.n;
+            merge_list(m, ca, slice_of(rest.p, n));
+            rest = slice_skip(rest, n);
+        }
+    }
 }

@@ -18,7 +18,7 @@ struct merge {
     enum rc rc; /* the first failure */
 };
 
-/* Take over the valid certificates of a name: members' issuers and enrolled clients. */
+/* Take over the certificates of a name: members' issuers and enrolled clients. */
 void merge_certificates(struct merge *m, struct slice name, struct slice pem);
 /* Take over the revocations of a CRL, and continue after its number unless it suffices. */
 void merge_crl(struct merge *m, enum ca_role role, struct slice pem);

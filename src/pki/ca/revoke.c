@@ -44,27 +44,15 @@ static bool read_serial(const char *text, bool decimal, char out[EVENT_SERIAL_LE
     return true;
 }
 
-/* Any CA of the role may have signed the certificate, also in another copy of the directory. */
-static enum rc revoke_unknown(struct ca_dir *a, enum ca_role role, const char *serial,
-                              struct err *err)
-{
-    enum rc rc = RC_OK;
-    for (size_t i = 0; i < a->cas_n && rc == RC_OK; i++) {
-        const struct ca *ca = &a->cas[i];
-        if (ca->role == role && ca->signs && !ca->retired)
-            rc = revoke_one(a, &(struct issued){.ca = ca->id, .serial = serial}, err);
-    }
-    return rc;
-}
-
 enum rc ca_revoke_forever(struct ca_dir *a, const struct ca_key *key, size_t *count,
                           struct err *err)
 {
     AUTO(mem_free_at) char *hex = mem_printf(KEY_SERIAL_PREFIX_HEX "%s", key->hash);
     char serial[EVENT_SERIAL_LEN + 1];
     enum rc rc = RC_OK;
-    if (!key->revoked && read_serial(hex, false, serial))
-        rc = revoke_unknown(a, ca_issuer_of(a, &(struct issued){.ca = key->ca})->role, serial, err);
+    const struct ca *by = ca_signer(a, ca_issuer_of(a, &(struct issued){.ca = key->ca})->role);
+    if (!key->listed && read_serial(hex, false, serial))
+        rc = revoke_one(a, &(struct issued){.ca = by->id, .serial = serial}, err);
     for (size_t i = 0; i < a->issued.n && rc == RC_OK; i++) {
         if (a->issued.v[i].key != key || a->issued.v[i].revoked_s)
             continue;
@@ -85,7 +73,7 @@ const struct issued *ca_find_valid(const struct ca_dir *a, const struct issued_l
 
 enum rc ca_revoke(struct ca_dir *a, const char *name, size_t *count, struct err *err)
 {
-    const struct issued *i;
+    bool of_cluster = ca_find(a, MACHINE_ATTENDANT);
     enum rc rc = RC_OK;
     *count = 0;
     if (!ca_find(a, name) && issued_find(&a->ssh, name))
@@ -94,9 +82,16 @@ enum rc ca_revoke(struct ca_dir *a, const char *name, size_t *count, struct err 
     if (!ca_find(a, name))
         return err_set(err, RC_NOT_FOUND,
                        "no certificate was issued for %s: `moat pki list` shows all names", name);
-    while (rc == RC_OK && (i = ca_find_valid(a, &a->issued, name))) {
-        rc = revoke_one(a, i, err);
-        ++*count;
+    for (size_t k = 0; k < a->issued.n && rc == RC_OK; k++) { /* entries only move up */
+        const struct issued *i = &a->issued.v[k];
+        if (!i->name || strcmp(i->name, name) != 0)
+            continue;
+        if (of_cluster && i->key && strcmp(i->key->name, name) == 0) {
+            rc = ca_revoke_forever(a, i->key, count, err);
+        } else if (!i->revoked_s) {
+            rc = revoke_one(a, i, err);
+            ++*count;
+        }
     }
     return rc;
 }
@@ -186,25 +181,37 @@ enum rc ca_revoke_serial(struct ca_dir *a, const char *serial, bool force, size_
                        serial);
     if (find_serial(&a->issued, text)) /* already listed */
         return RC_OK;
-    rc = revoke_unknown(a, CA_ROLE_TLS, text, err);
+    /* Any of the CAs may have signed the certificate. */
+    for (size_t i = 0; i < a->cas_n && rc == RC_OK; i++) {
+        const struct ca *ca = &a->cas[i];
+        if (ca->role == CA_ROLE_TLS && ca->signs && !ca->retired)
+            rc = revoke_one(a, &(struct issued){.ca = ca->id, .serial = text}, err);
+    }
     *count += rc == RC_OK;
     return rc;
 }
 
 /* ---- The lists ---- */
 
-/* What has ended is not trusted anyway. Who signs lists what the others of its role have revoked,
- * too: etcd reads one list, and looks at serial numbers alone. */
+bool ca_must_list(const struct ca_dir *a, const struct issued *i)
+{
+    return i->revoked_s &&
+           !(i->profile && strcmp(i->profile, RULES_INVITATION) == 0 && i->until_s <= a->now_s);
+}
+
+/* The CA that signs also lists what the others of its role have revoked, because etcd reads one
+ * list, and looks only at serial numbers. Revoked keys outlast their CA. */
 static void collect(const struct ca_dir *a, const struct ca *ca, struct buf *out)
 {
     for (size_t i = 0; i < a->issued.n; i++) {
         const struct issued *is = &a->issued.v[i];
         const struct ca *by = ca_issuer_of(a, is);
-        bool listed =
-            by == ca || (ca == ca_signer(a, ca->role) && by->role == ca->role && !by->retired);
+        bool is_key = slice_has_prefix(slice_str(is->serial), SLICE_LIT(KEY_SERIAL_PREFIX_HEX));
+        bool listed = by == ca || (ca == ca_signer(a, ca->role) && by->role == ca->role &&
+                                   (is_key || !by->retired));
         AUTO(mem_free_at) char *hex = mem_printf("0x%s", is->serial);
         struct pki_revoked entry = {.when_s = is->revoked_s};
-        if (is->revoked_s && listed && (is->until_s == 0 || is->until_s > a->now_s) &&
+        if (listed && ca_must_list(a, is) &&
             pki_serial_read(slice_str(hex), &entry.serial) == RC_OK) {
             buf_append(out, &entry, sizeof(entry));
             server_certs_list_revoked(a, is, out);
@@ -261,8 +268,7 @@ static enum rc renew_crl(struct ca_dir *a, const struct ca *ca, struct err *err)
 bool ca_crl_is_outdated(const struct ca_dir *a, const struct ca *ca)
 {
     for (size_t i = 0; i < a->issued.n && ca->crl_outdated; i++)
-        if (a->issued.v[i].revoked_s && strcmp(a->issued.v[i].ca, ca->id) == 0 &&
-            (a->issued.v[i].until_s == 0 || a->issued.v[i].until_s > a->now_s))
+        if (ca_must_list(a, &a->issued.v[i]) && strcmp(a->issued.v[i].ca, ca->id) == 0)
             return true;
     return false;
 }
@@ -273,19 +279,35 @@ static bool is_due(const struct ca_dir *a, const struct ca *ca)
            ca_check_crl(a, ca, NULL) != RC_OK;
 }
 
+/* An interruption, an earlier release or another copy may have revoked only part of a key. */
+static const struct ca_key *find_partly_revoked(const struct ca_dir *a)
+{
+    for (size_t k = 0; k < a->issued.n; k++) {
+        const struct issued *i = &a->issued.v[k];
+        if (i->key && ca_is_valid(a, i) && !ca_key_is_in_use(i->key) &&
+            (i->key->revoked || strcmp(i->profile, RULES_ENROLLED) == 0))
+            return i->key;
+    }
+    return NULL;
+}
+
 bool ca_crls_are_due(const struct ca_dir *a)
 {
     for (size_t i = 0; i < a->cas_n; i++)
         if (!a->cas[i].retired && !a->cas[i].last_crl && is_due(a, &a->cas[i]))
             return true;
-    return false;
+    return find_partly_revoked(a);
 }
 
 /* One whose key was put away has revoked all that it will, until that is back. It holds up no
  * other. */
 static enum rc renew_crls(struct ca_dir *a, bool only_due, struct err *err)
 {
-    enum rc rc = server_certs_renew(a, err);
+    enum rc rc = RC_OK;
+    for (const struct ca_key *key; rc == RC_OK && (key = find_partly_revoked(a));)
+        rc = ca_revoke_forever(a, key, &(size_t){0}, err);
+    if (rc == RC_OK)
+        rc = server_certs_renew(a, err);
     for (size_t i = 0; i < a->cas_n; i++) {
         const struct ca *ca = &a->cas[i];
         enum rc one = RC_OK;

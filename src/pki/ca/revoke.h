@@ -15,9 +15,9 @@ const struct issued *ca_find_valid(const struct ca_dir *a, const struct issued_l
 /* Return the certificate that was issued here with this hexadecimal or decimal serial, or NULL. */
 const struct issued *ca_find_serial(const struct ca_dir *a, const char *serial);
 
-/* Revoke all valid certificates of a name, and set *count to their number. Replaced certificates
- * are included, because they may have the same key. Returns RC_NOT_FOUND if no certificate was
- * issued for the name. */
+/* Revoke all certificates of a name, also replaced ones and those that seem to have expired, and
+ * set *count to their number. A cluster's CA also revokes their keys. Returns RC_NOT_FOUND if no
+ * certificate was issued for the name. */
 MUST_USE enum rc ca_revoke(struct ca_dir *a, const char *name, size_t *count, struct err *err);
 
 /* Revoke one certificate. Sets *count to 1, or to 0 if the certificate was already revoked. An
@@ -26,11 +26,15 @@ MUST_USE enum rc ca_revoke(struct ca_dir *a, const char *name, size_t *count, st
 MUST_USE enum rc ca_revoke_serial(struct ca_dir *a, const char *serial, bool force, size_t *count,
                                   struct err *err);
 
+/* Return whether a CRL must list the certificate. Its expiry is no reason to omit it, because this
+ * machine's clock may be wrong. Tokens are the exception: their users are deleted. */
+bool ca_must_list(const struct ca_dir *a, const struct issued *i);
+
 /* Verify that the CA's CRL file exists and is the latest CRL according to the CA's record file. */
 MUST_USE enum rc ca_check_crl(const struct ca_dir *a, const struct ca *ca, struct err *err);
 
 /* Return whether the CA needs a new CRL: the current CRL is marked as outdated, and the CA has
- * revoked a certificate that has not expired. */
+ * revoked a certificate. */
 bool ca_crl_is_outdated(const struct ca_dir *a, const struct ca *ca);
 
 /* Revoke a key itself (core/crypto/key_serial.h) and all its certificates, and add their number to

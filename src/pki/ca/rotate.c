@@ -10,7 +10,8 @@
 
 static bool depends_on_ca(const struct ca_dir *a, const struct issued *i, const struct ca *ca)
 {
-    return i->name && !i->revoked_s && i->until_s > a->now_s && !i->replaced &&
+    i = i->replaced ? NULL : ca_renewable(a, i);
+    return ca_is_valid(a, i) && i->name && !ca_key_is_unconfirmed(a, i->key) &&
            strcmp(i->ca, ca->id) == 0;
 }
 

@@ -242,7 +242,7 @@ enum rc ca_ssh_revoke(struct ca_dir *a, const char *name, size_t *count, struct 
                        name);
     for (size_t i = 0; i < a->ssh.n && rc == RC_OK; i++) {
         const struct issued *is = &a->ssh.v[i]; /* the list stays in its order */
-        if (!is->name || strcmp(is->name, name) != 0 || is->revoked_s || is->until_s <= a->now_s)
+        if (!is->name || strcmp(is->name, name) != 0 || is->revoked_s)
             continue;
         struct event e = {.kind = EVENT_REVOKE,
                           .name = is->name,

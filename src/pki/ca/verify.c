@@ -67,7 +67,8 @@ static void check_issued(const struct ca_dir *a, const struct issued *i, struct 
                      "the certificate's serial number or expiry time differs from its line in the "
                      "CA's record file");
     if (rc == RC_OK)
-        rc = pki_chain_verify(&ca_issuer_of(a, i)->chain, cert, 0, i->at_s, &why);
+        rc = pki_chain_verify(&ca_issuer_of(a, i)->chain, cert, 0,
+                              i->key ? t.life.from_s + CA_BACKDATE_S : i->at_s, &why);
     if (rc != RC_OK)
         fault(faults, "%s: the certificate %s of %s: %s", a->record.path, i->serial, i->name,
               why.text);

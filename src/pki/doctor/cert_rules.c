@@ -1,5 +1,6 @@
 #include "pki/doctor/cert_rules.h"
 
+#include "core/base/mem.h"
 #include "core/base/must.h"
 #include "core/crypto/paths.h"
 #include "core/diag/cert_text.h"
@@ -344,6 +345,27 @@ static bool has_gap(const void *subject, struct rule_values *w)
     return true;
 }
 
+/* A directory of `moat pki` has both files, and ca.pem lacks the CA for members. */
+static bool needs_servers_file(const void *subject, struct rule_values *w)
+{
+    const struct cert_subject *s = subject;
+    AUTO(pem_file_fini) struct pem_file servers = {0};
+    if (!s->shown->server || !s->shown->cacert || !has_gap(subject, w))
+        return false;
+    const char *given = s->shown->cacert->path;
+    const char *slash = strrchr(given, '/');
+    AUTO(mem_free_at)
+    char *path = mem_printf("%.*sservers.pem", slash ? (int)(slash + 1 - given) : 0, given);
+    X509 *last = sk_X509_value(s->path->certs, sk_X509_num(s->path->certs) - 1);
+    pem_file_read(&servers, path, ROLE_CACERT);
+    for (int i = 0; i < sk_X509_num(servers.certs) && !w->fix; i++)
+        if (issued(sk_X509_value(servers.certs, i), last))
+            w->fix = mem_strdup(path);
+    if (!w->fix && strstr(w->got, "members") && strcmp(slash ? slash + 1 : given, "ca.pem") == 0)
+        w->fix = mem_strdup("servers.pem from the CA directory or a client directory");
+    return w->fix;
+}
+
 static bool is_refused(const void *subject, struct rule_values *w)
 {
     const struct cert_subject *s = subject;
@@ -456,6 +478,9 @@ static const struct diag_rule cert_rules[] = {
     {"path-root", has_other_root, "the root CA of {who} is {got}, which is not in {want}",
      "a certificate chain must end at a trusted CA (RFC 5280 6)",
      "pass the certificate of {got} as --cacert", PART_OWN, .last = true},
+    {"path-gap", needs_servers_file, "the issuer of {who} is {got}, which is not in {want}",
+     "clients verify members with servers.pem; ca.pem is for servers to verify clients",
+     "pass {fix} as --cacert", PART_OWN, .last = true},
     {"path-gap", has_gap,
      "the certificate of the issuer {got} is missing: it is neither in the chain of {who} nor in "
      "{want}",

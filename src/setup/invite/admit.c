@@ -87,14 +87,16 @@ static enum rc act_on_grant(struct step *s, const struct invitation *i, enum gra
     return rc;
 }
 
-static enum rc revoke_names(struct step *s, const char *const *names, size_t n)
+static enum rc revoke_name(struct step *s, const char *name)
 {
     struct ca_dir ca;
-    size_t count = 0;
     enum rc rc = step_open_ca(s, &ca);
-    for (size_t k = 0; k < n && rc == RC_OK; k++)
-        if (ca_find(&ca, names[k]))
-            rc = ca_revoke(&ca, names[k], &count, s->err);
+    if (rc == RC_OK && ca_find(&ca, name))
+        rc = ca_revoke(&ca, name, &(size_t){0}, s->err);
+    const struct machines all = machines_list(&ca, &s->calls.arena);
+    for (size_t k = 0; k < all.n && rc == RC_OK; k++)
+        if (strcmp(all.v[k].member, name) == 0)
+            rc = machine_revoke(&ca, &all.v[k], &(size_t){0}, s->err);
     return step_close_ca(s, &ca, rc);
 }
 
@@ -106,20 +108,21 @@ static enum rc remove_replaced(struct step *s, struct invitation *i)
                            step_printf(s, "%s" AUTHORITY_ADMIN_SUFFIX, i->terms.replace)};
     const struct pb_member *m = members_find_replaced(s, names[0]);
     enum rc rc = members_check_lost(s, names[0]);
+    if (rc == RC_OK) /* an older copy of the directory learns of the member's keys */
+        rc = publish_all(s);
     if (rc == RC_OK && m)
         rc = members_remove(s, m->id);
-    if (rc == RC_OK)
-        rc = revoke_names(s, names, ARRAY_LEN(names));
+    for (size_t k = 0; k < ARRAY_LEN(names) && rc == RC_OK; k++)
+        rc = revoke_name(s, names[k]);
     if (rc == RC_OK)
         rc = accounts_remove(s->calls.client, names[1], s->err);
     if (rc == RC_OK)
         rc = step_note(s, i, "The member %s is removed, and its certificates are revoked.",
                        names[0]);
-    /* The operator may be using root's key at this moment, so it is not revoked here. */
     if (rc == RC_OK && strcmp(names[0], s->cluster.first) == 0)
         rc = step_note(s, i,
-                       "The key of the user root was created on the machine of %s. If others may "
-                       "have that machine, run: moat pki revoke root",
+                       "That includes the key of the user root that `moat init` created on %s. For "
+                       "a new one, run: moat invite --user root",
                        names[0]);
     return rc;
 }
@@ -431,7 +434,7 @@ static enum rc close_mailbox(struct step *s, struct invitation *i)
         rc = calls_explain(&s->calls, calls_delete(&s->calls, mailbox_of(s, i), true),
                            "delete an invitation's mailbox", s->err);
     if (rc == RC_OK)
-        rc = revoke_names(s, &user, 1);
+        rc = revoke_name(s, user);
     if (rc == RC_OK) /* whoever sees the invitation finished may rely on the revocation */
         rc = publish_all(s);
     if (rc == RC_OK)

@@ -32,7 +32,7 @@ static enum rc check_directory(struct attendant *a, struct err *err)
     if (rc == RC_OK && !a->opt.verified)
         rc = step_unlock_ca(&s, &ca);
     ca_close(&ca);
-    if (rc == RC_OK)
+    if (rc == RC_OK && !a->opt.verified) /* a damaged invitation must not hold up a revocation */
         rc = invitations_load(a->opt.dir, &a->known, err);
     return step_end(&s, rc);
 }
@@ -115,7 +115,10 @@ static enum rc serve_invitations(struct step *s)
         any = any || !invitation_is_finished(&s->list.v[k]);
     if (rc == RC_OK && any)
         rc = step_list_members(s);
-    return rc == RC_OK ? admit_all(s) : rc;
+    if (rc == RC_OK)
+        rc = admit_all(s);
+    enum rc checked = rc == RC_TIMEOUT || rc == RC_CANCELED ? rc : departures_check(s);
+    return rc == RC_OK ? checked : rc;
 }
 
 enum rc attendant_step(struct attendant *a, struct err *err)

@@ -59,11 +59,6 @@ MUST_USE enum rc attendant_invite_founders(struct attendant *a, unsigned members
 MUST_USE enum rc attendant_cancel(struct attendant *a, const char *id, bool *published,
                                   struct err *err);
 
-/* Cancel every invitation that could still give a certificate to this user or member, and add their
- * number to *count. The caller must not have the CA directory open for writing. */
-MUST_USE enum rc attendant_cancel_name(const struct attendant_options *opt, const char *name,
-                                       size_t *count, struct err *err);
-
 /* Report the progress that has not been reported yet. attendant_step also does this. */
 MUST_USE enum rc attendant_report_progress(struct attendant *a, struct err *err);
 

@@ -11,6 +11,7 @@
 #include "pki/ca/revoke.h"
 #include "setup/invite/inner.h"
 #include "setup/invite/issuers.h"
+#include "setup/invite/newcomer.h"
 #include "setup/profile/profile.h"
 
 #include <stdio.h>
@@ -139,18 +140,6 @@ enum rc authority_check_name(enum token_kind kind, const char *name, struct err 
     return RC_OK;
 }
 
-enum rc authority_revoke(struct ca_dir *ca, const char *name, size_t *count, struct err *err)
-{
-    AUTO(mem_free_at) char *admin = mem_printf("%s" AUTHORITY_ADMIN_SUFFIX, name);
-    size_t more = 0;
-    enum rc rc = ca_revoke(ca, name, count, err);
-    if (rc == RC_OK && authority_exists(ca->dir) && ca_find(ca, admin) &&
-        ca_issuer_of(ca, ca_find(ca, name))->role == CA_ROLE_MEMBERS)
-        rc = ca_revoke(ca, admin, &more, err);
-    *count += more;
-    return rc;
-}
-
 /* ---- Creating ---- */
 
 /* A CA directory serves one cluster. Without the file `cluster`, no member has used it yet. */
@@ -210,10 +199,13 @@ static enum rc issue_first(struct ca_dir *ca, const struct authority_options *op
 enum rc authority_create(const struct authority_options *opt, struct authority_first *out,
                          struct err *err)
 {
+    AUTO(arena_fini) struct arena arena = {0};
+    const struct machine facts = {.from = newcomer_describe_self(&arena)};
     CA_OWNER_SCOPE(opt->dir);
     const struct create_options create = {
         .life_s = CA_LIFE_S, .permitted = &(struct pki_list){0}, .passphrase = opt->passphrase};
-    const struct grant g = {"root", opt->client_key, opt->name, opt->issuer_key, opt->peer_url};
+    const struct grant g = {"root",          opt->client_key, opt->name,
+                            opt->issuer_key, opt->peer_url,   &facts};
     struct ca_dir ca = {.record.fd = -1};
     struct cluster_file cluster = {0};
     bool made = false;

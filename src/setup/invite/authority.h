@@ -6,7 +6,7 @@
 #ifndef MOAT_SETUP_INVITE_AUTHORITY_H
 #define MOAT_SETUP_INVITE_AUTHORITY_H
 
-#include "pki/ca/machines.h"
+#include "pki/ca/ca.h"
 #include "pki/trust/recovery_key.h"
 #include "setup/invite/message.h"
 
@@ -58,10 +58,5 @@ bool authority_needs_passphrase(const char *dir);
 
 /* Return RC_INVALID unless a new member, or a new user, can have this name. */
 MUST_USE enum rc authority_check_name(enum token_kind kind, const char *name, struct err *err);
-
-/* Like ca_revoke. If the name is a cluster's member, also revoke the user that the member got when
- * it joined, because that user's key is on the same machine. */
-MUST_USE enum rc authority_revoke(struct ca_dir *ca, const char *name, size_t *count,
-                                  struct err *err);
 
 #endif

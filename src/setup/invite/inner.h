@@ -10,6 +10,7 @@
 #include "setup/invite/attendant.h"
 #include "setup/invite/authority.h"
 #include "setup/invite/custody.h"
+#include "setup/invite/dismiss.h"
 #include "setup/invite/identity.h"
 #include "setup/invite/request.h"
 #include "setup/invite/rotation.h"
@@ -80,6 +81,8 @@ struct attendant {
     bool unsealed;         /* the last change could not be sealed */
     uint64_t rotation_due_ns; /* when a rotation is checked again */
     uint64_t rotation_pause_ms;
+    uint64_t departures_seen; /* a hash of the record and the members at the last check */
+    uint64_t departures_retry_ns;
     size_t voters;
     size_t learners;
     struct invitations known;            /* as last reported */
@@ -151,6 +154,15 @@ enum members_past { PAST_OTHER, PAST_STANDBY, PAST_MAYBE_STANDBY };
 MUST_USE enum rc members_find_past(struct step *s, const char *name, enum members_past *out);
 /* Promote the newcomers that have caught up, as far as their terms allow. */
 MUST_USE enum rc members_promote(struct step *s);
+
+/* ---- dismiss.c and departures.c ---- */
+
+MUST_USE enum rc dismiss_in_step(struct step *s, struct dismissal *d);
+/* If the step holds the lock, record the members' IDs, and revoke those that were removed. */
+MUST_USE enum rc departures_check(struct step *s);
+/* Return the member that runs on a machine, or NULL. */
+const struct pb_member *departures_find(const struct pb_member_list_response *list,
+                                        const struct machine *m);
 
 /* ---- review.c ---- */
 

@@ -5,6 +5,8 @@ lib = static_library(folder.underscorify(), files(
   'authority.c',
   'change_names.c',
   'custody.c',
+  'departures.c',
+  'dismiss.c',
   'grant.c',
   'greeting.c',
   'heartbeat.c',

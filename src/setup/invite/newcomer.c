@@ -205,7 +205,7 @@ static const char *keep(struct newcomer *n, const char *text)
     return arena_string(&n->arena, slice_str(text ? text : ""));
 }
 
-static const char *describe_self(struct newcomer *n)
+const char *newcomer_describe_self(struct arena *arena)
 {
     char host[256] = "";
     char text[ACCOUNT_TEXT];
@@ -213,10 +213,8 @@ static const char *describe_self(struct newcomer *n)
     struct passwd *account = NULL;
     (void)gethostname(host, sizeof(host) - 1);
     (void)getpwuid_r(geteuid(), &entry, text, sizeof(text), &account);
-    AUTO(mem_free_at)
-    char *from = account ? mem_printf("%s@%s", account->pw_name, host)
-                         : mem_printf("%u@%s", (unsigned)geteuid(), host);
-    return keep(n, from);
+    return account ? arena_printf(arena, "%s@%s", account->pw_name, host)
+                   : arena_printf(arena, "%u@%s", (unsigned)geteuid(), host);
 }
 
 static enum rc make_csr(struct newcomer *n, const struct pki_key *key, const char *name,
@@ -244,7 +242,7 @@ static enum rc make_request(struct newcomer *n, const struct newcomer_request *r
     uint64_t random = 0;
     os_random(&random, sizeof(random));
     snprintf(nonce, sizeof(nonce), "%016" PRIx64, random);
-    n->request = (struct message_request){.from = describe_self(n),
+    n->request = (struct message_request){.from = newcomer_describe_self(&n->arena),
                                           .at_s = calls_now_s(),
                                           .nonce = keep(n, nonce),
                                           .name = keep(n, r->name),

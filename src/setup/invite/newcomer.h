@@ -67,4 +67,6 @@ MUST_USE enum rc newcomer_await_answer(struct newcomer *n, uint64_t deadline_ns,
  * the receipt is lost, it does so when the token expires. */
 MUST_USE enum rc newcomer_send_receipt(struct newcomer *n, struct err *err);
 
+const char *newcomer_describe_self(struct arena *arena); /* ACCOUNT@HOST */
+
 #endif

@@ -305,32 +305,3 @@ enum rc attendant_cancel(struct attendant *a, const char *id, bool *published, s
     *published = step_end(&s, rc) == RC_OK;
     return rc == RC_OK || rc == RC_TIMEOUT ? RC_OK : err_set(err, rc, "%s", why.text);
 }
-
-/* A joining user gets no second certificate, but a joining member's token can become open again. */
-static bool can_still_admit(const struct invitation *i, const char *name)
-{
-    if (i->cancelled || i->state >= INVITATION_HELD)
-        return false;
-    if (i->terms.kind == TOKEN_MEMBER)
-        return *name && strcmp(i->request.name, name) == 0;
-    return i->state != INVITATION_JOINING && strcmp(i->terms.user, name) == 0;
-}
-
-enum rc attendant_cancel_name(const struct attendant_options *opt, const char *name, size_t *count,
-                              struct err *err)
-{
-    AUTO(invitations_fini) struct invitations list = {0};
-    struct attendant *a = NULL;
-    bool published = false;
-    enum rc rc = invitations_load(opt->dir, &list, err);
-    for (size_t k = 0; k < list.n && rc == RC_OK; k++) {
-        if (!can_still_admit(&list.v[k], name))
-            continue;
-        rc = a ? RC_OK : attendant_new(opt, &a, err);
-        if (rc == RC_OK)
-            rc = attendant_cancel(a, list.v[k].id, &published, err);
-        *count += rc == RC_OK;
-    }
-    attendant_free(a);
-    return rc;
-}

@@ -3,6 +3,7 @@
 #include "core/base/text.h"
 #include "core/text/utf8.h"
 #include "pki/ca/names.h"
+#include "pki/ca/revoke.h"
 #include "setup/invite/inner.h"
 #include "setup/invite/issuers.h"
 
@@ -18,16 +19,40 @@ static bool is_in_progress(const struct invitation *i)
 
 /* ---- Requests ---- */
 
-static enum rc check_key(const char *csr, struct err *refusal)
+/* A key belongs to one machine, and anybody who can read a mailbox can copy a request from it. */
+static enum rc check_record(struct step *s, const struct invitation *i, const struct pki_key *key,
+                            struct err *refusal)
+{
+    AUTO(ca_close) struct ca_dir ca;
+    const struct machine *inviter = NULL;
+    enum rc rc = step_read_ca(s, &ca);
+    const struct ca_key *known = ca_key_of(&ca, key);
+    if (known && (known->revoked || ca_key_is_in_use(known)))
+        return err_set(
+            refusal, RC_INVALID,
+            "the request has a key that %s: run `moat leave`, or use a new --dir, and join again",
+            known->revoked ? "was revoked" : "is already enrolled");
+    if (*i->terms.inviter &&
+        machines_find(machines_list(&ca, &s->calls.arena), i->terms.inviter, &inviter, NULL) ==
+            RC_OK &&
+        inviter->revoked)
+        return err_set(refusal, RC_INVALID,
+                       "the machine that created the token was revoked: ask for a new token");
+    return rc;
+}
+
+static enum rc check_key(struct step *s, const struct invitation *i, const char *csr,
+                         struct err *refusal)
 {
     struct pki_key *key = message_csr_key(csr);
     bool proven = key;
     bool strong = key && pki_key_type(key) != PKI_OTHER_KEY &&
                   (pki_key_type(key) == PKI_ED25519 ||
                    pki_key_bits(key) >= (pki_key_type(key) == PKI_RSA ? PKI_RSA_BITS_MIN : 256));
+    enum rc rc = strong ? check_record(s, i, key, refusal) : RC_OK;
     pki_key_free(key);
     if (strong)
-        return RC_OK;
+        return rc;
     return err_set(refusal, RC_INVALID, "the request %s: run `moat join` again with a new --dir",
                    proven ? "has a key that is too weak"
                           : "is not signed with the key that it wants a certificate for");
@@ -38,7 +63,7 @@ static enum rc has_certificate(struct step *s, const char *name, const char *adm
     struct ca_dir ca;
     enum rc rc = step_read_ca(s, &ca);
     *out = rc == RC_OK &&
-           (ca_is_valid(&ca, ca_find(&ca, name)) || ca_is_valid(&ca, ca_find(&ca, admin)));
+           (ca_find_valid(&ca, &ca.issued, name) || ca_find_valid(&ca, &ca.issued, admin));
     ca_close(&ca);
     return rc;
 }
@@ -124,10 +149,10 @@ enum rc review_request(struct step *s, const struct invitation *i, const struct 
         return err_set(refusal, RC_INVALID,
                        "the request does not fit the invitation: use the same release of moat on "
                        "both machines");
-    enum rc rc = check_key(r->client_csr, refusal);
+    enum rc rc = check_key(s, i, r->client_csr, refusal);
     if (rc != RC_OK || i->terms.kind == TOKEN_USER)
         return rc;
-    rc = check_key(r->issuer_csr, refusal);
+    rc = check_key(s, i, r->issuer_csr, refusal);
     if (rc == RC_OK)
         rc = authority_check_name(TOKEN_MEMBER, r->name, refusal);
     if (rc == RC_OK)
@@ -171,7 +196,7 @@ static enum rc check_user_certificates(struct step *s, const char *user, bool *c
     struct ca_dir ca;
     enum rc rc = step_read_ca(s, &ca);
     const struct issued *is = rc == RC_OK ? ca_find(&ca, user) : NULL;
-    *certified = ca_is_valid(&ca, is);
+    *certified = ca_find_valid(&ca, &ca.issued, user);
     if (members_with_name(s, user))
         rc = err_set(s->err, RC_EXISTS, "%s is the name of a member: choose another user name",
                      user);
@@ -324,8 +349,11 @@ enum rc review_terms(struct step *s, const struct invitation_terms *t)
     if (t->valid_s < 1 || t->valid_s > INVITATION_VALID_S_MAX)
         return err_set(s->err, RC_INVALID, "a token must be valid for 1 s to %ld days",
                        INVITATION_VALID_S_MAX / 86400);
+    enum rc rc = accounts_check_attendant(s->calls.client, s->err);
+    if (rc != RC_OK)
+        return rc;
     if (t->kind == TOKEN_USER)
         return review_user(s, t);
-    enum rc rc = *t->host ? check_host(s, t->host) : RC_OK;
+    rc = *t->host ? check_host(s, t->host) : RC_OK;
     return rc == RC_OK && *t->replace ? review_replacement(s, t->replace) : rc;
 }

@@ -1,0 +1,218 @@
+"""Listing and revoking machines: a revocation that reports success is complete and permanent."""
+
+import json
+import os
+import re
+import shutil
+
+from harness import check, has, same, test, wait_for
+from invited import CA, STATE, Local, suggested
+from mailbox_peer import MOVED, Newcomer, Unattended, clock, value_of
+from previous_release import LATEST, require
+from sshlab import WAIT_S
+
+URLS = "--endpoints https://127.0.0.1:2379"
+
+
+def machines(cluster, directory=CA, **wanted):
+    listed = json.loads(cluster.sh(f"moat pki list --dir {directory} -w json"))["machines"]
+    return [m for m in listed if wanted.items() <= m.items()]
+
+
+def id_of(cluster, directory):
+    return cluster.sh(f"openssl pkey -in {directory}/key.pem -pubout -outform der | sha256sum")[:8]
+
+
+def accepts(cluster, directory):
+    return cluster.lab.run(f"curl -sf --cacert {directory}/servers.pem --cert {directory}/cert.pem "
+                           f"--key {directory}/key.pem https://127.0.0.1:2379/version", "ann")[0] == 0
+
+
+def await_refusal(cluster, directory):
+    wait_for(lambda: not accepts(cluster, directory), WAIT_S, f"the revocation of {directory}")
+
+
+def await_revoked(cluster, member, directory=CA):
+    wait_for(lambda: machines(cluster, directory, member=member, state="revoked"), WAIT_S, member)
+
+
+def enrol(cluster, user, *directories, ca="ca"):
+    """Enrol machines while no attendant runs."""
+    attendant = cluster.start(f"moat pki attend --dir {ca}")
+    for directory in directories:
+        token = re.search(r"moat1\.\S+", cluster.sh(f"moat invite --ca-dir {ca} --no-wait --user {user} --root"))
+        cluster.sh(f"moat join --dir {directory} {token[0]}")
+    wait_for(lambda: attendant.log().count("has joined") == len(directories), WAIT_S, "the receipts")
+    cluster.stop(attendant)
+
+
+def remove(cluster, member):
+    wait_for(lambda: cluster.lab.run(f"moat ctl {URLS} member remove {member}", "ann")[0] == 0, WAIT_S, member)
+
+
+def others(cluster, directory=CA):
+    return [m for m in machines(cluster, directory) if m["user"].endswith("-admin")]
+
+
+def switch_ca(cluster):
+    """Take the first two steps of a rotation by hand."""
+    cluster.sh(f"moat pki rotate-ca --dir ca {URLS} && cp ca/ca.pem {STATE}/*/pki/")
+    wait_for(lambda: cluster.lab.run(f"moat pki rotate-ca --dir ca {URLS}", "ann")[0] == 0, WAIT_S, "step 2")
+
+
+@test("each machine of a user has a row, and --machine or --serial revokes all its certificates")
+def one_machine(scratch):
+    cluster = Local(scratch).form(1)
+    for directory in ("one", "two", "three"):
+        cluster.enrol("--user app --root", f"--dir {directory}")
+    one, two, three = (id_of(cluster, directory) for directory in ("one", "two", "three"))
+    same({m["id"] for m in machines(cluster, user="app", state="good", root=True)}, {one, two, three})
+    same(len(re.findall(r"good +enrolled +app +\w{8} +ann@", cluster.sh("moat pki list --all"))), 3)
+    has(cluster.sh("moat pki list 2>&1", **clock("+900d")), "the certificate of app has expired")
+    cluster.sh("moat pki renew app")
+    has(cluster.sh(f"moat pki revoke --serial {machines(cluster, id=three)[0]['serial']}"), "2 certificate(s)")
+    await_refusal(cluster, "three")
+    for wrong in (one[:7], "00000000"):
+        has(cluster.fails(f"moat pki revoke --machine {wrong}"), "there is no machine")
+    for count in (1, 0):
+        same(json.loads(cluster.sh(f"moat pki revoke --machine {one} -w json"))["revoked"], count)
+    await_refusal(cluster, "one")
+    cluster.sh("moat pki renew app && moat pki verify")
+    same([m["id"] for m in machines(cluster, user="app", state="good")], [two])
+    check(accepts(cluster, "two"))
+
+    again = Newcomer(cluster, cluster.invite("--user web --root"))
+    for directory, reason in (("one", "was revoked"), ("two", "already enrolled")):
+        request = cluster.sh(f"openssl req -new -key {directory}/key.pem -subj /CN=web")
+        has(again.request(client_csr=request).answer("refused")["note"], reason)
+
+
+@test("a member is not revoked without --force; once removed, it is revoked, and doctor reports the delay")
+def removed_member(scratch):
+    cluster = Unattended(scratch, 3)
+    gone = others(cluster, "ca")[0]
+    for how in (gone["member"], f"--machine {gone['id']}", f"--serial {gone['serial']}"):
+        same(suggested(cluster.fails(f"moat pki revoke --dir ca {how}")),
+             [f"moat ctl member remove {gone['member_id']}"])
+    remove(cluster, gone["member_id"])
+    has(cluster.lab.run("moat doctor", "ann")[1], "revocation is pending", f"moat pki revoke {gone['member']}")
+    cluster.attend().logs(f"Revoked the machine {gone['id']}")
+    wait_for(lambda: not value_of(cluster, f"/_moat/cert/{gone['member']}"), WAIT_S, "the publication")
+    check(gone["user"] not in cluster.sh("moat ctl user list").split())
+    same([m["id"] for m in machines(cluster, "ca", state="revoked")], [gone["id"]])
+    check("revocation is pending" not in cluster.lab.run("moat doctor", "ann")[1])
+
+    (first,) = machines(cluster, "ca", user="root")
+    cluster.enrol("--user app --root", "--dir app")
+    remove(cluster, first["member_id"])
+    await_revoked(cluster, first["member"], "ca")
+    has(cluster.sh("moat pki inspect root --dir ca"), "revoked")
+
+
+@test("one member that reports both others as removed gets neither revoked", tier="ci")
+def minority(scratch):
+    cluster = Unattended(scratch, 3)
+    second, third = others(cluster, "ca")
+    for machine in (second, third):
+        remove(cluster, machine["member_id"])
+    enrol(cluster, "app", "app")
+    same(machines(cluster, "ca", state="revoked"), [])
+    cluster.sh(f"moat pki revoke {second['member']} --dir ca")
+    cluster.attend().logs(f"Revoked the machine {third['id']}")
+
+
+@test("an outdated copy revokes certificates that it has never seen, and undoes no revocation")
+def outdated_copy(scratch):
+    cluster = Unattended(scratch)
+    enrol(cluster, "app", "a", "b", "c")
+    cluster.sh("cp -r ca copy && cp -r ca older")
+    enrol(cluster, "web", "web")
+    cluster.sh("moat pki renew web --dir ca && moat pki crl --dir ca")
+    cluster.sh("moat pki revoke web --dir copy", **clock("-2m"))
+    await_refusal(cluster, "web")
+    os.rename(MOVED, MOVED + ".away")
+    forget = "moat ctl del --prefix /_moat/"
+    cluster.sh(f"{forget} && moat pki revoke --machine {id_of(cluster, 'a')} --dir older")  # a low CRL number
+    await_refusal(cluster, "a")
+    cluster.sh("for i in 1 2 3 4 5 6; do moat pki crl --dir older; done")
+    cluster.sh(f"moat pki revoke --machine {id_of(cluster, 'b')} --dir older")
+    await_refusal(cluster, "b")
+    cluster.stop(cluster.programs[0])
+    cluster.start(f"moat server --config-file {STATE}/*/moat.yaml")
+    wait_for(lambda: accepts(cluster, "c"), WAIT_S, "the restart")
+    same([d for d in ("web", "a", "b") if accepts(cluster, d)], [])
+
+
+@test("a wrong clock neither skips a certificate nor drops it from a revocation list")
+def wrong_clock(scratch):
+    cluster = Local(scratch)
+    cluster.sh("moat pki init --dir pki && for n in a b c; do moat pki issue $n --profile client --dir pki; done")
+    for name, offset in (("a", "+0d"), ("b", "-400d"), ("c", "+3000d")):
+        has(cluster.sh(f"moat pki revoke {name} --dir pki", **clock(offset)), "1 certificate(s) revoked")
+    same(cluster.sh("openssl crl -in pki/crl.pem -noout -text").count("Serial Number"), 3)
+
+
+@test("a new CA renews an adopted machine only with --keep, and a revocation covers both CAs", tier="ci")
+def adopted(scratch):
+    cluster = Unattended(scratch)
+    enrol(cluster, "app", "a", "b")
+    cluster.sh("cp -r ca copy")
+    enrol(cluster, "root", "known", "unknown", ca="copy")
+    cluster.sh("moat pki crl --dir ca")
+    known, unknown = id_of(cluster, "known"), id_of(cluster, "unknown")
+    before = {m["id"]: m["serial"] for m in machines(cluster, "ca", state="adopted")}
+    same(set(before), {known, unknown})
+    switch_ca(cluster)
+    has(cluster.sh(f"moat pki renew --all --keep {known} --dir ca 2>&1"), f"--keep {unknown}")
+    cluster.sh("moat pki renew root --dir ca")
+    same([i for i in before if machines(cluster, "ca", id=i, serial=before[i])], [unknown])
+
+    cluster.sh("for d in a .config/moat; do cp ca/servers.pem $d; moat join --renew --dir $d; done")
+    has(cluster.sh("openssl x509 -in a/cert.pem -noout -issuer"), " 2")
+    if cluster.lab.run(f"moat pki revoke --machine {id_of(cluster, 'a')} --dir copy", "ann")[0] == 0:
+        await_refusal(cluster, "a")
+    cluster.sh("moat pki crl --dir ca && mv ca/ca/tls-1/key.pem old.key")
+    revoke = f"moat pki revoke --machine {id_of(cluster, 'b')} --dir ca"
+    has(cluster.fails(revoke), "the key of the CA tls-1 is needed")
+    cluster.sh(f"mv old.key ca/ca/tls-1/key.pem && {revoke}")
+    await_refusal(cluster, "b")
+    cluster.sh(f"moat pki rotate-ca --dir ca {URLS}")
+    check(re.search(r"retired +ca +tls-1", cluster.sh("moat pki list --dir ca")))
+    same([m["id"] for m in machines(cluster, "ca", state="retired")], [unknown])
+
+
+@test("the machines of the previous release are paired and completely revoked, and it reads the new record",
+      tier="ci")
+def previous_release(scratch):
+    require(LATEST)
+    cluster = Local(scratch)
+    shutil.copy(LATEST, "/home/ann/moat")
+    cluster.start("./moat init --members 1").logs("The server runs until")
+    token = "$(./moat invite --no-wait {} | grep -o 'moat1[^ ]*')"
+    cluster.sh(f"./moat join --dir web {token.format('--user web --root')}")
+    cluster.start(f"./moat join {token.format('--member --standby')}").logs("The server runs until")
+    cluster.sh("./moat pki renew web")
+    cluster.sh(f"./moat pki revoke --serial {machines(cluster, user='web')[0]['serial']}")
+    check(accepts(cluster, "web"))
+    (standby,) = others(cluster)
+    same((len(machines(cluster)), standby["user"]), (3, standby["member"] + "-admin"))
+    cluster.start("moat pki attend")
+    await_refusal(cluster, "web")
+    wait_for(lambda: sum("member_id" in m for m in machines(cluster)) == 2, WAIT_S, "the members' IDs")
+    remove(cluster, standby["member"])
+    await_revoked(cluster, standby["member"])
+    cluster.stop(cluster.programs[-1])
+    cluster.sh("./moat pki crl && ./moat pki verify")
+
+
+@test("messages name the fix for a deleted user moat-ca, and for ca.pem in place of servers.pem")
+def messages(scratch):
+    cluster = Local(scratch).form(1)
+    files = f"{URLS} --cert .config/moat/cert.pem --key .config/moat/key.pem --cacert {CA}"
+    has(cluster.lab.run(f"moat doctor tls {files}/ca.pem", "ann")[1], f"pass {CA}/servers.pem as --cacert")
+    cluster.sh(f"moat doctor tls {files}/servers.pem")
+    has(cluster.lab.run("moat doctor", "ann", **clock("+100d"))[1], "the user root is 100 days old")
+    cluster.sh("moat ctl user delete moat-ca")
+    has(cluster.lab.run("moat doctor", "ann")[1], "grant-role -- moat-ca root")
+    cluster.sh(suggested(cluster.fails("moat invite --no-wait --user app --root"))[0])
+    cluster.enrol("--user app --root", "--dir app")
