@@ -51,7 +51,7 @@ the next command to run.
 	machine's only address, preferring IPv4, and ignoring link-local addresses and the bridges of
 	containers and virtual machines. If there are several, the command lists them. If there is none, the
 	default is 127.0.0.1. The server listens on this address and on 127.0.0.1; for a host name, it listens on
-	all addresses.
+	all addresses. Another address moves an existing member, as in *moat-join*(1).
 
 *--behind-nat*
 	Accept an *--address* that is not this machine's own but is forwarded to it, and listen on all

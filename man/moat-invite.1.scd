@@ -19,6 +19,9 @@ moat-invite - create a token with which a member or a client joins the cluster
 *moat invite* prints a *moat join* command with a token, and waits until the token has been used. Run it on the machine
 that has the CA, as the account that ran *moat init*. The cluster must be running.
 
+A client that was invited with *--root* can also run this command, *pki list*, *pki revoke* and *pki names*, through the
+attendant. *remote-requests: false* in policy.yaml forbids that, and also moves of members without the CA.
+
 A token works once. Until then it is a secret: whoever has it gets what the invitation grants, and a member can read and
 change all data.
 

@@ -80,6 +80,9 @@ directory, and into those that the account has written with *--dir*. *moat-pki*(
 	*moat invite --host* named, or else the address from which this machine reaches the cluster. A loopback
 	address is refused if the cluster has a member on another machine, unless *--ssh-url* is given.
 
+	Another address moves an existing member, with its ID and data, and revokes its old issuer. The other voters must have
+	a quorum. A single voter needs the CA on its machine.
+
 *--behind-nat*
 	Accept an *--address* that is forwarded to this machine, as in *moat-init*(1).
 

@@ -16,12 +16,13 @@ bool pki_ca_is_elsewhere(const struct pki *p)
 enum rc pki_request(struct pki *p, const struct request *r, int stop_fd, struct request_answer *out)
 {
     AUTO(profile_fini) struct profile client = {0};
-    connect_close(&p->remote);
+    const struct connect_sources from = {.flags = &(struct flag_values){0}};
+    bool connected = p->remote.calls.client;
+    arena_fini(&p->remote.calls.arena);
     enum rc rc = profile_read(&client, NULL, &p->err);
-    if (rc == RC_OK)
-        rc = connect_prepare(&p->remote, &(struct connect_sources){0}, &connect_policy_no_variables,
-                             &p->err);
-    if (rc == RC_OK)
+    if (rc == RC_OK && !connected)
+        rc = connect_prepare(&p->remote, &from, &connect_policy_no_variables, &p->err);
+    if (rc == RC_OK && !connected)
         rc = connect_login(&p->remote, &p->err);
     p->remote.loop.stop_fd = stop_fd;
     return rc == RC_OK ? request_send(&p->remote, &client, *r, out, &p->err) : rc;

@@ -9,7 +9,8 @@
 
 #define POLL_MS       100u
 #define UNATTENDED_MS 5000u /* the wait for an answer while there is no heartbeat */
-#define ANSWER_MS     60000u
+#define ANSWER_MS     15000u
+#define EXECUTE_MS    60000u
 #define LEASE_S       90 /* the lease deletes the keys of a client that was killed */
 
 const char *const request_actions[REQUEST_ACTIONS + 1] = {"list",   "progress", "invite",
@@ -111,13 +112,15 @@ static bool open_answer(struct exchange *x, struct slice value, struct request_a
            strcmp(out->request, x->id) == 0;
 }
 
-static enum rc await_answer(struct exchange *x, struct request_answer *out)
+static enum rc await_answer(struct exchange *x, bool slow, struct request_answer *out)
 {
     const char *key = arena_printf(&x->c->calls.arena, MAILBOX_REQUEST_PREFIX "%s/answer", x->id);
     struct pb_range_response got = {0};
     enum rc rc =
         call(x, METHOD_RANGE, &(struct pb_range_request){.key = SLICE_LIT(MAILBOX_ALIVE)}, &got);
-    uint64_t deadline_ns = blocking_deadline(got.kvs_n > 0 ? ANSWER_MS : UNATTENDED_MS);
+    uint64_t deadline_ns = blocking_deadline(slow            ? EXECUTE_MS
+                                             : got.kvs_n > 0 ? ANSWER_MS
+                                                             : UNATTENDED_MS);
     while (rc == RC_OK && blocking_now_ns() < deadline_ns) {
         rc = calls_pause(&x->c->loop, blocking_deadline(POLL_MS));
         if (rc == RC_OK)
@@ -153,7 +156,7 @@ static enum rc ask(struct exchange *x, struct request *r, struct request_answer 
         .value = buf_slice(&text),
         .lease = x->lease};
     enum rc rc = call(x, METHOD_PUT, &put, NULL);
-    return rc == RC_OK ? await_answer(x, out) : rc;
+    return rc == RC_OK ? await_answer(x, r->nonce || r->action == REQUEST_PROGRESS, out) : rc;
 }
 
 enum rc request_send(struct connection *c, const struct profile *p, struct request r,
@@ -181,6 +184,7 @@ enum rc request_send(struct connection *c, const struct profile *p, struct reque
         r.nonce = out->nonce;
         rc = ask(&x, &r, out);
     }
+    c->loop.stop_fd = -1; /* the keys are also deleted after an interruption */
     if (x.lease)
         (void)!calls_run(&c->calls, METHOD_LEASE_REVOKE, &(struct pb_lease_revoke_request){x.lease},
                          NULL);

@@ -1,5 +1,6 @@
 #include "setup/node/move.h"
 
+#include "core/base/fd.h"
 #include "core/base/secret.h"
 #include "core/os/atomic_file.h"
 #include "core/x509/request.h"
@@ -14,6 +15,10 @@
 #include "setup/node/store.h"
 #include "setup/node/systemd.h"
 #include "setup/profile/renew.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <sys/file.h>
 
 #define ARRIVAL_MS 20000u /* for the other members to connect to the new address */
 
@@ -41,7 +46,7 @@ static void read_list(struct move *m)
     for (size_t i = 0; i < m->list.members_n; i++) {
         const struct pb_member *one = &m->list.members[i];
         voters += !one->is_learner;
-        if (slice_is(one->name, m->next.name) || one->id == m->next.member_id)
+        if (m->next.member_id ? one->id == m->next.member_id : slice_is(one->name, m->next.name))
             m->self = *one;
     }
     m->alone = m->self.id && !m->self.is_learner && voters == 1;
@@ -53,24 +58,22 @@ static enum rc list_members(struct move *m, bool linearizable)
     enum rc rc = calls_run_in(&m->c.calls, METHOD_MEMBER_LIST,
                               &(struct pb_member_list_request){linearizable}, &m->s->arena, &list);
     m->list = rc == RC_OK ? list : m->list;
+    if (!linearizable && list.header) /* a restore by hand changes the ID */
+        m->next.member_id = list.header->member_id;
     read_list(m);
     return rc;
 }
 
 static enum rc connect_to(struct move *m, struct url_list urls, bool local)
 {
-    const struct connect_sources from = {.directory = m->client.dir};
+    const struct profile *p = &m->client;
+    struct connect_settings to = {urls.v, urls.n,
+                                  .tls = {.cacert = p->servers, .cert = p->cert, .key = p->key}};
+    if (*p->settings.ssh_url && !local)
+        to.ssh.url = (struct tunnel_url){.url = p->settings.ssh_url, .id = p->settings.ssh_id};
     connect_close(&m->c);
-    struct connect_settings to = {0};
-    enum rc rc = connect_resolve(&from, &connect_policy_no_variables, &m->c.choice, &m->s->err);
-    if (rc == RC_OK)
-        rc = connect_complete(&m->c.choice, NULL, &to, &m->s->err);
-    to.endpoints = urls.v;
-    to.endpoints_n = urls.n;
-    to.ssh = local ? (struct bastion_options){0} : to.ssh;
     m->c.calls.retry = local ? CALLS_RETRY_NONE : CALLS_RETRY_UNAVAILABLE;
-    if (rc == RC_OK)
-        rc = connect_open(&m->c, &to, &m->s->err);
+    enum rc rc = connect_open(&m->c, &to, &m->s->err);
     return rc == RC_OK ? list_members(m, !local) : rc;
 }
 
@@ -241,9 +244,20 @@ static enum rc request_issuer(void *arg)
     pki_key_free(key);
     if (rc == RC_OK)
         rc = ask_ca(m, arena_string(&m->s->arena, buf_slice(&csr)));
+    if (rc == RC_OK && m->alone && m->c.calls.client) /* while its standbys still listen to it */
+        rc = update_peer_url(m);
     if (rc == RC_OK)
         m->n->plan = m->next;
     return rc;
+}
+
+/* A foreground command ends when it finds this operation in the plan. */
+static enum rc take_lock(struct node *n)
+{
+    uint64_t end_ns = blocking_deadline(ARRIVAL_MS);
+    while (n->lock < 0 && store_path_is_locked(n->dir) && blocking_now_ns() < end_ns)
+        setup_sleep_ms(SERVICE_POLL_MS);
+    return n->lock < 0 ? node_lock(n) : RC_OK;
 }
 
 static enum rc switch_address(void *arg)
@@ -253,7 +267,7 @@ static enum rc switch_address(void *arg)
     const char *const names[] = {"key.pem", "cert.pem", "server-cert.pem"};
     const struct slice files[] = {buf_slice(&m->key), slice_str(m->issuer_cert),
                                   slice_str(m->server_cert)};
-    enum rc rc = n->managed ? systemd_run(m->s, "stop moat.service") : RC_OK;
+    enum rc rc = n->managed ? systemd_run(m->s, "stop moat.service") : take_lock(n);
     if (rc == RC_OK && !m->alone)
         rc = update_peer_url(m);
     account_enter(&n->account);
@@ -271,7 +285,9 @@ static enum rc start(void *arg)
 {
     struct move *m = arg;
     struct slice url = slice_str(plan_url(m->s, &m->next, m->next.client_port));
-    enum rc rc = service_start(m->n);
+    enum rc rc = take_lock(m->n);
+    if (rc == RC_OK)
+        rc = service_start(m->n);
     if (rc == RC_OK)
         rc = find_cluster(m);
     if (rc == RC_OK && m->alone)
@@ -317,8 +333,8 @@ static enum rc revoke_old_issuer(void *arg)
     if (m->alone)
         setup_say("On each client, run: moat join --renew --endpoints %s", setup_word(m->s, url));
     if (m->alone && m->list.members_n > 1)
-        setup_say("Standbys know only the old address. Replace each one: moat invite --member "
-                  "--replace NAME");
+        setup_say("A standby that was not connected when the move began cannot follow it. Replace "
+                  "such a standby: moat invite --member --replace NAME");
     return RC_OK;
 }
 
@@ -340,23 +356,26 @@ enum rc move_if_wanted(struct node *n,
     enum rc rc = plan_apply_flags(s, &m.next);
     bool differs = strcmp(m.next.address, p->address) != 0;
     if (rc != RC_OK || (!differs && !steps_are_pending(p, operation.name)))
-        return rc;
+        return rc == RC_OK && n->lock < 0 ? node_lock(n) : rc;
+    AUTO(fd_close_at) int lock = open(n->places.pki, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    if (flock(lock, LOCK_EX | LOCK_NB) != 0 && errno == EWOULDBLOCK)
+        return err_set(&s->err, RC_LOCKED, "another command is moving %s: stop it first", p->name);
     struct plan moved = *p;
     moved.address = m.next.address;
     rc = plan_check_flags(s, n->places.config, &moved);
     if (rc == RC_OK)
         rc = preflight_require_data(n);
-    if (rc == RC_OK && !n->managed && !store_await_unlocked(n))
+    if (rc == RC_OK && !n->managed && (n->lock >= 0 || !store_path_is_locked(n->dir)) &&
+        !store_await_unlocked(n))
         rc = service_start(n); /* refuses, and names the server to stop */
     if (rc == RC_OK)
         rc = profile_read(&m.client, n->client_dir, &s->err);
-    struct attendant_options ca = {.dir = p->ca_dir, .stop_fd = -1};
-    if (rc == RC_OK && read_passphrase && authority_needs_passphrase(ca.dir)) {
+    struct attendant_options ca = {.dir = node_find_ca(n), .stop_fd = -1};
+    if (rc == RC_OK && ca.dir && read_passphrase && authority_needs_passphrase(ca.dir)) {
         rc = read_passphrase(s, false, passphrase);
         ca.passphrase = (const char *)passphrase->p;
     }
-    if (rc == RC_OK && *ca.dir && authority_exists(ca.dir) &&
-        (ca.passphrase || !authority_needs_passphrase(ca.dir)))
+    if (rc == RC_OK && ca.dir && (ca.passphrase || !authority_needs_passphrase(ca.dir)))
         rc = attendant_new(&ca, &m.ca, &s->err);
     /* Until "switch" has finished, the new key is only in memory, so the move begins again. */
     if (differs || strcmp(p->finished, steps[0].name) == 0)

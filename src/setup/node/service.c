@@ -108,12 +108,13 @@ void service_stop(struct node *n)
     child_stop();
 }
 
-/* `moat leave` waits for this command's lock. */
+/* `moat leave` or a move waits for this command's lock. */
 static bool is_leaving(const struct node *n)
 {
     struct setup scratch = {0};
     struct plan p;
-    bool leaving = plan_load(&scratch, n->dir, &p, NULL) == RC_OK && steps_are_pending(&p, "leave");
+    bool leaving = plan_load(&scratch, n->dir, &p, NULL) == RC_OK &&
+                   (steps_are_pending(&p, "leave") || steps_are_pending(&p, "move"));
     arena_fini(&scratch.arena);
     return leaving;
 }

@@ -6,12 +6,12 @@ import re
 
 from harness import check, has, knob, same, test, wait_for
 from hosts import Site
-from invited import CA, STATE, Local, form, suggested, tokens_in
+from invited import CA, Local, form, suggested, tokens_in
 from sshlab import WAIT_S
 
 RUNNING = "The server runs until"
 MOVED = "and its old issuer is revoked"
-KILLS = knob("MOAT_SETUP_KILLS", 2)
+KILLS = min(knob("MOAT_SETUP_KILLS", 2), 20)
 
 
 def members(listed):
@@ -37,14 +37,15 @@ def local(scratch, count, options=""):
     cluster.sh("echo secret >passphrase")
     cluster.init(count, f"--name m1 --address 10.7.0.1 {options}")
     for i, token in enumerate(cluster.tokens, 2):
-        cluster.start(f"moat join --name m{i} --address 10.7.0.{i} {token}")
+        cluster.start(f"moat join --dir m{i} --name m{i} --address 10.7.0.{i} {token}")
     for program in cluster.programs:
         program.logs(RUNNING)
     cluster.sh("moat ctl put a kept")
     return cluster
 
 
-@test("under systemd, members with and without the CA move, whether their old address exists or not")
+@test("under systemd, members with and without the CA move, whether their old address exists or not",
+      tier="ci")
 def under_systemd(scratch):
     site = Site(scratch, "etcd-1", "etcd-2", "etcd-3")
     form(site, *site.names)
@@ -62,11 +63,12 @@ def under_systemd(scratch):
     for name, host in (("etcd-1", "10.0.0.11"), ("etcd-2", "10.0.0.12")):
         same(after[name], (before[name][0], f"https://{host}:2380", f"https://{host}:2379"))
         same(issuers(site.sh("etcd-1", "moat pki list --all -w json"), name), 1)
-        has(site.sh(name, "moat ctl endpoint health 2>&1"), host)
+        has(site.sh(name, "cat .config/moat/client.yaml"), host)
         has(site.sh("etcd-1", "cat /var/lib/moat-ca/cluster"), host)
+    site.sh("etcd-3", "moat join --renew && moat ctl endpoint health")
 
 
-@test("when all addresses have changed, the printed steps rebuild the cluster", tier="ci")
+@test("when all addresses have changed, the printed steps rebuild the cluster", tier="soak")
 def all_changed(scratch):
     site = Site(scratch, "etcd-1", "etcd-2", "etcd-3")
     form(site, *site.names)
@@ -87,8 +89,7 @@ def all_changed(scratch):
 
 
 @test("a single member whose address is gone moves as advised, and then to a host name and back")
-def single(scratch):
-    option = "--passphrase-file passphrase"
+def single(scratch, option=""):
     cluster = local(scratch, 1, option)
     cluster.enrol(f"--user app --read a {option}", "--dir app")
     member_id = members(cluster.sh("moat ctl member list -w json"))["m1"][0]
@@ -105,6 +106,11 @@ def single(scratch):
         cluster.stop(init)
 
 
+@test("a member moves with a CA that has a passphrase", tier="soak")
+def passphrase(scratch):
+    single(scratch, "--passphrase-file passphrase")
+
+
 @test("a standby moves, but not to another member's address or a shared name; one of two voters does not")
 def refusals(scratch):
     cluster = local(scratch, 1, "--san 10.7.0.9")
@@ -115,6 +121,11 @@ def refusals(scratch):
     cluster.fails("moat join --address 10.7.1.1")
     standby = cluster.start(f"moat join --address 10.7.0.3 {token}").logs(MOVED, RUNNING)
     same(cluster.roles(), {"m1": "voter", "m2": "learner"})
+    cluster.start("moat init --address 10.7.0.5").logs(MOVED, RUNNING)
+    same(cluster.programs[0].ends(), 0)
+    cluster.sh("moat ctl put a followed")
+    get = "moat ctl get a --consistency s --endpoints https://10.7.0.3:2379"
+    wait_for(lambda: "followed" in cluster.sh(get), WAIT_S, "the standby to follow the only voter")
     wait_for(lambda: cluster.lab.run("moat ctl member promote m2", "ann")[0] == 0, WAIT_S, "the promotion")
     has(cluster.fails("moat join --address 10.7.0.4"), "would cost the quorum")
     check(standby.alive(), standby.log())
@@ -123,14 +134,34 @@ def refusals(scratch):
 @test("the attendant revokes the old issuer of an unfinished move, and another move corrects the address")
 def corrected(scratch):
     cluster = local(scratch, 3)
-    old = cluster.sh(f"openssl x509 -noout -serial -in {STATE}/m3/pki/cert.pem").strip().partition("=")[2]
-    wrong = cluster.start("moat join --name m3 --behind-nat --address 10.7.1.1")
+    old = cluster.sh(f"openssl x509 -noout -serial -in m3/pki/cert.pem").strip().partition("=")[2]
+    wrong = cluster.start("moat join --dir m3 --behind-nat --address 10.7.1.1")
     wait_for(lambda: old in cluster.sh(f"openssl crl -noout -text -in {CA}/members-crl.pem"), WAIT_S,
              "the revocation")
     wrong.kill()
-    cluster.start("moat join --name m3 --behind-nat=false --address 10.7.0.3").logs(MOVED, RUNNING)
+    cluster.start("moat join --dir m3 --behind-nat=false --address 10.7.0.3").logs(MOVED, RUNNING)
     cluster.sh("moat ctl endpoint health --cluster")
     same(issuers(cluster.sh("moat pki list --all -w json"), "m3"), 1)
+
+
+def killed_at(call):
+    calls = "?rename,?renameat,renameat2"
+    return f"strace -qq -o /dev/null -e '{calls}' -e 'inject={calls}:signal=KILL:when={call}' "
+
+
+@test("a member cannot collect issuers by abandoning moves", tier="ci")
+def abandoned(scratch):
+    cluster = local(scratch, 1)
+    cluster.lab.needs("strace", "faketime")
+    token = cluster.invite("--member --standby")
+    cluster.start(f"moat join --dir m2 --name m2 --address 10.7.0.2 {token}").logs(RUNNING)
+    for host in ("10.7.0.3", "10.7.0.4"):
+        same(cluster.start(killed_at(1) + f"moat join --dir m2 --address {host}").ends(), -9)
+        same(issuers(cluster.sh("moat pki list --all -w json"), "m2"), 2)
+    cluster.start("faketime -f +11m moat pki attend", FAKETIME_DONT_FAKE_MONOTONIC="1")
+    wait_for(lambda: issuers(cluster.sh("moat pki list --all -w json"), "m2") == 1, WAIT_S, "the revocation")
+    cluster.sh(f"openssl verify -no_check_time -crl_check -CRLfile {CA}/members-crl.pem "
+               f"-CAfile {CA}/members.pem m2/pki/cert.pem")
 
 
 def killed(scratch, count, command):
@@ -138,12 +169,10 @@ def killed(scratch, count, command):
     cluster.lab.needs("strace")
     name = f"m{count}"
     running = cluster.programs[-1]
-    for turn, call in enumerate(random.Random(1).sample(range(1, 21 if count == 1 else 12), min(KILLS, 11))):
+    for turn, call in enumerate(random.Random(1).sample(range(1, 21), KILLS)):
         cluster.stop(running)
         line = f"{command} --name {name} --address 10.7.0.{5 + turn % 2}"
-        calls = "rename,renameat,renameat2"
-        traced = cluster.start(f"strace -qq -o /dev/null -e {calls} -e inject={calls}:signal=KILL:when={call} "
-                               + line)
+        traced = cluster.start(killed_at(call) + line)
         wait_for(lambda p=traced: not p.alive() or RUNNING in p.log(), WAIT_S, "the kill")
         traced.kill()
         running = cluster.start(line).logs(RUNNING)
@@ -152,4 +181,5 @@ def killed(scratch, count, command):
 
 
 test("the killed move of a single member can be repeated", tier="ci")(lambda s: killed(s, 1, "moat init"))
-test("the killed move of a joined member can be repeated", tier="ci")(lambda s: killed(s, 3, "moat join"))
+test("the killed move of a joined member can be repeated", tier="soak")(
+    lambda s: killed(s, 3, "moat join --dir m3"))

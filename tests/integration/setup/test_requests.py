@@ -152,7 +152,7 @@ def unanswered(scratch):
     wait_for(lambda: not values(cluster), WAIT_S, "the keys to be deleted")
 
 
-@test("a request goes through SSH to a CA with a passphrase, and its wait outlasts a restart", tier="ci")
+@test("a request goes through SSH to a CA with a passphrase, and its wait outlasts a restart", tier="soak")
 def through_ssh(scratch):
     option = "--passphrase-file passphrase"
     cluster, lab = with_admin(scratch, option)
