@@ -124,6 +124,15 @@ enum rc issuers_reissue(struct ca_dir *ca, const struct issued *i, struct err *e
     return rc;
 }
 
+/* A member keeps its older issuer if the newer one of an abandoned move is revoked. */
+static bool is_replaced(const struct ca_dir *ca, const struct issued *i)
+{
+    while (i->replaced)
+        if (ca_is_valid(ca, ++i))
+            return true;
+    return false;
+}
+
 /* A new certificate is inserted after its predecessor, where the loop skips it. */
 enum rc issuers_update(struct ca_dir *ca, bool *changed, struct err *err)
 {
@@ -132,7 +141,7 @@ enum rc issuers_update(struct ca_dir *ca, bool *changed, struct err *err)
     enum rc rc = read_names(ca->dir, &arena, &names, err);
     for (size_t k = 0; k < ca->issued.n && rc == RC_OK; k++) {
         AUTO(pki_template_fini) struct pki_template t = {0};
-        if (ca->issued.v[k].replaced || !issuers_read(ca, &ca->issued.v[k], &t))
+        if (is_replaced(ca, &ca->issued.v[k]) || !issuers_read(ca, &ca->issued.v[k], &t))
             continue;
         bool same = t.names.n == names.n;
         for (size_t i = 0; i < t.names.n; i++)

@@ -7,6 +7,7 @@ import re
 from harness import check, has, knob, same, test, wait_for
 from hosts import Site
 from invited import CA, Local, form, suggested, tokens_in
+from previous_release import LATEST, require
 from sshlab import WAIT_S
 
 RUNNING = "The server runs until"
@@ -144,6 +145,19 @@ def corrected(scratch):
     same(issuers(cluster.sh("moat pki list --all -w json"), "m3"), 1)
 
 
+@test("members that the previous release has set up can move", tier="soak")
+def upgraded(scratch):
+    site = Site(scratch, "etcd-1", "etcd-2", "etcd-3", program=require(LATEST))
+    form(site, *site.names)
+    site.on(site.names, "ln -sf /run/lab/bin/moat /run/host/moat && systemctl restart moat")
+    site.sh("etcd-1", "systemctl restart moat-ca && moat ctl put a 1 --command-timeout 30s")
+    for number, command in ((2, "join"), (1, "init")):
+        renumber(site, number)
+        has(site.sh(f"etcd-{number}", f"moat {command} --address 10.0.0.1{number}"), MOVED)
+        same(issuers(site.sh("etcd-1", "moat pki list --all -w json"), f"etcd-{number}"), 1)
+    site.sh("etcd-1", "moat ctl endpoint health --cluster")
+
+
 def killed_at(call):
     calls = "?rename,?renameat,renameat2"
     return f"strace -qq -o /dev/null -e '{calls}' -e 'inject={calls}:signal=KILL:when={call}' "
@@ -162,6 +176,8 @@ def abandoned(scratch):
     wait_for(lambda: issuers(cluster.sh("moat pki list --all -w json"), "m2") == 1, WAIT_S, "the revocation")
     cluster.sh(f"openssl verify -no_check_time -crl_check -CRLfile {CA}/members-crl.pem "
                f"-CAfile {CA}/members.pem m2/pki/cert.pem")
+    cluster.sh("moat pki names --san etcd.test")
+    same(issuers(cluster.sh("moat pki list --all -w json"), "m2"), 2)  # the kept key gets the name
 
 
 def killed(scratch, count, command):
