@@ -1,6 +1,7 @@
 /* data - restores the first member's data, without what belonged to the former members. */
 #include "backup/output/restore_dirs.h"
 #include "backup/rebuild/inner.h"
+#include "pki/ca/machines.h"
 #include "pki/ca/owner.h"
 #include "setup/connect/connection.h"
 #include "setup/invite/accounts.h"
