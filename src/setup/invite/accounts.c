@@ -183,8 +183,8 @@ enum rc accounts_check_attendant(struct client *client, struct err *err)
         return RC_OK; /* the caller's next request reports any other failure */
     return err_set(err, RC_PERMISSION,
                    "the CA's user " AUTHORITY_USER
-                   " was deleted, or lacks the role root. To restore it, run:\n"
-                   "  moat ctl user add --no-password " AUTHORITY_USER
+                   " was deleted, or lacks the role root. To restore it, run: "
+                   "moat ctl user add --no-password " AUTHORITY_USER
                    "; moat ctl user grant-role " AUTHORITY_USER " root");
 }
 

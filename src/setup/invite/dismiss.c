@@ -36,8 +36,8 @@ static enum rc check_not_member(struct step *s, const struct machine *m)
         return RC_OK;
     return err_set(s->err, RC_EXISTS,
                    "%s is a member of the cluster, so revoking it could cost the quorum, and needs "
-                   "--force. Remove the member instead, which also revokes it:\n"
-                   "  moat ctl member remove %" PRIx64,
+                   "--force. Remove the member instead, which also revokes it: "
+                   "moat ctl member remove %" PRIx64,
                    m->member, listed->id);
 }
 

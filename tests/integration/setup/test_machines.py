@@ -6,7 +6,7 @@ import re
 import shutil
 
 from harness import check, has, same, test, wait_for
-from invited import CA, STATE, Local, suggested
+from invited import CA, STATE, Local
 from mailbox_peer import MOVED, Newcomer, Unattended, clock, value_of
 from previous_release import LATEST, require
 from sshlab import WAIT_S
@@ -92,8 +92,7 @@ def removed_member(scratch):
     cluster = Unattended(scratch, 3)
     gone = others(cluster, "ca")[0]
     for how in (gone["member"], f"--machine {gone['id']}", f"--serial {gone['serial']}"):
-        same(suggested(cluster.fails(f"moat pki revoke --dir ca {how}")),
-             [f"moat ctl member remove {gone['member_id']}"])
+        has(cluster.fails(f"moat pki revoke --dir ca {how}"), f"moat ctl member remove {gone['member_id']}")
     remove(cluster, gone["member_id"])
     has(cluster.lab.run("moat doctor", "ann")[1], "revocation is pending", f"moat pki revoke {gone['member']}")
     cluster.attend().logs(f"Revoked the machine {gone['id']}")
@@ -214,5 +213,5 @@ def messages(scratch):
     has(cluster.lab.run("moat doctor", "ann", **clock("+100d"))[1], "the user root is 100 days old")
     cluster.sh("moat ctl user delete moat-ca")
     has(cluster.lab.run("moat doctor", "ann")[1], "grant-role -- moat-ca root")
-    cluster.sh(suggested(cluster.fails("moat invite --no-wait --user app --root"))[0])
+    cluster.sh(cluster.fails("moat invite --no-wait --user app --root").split("run: ")[1])
     cluster.enrol("--user app --root", "--dir app")
