@@ -7,7 +7,7 @@
 #include "pki/ca/revoke.h"
 #include "setup/invite/inner.h"
 
-#define PROBE_MS        2000u
+#define PROBE_MS        5000u
 #define REPLACED_RECORD "record.replaced" /* the records that a sealed copy has replaced */
 
 /* A missing file is empty. */
@@ -89,21 +89,37 @@ static enum rc make_identity(struct ca_dir *ca, struct identity *out, struct err
     return rc;
 }
 
+static void note_refusal(void *refused, const char *sentence)
+{
+    (void)sentence;
+    *(bool *)refused = true;
+}
+
 static enum rc check_no_leader(const struct identity *id, const char *url, struct err *err)
 {
     AUTO(blocking_loop_fini) struct blocking_loop loop = {0};
     struct tls_options files = identity_options(id);
     const struct slice endpoint = slice_str(url);
     struct pb_status_response status = {0};
+    bool refused = false;
     files.ignore_dates = true;
     if (blocking_loop_init(&loop, err) != RC_OK)
         return RC_IO;
-    const struct client_options opt = {
-        .endpoints = &endpoint, .endpoints_n = 1, .tls = client_tls_new(&files, err)};
+    const struct client_options opt = {.endpoints = &endpoint,
+                                       .endpoints_n = 1,
+                                       .tls = client_tls_new(&files, err),
+                                       .trouble = note_refusal,
+                                       .arg = &refused};
     if (!opt.tls)
         return RC_INVALID;
     AUTO(calls_fini) struct calls c = {.client = client_new(&loop, &opt), .timeout_ms = PROBE_MS};
-    enum rc rc = calls_run(&c, METHOD_STATUS, &(struct pb_status_request){0}, &status);
+    const uint64_t until_ns = blocking_deadline(PROBE_MS);
+    enum rc rc;
+    while ((rc = client_ready(c.client, METHOD_STATUS)) == RC_AGAIN && !refused &&
+           blocking_now_ns() < until_ns)
+        (void)blocking_loop_wait(&loop, until_ns, -1);
+    if (rc == RC_OK)
+        rc = calls_run(&c, METHOD_STATUS, &(struct pb_status_request){0}, &status);
     client_free(c.client);
     if (rc != RC_PERMISSION && status.leader == 0)
         return RC_OK;

@@ -267,7 +267,6 @@ enum rc init_configure(void *arg)
         rc = preflight_require_data(n);
     if (rc == RC_OK)
         rc = config_write(n, NULL);
-    c->created = rc == RC_OK;
     return rc;
 }
 
@@ -285,7 +284,7 @@ enum rc init_start_member(void *arg)
     setup_say("%s is serving %s. Authentication is on, and you are root.", p->name,
               plan_url(s, p, p->client_port));
     s->result.recovery_key_file = p->recovery_key;
-    node_share_client_dir(n, c->created ? "" : NULL);
+    node_share_client_dir(n, plan_is_done(p) ? NULL : "");
     if (plan_is_done(p))
         return RC_OK;
     if (p->adopt)

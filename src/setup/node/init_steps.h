@@ -15,7 +15,6 @@ struct init { /* {0} apart from opt and s is empty */
     struct first_store store;
     struct attendant *attendant;
     const char *cluster; /* set by a restore that keeps a CA, which it has checked and unlocked */
-    bool created;        /* this command has completed the member's files */
 };
 
 /* Each takes a struct init. The table in init.c shows their order and the states that they reach.

@@ -98,8 +98,11 @@ static void append_flag(struct setup *s, const struct flag_value *v, struct buf 
         buf_printf(out, " --%s %llu", name, (unsigned long long)v->unsigned_number);
     else if (v->flag->type == FLAG_DURATION)
         buf_printf(out, " --%s %llds", name, (long long)(v->number / 1000000000));
+    else if (v->flag->type == FLAG_STRINGS)
+        for (size_t i = 0; i < v->list_n; i++)
+            buf_printf(out, " --%s %s", name, setup_word(s, v->list[i]));
     else
-        buf_printf(out, " --%s %s", name, setup_word(s, flag_string(&s->cli->flags, name)));
+        buf_printf(out, " --%s %s", name, setup_word(s, flag_value_text(v, &s->arena)));
 }
 
 const char *setup_command(struct setup *s, const char *flag, const char *value)
