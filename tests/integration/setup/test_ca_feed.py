@@ -72,10 +72,11 @@ def bundles(scratch):
     cluster.put(SEALED, old[SEALED])
     member.logs("the sealed CA is outdated")
     cluster.sh("chmod a-w a/pki")
-    cluster.pki(f"rotate-ca {KEY}")
+    rotation = cluster.start(f"moat pki rotate-ca --dir a/ca {KEY}")
     member.logs("ca.pem: permission denied")
     cluster.sh("chmod u+w a/pki")
     member.logs("tls.crl_updated", "CA 2")
+    same(rotation.ends(), 0, rotation.log())
     awaits_copy(cluster)
     wait_for(lambda: member.read("pki/trust.pem") == cluster.get(TRUST), WAIT_S, "the pin")
     files = {name: member.read(name) for name in ("pki/trust.pem", "pki/ca.pem", "pki/members.pem", STORED)}
@@ -105,29 +106,44 @@ def attended(scratch):
     check("moat_ca_attended" not in member.metrics(), "no attendant is expected")
 
 
+def watch(tls):
+    wire = h2.Wire("10.77.0.1:2379", preface=False)
+    wire.socket = tls.wrap_socket(wire.socket, server_hostname="10.77.0.1")
+    wire.send(h2.PREFACE + h2.frame(h2.SETTINGS, 0, 0))
+    wire.settle().send(h2.request(1, "/etcdserverpb.Watch/Watch", flags=0))
+    return wire
+
+
+@test("a revoked client's connection is closed without a GOAWAY")
+def revoked(scratch):
+    cluster = Named(scratch).form(1)
+    cluster.enrol("--ca-dir a/ca --user app --read '*'", "--dir app")
+    wire = watch(context("app"))
+    cluster.pki("revoke app")
+    same(wire.ending(WAIT_S), "closed")
+
+
 def write_until(stop, member, first):
     """Keep one connection, without retries. Read the files again only when the server asks to close it."""
     link = http.client.HTTPConnection(*member.address)
     link.sock = first
     written = 0
     while link.sock is first or not stop.is_set():
-        link.sock = link.sock or member.connect(context())
-        link.request("POST", "/v3/kv/put", '{"key": "aw=="}')
-        response = link.getresponse()
-        same(response.status, 200, response.read())
+        for method in ("put", "range"):
+            link.sock = link.sock or member.connect(context())
+            link.request("POST", f"/v3/kv/{method}", '{"key": "aw=="}')
+            response = link.getresponse()
+            same(response.status, 200, response.read())
         written += 1
     link.close()
     return written
 
 
-@test("connections from before a rotation lose no request, and are closed after it")
+@test("connections from before a rotation lose no request, and are closed after it", tier="ci")
 def drained(scratch):
     cluster = Named(scratch).form(3)
     old, stop = context(), threading.Event()
-    wire = h2.Wire("10.77.0.1:2379", preface=False)
-    wire.socket = old.wrap_socket(wire.socket, server_hostname="10.77.0.1")
-    wire.send(h2.PREFACE + h2.frame(h2.SETTINGS, 0, 0))
-    wire.settle().send(h2.request(1, "/etcdserverpb.Watch/Watch", flags=0))
+    wire = watch(old)
     pool = concurrent.futures.ThreadPoolExecutor(6)
     writers = [pool.submit(write_until, stop, m, m.connect(old)) for m in cluster.members * 2]
     try:
