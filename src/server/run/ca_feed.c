@@ -123,6 +123,8 @@ static void on_applied(struct job *job)
     struct ca_feed *f = CONTAINER_OF(job, struct ca_feed, job);
     struct ca_feed_key *k = &f->keys[f->subject];
     struct env *env = f->revocations->env;
+    if (f->subject == CA_FEED_TRUST)
+        f->revocations->bundle = k->seen;
     if (f->err.rc == RC_OK)
         log_info(env->log, "pki.updated", "key", STR(k->name), "revision", U64((uint64_t)k->seen));
     if (f->err.rc != RC_OK && f->err.rc != RC_END) {

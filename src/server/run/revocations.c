@@ -128,7 +128,9 @@ static void on_merged(struct job *job)
     struct revocation_feed *f = CONTAINER_OF(job, struct revocation_feed, job);
     f->busy = false;
     f->untrusted = f->err.rc == RC_PERMISSION;
-    if (f->err.rc != RC_OK)
+    /* A bundle that arrived with the list may be about to add the list's CA. */
+    bool early = f->untrusted && revocations_read(f->owner, MAILBOX_TRUST, NULL) > f->owner->bundle;
+    if (f->err.rc != RC_OK && !early)
         log_rejected(f);
     if (f->untrusted)
         schedule_retry(f);

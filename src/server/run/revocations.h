@@ -56,6 +56,7 @@ struct revocations { /* {0} is closed */
     struct kv *kv; /* NULL while there is no key space */
     int64_t revision;
     int64_t offered; /* the revision of the server certificates that were last passed on */
+    int64_t bundle;  /* that of the trust bundle that server/run/ca_feed.h has last checked */
     struct timer check;
     struct revocation_feed feeds[2];
 };

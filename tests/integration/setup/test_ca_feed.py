@@ -95,7 +95,7 @@ def bundles(scratch):
 @test("moat_ca_attended is 0 without the attendant's lease, also after the keys are deleted and a restart")
 def attended(scratch):
     cluster, member = unattended(scratch)
-    attendant = cluster.lab.start("moat pki attend --dir a/ca", "ann")
+    attendant = cluster.lab.start("moat pki attend --dir a/ca", "ann").logs("ca.attending")
     wait_for(lambda: "\nmoat_ca_attended 1\n" in member.metrics(), WAIT_S, "the heartbeat")
     cluster.stop(attendant)
     cluster.sh(f"moat ctl del --prefix / && moat ctl put {ALIVE} forged")
