@@ -300,7 +300,7 @@ A restore cannot notice that _all_ objects after some time were deleted. Check t
 
 *restore --to-cluster* needs read and write permission for *--prefix* _PREFIX_. It lists the keys there that were deleted (+) or
 overwritten (~) since *--revision* or *--time*, asks for confirmation, and writes the old values as ordinary puts. It deletes
-nothing. It cannot know which changes were mistakes, so choose the narrowest prefix, and read the list.
+nothing, and skips /\_moat/authority/. It cannot know which changes were mistakes, so choose the narrowest prefix, and read the list.
 
 A key that has changed since the comparison is skipped (!); the other keys are written, and the exit status is 1.
 Each transaction writes up to 128 keys, so

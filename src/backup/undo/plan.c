@@ -1,6 +1,7 @@
 #include "backup/undo/plan.h"
 
 #include "core/base/mem.h"
+#include "wire/mailbox.h"
 
 #include <stdlib.h>
 
@@ -15,6 +16,9 @@ static bool note_pair(void *arg, const struct pb_key_value *backup,
 {
     struct planning *p = arg;
     struct undo_plan *plan = p->plan;
+    /* An older sealed copy of the CA would lack revocations. The attendant restores these keys. */
+    if (backup && slice_has_prefix(backup->key, SLICE_LIT(MAILBOX_AUTHORITY_PREFIX)))
+        return true;
     bool same_value = backup && cluster && slice_eq(backup->value, cluster->value);
     if (!backup || (same_value && backup->lease == cluster->lease)) {
         ++*(backup ? &plan->unchanged : &plan->newer);

@@ -51,6 +51,11 @@ def undo_a_mistake(b):
     has(b.read(*words, "--yes"), "nothing to put back")
     same(b.client.range(b"\0").header.revision, revision)
 
+    b.fill({b"/_moat/authority/sealed": b"older"})
+    words = undo_words(b.save(), "/")
+    b.fill({b"/_moat/authority/sealed": b"newer"})
+    has(b.read(*words, "--yes"), "nothing to put back")
+
 
 def undo_with_leases(b):
     alive, ended = b.grant(600), b.grant(700)

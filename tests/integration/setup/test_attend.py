@@ -25,7 +25,8 @@ def accepts(cluster, directory, port=2379):
 
 
 def await_published(cluster, key, path):
-    wait_for(lambda: value_of(cluster, key) == Path(path).read_text("ascii"), WAIT_S, key)
+    bundle = Path(MOVED, "trust.pem").read_text("ascii") if "/cert/" in key else ""
+    wait_for(lambda: value_of(cluster, key) == Path(path).read_text("ascii") + bundle, WAIT_S, key)
 
 
 @test("the service waits for its cluster, restores what was overwritten, and stops on SIGTERM")
