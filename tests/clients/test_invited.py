@@ -121,6 +121,16 @@ def joined(scratch):
     check(not any("server_cert_missing" in member.log() for member in cluster.programs), cluster.log())
 
 
+@test("grpcio connects by address after a rotation of the CAs")
+def rotated(scratch):
+    cluster = machine(scratch).form(1, f"--address {ADDRESS} --recovery-key key")
+    cluster.sh("moat pki rotate-ca --recovery-key key --yes --grace 0s")
+    wait_for(lambda: "No rotation" in cluster.sh("moat pki rotate-ca --status"), WAIT_S, "the rotation")
+    same(cluster.sh("moat join --renew >&2 && grep -c BEGIN .config/moat/servers.pem").strip(), "2")
+    done = put(grpcio, ADDRESS, ".config/moat")
+    same(done.returncode, 0, done.stdout)
+
+
 @test("grpcio cannot connect to the members of release 0.3.0 until each is upgraded")
 def upgrade(scratch):
     old = Path(require(LATEST)).read_bytes()

@@ -224,7 +224,8 @@ MUST_USE enum rc rotation_attend(struct step *s);
 /* Sets *changed if the file had other contents. */
 MUST_USE enum rc rotation_file_write(struct step *s, const struct rotation_file *f, bool *changed);
 bool rotation_is_old(const struct ca_dir *ca, const struct ca *one); /* its role has a later CA */
-/* These two return what the rotation must wait for, or "". */
+/* These three return what the rotation must wait for, or "". */
+const char *rotation_check_start(struct step *s);
 const char *rotation_check_clocks(struct step *s);
 const char *rotation_check_members(struct step *s, const struct ca_dir *ca, unsigned phase);
 /* Add new confirmations to f, let the other clients confirm, and count those. */

@@ -44,9 +44,9 @@ static enum rc apply_options(struct step *s, const struct rotation_options *opt,
 {
     struct ca_dir ca;
     bool prepares = f->phase <= ROTATION_PREPARE && opt->key;
-    const char *clocks = prepares ? rotation_check_clocks(s) : "";
-    if (*clocks)
-        return err_set(s->err, RC_INVALID, "cannot create the new CAs, because %s", clocks);
+    const char *obstacle = prepares ? rotation_check_start(s) : "";
+    if (*obstacle)
+        return err_set(s->err, RC_INVALID, "cannot create the new CAs, because %s", obstacle);
     f->phase = prepares ? ROTATION_PREPARE : f->phase;
     f->grace_s = opt->grace_s < 0 ? f->grace_s : opt->grace_s;
     f->force = f->force || opt->force;

@@ -44,16 +44,37 @@ const char *rotation_check_clocks(struct step *s)
     return "";
 }
 
+/* Returns false for a URL without TLS. */
+static bool probe_url(struct step *s, struct slice url, struct probe *seen)
+{
+    AUTO(fetch_endpoint_fini) struct fetch_endpoint to = {0};
+    fetch_endpoint_parse(url, &to);
+    if (to.tls)
+        probe_server(&s->a->loop, &to, &(struct probe_options){.host = to.host, .out = seen});
+    return to.tls;
+}
+
+/* A member that the cluster reaches only through SSH would block the rotation for ever. */
+const char *rotation_check_start(struct step *s)
+{
+    for (size_t i = 0; i < s->members.members_n; i++) {
+        const struct pb_member *m = &s->members.members[i];
+        AUTO(probe_fini) struct probe seen = {0};
+        bool runs = false;
+        if (m->peer_urls_n > 0 && probe_url(s, m->peer_urls[0], &seen) && !seen.handshake_done &&
+            seen.state != PROBE_TIMED_OUT && members_is_connected(s, m->id, &runs) == RC_OK && runs)
+            return step_printf(s, "this machine cannot connect directly to the running member at %.*s: allow that, or rotate step by step, without --recovery-key", (int)m->peer_urls[0].n, m->peer_urls[0].p);
+    }
+    return rotation_check_clocks(s);
+}
+
 /* `role` is that of the CAs with which the URL verifies its clients. */
 static const char *check_url(struct step *s, const struct ca_dir *ca, unsigned phase,
                              struct slice url, enum ca_role role)
 {
-    AUTO(fetch_endpoint_fini) struct fetch_endpoint to = {0};
     AUTO(probe_fini) struct probe seen = {0};
-    fetch_endpoint_parse(url, &to);
-    if (!to.tls)
+    if (!probe_url(s, url, &seen))
         return NULL;
-    probe_server(&s->a->loop, &to, &(struct probe_options){.host = to.host, .out = &seen});
     if (!seen.handshake_done)
         return step_printf(s, "does not answer at %.*s: start or remove it", (int)url.n, url.p);
     for (const struct ca *one = ca->cas; one < ca->cas + ca->cas_n; one++) {

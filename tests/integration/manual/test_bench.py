@@ -57,6 +57,12 @@ def refused(scratch):
         has(out, " FAILED |", "requests failed", "database space exceeded")
 
 
+@test("bench/rotation has no failed request", tier="ci")
+def rotation(_):
+    status, out, err = bench("../tools/isolated", BENCH / "rotation", f"--moat={MOAT}", "--clients=3", "--grace=0")
+    same(status, 0, out + err)
+
+
 @test("bench/switch measures each of its rows", tier="ci")
 def switch(scratch):
     peer("etcd-3.4/etcd")

@@ -2,17 +2,17 @@
 
 import json
 import random
+import re
 import time
 from pathlib import Path
 
 from harness import by_tier, check, has, same, test, wait_for
-from invited import CA, STATE, Local
+from invited import CA, STATE, Local, tokens_of
 from previous_release import LATEST, require
 from sshlab import WAIT_S
 
 ROTATE = "moat pki rotate-ca --recovery-key key --yes"
 RUNNING = "The server runs until"
-FINISHED = "The rotation has finished"
 OLD = "/run/lab/old/moat"
 
 
@@ -92,12 +92,13 @@ def forced(scratch):
     cluster.lab.sh(f"install -D /dev/null {OLD}")
     Path(OLD).write_bytes(old)
     cluster.sh(f"{OLD} join --dir old {cluster.invite('--user old --write /old/k')}")
-    cluster.sh("moat pki issue manual --profile client && moat access export >access.yaml")
+    cluster.sh("moat pki issue manual --profile client")
     cluster.invite("--user unused --read /a")
+    cluster.sh("moat access export >access.yaml")
     has(cluster.sh(ROTATE), "grace period lasts until", "manual")
     has(cluster.fails("moat pki rotate-ca --members"), "automatic rotation is running")
     has(cluster.sh("moat ctl role get moat-user-old"), "/_moat/renewed/")
-    cluster.sh("moat access export | cmp - access.yaml && moat access apply access.yaml")
+    check("renewed" not in cluster.sh("moat access export && moat access apply access.yaml"), "in the plan")
     has(cluster.sh("moat ctl role get moat-user-old"), "/_moat/renewed/")
     cluster.enrol("--user late --write /late/k", "--dir late")
     cluster.sh(f"{OLD} join --renew --dir old && moat pki revoke lost")
@@ -195,6 +196,49 @@ def passphrase(scratch):
     cluster = Local(scratch)
     cluster.sh("echo secret >phrase")
     cluster.form(1, "--recovery-key key --passphrase-file phrase")
-    has(cluster.sh(f"{ROTATE} --grace 0s --passphrase-file phrase"), FINISHED)
+    cluster.sh(f"{ROTATE} --grace 0s --passphrase-file phrase")
     finishes(cluster)
     has(Path(CA, "ca/tls-2/key.pem").read_text("ascii"), "ENCRYPTED")
+
+
+@test("a member of 0.3.0 blocks a rotation until it is upgraded", tier="soak")
+def not_upgraded(scratch):
+    old = Path(require(LATEST)).read_bytes()
+    cluster = Local(scratch)
+    cluster.lab.sh(f"install -D /dev/null {OLD}")
+    Path(OLD).write_bytes(old)
+    init = cluster.start(f"{OLD} init --members 3")
+    members = [init, *(cluster.start(f"{OLD} join {token}") for token in tokens_of(init, 2))]
+    for member in members:
+        member.logs(RUNNING)
+    cluster.sh(f"{OLD} join --dir app {cluster.invite('--user app --write /app/k')}")
+    for member in members:
+        if member is members[2]:
+            cluster.sh("moat pki seal --recovery-key key --yes")
+            has(cluster.sh(f"{ROTATE} --grace 0s"), "does not trust the new CAs yet: upgrade it")
+        cluster.stop(member)
+        cluster.start(member.line.replace(OLD, "moat")).logs(RUNNING)
+    unconfirmed(cluster, "app")
+    cluster.sh("moat join --renew --dir app")
+    finishes(cluster)
+    cluster.sh(put("app"))
+
+
+@test("the gRPC proxy, the status page and the backup writer keep working after a rotation", tier="soak")
+def long_running(scratch):
+    cluster = formed(scratch, 1)
+    cluster.start("moat grpc-proxy start --endpoints https://127.0.0.1:2379 --cacert .config/moat/servers.pem "
+                  "--cert .config/moat/cert.pem --key .config/moat/key.pem --listen-addr 127.0.0.1:23790")
+    web = cluster.start("moat ctl web").logs("http://")
+    cluster.sh("moat backup init saved --every 1s")
+    cluster.start("moat backup run")
+    url = re.findall(r"http://\S+", web.log())[0]
+    for value in ("before", "after"):
+        cluster.sh(f"moat ctl put /{value} 1")
+        for line in (f"moat ctl --endpoints http://127.0.0.1:23790 get /{value}",
+                     f"moat ctl put /{value} 1 && moat backup log --key restore.key"):
+            wait_for(lambda line=line, value=value: value in cluster.lab.run(line, "ann")[1], WAIT_S, line)
+        cluster.sh(f"{ROTATE} --grace 0s")
+        finishes(cluster)
+    cluster.enrol("--user newest --read /a", "--dir newest")
+    wait_for(lambda: "newest" in cluster.sh(f"curl -sL -b '' '{url}'"), 3 * WAIT_S, "the user on the page")
