@@ -63,7 +63,10 @@ const char *rotation_check_start(struct step *s)
         bool runs = false;
         if (m->peer_urls_n > 0 && probe_url(s, m->peer_urls[0], &seen) && !seen.handshake_done &&
             seen.state != PROBE_TIMED_OUT && members_is_connected(s, m->id, &runs) == RC_OK && runs)
-            return step_printf(s, "this machine cannot connect directly to the running member at %.*s: allow that, or rotate step by step, without --recovery-key", (int)m->peer_urls[0].n, m->peer_urls[0].p);
+            return step_printf(s,
+                               "this machine cannot connect directly to the running member at "
+                               "%.*s: allow that, or rotate step by step, without --recovery-key",
+                               (int)m->peer_urls[0].n, m->peer_urls[0].p);
     }
     return rotation_check_clocks(s);
 }

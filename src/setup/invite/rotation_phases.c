@@ -21,8 +21,8 @@ static const char *find_old_issuer(struct step *s, const struct ca_dir *ca)
 {
     const struct machines list = machines_list(ca, &s->calls.arena);
     for (const struct machine *m = list.v; m < list.v + list.n; m++)
-        if (!m->adopted && members_with_name(s, m->member) && ca_is_valid(ca, m->issuer) && !m->issuer->replaced &&
-            !ca_issuer_of(ca, m->issuer)->retired &&
+        if (!m->adopted && members_with_name(s, m->member) && ca_is_valid(ca, m->issuer) &&
+            !m->issuer->replaced && !ca_issuer_of(ca, m->issuer)->retired &&
             rotation_is_old(ca, ca_issuer_of(ca, m->issuer)))
             return m->member;
     return NULL;

@@ -117,7 +117,7 @@ static enum rc explain_own_cert(const struct profile *p, const char *failure, st
 
 static bool is_unknown_ca(const char *failure)
 {
-    return strstr(failure, "signed by unknown authority") ||
+    return strstr(failure, "not trusted: unable to get local issuer certificate") ||
            strstr(failure, "remote error: tls: unknown certificate authority");
 }
 
@@ -220,7 +220,7 @@ static enum rc ask_cluster(struct visit *v, struct err *err)
             return rc;
         answered |= rc == RC_OK;
         /* A rejection says more than a member that is down. */
-        if (first.rc == RC_OK || strstr(v->trouble.text, "tls: "))
+        if (first.rc == RC_OK || strstr(v->trouble.text, "tls: ") || is_unknown_ca(v->trouble.text))
             first = v->trouble;
     }
     if (answered)

@@ -227,18 +227,24 @@ def not_upgraded(scratch):
 @test("the gRPC proxy, the status page and the backup writer keep working after a rotation", tier="soak")
 def long_running(scratch):
     cluster = formed(scratch, 1)
-    cluster.start("moat grpc-proxy start --endpoints https://127.0.0.1:2379 --cacert .config/moat/servers.pem "
-                  "--cert .config/moat/cert.pem --key .config/moat/key.pem --listen-addr 127.0.0.1:23790")
+    cluster.sh(f"moat pki issue proxy --profile proxy && ln -s {CA}/issued/proxy . && "
+               "moat ctl user add pat:secret && moat ctl user grant-role pat root")
+    cluster.start("moat grpc-proxy start --endpoints https://127.0.0.1:2379 --cacert proxy/servers.pem "
+                  "--cert proxy/cert.pem --key proxy/key.pem --listen-addr 127.0.0.1:23790")
     web = cluster.start("moat ctl web").logs("http://")
     cluster.sh("moat backup init saved --every 1s")
     cluster.start("moat backup run")
     url = re.findall(r"http://\S+", web.log())[0]
     for value in ("before", "after"):
         cluster.sh(f"moat ctl put /{value} 1")
-        for line in (f"moat ctl --endpoints http://127.0.0.1:23790 get /{value}",
+        for line in (f"moat ctl --endpoints http://127.0.0.1:23790 --user pat:secret get /{value}",
                      f"moat ctl put /{value} 1 && moat backup log --key restore.key"):
             wait_for(lambda line=line, value=value: value in cluster.lab.run(line, "ann")[1], WAIT_S, line)
-        cluster.sh(f"{ROTATE} --grace 0s")
-        finishes(cluster)
+        if value == "before":
+            cluster.sh(f"{ROTATE} && moat pki renew proxy")
+            unconfirmed(cluster)
+            cluster.sh(f"{ROTATE} --grace 0s --force")
+            finishes(cluster)
+            time.sleep(4)  # connections of the old CA may last for 3 s
     cluster.enrol("--user newest --read /a", "--dir newest")
     wait_for(lambda: "newest" in cluster.sh(f"curl -sL -b '' '{url}'"), 3 * WAIT_S, "the user on the page")

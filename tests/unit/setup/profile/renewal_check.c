@@ -103,13 +103,17 @@ static void test_a_certificate_that_would_lock_the_user_out_is_rejected(void **s
 
 static void test_the_new_ca_of_a_rotation_wins_whatever_the_expiry(void **state)
 {
-    AUTO(holder_fini) struct holder next = issue("ca 2", NULL, NULL, for_days(-1, 100, PKI_CERT_SIGN));
-    AUTO(holder_fini) struct holder brief = issue("ann", &next, own.key, for_days(-1, 5, PKI_CLIENT_AUTH));
+    AUTO(holder_fini)
+    struct holder next = issue("ca 2", NULL, NULL, for_days(-1, 100, PKI_CERT_SIGN));
+    AUTO(holder_fini)
+    struct holder brief = issue("ann", &next, own.key, for_days(-1, 5, PKI_CLIENT_AUTH));
     AUTO(buf_fini) struct buf out = {0};
     (void)state;
     buf_append_slice(&next.pem, buf_slice(&ca.pem));
-    const struct renewal_input forward = {buf_slice(&own.pem), buf_slice(&next.pem), buf_slice(&brief.pem), NOW, next.cert};
-    const struct renewal_input back = {forward.offered, forward.servers, forward.cert, NOW, next.cert};
+    const struct renewal_input forward = {buf_slice(&own.pem), buf_slice(&next.pem),
+                                          buf_slice(&brief.pem), NOW, next.cert};
+    const struct renewal_input back = {forward.offered, forward.servers, forward.cert, NOW,
+                                       next.cert};
     assert_int_equal(renewal_choose(&forward, &out, NULL), RC_OK);
     assert_int_equal(renewal_choose(&back, &out, NULL), RC_NOT_FOUND);
 }
