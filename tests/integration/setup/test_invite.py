@@ -58,7 +58,7 @@ def user(scratch):
     cluster.sh(f"{app} compact 2")
     has(cluster.lab.run(f"{app} snapshot save app.db", "ann")[2], "permission denied")
     cluster.sh(f"{app} put /app/a 2 && MOAT_CLIENT_DIR=second moat ctl put /app/a 3")
-    wait_for(lambda: value_of(cluster, "/_moat/cert/app").count("BEGIN CERT") == 2, WAIT_S, "both certificates")
+    wait_for(lambda: value_of(cluster, "/_moat/cert/app").count("BEGIN CERT") == 2, WAIT_S, "both keys")
 
 
 @test("mistakes on the command line are explained, and create nothing")
