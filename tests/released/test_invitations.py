@@ -26,3 +26,17 @@ def token(scratch):
     status, _, err = run(words, env={**plain_environment(), "HOME": scratch.path})
     same(status, 1)
     has(err.decode(), 'this token enrols the client "app"')
+
+
+@test("the first format of the file rotation is read, and a truncated one is refused")
+def rotation(scratch):
+    ca = Path(scratch.sub("ca"))
+    same(run([MOAT, "pki", "init", "--dir", str(ca)])[0], 0)
+    shutil.copy(SAMPLE / "cluster", ca)
+    sample = (SAMPLE.parent / "rotation-1.json").read_bytes()
+    words = [MOAT, "pki", "rotate-ca", "--status", "-w", "json", "--dir", str(ca)]
+    (ca / "rotation").write_bytes(sample)
+    found = json.loads(run(words)[1])
+    same((found["phase"], found["force"], found["grace_until"]), ("clients", True, "2027-01-08T00:00:00Z"))
+    (ca / "rotation").write_bytes(sample[:-1])
+    has(run(words)[2].decode(), "rotation is damaged")

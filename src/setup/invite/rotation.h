@@ -63,7 +63,8 @@ struct rotation_clients {
 struct rotation_clients rotation_list(const struct ca_dir *ca, const struct rotation_file *f,
                                       struct arena *arena);
 
-/* Return whether both CAs were replaced in the last 30 days, and no other rotation has begun. */
+/* Return whether both CAs were replaced in the last 30 days, and no rotation or recovery has
+ * followed. */
 bool rotation_is_recent(const struct ca_dir *ca);
 
 struct rotation_options {

@@ -62,9 +62,14 @@ bool rotation_is_old(const struct ca_dir *ca, const struct ca *one)
 bool rotation_is_recent(const struct ca_dir *ca)
 {
     bool recent[CA_ROLE_COUNT] = {0};
+    int64_t since_s = ca->now_s - RECENT_S;
+    /* A recovery revokes the attendant's key, and may follow a theft. */
+    for (const struct issued *i = ca->issued.v; i < ca->issued.v + ca->issued.n; i++)
+        if (i->revoked_s > since_s && i->name && strcmp(i->name, AUTHORITY_USER) == 0)
+            since_s = i->revoked_s;
     for (const struct ca *one = ca->cas; one < ca->cas + ca->cas_n; one++)
         if (rotation_is_old(ca, one))
-            recent[one->role] = one->retired && ca->now_s - one->retired_s < RECENT_S;
+            recent[one->role] = one->retired_s > since_s;
     return recent[CA_ROLE_TLS] && recent[CA_ROLE_MEMBERS];
 }
 

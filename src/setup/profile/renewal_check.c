@@ -16,10 +16,13 @@ static bool same_list(const struct pki_list *a, const struct pki_list *b)
     return a->n == b->n;
 }
 
-/* This compares key identifiers, and verifies no signature. */
+/* This compares names, and verifies no signature. */
 static bool is_from(const struct pki_cert *cert, const struct pki_cert *ca)
 {
-    return slice_eq(pki_cert_key_id(ca, false), pki_cert_key_id(cert, true));
+    AUTO(pki_template_fini) struct pki_template t = {0};
+    AUTO(pki_list_fini) struct pki_list issuer = {0};
+    pki_cert_issuer(cert, &issuer);
+    return pki_cert_template(ca, &t, NULL) == RC_OK && same_list(&issuer, &t.subject);
 }
 
 static bool has_known_ca(const struct pki_cert *cert, const struct pki_chain *trusted)

@@ -169,7 +169,7 @@ def renewal(scratch):
                         (client.signed(900, ca=stranger), "cannot be verified"),
                         (client.signed(10), "is valid until"), (of_other_key, "is valid until")):
         client.site.put(KEY, offer)
-        has(client("join", "--renew"), said)
+        has((client if said == "is valid until" else client.fails)("join", "--renew"), said)
         same(client.cert(), old)
     renewed = client.signed(900)
     client.site.put(KEY, of_other_key + renewed + client.signed(800))

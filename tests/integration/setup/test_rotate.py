@@ -189,6 +189,8 @@ def recovered(scratch):
         finishes(cluster)
         cluster.sh(put("app"))
     same(status(cluster)["signs"], "tls-3")
+    cluster.sh(f"mv {CA} stolen && moat pki recover --recovery-key key --yes --force && {ROTATE}")
+    same(status(cluster)["signs"], "tls-4")
 
 
 @test("a CA with a passphrase is rotated, and the new keys have the passphrase", tier="soak")
@@ -227,7 +229,7 @@ def not_upgraded(scratch):
 @test("the gRPC proxy, the status page and the backup writer keep working after a rotation", tier="soak")
 def long_running(scratch):
     cluster = formed(scratch, 1)
-    cluster.sh(f"moat pki issue proxy --profile proxy && ln -s {CA}/issued/proxy . && "
+    cluster.sh(f"moat pki issue proxy --profile proxy --host localhost && ln -s {CA}/issued/proxy . && "
                "moat ctl user add pat:secret && moat ctl user grant-role pat root")
     cluster.start("moat grpc-proxy start --endpoints https://127.0.0.1:2379 --cacert proxy/servers.pem "
                   "--cert proxy/cert.pem --key proxy/key.pem --listen-addr 127.0.0.1:23790")
