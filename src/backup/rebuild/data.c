@@ -41,13 +41,6 @@ static enum rc list_members_users(struct rebuild *r, struct texts *out)
     return rc;
 }
 
-static bool is_token_user(const char *user)
-{
-    const size_t n = strlen(ACCOUNTS_INVITATION_PREFIX);
-    return strncmp(user, ACCOUNTS_INVITATION_PREFIX, n) == 0 &&
-           strspn(user + n, "0123456789abcdef") == TOKEN_ID_LEN && !user[n + TOKEN_ID_LEN];
-}
-
 /* The attendant publishes its keys again, and clients repeat their confirmations. */
 static enum rc forget_former_cluster(struct rebuild *r)
 {
@@ -56,7 +49,6 @@ static enum rc forget_former_cluster(struct rebuild *r)
     const struct slice url = slice_str(r->init.store.server.url);
     const struct connect_settings to = {
         .endpoints = &url, .endpoints_n = 1, .timeout_ms = CONNECT_CALL_MS};
-    struct pb_auth_user_list_response all = {0};
     struct texts former = {0};
     enum rc rc = list_members_users(r, &former);
     if (rc == RC_OK)
@@ -64,12 +56,7 @@ static enum rc forget_former_cluster(struct rebuild *r)
     if (rc == RC_OK)
         rc = calls_delete(&link.calls, MAILBOX_PREFIX, true);
     if (rc == RC_OK)
-        rc = calls_run(&link.calls, METHOD_USER_LIST, &(struct pb_auth_user_list_request){0}, &all);
-    for (size_t i = 0; i < all.users_n && rc == RC_OK; i++) {
-        const char *user = arena_string(&s->arena, all.users[i]);
-        if (is_token_user(user) || texts_contain(former, user))
-            rc = accounts_remove(link.calls.client, user, &s->err);
-    }
+        rc = accounts_remove_tokens(&link.calls, former, &s->err);
     return calls_explain(&link.calls, rc, "prepare the restored data", &s->err);
 }
 

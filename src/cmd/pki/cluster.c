@@ -22,7 +22,8 @@ enum rc pki_require_cluster_ca(struct pki *p, const char *flag)
                        flag);
     return err_set(&p->err, RC_NOT_FOUND,
                    "this account has no CA on this machine: run the command on the machine where "
-                   "`moat init` was run, or name the CA directory with --%s. To create a cluster, "
+                   "`moat init` was run, or name the CA directory with --%s. If the CA is lost, "
+                   "run `moat pki recover` on a member. To create a cluster, "
                    "run: moat init",
                    flag);
 }

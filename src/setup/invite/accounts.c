@@ -225,3 +225,24 @@ enum rc accounts_find(struct client *client, const char *user, bool *exists, str
         return RC_OK;
     return calls_explain(&c, rc, "read the cluster's users", err);
 }
+
+static bool is_token_user(const char *user)
+{
+    const size_t n = strlen(ACCOUNTS_INVITATION_PREFIX);
+    return strncmp(user, ACCOUNTS_INVITATION_PREFIX, n) == 0 &&
+           strspn(user + n, "0123456789abcdef") == TOKEN_ID_LEN && !user[n + TOKEN_ID_LEN];
+}
+
+enum rc accounts_remove_tokens(struct calls *c, struct texts others, struct err *err)
+{
+    struct pb_auth_user_list_response all = {0};
+    enum rc rc = calls_delete(c, MAILBOX_INVITE_PREFIX, true);
+    if (rc == RC_OK)
+        rc = calls_run(c, METHOD_USER_LIST, &(struct pb_auth_user_list_request){0}, &all);
+    for (size_t i = 0; i < all.users_n && rc == RC_OK; i++) {
+        const char *user = arena_string(&c->arena, all.users[i]);
+        if (is_token_user(user) || texts_contain(others, user))
+            rc = accounts_remove(c->client, user, err);
+    }
+    return calls_explain(c, rc, "delete the tokens' users", err);
+}

@@ -35,6 +35,8 @@ MUST_USE enum rc accounts_lend_key(struct calls *c, const char *user, const char
 
 /* Delete a user and the role that accounts_add made for it. Either may be missing. */
 MUST_USE enum rc accounts_remove(struct client *c, const char *user, struct err *err);
+/* Delete the mailboxes and users of all tokens, and these other users. */
+MUST_USE enum rc accounts_remove_tokens(struct calls *c, struct texts others, struct err *err);
 
 /* Find out whether a user exists and has the role root. */
 MUST_USE enum rc accounts_is_root(struct client *c, const char *user, bool *out, struct err *err);

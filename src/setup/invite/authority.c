@@ -56,7 +56,8 @@ enum rc cluster_file_read(const char *dir, struct arena *arena, struct cluster_f
     if (rc == RC_NOT_FOUND)
         return err_set(err, rc,
                        "there is no CA in %s: run the command on the machine where `moat init` was "
-                       "run, or create a cluster with `moat init`",
+                       "run, or create a cluster with `moat init`. If the CA is lost, run `moat "
+                       "pki recover` on a member",
                        dir);
     if (rc == RC_PERMISSION)
         return err_set(err, rc, "%s: run the command as root, or as the owner of %s", why.text,

@@ -14,6 +14,7 @@
 #include "setup/node/remains.h"
 #include "setup/node/siblings.h"
 #include "setup/node/store.h"
+#include "setup/node/systemd.h"
 #include "setup/profile/profile.h"
 
 #include <dirent.h>
@@ -267,6 +268,10 @@ static enum rc create(struct recovery *r)
     if (rc != RC_OK)
         return rc;
     rc = build_draft(r);
+    if (rc == RC_OK && r->remains.keys.header) /* the new attendant knows no invitations */
+        (void)!accounts_remove_tokens(&r->remains.link.calls, (struct texts){0}, &(struct err){0});
+    if (rc == RC_OK && r->n.managed) /* its sandbox would keep showing it the former directory */
+        (void)systemd_try(r->s, "stop moat-ca.service");
     if (rc == RC_OK)
         rc = store_rename(&r->n, r->draft, r->committed);
     store_remove_tree(r->draft);
@@ -301,12 +306,16 @@ static enum rc announce_new_ca(struct recovery *r, const struct trust_bundle *b)
     if (approve_bundle(s, b) != RC_OK)
         return s->err.rc;
     s->result.trust = trust_word(b, &s->arena);
-    s->result.recovery_key_file = r->opt.key_file;
-    setup_say("The new recovery key is in %s. Move it away from the cluster.", r->opt.key_file);
+    if (!r->key.path) /* the command was repeated, and the key may have been moved */
+        (void)!recovery_key_read(r->opt.key_file, &r->key, &(struct err){0});
+    const char *file = trust_check_key(b, &r->key, NULL) == RC_OK ? r->opt.key_file : "";
+    s->result.recovery_key_file = file;
+    if (*file)
+        setup_say("The new recovery key is in %s. Move it away from the cluster.", file);
     setup_say("Run this on every other member and on every client:");
     setup_say("  moat join --trust %s", s->result.trust);
     setup_say("The lost CAs are trusted until you replace or remove any lost member, and run:");
-    setup_say("  moat pki rotate-ca --recovery-key %s", setup_word(s, r->opt.key_file));
+    setup_say("  moat pki rotate-ca --recovery-key %s", *file ? setup_word(s, file) : "FILE");
     return RC_OK;
 }
 

@@ -23,10 +23,10 @@ ALIVE = "/_moat/authority/alive"
 class Members(Local):
     """Members in the directories of their names, the client app, and the revoked client gone."""
 
-    def __init__(self, scratch, names="abc", old=False):
+    def __init__(self, scratch, names="abc", old=False, options=""):
         super().__init__(scratch)
         moat = shutil.copy(require(LATEST), HOME / "moat") if old else "moat"
-        self.running = {"a": self.start(f"{moat} init --members {len(names)} --name a --dir a")}
+        self.running = {"a": self.start(f"{moat} init --members {len(names)} --name a --dir a {options}")}
         self.running["a"].logs("Waiting for them" if names[1:] else RUNNING)
         for name, token in zip(names[1:], tokens_in(self.running["a"].log())):
             self.join(name, token, moat)
@@ -98,6 +98,8 @@ def recovers(scratch):
     same(json.loads(cluster.sh(f"{RECOVER} --dir b --force -w json"))["changed"], False)
     cluster.refuses("gone")
     cluster.fails(f"moat join --dir late {token}")
+    check("invite-" not in cluster.on("b", "moat ctl user list"), "the token's user remains")
+    cluster.start("moat pki attend --dir lost").logs("superseded")
     cluster.sh("cp -r app former && cp lost/issued/moat-ca/*.pem former")
     cluster.refuses("former")
     cluster.replace_first()
@@ -114,7 +116,7 @@ def refusals(scratch):
     cluster.stored("a")
     has(cluster.fails("moat pki recover --new-ca --dir a --yes"), "not lost", "seal --new-key")
     copy = "a/data/fixtures/authority"
-    cluster.sh(f"cp {copy} outdated && cp o/data/fixtures/authority foreign && head -c 5000 {copy} >cut")
+    cluster.sh(f"cp {copy} outdated && cp o/data/fixtures/authority foreign && head -c -10 {copy} >cut")
     cluster.sh(f"mv a/ca lost && {RECOVER} --dir a --force")
     cluster.stored("a")
     cluster.sh("moat pki seal --dir o/ca --new-key --recovery-key other.key")
@@ -196,7 +198,7 @@ def killed(scratch):
     cluster.finish_rotation("a", "a/recovery.key", "a")
 
 
-@test("a CA with a passphrase still needs it after an ordinary user's recovery", tier="ci")
+@test("a CA with a passphrase still needs it after an ordinary user's recovery", tier="soak")
 def passphrase(scratch):
     cluster = Local(scratch)
     cluster.sh("echo right >right && echo wrong >wrong")
@@ -232,10 +234,13 @@ def install_new_ca(cluster):
     for name in ("c", "app", "gone"):
         has(cluster.sh(f"moat join --dir {name} --trust {result['trust']}"), "now trusts", "full access")
     cluster.sh("MOAT_CLIENT_DIR=app moat ctl put k 1 && moat pki verify --dir b/ca")
+    cluster.stored("c", "b")
+    cluster.sh("mv b/ca b/lost && moat pki recover --dir b --recovery-key b/recovery.key --yes --force")
     cluster.replace_first()
     cluster.refuses("gone --endpoints https://127.0.0.1:2379")  # by the new member
+    has(cluster.fails("moat pki revoke --dir b/ca --serial abcd --force"), "the key of its CA is lost")
     cluster.on("b", "moat pki revoke root")
-    cluster.refuses("a/client")
+    cluster.refuses("a/client --endpoints https://127.0.0.1:4980")
     listed = cluster.fails("moat pki rotate-ca --dir b/ca --recovery-key b/recovery.key >&2")
     adopted = re.findall(r"^  (\w{8})  (\S+)", listed.split("were adopted")[1], re.M)
     same(sorted(user for _, user in adopted), ["app", "b-admin", "c-admin"])
@@ -246,11 +251,12 @@ def install_new_ca(cluster):
 
 @test("--new-ca needs each machine's approval, keeps revocations, and ends with a rotation", tier="ci")
 def new_ca(scratch):
-    cluster = Members(scratch)
+    cluster = Members(scratch, options="--san lb.example.org")
     cluster.stored("b")
     cluster.lose_first()
     cluster.on("b", "moat ctl del --prefix /")
     install_new_ca(cluster)
+    has(cluster.sh("openssl x509 -noout -text -in d/pki/cert.pem"), "lb.example.org")
 
 
 @test("--new-ca works for a cluster of 0.3.0 that was never sealed", tier="ci")
@@ -269,7 +275,7 @@ def new_key(scratch):
     word = re.search(r"--trust (\S+)", cluster.sh("moat pki seal --new-key"))[1]
     again = json.loads(cluster.sh("moat pki seal --new-key -w json"))
     same((again["changed"], again["trust"]), (False, word))
-    cluster.lab.run("moat join --renew --dir app", "ann")
+    cluster.refuses("app", "moat join --trust")
     for at in random.Random(1).sample(range(len(word) - 10), 5):
         for damaged in (word[:at], word[:at] + word[at + 1:]):
             has(cluster.fails(f"moat join --dir app --trust {damaged}"), "Pass the whole word")
