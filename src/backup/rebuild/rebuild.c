@@ -7,7 +7,6 @@
 #include "setup/node/init_key.h"
 #include "setup/node/store.h"
 
-#include <stdlib.h>
 #include <sys/stat.h>
 
 bool rebuild_is_snapshot(const char *source)
@@ -79,15 +78,21 @@ static enum rc check_ca_in(struct rebuild *r, const char *dir)
     r->ca.passphrase = (const char *)c->passphrase.p;
     if (rc == RC_OK)
         rc = issuers_require_names(dir, c->opt->names, &c->s.err);
-    return rc == RC_OK ? refound_check(&r->ca, dir, &c->s.arena, &c->cluster, &c->s.err) : rc;
+    return rc == RC_OK ? refound_check(&r->ca, dir, &c->s.arena, &c->s.err) : rc;
 }
 
-/* The copy is tried in memory if possible, so that a refusal leaves no CA key on a disk. */
+/* The copy is tried in memory if possible, so that a refusal leaves no CA key on a disk. A
+ * repeated command uses the same path, and so removes what an interrupted one has left. */
 static enum rc check_sealed_ca(struct rebuild *r)
 {
     struct setup *s = &r->init.s;
-    const char *dir = mkdtemp(setup_text(s, "/dev/shm/moat-XXXXXX"));
-    dir = dir ? dir : setup_text(s, "%s/checked-by-setup", r->init.n.dir);
+    struct stat st = {0};
+    (void)stat(r->init.n.dir, &st);
+    const char *dir =
+        setup_text(s, "/dev/shm/moat-ca-%jx-%jx", (uintmax_t)st.st_dev, (uintmax_t)st.st_ino);
+    store_remove_tree(dir);
+    if (mkdir(dir, 0700) != 0)
+        dir = setup_text(s, "%s/checked-by-setup", r->init.n.dir);
     enum rc rc = sealed_unpack(&r->ca.copy, r->ca.key, dir, &s->err);
     if (rc == RC_OK)
         rc = check_ca_in(r, dir);
@@ -135,7 +140,13 @@ static enum rc verify(void *arg)
         rc = open_source(r);
     if (rc == RC_OK)
         rc = rebuild_search(r);
-    return rc == RC_OK && !r->opt->new_ca ? check_ca(r) : rc;
+    if (rc == RC_OK && !r->opt->new_ca)
+        rc = check_ca(r);
+    if (rc == RC_OK)
+        rc = refound_probe(&r->ca, &c->s.err);
+    identity_close(&r->ca.former.identity);
+    c->cluster = r->ca.former.cluster;
+    return rc;
 }
 
 static enum rc take_over_ca(void *arg)
@@ -162,6 +173,7 @@ static enum rc restore_data(void *arg)
 {
     struct rebuild *r = arg;
     struct node *n = &r->init.n;
+    recovery_key_fini(&r->key); /* the temporary server is a fork of this process */
     enum rc rc = rebuild_prepare_data(r);
     close_source(r); /* a server in the foreground would keep the scratch files forever */
     if (rc == RC_OK && r->opt->new_ca)

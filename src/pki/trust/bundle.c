@@ -13,7 +13,7 @@
 #define CA_LABEL   "moat trust 1"
 #define VERSION    1
 /* Far below the limit of the type, so that a number can always be raised. */
-#define NUMBER_MAX INT32_MAX
+#define NUMBER_MAX (INT64_C(1) << 52) /* exact in JSON, and far from an overflow */
 
 struct stored {
     struct trust_bundle b;

@@ -60,6 +60,8 @@ enum rc custody_sign(struct ca_dir *ca, const struct recovery_key *key, unsigned
         value_hex_write(slice_of(random, sizeof(random)), holder);
         next.holder = holder;
         next.generation++;
+        if (flags & CUSTODY_LEAP && next.generation < ca->now_s)
+            next.generation = ca->now_s;
     } else if (next.number == old.number) {
         return RC_OK;
     }

@@ -10,8 +10,11 @@
 #define CUSTODY_FINAL_FILE "trust-final.pem"
 
 enum custody_flags {
-    CUSTODY_CLAIM = 1,  /* raise the generation, which stops the attendants of all other copies */
-    CUSTODY_NEW_KEY = 2 /* accept a recovery key that has not signed the present bundle */
+    CUSTODY_CLAIM = 1,   /* raise the generation, which stops the attendants of all other copies */
+    CUSTODY_NEW_KEY = 2, /* accept a recovery key that has not signed the present bundle */
+    /* With CUSTODY_CLAIM: clients may have pinned generations that a backup lacks, so raise the
+     * generation at least to the time in seconds. */
+    CUSTODY_LEAP = 4
 };
 
 /* Make the directory's TRUST_FILE list the CAs that are not retired, unless it already does. If a

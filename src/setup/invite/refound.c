@@ -7,7 +7,7 @@
 #include "pki/ca/revoke.h"
 #include "setup/invite/inner.h"
 
-#define PROBE_MS        5000u
+#define PROBE_MS        3000u
 #define REPLACED_RECORD "record.replaced" /* the records that a sealed copy has replaced */
 
 /* A missing file is empty. */
@@ -130,11 +130,9 @@ static enum rc check_no_leader(const struct identity *id, const char *url, struc
         url, status.leader ? " and has a leader" : "");
 }
 
-enum rc refound_check(const struct refound *r, const char *dir, struct arena *arena,
-                      const char **cluster, struct err *err)
+enum rc refound_check(struct refound *r, const char *dir, struct arena *arena, struct err *err)
 {
     CA_OWNER_SCOPE(dir);
-    AUTO(identity_close) struct identity id = {0};
     AUTO(ca_close) struct ca_dir ca;
     struct cluster_file f;
     char now[EVENT_TIME_LEN + 1];
@@ -159,10 +157,16 @@ enum rc refound_check(const struct refound *r, const char *dir, struct arena *ar
                        "the cluster's CA is not valid at %s: correct this machine's clock, or add "
                        "--new-ca if the CA has expired",
                        now);
-    *cluster = f.id;
-    rc = make_identity(&ca, &id, err);
-    for (size_t i = 0; i < f.endpoints.n && rc == RC_OK; i++)
-        rc = check_no_leader(&id, f.endpoints.v[i], err);
+    r->former.cluster = f.id;
+    r->former.endpoints = f.endpoints;
+    return make_identity(&ca, &r->former.identity, err);
+}
+
+enum rc refound_probe(const struct refound *r, struct err *err)
+{
+    enum rc rc = RC_OK;
+    for (size_t i = 0; i < r->former.endpoints.n && rc == RC_OK; i++)
+        rc = check_no_leader(&r->former.identity, r->former.endpoints.v[i], err);
     return rc;
 }
 
@@ -223,6 +227,8 @@ enum rc refound_take_over(const struct refound *r, const char *name, const char 
         rc = ca_unlock(&ca, r->passphrase, err);
     if (rc == RC_OK)
         rc = revoke_members(r, &ca, buf_slice(&replaced), err);
+    if (rc == RC_OK)
+        rc = custody_sign(&ca, r->key, CUSTODY_CLAIM | CUSTODY_LEAP, err);
     if (rc == RC_OK)
         rc = custody_take_over(&ca, r->key, err);
     if (rc == RC_OK)

@@ -13,7 +13,7 @@ from restored import RESTORE, Lost
 from sshlab import WAIT_S
 
 AUTHORITY = "/_moat/authority/"
-STEP = by_tier(14, 14, 1)  # renames between two kills
+STEP = by_tier(20, soak=1)  # renames between two kills
 
 
 def revision(cluster):
@@ -41,6 +41,7 @@ def whole(scratch):
     lists = cluster.sh("for f in new/pki/*crl.pem; do openssl crl -text -in $f; done")
     for holder in ("old/pki", "old/client", "old2/pki", "old3/client", "thief"):
         has(lists, cluster.sh(f"openssl x509 -noout -serial -in {holder}/cert.pem").strip().split("=")[1])
+    has(cluster.fails(f"{RESTORE} --revision 2"), f"--restore bucket {wanted}` has not finished")
     check("Warning" not in cluster.restore(wanted, members=3), cluster.log())
     same(cluster.roles(), dict.fromkeys(("m1", "m2", "m3"), "voter"))
     cluster.serves()
@@ -50,6 +51,11 @@ def whole(scratch):
     cluster.fails(f"moat join --dir late {token}")
     same(cluster.sh("moat ctl get /_moat/learner/1 && moat ctl get --prefix /_moat/request/"), "")
     cluster.sh("moat backup run --once && moat backup status")
+    cluster.stop_all()
+    repeated = cluster.start(f"{RESTORE} {wanted} -w json")
+    for number in (2, 3):
+        cluster.start(f"moat join --dir new{number}")
+    repeated.logs("already restored", '"changed":false')
 
 
 @test("a wrong key, a wrong clock and a living cluster are refused, and nothing changes")
@@ -66,6 +72,7 @@ def refusals(scratch):
                             ("bucket", "buckt", "buckt"),
                             ("bucket", "backup.yaml", "not an etcd snapshot"),
                             ("bucket", "bucket --revision 99999", "99999"),
+                            ("bucket", "bucket --time 2001-01-01", "2001"),
                             ("moat", "faketime -m -f -2d moat", "clock"),
                             ("moat", "faketime -m --exclude-monotonic -f +900d moat", "has a leader"),
                             ("", "", "has a leader")):
@@ -103,7 +110,7 @@ def deleted(scratch):
     tampered(scratch, "moat ctl del --prefix /", "was deleted")
 
 
-@test("a forged copy of the CA is reported and ignored", tier="ci")
+@test("a forged copy of the CA is reported and ignored", tier="soak")
 def forged(scratch):
     tampered(scratch, f"moat ctl put {AUTHORITY}record/0 forged", "damaged or forged")
 
@@ -115,7 +122,8 @@ def replayed(scratch):
              "is outdated")
 
 
-@test("a CA directory keeps its own revocations, whether it is ahead of the backup or has diverged")
+@test("a CA directory keeps its own revocations, whether it is ahead of the backup or has diverged",
+      tier="ci")
 def existing_directory(scratch):
     cluster = Lost(scratch).found()
     for user in ("early", "late"):
@@ -126,11 +134,44 @@ def existing_directory(scratch):
     cluster.sh("mv diverged/cluster . && moat pki revoke late --dir diverged && mv cluster diverged")
     for directory in ("old/ca", "diverged"):
         cluster.restore("--ca-dir " + directory)
+        cluster.sh(f"moat join --renew --dir app && cmp app/trust.pem {directory}/trust.pem")
         cluster.serves()
         for client in ("early", "late", "old/client"):
             cluster.refuses(client)
         cluster.stop_all()
         cluster.sh("rm -r new")
+
+
+@test("a rotation continues in the restored cluster, which can be restored again afterwards", tier="ci")
+def rotation(scratch):
+    cluster = Lost(scratch).found()
+    rotate = "moat pki rotate-ca --recovery-key recovery.key --yes --grace"
+    cluster.add_client("slow")
+    before = revision(cluster)
+    cluster.sh(f"cp -a old/ca outdated && cp -a app retired && {rotate} 1d && moat join --renew --dir app")
+    cluster.lose()
+    cluster.restore(f"--revision {before}", members=2)
+    for client in ("app", "slow"):
+        cluster.serves(client)
+        cluster.sh("moat join --renew --dir " + client)
+    cluster.refuses("old/client")
+    cluster.sh(f"{rotate} 1s && test ! -e new/ca/rotation")
+    cluster.lose()
+    cluster.sh("rm -r new")
+    cluster.restore("--ca-dir outdated")
+    cluster.serves("slow")
+    cluster.fails("curl -sk --cert retired/cert.pem --key retired/key.pem https://localhost:2379/version "
+                  "|| exit 1")
+
+
+@test("a replaced recovery key does not bring back an earlier copy of the CA", tier="soak")
+def replaced_key(scratch):
+    cluster = Lost(scratch).found()
+    cluster.sh("moat backup run --once && moat pki seal --new-key --recovery-key next.key --yes")
+    cluster.lose()
+    refused(cluster, RESTORE, "is not the recovery key")
+    cluster.restore("--recovery-key next.key")
+    cluster.serves()
 
 
 @test("a backup of release 0.3.0 is restored with an older copy of its CA, for that release's clients")
@@ -155,7 +196,8 @@ def unsealed(scratch):
         cluster.refuses(client)
 
 
-@test("a snapshot of a cluster whose CA has a passphrase is restored at another address, with a warning")
+@test("a snapshot of a cluster whose CA has a passphrase is restored at another address, with a warning",
+      tier="soak")
 def snapshot(scratch):
     cluster = Lost(scratch)
     flags = "--recovery-key recovery.key --passphrase-file secret"
@@ -189,8 +231,8 @@ def from_etcd(scratch):
     cluster = Lost(scratch)
     etcd = cluster.start("/run/lab/peers/etcd-3.7/etcd --heartbeat-interval 10 --election-timeout 100 "
                          "--bcrypt-cost 4").logs("serving client traffic")
-    for words in ("put /app/key first", "user add root:secret", "user grant-role root root", "role add reader",
-                  "role grant-permission reader --prefix read /app/", "user add app:secret",
+    for words in ("put /app/key first", "user add root:secret", "user grant-role root root",
+                  "role add reader", "role grant-permission reader --prefix read /app/", "user add app:secret",
                   "user grant-role app reader", "auth enable", "--user root:secret snapshot save backup.db"):
         cluster.sh("moat ctl " + words)
     etcd.kill()
@@ -201,7 +243,7 @@ def from_etcd(scratch):
     has(cluster.fails("moat ctl put /app/key second", MOAT_CLIENT_DIR="app"), "permission denied")
 
 
-@test("a restore that is killed before a rename continues, and never becomes an empty cluster")
+@test("a restore that is killed before a rename continues, and never becomes an empty cluster", tier="ci")
 def killed(scratch):
     cluster = Lost(scratch).found()
     cluster.lab.needs("strace")
