@@ -160,7 +160,7 @@ static enum rc make_key(struct user_join *c)
     if (rc != RC_OK)
         return rc;
     buf_clear(&pem);
-    pki_key_write(c->key, &pem);
+    pki_key_write_pkcs8(c->key, &pem); /* is_enrolled compares it with key.pem */
     return overwrite_pending(c, buf_slice(&pem));
 }
 

@@ -3,7 +3,7 @@
 #include "core/base/mem.h"
 #include "core/base/secret.h"
 #include "core/os/atomic_file.h"
-#include "pki/trust/recovery_key.h"
+#include "pki/trust/bundle.h"
 #include "setup/invite/authority.h"
 #include "setup/node/removal.h"
 #include "setup/node/service.h"
@@ -123,6 +123,17 @@ static const char *own_ca(struct leaving *c)
     return node_find_ca(&c->n);
 }
 
+/* Does no cluster need this directory, because it ends or has moved its CA? */
+static bool is_obsolete(struct leaving *c, const char *ca)
+{
+    struct trust_bundle own;
+    struct trust_bundle current;
+    return c->n.plan.ends_cluster ||
+           (trust_read(ca, &c->s->arena, &own, NULL) == RC_OK && own.pem &&
+            trust_read(c->n.places.pki, &c->s->arena, &current, NULL) == RC_OK && current.pem &&
+            own.generation < current.generation);
+}
+
 static enum rc request_removal(struct leaving *c)
 {
     struct node *n = &c->n;
@@ -153,7 +164,7 @@ static enum rc remove_member(void *arg)
     struct plan *p = &c->n.plan;
     const char *ca = own_ca(c);
     enum rc rc = check_cluster(c);
-    if (rc == RC_OK && ca && !p->ends_cluster)
+    if (rc == RC_OK && ca && !is_obsolete(c, ca))
         rc = require_force(c, setup_text(c->s, "this machine has the cluster's CA in %s", ca),
                            "First move the CA. On another member, run: moat pki recover "
                            "--recovery-key FILE --force");
@@ -210,8 +221,8 @@ static enum rc release_ca(void *arg)
         return RC_OK;
     if (c->n.managed)
         (void)systemd_try(c->s, "disable --now moat-ca.service");
-    if (c->n.plan.ends_cluster) {
-        if (set_aside(c, opt.dir) != RC_OK) /* it may be a mount point */
+    if (is_obsolete(c, opt.dir)) { /* a new cluster needs the default place */
+        if (strcmp(opt.dir, c->n.places.ca) == 0 && set_aside(c, opt.dir) != RC_OK)
             setup_say("Warning: %s", c->s->err.text);
         setup_forget(c->s);
         return RC_OK;
@@ -220,7 +231,7 @@ static enum rc release_ca(void *arg)
     if (c->m.why.rc == RC_OK && attendant_new(&opt, &attendant, &(struct err){0}) == RC_OK)
         (void)!attendant_step(attendant, &(struct err){0});
     attendant_free(attendant);
-    setup_say("The CA stays in %s, unattended. Unless it has moved, run this on a member: moat pki "
+    setup_say("The CA stays in %s, unattended. To move it, run this on a member: moat pki "
               "recover --recovery-key FILE",
               opt.dir);
     return RC_OK;

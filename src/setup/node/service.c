@@ -87,18 +87,15 @@ enum rc service_start(struct node *n)
     return rc == RC_OK ? RC_OK : advise_log(n, rc);
 }
 
-static enum rc stop_if_removed(struct node *n)
-{
-    enum rc rc = removal_check(n);
-    if (rc != RC_OK)
-        service_stop(n);
-    return rc;
-}
-
 enum rc service_restart(struct node *n)
 {
     enum rc rc = service_start(n);
-    return rc == RC_OK ? stop_if_removed(n) : rc;
+    if (rc != RC_OK)
+        return rc;
+    rc = removal_check(n);
+    if (rc != RC_OK)
+        service_stop(n);
+    return rc;
 }
 
 void service_stop(struct node *n)
@@ -262,8 +259,10 @@ enum rc service_stay(struct node *n, struct attendant *attendant)
         if (blocking_now_ns() >= due_ns) {
             due_ns = blocking_deadline(service_renew(n) * 1000UL);
             /* The other members may have been down when the server started. */
-            if (n->renew_problems[0].rc == RC_PERMISSION && stop_if_removed(n) != RC_OK)
+            if (n->renew_problems[0].rc == RC_PERMISSION && removal_check(n) != RC_OK &&
+                child_is_running() && !is_leaving(n))
                 return n->s->err.rc;
+            setup_forget(n->s);
         }
         reload_ca_dir(n, &attending);
         attend(n, &attending);

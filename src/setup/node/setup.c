@@ -2,6 +2,7 @@
 
 #include "core/base/mem.h"
 #include "core/base/text.h"
+#include "core/cli/prompt.h"
 #include "core/os/clock.h"
 #include "core/text/shell_quote.h"
 #include "setup/profile/places.h"
@@ -70,17 +71,13 @@ void setup_advise(struct setup *s, const char *fmt, ...)
 
 enum rc setup_confirm(struct setup *s, const char *question)
 {
-    char line[16];
-    if (output_is_due() || !isatty(STDIN_FILENO)) {
+    enum rc rc = output_is_due() ? RC_NOT_FOUND : prompt_confirm(question);
+    if (rc == RC_NOT_FOUND) {
         setup_advise(s, "%s To confirm, run:", question);
         setup_advise(s, "  %s", setup_command(s, "yes", NULL));
         return err_set(&s->err, RC_CANCELED, "nothing was changed, because --yes is missing");
     }
-    setup_say("%s [y/N]", question);
-    struct slice answer = text_trim(slice_str(fgets(line, sizeof(line), stdin) ? line : ""));
-    if (slice_eq_fold(answer, SLICE_LIT("y")) || slice_eq_fold(answer, SLICE_LIT("yes")))
-        return RC_OK;
-    return err_set(&s->err, RC_CANCELED, "canceled; nothing was changed");
+    return rc == RC_OK ? RC_OK : err_set(&s->err, RC_CANCELED, "canceled; nothing was changed");
 }
 
 void setup_forget(struct setup *s)
@@ -94,8 +91,9 @@ static void append_flag(struct setup *s, const struct flag_value *v, struct buf 
     const char *name = v->flag->name;
     if (v->flag->type == FLAG_BOOL)
         buf_printf(out, " --%s%s", name, v->boolean ? "" : "=false");
-    else if (v->flag->type == FLAG_UINT)
-        buf_printf(out, " --%s %llu", name, (unsigned long long)v->unsigned_number);
+    else if (v->flag->type == FLAG_STRINGS)
+        for (size_t i = 0; i < v->list_n; i++)
+            buf_printf(out, " --%s %s", name, setup_word(s, v->list[i]));
     else if (v->flag->type == FLAG_DURATION)
         buf_printf(out, " --%s %llds", name, (long long)(v->number / 1000000000));
     else if (v->flag->type == FLAG_STRINGS)

@@ -1,14 +1,17 @@
-"""moat init and moat join are killed at a system call, and the same command continues.
+"""moat init, join and leave are killed at a system call, and the same command continues.
 
 strace counts each kind of call apart. CI tries a sample; MOAT_SETUP_KILLS=1000 tries every call.
 """
 
+import json
 import random
 import re
 import shutil
+from pathlib import Path
 
 from harness import check, has, knob, same, test, wait_for
 from invited import CA, STATE, Local, tokens_in, tokens_of
+from previous_release import LATEST, require
 
 RUNNING = "The server runs until"
 CALLS = "fsync,fdatasync,rename,renameat,mkdir,unlink,sendto,sendmsg,writev,clone,clone3"
@@ -54,6 +57,62 @@ def is_complete(cluster, count):
     cluster.sh(f"moat ctl endpoint health --cluster && moat pki verify --dir {CA}")
     same(cluster.sh(f"find {STATE} -name '*-by-setup' -o -name '*.next' -o -name 'moat.*old*'"), "")
     same(len(cluster.sh(f"ls -d {STATE}/*/").split()), count + 1)
+
+
+def stumble(cluster, line, directory, steps):
+    """Kill a command before it records each step, and repeat it. Return the run that finishes."""
+    cluster.lab.needs("strace")
+    plan, seen, nth = Path(f"/home/ann/{directory}/setup.json"), [], 1
+    while True:
+        program = cluster.start(f"strace -qq -o /dev/null -P {plan} -e trace=/^rename "
+                                f"-e inject=/^rename:signal=KILL:when={nth} {line} --dir {directory}")
+        wait_for(lambda p=program: not p.alive() or RUNNING in p.log(), 60, line[:40])
+        if program.alive() or program.ends() != -9:
+            check(program.alive() or program.ends() == 0, program.log())
+            same(seen, steps.split(), program.log())
+            return program
+        finished = plan.exists() and json.loads(plan.read_text("utf-8")).get("finished")
+        nth += 1
+        if finished and finished not in seen:
+            seen.append(finished)
+            nth = 2
+
+
+@test("init, move, join, leave and restore continue after a kill at each of their steps", tier="ci")
+def every_step(scratch):
+    cluster = Local(scratch)
+    init = "moat init --members 1 --name a --recovery-key key"
+    leave = "remove stop release-ca delete-keys"
+    stumble(cluster, init, "a", "plan open-store certificates prepare-store configure start").kill()
+    stumble(cluster, "moat init --address 127.0.0.2", "a", "issuer switch start clients")
+    stumble(cluster, f"moat join --name b {cluster.invite('--member')}", "b", "plan request catch-up serve")
+    same(cluster.roles(), {"a": "voter", "b": "voter"})
+    stumble(cluster, "moat leave --yes", "b", leave)
+    same(cluster.roles(), {"a": "voter"})
+    cluster.sh("moat ctl put k 1 && moat ctl --endpoints 127.0.0.2:2379 snapshot save snapshot")
+    stumble(cluster, "moat leave --yes --force", "a", leave)
+    stumble(cluster, f"{init} --restore snapshot", "a",
+            "plan take-over-ca certificates restore-data configure start")
+    same(cluster.sh("moat ctl get k"), "k\n1\n")
+
+
+@test("an init that release 0.3.0 has begun is finished, and that release starts the member", tier="ci")
+def released_plan(scratch):
+    require(LATEST)
+    program = Path(LATEST).read_bytes()  # the lab may hide this path
+    cluster = Local(scratch)
+    cluster.lab.needs("strace")
+    cluster.sh("install -D /dev/null old/moat")
+    Path("/home/ann/old/moat").write_bytes(program)
+    for nth, state in enumerate(("begun", "staged", "configured"), 2):
+        line = f"moat init --members 1 --dir {state}"
+        cluster.start(f"strace -qq -o /dev/null -P /home/ann/{state}/setup.json -e trace=/^rename "
+                      f"-e inject=/^rename:signal=KILL:when={nth} old/{line}").ends()
+        same(json.loads(cluster.sh(f"cat {state}/setup.json"))["step"], state)
+        for release in ("", "old/"):
+            init = cluster.start(release + line).logs(RUNNING)
+            cluster.sh(f"MOAT_CLIENT_DIR={state}/client moat ctl put k 1")
+            cluster.stop(init)
 
 
 @test("an init that is killed anywhere, also while it admits a member, continues when it is repeated",

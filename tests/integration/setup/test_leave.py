@@ -71,6 +71,10 @@ def quorum(scratch):
     has(cluster.fails("moat leave --dir c --yes --force"), "lose its quorum", ": b")
     same(len(cluster.roles()), 3)
     cluster.sh("moat leave --dir b --yes")
+    cluster.sh("moat pki recover --dir c --recovery-key a/recovery.key --force --yes")
+    cluster.programs[2].logs("also attends the CA")
+    wait_for(lambda: cluster.sh("cat a/pki/trust.pem") == cluster.sh("cat c/ca/trust.pem"), 30, "the claim")
+    has(cluster.fails("moat leave --dir a"), "--yes is missing")  # an outdated CA needs no --force
     cluster.stop(cluster.programs[0])
     has(cluster.fails("moat leave --dir c --yes"), "unreachable", "--force")
     has(cluster.sh("moat leave --dir c --yes --force"), "member remove c")
@@ -114,6 +118,7 @@ def recovery_key(scratch):
     cluster.sh("for d in a/pki a/client .config/moat; do cmp a/ca/trust.pem $d/trust.pem || exit; done")
     cluster.stop(init)
     cluster.sh("mv a/recovery.key safe")
+    has(cluster.fails(f"{line} --san x.example,y.example --members 2"), "--san x.example --san y.example")
     init, again = foreground(cluster, line)
     same(again, {**result, "changed": False})
     check(not Path("/home/ann/a/recovery.key").exists(), "a second key")
