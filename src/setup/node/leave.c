@@ -5,6 +5,7 @@
 #include "core/os/atomic_file.h"
 #include "pki/trust/bundle.h"
 #include "setup/invite/authority.h"
+#include "setup/invite/dismiss.h"
 #include "setup/node/removal.h"
 #include "setup/node/service.h"
 #include "setup/node/siblings.h"
@@ -212,11 +213,25 @@ static enum rc stop_server(void *arg)
                    n->dir);
 }
 
+/* No other attendant is left to revoke this machine. */
+static void revoke_self(struct leaving *c, const struct attendant_options *opt)
+{
+    struct dismissal d = {.name = c->n.plan.name, .arena = &c->s->arena};
+    struct attendant *attendant = NULL;
+    struct err why = c->m.why;
+    if (c->m.revoked)
+        return;
+    if (why.rc != RC_OK || dismiss(opt, &d, &why) != RC_OK ||
+        attendant_new(opt, &attendant, &why) != RC_OK ||
+        attendant_publish(attendant, &why) != RC_OK)
+        setup_say("Warning: the revocation of %s is pending: %s", d.name, why.text);
+    attendant_free(attendant);
+}
+
 static enum rc release_ca(void *arg)
 {
     struct leaving *c = arg;
     const struct attendant_options opt = {.dir = own_ca(c), .stop_fd = -1};
-    struct attendant *attendant = NULL;
     if (!opt.dir)
         return RC_OK;
     if (c->n.managed)
@@ -227,10 +242,7 @@ static enum rc release_ca(void *arg)
         setup_forget(c->s);
         return RC_OK;
     }
-    /* No other attendant is left to revoke this machine. */
-    if (c->m.why.rc == RC_OK && attendant_new(&opt, &attendant, &(struct err){0}) == RC_OK)
-        (void)!attendant_step(attendant, &(struct err){0});
-    attendant_free(attendant);
+    revoke_self(c, &opt);
     setup_say("The CA stays in %s, unattended. To move it, run this on a member: moat pki "
               "recover --recovery-key FILE",
               opt.dir);

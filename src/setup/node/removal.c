@@ -1,10 +1,11 @@
 #include "setup/node/removal.h"
 
+#include "net/io/blocking.h"
 #include "setup/node/store.h"
 #include "setup/profile/renew.h"
 
-#define ASK_TRIES 30
-#define PAUSE_MS  100u
+#define ASK_MS   5000u /* a server without a leader answers slowly */
+#define PAUSE_MS 100u
 
 /* Ask the member's own server what its peers answer. It has not received the revocation lists, so
  * it still accepts the client certificate. */
@@ -13,8 +14,9 @@ static bool peers_reject(struct node *n)
     const struct slice url = slice_str(plan_url(n->s, &n->plan, n->plan.client_port));
     struct pb_diagnose_response seen;
     const struct membership_call ask = {METHOD_DIAGNOSE, &(struct pb_diagnose_request){0}, &seen,
-                                        RENEW_BRIEF_MS};
-    for (int i = 0; i < ASK_TRIES && store_is_in_use(n); i++) {
+                                        ASK_MS};
+    const uint64_t deadline_ns = blocking_deadline(ASK_MS);
+    while (blocking_now_ns() < deadline_ns && store_is_in_use(n)) {
         if (membership_call(n, &url, ask, NULL) != RC_OK)
             break;
         for (size_t k = 0; k < seen.peers_n; k++)

@@ -59,13 +59,18 @@ def is_complete(cluster, count):
     same(len(cluster.sh(f"ls -d {STATE}/*/").split()), count + 1)
 
 
+def killer(directory, nth):
+    """A prefix that kills a command before it saves setup.json for the nth time. -D keeps the process ID."""
+    return (f"strace -D -qq -o /dev/null -P /home/ann/{directory}/setup.json.$$.part -e trace=/^rename "
+            f"-e inject=/^rename:signal=KILL:when={nth}")
+
+
 def stumble(cluster, line, directory, steps):
     """Kill a command before it records each step, and repeat it. Return the run that finishes."""
     cluster.lab.needs("strace")
     plan, seen, nth = Path(f"/home/ann/{directory}/setup.json"), [], 1
     while True:
-        program = cluster.start(f"strace -qq -o /dev/null -P {plan} -e trace=/^rename "
-                                f"-e inject=/^rename:signal=KILL:when={nth} {line} --dir {directory}")
+        program = cluster.start(f"{killer(directory, nth)} {line} --dir {directory}")
         wait_for(lambda p=program: not p.alive() or RUNNING in p.log(), 60, line[:40])
         if program.alive() or program.ends() != -9:
             check(program.alive() or program.ends() == 0, program.log())
@@ -106,8 +111,7 @@ def released_plan(scratch):
     Path("/home/ann/old/moat").write_bytes(program)
     for nth, state in enumerate(("begun", "staged", "configured"), 2):
         line = f"moat init --members 1 --dir {state}"
-        cluster.start(f"strace -qq -o /dev/null -P /home/ann/{state}/setup.json -e trace=/^rename "
-                      f"-e inject=/^rename:signal=KILL:when={nth} old/{line}").ends()
+        cluster.start(f"{killer(state, nth)} old/{line}").ends()
         same(json.loads(cluster.sh(f"cat {state}/setup.json"))["step"], state)
         for release in ("", "old/"):
             init = cluster.start(release + line).logs(RUNNING)
@@ -179,8 +183,8 @@ def withdrawal_killed(scratch):
     cluster = Local(scratch)
     cluster.lab.needs("strace")
     init = cluster.init(2).logs("Waiting for them")
-    # The record is synced twice for the newcomer's certificates, and then for the revocation.
-    inject = f"-P {CA}/record -e trace=fsync,fdatasync -e inject=fsync,fdatasync:signal=KILL:when=3"
+    # The record is synced three times for the newcomer, and then for the revocation.
+    inject = f"-P {CA}/record -e trace=fsync,fdatasync -e inject=fsync,fdatasync:signal=KILL:when=4"
     cluster.lab.start(f"strace -o /dev/null {inject} -p {init.process.pid}").logs("attached")
     cluster.start(f"moat join {cluster.tokens[0]}").logs("is a voter")
     same(init.ends(), -9, init.log())
