@@ -91,9 +91,6 @@ static void append_flag(struct setup *s, const struct flag_value *v, struct buf 
     const char *name = v->flag->name;
     if (v->flag->type == FLAG_BOOL)
         buf_printf(out, " --%s%s", name, v->boolean ? "" : "=false");
-    else if (v->flag->type == FLAG_STRINGS)
-        for (size_t i = 0; i < v->list_n; i++)
-            buf_printf(out, " --%s %s", name, setup_word(s, v->list[i]));
     else if (v->flag->type == FLAG_DURATION)
         buf_printf(out, " --%s %llds", name, (long long)(v->number / 1000000000));
     else if (v->flag->type == FLAG_STRINGS)

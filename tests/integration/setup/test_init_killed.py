@@ -68,8 +68,11 @@ def killer(directory, nth):
 def stumble(cluster, line, directory, steps):
     """Kill a command before it records each step, and repeat it. Return the run that finishes."""
     cluster.lab.needs("strace")
-    plan, seen, nth = Path(f"/home/ann/{directory}/setup.json"), [], 1
+    plan, seen = Path(f"/home/ann/{directory}/setup.json"), []
+    # The first save records the repeated step, but some steps also save the plan themselves.
+    saves = [1, 2, 3, 2]
     while True:
+        nth = saves.pop(0)
         program = cluster.start(f"{killer(directory, nth)} {line} --dir {directory}")
         wait_for(lambda p=program: not p.alive() or RUNNING in p.log(), 60, line[:40])
         if program.alive() or program.ends() != -9:
@@ -77,10 +80,9 @@ def stumble(cluster, line, directory, steps):
             same(seen, steps.split(), program.log())
             return program
         finished = plan.exists() and json.loads(plan.read_text("utf-8")).get("finished")
-        nth += 1
         if finished and finished not in seen:
             seen.append(finished)
-            nth = 2
+            saves = [2, 3, 2, 4, 2, 5]
 
 
 @test("init, move, join, leave and restore continue after a kill at each of their steps", tier="ci")
