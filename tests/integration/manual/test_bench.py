@@ -59,7 +59,8 @@ def refused(scratch):
 
 @test("bench/rotation has no failed request", tier="ci")
 def rotation(_):
-    status, out, err = bench("../tools/isolated", BENCH / "rotation", f"--moat={MOAT}", "--clients=3", "--grace=0")
+    status, out, err = bench("../tools/isolated", BENCH / "rotation", f"--moat={MOAT}",
+                             "--clients=3", "--grace=0")
     same(status, 0, out + err)
 
 

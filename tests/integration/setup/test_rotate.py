@@ -56,7 +56,7 @@ def refused(cluster, directory):
     has(cluster.fails(f"moat join --renew --dir {directory}"), "missed a rotation", "moat invite --user")
 
 
-@test("a rotation waits for a stopped member, and fails no request of a client that renews")
+@test("a rotation waits for a stopped member, and fails no request of a client that renews", tier="ci")
 def three_members(scratch):
     cluster = formed(scratch, 3, "app")
     cluster.sh("cp -r app stale")
@@ -111,7 +111,8 @@ def forced(scratch):
     cluster.sh("moat pki rotate-ca --force")
     finishes(cluster)
     cluster.programs[0].logs("from a CA that is being replaced")
-    check("renewed" not in cluster.sh("moat ctl role get moat-user-old; moat ctl get --prefix /_moat/r"), "left")
+    left = cluster.sh("moat ctl role get moat-user-old && moat ctl get --prefix /_moat/renewed/")
+    check("renewed" not in left, left)
     cluster.sh(put("late"))
     refused(cluster, "lost")
     refused(cluster, "old")
@@ -119,12 +120,13 @@ def forced(scratch):
     cluster.sh(put("old"))
 
 
-@test("a rotation renews a machine that a copy of the CA has enrolled only with --keep", tier="ci")
+@test("a rotation renews a machine that a copy of the CA has enrolled only with --keep")
 def adopted(scratch):
     cluster = formed(scratch, 1)
     cluster.sh(f"cp -r {CA} copy")
     for user in ("friend", "thief"):  # as the copy's attendant would publish them
-        cluster.sh(f"moat pki issue {user} --profile client --dir copy && moat ctl user add {user} --no-password && "
+        cluster.sh(f"moat pki issue {user} --profile client --dir copy && "
+                   f"moat ctl user add {user} --no-password && "
                    f"moat ctl user grant-role {user} root && cp -r .config/moat {user} && "
                    f"cp copy/issued/{user}/cert.pem copy/issued/{user}/key.pem {user} && "
                    f"sed -i s/root/{user}/ {user}/client.yaml")
@@ -155,7 +157,7 @@ def bad_input(scratch):
     unconfirmed(cluster, "app")
     key = "/_moat/renewed/" + status(cluster)["unconfirmed"][0]["id"]
     signature = cluster.sh("moat ctl get --prefix --print-value-only /_moat/renewed/").split()[0]
-    cluster.sh(f"moat ctl put {key}", said=f"{signature} " + Path(CA, "issued/app/cert.pem").read_text("ascii"))
+    cluster.sh(f"(printf '%s ' {signature}; cat {CA}/issued/app/cert.pem) | moat ctl put {key}")
     same(json.loads(cluster.sh(f"{ROTATE} -w json"))["unconfirmed"][0]["user"], "app")
     cluster.sh("moat join --renew --dir app && cp -r app renewed")
     cluster.sh(f"mv {CA} away && moat ctl put /_moat/cert/app <before")  # no attendant corrects the key
