@@ -38,7 +38,8 @@ def local(scratch, count, options=""):
     cluster.sh("echo secret >passphrase")
     cluster.init(count, f"--name m1 --address 10.7.0.1 {options}")
     for i, token in enumerate(cluster.tokens, 2):
-        cluster.start(f"moat join --dir m{i} --name m{i} --address 10.7.0.{i} {token}")
+        cluster.start(f"moat join --dir m{i} --name m{i} --address 10.7.0.{i} {token} "
+                      f"--client-port {i}2379 --peer-port {i}2380")
     for program in cluster.programs:
         program.logs(RUNNING)
     cluster.sh("moat ctl put a kept")
@@ -125,7 +126,7 @@ def refusals(scratch):
     cluster.start("moat init --address 10.7.0.5").logs(MOVED, RUNNING)
     same(cluster.programs[0].ends(), 0)
     cluster.sh("moat ctl put a followed")
-    get = "moat ctl get a --consistency s --endpoints https://10.7.0.3:2379"
+    get = "moat ctl get a --consistency s --endpoints https://10.7.0.3:22379"
     wait_for(lambda: "followed" in cluster.sh(get), WAIT_S, "the standby to follow the only voter")
     wait_for(lambda: cluster.lab.run("moat ctl member promote m2", "ann")[0] == 0, WAIT_S, "the promotion")
     has(cluster.fails("moat join --address 10.7.0.4"), "would cost the quorum")
