@@ -4,7 +4,7 @@ import json
 import random
 import re
 
-from harness import check, has, knob, same, test, wait_for
+from harness import TIER, check, has, knob, same, test, wait_for
 from hosts import Site
 from invited import CA, Local, form, suggested, tokens_in
 from previous_release import LATEST, require
@@ -50,7 +50,7 @@ def local(scratch, count, options=""):
       tier="ci")
 def under_systemd(scratch):
     site = Site(scratch, "etcd-1", "etcd-2", "etcd-3")
-    form(site, *site.names)
+    form(site, "etcd-1", "etcd-2", "etcd-3")
     before = members(site.sh("etcd-3", "moat ctl member list -w json"))
     site.sh("etcd-2", "printf '# mine\\nlisten-metrics-urls: http://10.0.0.2:2381\\n' "
                       ">>/etc/moat/moat.yaml && ip address add 10.0.0.12/24 dev eth")
@@ -73,7 +73,7 @@ def under_systemd(scratch):
 @test("when all addresses have changed, the printed steps rebuild the cluster", tier="soak")
 def all_changed(scratch):
     site = Site(scratch, "etcd-1", "etcd-2", "etcd-3")
-    form(site, *site.names)
+    form(site, "etcd-1", "etcd-2", "etcd-3")
     site.sh("etcd-1", "moat ctl put a kept")
     for number in (1, 2, 3):
         renumber(site, number)
@@ -90,7 +90,8 @@ def all_changed(scratch):
         has(site.sh(name, "moat ctl get a"), "kept")
 
 
-@test("a single member whose address is gone moves as advised, and then to a host name and back")
+@test("a single member whose address is gone moves as advised, and then to a host name and back",
+      tier="ci")
 def single(scratch, option=""):
     cluster = local(scratch, 1, option)
     cluster.enrol(f"--user app --read a {option}", "--dir app")
@@ -136,10 +137,13 @@ def refusals(scratch):
 @test("the attendant revokes the old issuer of an unfinished move, and another move corrects the address")
 def corrected(scratch):
     cluster = local(scratch, 3)
-    old = cluster.sh(f"openssl x509 -noout -serial -in m3/pki/cert.pem").strip().partition("=")[2]
+    old = cluster.sh("openssl x509 -noout -serial -in m3/pki/cert.pem").strip().partition("=")[2]
     wrong = cluster.start("moat join --dir m3 --behind-nat --address 10.7.1.1")
     wait_for(lambda: old in cluster.sh(f"openssl crl -noout -text -in {CA}/members-crl.pem"), WAIT_S,
              "the revocation")
+    if TIER == "soak":
+        same(wrong.process.wait(3 * WAIT_S), 1)
+        has(wrong.log(), "cannot connect to https://10.7.1.1", "another --address")
     wrong.kill()
     cluster.start("moat join --dir m3 --behind-nat=false --address 10.7.0.3").logs(MOVED, RUNNING)
     cluster.sh("moat ctl endpoint health --cluster")
@@ -149,7 +153,7 @@ def corrected(scratch):
 @test("members that the previous release has set up can move", tier="soak")
 def upgraded(scratch):
     site = Site(scratch, "etcd-1", "etcd-2", "etcd-3", program=require(LATEST))
-    form(site, *site.names)
+    form(site, "etcd-1", "etcd-2", "etcd-3")
     site.on(site.names, "ln -sf /run/lab/bin/moat /run/host/moat && systemctl restart moat")
     site.sh("etcd-1", "systemctl restart moat-ca && moat ctl put a 1 --command-timeout 30s")
     for number, command in ((2, "join"), (1, "init")):

@@ -57,12 +57,13 @@ def commands(scratch):
     invite = lab.start("moat invite --user app --write '/app/*,/b'", "bob")
     lab.sh(f"moat join {tokens_of(invite, 1)[0]} && moat ctl put /b 1", "eve")
     same(invite.ends(), 0, invite.log())
-    used = [i for i in json.loads(cluster.sh("moat invite --list -w json"))["invitations"] if i["user"] == "app"]
+    listed = json.loads(cluster.sh("moat invite --list -w json"))["invitations"]
+    used = [i for i in listed if i["user"] == "app"]
     has(invite.log(), "Waiting for the token", *used[0]["history"])
     has(refused(lab, "moat pki list", "eve"), "app lacks the role root", "--root")
     lab.sh("moat pki names --san etcd.test", "bob")
     has(cluster.sh("moat pki names"), "etcd.test")
-    for line in ("pki list", "pki list --all -w json", "invite --list", "pki names -w json", "pki revoke nobody",
+    for line in ("pki list", "pki list --all -w json", "invite --list", "pki names -w json", "pki revoke x",
                  "pki revoke -- --dir=/tmp", "invite --user moat-ca", "invite --cancel 0", "pki revoke"):
         same(lab.run("moat " + line, "bob"), lab.run("moat " + line, "ann"), line)
     has(refused(lab, "moat pki list --passphrase-file x"), "only on the CA's machine")
@@ -77,6 +78,13 @@ def commands(scratch):
 
     lab.sh("moat join --dir web " + tokens_in(lab.sh("moat invite --no-wait --user web", "bob"))[0], "eve")
     has(cluster.sh("moat pki revoke admin 2>&1"), "invited", "web")
+
+
+@test("an administrator that revokes its own machine is told so", tier="soak")
+def own_machine(scratch):
+    _, lab = with_admin(scratch)
+    has("".join(lab.run("moat pki revoke admin", "bob")[1:]), "revoked")
+    has(refused(lab, "moat pki list"), "has been revoked")
 
 
 @test("a member's certificate, a role that the CA did not grant, a wrong clock and the policy are refused")
