@@ -173,7 +173,7 @@ static enum rc rotate(struct pki *p, struct view *v, const struct recovery_key *
     enum rc rc = key ? check_key(p, v, key) : RC_OK;
     if (before == ROTATION_NONE && v->recent && !flag_bool(flags, "again"))
         return rc;
-    if (rc == RC_OK && before == ROTATION_NONE)
+    if (rc == RC_OK && before <= ROTATION_PREPARE)
         rc = confirm(p, v, &opt);
     ca_close(&p->a);
     if (rc == RC_OK)

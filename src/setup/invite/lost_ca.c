@@ -95,6 +95,12 @@ enum rc lost_ca_replace(struct ca_dir *ca, const struct ca_remains *from,
             arena_printf(&ca->arena, "moat %s-%08x", r == CA_ROLE_TLS ? "CA" : "members", unique);
         rc = ca_add(ca, &(struct new_ca){next_id(ca, r), name, r, EVENT_CA, passphrase}, err);
     }
+    /* Doctor reports a rotation in this phase until the operator continues it. */
+    const char *rotation = arena_printf(&ca->arena, "{\"phase\":\"%s\",\"grace\":%ld}",
+                                        rotation_phases[ROTATION_PREPARE], ROTATION_GRACE_S);
+    if (rc == RC_OK)
+        rc = atomic_file_write(arena_printf(&ca->arena, "%s/" ROTATION_FILE, ca->dir),
+                               slice_str(rotation), ATOMIC_FILE_PUBLIC, err);
     return rc == RC_OK ? custody_sign(ca, key, CUSTODY_NEW_KEY, err) : rc;
 }
 

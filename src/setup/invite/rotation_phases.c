@@ -12,8 +12,7 @@
 
 #define PAUSE_STEP_MS 200u /* the pause grows by this much while nothing changes */
 #define PAUSE_MS_MAX  10000u
-#define REPEAT                                                                                     \
-    "the trust bundles are not signed yet: run `moat pki rotate-ca --recovery-key FILE` again"
+#define REPEAT        "it needs the recovery key: run `moat pki rotate-ca --recovery-key FILE`"
 
 /* ---- Actions ---- */
 

@@ -314,7 +314,7 @@ static enum rc announce_new_ca(struct recovery *r, const struct trust_bundle *b)
         setup_say("The new recovery key is in %s. Move it away from the cluster.", file);
     setup_say("Run this on every other member and on every client:");
     setup_say("  moat join --trust %s", s->result.trust);
-    setup_say("The lost CAs are trusted until you replace or remove any lost member, and run:");
+    setup_say("Then replace or remove any lost member. The lost CAs stay trusted until you run:");
     setup_say("  moat pki rotate-ca --recovery-key %s", *file ? setup_word(s, file) : "FILE");
     return RC_OK;
 }

@@ -49,8 +49,8 @@ class Members(Local):
     def stored(self, name, holder="a"):
         """Wait until a member's disk has the CA's whole record."""
         copy = HOME / name / "data/fixtures/authority"
-        wait_for(lambda: copy.exists() and copy.read_bytes().endswith((HOME / holder / "ca/record").read_bytes()),
-                 WAIT_S, "the stored copy")
+        record = HOME / holder / "ca/record"
+        wait_for(lambda: copy.exists() and copy.read_bytes().endswith(record.read_bytes()), WAIT_S, "a copy")
 
     def lose_first(self):
         """Deleting the heartbeat saves the wait for its silence."""
@@ -214,7 +214,7 @@ def passphrase(scratch):
 @test("root's recovery gives the CA to moat-ca, and starts its service", tier="ci")
 def system(scratch):
     site = Site(scratch, "etcd-1", "etcd-2")
-    form(site, *site.names)
+    form(site, "etcd-1", "etcd-2")
     site.lab.sh("ssh root@etcd-1 cat /etc/moat/recovery.key | ssh root@etcd-2 'cat >key'")
     site.sh("etcd-2", "moat pki recover --recovery-key key --yes --force && systemctl is-active moat-ca")
     same(site.sh("etcd-2", "find /var/lib/moat-ca ! -user moat-ca"), "")
@@ -241,6 +241,8 @@ def install_new_ca(cluster):
     has(cluster.fails("moat pki revoke --dir b/ca --serial abcd --force"), "the key of its CA is lost")
     cluster.on("b", "moat pki revoke root")
     cluster.refuses("a/client --endpoints https://127.0.0.1:4980")
+    wait_for(lambda: "rotate-ca --rec" in cluster.lab.run("MOAT_CLIENT_DIR=b/client moat doctor", "ann")[1],
+             WAIT_S, "doctor's reminder")
     listed = cluster.fails("moat pki rotate-ca --dir b/ca --recovery-key b/recovery.key >&2")
     adopted = re.findall(r"^  (\w{8})  (\S+)", listed.split("were adopted")[1], re.M)
     same(sorted(user for _, user in adopted), ["app", "b-admin", "c-admin"])
@@ -280,7 +282,8 @@ def new_key(scratch):
         for damaged in (word[:at], word[:at] + word[at + 1:]):
             has(cluster.fails(f"moat join --dir app --trust {damaged}"), "Pass the whole word")
     has(cluster.sh("moat join --dir app --trust " + " ".join(textwrap.wrap(word))), "now trusts")
-    (HOME / "mail").write_text("> moat join --trust " + "\r\n> ".join(textwrap.wrap(word)) + "\r\nAnn", "utf-16")
+    mail = "> moat join --trust " + "\r\n> ".join(textwrap.wrap(word)) + "\r\nThanks"
+    (HOME / "mail").write_text(mail, "utf-16")
     for source in ("mail", "- <mail", "a/ca/trust.pem"):
         same(json.loads(cluster.sh(f"moat join -w json --dir app --trust {source}"))["changed"], False)
     cluster.sh(f"moat join --dir a --trust {word} && mv a/ca lost")
