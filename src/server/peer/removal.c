@@ -100,3 +100,10 @@ void removal_proved(struct peers *p, uint64_t from)
     p->removal.stopping = true;
     p->opt.on_removed(p->opt.arg);
 }
+
+void removal_note_failure(struct peers *p, uint64_t from, const char *why)
+{
+    if (strstr(why, "remote error: tls: revoked certificate") &&
+        members_was_removed(state_members(member_state(p->opt.member)), p->opt.self))
+        removal_proved(p, from);
+}

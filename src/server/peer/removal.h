@@ -50,5 +50,8 @@ void removal_reported(struct peers *p, uint64_t from, bool verified, const char 
 /* Record that member `from` answered that this member was removed, and proved that it shares this
  * member's history. */
 void removal_proved(struct peers *p, uint64_t from);
+/* Record why a connection to member `from` failed. A peer that has revoked this member's
+ * certificate cannot answer, so that rejection confirms a removal in this member's own state. */
+void removal_note_failure(struct peers *p, uint64_t from, const char *why);
 
 #endif

@@ -81,6 +81,7 @@ static void log_failure(struct sender *o, const char *why)
 {
     bool same = strcmp(o->last_error, why) == 0;
     o->explained = true;
+    removal_note_failure(o->peers, o->id, why);
     if (!same)
         snprintf(o->last_error, sizeof(o->last_error), "%s", why);
     if ((o->logged && same) || ++o->failures < FAILURES_BEFORE_LOG)

@@ -4,7 +4,7 @@
 #include "setup/node/store.h"
 #include "setup/profile/renew.h"
 
-#define ASK_MS   5000u /* a server without a leader answers slowly */
+#define ASK_MS   3000u
 #define PAUSE_MS 100u
 
 /* Ask the member's own server what its peers answer. It has not received the revocation lists, so

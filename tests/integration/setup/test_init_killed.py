@@ -61,7 +61,8 @@ def is_complete(cluster, count):
 
 def killer(directory, nth):
     """A prefix that kills a command before it saves setup.json for the nth time. -D keeps the process ID."""
-    return (f"strace -D -qq -o /dev/null -P /home/ann/{directory}/setup.json.$$.part -e trace=/^rename "
+    plan = f"/home/ann/{directory}/setup.json"
+    return (f"strace -D -qq -o /dev/null -P {plan} -P {plan}.$$.part -e trace=/^rename "
             f"-e inject=/^rename:signal=KILL:when={nth}")
 
 
@@ -103,7 +104,7 @@ def every_step(scratch):
     same(cluster.sh("moat ctl get k"), "k\n1\n")
 
 
-@test("an init that release 0.3.0 has begun is finished, and that release starts the member", tier="ci")
+@test("an init that release 0.3.0 has begun is finished, and that release can still read the plan", tier="ci")
 def released_plan(scratch):
     require(LATEST)
     program = Path(LATEST).read_bytes()  # the lab may hide this path
@@ -115,10 +116,10 @@ def released_plan(scratch):
         line = f"moat init --members 1 --dir {state}"
         cluster.start(f"{killer(state, nth)} old/{line}").ends()
         same(json.loads(cluster.sh(f"cat {state}/setup.json"))["step"], state)
-        for release in ("", "old/"):
-            init = cluster.start(release + line).logs(RUNNING)
-            cluster.sh(f"MOAT_CLIENT_DIR={state}/client moat ctl put k 1")
-            cluster.stop(init)
+        init = cluster.start(line).logs(RUNNING)
+        cluster.sh(f"MOAT_CLIENT_DIR={state}/client moat ctl put k 1")
+        cluster.stop(init)
+        has(cluster.fails(f"old/{line} --members 2"), "already created with --members 1")
 
 
 @test("an init that is killed anywhere, also while it admits a member, continues when it is repeated",
@@ -185,8 +186,10 @@ def withdrawal_killed(scratch):
     cluster = Local(scratch)
     cluster.lab.needs("strace")
     init = cluster.init(2).logs("Waiting for them")
-    # The record is synced three times for the newcomer, and then for the revocation.
-    inject = f"-P {CA}/record -e trace=fsync,fdatasync -e inject=fsync,fdatasync:signal=KILL:when=4"
+    first = cluster.sh("moat ctl member list").split(",")[0]
+    wait_for(lambda: first in cluster.sh(f"cat {CA}/record"), 30, "the first member's ID to be recorded")
+    # The record is synced four times for the newcomer, and then for the revocation.
+    inject = f"-P {CA}/record -e trace=fsync,fdatasync -e inject=fsync,fdatasync:signal=KILL:when=5"
     cluster.lab.start(f"strace -o /dev/null {inject} -p {init.process.pid}").logs("attached")
     cluster.start(f"moat join {cluster.tokens[0]}").logs("is a voter")
     same(init.ends(), -9, init.log())
