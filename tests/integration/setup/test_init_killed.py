@@ -59,10 +59,9 @@ def is_complete(cluster, count):
     same(len(cluster.sh(f"ls -d {STATE}/*/").split()), count + 1)
 
 
-def killer(directory, nth):
+def killer(directory, nth, name="setup.json.$$.part"):
     """A prefix that kills a command before it saves setup.json for the nth time. -D keeps the process ID."""
-    plan = f"/home/ann/{directory}/setup.json"
-    return (f"strace -D -qq -o /dev/null -P {plan} -P {plan}.$$.part -e trace=/^rename "
+    return (f"strace -D -qq -o /dev/null -P /home/ann/{directory}/{name} -e trace=/^rename "
             f"-e inject=/^rename:signal=KILL:when={nth}")
 
 
@@ -73,8 +72,10 @@ def stumble(cluster, line, directory, steps):
     # The first save records the repeated step, but some steps also save the plan themselves.
     saves = [1, 2, 3, 2]
     while True:
-        nth = saves.pop(0)
-        program = cluster.start(f"{killer(directory, nth)} {line} --dir {directory}")
+        prefix = killer(directory, saves.pop(0))
+        if seen[-1:] == ["release-ca"]:  # the last step of leave renames the plan instead of saving it
+            prefix = killer(directory, 1, "setup.json")
+        program = cluster.start(f"{prefix} {line} --dir {directory}")
         wait_for(lambda p=program: not p.alive() or RUNNING in p.log(), 60, line[:40])
         if program.alive() or program.ends() != -9:
             check(program.alive() or program.ends() == 0, program.log())
@@ -96,6 +97,8 @@ def every_step(scratch):
     stumble(cluster, f"moat join --name b {cluster.invite('--member')}", "b", "plan request catch-up serve")
     same(cluster.roles(), {"a": "voter", "b": "voter"})
     stumble(cluster, "moat leave --yes", "b", leave)
+    cluster.start(f"{killer('b', 3)} moat join --dir b --name half {cluster.invite('--member')}").ends()
+    has(cluster.sh("moat leave --dir b --yes"), "half has left")
     same(cluster.roles(), {"a": "voter"})
     cluster.sh("moat ctl put k 1 && moat ctl --endpoints 127.0.0.2:2379 snapshot save snapshot")
     stumble(cluster, "moat leave --yes --force", "a", leave)
