@@ -6,7 +6,7 @@ moat-leave - take this machine out of its cluster
 
 # SYNOPSIS
 
-*moat leave* [*--yes*] [*--force*] [*--dir* _DIR_] [*--name* _NAME_] [*-w json*]
+*moat leave* [*--yes*] [*--force*] [*--dir* _DIR_] [*--name* _NAME_] [*--write-out* json]
 
 # DESCRIPTION
 
