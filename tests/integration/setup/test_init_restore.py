@@ -232,8 +232,9 @@ def from_etcd(scratch):
     etcd = cluster.start("/run/lab/peers/etcd-3.7/etcd --heartbeat-interval 10 --election-timeout 100 "
                          "--bcrypt-cost 4").logs("serving client traffic")
     for words in ("put /app/key first", "user add root:secret", "user grant-role root root",
-                  "role add reader", "role grant-permission reader --prefix read /app/", "user add app:secret",
-                  "user grant-role app reader", "auth enable", "--user root:secret snapshot save backup.db"):
+                  "role add reader", "role grant-permission reader --prefix read /app/",
+                  "user add app:secret", "user grant-role app reader", "auth enable",
+                  "--user root:secret snapshot save backup.db"):
         cluster.sh("moat ctl " + words)
     etcd.kill()
     refused(cluster, "moat init --dir new --restore backup.db", "--new-ca")
