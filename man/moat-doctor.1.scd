@@ -65,7 +65,7 @@ Fixes never contain the password.
 
 # COMMANDS
 
-*doctor tls* [*--endpoint* _URL_] [*--cert* _FILE_ *--key* _FILE_] [*--cacert* _FILE_] [*--crl* _FILE_]
+*doctor tls* [*--endpoint* _URL_ | *--endpoints* _URLS_] [*--cert* _FILE_ *--key* _FILE_] [*--cacert* _FILE_] [*--crl* _FILE_]
 	Check the client certificate against its key, the CA and the revocation list.
 	With *--endpoint*, also connect to that server and verify its certificate.
 
@@ -187,6 +187,9 @@ _cert-ignored_ (error, CIS 2.2)
 
 _cert-no-user_ (error or warning)
 	The client's certificate, or a valid one in the CA directory, names no user.
+
+_revocation-pending_ (warning)
+	A former member is not revoked yet.
 
 _crl-not-published_, _crl-differs_ (error)
 	All or some members that use *--pki* lack the newest revocation list.

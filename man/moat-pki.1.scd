@@ -49,21 +49,21 @@ Every command is safe to repeat, even if interrupted. Concurrent commands wait f
 	on its client URLs, because its JSON gateway also uses that certificate as a client.
 
 *pki list* [*--all*]
-	List certificates with their expiry and state. *--all* includes the certificates in tokens, and replaced
+	List machines and certificates with their expiry and state. *--all* includes the certificates in tokens, and replaced
 	certificates, which remain valid until they expire or are revoked.
 
 *pki inspect* _NAME_
 	Show a certificate, or a CA such as *tls-1*.
 
-*pki renew* _NAME_ ... | *--all* [*--before* _TIME_] [*--new-key*]
+*pki renew* _NAME_ ... | *--all* [*--before* _TIME_] [*--new-key*] [*--keep* _ID_]
 	Reissue certificates for the same hosts under their current profiles.
 	*--before* selects only certificates that expire within _TIME_. Run *moat pki renew --all --before 45d*
 	daily; servers warn 30 days before expiry. Unless *--new-key* is given, renewal keeps the private keys
 	and does not need their files.
 
-*pki revoke* _NAME_ | *--serial* _HEX_ [*--force*]
-	Revoke every TLS certificate of _NAME_ and cancel its open invitations, or revoke one certificate. An unknown serial number
-	needs *--force*, unless the CA was imported. Then copy crl.pem to each server's *--client-crl-file* and *--peer-crl-file*. moat
+*pki revoke* _NAME_ | *--machine* _ID_ | *--serial* _HEX_ [*--force*]
+	Revoke every TLS certificate of _NAME_ and cancel its open invitations, or revoke one machine or certificate. An enrolled certificate stands for its machine.
+	A current member needs *--force*. So does an unknown serial number, unless the CA was imported. Then copy crl.pem to each server's *--client-crl-file* and *--peer-crl-file*. moat
 	reloads crl.pem within 10 seconds. etcd 3.7 needs crl.der instead.
 
 *pki attend*
@@ -163,11 +163,11 @@ that is down. Several attendants can use one directory at the same time. The log
 systemd runs it as moat-ca.service.
 
 *pki revoke*, *pki crl* and *pki renew* publish their result themselves. If the cluster cannot be reached, they say so and
-exit with 1; the change is stored, and the next attendant publishes it. Revoking a member also revokes its user
-_NAME_-admin. A member's issuer from *moat join* does not cover subdomains.
+exit with 1; the change is stored, and the next attendant publishes it. The attendant revokes a removed member and deletes
+_NAME_-admin once a majority of the other members confirms the removal. A member's issuer from *moat join* does not cover subdomains.
 
 An older copy of the CA directory can replace a lost one. It takes over the certificates and revocations that the
-original has published, after verifying their signatures.
+original has published, after verifying their signatures. A new CA renews such an _adopted_ machine only with *--keep*.
 
 If the directory belongs to another account, root accesses it with that account's rights.
 

@@ -185,6 +185,8 @@ static void merge_event(struct merge *m, const struct issued_list *list, struct 
     else if (is_new &&
              (strcmp(e->profile, RULES_ENROLLED) == 0 || strcmp(e->profile, "member") == 0))
         merge_certificates(m, slice_str(e->name), slice_str(e->cert));
+    else if (is_new && m->revoking && strcmp(e->name, m->revoking) == 0)
+        record(m, &(struct event){.kind = EVENT_REVOKE, .ca = e->ca, .serial = e->serial});
 }
 
 static void merge_note(struct merge *m, struct event note)

@@ -14,8 +14,9 @@ struct merge {
      * call ca_finish afterwards. */
     bool write;
     struct err *err;
-    bool lacks; /* set if something is, or was, missing */
-    enum rc rc; /* the first failure */
+    const char *revoking; /* a name whose certificates from `moat pki issue` are revoked, or NULL */
+    bool lacks;           /* set if something is, or was, missing */
+    enum rc rc;           /* the first failure */
 };
 
 /* Take over the certificates of a name: members' issuers and enrolled clients. */

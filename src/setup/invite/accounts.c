@@ -176,18 +176,6 @@ enum rc accounts_is_root(struct client *client, const char *user, bool *out, str
     return calls_explain(&c, rc, "read the cluster's users", err);
 }
 
-enum rc accounts_check_attendant(struct client *client, struct err *err)
-{
-    bool root = false;
-    if (accounts_is_root(client, AUTHORITY_USER, &root, NULL) != RC_OK || root)
-        return RC_OK; /* the caller's next request reports any other failure */
-    return err_set(err, RC_PERMISSION,
-                   "the CA's user " AUTHORITY_USER
-                   " was deleted, or lacks the role root. To restore it, run: "
-                   "moat ctl user add --no-password " AUTHORITY_USER
-                   "; moat ctl user grant-role " AUTHORITY_USER " root");
-}
-
 enum rc accounts_clear_role(struct client *client, const char *user, struct err *err)
 {
     AUTO(calls_fini) struct calls c = {.client = client, .retry = CALLS_RETRY_UNAVAILABLE};

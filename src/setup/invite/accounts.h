@@ -41,9 +41,6 @@ MUST_USE enum rc accounts_remove_tokens(struct calls *c, struct texts others, st
 /* Find out whether a user exists and has the role root. */
 MUST_USE enum rc accounts_is_root(struct client *c, const char *user, bool *out, struct err *err);
 
-/* Fail with the commands that restore AUTHORITY_USER, if it was deleted or has lost its role. */
-MUST_USE enum rc accounts_check_attendant(struct client *c, struct err *err);
-
 /* For a user that does not exist: delete the role that a deleted user of that name has left.
  * Returns RC_EXISTS if another user has that role. */
 MUST_USE enum rc accounts_clear_role(struct client *c, const char *user, struct err *err);

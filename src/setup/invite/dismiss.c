@@ -6,10 +6,11 @@
 
 #include <inttypes.h>
 
+/* An older copy of the directory adopts a member's new issuer as a machine without a user. */
 static bool is_chosen(const struct dismissal *d, const struct machine *m)
 {
-    if (d->name)
-        return *d->name && strcmp(m->member, d->name) == 0;
+    if (d->member && strcmp(m->member, d->member) == 0 && (d->name || !*m->user))
+        return true;
     return d->machine && machine_has_id(m, d->machine);
 }
 
@@ -53,7 +54,10 @@ static enum rc choose(struct step *s, struct dismissal *d, struct machines *all)
     if (d->machine)
         rc = machines_find(*all, d->machine, &m, s->err);
     d->machine = m ? m->key : NULL;
+    d->member = m && m->client && m->issuer && !m->revoked ? m->member : NULL;
     for (size_t k = 0; k < all->n && rc == RC_OK; k++) {
+        if (d->name && all->v[k].issuer && strcmp(all->v[k].member, d->name) == 0)
+            d->member = d->name;
         if (is_chosen(d, &all->v[k]) && !d->force)
             rc = check_not_member(s, &all->v[k]);
         all->v[k].client = all->v[k].issuer = NULL;
@@ -91,6 +95,12 @@ static enum rc revoke_chosen(struct step *s, struct dismissal *d, struct machine
     enum rc rc = step_open_ca(s, &ca);
     if (rc == RC_OK && d->name && (d->cancelled == 0 || ca_find(&ca, d->name)))
         rc = ca_revoke(&ca, d->name, &d->revoked, s->err);
+    const char *admin =
+        d->name && d->member ? step_printf(s, "%s" AUTHORITY_ADMIN_SUFFIX, d->name) : "";
+    size_t more = 0;
+    if (rc == RC_OK && ca_find(&ca, admin))
+        rc = ca_revoke(&ca, admin, &more, s->err);
+    d->revoked += more;
     if (rc == RC_OK && d->serial && !d->machine)
         rc = ca_revoke_serial(&ca, d->serial, d->force, &d->revoked, s->err);
     d->invited.v = arena_alloc(d->arena, (all.n + 1) * sizeof(*all.v));
@@ -150,6 +160,7 @@ static void prepare(struct step *s, struct dismissal *d)
     struct err why = {0};
     struct err *err = s->err;
     s->err = &why;
+    s->revoking = d->name;
     enum rc rc = step_connect(s);
     if (rc == RC_OK && d->name)
         rc = calls_explain(&s->calls, calls_get_prefix(&s->calls, key, false, &published),

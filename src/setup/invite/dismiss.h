@@ -13,6 +13,7 @@ struct dismissal {
     bool force; /* accept a current member, or an unknown serial number */
     /* The result. */
     struct arena *arena;
+    const char *member;      /* the member that was meant, or NULL */
     size_t revoked;          /* certificates */
     size_t cancelled;        /* invitations */
     struct machines invited; /* by the revoked machines, and still valid; without certificates */

@@ -105,6 +105,7 @@ struct step {
     struct pb_member_list_response members;
     int lock_fd; /* -1 unless the step holds the attendants' lock */
     struct invitations list;
+    const char *revoking; /* as in struct merge */
 };
 
 /* Call step_end afterwards, even on failure. */

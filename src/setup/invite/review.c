@@ -349,11 +349,8 @@ enum rc review_terms(struct step *s, const struct invitation_terms *t)
     if (t->valid_s < 1 || t->valid_s > INVITATION_VALID_S_MAX)
         return err_set(s->err, RC_INVALID, "a token must be valid for 1 s to %ld days",
                        INVITATION_VALID_S_MAX / 86400);
-    enum rc rc = accounts_check_attendant(s->calls.client, s->err);
-    if (rc != RC_OK)
-        return rc;
     if (t->kind == TOKEN_USER)
         return review_user(s, t);
-    rc = *t->host ? check_host(s, t->host) : RC_OK;
+    enum rc rc = *t->host ? check_host(s, t->host) : RC_OK;
     return rc == RC_OK && *t->replace ? review_replacement(s, t->replace) : rc;
 }

@@ -8,23 +8,6 @@
 #define PATIENCE_MS 10000u /* how long a command waits without progress */
 #define POLL_MS     250u
 
-static enum rc keep_machines(struct step *s, struct ca_dir *ca, struct texts ids, bool *changed)
-{
-    const struct machines list = machines_list(ca, &s->calls.arena);
-    enum rc rc = RC_OK;
-    for (size_t k = 0; k < ids.n && rc == RC_OK; k++) {
-        const struct machine *found = NULL;
-        rc = machines_find(list, ids.v[k], &found, s->err);
-        if (rc != RC_OK || !found->adopted)
-            continue;
-        struct machine kept = *found;
-        kept.adopted = false;
-        *changed = true;
-        rc = machine_update(ca, &kept, s->err);
-    }
-    return rc;
-}
-
 /* A role may have its new CA already, from an interrupted command, from the step-by-step form or
  * from a recovery. */
 static enum rc create_cas(struct step *s, struct ca_dir *ca)
@@ -51,8 +34,10 @@ static enum rc apply_options(struct step *s, const struct rotation_options *opt,
     f->grace_s = opt->grace_s < 0 ? f->grace_s : opt->grace_s;
     f->force = f->force || opt->force;
     enum rc rc = step_open_ca(s, &ca);
+    const uint64_t recorded = (uint64_t)ca.record.bytes;
     if (rc == RC_OK)
-        rc = keep_machines(s, &ca, opt->keep, changed);
+        rc = machines_keep(&ca, opt->keep, s->err);
+    *changed = *changed || (uint64_t)ca.record.bytes != recorded;
     if (rc == RC_OK)
         rc = rotation_file_write(s, f, changed);
     if (rc == RC_OK && prepares)

@@ -350,6 +350,11 @@ enum rc step_connect(struct step *s)
         rc = publish_renew(s);
     }
     s->err = err;
+    if (rc == RC_PERMISSION && s->calls.status.code == GRPC_PERMISSION_DENIED)
+        return err_set(err, rc,
+                       "the CA's user %s was deleted, or lacks the role root. To restore it, run: "
+                       "moat ctl user add --no-password %s; moat ctl user grant-role %s root",
+                       AUTHORITY_USER, AUTHORITY_USER, AUTHORITY_USER);
     return rc == RC_OK ? rc : err_set(err, rc, "%s", why.text);
 }
 

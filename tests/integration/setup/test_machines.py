@@ -1,13 +1,15 @@
 """Listing and revoking machines: a revocation that reports success is complete and permanent."""
 
+import hashlib
 import json
 import os
 import re
 import shutil
+from pathlib import Path
 
 from harness import check, has, same, test, wait_for
-from invited import CA, STATE, Local
-from mailbox_peer import MOVED, Newcomer, Unattended, clock, value_of
+from invited import CA, STATE, Local, tokens_in
+from mailbox_peer import MOVED, PKCS8_ED25519, Newcomer, Unattended, clock, value_of
 from previous_release import LATEST, require
 from sshlab import WAIT_S
 
@@ -40,14 +42,15 @@ def enrol(cluster, user, *directories, ca="ca"):
     """Enrol machines while no attendant runs."""
     attendant = cluster.start(f"moat pki attend --dir {ca}")
     for directory in directories:
-        token = re.search(r"moat1\.\S+", cluster.sh(f"moat invite --ca-dir {ca} --no-wait --user {user} --root"))
+        token = tokens_in(cluster.sh(f"moat invite --ca-dir {ca} --no-wait --user {user} --root"))
         cluster.sh(f"moat join --dir {directory} {token[0]}")
     wait_for(lambda: attendant.log().count("has joined") == len(directories), WAIT_S, "the receipts")
     cluster.stop(attendant)
 
 
 def remove(cluster, member):
-    wait_for(lambda: cluster.lab.run(f"moat ctl {URLS} member remove {member}", "ann")[0] == 0, WAIT_S, member)
+    line = f"moat ctl {URLS} member remove {member}"
+    wait_for(lambda: cluster.lab.run(line, "ann")[0] == 0, WAIT_S, member)
 
 
 def others(cluster, directory=CA):
@@ -70,7 +73,7 @@ def one_machine(scratch):
     same(len(re.findall(r"good +enrolled +app +\w{8} +ann@", cluster.sh("moat pki list --all"))), 3)
     has(cluster.sh("moat pki list 2>&1", **clock("+900d")), "the certificate of app has expired")
     cluster.sh("moat pki renew app")
-    has(cluster.sh(f"moat pki revoke --serial {machines(cluster, id=three)[0]['serial']}"), "2 certificate(s)")
+    has(cluster.sh(f"moat pki revoke --serial {machines(cluster, id=three)[0]['serial']}"), "2 cert")
     await_refusal(cluster, "three")
     for wrong in (one[:7], "00000000"):
         has(cluster.fails(f"moat pki revoke --machine {wrong}"), "there is no machine")
@@ -94,7 +97,7 @@ def removed_member(scratch):
     for how in (gone["member"], f"--machine {gone['id']}", f"--serial {gone['serial']}"):
         has(cluster.fails(f"moat pki revoke --dir ca {how}"), f"moat ctl member remove {gone['member_id']}")
     remove(cluster, gone["member_id"])
-    has(cluster.lab.run("moat doctor", "ann")[1], "revocation is pending", f"moat pki revoke {gone['member']}")
+    has(cluster.lab.run("moat doctor", "ann")[1], "is pending", f"moat pki revoke {gone['member']}")
     cluster.attend().logs(f"Revoked the machine {gone['id']}")
     wait_for(lambda: not value_of(cluster, f"/_moat/cert/{gone['member']}"), WAIT_S, "the publication")
     check(gone["user"] not in cluster.sh("moat ctl user list").split())
@@ -120,13 +123,74 @@ def minority(scratch):
     cluster.attend().logs(f"Revoked the machine {third['id']}")
 
 
-@test("an outdated copy revokes certificates that it has never seen, and undoes no revocation")
+@test("a member cannot confirm a removal in another member's place", tier="soak")
+def witness(scratch):
+    cluster = Unattended(scratch, 3)
+    second, third = others(cluster, "ca")
+    cluster.stop(next(p for p in cluster.programs[1:] if f"{STATE}/{second['member']}" in p.log()))
+    config = f"{STATE}/{second['member']}/moat.yaml"
+    cluster.sh(f"sed -i '/^advertise-client-urls/s/:[23]2379/:2379/' {config}")
+    cluster.start(f"moat server --config-file {config}")
+    wait_for(lambda: cluster.sh("moat ctl member list").count(":2379") == 2, WAIT_S, "the new URL")
+    remove(cluster, third["member_id"])
+    enrol(cluster, "app", "app")
+    same(machines(cluster, "ca", state="revoked"), [])
+
+
+def record_lines():
+    return Path(f"{MOVED}/record").read_text("ascii").splitlines()
+
+
+def append_to_record(event):
+    text = json.dumps(event)
+    digest = hashlib.sha256((record_lines()[-1][:64] + text).encode()).hexdigest()
+    with open(f"{MOVED}/record", "a", encoding="ascii") as record:
+        record.write(f"{digest} {text}\n")
+
+
+@test("a member of another cluster ID is only reported; an interrupted revocation is completed", tier="soak")
+def other_cluster(scratch):
+    cluster = Unattended(scratch, 3)
+    gone = others(cluster, "ca")[0]
+    note = next(json.loads(line[65:]) for line in record_lines() if gone["member_id"] in line)
+    append_to_record({**note, "cluster_id": "1"})
+    remove(cluster, gone["member_id"])
+    enrol(cluster, "app", "app")
+    has(cluster.lab.run("moat doctor", "ann")[1], f"moat pki revoke {gone['member']}")
+    append_to_record({"did": "revoke", "at": note["at"], "ca": "tls-1",
+                      "serial": "6B65793A" + note["key"].upper()})
+    cluster.sh("moat pki crl --dir ca")
+    has(cluster.sh(f"moat pki inspect {gone['user']} --dir ca"), "revoked")
+    same(machines(cluster, "ca", state="revoked"), [])
+    cluster.sh(f"moat pki revoke --machine {gone['id']} --dir ca")
+    await_revoked(cluster, gone["member"], "ca")
+
+
+@test("machines whose short IDs are equal get long IDs; revoking one cancels its invitations", tier="ci")
+def equal_ids(scratch):
+    cluster = Local(scratch).form(1)
+    for seed in (16622, 39771):  # both keys have the ID bdbdf1f4
+        Path("/home/ann/key.der").write_bytes(PKCS8_ED25519 + seed.to_bytes(32, "big"))
+        request = cluster.sh("openssl req -new -key key.der -keyform der -subj /CN=app")
+        Newcomer(cluster, cluster.invite("--user app --root")).request(client_csr=request).answer("granted")
+    has(cluster.fails("moat pki revoke --machine bdbdf1f4"), "several machines")
+    first, second = machines(cluster, user="app")
+    token = cluster.invite(f"--user web --root --inviter {first['id']}")
+    has(cluster.sh(f"moat pki revoke --machine {first['id']}"), "1 invitation(s) cancelled")
+    cluster.fails(f"moat join --dir web {token}")
+    same(machines(cluster, user="app", state="good"), [second])
+
+
+@test("an outdated copy revokes certificates that it has never seen, and undoes no revocation", tier="ci")
 def outdated_copy(scratch):
     cluster = Unattended(scratch)
     enrol(cluster, "app", "a", "b", "c")
-    cluster.sh("cp -r ca copy && cp -r ca older")
+    cluster.sh("moat pki issue job --profile client --dir ca && cp -r ca copy && cp -r ca older")
+    cluster.sh("moat pki renew job --dir ca && moat pki revoke job --dir copy")
+    await_refusal(cluster, "ca/issued/job")
     enrol(cluster, "web", "web")
     cluster.sh("moat pki renew web --dir ca && moat pki crl --dir ca")
+    cluster.sh("moat ctl del --prefix /_moat/authority/")  # leaves only the newest certificate
     cluster.sh("moat pki revoke web --dir copy", **clock("-2m"))
     await_refusal(cluster, "web")
     os.rename(MOVED, MOVED + ".away")
@@ -145,7 +209,8 @@ def outdated_copy(scratch):
 @test("a wrong clock neither skips a certificate nor drops it from a revocation list")
 def wrong_clock(scratch):
     cluster = Local(scratch)
-    cluster.sh("moat pki init --dir pki && for n in a b c; do moat pki issue $n --profile client --dir pki; done")
+    cluster.sh("moat pki init --dir pki")
+    cluster.sh("for n in a b c; do moat pki issue $n --profile client --dir pki; done")
     for name, offset in (("a", "+0d"), ("b", "-400d"), ("c", "+3000d")):
         has(cluster.sh(f"moat pki revoke {name} --dir pki", **clock(offset)), "1 certificate(s) revoked")
     same(cluster.sh("openssl crl -in pki/crl.pem -noout -text").count("Serial Number"), 3)
@@ -168,8 +233,10 @@ def adopted(scratch):
 
     cluster.sh("for d in a .config/moat; do cp ca/servers.pem $d; moat join --renew --dir $d; done")
     has(cluster.sh("openssl x509 -in a/cert.pem -noout -issuer"), " 2")
-    if cluster.lab.run(f"moat pki revoke --machine {id_of(cluster, 'a')} --dir copy", "ann")[0] == 0:
-        await_refusal(cluster, "a")
+    revoke = f"moat pki revoke --machine {id_of(cluster, 'a')} --dir copy"
+    has(cluster.fails(revoke), "older copy")
+    cluster.sh(f"moat ctl del --prefix /_moat/authority/ && {revoke}")
+    await_refusal(cluster, "a")
     cluster.sh("moat pki crl --dir ca && mv ca/ca/tls-1/key.pem old.key")
     revoke = f"moat pki revoke --machine {id_of(cluster, 'b')} --dir ca"
     has(cluster.fails(revoke), "the key of the CA tls-1 is needed")
@@ -213,5 +280,7 @@ def messages(scratch):
     has(cluster.lab.run("moat doctor", "ann", **clock("+100d"))[1], "the user root is 100 days old")
     cluster.sh("moat ctl user delete moat-ca")
     has(cluster.lab.run("moat doctor", "ann")[1], "grant-role -- moat-ca root")
-    cluster.sh(cluster.fails("moat invite --no-wait --user app --root").split("run: ")[1])
+    refusal = cluster.fails("moat invite --no-wait --user app --root")
+    has(refusal, "moat-ca was deleted")
+    cluster.sh(refusal.split("run: ")[1])
     cluster.enrol("--user app --root", "--dir app")
