@@ -322,7 +322,7 @@ def other_flags(scratch):
     cluster = Local(scratch)
     cluster.stop(cluster.init(1).logs(RUNNING))
     before = files(CA, "/home/ann/.config")
-    for flag in ("--peer-port 4380", "--members 3", "--address localhost"):
+    for flag in ("--peer-port 4380", "--members 3", "--address localhost --client-port 4379"):
         has(cluster.fails(f"moat init {flag}"), "already", "To continue with that")
     said = cluster.fails("moat init --dir d --ca-dir .config")
     has(said, "contains other files", "--ca-dir /home/ann/.config/moat-ca")

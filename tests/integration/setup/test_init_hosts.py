@@ -165,7 +165,7 @@ def host_names(scratch):
     site.on(MEMBERS, "moat ctl endpoint health --cluster && moat doctor")
     has(site.sh("etcd-2", "moat ctl member list"), "//etcd-1:2380", "//10.0.0.2:2380", "//10.0.0.33:2380")
     has(site.sh("etcd-2", "systemctl stop moat && moat join"), "etcd-2 is serving")
-    has(site.run("etcd-2", "moat pki revoke app")[2], "on the machine where `moat init` was run")
+    has(site.run("etcd-2", "moat pki revoke app")[2], "run the command where the CA is")
     site.sh("etcd-3", "systemctl stop moat && ip address del 10.0.0.33/24 dev eth")
     for line in ("moat join", "moat join --address 10.0.0.3"):
         same(suggested(site.run("etcd-3", line)[2]), ["moat invite --member --replace etcd-3"])
