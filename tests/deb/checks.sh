@@ -5,6 +5,7 @@
 passed=0
 failed=0
 skipped=
+previous=890d0f97
 . tests/deb/machines.sh
 
 begin()
@@ -57,6 +58,23 @@ make_base()
         ln -s /dev/null "$work/base/etc/systemd/system/systemd-$unit.service"
     done
     chroot "$work/base" apt-get -qq update
+}
+
+# Add /opt/previous.deb: the previous release's own packaging, around the program that the upgrade tests use.
+build_previous()
+{
+    tools/previous-release $previous
+    copy=$work/previous/source
+    rm -rf "$work/previous"
+    mkdir -p "$copy/build/src/cmd"
+    git archive $previous debian docs man tools '*.md' | tar -x -C "$copy"
+    cp build/previous/$previous/moat "$copy/build/src/cmd"
+    tools/deb --changelog 0.3.0 "$(date +%s)" >"$copy/debian/changelog"
+    printf '%s\n\t%s\n\t%s\n' override_dh_auto_install: 'DESTDIR=debian/tmp PREFIX=/usr tools/install' \
+        'mkdir -p debian/tmp/usr/share/man' >>"$copy/debian/rules"
+    env -C "$copy" DEB_BUILD_OPTIONS=nostrip DPKG_DEB_COMPRESSOR_LEVEL=0 \
+        dpkg-buildpackage --build=any --no-check-builddeps --no-sign
+    cp "$work"/previous/moat_*.deb "$work/base/opt/previous.deb"
 }
 
 # check SENTENCE FUNCTION - all commands of the function must succeed. Each check builds on the ones
@@ -116,6 +134,20 @@ says()
 example()
 {
     awk -v title="$1" 'index($0, title) == 1 { found = 1 } found && /^```/ { fences++; next } fences == 1' "$2"
+}
+
+# healthy MACHINE COUNT - that machine sees so many voters, no learner, and all are healthy.
+healthy()
+{
+    [ "$(on "$1" moat ctl member list | grep -c ', started, .*, false$')" = "$2" ] &&
+        [ "$(on "$1" moat ctl member list | wc -l)" = "$2" ] &&
+        on "$1" moat ctl endpoint health --cluster
+}
+
+# token FILE NUMBER - print the token of that "moat join" line.
+token()
+{
+    sed -n 's/^ *moat join \(moat1\.[^ ]*\).*/\1/p' "$1" | sed -n "$2p" | grep .
 }
 
 # pid MACHINE UNIT

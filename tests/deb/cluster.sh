@@ -43,20 +43,6 @@ END
     on d systemctl disable --now moat
 }
 
-# healthy MACHINE COUNT - that machine sees so many voters, no learner, and all are healthy.
-healthy()
-{
-    [ "$(on "$1" moat ctl member list | grep -c ', started, .*, false$')" = "$2" ] &&
-        [ "$(on "$1" moat ctl member list | wc -l)" = "$2" ] &&
-        on "$1" moat ctl endpoint health --cluster
-}
-
-# token FILE NUMBER - print the token of that "moat join" line.
-token()
-{
-    sed -n 's/^ *moat join \(moat1\.[^ ]*\).*/\1/p' "$1" | sed -n "$2p" | grep .
-}
-
 # enrol MACHINE 'INVITE_OPTIONS' JOIN_OPTION... - the service moat-ca answers the request.
 enrol()
 {

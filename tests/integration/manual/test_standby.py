@@ -9,7 +9,7 @@ from cluster import Cluster
 from harness import MOAT, check, has, run, same, test, wait_for
 from hosts import Site
 from howto import blocks
-from init_site import MEMBERS, RUNNING, SECURE, Reader, finds, members, voters
+from init_site import MEMBERS, RUNNING, Reader, finds, members, voters
 from invited import CA, Local, form, tokens_in
 from proxies import ask
 from watching import Stream
@@ -145,8 +145,8 @@ def two_sites(scratch):
     return site, reader
 
 
-def copy_ca(site):
-    site.shell.sh("scp -3 root@etcd-1:/var/backups/moat-ca.tar root@etcd-4:/var/backups/")
+def copy_recovery_key(site):
+    site.shell.sh("scp -3 root@etcd-1:/etc/moat/recovery.key root@etcd-4:")
 
 
 def start_backup(site):
@@ -194,10 +194,10 @@ def planned_move(scratch):
     watcher = site.start("etcd-4", watch.text)
     wait_for(lambda: site.sh("etcd-1", "moat ctl put greeting hello") and "PUT" in watcher.log(), WAIT_S,
              "an event")
-    *before, start_ca, remove = steps("Move to the second site")
+    *before, leave = steps("Move to the second site")
+    copy_recovery_key(site)
     reader.follow([read, *before])
-    copy_ca(site)
-    reader.follow([start_ca, remove])
+    reader.follow(leave._replace(text=leave.text.replace("etcd-1", host)) for host in MEMBERS)
     lose_first_site(site)
     same(members(site, "etcd-4"), voters("etcd-4"))
     same(site.sh("etcd-4", "moat ctl get greeting && moat doctor >&2"), "greeting\nhello\n")
@@ -229,8 +229,7 @@ def restored(scratch):
 @test("standby: the second site takes over after a disaster, and adds a member", tier="ci")
 def disaster(scratch):
     site, reader = two_sites(scratch)
-    reader.follow(blocks(SECURE, "Keep a copy of the CA"))
-    copy_ca(site)
+    copy_recovery_key(site)
     start_backup(site)
     lose_first_site(site)
     read = steps("Read from the standby")[0]

@@ -186,9 +186,7 @@ def how_to(scratch):
     form(site, "etcd-1", "etcd-2", "etcd-3")
     site.sh("etcd-1",
             "moat invite --user app --read /a --no-wait | grep -o 'moat1.*' | moat join --dir app -")
-    site.lab.sh("scp .ssh/id_ed25519 root@etcd-1:/run/host/id")
-    site.lab.write("/etc/ssh/ssh_config", "IdentityFile /run/host/id\nIdentityFile ~/.ssh/id_ed25519\n",
-                   mode="a")
+    site.sh("etcd-1", "mv /etc/moat/recovery.key .")
 
     def follow(steps):
         script = "set -e\n" + "".join(step.text for step in steps)
@@ -199,10 +197,8 @@ def how_to(scratch):
 
     follow(blocks(PAGE, "Check the renewals", "Withdraw a token", "Revoke a user"))
     site.sh("etcd-1", "rm -r app")
-    choose, *phases = blocks(PAGE, "Rotate a CA")
-    follow([choose, *phases])
-    follow([choose._replace(text=choose.text.replace("CA=\n", "CA=--members\n")), *phases])
-    has(site.sh("etcd-1", "moat pki rotate-ca --status; moat pki rotate-ca --status --members"),
-        "tls-2 is the only", "members-2 is the only")
+    old = site.sh("etcd-3", "cat /etc/moat/pki/ca.pem")
+    follow(blocks(PAGE, "Add a load balancer's name", "Rotate the CAs"))
+    wait_for(lambda: old not in site.sh("etcd-3", "cat /etc/moat/pki/ca.pem"), WAIT_S, "the old CA's end")
     site.on(site.names, "moat ctl --command-timeout 30s put rotated yes")
     site.sh("etcd-1", "moat invite --user new --root --no-wait | grep -o 'moat1.*' | moat join --dir new -")

@@ -27,7 +27,6 @@ def pages(scratch):
     site.on(site.names, "systemctl start moat")
     reader = Reader(site)
     reader.follow(blocks(SECURE, "Create the cluster"))
-    reader.follow(blocks(SECURE, "Keep a copy of the CA"))
     same(members(site), voters(*MEMBERS))
     site.on(MEMBERS, "systemctl is-enabled moat && systemctl is-enabled moat-renew@root.timer && moat doctor")
     site.on(MEMBERS, "! curl -sf http://localhost:2379/version")
@@ -40,7 +39,7 @@ def pages(scratch):
     reader.follow(blocks(REPLACE, "Replace a lost member"))
     same(members(site, "etcd-3"), voters(*MEMBERS))
 
-    site.shell.sh("scp -3 root@etcd-1:/var/backups/moat-ca.tar root@etcd-2:/var/backups/")
+    site.shell.sh("scp -3 root@etcd-1:/etc/moat/recovery.key root@etcd-2:")
     wipe(site, "etcd-1", "/var/lib/moat")
     check(site.run("etcd-1", "systemctl start moat")[0] != 0, "the first member has started without its data")
     wipe(site, "etcd-1", "/var/lib/moat-ca", "/etc/moat", "/home/root")
@@ -52,6 +51,12 @@ def pages(scratch):
         reader.run(block._replace(text=block.text.replace("etcd-1", "etcd-2")))
     reader.follow([])
     same(members(site, "etcd-4"), voters(*site.names))
+
+    reader.follow(blocks(REPLACE, "Remove a member"))
+    site.sh("etcd-3", "ip address add 10.0.0.13/24 dev eth")
+    reader.follow(blocks(REPLACE, "Change a member's address"))
+    same(members(site), voters(*MEMBERS))
+    has(site.sh("etcd-2", "moat ctl member list"), "https://10.0.0.13:2380")
 
 
 @test("secure-cluster, replace-a-member: a single server's data is adopted, restored and recovered",

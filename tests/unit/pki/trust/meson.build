@@ -1,4 +1,5 @@
 foreach name : [
+  'bundle',
   'sealed',
 ]
   test(folder / name,
