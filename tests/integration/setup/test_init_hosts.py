@@ -172,8 +172,8 @@ def host_names(scratch):
     has(site.sh("etcd-2", "systemctl stop moat && moat join"), "etcd-2 is serving")
     has(site.run("etcd-2", "moat pki revoke app")[2], "run the command where the CA is")
     site.sh("etcd-3", "systemctl stop moat && ip address del 10.0.0.33/24 dev eth")
-    for line in ("moat join", "moat join --address 10.0.0.3"):
-        same(suggested(site.run("etcd-3", line)[2]), ["moat invite --member --replace etcd-3"])
+    same(suggested(site.run("etcd-3", "moat join")[2]), ["moat join --address 10.0.0.3"])
+    has(site.sh("etcd-3", "moat join --address 10.0.0.3"), "etcd-3 has moved")
 
 
 @test("root enrols a client for an account, waits for an attendant, and with --dir leaves systemd alone",

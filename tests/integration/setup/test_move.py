@@ -47,7 +47,7 @@ def local(scratch, count, options=""):
 
 
 @test("under systemd, members with and without the CA move, whether their old address exists or not",
-      tier="ci")
+      tier="soak")
 def under_systemd(scratch):
     site = Site(scratch, "etcd-1", "etcd-2", "etcd-3")
     form(site, "etcd-1", "etcd-2", "etcd-3")
