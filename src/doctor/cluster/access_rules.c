@@ -145,6 +145,9 @@ static void withdraw_finding(struct exam *e, size_t i)
 
 static bool is_unlisted(const struct exam *e, const struct machine_server *local)
 {
+    for (size_t i = 0; i < e->r->servers_n; i++) /* a running learner has its own rule */
+        if (e->r->servers[i].status.is_learner && strstr(local->client_urls, e->r->servers[i].url))
+            return false;
     for (size_t i = 0; i < e->r->members_n; i++)
         if (e->r->members[i].listed->name.n == 0 ||
             slice_is(e->r->members[i].listed->name, local->name))

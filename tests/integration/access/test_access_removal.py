@@ -19,7 +19,7 @@ def removal(scratch):
     has(said, "moat access ssh")
     revoke, leases, keys = suggested(said)
     has(cluster.sh(revoke), "sales: 1 invitation(s) cancelled", "sales: 1 certificate(s) revoked")
-    has(cluster.sh(leases), "found 0 leases")
+    has(cluster.sh(leases), "found 1 leases")  # the attendant's heartbeat
     same(cluster.sh(keys).split(), ["/sales/a"])
     cluster.fails(f"moat join --dir again {spare}")
     check("sales" not in cluster.sh("moat ctl user list"))
