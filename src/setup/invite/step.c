@@ -297,21 +297,6 @@ enum rc step_list_members(struct step *s)
     return update_endpoints(s);
 }
 
-/* A copy of the directory may have been restored on a member that it does not know of. Every
- * member's certificate is also valid for the loopback address. */
-static enum rc try_this_machine(struct step *s)
-{
-    const char *url = LOCAL_URL;
-    if (texts_contain(s->cluster.endpoints, url))
-        return RC_TIMEOUT;
-    s->calls.timeout_ms = DIAL_MS;
-    enum rc rc = update_client(s, &(struct texts){&url, 1});
-    if (rc == RC_OK)
-        rc = step_list_members(s);
-    s->calls.timeout_ms = 0;
-    return rc;
-}
-
 /* `moat pki revoke moat-ca` in this directory only replaces the attendant's certificate. */
 static bool is_refused(struct step *s)
 {
@@ -325,6 +310,25 @@ static bool is_refused(struct step *s)
     return refused;
 }
 
+/* A client with several endpoints reports a refusal only if all fail, so a removed member that
+ * still runs on this machine would hide it. The loopback address is tried last, because a copy of
+ * the directory may be on a member that it does not know of. */
+static enum rc try_each_alone(struct step *s)
+{
+    struct texts urls = s->cluster.endpoints.n > 1 ? s->cluster.endpoints : (struct texts){0};
+    enum rc rc = RC_TIMEOUT;
+    if (!texts_contain(s->cluster.endpoints, LOCAL_URL))
+        texts_add(&urls, &s->calls.arena, LOCAL_URL);
+    s->calls.timeout_ms = DIAL_MS;
+    for (size_t i = 0; i < urls.n && rc == RC_TIMEOUT && !is_refused(s); i++) {
+        rc = update_client(s, &(struct texts){&urls.v[i], 1});
+        if (rc == RC_OK)
+            rc = step_list_members(s);
+    }
+    s->calls.timeout_ms = 0;
+    return rc;
+}
+
 enum rc step_connect(struct step *s)
 {
     struct err *err = s->err;
@@ -335,8 +339,8 @@ enum rc step_connect(struct step *s)
         rc = update_client(s, &s->cluster.endpoints);
     if (rc == RC_OK)
         rc = step_list_members(s);
-    if (rc == RC_TIMEOUT && !is_refused(s))
-        rc = try_this_machine(s);
+    if (rc == RC_TIMEOUT)
+        rc = try_each_alone(s);
     if (rc != RC_OK && rc != RC_CANCELED && is_refused(s)) {
         why = (struct err){0};
         rc = seal_superseded(s, "the cluster refuses its certificate as revoked, as it does after "
