@@ -172,8 +172,8 @@ rotate()
         on admin systemctl start moat-renew@$account # as the daily timer does
     done
     follow app certificates "Rotate the CAs" 2
-    says root@app follow etcd-2 certificates "Rotate the CAs" 3
-    says root@app follow etcd-2 certificates "Rotate the CAs" 4
+    says "  app  " follow etcd-2 certificates "Rotate the CAs" 3
+    says "  app  " follow etcd-2 certificates "Rotate the CAs" 4
     on app moat ctl get /app/first
     install app /opt/moat.deb
     follow app certificates "Rotate the CAs" 2
