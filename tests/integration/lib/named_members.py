@@ -59,8 +59,8 @@ class Member(Logged):
 class Named(Local):
     """The member a has the CA."""
 
-    def __init__(self, scratch):
-        super().__init__(scratch)
+    def __init__(self, scratch, *users):
+        super().__init__(scratch, *users)
         self.members = [Member(name) for name in "abc"]
         self.lab.sh("for n in 1 2 3 9; do ip address add 10.77.0.$n/32 dev lo; done")
 
