@@ -228,9 +228,11 @@ enum rc ca_update_files(const struct ca_dir *a, struct err *err)
 {
     AUTO(mem_free_at) char *servers = ca_path(a, "servers.pem");
     AUTO(mem_free_at) char *ssh = ca_path(a, "ssh");
+    AUTO(mem_free_at) char *rotation = ca_path(a, "rotation");
     struct trusted trusted = {0};
     enum rc rc = RC_OK;
-    remove_partial_files(a->dir);
+    if (access(rotation, F_OK) != 0) /* a rotation saves its state without the record's lock */
+        remove_partial_files(a->dir);
     remove_partial_files(ssh);
     remove_partial_files_below(a, "ca");
     remove_partial_files_below(a, "issued");

@@ -373,6 +373,15 @@ static void who_comes_next_completes_the_files(void **state)
     open_again(&a, NOW);
     for (size_t i = 0; i < ARRAY_LEN(halves); i++)
         assert_int_equal(access(halves[i][1], F_OK), -1);
+    /* Another process may be writing the state of a rotation. */
+    lab_ok(atomic_file_write("pki/rotation", SLICE_LIT("{}"), ATOMIC_FILE_PUBLIC, &err), &err);
+    lab_ok(atomic_file_write("pki/rotation.1.part", SLICE_LIT("{"), ATOMIC_FILE_PUBLIC, &err),
+           &err);
+    open_again(&a, NOW);
+    assert_int_equal(access("pki/rotation.1.part", F_OK), 0);
+    assert_int_equal(unlink("pki/rotation"), 0);
+    open_again(&a, NOW);
+    assert_int_equal(access("pki/rotation.1.part", F_OK), -1);
     /* What somebody took away is not brought back. */
     assert_int_equal(rename("pki/issued/a", "a"), 0);
     open_again(&a, NOW);
