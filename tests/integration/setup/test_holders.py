@@ -170,7 +170,8 @@ def ca_directory(scratch):
     same(cluster.holder("ls ca/issued/*/key.pem"), "ca/issued/moat-ca/key.pem\n")
 
     pin = cluster.sh("cat a/pki/trust.pem")
-    cluster.sh("mv a/ca away && rm unpinned/trust.pem")  # no attendant corrects the keys
+    cluster.restart_unattended()
+    cluster.sh("rm unpinned/trust.pem")
     cluster.holder("moat pki seal --dir ca --new-key")
     cluster.members[0].logs("pki.not_updated", "not signed with the recovery key")
     has(cluster.fails("moat join --renew --dir pinned"), "not signed with the recovery key")
@@ -182,7 +183,8 @@ def ca_directory(scratch):
     cluster.holder("moat pki issue root --profile client --replace --dir ca")
     has(cluster.read_secret("ca/issued/root"), SECRET)
 
-    cluster.sh("mv away a/ca")
+    cluster.stop(cluster.programs[-1])
+    cluster.start("moat init --dir a").logs(RUNNING)
     listed = cluster.fails("moat pki rotate-ca --recovery-key a/recovery.key >&2")
     has(listed, cluster.machine("invited")["id"])
     cluster.pki("revoke invited")
