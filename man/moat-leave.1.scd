@@ -10,11 +10,10 @@ moat-leave - take this machine out of its cluster
 
 # DESCRIPTION
 
-*moat leave* removes this machine's member, stops its services, deletes its keys, and renames its data, configuration
-and recovery key to _FILE.old_. On a client, it deletes the client directory.
+*moat leave* removes this machine's member, stops its services, deletes its keys, and renames its data and configuration
+to _FILE.old_. On a client, it deletes the client directory.
 
-It never breaks the quorum or deletes a CA. It needs *--force* if the cluster is unreachable, or if the member is the
-last voter or has the CA.
+It keeps a CA and a recovery key. It needs *--force* if the cluster is unreachable or would lose its quorum or CA.
 
 # SEE ALSO
 

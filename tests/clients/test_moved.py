@@ -27,7 +27,8 @@ def moved(scratch):
     for member in cluster.programs:
         member.logs("The server runs until")
     files = [f"/home/ann/.config/moat/{name}.pem" for name in ("servers", "cert", "key")]
-    for command, host in (("join --dir m2", "10.7.0.4"), ("init", "10.7.0.5")):
+    for index, command, host in ((1, "join --dir m2", "10.7.0.4"), (0, "init", "10.7.0.5")):
+        cluster.stop(cluster.programs[index])
         log = cluster.start(f"moat {command} --address {host}").logs("The server runs until").log()
         url = log.partition("has moved to ")[2].partition(",")[0]
         has(url, host)

@@ -5,6 +5,7 @@
 #include "setup/invite/authority.h"
 #include "setup/invite/issuers.h"
 #include "setup/node/init_key.h"
+#include "setup/node/leftovers.h"
 #include "setup/node/store.h"
 
 #include <sys/stat.h>
@@ -140,6 +141,8 @@ static enum rc verify(void *arg)
         rc = open_source(r);
     if (rc == RC_OK)
         rc = rebuild_search(r);
+    if (rc == RC_OK && r->ca.copy.bundle.pem && !authority_is_of(dir, r->ca.copy.bundle.cluster))
+        rc = leftovers_set_ca_aside(&c->n, dir);
     if (rc == RC_OK && !r->opt->new_ca)
         rc = check_ca(r);
     if (rc == RC_OK)

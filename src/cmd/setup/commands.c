@@ -24,7 +24,7 @@ const char setup_leave_about[] =
     "Removes this machine's member from its cluster, stops its services, deletes its keys, and\n"
     "renames its data and configuration to NAME.old. A removed or half-joined member is only\n"
     "cleared. Without a member, the command deletes the client's key and settings.\n\n"
-    "It refuses to break the quorum, and never deletes a CA. Repeat the command to continue\n"
+    "A CA and a recovery key stay in place. Repeat the command to continue\n"
     "after an interruption. See moat-leave(1).";
 
 /* clang-format off */
@@ -75,7 +75,7 @@ const struct flag setup_join_flags[] = {
 
 const struct flag setup_leave_flags[] = {
     {"dir", FLAG_STRING, NULL, "the directory of the member or client"},
-    {"force", FLAG_BOOL, NULL, "leave even as the last voter, with the CA, or without the cluster"},
+    {"force", FLAG_BOOL, NULL, "leave even if the cluster is down, or loses its quorum or its CA"},
     {"name", FLAG_STRING, NULL, "the member, if this account has several"},
     FORMAT_FLAG,
     {"yes", FLAG_BOOL, NULL, "do not ask for confirmation"},
@@ -90,14 +90,17 @@ bool setup_choose_format(const struct cli *cli)
     return valid;
 }
 
-int setup_usage_error(const struct cli *cli, const char *fmt, ...)
+/* The parser stops at the first mistake, which may come before --write-out. */
+void setup_report_usage(const struct cli *cli, const char *why)
 {
-    va_list args;
-    va_start(args, fmt);
-    AUTO(mem_free_at) char *why = mem_vprintf(fmt, args);
-    va_end(args);
+    static const char *const forms[] = {"-wjson", "-w=json", "--write-out=json"};
+    const struct texts json = {forms, ARRAY_LEN(forms)};
+    for (char **word = cli->words; *word && !output_is_due(); word++) {
+        AUTO(mem_free_at) char *pair = mem_printf("%s=%s", word[0], word[1] ? word[1] : "");
+        if (texts_contain(json, *word) || texts_contain(json, pair))
+            output_use_json();
+    }
     output_failure(why, SLICE_LIT("Correct the command line; --help lists the options."));
-    return cli_usage_error(cli, "%s", why);
 }
 
 struct setup_options setup_options_of(const struct flag_values *flags)

@@ -16,8 +16,9 @@ extern const struct flag setup_recover_flags[5];
 
 /* Apply --write-out. Returns false after printing a usage error. */
 bool setup_choose_format(const struct cli *cli);
-/* Like cli_usage_error, but also with -w json. */
-int setup_usage_error(const struct cli *cli, const char *fmt, ...) PRINTF(2, 3);
+/* With -w json, print a usage error as JSON. */
+void setup_report_usage(const struct cli *cli, const char *why);
+#define SETUP_FLAGS(set) COMMAND_FLAGS(set), .is.on_usage_error = setup_report_usage
 
 /* Return the options that both commands have. The strings belong to `flags`. */
 struct setup_options setup_options_of(const struct flag_values *flags);

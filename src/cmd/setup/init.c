@@ -19,7 +19,7 @@ static int install_only(struct cli *cli)
     for (size_t i = 0; i < cli->flags.n; i++)
         if (cli->flags.v[i].changed && strcmp(cli->flags.v[i].flag->name, "install-only") != 0 &&
             strcmp(cli->flags.v[i].flag->name, "write-out") != 0)
-            return setup_usage_error(cli, "--install-only accepts no other option");
+            return cli_usage_error(cli, "--install-only accepts no other option");
     return setup_end(&s, install_services(&s));
 }
 
@@ -30,13 +30,13 @@ int moat_init(struct cli *cli)
     if (!setup_choose_format(cli))
         return 2;
     if (cli->args.n > 0)
-        return setup_usage_error(cli, "init accepts no arguments; to use a token, run `moat join`");
+        return cli_usage_error(cli, "init accepts no arguments; to use a token, run `moat join`");
     if (flag_bool(&cli->flags, "install-only"))
         return install_only(cli);
     if (members < 1 || members > INIT_MEMBERS_MAX)
-        return setup_usage_error(cli, "--members must be between 1 and %d", INIT_MEMBERS_MAX);
+        return cli_usage_error(cli, "--members must be between 1 and %d", INIT_MEMBERS_MAX);
     if (valid_s < 1 || valid_s > INVITATION_VALID_S_MAX)
-        return setup_usage_error(cli, "--valid must be between 1s and 30d");
+        return cli_usage_error(cli, "--valid must be between 1s and 30d");
     int status = setup_check_restore(cli);
     if (status != 0)
         return status;

@@ -44,13 +44,13 @@ static int renew_moved(struct cli *cli, const char *dir)
     AUTO(arena_fini) struct arena arena = {0};
     struct slice urls[PROFILE_ENDPOINTS_MAX];
     if (flag_bool(&cli->flags, "follow"))
-        return setup_usage_error(cli, "--endpoints cannot be used with --follow");
+        return cli_usage_error(cli, "--endpoints cannot be used with --follow");
     if (given->list_n == 0 || given->list_n > ARRAY_LEN(urls))
-        return setup_usage_error(cli, "--endpoints needs 1 to %zu URLs", ARRAY_LEN(urls));
+        return cli_usage_error(cli, "--endpoints needs 1 to %zu URLs", ARRAY_LEN(urls));
     for (size_t i = 0; i < given->list_n; i++) {
         urls[i] = slice_str(arena_string(&arena, text_trim(slice_str(given->list[i]))));
         if (!profile_endpoint_valid(urls[i]))
-            return setup_usage_error(
+            return cli_usage_error(
                 cli, "--endpoints: \"%s\" is not a URL such as https://HOST:2379", given->list[i]);
     }
     return report_renewal(dir, renew_all_moved(dir, urls, given->list_n));
@@ -64,9 +64,9 @@ static int renew(struct cli *cli)
     unfit =
         unfit ? unfit : first_given(cli, (const char *const[]){"owner", "ssh-id", "ssh-url", NULL});
     if (cli->args.n > 0)
-        return setup_usage_error(cli, "--renew needs no token: it uses the existing certificate");
+        return cli_usage_error(cli, "--renew needs no token: it uses the existing certificate");
     if (unfit)
-        return setup_usage_error(cli, "--%s cannot be used with --renew", unfit);
+        return cli_usage_error(cli, "--%s cannot be used with --renew", unfit);
     if (flag_changed(&cli->flags, "endpoints"))
         return renew_moved(cli, dir);
     if (!flag_bool(&cli->flags, "follow"))
@@ -138,8 +138,8 @@ static int start_again(struct cli *cli)
         .options = setup_options_of(&cli->flags), .cli = cli, .has_remote_members = true};
     int status = flag_changed(&cli->flags, "owner") ? JOIN_NO_MEMBER : join_again(&s);
     if (status == JOIN_NO_MEMBER)
-        return setup_usage_error(cli, "the token is missing, and no member has joined here; `moat "
-                                      "init` and `moat invite` print a token");
+        return cli_usage_error(cli, "the token is missing, and no member has joined here; `moat "
+                                    "init` and `moat invite` print a token");
     return status;
 }
 
@@ -152,9 +152,9 @@ int moat_join(struct cli *cli)
     if (flag_bool(&cli->flags, "renew"))
         return renew(cli);
     if (flag_bool(&cli->flags, "follow"))
-        return setup_usage_error(cli, "--follow needs --renew");
+        return cli_usage_error(cli, "--follow needs --renew");
     if (flag_changed(&cli->flags, "endpoints"))
-        return setup_usage_error(cli, "--endpoints needs --renew: a token has the cluster's URLs");
+        return cli_usage_error(cli, "--endpoints needs --renew: a token has the cluster's URLs");
     child_catch_signals();
     if (cli->args.n == 0)
         return start_again(cli);

@@ -10,9 +10,9 @@ int moat_leave(struct cli *cli)
     if (!setup_choose_format(cli))
         return 2;
     if (cli->args.n > 0)
-        return setup_usage_error(cli, "leave accepts no arguments; to remove another machine's "
-                                      "member, run `moat ctl member remove`");
+        return cli_usage_error(cli, "leave accepts no arguments; to remove another machine's "
+                                    "member, run `moat ctl member remove`");
     if (flag_changed(f, "dir") && !*s.options.dir)
-        return setup_usage_error(cli, "--dir is empty");
+        return cli_usage_error(cli, "--dir is empty");
     return leave_cluster(&s, flag_bool(f, "yes"), flag_bool(f, "force"));
 }

@@ -32,8 +32,8 @@ int moat_pki_recover(struct cli *cli)
     if (!setup_choose_format(cli))
         return 2;
     if (cli->args.n > 0 || !(opt.key_file || opt.new_ca))
-        return setup_usage_error(cli, "name the recovery key's file with --recovery-key; if the "
-                                      "key is lost, use --new-ca");
+        return cli_usage_error(cli, "name the recovery key's file with --recovery-key; if the "
+                                    "key is lost, use --new-ca");
     return setup_end(&s, recover_ca(&s, &opt));
 }
 
@@ -44,7 +44,7 @@ int moat_join_trust(struct cli *cli)
     for (const struct flag_value *v = cli->flags.v; v < cli->flags.v + cli->flags.n; v++)
         if (v->changed &&
             !texts_contain((struct texts){allowed, ARRAY_LEN(allowed)}, v->flag->name))
-            return setup_usage_error(cli, "--%s cannot be used with --trust", v->flag->name);
+            return cli_usage_error(cli, "--%s cannot be used with --trust", v->flag->name);
     struct setup s = {.options = setup_options_of(&cli->flags), .cli = cli};
     const char *given = flag_string(&cli->flags, "trust");
     for (size_t i = 0; i < cli->args.n; i++) /* the word was wrapped */

@@ -26,26 +26,22 @@ int setup_check_restore(const struct cli *cli)
     const char *source = flag_given(f, "restore");
     const char *flag = find_backup_flag(f);
     if (!source && (flag || flag_changed(f, "new-ca")))
-        return setup_usage_error(cli, "--%s needs --restore", flag ? flag : "new-ca");
+        return cli_usage_error(cli, "--%s needs --restore", flag ? flag : "new-ca");
     if (!source)
         return 0;
     if (!*source)
-        return setup_usage_error(cli, "--restore is empty");
+        return cli_usage_error(cli, "--restore is empty");
     if (flag_bool(f, "adopt"))
-        return setup_usage_error(cli, "--adopt cannot be used with --restore");
+        return cli_usage_error(cli, "--adopt cannot be used with --restore");
     bool is_snapshot = rebuild_is_snapshot(source);
     if (!is_snapshot && !flag_changed(f, "key"))
-        return setup_usage_error(
+        return cli_usage_error(
             cli, "a backup needs --key, with the restore.key that `moat backup init` wrote");
     for (size_t i = 0; i < ARRAY_LEN(selectors) && is_snapshot; i++)
         if (flag_changed(f, selectors[i]) && access(source, F_OK) == 0)
-            return setup_usage_error(cli, "--%s needs a backup, but %s is a snapshot file",
-                                     selectors[i], source);
-    int status = backup_restore_check_request(cli);
-    if (status != 0)
-        output_failure("invalid --revision, --time, --timeline or --scratch-dir",
-                       SLICE_LIT("See standard error."));
-    return status;
+            return cli_usage_error(cli, "--%s needs a backup, but %s is a snapshot file",
+                                   selectors[i], source);
+    return backup_restore_check_request(cli);
 }
 
 int setup_restore(const struct setup *s, struct init_options init)

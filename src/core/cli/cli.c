@@ -69,6 +69,8 @@ int cli_usage_error(const struct cli *cli, const char *fmt, ...)
     va_start(args, fmt);
     AUTO(mem_free_at) char *why = mem_vprintf(fmt, args);
     va_end(args);
+    if (cli->command && cli->command->on_usage_error)
+        cli->command->on_usage_error(cli, why);
     if (cli->program->etcds || !cli->command) {
         help_usage(cli->program, cli->name, cli->command, &help);
         buf_append_u8(&help, '\n');

@@ -14,6 +14,8 @@ enum command_reads {
     READS_NOTHING, /* all words are passed on unparsed, for another parser */
 };
 
+struct cli;
+
 struct command {
     const char *path;  /* "endpoint status" */
     const char *args;  /* the arguments in the usage line, such as "<key> [range_end]", or NULL */
@@ -29,6 +31,8 @@ struct command {
     bool own;
     /* The command has subcommands, but also runs without one. They do not inherit its options. */
     bool runs_alone;
+    /* Optional: also report a usage error in another format. The options may not be parsed yet. */
+    void (*on_usage_error)(const struct cli *cli, const char *why);
 };
 
 /* Sets the options of a command in a row of a command table. The row's struct command member must

@@ -217,15 +217,15 @@ const char *newcomer_describe_self(struct arena *arena)
                    : arena_printf(arena, "%u@%s", (unsigned)geteuid(), host);
 }
 
-static enum rc make_csr(struct newcomer *n, const struct pki_key *key, const char *name,
-                        const char **out, struct err *err)
+enum rc newcomer_make_csr(const struct pki_key *key, const char *name, struct arena *arena,
+                          const char **out, struct err *err)
 {
     AUTO(buf_fini) struct buf pem = {0};
     struct pki_template t = {0};
     pki_list_add(&t.subject, PKI_COMMON_NAME, slice_str(name));
     enum rc rc = key ? pki_request_write(&t, key, &pem, err) : RC_OK;
     pki_template_fini(&t);
-    *out = arena_string(&n->arena, buf_slice(&pem));
+    *out = arena_string(arena, buf_slice(&pem));
     return rc;
 }
 
@@ -249,10 +249,11 @@ static enum rc make_request(struct newcomer *n, const struct newcomer_request *r
                                           .peer_url = keep(n, r->peer_url),
                                           .client_url = keep(n, r->client_url)};
     char binding[MESSAGE_ID_LEN + 1];
-    enum rc rc = make_csr(n, r->issuer_key, n->token->id, &n->request.issuer_csr, err);
+    enum rc rc =
+        newcomer_make_csr(r->issuer_key, n->token->id, &n->arena, &n->request.issuer_csr, err);
     message_binding(&n->request, binding);
     if (rc == RC_OK)
-        rc = make_csr(n, r->client_key, binding, &n->request.client_csr, err);
+        rc = newcomer_make_csr(r->client_key, binding, &n->arena, &n->request.client_csr, err);
     if (rc == RC_OK) {
         message_write(n->token, MESSAGE_REQUEST, &n->request, &text);
         set_request_text(n, buf_slice(&text));

@@ -68,5 +68,8 @@ MUST_USE enum rc newcomer_await_answer(struct newcomer *n, uint64_t deadline_ns,
 MUST_USE enum rc newcomer_send_receipt(struct newcomer *n, struct err *err);
 
 const char *newcomer_describe_self(struct arena *arena); /* ACCOUNT@HOST */
+/* Write a certificate request in PEM, or "" if key is NULL. */
+MUST_USE enum rc newcomer_make_csr(const struct pki_key *key, const char *name, struct arena *arena,
+                                   const char **out, struct err *err);
 
 #endif

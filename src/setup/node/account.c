@@ -1,17 +1,22 @@
 #include "setup/node/account.h"
 
+#include "core/base/fd.h"
 #include "core/base/must.h"
 #include "core/os/atomic_file.h"
 #include "setup/node/setup.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <grp.h>
+#include <limits.h>
 #include <pwd.h>
 #include <stdlib.h>
 #include <sys/stat.h>
+#include <sys/wait.h>
 #include <unistd.h>
 
-#define ENTRY_BYTES_MAX 4096 /* for the strings of one entry in the password database */
+#define OUTPUT_BYTES_MAX (1u << 20)
+#define ENTRY_BYTES_MAX  4096 /* for the strings of one entry in the password database */
 
 bool account_look_up(struct setup *s, const char *name, struct account *out)
 {
@@ -65,6 +70,29 @@ void account_leave(const struct account *a)
 bool account_become(const struct account *a, const gid_t *groups, size_t n)
 {
     return a->uid == 0 || (setgroups(n, groups) == 0 && setgid(a->gid) == 0 && setuid(a->uid) == 0);
+}
+
+bool account_call(const struct account *a, void (*function)(void *arg, struct buf *out), void *arg,
+                  struct buf *out)
+{
+    int ends[2] = {-1, -1};
+    int status = 0;
+    char part[PIPE_BUF];
+    pid_t pid = pipe2(ends, O_CLOEXEC) == 0 ? fork() : -1;
+    if (pid == 0) {
+        struct buf output = {0};
+        if (account_become(a, NULL, 0))
+            function(arg, &output);
+        _exit(fd_write_all(ends[1], buf_slice(&output)) != RC_OK);
+    }
+    close(ends[1]);
+    for (ssize_t n; out->n < OUTPUT_BYTES_MAX &&
+                    (n = TEMP_FAILURE_RETRY(read(ends[0], part, sizeof(part)))) > 0;)
+        buf_append_slice(out, slice_of(part, (size_t)n));
+    close(ends[0]);
+    if (pid > 0)
+        (void)waitpid(pid, &status, 0);
+    return status == 0 && out->n > 0;
 }
 
 enum rc account_make_dir(const struct account *a, const char *path, struct err *err)

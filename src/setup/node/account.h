@@ -5,6 +5,7 @@
 #ifndef MOAT_SETUP_NODE_ACCOUNT_H
 #define MOAT_SETUP_NODE_ACCOUNT_H
 
+#include "core/base/buf.h"
 #include "core/base/err.h"
 
 #include <stdbool.h>
@@ -31,6 +32,10 @@ void account_enter(const struct account *a);
 void account_leave(const struct account *a);
 /* Switch to the account permanently, with these supplementary groups. */
 MUST_USE bool account_become(const struct account *a, const gid_t *groups, size_t n);
+/* Call a function in a child process of the account, and append the function's output to out. LMDB
+ * trusts its files, so root opens another account's store only in this way. */
+MUST_USE bool account_call(const struct account *a, void (*function)(void *arg, struct buf *out),
+                           void *arg, struct buf *out);
 
 /* Create a directory with mode 0700 if it is missing, and give it to the account. */
 MUST_USE enum rc account_make_dir(const struct account *a, const char *path, struct err *err);

@@ -14,6 +14,7 @@
 #include "setup/node/image.h"
 #include "setup/node/init_key.h"
 #include "setup/node/init_steps.h"
+#include "setup/node/leftovers.h"
 #include "setup/node/membership.h"
 #include "setup/node/move.h"
 #include "setup/node/preflight.h"
@@ -101,6 +102,21 @@ static enum rc make_plan(struct init *c)
     return rc == RC_OK && !p->address ? host_choose_address(s, &p->address) : rc;
 }
 
+/* A container that restarts after `moat leave` must not serve a new, empty cluster. */
+static enum rc clear_leftovers(struct init *c)
+{
+    struct node *n = &c->n;
+    if (getpid() == 1 && !c->opt->restores)
+        return err_set(&c->s.err, RC_EXISTS,
+                       "the member in %s has left its cluster: remove this container, or give it "
+                       "an empty volume for a new cluster",
+                       n->dir);
+    enum rc rc = leftovers_set_ca_aside(n, n->plan.ca_dir);
+    if (rc == RC_OK && !c->opt->recovery_key && !authority_exists(n->plan.ca_dir))
+        rc = store_set_aside(n, setup_text(&c->s, "%s/" RECOVERY_KEY_FILE, n->dir));
+    return rc;
+}
+
 static enum rc check_ca_is_new(struct init *c)
 {
     struct setup *s = &c->s;
@@ -132,6 +148,8 @@ static enum rc plan_new_cluster(struct init *c)
     enum rc rc = make_plan(c);
     if (rc == RC_OK)
         rc = issuers_check_names(c->opt->names, n->plan.address, &c->s.err);
+    if (rc == RC_OK && !c->cluster && leftovers_exist(n))
+        rc = clear_leftovers(c);
     if (rc == RC_OK)
         rc = check_ca_is_new(c);
     if (rc == RC_OK)

@@ -6,6 +6,7 @@
 #include "pki/trust/bundle.h"
 #include "setup/invite/authority.h"
 #include "setup/invite/dismiss.h"
+#include "setup/node/leftovers.h"
 #include "setup/node/removal.h"
 #include "setup/node/service.h"
 #include "setup/node/siblings.h"
@@ -14,11 +15,8 @@
 #include "setup/node/systemd.h"
 #include "setup/profile/renew.h"
 
-#include <errno.h>
-#include <sys/stat.h>
 #include <unistd.h>
 
-#define ASK_MS       3000u
 #define REMOVE_POLLS 32 /* a member refuses removals for a while after a peer has connected */
 #define UNLOCK_POLLS 60 /* a foreground command may first have to finish a request */
 
@@ -27,8 +25,8 @@ struct leaving {
     struct node n;
     bool yes, force;
     struct membership m;
-    const struct pb_member *successor; /* another voter that has a leader */
-    bool leads;
+    struct other_voters others;
+    bool can_remove; /* the cluster keeps its quorum without this member */
 };
 
 static enum rc require_force(struct leaving *c, const char *problem, const char *remedy)
@@ -43,44 +41,22 @@ static enum rc require_force(struct leaving *c, const char *problem, const char 
 
 /* ---- The cluster ---- */
 
-static bool ask_status(struct leaving *c, const struct pb_member *m, struct pb_status_response *out)
-{
-    const struct membership_call ask = {METHOD_STATUS, &(struct pb_status_request){0}, out, ASK_MS};
-    return m->client_urls_n > 0 && membership_call(&c->n, m->client_urls, ask, NULL) == RC_OK;
-}
-
-/* The server has the same rule, but an operator can turn that off. */
 static enum rc check_quorum(struct leaving *c)
 {
-    size_t voters = 0;
-    size_t up = 0;
-    const char *down = "";
-    for (size_t i = 0; i < c->m.list.members_n; i++) {
-        const struct pb_member *m = &c->m.list.members[i];
-        struct pb_status_response status;
-        if (m == c->m.self || m->is_learner)
-            continue;
-        voters++;
-        if (!ask_status(c, m, &status) || status.leader == 0) {
-            down = setup_text(c->s, "%s %s", down, arena_string(&c->s->arena, m->name));
-            continue;
-        }
-        up++;
-        c->successor = m;
-        c->leads = status.leader == c->m.self->id;
-    }
-    c->n.plan.ends_cluster = voters == 0;
-    if (voters == 0)
+    c->others = membership_count(&c->n, &c->m.list, c->m.self->id);
+    c->n.plan.member_id = c->m.self->id;
+    c->n.plan.ends_cluster = c->others.count == 0;
+    c->can_remove = c->others.up > c->others.count / 2;
+    if (c->can_remove)
+        return RC_OK;
+    if (c->others.count == 0)
         return require_force(c, "it is the last voter, so the cluster would end",
                              "To keep the cluster, first add a member: moat invite --member");
-    if (up > voters / 2)
-        return RC_OK;
-    setup_advise(c->s, "First start these members, or remove them with `moat ctl member remove`:%s",
-                 down);
-    return err_set(&c->s->err, RC_INVALID,
-                   "%s cannot leave: the cluster would lose its quorum, with only %zu of the other "
-                   "%zu voters available",
-                   c->n.plan.name, up, voters);
+    return require_force(c,
+                         setup_text(c->s,
+                                    "the cluster would lose its quorum; these voters are down:%s",
+                                    c->others.down),
+                         "First start them, or remove them with `moat ctl member remove`.");
 }
 
 static enum rc check_cluster(struct leaving *c)
@@ -90,7 +66,7 @@ static enum rc check_cluster(struct leaving *c)
     n->plan.ends_cluster = !*n->plan.invitation && !plan_was_configured(&n->plan);
     if (!plan_is_startable(&n->plan))
         return RC_OK;
-    c->m = membership_ask(n, ASK_MS);
+    c->m = membership_ask(n, MEMBERSHIP_ASK_MS);
     if (c->m.self)
         return check_quorum(c);
     bool never_ran = *n->plan.invitation && plan_awaits_cluster(&n->plan) && !store_exists(n);
@@ -108,8 +84,8 @@ static enum rc check_cluster(struct leaving *c)
         "quorum.");
 }
 
-/* The members of an ordinary user share one CA directory, which belongs to the first or last one.
- */
+/* An ordinary user's members share one CA directory. It belongs to the member that created it, or
+ * else to the last member that leaves. */
 static const char *own_ca(struct leaving *c)
 {
     const struct plan *p = &c->n.plan;
@@ -124,7 +100,7 @@ static const char *own_ca(struct leaving *c)
     return node_find_ca(&c->n);
 }
 
-/* Does no cluster need this directory, because it ends or has moved its CA? */
+/* Return true if the cluster ends, or has moved its CA to another directory. */
 static bool is_obsolete(struct leaving *c, const char *ca)
 {
     struct trust_bundle own;
@@ -138,21 +114,21 @@ static bool is_obsolete(struct leaving *c, const char *ca)
 static enum rc request_removal(struct leaving *c)
 {
     struct node *n = &c->n;
-    const struct pb_move_leader_request move = {.target_id = c->successor->id};
+    const struct pb_move_leader_request move = {.target_id = c->others.available->id};
     const struct pb_member_remove_request removal = {.id = c->m.self->id};
     struct err why = {.rc = RC_AGAIN};
-    if (c->leads) /* after a failure, the others elect a leader */
+    if (c->others.leader == removal.id) /* after a failure, the others elect a leader */
         (void)!membership_call(n, c->m.self->client_urls,
                                (struct membership_call){METHOD_MOVE_LEADER, &move}, NULL);
     for (int i = 0; i < REMOVE_POLLS && why.rc == RC_AGAIN; i++) {
         why = (struct err){0};
-        if (membership_call(n, c->successor->client_urls,
+        if (membership_call(n, c->others.available->client_urls,
                             (struct membership_call){METHOD_MEMBER_REMOVE, &removal},
                             &why) == RC_OK)
             return RC_OK;
         setup_sleep_ms(SERVICE_POLL_MS);
     }
-    c->m = membership_ask(n, ASK_MS); /* perhaps only the answer was lost */
+    c->m = membership_ask(n, MEMBERSHIP_ASK_MS); /* perhaps only the answer was lost */
     if (removal_is_shown(n, &c->m))
         return RC_OK;
     return err_set(&c->s->err, RC_IO, "cannot remove the member %s: %s", n->plan.name, why.text);
@@ -176,28 +152,16 @@ static enum rc remove_member(void *arg)
                        p->name));
     if (rc != RC_OK)
         return rc;
-    if (c->m.self)
-        p->member_id = c->m.self->id;
-    else if (!c->m.removed && !p->ends_cluster)
+    if (c->can_remove)
+        return request_removal(c);
+    if (!c->m.removed && !p->ends_cluster)
         setup_say(
             "If the cluster still lists %s, run this on another member: moat ctl member remove %s",
             p->name, setup_word(c->s, p->name));
-    return c->successor ? request_removal(c) : RC_OK;
+    return RC_OK;
 }
 
 /* ---- The machine ---- */
-
-static enum rc set_aside(struct leaving *c, const char *path)
-{
-    struct stat st;
-    if (lstat(path, &st) != 0 && errno == ENOENT)
-        return RC_OK;
-    const char *kept = setup_free_path(c->s, path);
-    enum rc rc = store_rename(&c->n, path, kept);
-    if (rc == RC_OK)
-        setup_say("%s is kept as %s.", path, kept);
-    return rc;
-}
 
 /* A foreground command ends when it finds this operation in the plan. */
 static enum rc stop_server(void *arg)
@@ -219,7 +183,7 @@ static void revoke_self(struct leaving *c, const struct attendant_options *opt)
     struct dismissal d = {.name = c->n.plan.name, .arena = &c->s->arena};
     struct attendant *attendant = NULL;
     struct err why = c->m.why;
-    if (c->m.revoked)
+    if (c->m.revoked || (c->m.self && !c->can_remove))
         return;
     if (why.rc != RC_OK || dismiss(opt, &d, &why) != RC_OK ||
         attendant_new(opt, &attendant, &why) != RC_OK ||
@@ -232,21 +196,16 @@ static enum rc release_ca(void *arg)
 {
     struct leaving *c = arg;
     const struct attendant_options opt = {.dir = own_ca(c), .stop_fd = -1};
-    if (!opt.dir)
-        return RC_OK;
-    if (c->n.managed)
+    bool obsolete = opt.dir && is_obsolete(c, opt.dir);
+    if (opt.dir && c->n.managed)
         (void)systemd_try(c->s, "disable --now moat-ca.service");
-    if (is_obsolete(c, opt.dir)) { /* a new cluster needs the default place */
-        if (strcmp(opt.dir, c->n.places.ca) == 0 && set_aside(c, opt.dir) != RC_OK)
-            setup_say("Warning: %s", c->s->err.text);
-        setup_forget(c->s);
-        return RC_OK;
+    if (opt.dir)
+        setup_say("The CA stays in %s, unattended.", opt.dir);
+    if (opt.dir && !obsolete) {
+        setup_say("To move it, run this on a member: moat pki recover --recovery-key FILE");
+        revoke_self(c, &opt);
     }
-    revoke_self(c, &opt);
-    setup_say("The CA stays in %s, unattended. To move it, run this on a member: moat pki "
-              "recover --recovery-key FILE",
-              opt.dir);
-    return RC_OK;
+    return leftovers_note(&c->n, obsolete ? opt.dir : NULL);
 }
 
 /* An interrupted deletion can leave a directory without a key and a certificate. */
@@ -289,15 +248,14 @@ static enum rc delete_keys(void *arg)
 static enum rc rename_files(void *arg)
 {
     static const char *const data[] = {"moat", "member", "fixtures", "prepared-by-setup"};
-    static const char *const files[] = {"moat.yaml", "pki", "client", RECOVERY_KEY_FILE,
-                                        PLACES_PLAN_FILE};
+    static const char *const files[] = {"moat.yaml", "pki", "client", PLACES_PLAN_FILE};
     struct leaving *c = arg;
     struct node *n = &c->n;
     enum rc rc = RC_OK;
     for (size_t i = 0; i < ARRAY_LEN(data) && rc == RC_OK; i++)
-        rc = set_aside(c, setup_text(c->s, "%s/%s", n->places.data, data[i]));
+        rc = store_set_aside(n, setup_text(c->s, "%s/%s", n->places.data, data[i]));
     for (size_t i = 0; i < ARRAY_LEN(files) && rc == RC_OK; i++)
-        rc = set_aside(c, setup_text(c->s, "%s/%s", n->dir, files[i]));
+        rc = store_set_aside(n, setup_text(c->s, "%s/%s", n->dir, files[i]));
     if (rc != RC_OK)
         return rc;
     setup_say("%s has left the cluster, and its keys are deleted.", n->plan.name);

@@ -1,13 +1,27 @@
 #include "setup/node/membership.h"
 
-#include "setup/connect/connection.h"
 #include "setup/profile/renew.h"
+
+enum rc membership_connect(struct connection *c, const struct profile *p, struct url_list urls,
+                           bool local, struct err *err)
+{
+    struct connect_settings to = {.endpoints = urls.v,
+                                  .endpoints_n = urls.n,
+                                  .tls = {.cacert = p->servers, .cert = p->cert, .key = p->key},
+                                  .secure = true,
+                                  .timeout_ms = c->calls.timeout_ms};
+    if (*p->settings.ssh_url && !local)
+        to.ssh = (struct bastion_options){
+            .url = {.url = p->settings.ssh_url, .id = p->settings.ssh_id}, .unattended = true};
+    c->calls.retry = CALLS_RETRY_UNAVAILABLE;
+    return connect_open(c, &to, err);
+}
 
 enum rc membership_call(struct node *n, const struct slice *url, struct membership_call call,
                         struct err *err)
 {
     AUTO(profile_fini) struct profile p = {0};
-    AUTO(connect_close) struct connection c = {0};
+    AUTO(connect_close) struct connection c = {.calls.timeout_ms = call.timeout_ms};
     const struct slice own = slice_str(plan_url(n->s, &n->plan, n->plan.client_port));
     struct slice urls[PROFILE_ENDPOINTS_MAX] = {url ? *url : own};
     size_t others = 0;
@@ -17,16 +31,8 @@ enum rc membership_call(struct node *n, const struct slice *url, struct membersh
     for (size_t i = 0; !url && i < p.settings.endpoints_n && others < ARRAY_LEN(urls); i++)
         if (!slice_eq(p.settings.endpoints[i], own))
             urls[others++] = p.settings.endpoints[i];
-    struct connect_settings to = {.endpoints = urls,
-                                  .endpoints_n = others > 0 ? others : 1,
-                                  .tls = {.cacert = p.servers, .cert = p.cert, .key = p.key},
-                                  .secure = true,
-                                  .timeout_ms = call.timeout_ms};
-    if (*p.settings.ssh_url && !slice_eq(urls[0], own))
-        to.ssh = (struct bastion_options){
-            .url = {.url = p.settings.ssh_url, .id = p.settings.ssh_id}, .unattended = true};
-    c.calls.retry = CALLS_RETRY_UNAVAILABLE;
-    rc = connect_open(&c, &to, err);
+    rc = membership_connect(&c, &p, (struct url_list){urls, others > 0 ? others : 1},
+                            slice_eq(urls[0], own), err);
     if (rc != RC_OK)
         return rc;
     rc = calls_run_in(&c.calls, call.method, call.request, &n->s->arena, call.response);
@@ -73,15 +79,41 @@ struct membership membership_ask(struct node *n, uint64_t timeout_ms)
     return m;
 }
 
+static bool ask_status(struct node *n, const struct slice *url, struct pb_status_response *out)
+{
+    const struct membership_call ask = {METHOD_STATUS, &(struct pb_status_request){0}, out,
+                                        MEMBERSHIP_ASK_MS};
+    return membership_call(n, url, ask, NULL) == RC_OK && out->header;
+}
+
+struct other_voters membership_count(struct node *n, const struct pb_member_list_response *list,
+                                     uint64_t self)
+{
+    struct other_voters v = {.down = ""};
+    for (const struct pb_member *m = list->members; m < list->members + list->members_n; m++) {
+        struct pb_status_response status;
+        if (m->id == self || m->is_learner)
+            continue;
+        v.count++;
+        if (m->client_urls_n > 0 && ask_status(n, m->client_urls, &status) && status.leader) {
+            v.up++;
+            v.available = m;
+            v.leader = status.leader;
+        } else {
+            v.down = setup_text(n->s, "%s %s", v.down, arena_string(&n->s->arena, m->name));
+        }
+    }
+    return v;
+}
+
 void membership_report(struct node *n)
 {
     struct output *o = &n->s->result;
     const struct slice own = slice_str(plan_url(n->s, &n->plan, n->plan.client_port));
     struct pb_status_response status;
-    const struct membership_call ask = {METHOD_STATUS, &(struct pb_status_request){0}, &status};
     if (!output_is_due())
         return;
-    bool known = membership_call(n, &own, ask, NULL) == RC_OK && status.header;
+    bool known = ask_status(n, &own, &status);
     o->name = n->plan.name;
     o->member_id = known ? status.header->member_id : n->plan.member_id;
     o->client_dir = n->client_dir;

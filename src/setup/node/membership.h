@@ -2,11 +2,15 @@
 #ifndef MOAT_SETUP_NODE_MEMBERSHIP_H
 #define MOAT_SETUP_NODE_MEMBERSHIP_H
 
+#include "setup/connect/connection.h"
 #include "setup/node/node.h"
-#include "wire/etcd.h"
-#include "wire/method.h"
 
+#define MEMBERSHIP_ASK_MS  3000u
 #define MEMBERSHIP_REVOKED "remote error: tls: revoked certificate"
+
+/* Connect with a client directory's key, and through its SSH host unless the server is local. */
+MUST_USE enum rc membership_connect(struct connection *c, const struct profile *p,
+                                    struct url_list urls, bool local, struct err *err);
 
 struct membership_call {
     enum wire_method_id method;
@@ -29,6 +33,17 @@ struct membership {
 
 /* Renew the member's client directory, and read the member list with a quorum. */
 struct membership membership_ask(struct node *n, uint64_t timeout_ms);
+
+struct other_voters {
+    size_t count, up;                  /* a voter is up if it answers and has a leader */
+    const char *down;                  /* the names of the rest, each after a space */
+    const struct pb_member *available; /* one that is up, or NULL */
+    uint64_t leader;
+};
+
+/* Ask each voter except `self` for its status. */
+struct other_voters membership_count(struct node *n, const struct pb_member_list_response *list,
+                                     uint64_t self);
 
 /* With -w json, print the running member's result now. */
 void membership_report(struct node *n);

@@ -17,6 +17,7 @@ lib = static_library(folder.underscorify(), install_files, files(
   'join_user.c',
   'joining.c',
   'leave.c',
+  'leftovers.c',
   'membership.c',
   'move.c',
   'node.c',

@@ -1,24 +1,21 @@
 #include "setup/node/move.h"
 
-#include "core/base/fd.h"
+#include "core/base/ip.h"
 #include "core/base/secret.h"
 #include "core/os/atomic_file.h"
-#include "core/x509/request.h"
 #include "server/datadir/recover.h"
 #include "setup/invite/authority.h"
+#include "setup/invite/newcomer.h"
 #include "setup/invite/reissue.h"
 #include "setup/node/config.h"
 #include "setup/node/host.h"
+#include "setup/node/membership.h"
 #include "setup/node/preflight.h"
 #include "setup/node/service.h"
 #include "setup/node/steps.h"
 #include "setup/node/store.h"
 #include "setup/node/systemd.h"
 #include "setup/profile/renew.h"
-
-#include <errno.h>
-#include <fcntl.h>
-#include <sys/file.h>
 
 #define ARRIVAL_MS 20000u /* for the other members to connect to the new address */
 
@@ -66,14 +63,8 @@ static enum rc list_members(struct move *m, bool linearizable)
 
 static enum rc connect_to(struct move *m, struct url_list urls, bool local)
 {
-    const struct profile *p = &m->client;
-    struct connect_settings to = {urls.v, urls.n,
-                                  .tls = {.cacert = p->servers, .cert = p->cert, .key = p->key}};
-    if (*p->settings.ssh_url && !local)
-        to.ssh.url = (struct tunnel_url){.url = p->settings.ssh_url, .id = p->settings.ssh_id};
     connect_close(&m->c);
-    m->c.calls.retry = local ? CALLS_RETRY_NONE : CALLS_RETRY_UNAVAILABLE;
-    enum rc rc = connect_open(&m->c, &to, &m->s->err);
+    enum rc rc = membership_connect(&m->c, &m->client, urls, local, &m->s->err);
     return rc == RC_OK ? list_members(m, !local) : rc;
 }
 
@@ -86,6 +77,15 @@ static void add_others(struct move *m, const struct slice *urls, size_t n)
             m->others.v[m->others.n++] = slice_str(arena_string(&m->s->arena, urls[i]));
 }
 
+static void report_store(void *data_dir, struct buf *out)
+{
+    struct pb_recover_report report;
+    AUTO(arena_fini) struct arena arena = {0};
+    if (recover_report(&(struct recover_place){data_dir, ""}, &arena, &report, &(struct err){0}) ==
+        RC_OK)
+        wire_encode(&wire_recover_report, &report, out);
+}
+
 /* The member's own data shows whether it is the only voter, even if its address is gone. */
 static enum rc find_cluster(struct move *m)
 {
@@ -95,11 +95,10 @@ static enum rc find_cluster(struct move *m)
     local.address = host_is_loopback(local.address) ? local.address : "127.0.0.1";
     struct slice *url = arena_alloc(&m->s->arena, sizeof(*url));
     *url = slice_str(plan_url(m->s, &local, local.client_port));
-    account_enter(&n->account);
-    enum rc rc = recover_report(&(struct recover_place){n->places.data, ""}, &m->s->arena, &stored,
-                                &(struct err){0});
-    account_leave(&n->account);
-    if (rc == RC_OK) {
+    AUTO(buf_fini) struct buf report = {0};
+    if (account_call(&n->account, report_store, n->places.data, &report) &&
+        wire_decode(&wire_recover_report, arena_copy(&m->s->arena, buf_slice(&report)),
+                    &m->s->arena, &stored) == RC_OK) {
         m->next.member_id = stored.member_id;
         m->list.members = stored.members;
         m->list.members_n = stored.members_n;
@@ -115,13 +114,13 @@ static enum rc find_cluster(struct move *m)
     for (size_t i = 0; i < m->list.members_n; i++)
         if (!m->list.members[i].is_learner)
             add_others(m, m->list.members[i].client_urls, m->list.members[i].client_urls_n);
-    rc = m->others.n > 0 ? connect_to(m, m->others, false) : RC_TIMEOUT;
+    enum rc rc = m->others.n > 0 ? connect_to(m, m->others, false) : RC_TIMEOUT;
     if (renew_explain(&m->client, m->c.calls.lost.text, NULL) != RC_OK ||
         (rc == RC_OK && !m->self.id))
         return err_set(&m->s->err, RC_PERMISSION,
                        "the member %s was removed, or its certificate in %s is not valid. To clear "
-                       "this machine, run: moat leave",
-                       local.name, m->client.dir);
+                       "this machine, run: %s",
+                       local.name, m->client.dir, node_leave_command(n));
     if (rc == RC_OK)
         return RC_OK;
     return err_set(&m->s->err, RC_TIMEOUT, "%s cannot move, because the other members %s%s",
@@ -141,20 +140,29 @@ static bool is_connected(struct move *m, uint64_t id)
 
 static enum rc check_quorum(struct move *m)
 {
-    size_t voters = 0;
-    size_t running = 0;
-    for (size_t i = 0; i < m->list.members_n; i++) {
-        const struct pb_member *one = &m->list.members[i];
-        voters += !one->is_learner;
-        running += !one->is_learner && one->id != m->self.id && is_connected(m, one->id);
-    }
-    if (running > voters / 2)
+    const struct other_voters others = membership_count(m->n, &m->list, m->self.id);
+    size_t voters = others.count + !m->self.is_learner;
+    if (others.up > voters / 2)
         return RC_OK;
     return err_set(&m->s->err, RC_INVALID,
                    "moving %s would cost the quorum, which needs %zu of the %zu voters: %s",
                    m->next.name, voters / 2 + 1, voters,
                    voters == 2 ? "first add a third with `moat invite --member`"
                                : "first start the members that are down");
+}
+
+/* A member accepts a peer only from the address in that peer's certificate. */
+static enum rc check_family(struct move *m)
+{
+    const struct plan *p = &m->next;
+    const char *old = m->n->plan.address;
+    if (m->list.members_n < 2 || *p->ssh_url || !ip_is_address(old) || !ip_is_address(p->address) ||
+        !strchr(old, ':') == !strchr(p->address, ':'))
+        return RC_OK;
+    return err_set(&m->s->err, RC_INVALID,
+                   "%s cannot move between IPv4 and IPv6, because the other members would reject "
+                   "it: choose an address of the same kind as %s",
+                   p->name, old);
 }
 
 static void advise_rebuild(struct move *m)
@@ -223,14 +231,15 @@ static enum rc ask_ca(struct move *m, const char *csr)
 static enum rc request_issuer(void *arg)
 {
     struct move *m = arg;
-    AUTO(buf_fini) struct buf csr = {0};
-    struct pki_template t = {0};
+    const char *csr;
     struct pki_key *key = NULL;
     enum rc rc = config_move(m->n, &m->next, &m->config);
     if (rc == RC_OK)
         rc = find_cluster(m);
     if (rc == RC_TIMEOUT)
         advise_rebuild(m);
+    if (rc == RC_OK)
+        rc = check_family(m);
     if (rc == RC_OK && !m->alone)
         rc = check_quorum(m);
     if (rc == RC_OK)
@@ -238,26 +247,15 @@ static enum rc request_issuer(void *arg)
     if (rc != RC_OK)
         return rc;
     pki_key_write(key, &m->key);
-    pki_list_add(&t.subject, PKI_COMMON_NAME, slice_str(m->next.name));
-    rc = pki_request_write(&t, key, &csr, &m->s->err);
-    pki_template_fini(&t);
+    rc = newcomer_make_csr(key, m->next.name, &m->s->arena, &csr, &m->s->err);
     pki_key_free(key);
     if (rc == RC_OK)
-        rc = ask_ca(m, arena_string(&m->s->arena, buf_slice(&csr)));
+        rc = ask_ca(m, csr);
     if (rc == RC_OK && m->alone && m->c.calls.client) /* while its standbys still listen to it */
         rc = update_peer_url(m);
     if (rc == RC_OK)
         m->n->plan = m->next;
     return rc;
-}
-
-/* A foreground command ends when it finds this operation in the plan. */
-static enum rc take_lock(struct node *n)
-{
-    uint64_t end_ns = blocking_deadline(ARRIVAL_MS);
-    while (n->lock < 0 && store_path_is_locked(n->dir) && blocking_now_ns() < end_ns)
-        setup_sleep_ms(SERVICE_POLL_MS);
-    return n->lock < 0 ? node_lock(n) : RC_OK;
 }
 
 static enum rc switch_address(void *arg)
@@ -267,7 +265,7 @@ static enum rc switch_address(void *arg)
     const char *const names[] = {"key.pem", "cert.pem", "server-cert.pem"};
     const struct slice files[] = {buf_slice(&m->key), slice_str(m->issuer_cert),
                                   slice_str(m->server_cert)};
-    enum rc rc = n->managed ? systemd_run(m->s, "stop moat.service") : take_lock(n);
+    enum rc rc = n->managed ? systemd_run(m->s, "stop moat.service") : RC_OK;
     if (rc == RC_OK && !m->alone)
         rc = update_peer_url(m);
     account_enter(&n->account);
@@ -285,9 +283,7 @@ static enum rc start(void *arg)
 {
     struct move *m = arg;
     struct slice url = slice_str(plan_url(m->s, &m->next, m->next.client_port));
-    enum rc rc = take_lock(m->n);
-    if (rc == RC_OK)
-        rc = service_start(m->n);
+    enum rc rc = service_start(m->n);
     if (rc == RC_OK)
         rc = find_cluster(m);
     if (rc == RC_OK && m->alone)
@@ -330,6 +326,8 @@ static enum rc revoke_old_issuer(void *arg)
                   "attendant reaches the cluster: %s",
                   m->next.name, url, m->s->err.text);
     setup_forget(m->s);
+    setup_say(
+        "If a script or container has the old --address, change it, or the member moves back.");
     if (m->alone)
         setup_say("On each client, run: moat join --renew --endpoints %s", setup_word(m->s, url));
     if (m->alone && m->list.members_n > 1)
@@ -356,17 +354,13 @@ enum rc move_if_wanted(struct node *n,
     enum rc rc = plan_apply_flags(s, &m.next);
     bool differs = strcmp(m.next.address, p->address) != 0;
     if (rc != RC_OK || (!differs && !steps_are_pending(p, operation.name)))
-        return rc == RC_OK && n->lock < 0 ? node_lock(n) : rc;
-    AUTO(fd_close_at) int lock = open(n->places.pki, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    if (flock(lock, LOCK_EX | LOCK_NB) != 0 && errno == EWOULDBLOCK)
-        return err_set(&s->err, RC_LOCKED, "another command is moving %s: stop it first", p->name);
+        return rc;
     struct plan moved = *p;
     moved.address = m.next.address;
     rc = plan_check_flags(s, n->places.config, &moved);
     if (rc == RC_OK)
         rc = preflight_require_data(n);
-    if (rc == RC_OK && !n->managed && (n->lock >= 0 || !store_path_is_locked(n->dir)) &&
-        !store_await_unlocked(n))
+    if (rc == RC_OK && !n->managed && !store_await_unlocked(n))
         rc = service_start(n); /* refuses, and names the server to stop */
     if (rc == RC_OK)
         rc = profile_read(&m.client, n->client_dir, &s->err);

@@ -57,7 +57,7 @@ static enum rc refuse_running(struct node *n)
         setup_advise(s, "To run a second member on this machine, run:");
         setup_advise(s, "  %s", setup_command(s, "dir", setup_new_dir(s, "second-member")));
     } else {
-        setup_advise(s, "To restart the member, stop that command first.");
+        setup_advise(s, "To restart or move the member, stop that command first.");
         if (!s->token) {
             setup_advise(s, "To add a member to the cluster, run this where the CA is:");
             setup_advise(s, "  moat invite --member");
@@ -117,19 +117,10 @@ enum rc node_find(struct node *n, struct setup *s, const char *name)
     return RC_OK;
 }
 
-/* A move leaves a foreground command running until the new issuer is granted, and locks then. */
-static bool may_move(struct node *n)
-{
-    const struct setup *s = n->s;
-    struct plan p;
-    return s->options.address && plan_load(n->s, n->dir, &p, NULL) == RC_OK && plan_is_done(&p) &&
-           (!s->token || strcmp(s->token->id, p.invitation) == 0);
-}
-
 enum rc node_open(struct node *n, struct setup *s, const char *name)
 {
     enum rc rc = node_find(n, s, name);
-    if (rc == RC_OK && !may_move(n))
+    if (rc == RC_OK)
         rc = node_lock(n);
     if (rc == RC_OK)
         rc = plan_load(s, n->dir, &n->plan, &s->err);

@@ -31,8 +31,7 @@ struct node {
 
 /* Find the member's directories, lock them against other commands, and load the plan. Without
  * --dir, an ordinary user's directory is named after `name`. n begins as {0}. Call node_close
- * afterwards, even on failure. Returns RC_LOCKED if another command has the lock. With --address, a
- * finished member is locked only by move_if_wanted. */
+ * afterwards, even on failure. Returns RC_LOCKED if another command has the lock. */
 MUST_USE enum rc node_open(struct node *n, struct setup *s, const char *name);
 /* The two halves of node_open: neither loads the plan, and node_find changes nothing. */
 MUST_USE enum rc node_find(struct node *n, struct setup *s, const char *name);

@@ -7,6 +7,7 @@
 #include "setup/node/config.h"
 #include "setup/node/host.h"
 #include "setup/node/install.h"
+#include "setup/node/leftovers.h"
 #include "setup/node/ports.h"
 #include "setup/node/service.h"
 #include "setup/node/steps.h"
@@ -329,5 +330,6 @@ enum rc preflight_commit(struct node *n)
     n->stopped_package = false;
     if (!n->plan.adopt)
         rc = preflight_clear_data(n);
+    (void)unlink(setup_text(n->s, "%s/" LEFTOVERS_FILE, n->dir));
     return rc == RC_OK ? steps_commit(n) : rc;
 }

@@ -4,7 +4,6 @@
 #include "setup/node/store.h"
 #include "setup/profile/renew.h"
 
-#define ASK_MS   3000u
 #define PAUSE_MS 100u
 
 /* Ask the member's own server what its peers answer. It has not received the revocation lists, so
@@ -14,8 +13,8 @@ static bool peers_reject(struct node *n)
     const struct slice url = slice_str(plan_url(n->s, &n->plan, n->plan.client_port));
     struct pb_diagnose_response seen;
     const struct membership_call ask = {METHOD_DIAGNOSE, &(struct pb_diagnose_request){0}, &seen,
-                                        ASK_MS};
-    const uint64_t deadline_ns = blocking_deadline(ASK_MS);
+                                        MEMBERSHIP_ASK_MS};
+    const uint64_t deadline_ns = blocking_deadline(MEMBERSHIP_ASK_MS);
     while (blocking_now_ns() < deadline_ns && store_is_in_use(n)) {
         if (membership_call(n, &url, ask, NULL) != RC_OK)
             break;

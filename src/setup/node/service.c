@@ -15,9 +15,11 @@
 
 #include <fcntl.h>
 #include <signal.h>
+#include <sys/file.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
+#define LEAVE_POLLS    80
 #define LOG_TAIL_BYTES 4096
 #define LOG_TAIL_LINES 5
 #define RENEW_MS       3000u /* the attendant waits meanwhile */
@@ -105,23 +107,32 @@ void service_stop(struct node *n)
     child_stop();
 }
 
-/* `moat leave` or a move waits for this command's lock. */
 static bool is_leaving(const struct node *n)
 {
     struct setup scratch = {0};
     struct plan p;
-    bool leaving = plan_load(&scratch, n->dir, &p, NULL) == RC_OK &&
-                   (steps_are_pending(&p, "leave") || steps_are_pending(&p, "move"));
+    bool leaving = plan_load(&scratch, n->dir, &p, NULL) == RC_OK && steps_are_pending(&p, "leave");
     arena_fini(&scratch.arena);
     return leaving;
 }
 
+/* Give `moat leave` the lock, and outlive it: the end of a container's command would kill it. */
+static bool yield_to_leave(struct node *n)
+{
+    if (!is_leaving(n))
+        return false;
+    child_stop();
+    (void)flock(n->lock, LOCK_UN);
+    for (int i = 0; i < LEAVE_POLLS && is_leaving(n); i++)
+        setup_sleep_ms(SERVICE_POLL_MS);
+    setup_sleep_ms(4 * SERVICE_POLL_MS);
+    return true;
+}
+
 enum rc service_check(struct node *n)
 {
-    if (is_leaving(n)) {
-        child_stop();
-        return err_set(&n->s->err, RC_CANCELED, "`moat leave` is clearing this member");
-    }
+    if (yield_to_leave(n))
+        return err_set(&n->s->err, RC_CANCELED, "`moat leave` has stopped this member");
     if (n->managed ? systemd_try(n->s, "is-active moat.service") : child_is_running())
         return RC_OK;
     if (n->managed)
@@ -272,7 +283,7 @@ enum rc service_stay(struct node *n, struct attendant *attendant)
     if (child_exit_status() != 0)
         return service_check(n);
     setup_say("The server has stopped.");
-    if (!is_leaving(n))
+    if (!yield_to_leave(n))
         setup_say("If the cluster has removed %s, clear this machine with: %s", n->plan.name,
                   node_leave_command(n));
     return RC_OK;

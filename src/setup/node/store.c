@@ -4,6 +4,7 @@
 #include "core/os/atomic_file.h"
 #include "net/io/loop.h"
 #include "server/datadir/inspect.h"
+#include "server/datadir/recover.h"
 
 #include <dirent.h>
 #include <errno.h>
@@ -11,7 +12,6 @@
 #include <ftw.h>
 #include <stdlib.h>
 #include <sys/file.h>
-#include <sys/wait.h>
 #include <unistd.h>
 
 #define UNLOCK_TRIES    200
@@ -94,7 +94,20 @@ enum rc store_examine(struct node *n, enum store_state *out)
     return store_examine_dir(n->places.data, "", out, &n->s->err);
 }
 
-/* LMDB trusts its files, so root opens another account's store in a process of that account. */
+struct examination {
+    enum rc rc;
+    enum store_state state;
+    struct err why;
+};
+
+static void examine_as_owner(void *arg, struct buf *out)
+{
+    const struct recover_place *at = arg;
+    struct examination r = {0};
+    r.rc = examine_dir(at->data_dir, at->wal_dir, &r.state, &r.why);
+    buf_append_slice(out, slice_of(&r, sizeof(r)));
+}
+
 enum rc store_examine_dir(const char *data, const char *wal, enum store_state *out, struct err *err)
 {
     static const char *const below[] = {".", "moat", "member", "moat/."};
@@ -105,24 +118,12 @@ enum rc store_examine_dir(const char *data, const char *wal, enum store_state *o
     }
     if (owner.uid == 0)
         return examine_dir(data, wal, out, err);
-    struct {
-        enum rc rc;
-        enum store_state state;
-        struct err why;
-    } r = {0};
-    int ends[2] = {-1, -1};
-    pid_t pid = pipe2(ends, O_CLOEXEC) == 0 ? fork() : -1;
-    if (pid == 0) {
-        r.rc = account_become(&owner, NULL, 0) ? examine_dir(data, wal, &r.state, &r.why)
-                                               : RC_PERMISSION;
-        _exit(write(ends[1], &r, sizeof(r)) < 0);
-    }
-    close(ends[1]);
-    bool answered = pid > 0 && TEMP_FAILURE_RETRY(read(ends[0], &r, sizeof(r))) == sizeof(r);
-    close(ends[0]);
-    if (pid > 0)
-        (void)waitpid(pid, NULL, 0);
-    if (!answered || (r.rc != RC_OK && !*r.why.text))
+    AUTO(buf_fini) struct buf answer = {0};
+    struct examination r = {RC_IO};
+    if (account_call(&owner, examine_as_owner, &(struct recover_place){data, wal}, &answer) &&
+        answer.n == sizeof(r))
+        memcpy(&r, answer.p, sizeof(r));
+    if (r.rc != RC_OK && !*r.why.text)
         return err_set(err, RC_IO, "cannot examine the data in %s as its owner", data);
     if (r.rc != RC_OK && r.rc != RC_PERMISSION)
         return err_set(err, r.rc, "%.*s", ERR_TEXT_MAX - 1, r.why.text);
@@ -212,6 +213,17 @@ enum rc store_rename(struct node *n, const char *from, const char *to)
         return RC_OK;
     enum rc rc = rc_of_errno(errno);
     return err_set(&n->s->err, rc, "cannot rename %s to %s: %s", from, to, rc_text(rc));
+}
+
+enum rc store_set_aside(struct node *n, const char *path)
+{
+    if (lstat(path, &(struct stat){0}) != 0 && errno == ENOENT)
+        return RC_OK;
+    const char *kept = setup_free_path(n->s, path);
+    enum rc rc = store_rename(n, path, kept);
+    if (rc == RC_OK)
+        setup_say("%s is kept as %s.", path, kept);
+    return rc;
 }
 
 bool store_path_is_locked(const char *path)

@@ -34,6 +34,8 @@ void store_remove_tree(const char *path); /* as its owner, and as far as possibl
 MUST_USE enum rc store_delete(struct node *n, const char *path);
 /* Rename a directory inside the data directory durably. */
 MUST_USE enum rc store_rename(struct node *n, const char *from, const char *to);
+/* Rename a path, if it exists, to PATH.old or a similar free name, and say so. */
+MUST_USE enum rc store_set_aside(struct node *n, const char *path);
 
 bool store_path_is_locked(const char *path); /* exclusively, with flock */
 

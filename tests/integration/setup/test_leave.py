@@ -6,6 +6,7 @@ from pathlib import Path
 from harness import check, has, same, test, wait_for
 from hosts import Site
 from invited import STATE, Local, roles, tokens_in
+from restored import Lost
 
 RUNNING = "The server runs until"
 
@@ -59,16 +60,16 @@ def members_leave(scratch):
     same((standby.ends(), sorted(cluster.roles())), (0, ["a", "b"]))
 
     cluster.sh("cp -r a/client first && moat leave --dir a --yes --force && moat pki verify --dir a/ca")
-    cluster.sh("test -s a/recovery.key.old && MOAT_CLIENT_DIR=b/client moat ctl put k 1")
+    cluster.sh("test -s a/recovery.key && MOAT_CLIENT_DIR=b/client moat ctl put k 1")
     wait_for(lambda: "revoked" in cluster.lab.run("moat join --renew --dir first", "ann")[2], 30,
              "the revocation of the CA's machine")
 
 
-@test("leave never costs the quorum, and needs --force without the cluster", tier="ci")
+@test("leave needs --force to cost the quorum, and without the cluster", tier="ci")
 def quorum(scratch):
     cluster = three(scratch)
     cluster.stop(cluster.programs[1])
-    has(cluster.fails("moat leave --dir c --yes --force"), "lose its quorum", ": b")
+    has(cluster.fails("moat leave --dir c --yes"), "lose its quorum", ": b", "--force")
     same(len(cluster.roles()), 3)
     cluster.sh("moat leave --dir b --yes")
     cluster.sh("moat pki recover --dir c --recovery-key a/recovery.key --force --yes")
@@ -124,10 +125,59 @@ def recovery_key(scratch):
     check(not Path("/home/ann/a/recovery.key").exists(), "a second key")
 
     has(cluster.fails("moat leave --dir a --yes"), "last voter")
-    cluster.sh("moat leave --dir a --yes --force && moat pki verify --dir a/ca.old")
+    cluster.sh("moat leave --dir a --yes --force && moat pki verify --dir a/ca && cp safe a/recovery.key")
     same(init.ends(), 0)
-    init = cluster.start(f"script -qec '{line} --recovery-key new' /dev/null").logs(RUNNING)
-    has(init.log(), cluster.sh("tail -1 new").strip())
+    init = cluster.start(f"script -qec '{line}' /dev/null").logs(RUNNING)
+    has(init.log(), cluster.sh("tail -1 a/recovery.key").strip())
+    cluster.sh("cmp safe a/recovery.key.old && moat pki verify --dir a/ca.old")
+
+
+@test("leave --force clears the rest of a cluster that has a dead member", tier="ci")
+def dead_member(scratch):
+    cluster = three(scratch)
+    cluster.programs[1].kill()
+    for name in "ac":
+        has(cluster.sh(f"moat leave --dir {name} --force --yes"), f"member remove {name}")
+    cluster.sh("test -s a/data/moat.old/db -a -s c/data/moat.old/db && moat pki verify --dir a/ca")
+
+
+@test("after leave, a restore finds the recovery key, and the revocations that the backup lacks")
+def before_restore(scratch):
+    cluster = Lost(scratch).found(options="")
+    cluster.add_client("thief")
+    cluster.sh("moat backup run --once && moat pki revoke thief && moat leave --dir old --force --yes")
+    cluster.grow("moat init --dir old --restore bucket --key restore.key", "old")
+    cluster.serves()
+    cluster.refuses("thief")
+
+
+@test("leave finishes inside a container, whose restarted command creates no new cluster")
+def container(scratch):
+    cluster = Local(scratch)
+    line = "unshare --pid --kill-child moat init --members 1 --dir a"
+    main = cluster.lab.start(line).logs(RUNNING)
+    cluster.lab.sh(f"nsenter --pid=/proc/{main.process.pid}/ns/pid_for_children "
+                   "moat leave --dir a --force --yes")
+    same(main.ends(), 0)
+    again = cluster.lab.start(line).logs("has left its cluster")
+    same(again.ends(), 1)
+
+
+@test("with -w json, a mistake in the command line of init, join or leave is JSON, and --follow reports once")
+def json_forms(scratch):
+    cluster = Local(scratch)
+    for line, cause in (("init --bogus", "--bogus"), ("join --peer-port x", "--peer-port"),
+                        ("leave --bogus", "--bogus"), ("pki recover --bogus", "--bogus"),
+                        ("init --install-only --adopt", "no other option"),
+                        ("init --restore s3://a/b --key k --revision 0", "at least 1")):
+        has(failure(cluster, f"moat {line}", 2), cause)
+    for flag in ("-wjson", "-w=json", "--write-out=json", "--write-out json"):
+        has(cluster.lab.run(f"moat leave {flag} --bogus")[1], '"error"')
+    same(cluster.lab.run("moat leave --dir json --bogus")[1], "")
+    failure(cluster, "moat init --install-only")
+    cluster.form(1)
+    follower = cluster.start("moat join --renew --follow -w json").logs('"changed":false')
+    cluster.stop(follower)
 
 
 @test("under systemd, init, join and leave print JSON, and change nothing when they are repeated", tier="ci")

@@ -31,19 +31,22 @@ def renumber(site, number):
                 f"sed -i 's/^10.0.0.{number} /10.0.0.1{number} /' /etc/hosts")
 
 
-def local(scratch, count, options=""):
+def grow(cluster, count, options, join_options=""):
     """Members in the foreground, named m1, m2 and so on, at 10.7.0.1, 10.7.0.2 and so on."""
-    cluster = Local(scratch)
     cluster.lab.sh("for i in $(seq 9); do ip address add 10.7.0.$i/32 dev lo; done")
     cluster.sh("echo secret >passphrase")
     cluster.init(count, f"--name m1 --address 10.7.0.1 {options}")
     for i, token in enumerate(cluster.tokens, 2):
         cluster.start(f"moat join --dir m{i} --name m{i} --address 10.7.0.{i} {token} "
-                      f"--client-port {i}2379 --peer-port {i}2380")
+                      f"--client-port {i}2379 --peer-port {i}2380 {join_options}")
     for program in cluster.programs:
         program.logs(RUNNING)
     cluster.sh("moat ctl put a kept")
     return cluster
+
+
+def local(scratch, count, options=""):
+    return grow(Local(scratch), count, options)
 
 
 @test("under systemd, members with and without the CA move, whether their old address exists or not",
@@ -114,7 +117,7 @@ def passphrase(scratch):
     single(scratch, "--passphrase-file passphrase")
 
 
-@test("a standby moves, but not to another member's address or a shared name; one of two voters does not")
+@test("a standby moves, but not to another member's address or a shared name, or while it runs")
 def refusals(scratch):
     cluster = local(scratch, 1, "--san 10.7.0.9")
     token = cluster.invite("--member --standby")
@@ -124,20 +127,73 @@ def refusals(scratch):
     cluster.fails("moat join --address 10.7.1.1")
     standby = cluster.start(f"moat join --address 10.7.0.3 {token}").logs(MOVED, RUNNING)
     same(cluster.roles(), {"m1": "voter", "m2": "learner"})
-    cluster.start("moat init --address 10.7.0.5").logs(MOVED, RUNNING)
-    same(cluster.programs[0].ends(), 0)
-    cluster.sh("moat ctl put a followed")
-    get = "moat ctl get a --consistency s --endpoints https://10.7.0.3:22379"
-    wait_for(lambda: "followed" in cluster.sh(get), WAIT_S, "the standby to follow the only voter")
-    wait_for(lambda: cluster.lab.run("moat ctl member promote m2", "ann")[0] == 0, WAIT_S, "the promotion")
-    has(cluster.fails("moat join --address 10.7.0.4"), "would cost the quorum")
+    has(cluster.fails("moat join --address 10.7.0.4"), "already running", "stop that command first")
     check(standby.alive(), standby.log())
+
+
+@test("a standby follows the only voter to its new address; one of two voters does not move", tier="ci")
+def two_members(scratch):
+    site = Site(scratch, "one", "two")
+    form(site, "one")
+    site.sh("two", "moat join " + tokens_in(site.sh("one", "moat invite --member --standby --no-wait"))[0])
+    site.sh("one", "ip address add 10.0.0.11/24 dev eth && moat init --address 10.0.0.11")
+    site.sh("one", "moat ctl put a followed")
+    get = "moat ctl get a --consistency s --endpoints https://10.0.0.2:2379"
+    wait_for(lambda: "followed" in site.sh("one", get), WAIT_S, "the standby to follow the only voter")
+    wait_for(lambda: site.run("one", "moat ctl member promote two")[0] == 0, WAIT_S, "the promotion")
+    has(site.run("one", "moat init --address 10.0.0.1")[2], "would cost the quorum")
+    site.sh("one", "moat ctl endpoint health --cluster")
+
+
+def move_and_leave(cluster, *hosts):
+    for host in hosts:
+        cluster.stop(cluster.programs[-1])
+        cluster.start(f"moat join --dir m3 --address {host}").logs(MOVED, RUNNING)
+        has(cluster.sh("moat ctl endpoint health --cluster 2>&1"), host)
+    cluster.sh("moat leave --dir m3 --yes")
+    same(sorted(cluster.roles()), ["m1", "m2"])
+
+
+@test("a member moves to an IPv6 address and to a host name, but not to IPv4, and leaves", tier="ci")
+def other_kinds(scratch):
+    site = Site(scratch, "etcd-1", "etcd-2", "etcd-3")
+    for number, name in enumerate(site.names, 1):
+        site.sh(name, f"ip address add fd00::{number}/64 dev eth nodad")
+    form(site, *site.names, options="--address fd00::1")
+    has(site.run("etcd-3", "moat join --address 10.0.0.3")[2], "between IPv4 and IPv6")
+    site.sh("etcd-3", "ip address del fd00::3/64 dev eth && ip address add fd00::13/64 dev eth nodad")
+    site.lab.write("/etc/hosts", "fd00::13 etcd.test\n", mode="a")
+    for host in ("fd00::13", "etcd.test"):
+        has(site.sh("etcd-3", f"moat join --address {host}"), MOVED)
+        has(site.sh("etcd-1", "moat ctl endpoint health --cluster 2>&1"), host)
+    site.sh("etcd-3", "moat leave --yes")
+
+
+@test("members that connect through SSH move and leave", tier="ci")
+def through_ssh(scratch):
+    cluster = Local(scratch, "peer")
+    cluster.lab.authorize("peer", cluster.lab.key("ann", "member"), "restrict,port-forwarding")
+    cluster.lab.write("/etc/ssh/ssh_known_hosts", f"* {cluster.lab.host_key}\n")
+    cluster.lab.sshd()
+    ssh = "--ssh-url peer@%h --ssh-id .ssh/member"
+    move_and_leave(grow(cluster, 3, ssh, ssh), "10.7.0.4")
+
+
+@test("a member moves during a rotation, which then finishes", tier="ci")
+def rotating(scratch):
+    cluster = local(scratch, 3, "--recovery-key key")
+    has(cluster.sh("moat pki rotate-ca --recovery-key key --yes"), "grace period lasts until")
+    cluster.stop(cluster.programs[-1])
+    cluster.start("moat join --dir m3 --address 10.7.0.4").logs(MOVED, RUNNING)
+    cluster.sh("moat pki rotate-ca --grace 0s && moat join --renew && moat ctl endpoint health --cluster")
+    move_and_leave(cluster, "10.7.0.5")
 
 
 @test("the attendant revokes the old issuer of an unfinished move, and another move corrects the address")
 def corrected(scratch):
     cluster = local(scratch, 3)
     old = cluster.sh("openssl x509 -noout -serial -in m3/pki/cert.pem").strip().partition("=")[2]
+    cluster.stop(cluster.programs[-1])
     wrong = cluster.start("moat join --dir m3 --behind-nat --address 10.7.1.1")
     wait_for(lambda: old in cluster.sh(f"openssl crl -noout -text -in {CA}/members-crl.pem"), WAIT_S,
              "the revocation")
@@ -150,7 +206,7 @@ def corrected(scratch):
     same(issuers(cluster.sh("moat pki list --all -w json"), "m3"), 1)
 
 
-@test("members that the previous release has set up can move", tier="soak")
+@test("members that the previous release has set up can move, and return to that release", tier="soak")
 def upgraded(scratch):
     site = Site(scratch, "etcd-1", "etcd-2", "etcd-3", program=require(LATEST))
     form(site, "etcd-1", "etcd-2", "etcd-3")
@@ -161,6 +217,13 @@ def upgraded(scratch):
         has(site.sh(f"etcd-{number}", f"moat {command} --address 10.0.0.1{number}"), MOVED)
         same(issuers(site.sh("etcd-1", "moat pki list --all -w json"), f"etcd-{number}"), 1)
     site.sh("etcd-1", "moat ctl endpoint health --cluster")
+    site.sh("etcd-3", "moat leave --yes")
+    site.on(site.names, "ln -sf /run/lab/installed /run/host/moat")
+    site.on(site.names[:2], "systemctl restart moat")
+    site.sh("etcd-1", "systemctl restart moat-ca && moat ctl put a 2 --command-timeout 30s && moat init")
+    site.sh("etcd-2", "moat join && moat join --renew")
+    site.sh("etcd-3", "moat join " + tokens_in(site.sh("etcd-1", "moat invite --member --no-wait"))[0])
+    same(site.sh("etcd-3", "moat ctl endpoint health --cluster 2>&1").count("is healthy"), 3)
 
 
 def killed_at(call):
@@ -173,7 +236,7 @@ def abandoned(scratch):
     cluster = local(scratch, 1)
     cluster.lab.needs("strace", "faketime")
     token = cluster.invite("--member --standby")
-    cluster.start(f"moat join --dir m2 --name m2 --address 10.7.0.2 {token}").logs(RUNNING)
+    cluster.stop(cluster.start(f"moat join --dir m2 --name m2 --address 10.7.0.2 {token}").logs(RUNNING))
     for host in ("10.7.0.3", "10.7.0.4"):
         same(cluster.start(killed_at(1) + f"moat join --dir m2 --address {host}").ends(), -9)
         same(issuers(cluster.sh("moat pki list --all -w json"), "m2"), 2)

@@ -1,0 +1,18 @@
+/* leftovers - the CA and the recovery key after `moat leave`.
+ *
+ * Both stay in place for a restore, because the CA may have revocations that the backup lacks. The
+ * file `left` allows another cluster to set them aside. */
+#ifndef MOAT_SETUP_NODE_LEFTOVERS_H
+#define MOAT_SETUP_NODE_LEFTOVERS_H
+
+#include "setup/node/node.h"
+
+#define LEFTOVERS_FILE "left" /* beside setup.json, until the directory has a new member */
+
+/* Record that the member leaves. unused_ca is a CA directory that no cluster needs, or NULL. */
+MUST_USE enum rc leftovers_note(struct node *n, const char *unused_ca);
+bool leftovers_exist(struct node *n);
+/* Rename the directory if it is that unused CA. */
+MUST_USE enum rc leftovers_set_ca_aside(struct node *n, const char *dir);
+
+#endif
