@@ -124,7 +124,7 @@ purge()
     says "keeping /etc/moat/restore.key" online a apt-get -qq -y purge moat
     not on a grep moat /etc/passwd /etc/group
     not on a sh -c 'grep -s moat /proc/[0-9]*/comm | grep .'
-    [ "$(on a ls /etc/moat)" = restore.key ]
+    [ "$(on a ls /etc/moat | xargs)" = "recovery.key restore.key" ]
     not on a test -e /var/lib/moat-backup
     not on a test -e /var/lib/moat-backup-drill
     install a /opt/moat.deb

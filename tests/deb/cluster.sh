@@ -28,7 +28,7 @@ job()
     members="a b e"
     check "a member is added" add_member
     check "no sandbox has blocked anything" no_denials
-    check "a purge keeps the CA, and nothing else" purge_cluster
+    check "a purge keeps the CA and its recovery key, and nothing else" purge_cluster
 }
 
 install_all()
@@ -316,6 +316,8 @@ purge_cluster()
         on $machine rm -f /var/backups/moat.db
         online $machine apt-get -qq -y purge moat >"$work/$machine.purge"
     done
+    grep "keeping /etc/moat/recovery.key" "$work/a.purge"
+    on a sh -c "rm /etc/moat/recovery.key && rmdir /etc/moat"
     nothing_left a /var/lib/moat-ca
     nothing_left b
     grep "keeping /var/lib/moat-ca" "$work/a.purge"

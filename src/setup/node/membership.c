@@ -5,16 +5,20 @@
 enum rc membership_connect(struct connection *c, const struct profile *p, struct url_list urls,
                            bool local, struct err *err)
 {
+    const uint64_t timeout_ms = c->calls.timeout_ms ? c->calls.timeout_ms : CALLS_TIMEOUT_MS;
+    /* A machine that is switched off must not use up the whole time of a request. */
     struct connect_settings to = {.endpoints = urls.v,
                                   .endpoints_n = urls.n,
                                   .tls = {.cacert = p->servers, .cert = p->cert, .key = p->key},
                                   .secure = true,
-                                  .timeout_ms = c->calls.timeout_ms};
+                                  .timeout_ms = timeout_ms / urls.n};
     if (*p->settings.ssh_url && !local)
         to.ssh = (struct bastion_options){
             .url = {.url = p->settings.ssh_url, .id = p->settings.ssh_id}, .unattended = true};
     c->calls.retry = CALLS_RETRY_UNAVAILABLE;
-    return connect_open(c, &to, err);
+    enum rc rc = connect_open(c, &to, err);
+    c->calls.timeout_ms = timeout_ms;
+    return rc;
 }
 
 enum rc membership_call(struct node *n, const struct slice *url, struct membership_call call,

@@ -110,10 +110,10 @@ static enum rc find_cluster(struct move *m)
     m->others = (struct url_list){arena_alloc(&m->s->arena, PROFILE_ENDPOINTS_MAX * sizeof(*url))};
     if (m->alone)
         return RC_OK;
-    add_others(m, m->client.settings.endpoints, m->client.settings.endpoints_n);
     for (size_t i = 0; i < m->list.members_n; i++)
         if (!m->list.members[i].is_learner)
             add_others(m, m->list.members[i].client_urls, m->list.members[i].client_urls_n);
+    add_others(m, m->client.settings.endpoints, m->client.settings.endpoints_n);
     enum rc rc = m->others.n > 0 ? connect_to(m, m->others, false) : RC_TIMEOUT;
     if (renew_explain(&m->client, m->c.calls.lost.text, NULL) != RC_OK ||
         (rc == RC_OK && !m->self.id))

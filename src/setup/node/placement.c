@@ -2,6 +2,7 @@
 
 #include "core/text/url_split.h"
 #include "setup/node/host.h"
+#include "setup/node/leftovers.h"
 #include "setup/node/preflight.h"
 #include "setup/node/service.h"
 #include "setup/node/siblings.h"
@@ -276,6 +277,8 @@ static enum rc clear_earlier(struct placing *c, const char **replaced)
     const struct plan *p = &c->earlier;
     const char *home = store_home(n);
     enum rc rc = RC_OK;
+    if (leftovers_set_ca_aside(n, n->places.ca) != RC_OK) /* a mount point, which may stay */
+        setup_forget(c->s);
     if (plan_has_failed(p) && p->member_id) {
         rc = store_delete(n, home);
     } else if (plan_was_configured(p) && store_exists(n)) {

@@ -131,6 +131,10 @@ def recovery_key(scratch):
     has(init.log(), cluster.sh("tail -1 a/recovery.key").strip())
     cluster.sh("cmp safe a/recovery.key.old && moat pki verify --dir a/ca.old")
 
+    cluster.sh("moat leave --dir a --yes --force")
+    cluster.init(2, "--client-port 4379 --peer-port 4380")
+    cluster.start(f"moat join --dir a {cluster.tokens[0]}").logs("a/ca is kept as", RUNNING)
+
 
 @test("leave --force clears the rest of a cluster that has a dead member", tier="ci")
 def dead_member(scratch):

@@ -206,7 +206,7 @@ def corrected(scratch):
     same(issuers(cluster.sh("moat pki list --all -w json"), "m3"), 1)
 
 
-@test("members that the previous release has set up can move, and return to that release", tier="soak")
+@test("members that the previous release has set up can move, and return to that release", tier="ci")
 def upgraded(scratch):
     site = Site(scratch, "etcd-1", "etcd-2", "etcd-3", program=require(LATEST))
     form(site, "etcd-1", "etcd-2", "etcd-3")
