@@ -118,6 +118,8 @@ const char *flag_value_text(const struct flag_value *v, struct arena *arena)
         return (const char *)v->text.p;
     if (v->flag->type == FLAG_INT)
         buf_printf(&text, "%lld", (long long)v->number);
+    if (v->flag->type == FLAG_UINT)
+        buf_printf(&text, "%llu", (unsigned long long)v->unsigned_number);
     if (v->flag->type == FLAG_DURATION)
         buf_printf(&text, "%lldns", (long long)v->number);
     for (size_t i = 0; i < v->list_n; i++) /* without its comma, an empty last item would be lost */

@@ -326,6 +326,10 @@ static enum rc copy_profile(const struct profile *own, const char *to, struct er
 static bool is_replaced(const struct profile *p, const char *member)
 {
     struct slice user = slice_str(p->settings.user);
+    /* The first member's user is root, but an administrator's own key can also belong to root. */
+    if (*member && slice_is(user, "root"))
+        return renew_dir(p->dir, RENEW_TIMEOUT_MS, &(struct renew_result){0}, &(struct err){0}) ==
+               RC_PERMISSION;
     return *member && slice_has_prefix(user, slice_str(member)) &&
            slice_is(slice_skip(user, strlen(member)), "-admin");
 }

@@ -159,7 +159,7 @@ def other_kinds(scratch):
     site = Site(scratch, "etcd-1", "etcd-2", "etcd-3")
     for number, name in enumerate(site.names, 1):
         site.sh(name, f"ip address add fd00::{number}/64 dev eth nodad")
-    form(site, *site.names, options="--address fd00::1")
+    form(site, "etcd-1", "etcd-2", "etcd-3", options="--address fd00::1")
     has(site.run("etcd-3", "moat join --address 10.0.0.3")[2], "between IPv4 and IPv6")
     site.sh("etcd-3", "ip address del fd00::3/64 dev eth && ip address add fd00::13/64 dev eth nodad")
     site.lab.write("/etc/hosts", "fd00::13 etcd.test\n", mode="a")
