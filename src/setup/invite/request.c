@@ -16,9 +16,9 @@
 const char *const request_actions[REQUEST_ACTIONS + 1] = {"list",   "progress", "invite",
                                                           "revoke", "names",    "move"};
 const char *const request_options[REQUEST_OPTIONS] = {
-    "all",    "cancel",  "force", "host",   "list",    "machine",   "may",
-    "member", "no-wait", "read",  "remove", "replace", "root",      "san",
-    "serial", "standby", "user",  "valid",  "write",   "write-out", "yes"};
+    "all",    "cancel",  "force", "host",   "list",    "machine",  "may",
+    "member", "no-wait", "read",  "remove", "replace", "root",     "san",
+    "serial", "standby", "user",  "valid",  "write",   "write-out"};
 
 #define REQUEST(name) offsetof(struct request, name)
 static const struct field request_fields[] = {

@@ -13,7 +13,7 @@
 
 #define REQUEST_LABEL        "moat request 1"
 #define REQUEST_ANSWER_LABEL "moat answer 1"
-#define REQUEST_OPTIONS      21
+#define REQUEST_OPTIONS      20
 
 enum request_action {
     REQUEST_LIST,

@@ -17,7 +17,8 @@
 #include <unistd.h>
 
 #define VALID_S   300 /* the largest difference between a request's time and the clock */
-#define RECEIPT_S 10  /* a client waits this long for the receipt of a token that was used */
+#define POLL_MS   10u
+#define RECEIPT_S 10 /* a client waits this long for the receipt of a token that was used */
 
 static enum rc authorize(struct step *s, const struct ca_dir *ca, const struct request *r,
                          struct slice text, struct machine *out)
@@ -59,8 +60,7 @@ static enum rc authorize(struct step *s, const struct ca_dir *ca, const struct r
                        !root        ? "lacks the role root"
                        : *m->member ? "has a member's certificate, which can only move that member"
                                     : "was not invited here with --root");
-    *out = (struct machine){.member = step_printf(s, "%s", m->member)};
-    memcpy(out->id, m->id, sizeof(out->id));
+    *out = *m;
     return rc;
 }
 
@@ -122,8 +122,12 @@ static enum rc run_command(struct step *s, const char **argv, struct request_ans
     int errnum = output < 0 || errors < 0 || pwrite(input, passphrase, strlen(passphrase), 0) < 0
                      ? errno
                      : process_spawn_self(argv, (int[]){input, output, errors}, &pid);
-    while (errnum == 0 && waitpid(pid, &status, 0) < 0)
-        errnum = errno == EINTR ? 0 : errno;
+    for (pid_t ended = 0; errnum == 0 && ended != pid;) { /* it may wait a minute for a lock */
+        bool attending = heartbeat_send(s) == RC_OK &&
+                         calls_pause(&s->a->loop, blocking_deadline(POLL_MS)) == RC_OK;
+        ended = waitpid(pid, &status, attending ? WNOHANG : 0);
+        errnum = ended < 0 && errno != EINTR ? errno : 0;
+    }
     if (errnum != 0 || !WIFEXITED(status))
         return err_set(s->err, RC_IO, "the command failed on the CA's machine (%s): run it there",
                        errnum ? rc_text(rc_of_errno(errnum)) : "it was killed");
@@ -158,13 +162,12 @@ static bool describe_progress(struct step *s, const struct request *r, struct re
 static enum rc execute(struct step *s, const struct request *r, struct slice text,
                        struct request_answer *out)
 {
-    struct ca_dir ca;
+    AUTO(ca_close) struct ca_dir ca;
     struct machine m = {0};
     char *nonce = find_nonce(s->a, r->nonce);
     enum rc rc = step_read_ca(s, &ca);
     if (rc == RC_OK)
         rc = authorize(s, &ca, r, text, &m);
-    ca_close(&ca);
     if (nonce)
         *nonce = '\0';
     if (rc != RC_OK || r->action == REQUEST_PROGRESS)
@@ -185,7 +188,7 @@ static enum rc execute(struct step *s, const struct request *r, struct slice tex
 static enum rc sign_answer(struct step *s, const struct request_answer *answer, struct buf *out)
 {
     AUTO(secret_buf_fini) struct buf json = {0};
-    struct ca_dir ca;
+    AUTO(ca_close) struct ca_dir ca;
     fields_write(request_answer_fields, answer, &json);
     enum rc rc = step_read_ca(s, &ca);
     if (rc == RC_OK)
@@ -193,7 +196,6 @@ static enum rc sign_answer(struct step *s, const struct request_answer *answer, 
     for (size_t i = 0; rc == RC_OK && i < ca.cas_n && out->n == 0; i++)
         if (ca.cas[i].role == CA_ROLE_TLS && !ca.cas[i].retired && ca.cas[i].key)
             signed_text_write(REQUEST_ANSWER_LABEL, ca.cas[i].key, buf_slice(&json), out);
-    ca_close(&ca);
     return rc;
 }
 

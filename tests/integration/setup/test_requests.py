@@ -1,6 +1,7 @@
 """A client that was invited with --root runs the CA's commands through the attendant."""
 
 import base64
+import fcntl
 import json
 import re
 import signal
@@ -80,11 +81,23 @@ def commands(scratch):
     has(cluster.sh("moat pki revoke admin 2>&1"), "invited", "web")
 
 
-@test("an administrator that revokes its own machine is told so", tier="soak")
+@test("an administrator that revokes its own machine is told so", tier="ci")
 def own_machine(scratch):
     _, lab = with_admin(scratch)
     has("".join(lab.run("moat pki revoke admin", "bob")[1:]), "revoked")
     has(refused(lab, "moat pki list"), "has been revoked")
+
+
+@test("the heartbeat continues while a requested command waits", tier="ci")
+def slow_command(scratch):
+    cluster, lab = with_admin(scratch)
+    with open(f"{CA}/invitations/lock", "rb") as lock:
+        fcntl.flock(lock, fcntl.LOCK_EX)
+        invite = lab.start("moat invite --no-wait --user app", "bob")
+        wait_for(lambda: any(b'"nonce"' in v for v in values(cluster).values()), WAIT_S, "the request")
+        cluster.sh("moat ctl del /_moat/authority/alive")
+        wait_for(lambda: cluster.sh("moat ctl get /_moat/authority/alive"), WAIT_S, "the heartbeat")
+    same(invite.ends(), 0, invite.log())
 
 
 @test("a member's certificate, a role that the CA did not grant, a wrong clock and the policy are refused")
@@ -160,7 +173,7 @@ def unanswered(scratch):
     wait_for(lambda: not values(cluster), WAIT_S, "the keys to be deleted")
 
 
-@test("a request goes through SSH to a CA with a passphrase, and its wait outlasts a restart", tier="soak")
+@test("a request goes through SSH to a CA with a passphrase, and its wait outlasts a restart", tier="ci")
 def through_ssh(scratch):
     option = "--passphrase-file passphrase"
     cluster, lab = with_admin(scratch, option)
