@@ -4,12 +4,13 @@
 #include "core/base/text.h"
 #include "core/cli/table.h"
 #include "core/text/json_write.h"
+#include "pki/ca/issue.h"
 
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
 
-#define SOON_DAYS           30 /* how long before its end a certificate is called to mind */
+#define SOON_DAYS           30 /* the list counts the last days before a certificate expires */
 #define CERTIFICATE_COLUMNS 4
 #define DAY_S               86400
 
@@ -18,24 +19,12 @@
 const char *pki_state(const struct pki *p, const struct issued *i)
 {
     /* Each of a user's machines has its own current certificate. */
-    bool replaced = i->replaced && !(i->key && i->key->newest == i->order &&
-                                     strcmp(i->profile, RULES_ENROLLED) == 0 &&
+    bool replaced = i->replaced && !(i->key && i->key->newest == i->order && !i->key->is_issuer &&
                                      strcmp(i->name, MACHINE_ATTENDANT) != 0);
     return i->revoked_s             ? "revoked"
            : i->until_s <= p->now_s ? "expired"
            : replaced               ? "replaced"
                                     : "good";
-}
-
-/* What it says; nothing where it was issued elsewhere. To be freed. */
-static struct pki_template read_template(const char *pem)
-{
-    struct pki_template t = {0};
-    struct pki_cert *cert = NULL;
-    if (pem && pki_cert_read(slice_str(pem), &cert, NULL) == RC_OK)
-        (void)!pki_cert_template(cert, &t, NULL);
-    pki_cert_free(cert);
-    return t;
 }
 
 static void put_path(const struct pki *p, const struct issued *i, const char *name,
@@ -47,7 +36,8 @@ static void put_path(const struct pki *p, const struct issued *i, const char *na
 
 void pki_issued_json(const struct pki *p, const struct issued *i, struct buf *out)
 {
-    struct pki_template t = read_template(i->cert);
+    AUTO(pki_template_fini) struct pki_template t = {0};
+    (void)issue_read_template(i, &t);
     struct json_writer w = json_begin(out, JSON_PROTO);
     if (i->name)
         JSON_PUT(&w, "name", STR(i->name), "profile", STR(i->profile));
@@ -67,7 +57,6 @@ void pki_issued_json(const struct pki *p, const struct issued *i, struct buf *ou
     for (size_t k = 0; k < t.names.n; k++)
         json_put_value(&w, NULL, STR(t.names.v[k].text));
     json_finish(&w);
-    pki_template_fini(&t);
 }
 
 /* ---- list ---- */
@@ -134,7 +123,7 @@ static void add_row(struct text_table *b, int64_t until_s, const char *state, co
         return;
     buf_append_str(table_cell(b), m ? m->id : "-");
     struct buf *from = table_cell(b);
-    text_append_shown(slice_str(m && *m->from ? m->from : "-"), from);
+    text_append_shown(slice_str(!m ? "-" : *m->from ? m->from : "unknown"), from);
     if (m && *m->member && *m->user)
         buf_printf(from, ", user %s%s", m->user,
                    m->client->revoked_s && !m->revoked ? " (revoked)" : "");
@@ -150,11 +139,6 @@ static bool is_listed(const struct issued *i)
     return i->name && !i->replaced && strcmp(i->profile, RULES_INVITATION) != 0;
 }
 
-static bool is_revoked_key(const struct issued *i)
-{
-    return !i->name && slice_has_prefix(slice_str(i->serial), SLICE_LIT(KEY_SERIAL_PREFIX_HEX));
-}
-
 /* A certificate that lives for a day is renewed daily, so its days are not counted. */
 static void add_rows(const struct pki *p, const struct issued_list *list, struct machines machines,
                      bool all, struct text_table *box, struct buf *warnings)
@@ -166,7 +150,7 @@ static void add_rows(const struct pki *p, const struct issued_list *list, struct
         bool current = m ? is == machine_certificate(m) : is_listed(is);
         int64_t days = (is->until_s - p->now_s) / DAY_S;
         char left[32];
-        if (all ? is_revoked_key(is) : !current)
+        if (all ? ca_key_is_entry(is) : !current)
             continue;
         const char *state = m && current ? machine_state(p, m) : pki_state(p, is);
         const struct issued *named = m && m->issuer && !all ? m->issuer : is;
@@ -177,8 +161,9 @@ static void add_rows(const struct pki *p, const struct issued_list *list, struct
         if (current && list == &p->a.issued && strcmp(state, "expired") == 0)
             buf_printf(warnings,
                        "moat: warning: the certificate of %s has expired. If it is still needed, "
-                       "run: moat %s %s\n",
-                       is->name, m && is == m->client ? "invite --user" : "pki renew", is->name);
+                       "run: moat %s %s%s\n",
+                       is->name, m && is == m->client ? "invite --user" : "pki renew", is->name,
+                       m && m->root ? " --root" : "");
     }
 }
 
@@ -221,7 +206,7 @@ static void list_for_scripts(const struct pki *p, bool all)
     pki_machines_json(p, list_machines(p, &arena), "machines", &w);
     json_begin_array(&w, "issued");
     for (size_t i = 0; i < p->a.issued.n; i++)
-        if (all ? !is_revoked_key(&p->a.issued.v[i]) : is_listed(&p->a.issued.v[i]))
+        if (all ? !ca_key_is_entry(&p->a.issued.v[i]) : is_listed(&p->a.issued.v[i]))
             pki_issued_json(p, &p->a.issued.v[i], json_next(&w, NULL));
     json_end(&w);
     json_begin_array(&w, "ssh");
@@ -259,7 +244,8 @@ static void append_list(const char *title, const struct pki_list *list, struct b
 
 static void print_all_of(const struct pki *p, const struct issued *i)
 {
-    struct pki_template t = read_template(i->cert);
+    AUTO(pki_template_fini) struct pki_template t = {0};
+    (void)issue_read_template(i, &t);
     struct buf out = {0};
     char from[EVENT_TIME_LEN + 1];
     char until[EVENT_TIME_LEN + 1];
@@ -274,12 +260,12 @@ static void print_all_of(const struct pki *p, const struct issued *i)
     buf_printf(&out, "from     %s\nuntil    %s\nserial   %s\nca       %s\nfiles    %s/issued/%s\n",
                from, until, i->serial, i->ca, p->dir, i->name);
     cli_print(&out, stdout);
-    pki_template_fini(&t);
 }
 
 static void print_ca(const struct pki *p, const struct ca *ca)
 {
-    struct pki_template t = read_template(ca->pem);
+    AUTO(pki_template_fini) struct pki_template t = {0};
+    (void)!pki_cert_template(ca->chain.v[0], &t, NULL);
     const char *name = pki_list_find(&t.subject, PKI_COMMON_NAME);
     struct buf out = {0};
     if (p->json) {
@@ -300,7 +286,6 @@ static void print_ca(const struct pki *p, const struct ca *ca)
                    ca->crl_number, until, p->dir, ca->id);
     }
     cli_print(&out, stdout);
-    pki_template_fini(&t);
 }
 
 static void print_issued(const struct pki *p, const struct issued *i)

@@ -172,7 +172,7 @@ static enum rc check_key(const struct ca_dir *a, const struct ca_key *k, struct 
         return err_set(err, RC_INVALID,
                        "the key %.8s was revoked: enrol the machine again with `moat invite`",
                        k->hash);
-    if (ca_key_is_unconfirmed(a, k))
+    if (k && ca_key_is_unconfirmed(a, k))
         return err_set(
             err, RC_INVALID,
             "another copy of the old CA has enrolled this key of %s. If you know the machine, find "

@@ -49,6 +49,11 @@ bool ca_key_is_unconfirmed(const struct ca_dir *a, const struct ca_key *k)
     return by != ca_signer(a, by->role);
 }
 
+bool ca_key_is_entry(const struct issued *i)
+{
+    return !i->name && slice_has_prefix(slice_str(i->serial), SLICE_LIT(KEY_SERIAL_PREFIX_HEX));
+}
+
 /* Earlier releases reject a new kind of line, so a note repeats which CA signs. */
 enum rc ca_key_note(struct ca_dir *a, struct event note, struct err *err)
 {
@@ -87,21 +92,21 @@ static void apply_issue(struct ca_dir *a, struct issued *i)
     k->end = SIZE_MAX;
     k->name = i->name;
     k->ca = i->ca;
+    k->is_issuer = ca_issuer_of(a, i)->role == CA_ROLE_MEMBERS;
 }
 
 static void apply_revoke(struct ca_dir *a, struct issued *i)
 {
-    const struct slice prefix = SLICE_LIT(KEY_SERIAL_PREFIX_HEX);
     uint8_t bytes[KEY_SERIAL_HASH_BYTES];
     char hash[CA_KEY_HASH_LEN + 1];
     if (i->key && i->key->newest == i->order) {
         i->key->end = a->issued.n;
-        /* Earlier releases revoked only certificates. */
-        i->key->revoked |= strcmp(i->profile, RULES_ENROLLED) == 0 &&
+        /* Earlier releases did not list a client's key. A member may retry a join with its keys. */
+        i->key->revoked |= !i->key->is_issuer &&
                            !slice_has_suffix(slice_str(i->name), SLICE_LIT(MACHINE_ADMIN_SUFFIX));
     }
-    if (!slice_has_prefix(slice_str(i->serial), prefix) ||
-        !value_hex_read(slice_str(i->serial + prefix.n), sizeof(bytes), bytes))
+    if (!ca_key_is_entry(i) ||
+        !value_hex_read(slice_str(i->serial + strlen(KEY_SERIAL_PREFIX_HEX)), sizeof(bytes), bytes))
         return;
     value_hex_write(slice_of(bytes, sizeof(bytes)), hash);
     struct ca_key *k = find_or_add(a, hash);

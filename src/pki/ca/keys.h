@@ -20,13 +20,12 @@ struct ca_key { /* valid until ca_close */
     struct event note;              /* the newest line about its machine, or {0} */
     const char *name;               /* of its newest certificate; NULL if it has none */
     const char *ca;
-    /* Positions, as in issued.order: its first and its newest certificate, and the next certificate
-     * of any key after that one was revoked (SIZE_MAX if it was not). */
-    size_t first;
-    size_t newest;
-    size_t end;
-    bool revoked; /* permanently; a member's join that is undone revokes only certificates */
-    bool listed;  /* the revocation lists have the key itself */
+    bool is_issuer;
+    size_t first;  /* the issued.order of its first certificate */
+    size_t newest; /* the issued.order of its newest certificate */
+    size_t end;    /* the next issued.order when the newest was revoked, or else SIZE_MAX */
+    bool revoked;  /* permanently; a member's join that is undone revokes only certificates */
+    bool listed;   /* the revocation lists have the key itself */
 };
 
 void ca_key_hash(const struct pki_key *key, char out[CA_KEY_HASH_LEN + 1]);
@@ -39,6 +38,9 @@ bool ca_key_is_in_use(const struct ca_key *k);
 /* Return whether the key, which may be NULL, was adopted under a CA that no longer signs. A thief
  * of that CA may have enrolled it, so it is renewed only after an operator has confirmed it. */
 bool ca_key_is_unconfirmed(const struct ca_dir *a, const struct ca_key *k);
+
+/* Return whether the entry stands for a revoked key, not for a certificate. */
+bool ca_key_is_entry(const struct issued *i);
 
 /* Record the fields of `note` from `key` on. */
 MUST_USE enum rc ca_key_note(struct ca_dir *a, struct event note, struct err *err);

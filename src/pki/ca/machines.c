@@ -15,11 +15,6 @@ struct part { /* one key of a machine */
     const struct issued *newest;
 };
 
-static bool is_issuer(const struct ca_dir *a, const struct issued *i)
-{
-    return ca_issuer_of(a, i)->role == CA_ROLE_MEMBERS;
-}
-
 /* Return the oldest key of a user that was in use at the same time as the issuer. */
 static const struct ca_key *find_partner(const struct ca_dir *a, const struct ca_key *issuer,
                                          const char *user)
@@ -27,7 +22,7 @@ static const struct ca_key *find_partner(const struct ca_dir *a, const struct ca
     for (size_t i = 0; i < a->issued.n; i++) {
         const struct ca_key *k = a->issued.v[i].key;
         if (k && k->first < issuer->end && issuer->first < k->end && strcmp(k->name, user) == 0 &&
-            k->note.adopted == issuer->note.adopted && !is_issuer(a, &a->issued.v[i]))
+            k->note.adopted == issuer->note.adopted && !k->is_issuer)
             return k;
     }
     return NULL;
@@ -90,18 +85,18 @@ static struct machine begin_machine(const struct ca_dir *a, const struct part *p
                             .revoked = true};
 }
 
-static void add_key(const struct ca_dir *a, struct machine *m, const struct issued *i,
-                    struct arena *arena)
+static void add_key(struct machine *m, const struct issued *i, struct arena *arena)
 {
     texts_add(&m->keys, arena, i->key->hash);
     m->revoked = m->revoked && !ca_key_is_in_use(i->key);
     m->adopted = m->adopted || i->key->note.adopted;
-    if (!is_issuer(a, i)) {
+    if (!i->key->is_issuer) {
         m->client = i;
         m->user = keep(arena, i->name);
     } else if (!m->issuer || m->issuer->revoked_s || !i->revoked_s) {
         m->issuer = i;
         m->member = keep(arena, i->name);
+        m->has_issuer = ca_key_is_in_use(i->key);
         m->root = false;
     }
 }
@@ -114,13 +109,13 @@ struct machines machines_list(const struct ca_dir *a, struct arena *arena)
     for (size_t k = 0; k < a->issued.n; k++) {
         const struct issued *i = &a->issued.v[k];
         if (i->key && i->key->newest == i->order && strcmp(i->name, MACHINE_ATTENDANT) != 0)
-            parts[n++] = (struct part){is_issuer(a, i) ? find_owner(a, i->key) : i->key->hash, i};
+            parts[n++] = (struct part){i->key->is_issuer ? find_owner(a, i->key) : i->key->hash, i};
     }
     qsort(parts, n, sizeof(*parts), by_owner);
     for (size_t k = 0; k < n; k++) {
         if (k == 0 || strcmp(parts[k].owner, parts[k - 1].owner) != 0)
             list.v[list.n++] = begin_machine(a, &parts[k], arena);
-        add_key(a, &list.v[list.n - 1], parts[k].newest, arena);
+        add_key(&list.v[list.n - 1], parts[k].newest, arena);
     }
     for (size_t k = 0; k < list.n; k++) {
         struct machine *m = &list.v[k];

@@ -9,8 +9,7 @@
 #define MACHINE_ID_LEN 8 /* hexadecimal digits of the SHA-256 of the SubjectPublicKeyInfo */
 
 struct machine { /* no string is NULL; what the record does not say is "", 0 or false */
-    char
-        id[CA_KEY_HASH_LEN + 1]; /* MACHINE_ID_LEN digits of `key`, or all if those are ambiguous */
+    char id[CA_KEY_HASH_LEN + 1]; /* MACHINE_ID_LEN digits of `key`, or all if ambiguous */
     const char *key;   /* the hash of its client key, or else of its issuer's (pki/ca/keys.h) */
     struct texts keys; /* the hashes of all its keys */
     const char *user;
@@ -21,7 +20,8 @@ struct machine { /* no string is NULL; what the record does not say is "", 0 or 
     const char *inviter; /* a machine's ID; "" for a command on the CA's machine */
     bool root;           /* a client that was invited with --root; never a member */
     bool adopted;        /* found in the cluster, and not confirmed by an operator */
-    bool revoked;
+    bool revoked;        /* all its keys are */
+    bool has_issuer;     /* that is not revoked, so the machine can act as the member */
     /* The newest certificates, or NULL. ca_log_event invalidates only these two pointers. */
     const struct issued *client;
     const struct issued *issuer;
@@ -44,8 +44,7 @@ const struct machine *machines_with_key(struct machines list, const struct ca_ke
 /* For the following functions, the directory must be open for writing and unlocked. Call ca_finish
  * afterwards. */
 
-/* Record the fields of m from `member_id` to `adopted`. Later certificates for its keys keep them.
- */
+/* Record the fields of m from `member_id` to `adopted`. Renewals keep them. */
 MUST_USE enum rc machine_update(struct ca_dir *a, const struct machine *m, struct err *err);
 /* Confirm the adopted machines with these IDs, so that a new CA renews them. */
 MUST_USE enum rc machines_keep(struct ca_dir *a, struct texts ids, struct err *err);

@@ -39,10 +39,10 @@ static bool is_published_kind(const struct pki_template *t, struct slice name)
            (t->ca ? t->permitted.n > 0 && t->path_len == 0 : t->names.n == 0);
 }
 
-/* Mark a key as adopted, unless the certificate only renews a client. An issuer may have other
- * hosts. Returns false if the certificate would give another name or role to a machine. */
+/* Mark the key as adopted if it is new, or is an issuer's, whose new certificate may cover other
+ * hosts. Returns false if the certificate would change a machine's name or role. */
 static bool adopt_key(struct merge *m, struct slice name, const struct pki_cert *cert,
-                      const struct ca *by)
+                      bool is_issuer)
 {
     char hash[CA_KEY_HASH_LEN + 1];
     struct pki_key *key = pki_cert_key(cert);
@@ -52,15 +52,14 @@ static bool adopt_key(struct merge *m, struct slice name, const struct pki_cert 
     pki_key_free(key);
     const struct ca_key *known = ca_key_find(m->ca, hash);
     bool used = ca_key_is_in_use(known);
-    if (used && (!slice_is(name, known->name) ||
-                 ca_issuer_of(m->ca, &(struct issued){.ca = known->ca})->role != by->role))
+    if (used && (!slice_is(name, known->name) || known->is_issuer != is_issuer))
         return false;
     if (used && pki_cert_not_after_s(cert) <= m->ca->now_s) /* it would end the renewals */
         return false;
     struct event note = known ? known->note : (struct event){0};
     note.key = hash;
     note.adopted = true;
-    if (m->write && m->rc == RC_OK && (!used || by->role == CA_ROLE_MEMBERS))
+    if (m->write && m->rc == RC_OK && (!used || is_issuer))
         m->rc = ca_key_note(m->ca, note, m->err);
     return true;
 }
@@ -76,7 +75,7 @@ static void merge_certificate(struct merge *m, struct slice name, const struct p
     const struct ca *by = is_published_kind(&t, name) && !server_certs_find_owner(m->ca, serial)
                               ? find_issuer(m->ca, cert, &t)
                               : NULL;
-    if (by && adopt_key(m, name, cert, by)) {
+    if (by && adopt_key(m, name, cert, t.ca)) {
         pki_cert_write(cert, &pem);
         buf_append_u8(&pem, '\0');
         record(m, &(struct event){.kind = EVENT_ISSUE,

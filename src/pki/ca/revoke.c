@@ -50,7 +50,7 @@ enum rc ca_revoke_forever(struct ca_dir *a, const struct ca_key *key, size_t *co
     AUTO(mem_free_at) char *hex = mem_printf(KEY_SERIAL_PREFIX_HEX "%s", key->hash);
     char serial[EVENT_SERIAL_LEN + 1];
     enum rc rc = RC_OK;
-    const struct ca *by = ca_signer(a, ca_issuer_of(a, &(struct issued){.ca = key->ca})->role);
+    const struct ca *by = ca_signer(a, key->is_issuer ? CA_ROLE_MEMBERS : CA_ROLE_TLS);
     if (!key->listed && read_serial(hex, false, serial))
         rc = revoke_one(a, &(struct issued){.ca = by->id, .serial = serial}, err);
     for (size_t i = 0; i < a->issued.n && rc == RC_OK; i++) {
@@ -206,9 +206,8 @@ static void collect(const struct ca_dir *a, const struct ca *ca, struct buf *out
     for (size_t i = 0; i < a->issued.n; i++) {
         const struct issued *is = &a->issued.v[i];
         const struct ca *by = ca_issuer_of(a, is);
-        bool is_key = slice_has_prefix(slice_str(is->serial), SLICE_LIT(KEY_SERIAL_PREFIX_HEX));
         bool listed = by == ca || (ca == ca_signer(a, ca->role) && by->role == ca->role &&
-                                   (is_key || !by->retired));
+                                   (ca_key_is_entry(is) || !by->retired));
         AUTO(mem_free_at) char *hex = mem_printf("0x%s", is->serial);
         struct pki_revoked entry = {.when_s = is->revoked_s};
         if (listed && ca_must_list(a, is) &&
@@ -285,7 +284,7 @@ static const struct ca_key *find_partly_revoked(const struct ca_dir *a)
     for (size_t k = 0; k < a->issued.n; k++) {
         const struct issued *i = &a->issued.v[k];
         if (i->key && ca_is_valid(a, i) && !ca_key_is_in_use(i->key) &&
-            (i->key->revoked || strcmp(i->profile, RULES_ENROLLED) == 0))
+            (i->key->revoked || !i->key->is_issuer))
             return i->key;
     }
     return NULL;

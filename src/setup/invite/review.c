@@ -20,52 +20,34 @@ static bool is_in_progress(const struct invitation *i)
 /* ---- Requests ---- */
 
 /* A key belongs to one machine, and anybody who can read a mailbox can copy a request from it. */
-static enum rc check_record(struct step *s, const struct invitation *i, const struct pki_key *key,
-                            struct err *refusal)
-{
-    AUTO(ca_close) struct ca_dir ca;
-    const struct machine *inviter = NULL;
-    enum rc rc = step_read_ca(s, &ca);
-    const struct ca_key *known = ca_key_of(&ca, key);
-    if (known && (known->revoked || ca_key_is_in_use(known)))
-        return err_set(
-            refusal, RC_INVALID,
-            "the request has a key that %s: run `moat leave`, or use a new --dir, and join again",
-            known->revoked ? "was revoked" : "is already enrolled");
-    if (*i->terms.inviter &&
-        machines_find(machines_list(&ca, &s->calls.arena), i->terms.inviter, &inviter, NULL) ==
-            RC_OK &&
-        inviter->revoked)
-        return err_set(refusal, RC_INVALID,
-                       "the machine that created the token was revoked: ask for a new token");
-    return rc;
-}
-
-static enum rc check_key(struct step *s, const struct invitation *i, const char *csr,
-                         struct err *refusal)
+static enum rc check_key(const struct ca_dir *ca, const char *csr, struct err *refusal)
 {
     struct pki_key *key = message_csr_key(csr);
     bool proven = key;
     bool strong = key && pki_key_type(key) != PKI_OTHER_KEY &&
                   (pki_key_type(key) == PKI_ED25519 ||
                    pki_key_bits(key) >= (pki_key_type(key) == PKI_RSA ? PKI_RSA_BITS_MIN : 256));
-    enum rc rc = strong ? check_record(s, i, key, refusal) : RC_OK;
+    const struct ca_key *known = strong ? ca_key_of(ca, key) : NULL;
     pki_key_free(key);
+    if (known && (known->revoked || ca_key_is_in_use(known)))
+        return err_set(
+            refusal, RC_INVALID,
+            "the request has a key that %s: run `moat leave`, or use a new --dir, and join again",
+            known->revoked ? "was revoked" : "is already enrolled");
     if (strong)
-        return rc;
+        return RC_OK;
     return err_set(refusal, RC_INVALID, "the request %s: run `moat join` again with a new --dir",
                    proven ? "has a key that is too weak"
                           : "is not signed with the key that it wants a certificate for");
 }
 
-static enum rc has_certificate(struct step *s, const char *name, const char *admin, bool *out)
+static enum rc check_inviter(struct ca_dir *ca, const char *id, struct err *refusal)
 {
-    struct ca_dir ca;
-    enum rc rc = step_read_ca(s, &ca);
-    *out = rc == RC_OK &&
-           (ca_find_valid(&ca, &ca.issued, name) || ca_find_valid(&ca, &ca.issued, admin));
-    ca_close(&ca);
-    return rc;
+    const struct machine *m = NULL;
+    if (*id && machines_find(machines_list(ca, &ca->arena), id, &m, NULL) == RC_OK && m->revoked)
+        return err_set(refusal, RC_INVALID,
+                       "the machine that created the token was revoked: ask for a new token");
+    return RC_OK;
 }
 
 static bool is_promised(const struct step *s, const struct invitation *own, const char *name,
@@ -83,11 +65,11 @@ static bool is_promised(const struct step *s, const struct invitation *own, cons
 }
 
 /* A member's name is also the name of its certificates, and part of its user's name. */
-static enum rc check_name_is_free(struct step *s, const struct invitation *i, const char *name,
-                                  struct err *refusal)
+static enum rc check_name_is_free(struct step *s, const struct ca_dir *ca,
+                                  const struct invitation *i, const char *name, struct err *refusal)
 {
     const char *admin = step_printf(s, "%s" AUTHORITY_ADMIN_SUFFIX, name);
-    bool certified = false;
+    bool certified = ca_find_valid(ca, &ca->issued, name) || ca_find_valid(ca, &ca->issued, admin);
     bool is_user = false;
     if (members_with_name(s, name) || is_promised(s, i, name, admin))
         return err_set(refusal, RC_EXISTS,
@@ -98,8 +80,6 @@ static enum rc check_name_is_free(struct step *s, const struct invitation *i, co
     enum rc rc = accounts_find(s->calls.client, name, &is_user, s->err);
     if (rc == RC_OK && !is_user)
         rc = accounts_find(s->calls.client, admin, &is_user, s->err);
-    if (rc == RC_OK)
-        rc = has_certificate(s, name, admin, &certified);
     if (rc != RC_OK || (!is_user && !certified))
         return rc;
     return err_set(
@@ -132,16 +112,6 @@ static enum rc check_url_is_free(struct step *s, const struct invitation *own, c
         holder, url, holder);
 }
 
-static enum rc check_not_shared(struct step *s, const char *url, struct err *refusal)
-{
-    struct ca_dir ca;
-    enum rc rc = step_read_ca(s, &ca);
-    if (rc == RC_OK)
-        rc = issuers_check_peer_url(&ca, url, refusal);
-    ca_close(&ca);
-    return rc;
-}
-
 enum rc review_request(struct step *s, const struct invitation *i, const struct message_request *r,
                        struct err *refusal)
 {
@@ -149,19 +119,24 @@ enum rc review_request(struct step *s, const struct invitation *i, const struct 
         return err_set(refusal, RC_INVALID,
                        "the request does not fit the invitation: use the same release of moat on "
                        "both machines");
-    enum rc rc = check_key(s, i, r->client_csr, refusal);
+    AUTO(ca_close) struct ca_dir ca;
+    enum rc rc = step_read_ca(s, &ca);
+    if (rc == RC_OK)
+        rc = check_inviter(&ca, i->terms.inviter, refusal);
+    if (rc == RC_OK)
+        rc = check_key(&ca, r->client_csr, refusal);
     if (rc != RC_OK || i->terms.kind == TOKEN_USER)
         return rc;
-    rc = check_key(s, i, r->issuer_csr, refusal);
+    rc = check_key(&ca, r->issuer_csr, refusal);
     if (rc == RC_OK)
         rc = authority_check_name(TOKEN_MEMBER, r->name, refusal);
     if (rc == RC_OK)
         rc = grant_check_urls(r->peer_url, r->client_url, i->terms.host, refusal);
     if (rc == RC_OK)
-        rc = check_not_shared(s, r->peer_url, refusal);
+        rc = issuers_check_peer_url(&ca, r->peer_url, refusal);
     if (rc == RC_OK)
         rc = check_url_is_free(s, i, r->peer_url, refusal);
-    return rc == RC_OK ? check_name_is_free(s, i, r->name, refusal) : rc;
+    return rc == RC_OK ? check_name_is_free(s, &ca, i, r->name, refusal) : rc;
 }
 
 /* ---- New invitations ---- */
