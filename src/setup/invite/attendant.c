@@ -97,6 +97,8 @@ enum rc attendant_publish(struct attendant *a, struct err *err)
         rc = step_connect(&s);
     if (rc == RC_OK)
         rc = publish_all(&s);
+    if (rc == RC_OK)
+        rc = crl_numbers_await(&s);
     if (rc == RC_OK && a->unsealed)
         rc = err_set(err, RC_NOT_FOUND,
                      "cannot update the sealed copy, because the key of its CA is gone. Run: moat "

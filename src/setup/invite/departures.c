@@ -11,7 +11,11 @@
 #define ASK_MS   1000u
 #define RETRY_MS 3000u /* after a removal that too few members have confirmed */
 
-enum testimony { NOT_CONFIRMED, CONFIRMED, IS_LEARNER };
+/* What a recorded member answers. A learner serves no member list, and so has no vote. */
+struct reply {
+    bool has_vote;
+    struct pb_member_list_response list; /* no header unless it is from this cluster */
+};
 
 /* The name counts too, because the recorded ID came from a single member. */
 const struct pb_member *departures_find(const struct pb_member_list_response *list,
@@ -23,52 +27,56 @@ const struct pb_member *departures_find(const struct pb_member_list_response *li
     return NULL;
 }
 
-static bool is_missing(const struct pb_member_list_response *list, const struct machine *m)
+static struct reply ask(struct step *s, const struct machine *m)
 {
-    return m->member_id && list->header && list->header->cluster_id == m->cluster_id &&
-           !departures_find(list, m);
-}
-
-static bool is_recorded_member(const struct machine *m)
-{
-    return m->issuer && ca_key_is_in_use(m->issuer->key);
-}
-
-static enum testimony ask(struct step *s, const struct machine *witness, const struct machine *gone)
-{
-    const struct pb_member *at = departures_find(&s->members, witness);
+    const struct pb_member *at = departures_find(&s->members, m);
     struct tls_options files = identity_options(&s->a->identity);
-    struct pb_member_list_response list = {0};
+    struct reply r = {.has_vote = true};
     struct address address;
     if (!at || at->client_urls_n == 0 ||
         grant_parse_url(arena_string(&s->calls.arena, at->client_urls[0]), &address, NULL) != RC_OK)
-        return NOT_CONFIRMED;
-    files.clients.keys = witness->keys.v;
-    files.clients.key_count = witness->keys.n;
+        return r;
+    files.clients.keys = m->keys.v;
+    files.clients.key_count = m->keys.n;
     const struct client_options opt = {.endpoints = at->client_urls,
                                        .endpoints_n = 1,
                                        .tls = client_tls_new(&files, &(struct err){0})};
     if (!opt.tls)
-        return NOT_CONFIRMED;
+        return r;
     AUTO(calls_fini) struct calls c = {client_new(&s->a->loop, &opt), .timeout_ms = ASK_MS};
-    enum rc rc = calls_run(&c, METHOD_MEMBER_LIST, &(struct pb_member_list_request){true}, &list);
+    if (calls_run_in(&c, METHOD_MEMBER_LIST, &(struct pb_member_list_request){true},
+                     &s->calls.arena, &r.list) != RC_OK)
+        r = (struct reply){.has_vote = !calls_failed_with(&c, ETCD_NOT_SUPPORTED_FOR_LEARNER)};
+    if (r.list.header && r.list.header->cluster_id != s->members.header->cluster_id)
+        r.list.header = NULL;
     client_free(c.client);
-    if (rc == RC_OK)
-        return is_missing(&list, gone) ? CONFIRMED : NOT_CONFIRMED;
-    return calls_failed_with(&c, ETCD_NOT_SUPPORTED_FOR_LEARNER) ? IS_LEARNER : NOT_CONFIRMED;
+    return r;
 }
 
-/* A learner serves no member list, so it does not count, provided that it says so itself. */
+/* Count the member lists that lack the machine. */
+static size_t count_confirmations(const struct reply *replies, size_t n, const struct machine *m)
+{
+    size_t count = 0;
+    for (size_t k = 0; k < n; k++)
+        count += replies[k].list.header && !departures_find(&replies[k].list, m);
+    return count;
+}
+
+/* A majority of the remaining members must confirm the removal. Another member counts as remaining
+ * until two members report its removal, because one liar could otherwise be its own majority. */
 static bool is_confirmed(struct step *s, struct machines all, const struct machine *gone)
 {
-    size_t count[IS_LEARNER + 1] = {0};
+    struct reply *replies = arena_zalloc(&s->calls.arena, all.n * sizeof(*replies));
+    size_t remaining = 0;
     for (size_t k = 0; k < all.n; k++)
-        if (&all.v[k] != gone && is_recorded_member(&all.v[k]))
-            count[ask(s, &all.v[k], gone)]++;
-    return count[CONFIRMED] > count[NOT_CONFIRMED];
+        if (&all.v[k] != gone && all.v[k].has_issuer)
+            replies[k] = ask(s, &all.v[k]);
+    for (size_t k = 0; k < all.n; k++)
+        remaining += replies[k].has_vote && count_confirmations(replies, all.n, &all.v[k]) < 2;
+    return count_confirmations(replies, all.n, gone) > remaining / 2;
 }
 
-/* admit.c takes a newcomer back in a way that lets it try again with the same keys. */
+/* admit.c undoes a failed join itself, and lets the machine try again with the same keys. */
 static bool is_joining(const struct step *s, const struct machine *m)
 {
     for (size_t k = 0; k < s->list.n; k++)
@@ -99,9 +107,10 @@ static enum rc check_machine(struct step *s, struct machines all, const struct m
 {
     const struct pb_member *listed = departures_find(&s->members, m);
     struct dismissal d = {.machine = m->key, .arena = &s->calls.arena};
-    if (listed && is_recorded_member(m) && m->cluster_id != s->members.header->cluster_id)
+    bool recorded = m->member_id && m->cluster_id == s->members.header->cluster_id;
+    if (listed && m->has_issuer && !recorded)
         return listed->id ? record_ids(s, m, listed->id) : RC_OK;
-    if (!is_missing(&s->members, m))
+    if (listed || !recorded)
         return RC_OK;
     if (is_joining(s, m) || !is_confirmed(s, all, m)) {
         s->a->departures_retry_ns = blocking_deadline(RETRY_MS);

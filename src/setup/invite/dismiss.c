@@ -6,12 +6,21 @@
 
 #include <inttypes.h>
 
-/* An older copy of the directory adopts a member's new issuer as a machine without a user. */
+static bool is_admin_of(const char *user, const char *member)
+{
+    return *member && strncmp(user, member, strlen(member)) == 0 &&
+           strcmp(user + strlen(member), AUTHORITY_ADMIN_SUFFIX) == 0;
+}
+
+/* A member's keys can appear as further machines: its user after it was enrolled again, and an
+ * issuer that an older copy of the directory has adopted. */
 static bool is_chosen(const struct dismissal *d, const struct machine *m)
 {
-    if (d->member && strcmp(m->member, d->member) == 0 && (d->name || !*m->user))
+    if (d->machine && machine_has_id(m, d->machine))
         return true;
-    return d->machine && machine_has_id(m, d->machine);
+    if (!*m->member)
+        return d->member && is_admin_of(m->user, d->member);
+    return d->member && strcmp(m->member, d->member) == 0 && (d->name || !*m->user);
 }
 
 static bool was_invited(const struct dismissal *d, struct machines all, const char *inviter)
@@ -25,7 +34,7 @@ static bool was_invited(const struct dismissal *d, struct machines all, const ch
 
 static enum rc check_not_member(struct step *s, const struct machine *m)
 {
-    if (!m->issuer || !ca_key_is_in_use(m->issuer->key))
+    if (!m->has_issuer)
         return RC_OK;
     if (!s->members.header)
         return err_set(s->err, RC_TIMEOUT,
@@ -54,7 +63,7 @@ static enum rc choose(struct step *s, struct dismissal *d, struct machines *all)
     if (d->machine)
         rc = machines_find(*all, d->machine, &m, s->err);
     d->machine = m ? m->key : NULL;
-    d->member = m && m->client && m->issuer && !m->revoked ? m->member : NULL;
+    d->member = m && m->client && m->has_issuer ? m->member : NULL;
     for (size_t k = 0; k < all->n && rc == RC_OK; k++) {
         if (d->name && all->v[k].issuer && strcmp(all->v[k].member, d->name) == 0)
             d->member = d->name;
@@ -85,7 +94,7 @@ static void delete_admin(struct step *s, struct dismissal *d, struct machines al
     for (size_t k = 0; k < all.n; k++)
         if (!all.v[k].revoked && !is_chosen(d, &all.v[k]) && strcmp(all.v[k].user, m->user) == 0)
             return;
-    if (*m->member && strcmp(m->user, step_printf(s, "%s" AUTHORITY_ADMIN_SUFFIX, m->member)) == 0)
+    if (is_admin_of(m->user, m->member))
         (void)!accounts_remove(s->calls.client, m->user, &d->incomplete);
 }
 
@@ -114,7 +123,7 @@ static enum rc revoke_chosen(struct step *s, struct dismissal *d, struct machine
     return step_close_ca(s, &ca, rc);
 }
 
-/* The keys go last, because they are what makes an attendant repeat an interrupted dismissal. */
+/* The keys are revoked last. Until then, an attendant repeats an interrupted dismissal. */
 enum rc dismiss_in_step(struct step *s, struct dismissal *d)
 {
     struct machines all = {0};
@@ -172,6 +181,13 @@ static void prepare(struct step *s, struct dismissal *d)
                 why.text);
     else if (d->name)
         check_published(s, d, calls_find(&published, key).value);
+    /* Members accept a revoked key from a list with any number, so --machine needs no check. */
+    if (rc == RC_OK && !d->machine && !crl_numbers_are_known(s))
+        err_set(&d->incomplete, RC_FOREIGN,
+                "the revocation may be incomplete, because %s is an outdated copy: the members use "
+                "a newer revocation list. Switch to the current CA directory, or get it with `moat "
+                "pki recover --recovery-key FILE` on a member",
+                s->a->opt.dir);
     rc = step_lock(s, true);
     if (rc != RC_OK)
         err_set(&d->incomplete, rc, "an invitation for %s may still be open: %s",

@@ -165,6 +165,13 @@ MUST_USE enum rc departures_check(struct step *s);
 const struct pb_member *departures_find(const struct pb_member_list_response *list,
                                         const struct machine *m);
 
+/* ---- crl_numbers.c; call publish_all first ---- */
+
+/* Returns false if a voter uses a revocation list that the CA directory could not learn of. */
+bool crl_numbers_are_known(struct step *s);
+/* Give each voter a second to apply the lists. Doctor reports a member that stays behind. */
+MUST_USE enum rc crl_numbers_await(struct step *s);
+
 /* ---- review.c ---- */
 
 /* Set t->standby if the member to replace was a standby, and report that to the operator. */

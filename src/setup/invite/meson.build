@@ -4,6 +4,7 @@ lib = static_library(folder.underscorify(), files(
   'attendant.c',
   'authority.c',
   'change_names.c',
+  'crl_numbers.c',
   'custody.c',
   'departures.c',
   'dismiss.c',

@@ -178,6 +178,8 @@ static enum rc invite(struct step *s, const struct invitation_terms *given, stru
     rc = !same ? create(s, &terms, &id) : same->prepared ? RC_OK : admit_prepare(s, same);
     if (rc == RC_OK)
         rc = publish_all(s);
+    if (rc == RC_OK && *terms.replace)
+        rc = crl_numbers_await(s);
     if (rc == RC_OK)
         rc = invitations_load(s->a->opt.dir, &now, s->err);
     const struct invitation *made = rc == RC_OK ? invitations_find(&now, id) : NULL;

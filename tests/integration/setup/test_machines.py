@@ -119,11 +119,35 @@ def minority(scratch):
         remove(cluster, machine["member_id"])
     enrol(cluster, "app", "app")
     same(machines(cluster, "ca", state="revoked"), [])
+    has(cluster.lab.run("moat doctor", "ann")[1],
+        *(f"moat pki revoke {m['member']}" for m in (second, third)))
     cluster.sh(f"moat pki revoke {second['member']} --dir ca")
     cluster.attend().logs(f"Revoked the machine {third['id']}")
 
 
-@test("a member cannot confirm a removal in another member's place", tier="soak")
+@test("two members confirm that three others were removed while the CA was away", tier="ci")
+def several(scratch):
+    cluster = Unattended(scratch, 5)
+    gone = others(cluster, "ca")[1:]
+    for machine in gone:
+        remove(cluster, machine["member_id"])
+    cluster.attend().logs(*(f"Revoked the machine {m['id']}" for m in gone))
+    same(len(machines(cluster, "ca", state="good")), 2)
+
+
+@test("a standby does not block a revocation, which includes the later keys of the member's user", tier="ci")
+def enrolled_again(scratch):
+    cluster = Local(scratch).form(2)
+    (gone,) = others(cluster)
+    cluster.start(f"moat join {cluster.invite('--member --standby')}").logs("The server runs until")
+    cluster.enrol(f"--user {gone['user']}", "--dir again")
+    remove(cluster, gone["member_id"])
+    await_revoked(cluster, gone["member"])
+    await_refusal(cluster, "again")
+    check(gone["user"] not in cluster.sh("moat ctl user list").split())
+
+
+@test("a member cannot confirm a removal in another member's place", tier="ci")
 def witness(scratch):
     cluster = Unattended(scratch, 3)
     second, third = others(cluster, "ca")
@@ -148,7 +172,7 @@ def append_to_record(event):
         record.write(f"{digest} {text}\n")
 
 
-@test("a member of another cluster ID is only reported; an interrupted revocation is completed", tier="soak")
+@test("a member of another cluster ID is only reported; an interrupted revocation is completed", tier="ci")
 def other_cluster(scratch):
     cluster = Unattended(scratch, 3)
     gone = others(cluster, "ca")[0]
@@ -206,6 +230,19 @@ def outdated_copy(scratch):
     same([d for d in ("web", "a", "b") if accepts(cluster, d)], [])
 
 
+@test("an outdated copy that cannot learn of a user's other machine does not report success", tier="ci")
+def hidden_machine(scratch):
+    cluster = Unattended(scratch)
+    enrol(cluster, "app", "a")
+    cluster.sh("cp -r ca copy")
+    enrol(cluster, "app", "b")
+    cluster.sh("moat ctl del --prefix /_moat/")
+    has(cluster.fails("moat pki revoke app --dir copy"), "copy is an outdated copy", "moat pki recover")
+    await_refusal(cluster, "a")
+    cluster.sh("moat pki revoke app --dir ca")
+    check(not accepts(cluster, "b"), "the command has returned before the member applied the list")
+
+
 @test("a wrong clock neither skips a certificate nor drops it from a revocation list")
 def wrong_clock(scratch):
     cluster = Local(scratch)
@@ -214,6 +251,10 @@ def wrong_clock(scratch):
     for name, offset in (("a", "+0d"), ("b", "-400d"), ("c", "+3000d")):
         has(cluster.sh(f"moat pki revoke {name} --dir pki", **clock(offset)), "1 certificate(s) revoked")
     same(cluster.sh("openssl crl -in pki/crl.pem -noout -text").count("Serial Number"), 3)
+    cluster.sh("ssh-keygen -q -t ed25519 -N '' -f id && moat pki ssh init --dir pki")
+    cluster.sh("moat pki ssh user ann --principal ann --key id.pub --dir pki")
+    cluster.sh("moat pki ssh revoke ann --dir pki", **clock("+30d"))
+    has(cluster.lab.run("ssh-keygen -Q -f pki/ssh/revoked_keys id-cert.pub", "ann")[1], "REVOKED")
 
 
 @test("a new CA renews an adopted machine only with --keep, and a revocation covers both CAs", tier="ci")
