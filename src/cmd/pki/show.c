@@ -20,7 +20,7 @@ const char *pki_state(const struct pki *p, const struct issued *i)
 {
     /* Each of a user's machines has its own current certificate. */
     bool replaced = i->replaced && !(i->key && i->key->newest == i->order && !i->key->is_issuer &&
-                                     strcmp(i->name, MACHINE_ATTENDANT) != 0);
+                                     strcmp(i->key->name, MACHINE_ATTENDANT) != 0);
     return i->revoked_s             ? "revoked"
            : i->until_s <= p->now_s ? "expired"
            : replaced               ? "replaced"
