@@ -13,11 +13,10 @@ moat-init - create a secure cluster and start its first member
 *moat init* creates a CA, the first member, and a client certificate for the user _root_. It prints one
 *moat join* command for each other member, and waits until they have joined. See *moat-join*(1).
 
-The cluster requires mutual TLS from members and clients. Authentication is enabled before any port opens.
-The v2 API is off, revocation lists are in use, history is compacted after an hour, and certificates are
-renewed automatically. Afterwards *moat ctl* needs no options on this machine.
+The cluster requires mutual TLS and authentication. The v2 API is off, and history is compacted after an hour.
+Afterwards *moat ctl* needs no options on this machine.
 
-Each step is recorded. If the command is interrupted, run it again to continue. On a finished member, the
+If the command is interrupted, run it again to continue. On a finished member, the
 command only starts the server, and needs no option but *--dir*.
 
 ## With and without systemd
@@ -74,7 +73,7 @@ the next command to run.
 	_moat-ca.service_ is then not enabled.
 
 *--recovery-key* _FILE_
-	Use or create this recovery key instead of _recovery.key_ beside _moat.yaml_. Move it elsewhere afterwards.
+	Use or create this recovery key instead of _recovery.key_ beside _moat.yaml_.
 
 *-w*, *--write-out* json
 	Print one object before waiting: *changed*, *name*, *member_id* (hexadecimal), *state*, *endpoints*, *tokens* and
@@ -86,8 +85,8 @@ the next command to run.
 	served.
 
 *--restore* _URL_|_SNAPSHOT_
-	Restore the data with a raised revision, and revoke all former members. The CA is the backup's newest verified
-	copy, even for older data; it needs *--recovery-key*. Revocations in an existing CA directory are kept. For a backup
+	Restore the data with a raised revision, and revoke all former members. *--recovery-key* opens the backup's
+	newest copy of the CA, so restoring older data undoes no revocation. Revocations in an existing CA directory are kept. For a backup
 	from before *moat pki seal*, name a copy of the CA with *--ca-dir*. The command refuses while the former cluster has a leader.
 
 *--new-ca*
@@ -150,14 +149,6 @@ A directory of another cluster is never overwritten.
 As in *moat*(1). In the foreground, the exit status is the server's.
 
 # EXAMPLES
-
-Three members on one machine, as an ordinary user, each in its own terminal:
-
-```
-moat init
-moat join moat1.AgRi...
-moat join moat1.Ag9x...
-```
 
 A single server in a container:
 

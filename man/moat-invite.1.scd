@@ -20,23 +20,21 @@ moat-invite - create a token with which a member or a client joins the cluster
 that has the CA, as the account that ran *moat init*. The cluster must be running.
 
 A client that was invited with *--root* can also run this command, *pki list*, *pki revoke* and *pki names*, through the
-attendant. *remote-requests: false* in policy.yaml forbids that, and also moves of members without the CA.
+attendant. *remote-requests: false* in policy.yaml refuses these requests, and members' requests for a new address.
 
 A token works once. Until then it is a secret: whoever has it gets what the invitation grants, and a member can read and
 change all data.
 
 While the command waits, it is the CA's _attendant_: it signs the newcomer's keys and adds the member or the user.
-Interrupting the wait loses nothing. The token then needs another attendant: moat-ca.service, a *moat init* in the
+Interrupting the wait loses nothing. The token then needs another attendant: moat-ca.service, a *moat init* or *moat join* in the
 foreground, or *moat pki attend*.
 
 # MEMBERS
 
 *--member*
-	Invite a member. *moat-join*(1) describes how it becomes a voter. If the cluster cannot reach
-	its peer URL for 30 seconds, it is removed and its certificates are revoked; the token can then be used again.
+	Invite a member. *moat-join*(1) describes how it becomes a voter.
 
-	The member's issuer covers the host of its peer URL and the loopback addresses. The member also gets the user
-	_NAME_-admin, with the role root. It cannot take the name of another member or of a user.
+	The member's issuer covers the host of its peer URL and the loopback addresses. The member cannot take the name of another member or of a user.
 
 *--host* _HOST_
 	Accept only a member whose peer URL has this IP address or DNS name.
@@ -51,9 +49,6 @@ foreground, or *moat pki attend*.
 	docs/howto/standby.md. With *--replace*, this is the default if the replaced member is a standby, or if it was
 	already removed and its last invitation was for a standby; *--standby=false* invites a voter instead. If the CA
 	directory no longer has that invitation, the command only warns.
-
-While the cluster has fewer members than *moat init* was asked for, a learner is promoted only if the number of voters
-then becomes odd.
 
 # USERS
 

@@ -18,17 +18,16 @@ moat-join - join a cluster as a member or as a client
 becomes a member or a client. With *-*, the token is read from standard input, which keeps it out of the
 process list and the shell's history. Line breaks and quotation marks in a token are ignored.
 
-The command generates its own keys, and sends only the public keys. A token works once. The clock, the ports,
+The command generates its own keys, and sends only the public keys. The clock, the ports,
 the directories and the free disk space are checked before the token is used.
 
-The request is answered by an attendant on the CA's machine: a running *moat init*, *join* or *invite*,
-_moat-ca.service_, or *moat pki attend*. If none is running, *moat join* says so and waits.
+The CA's attendant (see *moat-invite*(1)) answers the request. If none is running, *moat join* says so and waits.
 
 If the command is interrupted, run it again to continue. On a finished member, the same command only starts
 the server, although its token is used.
 
 Without a token, *moat join* starts the member that has joined here. If an ordinary user has several stopped
-members, it lists a command for each. A removed member needs *moat-leave*(1).
+members, it lists a command for each.
 
 ## A member
 
@@ -36,7 +35,7 @@ The new member starts as a learner, and becomes a voter when it has caught up. T
 learners: a standby, and the second member of a new cluster until the third has caught up. The command says
 which applies, and does not wait for the third member.
 
-If the cluster cannot reach the new member's peer port for 30 seconds, it removes the member again. Open the
+If the cluster cannot reach the new member's peer port for 30 seconds, it removes and revokes the member. Open the
 port, and repeat the command. If the token has expired meanwhile, use a new one.
 
 The server runs under systemd or in the foreground, with the same files and the same rules for existing files
@@ -76,7 +75,7 @@ directory, and into those that the account has written with *--dir*. *moat-pki*(
 ## For a member
 
 *--address* _HOST_
-	The IP address or host name by which members and clients reach this member. The default is the host that
+	As in *moat-init*(1), but the default is the host that
 	*moat invite --host* named, or else the address from which this machine reaches the cluster. A loopback
 	address is refused if the cluster has a member on another machine, unless *--ssh-url* is given.
 
@@ -84,7 +83,7 @@ directory, and into those that the account has written with *--dir*. *moat-pki*(
 	a quorum. A single voter needs the CA on its machine.
 
 *--behind-nat*
-	Accept an *--address* that is forwarded to this machine, as in *moat-init*(1).
+	As in *moat-init*(1).
 
 *--name* _NAME_
 	The member's name. The default is derived from the host name, with -2, -3 and so on if it is taken.
@@ -103,7 +102,7 @@ directory, and into those that the account has written with *--dir*. *moat-pki*(
 
 *--trust* _BUNDLE_
 	Approve the result of *--new-ca* or *--new-key* (*moat-pki*(1)) for this account's member and client directories.
-	_BUNDLE_ is the printed word, a file, or *-*. Its signer gains full access.
+	_BUNDLE_ is the text that they print, a file, or *-*. Whoever created the bundle gains full access.
 
 *--endpoints* _URLS_
 	With *--renew*, find the cluster at these comma-separated URLs, and store them in the client directories. Use this when

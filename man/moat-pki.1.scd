@@ -57,30 +57,31 @@ Every command is safe to repeat, even if interrupted. Concurrent commands wait f
 
 *pki renew* _NAME_ ... | *--all* [*--before* _TIME_] [*--new-key*] [*--keep* _ID_]
 	Reissue certificates for the same hosts under their current profiles.
-	*--before* selects only certificates that expire within _TIME_. Run *moat pki renew --all --before 45d*
-	daily; servers warn 30 days before expiry. Unless *--new-key* is given, renewal keeps the private keys
+	*--before* selects only certificates that expire within _TIME_. Servers warn 30 days before expiry. Unless *--new-key* is given, renewal keeps the private keys
 	and does not need their files.
 
 *pki revoke* _NAME_ | *--machine* _ID_ | *--serial* _HEX_ [*--force*]
-	Revoke every TLS certificate of _NAME_ and cancel its open invitations, or revoke one machine or certificate. An enrolled certificate stands for its machine.
-	A current member needs *--force*. So does an unknown serial number, unless the CA was imported. Then copy crl.pem to each server's *--client-crl-file* and *--peer-crl-file*. moat
+	Revoke every TLS certificate of _NAME_ and cancel its open invitations, or revoke one machine or certificate.
+	The serial number of an enrolled certificate selects its whole machine.
+	A current member needs *--force*. So does an unknown serial number, unless the CA was imported.
+	Without an attendant, copy crl.pem to each server's *--client-crl-file* and *--peer-crl-file*. moat
 	reloads crl.pem within 10 seconds. etcd 3.7 needs crl.der instead.
 
 *pki attend*
-	Run the attendant of a cluster that *moat init* created, until SIGINT or SIGTERM. See CLUSTERS.
+	Run the attendant (see CLUSTERS) until SIGINT or SIGTERM.
 	It exits with 3 if another directory has taken over.
 
 *pki seal* *--recovery-key* _FILE_ [*--yes*] [*--new-key*]
-	Keep an encrypted CA in the cluster. Repeat after step-by-step rotations.
+	Keep an encrypted copy of the CA in the cluster. Run it again after rotating a CA by hand.
 	*--new-key* replaces the recovery key.
 
-*pki recover* *--recovery-key* _FILE_ [*--new-ca*] [*--ca-dir* _DIR_] [*--yes*] [*--force*]
+*pki recover* *--recovery-key* _FILE_ | *--new-ca* [*--ca-dir* _DIR_] [*--yes*] [*--force*]
 	Rebuild the lost CA on this member, even without a quorum. Here, *--dir* names the member's directory.
-	*--force* moves a CA whose attendant still runs. Without the key, *--new-ca* creates a CA and a key; then rotate with *--keep*.
+	*--force* moves a CA whose attendant still runs. *--new-ca* creates a new CA and recovery key.
 
 *pki names* [*--san* _NAME_] [*--remove* _NAME_]
 	List or change the DNS names and IP addresses that all members present to clients, such as a load balancer's.
-	Peer hosts are refused. A removed member can present these names until a rotation.
+	Peer hosts are refused.
 
 *pki crl*
 	Create a certificate revocation list (CRL). Every command that uses the CA's key replaces a CRL that is
@@ -89,15 +90,11 @@ Every command is safe to repeat, even if interrupted. Concurrent commands wait f
 *pki rotate-ca --recovery-key* _FILE_ [*--grace* _7d_] [*--keep* _ID_] [*--force*] [*--yes*]
 	Replace both CAs of a cluster. Clients follow with *moat join --renew*. After the grace period, the attendant
 	drops the old CAs and their tokens once all clients have confirmed, or with *--force*. *--status* lists
-	the others. Adopted machines need *--keep*. Repeat the command to change these options.
+	the unconfirmed clients. For *--keep*, see CLUSTERS. Repeat the command to change these options.
 	Another rotation within 30 days needs *--again*.
 
 *pki rotate-ca* [*--endpoints* _URL_,...] [*--status*] [*--members*] [*--again*]
-	Replace one CA by hand. Each call performs one step and prints which files to copy:
-
-	. Create a new CA and add it to the trusted CAs.
-	. When all servers trust the new CA, start signing with it. Then run *pki renew --all*.
-	. When no server presents an old certificate, stop trusting the old CA.
+	Replace one CA by hand. Each call performs one step of docs/howto/manual-certificates.md, and prints which files to copy.
 
 	*--endpoints* lists the client and peer URLs of all servers, including etcd servers. Before a rotation
 	step, moat asks each server, without logging in, which CAs it trusts. *--status* only lists servers
@@ -108,8 +105,7 @@ Every command is safe to repeat, even if interrupted. Concurrent commands wait f
 	Once the new CA signs, the old CA key is needed only for revocation. A second rotation requires *--again*
 	while the new CA is under 30 days old.
 
-	*--members* rotates the members' CA instead, and requires every member's URLs. Copy the renewed issuers
-	and members.pem to the members, and servers.pem to all clients.
+	*--members* rotates the members' CA instead, and requires every member's URLs.
 
 *pki verify* [*--noted* _HASH_]
 	Check that the log of issued certificates (_record_) is unmodified and matches the keys,
@@ -148,7 +144,7 @@ shorter *life* for the profile *member*.
 
 # CLUSTERS
 
-The CA of a cluster that *moat init* created needs no files to be copied, except in a rotation. Its _attendant_ connects to
+The CA of a cluster that *moat init* created needs no files to be copied. Its _attendant_ connects to
 the cluster as the user *moat-ca*, opens no port, and does the following:
 
 - It answers *moat join*, adds and promotes members, and deletes used and expired tokens. See *moat-invite*(1).
@@ -160,14 +156,13 @@ the cluster as the user *moat-ca*, opens no port, and does the following:
 *pki attend* runs on any machine that has the CA directory and reaches the members' client URLs. It waits for a cluster
 that is down. Several attendants can use one directory at the same time. The log goes to standard error, as JSON with
 *-w json*. Its events are *ca.attending*, *ca.invitation*, *ca.published*, *ca.failed*, *ca.recovered* and *ca.stopped*.
-systemd runs it as moat-ca.service.
 
 *pki revoke*, *pki crl* and *pki renew* publish their result themselves. If the cluster cannot be reached, they say so and
 exit with 1; the change is stored, and the next attendant publishes it. The attendant revokes a removed member and deletes
 _NAME_-admin once a majority of the other members confirms the removal. A member's issuer from *moat join* does not cover subdomains.
 
-An older copy of the CA directory can replace a lost one. It takes over the certificates and revocations that the
-original has published, after verifying their signatures. A new CA renews such an _adopted_ machine only with *--keep*.
+An older copy of the CA directory catches up from the signed certificates and revocations in the cluster. A machine that
+the CA finds only there is listed as _adopted_. A thief could have enrolled it, so a rotation renews it only with *--keep*.
 
 If the directory belongs to another account, root accesses it with that account's rights.
 

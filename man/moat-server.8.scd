@@ -89,8 +89,7 @@ a rejected value.
 Newer CAs and issuers from /\_moat/ replace the files in the *--pki* directory; the events are *pki.updated* and
 *pki.not\_updated*. *moat\_ca\_attended* is 0 while an expected attendant is missing.
 
-A member knows only the lists that it has read, so give ordinary users no write permission below /\_moat/.
-See "Invitations" in SECURITY.md.
+Give ordinary users no write permission below /\_moat/; see "Invitations" in SECURITY.md.
 
 *moat proxy* and *moat grpc-proxy* do not read the keys. If a proxy verifies client certificates, copy
 crl.pem to its *--client-crl-file* after each revocation.

@@ -41,7 +41,7 @@ def invited_clients(scratch):
         has(printed, *re.findall(r"[\w./:]+", line))
     site.sh("db-1", "runuser -u postgres -- env MOAT_CLIENT_DIR=/etc/moat/patroni moat ctl put /service/a 1")
 
-    follow(site, "Revoke a client")
+    site.sh("etcd-1", "moat pki revoke app")
     for number in (1, 2, 3):
         line = f"moat ctl --endpoints 10.0.0.{number}:2379 --command-timeout 1s get /app/color"
         wait_for(lambda line=line: "has been revoked" in site.run("app-1", line)[2], WAIT_S, "the revocation")

@@ -199,6 +199,7 @@ def how_to(scratch):
     site.sh("etcd-1", "rm -r app")
     old = site.sh("etcd-3", "cat /etc/moat/pki/ca.pem")
     follow(blocks(PAGE, "Add a load balancer's name", "Rotate the CAs"))
+    site.on(site.names, "moat join --renew")  # moat-renew.path does this under the real systemd
     wait_for(lambda: old not in site.sh("etcd-3", "cat /etc/moat/pki/ca.pem"), WAIT_S, "the old CA's end")
     site.on(site.names, "moat ctl --command-timeout 30s put rotated yes")
     site.sh("etcd-1", "moat invite --user new --root --no-wait | grep -o 'moat1.*' | moat join --dir new -")
