@@ -121,11 +121,22 @@ def joined(scratch):
     check(not any("server_cert_missing" in member.log() for member in cluster.programs), cluster.log())
 
 
-@test("grpcio connects by address after a rotation of the CAs")
+@test("grpcio loses no request while the members change their CAs, and connects afterwards", tier="ci")
 def rotated(scratch):
-    cluster = machine(scratch).form(1, f"--address {ADDRESS} --recovery-key key")
-    cluster.sh("moat pki rotate-ca --recovery-key key --yes --grace 0s")
-    wait_for(lambda: "No rotation" in cluster.sh("moat pki rotate-ca --status"), WAIT_S, "the rotation")
+    library = installed("pip")
+    cluster = machine(scratch).form(3, f"--address {ADDRESS} --recovery-key key")
+    cluster.sh("moat pki rotate-ca --recovery-key key --yes && moat join --renew")
+    ports = [str(port) for port in client_ports(cluster)]
+    with subprocess.Popen([sys.executable, f"{HERE}/grpcio_load.py", "/home/ann/.config/moat", *ports],
+                          stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True,
+                          env={"PYTHONPATH": library}) as load:
+        same(load.stdout.readline(), "running\n")
+        cluster.sh("moat pki rotate-ca --grace 0s")
+        wait_for(lambda: "No rotation" in cluster.sh("moat pki rotate-ca --status"), WAIT_S, "the rotation")
+        cluster.sh("moat ctl endpoint health --cluster")
+        said = load.communicate(timeout=PROGRAM_S_MAX)[0]
+    same(load.returncode, 0, said)
+    same(json.loads(cluster.sh("moat ctl get k -w json"))["kvs"][0]["version"], int(said))
     same(cluster.sh("moat join --renew >&2 && grep -c BEGIN .config/moat/servers.pem").strip(), "2")
     done = put(grpcio, ADDRESS, ".config/moat")
     same(done.returncode, 0, done.stdout)
