@@ -110,7 +110,7 @@ MUST_USE enum rc profile_set_cert(const struct profile *p, struct slice old, str
 
 /* Make the bundle the directory's pin, and copy its CAs to servers.pem. Unless an operator has
  * `approved` it, the bundle must pass trust_check_next, whose result is returned, and servers.pem
- * changes only if the bundle's number rises or there is no pin yet. */
+ * changes only if the bundle's number rises above 1: the first bundle adds no CA. */
 struct trust_bundle;
 MUST_USE enum rc profile_set_trust(const struct profile *p, const struct trust_bundle *b,
                                    bool approved, struct err *err);

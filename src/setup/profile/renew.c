@@ -299,8 +299,7 @@ static void take_bundle(const struct visit *v, struct err *rejected)
                                     : "");
 }
 
-/* A user may use its key only until the attendant has seen the confirmation, so a denial is normal.
- */
+/* A denial is normal: the user loses access to the key once the attendant has read it. */
 static enum rc confirm_rotation(struct visit *v, struct slice cert, struct err *err)
 {
     AUTO(secret_buf_fini) struct buf pem = {0};

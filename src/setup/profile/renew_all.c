@@ -98,11 +98,8 @@ enum rc renew_remember(const char *dir, struct err *err)
 
 bool renew_has_dirs(void)
 {
-    AUTO(mem_free_at) char *usual = places_client_dir();
-    AUTO(mem_free_at) char *state = places_state_dir();
     AUTO(pki_list_fini) struct pki_list dirs = {0};
-    bool found =
-        (usual && is_client_dir(usual)) || (state && read_list(state, &dirs, NULL) != RC_OK);
+    bool found = renew_list_dirs(&dirs, NULL) != RC_OK;
     for (size_t i = 0; i < dirs.n && !found; i++)
         found = is_client_dir(dirs.v[i].text);
     return found;

@@ -406,7 +406,7 @@ enum rc profile_set_trust(const struct profile *p, const struct trust_bundle *b,
     /* The pin comes last, so that an interrupted call is repeated. */
     const struct new_file files[] = {{PROFILE_SERVERS_FILE, slice_str(b->servers), 0644},
                                      {TRUST_FILE, slice_str(b->pem), 0644}};
-    size_t first = b->number > pin.number ? 0 : 1;
+    size_t first = approved || (b->number > pin.number && b->number > 1) ? 0 : 1;
     return rc == RC_OK ? replace_files(&d, files + first, ARRAY_LEN(files) - first, err) : rc;
 }
 
