@@ -88,10 +88,10 @@ Every command is safe to repeat, even if interrupted. Concurrent commands wait f
 	incomplete or past half its lifetime.
 
 *pki rotate-ca --recovery-key* _FILE_ [*--grace* _7d_] [*--keep* _ID_] [*--force*] [*--yes*]
-	Replace both CAs of a cluster. Clients follow with *moat join --renew*. After the grace period, the attendant
-	drops the old CAs and their tokens once all clients have confirmed, or with *--force*. *--status* lists
+	Replace a cluster's CAs, and cancel open tokens. Clients follow with *moat join --renew*. After the grace period, the attendant
+	drops the old CAs once all clients have confirmed, or with *--force*. *--status* lists
 	the unconfirmed clients. For *--keep*, see CLUSTERS. Repeat the command to change these options.
-	Another rotation within 30 days needs *--again*.
+	Rotating within ten minutes may need *--again*.
 
 *pki rotate-ca* [*--endpoints* _URL_,...] [*--status*] [*--members*] [*--again*]
 	Replace one CA by hand. Each call performs one step of docs/howto/manual-certificates.md, and prints which files to copy.

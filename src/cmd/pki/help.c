@@ -142,7 +142,8 @@ const struct flag pki_rotate_flags[] = {
     {"grace", FLAG_DURATION, "7d", "time for clients to renew, and for their programs to restart"},
     {"keep", FLAG_STRINGS, NULL,
      "IDs of machines to renew although they were adopted from the cluster"},
-    {"force", FLAG_BOOL, NULL, "after the grace period, lock out clients that have not confirmed"},
+    {"force", FLAG_BOOL, NULL,
+     "after the grace period, lock out unconfirmed clients and unknown members"},
     {"yes", FLAG_BOOL, NULL, "do not ask for confirmation"},
     {"endpoints", FLAG_STRINGS, NULL,
      "client and peer URLs of all servers, to check which CAs they trust"},
@@ -150,8 +151,7 @@ const struct flag pki_rotate_flags[] = {
      "rotate the member CA (server --pki) instead of the client and server CA"},
     {"status", FLAG_BOOL, NULL,
      "show the CA rotation's progress and the servers that are not ready; change nothing"},
-    {"again", FLAG_BOOL, NULL,
-     "start a new CA rotation even if the CA was rotated in the last 30 days"},
+    {"again", FLAG_BOOL, NULL, "start a new CA rotation even if one has finished recently"},
 };
 
 const char about_pki_ssh[] =

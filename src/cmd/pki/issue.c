@@ -143,10 +143,8 @@ int moat_pki_renew(struct cli *cli)
     if (!pki_begin(&p, cli, 0, SIZE_MAX, &status))
         return status;
     enum rc rc = pki_unlock(&p);
-    const struct flag_value *keep = flag_strings(&cli->flags, "keep");
     if (rc == RC_OK)
-        rc = machines_keep(&p.a, (struct texts){(const char *const *)keep->list, keep->list_n},
-                           &p.err);
+        rc = machines_keep(&p.a, pki_texts(cli, "keep"), &p.err);
     if (rc == RC_OK) {
         bool limited = flag_changed(&cli->flags, "before");
         const struct ca_renewal renewal = {.due_s = limited ? p.now_s + pki_seconds(cli, "before")

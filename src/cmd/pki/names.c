@@ -4,24 +4,17 @@
 
 #include <stdio.h>
 
-static struct texts texts_of(const struct cli *cli, const char *flag)
-{
-    const struct flag_value *given = flag_strings(&cli->flags, flag);
-    return (struct texts){(const char *const *)given->list, given->list_n};
-}
-
 static void print_json(const struct names_change *c)
 {
-    AUTO(buf_fini) struct buf out = {0};
-    struct json_writer w = {.out = &out};
-    json_begin_object(&w, NULL);
+    struct buf out = {0};
+    struct json_writer w = json_begin(&out, JSON_PROTO);
     JSON_PUT(&w, "changed", BOOL(c->changed));
     json_begin_array(&w, "names");
     for (size_t i = 0; i < c->names.n; i++)
         json_put_value(&w, NULL, STR(c->names.v[i]));
     json_end(&w);
-    json_end(&w);
-    printf("%.*s\n", (int)out.n, (const char *)out.p);
+    json_finish_line(&w);
+    cli_print(&out, stdout);
 }
 
 static void print_text(const struct names_change *c)
@@ -38,7 +31,7 @@ static void print_text(const struct names_change *c)
 
 int moat_pki_names(struct cli *cli)
 {
-    struct names_change c = {texts_of(cli, "san"), texts_of(cli, "remove")};
+    struct names_change c = {pki_texts(cli, "san"), pki_texts(cli, "remove")};
     struct attendant *a = NULL;
     struct pki p;
     int status;

@@ -77,6 +77,12 @@ bool pki_begin(struct pki *p, struct cli *cli, size_t args_min, size_t args_max,
     return false;
 }
 
+struct texts pki_texts(const struct cli *cli, const char *flag)
+{
+    const struct flag_value *given = flag_strings(&cli->flags, flag);
+    return (struct texts){(const char *const *)given->list, given->list_n};
+}
+
 int64_t pki_seconds(const struct cli *cli, const char *flag)
 {
     return flag_duration(&cli->flags, flag) / NS_PER_S;

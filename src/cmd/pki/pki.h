@@ -37,6 +37,7 @@ bool pki_begin(struct pki *p, struct cli *cli, size_t args_min, size_t args_max,
 
 /* Return the value of a duration flag in seconds. */
 int64_t pki_seconds(const struct cli *cli, const char *flag);
+struct texts pki_texts(const struct cli *cli, const char *flag); /* of a repeatable flag */
 
 /* Close the CA directory, publish changes in its cluster, print p->err unless rc is RC_OK, and
  * return the exit status. */

@@ -8,6 +8,8 @@
 
 #include <stdio.h>
 
+#define ONLY_CA "%s is the only trusted CA, and signs all certificates.\n"
+
 static void print_state(const struct pki *p, const struct rotation_server *s, struct buf *out)
 {
     if (!p->json) {
@@ -33,7 +35,7 @@ static void print_next_for_cluster(const struct pki *p, const struct rotation_ch
         buf_printf(out, "The new CA %s now signs, and %s is still trusted.\n", r->signer->id,
                    r->old->id);
     else
-        buf_printf(out, "%s is the only trusted CA, and signs all certificates.\n", r->signer->id);
+        buf_printf(out, ONLY_CA, r->signer->id);
     if (r->old && !r->next && r->left > 0)
         buf_printf(out, "%u. Run here: moat pki renew --all\n", ++n);
     if (r->next || !r->old || members)
@@ -114,10 +116,7 @@ static void print(const struct pki *p, struct rotation_check *w)
         buf_append_slice(&out, buf_slice(&servers));
         if (authority_exists(p->dir) && flag_bool(&p->cli->flags, "status") && !w->r.next &&
             !w->r.old)
-            buf_printf(
-                &out,
-                "No rotation is running. %s is the only trusted CA, and signs all certificates.\n",
-                w->r.signer->id);
+            buf_printf(&out, "No rotation is running. " ONLY_CA, w->r.signer->id);
         else
             print_next(p, w, &out);
     }

@@ -10,7 +10,6 @@ struct view {
     struct arena arena;
     struct rotation_file file;
     struct rotation_clients clients;
-    bool recent;
     bool changed;
 };
 
@@ -20,12 +19,13 @@ static const struct {
 } groups[ROTATION_FATES] = {
     [ROTATION_READY] = {"confirmed"},
     [ROTATION_UNCONFIRMED] =
-        {"unconfirmed", "These machines are renewed, and have not confirmed the new CAs yet. Each "
-                        "confirms at its next\n`moat join --renew`, unless it has moat 0.3.0:"},
+        {"unconfirmed", "These machines get new certificates, and must confirm the new CAs with\n"
+                        "`moat join --renew` (upgrade moat 0.3.0 first):"},
     [ROTATION_BY_HAND] =
         {"issued_by_hand",
          "These certificates were issued by hand, so the rotation finishes only with --force. In "
-         "the grace\nperiod, run `moat pki renew NAME`, and install the files in issued/NAME:"},
+         "the grace\nperiod, run `moat pki renew NAME --new-key`, and install the files in "
+         "issued/NAME:"},
     [ROTATION_ADOPTED] = {"not_renewed", "These machines were adopted from the cluster. They lose "
                                          "access unless you add --keep ID:"},
 };
@@ -47,11 +47,9 @@ static enum rc look(struct pki *p, struct view *v)
     enum rc rc = rotation_file_read(p->dir, &v->arena, &v->file, &p->err);
     if (rc == RC_OK)
         rc = pki_open(p, CHAIN_LOG_READ);
-    if (rc != RC_OK)
-        return rc;
-    v->clients = rotation_list(&p->a, &v->file, &v->arena);
-    v->recent = rotation_is_recent(&p->a);
-    return RC_OK;
+    if (rc == RC_OK)
+        v->clients = rotation_list(&p->a, &v->file, pki_texts(p->cli, "keep"), &v->arena);
+    return rc;
 }
 
 /* ---- Output ---- */
@@ -91,13 +89,14 @@ static void print_json(const struct pki *p, const struct view *v)
     cli_print(&out, stdout);
 }
 
-static void print_text(const struct view *v)
+static void print_text(const struct pki *p, const struct view *v)
 {
     const struct rotation_file *f = &v->file;
     if (f->phase == ROTATION_NONE) {
         puts(v->changed ? "The rotation has finished, and the old CAs are no longer trusted."
-             : v->recent
-                 ? "Nothing was changed, because a rotation has finished in the last 30 days. To "
+             : rotation_is_recent(&p->a)
+                 ? "Nothing was changed, because a rotation has finished in the last ten "
+                   "minutes. To "
                    "replace the CAs\nonce more, for example after a theft, add --again."
                  : "No rotation is running.");
         return;
@@ -135,18 +134,10 @@ static enum rc check_key(struct pki *p, struct view *v, const struct recovery_ke
 
 static enum rc confirm(struct pki *p, struct view *v, const struct rotation_options *opt)
 {
-    struct rotation_clients *list = &v->clients;
     if (!opt->key)
         return err_set(&p->err, RC_INVALID,
                        "no rotation is running. To begin one, add --recovery-key FILE");
-    for (struct rotation_client *c = list->v; c < list->v + list->n; c++) {
-        if (c->fate == ROTATION_ADOPTED && texts_contain(opt->keep, c->id)) {
-            c->fate = ROTATION_UNCONFIRMED;
-            list->count[ROTATION_ADOPTED]--;
-            list->count[ROTATION_UNCONFIRMED]++;
-        }
-    }
-    print_clients(list, p->json ? stderr : stdout);
+    print_clients(&v->clients, p->json ? stderr : stdout);
     fflush(stdout);
     if (flag_bool(&p->cli->flags, "yes") || prompt_confirm("Replace both CAs?") == RC_OK)
         return RC_OK;
@@ -158,23 +149,28 @@ static enum rc confirm(struct pki *p, struct view *v, const struct rotation_opti
 static enum rc rotate(struct pki *p, struct view *v, const struct recovery_key *key)
 {
     const struct flag_values *flags = &p->cli->flags;
-    const struct flag_value *keep = flag_strings(flags, "keep");
+    const unsigned before = v->file.phase;
     const struct rotation_options opt = {
         .key = key,
+        .begin = before == ROTATION_NONE,
         .grace_s = flag_changed(flags, "grace") ? pki_seconds(p->cli, "grace") : -1,
         .force = flag_bool(flags, "force"),
-        .keep = {(const char *const *)keep->list, keep->list_n}};
-    const unsigned before = v->file.phase;
+        .keep = pki_texts(p->cli, "keep")};
     struct attendant *a = NULL;
     if (before != ROTATION_NONE && !key && opt.grace_s < 0 && !opt.force && opt.keep.n == 0)
         return err_set(&p->err, RC_EXISTS,
                        "an automatic rotation is running, so no step can be done by hand. To see "
                        "its progress, run: moat pki rotate-ca --status");
     enum rc rc = key ? check_key(p, v, key) : RC_OK;
-    if (before == ROTATION_NONE && v->recent && !flag_bool(flags, "again"))
+    if (before == ROTATION_NONE && rotation_is_recent(&p->a) && !flag_bool(flags, "again"))
         return rc;
     if (rc == RC_OK && before <= ROTATION_PREPARE)
         rc = confirm(p, v, &opt);
+    else if (rc == RC_OK && key)
+        fputs(
+            "Continuing the running rotation. If the CA was stolen after this rotation began, the "
+            "thief has\nthe new keys too: let it finish, and then rotate with --again.\n",
+            stderr);
     ca_close(&p->a);
     if (rc == RC_OK)
         rc = pki_ask_passphrase_if_needed(p);
@@ -186,9 +182,7 @@ static enum rc rotate(struct pki *p, struct view *v, const struct recovery_key *
     if (rc == RC_OK)
         rc = attendant_new(&attend, &a, &p->err);
     if (rc == RC_OK)
-        rc = rotation_request(a, &opt, before == ROTATION_NONE, &v->changed, &p->err);
-    if (rc == RC_OK)
-        rc = rotation_drive(a, &p->err);
+        rc = rotation_run(a, &opt, &v->changed, &p->err);
     attendant_free(a);
     if (rc == RC_OK)
         rc = look(p, v);
@@ -215,10 +209,8 @@ int pki_rotate_cluster(struct pki *p)
         rc = look(p, &v);
     if (rc == RC_OK && !flag_bool(flags, "status"))
         rc = rotate(p, &v, path ? &key : NULL);
-    if (rc == RC_OK && p->json)
-        print_json(p, &v);
-    else if (rc == RC_OK)
-        print_text(&v);
+    if (rc == RC_OK)
+        (p->json ? print_json : print_text)(p, &v);
     arena_fini(&v.arena);
     return pki_end(p, rc);
 }

@@ -4,6 +4,7 @@
 #include "core/x509/crl.h"
 #include "pki/ca/names.h"
 #include "pki/ca/revoke.h"
+#include "pki/ca/rotate.h"
 #include "pki/ca/server_certs.h"
 
 #include <stdlib.h>
@@ -42,8 +43,9 @@ static bool is_published_kind(const struct pki_template *t, struct slice name)
 /* Mark the key as adopted if it is new, or is an issuer's, whose new certificate may cover other
  * hosts. Returns false if the certificate would change a machine's name or role. */
 static bool adopt_key(struct merge *m, struct slice name, const struct pki_cert *cert,
-                      bool is_issuer)
+                      const struct ca *by)
 {
+    const bool is_issuer = by->role == CA_ROLE_MEMBERS;
     char hash[CA_KEY_HASH_LEN + 1];
     struct pki_key *key = pki_cert_key(cert);
     if (!key)
@@ -55,6 +57,8 @@ static bool adopt_key(struct merge *m, struct slice name, const struct pki_cert 
     if (used && (!slice_is(name, known->name) || known->is_issuer != is_issuer))
         return false;
     if (used && pki_cert_not_after_s(cert) <= m->ca->now_s) /* it would end the renewals */
+        return false;
+    if (used && rotation_is_old(m->ca, by)) /* a thief could keep the key on the old CA */
         return false;
     struct event note = known ? known->note : (struct event){0};
     note.key = hash;
@@ -75,7 +79,7 @@ static void merge_certificate(struct merge *m, struct slice name, const struct p
     const struct ca *by = is_published_kind(&t, name) && !server_certs_find_owner(m->ca, serial)
                               ? find_issuer(m->ca, cert, &t)
                               : NULL;
-    if (by && adopt_key(m, name, cert, t.ca)) {
+    if (by && adopt_key(m, name, cert, by)) {
         pki_cert_write(cert, &pem);
         buf_append_u8(&pem, '\0');
         record(m, &(struct event){.kind = EVENT_ISSUE,

@@ -16,9 +16,17 @@ static bool depends_on_ca(const struct ca_dir *a, const struct issued *i, const 
 }
 
 /* A token cannot be renewed, and must not hold up the end of a CA whose key has leaked. */
-static bool is_in_token(const struct issued *i)
+bool issued_is_in_token(const struct issued *i)
 {
     return i->profile && strcmp(i->profile, RULES_INVITATION) == 0;
+}
+
+bool rotation_is_old(const struct ca_dir *ca, const struct ca *one)
+{
+    for (const struct ca *later = one + 1; later < ca->cas + ca->cas_n; later++)
+        if (later->role == one->role)
+            return true;
+    return false;
 }
 
 void rotation_status(const struct ca_dir *a, enum ca_role role, struct rotation *out)
@@ -31,7 +39,8 @@ void rotation_status(const struct ca_dir *a, enum ca_role role, struct rotation 
         *(ca->signs ? &out->old : &out->next) = ca;
     }
     for (size_t i = 0; i < a->issued.n && out->old; i++)
-        out->left += depends_on_ca(a, &a->issued.v[i], out->old) && !is_in_token(&a->issued.v[i]);
+        out->left +=
+            depends_on_ca(a, &a->issued.v[i], out->old) && !issued_is_in_token(&a->issued.v[i]);
 }
 
 static bool is_taken(const struct ca_dir *a, const char *name)

@@ -22,6 +22,9 @@ struct rotation {
     size_t left; /* number of names whose current certificate is from the old CA */
 };
 
+bool issued_is_in_token(const struct issued *i);
+bool rotation_is_old(const struct ca_dir *ca, const struct ca *one); /* its role has a later CA */
+
 void rotation_status(const struct ca_dir *a, enum ca_role role, struct rotation *out);
 
 /* Create the new CA with the same properties as the current signer. passphrase encrypts the new

@@ -28,8 +28,19 @@ static bool permits(const struct pki_template *issuer, const char *host)
     return false;
 }
 
-static enum rc check_successor(const struct issuer_offer *o, const struct pki_cert *own,
-                               const struct pki_cert *next, struct err *err)
+/* Return the notBefore of the issuer's CA, or 0 if that CA is no longer trusted. */
+static int64_t ca_start_s(const struct pki_chain *cas, const struct pki_cert *issuer)
+{
+    AUTO(pki_template_fini) struct pki_template t = {0};
+    for (size_t i = 0; i < cas->n; i++)
+        if (pki_path_is_link(issuer, cas->v[i]) && pki_cert_template(cas->v[i], &t, NULL) == RC_OK)
+            break;
+    return t.life.from_s;
+}
+
+static enum rc check_successor(const struct issuer_offer *o, const struct pki_chain *cas,
+                               const struct pki_cert *own, const struct pki_cert *next,
+                               struct err *err)
 {
     AUTO(pki_template_fini) struct pki_template old = {0};
     AUTO(pki_template_fini) struct pki_template t = {0};
@@ -38,7 +49,9 @@ static enum rc check_successor(const struct issuer_offer *o, const struct pki_ce
     const char *name = pki_list_find(&old.subject, PKI_COMMON_NAME);
     if (!t.ca || !name || !pki_list_contains(&t.subject, name))
         return err_set(err, RC_PERMISSION, "the certificate is not an issuer for this member");
-    if (t.life.from_s <= old.life.from_s)
+    /* The newer CA wins, because a thief of the old CA can choose any notBefore. */
+    int64_t ca_newer_s = ca_start_s(cas, next) - ca_start_s(cas, own);
+    if (ca_newer_s < 0 || (ca_newer_s == 0 && t.life.from_s <= old.life.from_s))
         return err_set(err, RC_EXISTS, "the issuer is not newer than %s/cert.pem", o->dir);
     for (size_t i = 0; i < o->peer_urls->n; i++)
         if (!permits(&t, o->peer_urls->v[i].host))
@@ -98,6 +111,6 @@ enum rc issuer_adopt(const struct issuer_offer *o, struct err *err)
                        "cannot verify the issuer with %s/members.pem and this machine's clock: %s",
                        o->dir, why.text);
     struct pki_server_cert_search search = {next, &cas, o->now_s};
-    rc = check_successor(o, own.v[0], next, err);
+    rc = check_successor(o, &cas, own.v[0], next, err);
     return rc == RC_OK ? write_both(o, &search, err) : rc;
 }

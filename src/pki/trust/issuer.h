@@ -16,9 +16,9 @@ struct issuer_offer {
 };
 
 /* Adopt the first offered certificate that has the member's key, together with its certificate for
- * client URLs. It must have the member's name and peer hosts, be valid, and have a later notBefore,
- * which the CA raises with each issuer. Returns RC_END if that issuer is already in use. err gives
- * only the reason. */
+ * client URLs. It must have the member's name and peer hosts, be valid, and have a newer CA or a
+ * later notBefore, which the CA raises with each issuer. Returns RC_END if that issuer is already
+ * in use. err gives only the reason. */
 MUST_USE enum rc issuer_adopt(const struct issuer_offer *o, struct err *err);
 
 #endif

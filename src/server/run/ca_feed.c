@@ -128,7 +128,7 @@ static void on_applied(struct job *job)
     if (f->err.rc == RC_OK)
         log_info(env->log, "pki.updated", "key", STR(k->name), "revision", U64((uint64_t)k->seen));
     if (f->err.rc != RC_OK && f->err.rc != RC_END) {
-        /* A long record is copied less often. */
+        /* Each attempt copies all values, so wait longer for a long record. */
         k->retry_ns = env_now_ns(env) + f->values_n * CA_FEED_RETRY_MS * (uint64_t)NS_PER_MS;
         warn(env, k, f->err.text);
     } else if (f->subject == CA_FEED_SEALED) {

@@ -133,7 +133,10 @@ enum rc attendant_step(struct attendant *a, struct err *err)
         rc = serve_invitations(&s);
         enum rc published = rc == RC_TIMEOUT || rc == RC_CANCELED ? rc : publish_all(&s);
         published = published == RC_OK ? heartbeat_send(&s) : published;
-        published = published == RC_OK ? rotation_attend(&s) : published;
+        /* A client that keeps overwriting a published key must not hold up its own lock-out. */
+        enum rc rotated =
+            published == RC_OK || published == RC_LOCKED ? rotation_attend(&s) : RC_OK;
+        published = published == RC_OK ? rotated : published;
         published = published == RC_OK ? reissue_settle(&s) : published;
         published = published == RC_OK && a->opt.resident ? respond_all(&s) : published;
         rc = rc == RC_OK ? published : rc;

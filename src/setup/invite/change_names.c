@@ -55,13 +55,9 @@ static enum rc store_names(struct step *s, struct ca_dir *ca, struct names_chang
     return cluster_file_write(ca, &s->cluster, s->err);
 }
 
-enum rc issuers_change_names(struct step *s, struct names_change *c)
+static enum rc change_names(struct step *s, struct names_change *c)
 {
     struct ca_dir ca;
-    if (c->add.n + c->remove.n == 0) {
-        keep_names(s, s->cluster.names, c);
-        return RC_OK;
-    }
     enum rc rc = step_open_ca(s, &ca);
     if (rc == RC_OK)
         rc = store_names(s, &ca, c);
@@ -75,7 +71,9 @@ enum rc attendant_change_names(struct attendant *a, struct names_change *c, stru
 {
     struct step s;
     enum rc rc = step_begin(&s, a, err);
-    if (rc == RC_OK && c->add.n + c->remove.n > 0)
-        rc = step_connect(&s);
-    return step_end(&s, rc == RC_OK ? issuers_change_names(&s, c) : rc);
+    if (rc == RC_OK && c->add.n + c->remove.n == 0)
+        keep_names(&s, s.cluster.names, c);
+    else if (rc == RC_OK && (rc = step_connect(&s)) == RC_OK)
+        rc = change_names(&s, c);
+    return step_end(&s, rc);
 }

@@ -229,16 +229,21 @@ MUST_USE enum rc reissue_settle(struct step *s); /* revokes the issuers that mov
 
 /* Advance a rotation, if the step holds the lock. Call this after publish_all. */
 MUST_USE enum rc rotation_attend(struct step *s);
+/* Write under the record's lock, because its holder deletes the directory's partial files. */
+MUST_USE enum rc rotation_replace_file(struct step *s, const struct ca_dir *ca, const char *name,
+                                       struct slice text);
 /* Sets *changed if the file had other contents. */
-MUST_USE enum rc rotation_file_write(struct step *s, const struct rotation_file *f, bool *changed);
-bool rotation_is_old(const struct ca_dir *ca, const struct ca *one); /* its role has a later CA */
-/* These three return what the rotation must wait for, or "". */
-const char *rotation_check_start(struct step *s);
-const char *rotation_check_clocks(struct step *s);
-const char *rotation_check_members(struct step *s, const struct ca_dir *ca, unsigned phase);
-/* Add new confirmations to f, let the other clients confirm, and count those. */
+MUST_USE enum rc rotation_file_write(struct step *s, const struct ca_dir *ca,
+                                     const struct rotation_file *f, bool *changed);
+/* Cancel the open tokens of the old CAs. A stolen directory has them, and they would yield
+ * certificates from the new CAs. */
+MUST_USE enum rc rotation_cancel_tokens(struct step *s, const struct ca_dir *ca);
+/* Return why the members are not ready for the next phase, or "". */
+const char *rotation_check_members(struct step *s, const struct ca_dir *ca,
+                                   const struct rotation_file *f);
+/* Add new confirmations to f, and permit the other clients to write theirs. */
 MUST_USE enum rc rotation_check_clients(struct step *s, const struct ca_dir *ca,
-                                        struct rotation_file *f, size_t *missing);
+                                        struct rotation_file *f);
 MUST_USE enum rc rotation_forget_clients(struct step *s, const struct ca_dir *ca);
 
 /* ---- publish.c ---- */

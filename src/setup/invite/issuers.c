@@ -110,7 +110,7 @@ enum rc issuers_issue(struct ca_dir *ca, const char *member, const struct pki_ke
     return rc == RC_OK ? ca_issue_for_key(ca, &r, key, 0, err) : rc;
 }
 
-enum rc issuers_reissue(struct ca_dir *ca, const struct issued *i, struct err *err)
+static enum rc reissue(struct ca_dir *ca, const struct issued *i, struct err *err)
 {
     AUTO(pki_template_fini) struct pki_template t = {0};
     AUTO(pki_list_fini) struct pki_list hosts = {0};
@@ -147,7 +147,7 @@ enum rc issuers_update(struct ca_dir *ca, bool *changed, struct err *err)
         for (size_t i = 0; i < t.names.n; i++)
             same = same && issuers_has_host(names, t.names.v[i].text);
         *changed = *changed || !same;
-        rc = same ? RC_OK : issuers_reissue(ca, &ca->issued.v[k++], err);
+        rc = same ? RC_OK : reissue(ca, &ca->issued.v[k++], err);
     }
     return rc;
 }

@@ -11,8 +11,6 @@
 
 #define ISSUERS_NAMES_MAX 16u
 
-struct step;
-
 struct names_change {
     struct texts add;
     struct texts remove;
@@ -24,8 +22,6 @@ struct names_change {
  * interrupted call can be repeated. An empty change only reads the names. */
 MUST_USE enum rc attendant_change_names(struct attendant *a, struct names_change *c,
                                         struct err *err);
-/* The same within a step that has connected (setup/invite/inner.h). */
-MUST_USE enum rc issuers_change_names(struct step *s, struct names_change *c);
 
 bool issuers_has_host(struct texts hosts, const char *host); /* in any spelling */
 /* Parse i into out, which must be {0}. Returns false unless i is an issuer that members accept. */
@@ -43,8 +39,6 @@ MUST_USE enum rc issuers_check_peer_url(const struct ca_dir *ca, const char *url
 /* Issue a member's issuer for these hosts and the shared names. */
 MUST_USE enum rc issuers_issue(struct ca_dir *ca, const char *member, const struct pki_key *key,
                                const struct pki_list *hosts, struct err *err);
-/* Like issuers_issue, for the name, key and hosts of an existing issuer. */
-MUST_USE enum rc issuers_reissue(struct ca_dir *ca, const struct issued *i, struct err *err);
 /* Reissue each member's newest issuer unless it has exactly the shared names. */
 MUST_USE enum rc issuers_update(struct ca_dir *ca, bool *changed, struct err *err);
 

@@ -1,6 +1,7 @@
 #include "setup/invite/rotation.h"
 
 #include "pki/ca/machines.h"
+#include "pki/ca/revoke.h"
 #include "pki/ca/rotate.h"
 #include "setup/invite/custody.h"
 #include "setup/invite/inner.h"
@@ -25,48 +26,34 @@ static enum rc create_cas(struct step *s, struct ca_dir *ca)
 static enum rc apply_options(struct step *s, const struct rotation_options *opt,
                              struct rotation_file *f, bool *changed)
 {
-    struct ca_dir ca;
+    AUTO(ca_close) struct ca_dir ca;
     bool prepares = f->phase <= ROTATION_PREPARE && opt->key;
-    const char *obstacle = prepares ? rotation_check_start(s) : "";
-    if (*obstacle)
-        return err_set(s->err, RC_INVALID, "cannot create the new CAs, because %s", obstacle);
     f->phase = prepares ? ROTATION_PREPARE : f->phase;
     f->grace_s = opt->grace_s < 0 ? f->grace_s : opt->grace_s;
     f->force = f->force || opt->force;
     enum rc rc = step_open_ca(s, &ca);
+    const char *obstacle = rc == RC_OK && prepares ? rotation_check_members(s, &ca, f) : "";
+    if (*obstacle)
+        rc = err_set(s->err, RC_INVALID, "cannot create the new CAs, because %s", obstacle);
     const uint64_t recorded = (uint64_t)ca.record.bytes;
     if (rc == RC_OK)
         rc = machines_keep(&ca, opt->keep, s->err);
     *changed = *changed || (uint64_t)ca.record.bytes != recorded;
     if (rc == RC_OK)
-        rc = rotation_file_write(s, f, changed);
+        rc = rotation_file_write(s, &ca, f, changed);
     if (rc == RC_OK && prepares)
         rc = create_cas(s, &ca);
+    if (rc == RC_OK && prepares)
+        rc = rotation_cancel_tokens(s, &ca);
     if (rc == RC_OK && opt->key)
         rc = custody_sign(&ca, opt->key, 0, s->err);
-    rc = step_close_ca(s, &ca, rc);
+    if (rc == RC_OK)
+        rc = ca_finish(&ca, s->err);
     f->phase = prepares ? ROTATION_TRUST : f->phase;
-    return rc == RC_OK ? rotation_file_write(s, f, changed) : rc;
+    return rc == RC_OK ? rotation_file_write(s, &ca, f, changed) : rc;
 }
 
-enum rc rotation_request(struct attendant *a, const struct rotation_options *opt, bool begin,
-                         bool *changed, struct err *err)
-{
-    struct step s;
-    struct rotation_file f = {0};
-    enum rc rc = step_begin(&s, a, err);
-    if (rc == RC_OK)
-        rc = step_connect(&s);
-    if (rc == RC_OK)
-        rc = step_lock(&s, true);
-    if (rc == RC_OK)
-        rc = rotation_file_read(a->opt.dir, &s.calls.arena, &f, err);
-    if (rc == RC_OK && (begin || f.phase != ROTATION_NONE))
-        rc = apply_options(&s, opt, &f, changed);
-    return step_end(&s, rc);
-}
-
-enum rc rotation_drive(struct attendant *a, struct err *err)
+static enum rc drive(struct attendant *a, struct err *err)
 {
     static const char *const news[] = {
         [ROTATION_TRUST] = "1/4: The members add the new CAs.",
@@ -87,12 +74,30 @@ enum rc rotation_drive(struct attendant *a, struct err *err)
         a->rotation_due_ns = 0;
         rc = attendant_step(a, &why);
         int64_t grace_left_s =
-            f.phase == ROTATION_CLIENTS ? f.reissued_s + f.grace_s - calls_now_s() : 0;
+            f.phase == ROTATION_CLIENTS ? f.reissued_s + f.grace_s - calls_now_s() : INT64_MIN;
         if (f.phase != before.phase || strcmp(f.confirmed, before.confirmed) != 0 ||
-            grace_left_s > 0)
+            grace_left_s > (f.force ? -ROTATION_EXTRA_S : 0))
             deadline_ns = blocking_deadline(PATIENCE_MS);
         if (blocking_now_ns() >= deadline_ns || grace_left_s > PATIENCE_MS / 1000)
             return rc == RC_OK ? rc : err_set(err, rc, "%s", why.text);
         (void)!calls_pause(&a->loop, blocking_deadline(POLL_MS));
     }
+}
+
+enum rc rotation_run(struct attendant *a, const struct rotation_options *opt, bool *changed,
+                     struct err *err)
+{
+    struct step s;
+    struct rotation_file f = {0};
+    enum rc rc = step_begin(&s, a, err);
+    if (rc == RC_OK)
+        rc = step_connect(&s);
+    if (rc == RC_OK)
+        rc = step_lock(&s, true);
+    if (rc == RC_OK)
+        rc = rotation_file_read(a->opt.dir, &s.calls.arena, &f, err);
+    if (rc == RC_OK && (opt->begin || f.phase != ROTATION_NONE))
+        rc = apply_options(&s, opt, &f, changed);
+    rc = step_end(&s, rc);
+    return rc == RC_OK ? drive(a, err) : rc;
 }

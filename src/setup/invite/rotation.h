@@ -12,6 +12,7 @@
 
 #define ROTATION_FILE    "rotation"
 #define ROTATION_GRACE_S (7 * 86400L)
+#define ROTATION_EXTRA_S 20 /* how long --force waits for the members' own clients */
 
 enum rotation_phase {
     ROTATION_NONE,
@@ -51,6 +52,7 @@ struct rotation_client {
     const char *user;
     const char *from;
     const struct issued *cert;
+    bool on_member;
 };
 
 struct rotation_clients {
@@ -59,26 +61,26 @@ struct rotation_clients {
     size_t count[ROTATION_FATES];
 };
 
-/* List the holders of valid certificates from the old CAs. Before a rotation, all CAs are old. */
+/* List the holders of valid certificates from the old CAs. Before a rotation, all CAs are old. The
+ * machines in `keep` do not count as adopted. */
 struct rotation_clients rotation_list(const struct ca_dir *ca, const struct rotation_file *f,
-                                      struct arena *arena);
+                                      struct texts keep, struct arena *arena);
 
-/* Return whether both CAs were replaced in the last 30 days, and no rotation or recovery has
- * followed. */
+/* Return whether a rotation has finished in the last ten minutes, and nothing that suggests a theft
+ * has followed: no revocation, recovery, restore or new recovery key. */
 bool rotation_is_recent(const struct ca_dir *ca);
 
 struct rotation_options {
     const struct recovery_key *key; /* may be NULL after ROTATION_PREPARE */
     int64_t grace_s;                /* negative if not given */
+    bool begin;                     /* begin a rotation if none is running */
     bool force;
     struct texts keep; /* the IDs of adopted machines to renew */
 };
 
-/* Change the options of the running rotation. If there is none, begin one if `begin` is set. */
-MUST_USE enum rc rotation_request(struct attendant *a, const struct rotation_options *opt,
-                                  bool begin, bool *changed, struct err *err);
-/* Attend until the rotation has finished, or needs a long wait. Each new phase is reported as
- * ATTENDANT_PROGRESS. */
-MUST_USE enum rc rotation_drive(struct attendant *a, struct err *err);
+/* Store the options, and attend until the rotation has finished or needs a long wait. Each new
+ * phase is reported as ATTENDANT_PROGRESS. */
+MUST_USE enum rc rotation_run(struct attendant *a, const struct rotation_options *opt,
+                              bool *changed, struct err *err);
 
 #endif

@@ -1,6 +1,7 @@
 /* rotation_checks - finds out whether the members and the clients have followed a rotation. */
 #include "core/x509/signed_text.h"
 #include "pki/ca/machines.h"
+#include "pki/ca/rotate.h"
 #include "pki/doctor/dial.h"
 #include "pki/doctor/trust.h"
 #include "setup/invite/inner.h"
@@ -8,6 +9,7 @@
 #include "setup/profile/renew.h"
 #include "wire/mailbox.h"
 
+#include <inttypes.h>
 #include <stdlib.h>
 
 #define CLOCK_ASK_MS 1000u
@@ -31,55 +33,37 @@ static int64_t clock_offset_s(struct step *s, const struct pb_member *m)
     return rc == RC_OK ? calls_now_s() - seen.time_ns / (int64_t)NS_PER_S : 0;
 }
 
-const char *rotation_check_clocks(struct step *s)
+/* A member that is down can be waited for. A member that the cluster reaches only through SSH
+ * would block the rotation for ever. */
+static const char *explain_silence(struct step *s, const struct pb_member *m, unsigned phase,
+                                   struct slice url)
 {
-    for (size_t i = 0; i < s->members.members_n; i++) {
-        const struct pb_member *m = &s->members.members[i];
-        if (llabs(clock_offset_s(s, m)) > NEWCOMER_CLOCK_S_MAX)
-            return step_printf(s,
-                               "the clocks of the CA's machine and of the member %.*s differ by "
-                               "more than %d s: set the wrong clock",
-                               (int)m->name.n, m->name.p, NEWCOMER_CLOCK_S_MAX);
-    }
-    return "";
+    bool runs = false;
+    if (phase != ROTATION_PREPARE)
+        return step_printf(s, "does not answer at %.*s: start or remove it", (int)url.n, url.p);
+    if (members_is_connected(s, m->id, &runs) != RC_OK || !runs)
+        return NULL;
+    return step_printf(s,
+                       "is connected to the cluster, but does not answer this machine at %.*s: "
+                       "open its peer and client ports to this machine for the rotation",
+                       (int)url.n, url.p);
 }
 
-/* Returns false for a URL without TLS. */
-static bool probe_url(struct step *s, struct slice url, struct probe *seen)
-{
-    AUTO(fetch_endpoint_fini) struct fetch_endpoint to = {0};
-    fetch_endpoint_parse(url, &to);
-    if (to.tls)
-        probe_server(&s->a->loop, &to, &(struct probe_options){.host = to.host, .out = seen});
-    return to.tls;
-}
-
-/* A member that the cluster reaches only through SSH would block the rotation for ever. */
-const char *rotation_check_start(struct step *s)
-{
-    for (size_t i = 0; i < s->members.members_n; i++) {
-        const struct pb_member *m = &s->members.members[i];
-        AUTO(probe_fini) struct probe seen = {0};
-        bool runs = false;
-        if (m->peer_urls_n > 0 && probe_url(s, m->peer_urls[0], &seen) && !seen.handshake_done &&
-            seen.state != PROBE_TIMED_OUT && members_is_connected(s, m->id, &runs) == RC_OK && runs)
-            return step_printf(s,
-                               "this machine cannot connect directly to the running member at "
-                               "%.*s: allow that, or rotate step by step, without --recovery-key",
-                               (int)m->peer_urls[0].n, m->peer_urls[0].p);
-    }
-    return rotation_check_clocks(s);
-}
-
-/* `role` is that of the CAs with which the URL verifies its clients. */
-static const char *check_url(struct step *s, const struct ca_dir *ca, unsigned phase,
-                             struct slice url, enum ca_role role)
+/* Check the URL that verifies its clients with the CAs of this role. */
+static const char *check_url(struct step *s, const struct ca_dir *ca, const struct pb_member *m,
+                             unsigned phase, enum ca_role role)
 {
     AUTO(probe_fini) struct probe seen = {0};
-    if (!probe_url(s, url, &seen))
+    AUTO(fetch_endpoint_fini) struct fetch_endpoint to = {0};
+    const struct slice url = role == CA_ROLE_MEMBERS ? m->peer_urls[0] : m->client_urls[0];
+    fetch_endpoint_parse(url, &to);
+    if (!to.tls)
         return NULL;
+    probe_server(&s->a->loop, &to, &(struct probe_options){.host = to.host, .out = &seen});
     if (!seen.handshake_done)
-        return step_printf(s, "does not answer at %.*s: start or remove it", (int)url.n, url.p);
+        return explain_silence(s, m, phase, url);
+    if (phase == ROTATION_PREPARE)
+        return NULL;
     for (const struct ca *one = ca->cas; one < ca->cas + ca->cas_n; one++) {
         enum trust trust = trust_in(&seen, slice_str(one->pem));
         bool old = rotation_is_old(ca, one);
@@ -94,19 +78,47 @@ static const char *check_url(struct step *s, const struct ca_dir *ca, unsigned p
     return NULL;
 }
 
-const char *rotation_check_members(struct step *s, const struct ca_dir *ca, unsigned phase)
+static const char *check_member(struct step *s, const struct ca_dir *ca, const struct pb_member *m,
+                                unsigned phase)
 {
+    const char *why = m->peer_urls_n > 0 ? check_url(s, ca, m, phase, CA_ROLE_MEMBERS) : NULL;
+    if (!why && m->client_urls_n > 0)
+        why = check_url(s, ca, m, phase, CA_ROLE_TLS);
+    if (!why && phase != ROTATION_RETIRE && llabs(clock_offset_s(s, m)) > NEWCOMER_CLOCK_S_MAX)
+        why = step_printf(s,
+                          "and the CA's machine have clocks that differ by more than %d s: correct "
+                          "the wrong clock",
+                          NEWCOMER_CLOCK_S_MAX);
+    return why;
+}
+
+static bool is_recorded(struct machines list, const struct pb_member *member)
+{
+    for (const struct machine *m = list.v; m < list.v + list.n; m++)
+        if (m->member_id == member->id && !m->adopted && !m->revoked)
+            return true;
+    return false;
+}
+
+/* A thief of the old CA can add members. --force does not wait for those, as long as the recorded
+ * members are a quorum. */
+const char *rotation_check_members(struct step *s, const struct ca_dir *ca,
+                                   const struct rotation_file *f)
+{
+    const struct machines list = machines_list(ca, &s->calls.arena);
+    const struct pb_member *end = s->members.members + s->members.members_n;
     const char *all = "";
-    for (size_t i = 0; i < s->members.members_n; i++) {
-        const struct pb_member *m = &s->members.members[i];
-        const char *why = NULL;
-        if (m->peer_urls_n > 0)
-            why = check_url(s, ca, phase, m->peer_urls[0], CA_ROLE_MEMBERS);
-        if (!why && m->client_urls_n > 0)
-            why = check_url(s, ca, phase, m->client_urls[0], CA_ROLE_TLS);
+    size_t voters = 0;
+    for (const struct pb_member *m = s->members.members; m < end; m++)
+        voters += !m->is_learner && is_recorded(list, m);
+    for (const struct pb_member *m = s->members.members; m < end; m++) {
+        if (f->force && 2 * voters > s->a->voters && !is_recorded(list, m))
+            continue;
+        const char *why = check_member(s, ca, m, f->phase);
+        const char *name = m->name.n > 0 ? arena_string(&s->calls.arena, m->name)
+                                         : step_printf(s, "%" PRIx64, m->id);
         if (why)
-            all = step_printf(s, "%s%sthe member %.*s %s", all, *all ? "; " : "", (int)m->name.n,
-                              m->name.p, why);
+            all = step_printf(s, "%s%sthe member %s %s", all, *all ? "; " : "", name, why);
     }
     return all;
 }
@@ -123,13 +135,11 @@ static bool is_confirmation(const struct ca_dir *ca, const struct issued *own, s
     return false;
 }
 
-enum rc rotation_check_clients(struct step *s, const struct ca_dir *ca, struct rotation_file *f,
-                               size_t *missing)
+enum rc rotation_check_clients(struct step *s, const struct ca_dir *ca, struct rotation_file *f)
 {
-    const struct rotation_clients list = rotation_list(ca, f, &s->calls.arena);
+    const struct rotation_clients list = rotation_list(ca, f, (struct texts){0}, &s->calls.arena);
     struct pb_range_response keys = {0};
     enum rc rc = calls_get_prefix(&s->calls, MAILBOX_RENEWED_PREFIX, false, &keys);
-    *missing = list.count[ROTATION_BY_HAND];
     for (const struct rotation_client *c = list.v; c < list.v + list.n && rc == RC_OK; c++) {
         if (c->fate != ROTATION_UNCONFIRMED)
             continue;
@@ -139,7 +149,6 @@ enum rc rotation_check_clients(struct step *s, const struct ca_dir *ca, struct r
         rc = accounts_lend_key(&s->calls, c->user, key, !confirmed);
         if (rc == RC_OK && confirmed)
             f->confirmed = step_printf(s, "%s%s ", f->confirmed, c->cert->key->hash);
-        *missing += !confirmed;
     }
     return calls_explain(&s->calls, rc, "collect the clients' confirmations", s->err);
 }

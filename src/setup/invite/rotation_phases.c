@@ -2,12 +2,10 @@
  * each action can be repeated. The attendant's ordinary work renews and publishes the results. */
 #include "core/os/atomic_file.h"
 #include "pki/ca/issue.h"
-#include "pki/ca/machines.h"
 #include "pki/ca/rotate.h"
 #include "setup/invite/custody.h"
 #include "setup/invite/inner.h"
 
-#include <fcntl.h>
 #include <unistd.h>
 
 #define PAUSE_STEP_MS 200u /* the pause grows by this much while nothing changes */
@@ -18,12 +16,14 @@
 
 static const char *find_old_issuer(struct step *s, const struct ca_dir *ca)
 {
-    const struct machines list = machines_list(ca, &s->calls.arena);
-    for (const struct machine *m = list.v; m < list.v + list.n; m++)
-        if (!m->adopted && members_with_name(s, m->member) && ca_is_valid(ca, m->issuer) &&
-            !m->issuer->replaced && !ca_issuer_of(ca, m->issuer)->retired &&
-            rotation_is_old(ca, ca_issuer_of(ca, m->issuer)))
-            return m->member;
+    for (size_t k = 0; k < s->members.members_n; k++) {
+        const char *name = arena_string(&s->calls.arena, s->members.members[k].name);
+        const struct issued *i = ca_renewable(ca, ca_find(ca, name));
+        const struct ca *by = ca_is_valid(ca, i) ? ca_issuer_of(ca, i) : NULL;
+        if (by && by->role == CA_ROLE_MEMBERS && !by->retired && rotation_is_old(ca, by) &&
+            !ca_key_is_unconfirmed(ca, i->key))
+            return name;
+    }
     return NULL;
 }
 
@@ -56,8 +56,7 @@ static enum rc update_record(struct step *s, unsigned phase)
     return step_close_ca(s, &ca, rc == RC_END ? RC_OK : rc);
 }
 
-/* A token cannot be renewed, and must not delay the end of a CA whose key has leaked. */
-static enum rc cancel_old_tokens(struct step *s, const struct ca_dir *ca)
+enum rc rotation_cancel_tokens(struct step *s, const struct ca_dir *ca)
 {
     enum rc rc = RC_OK;
     for (size_t k = 0; k < s->list.n && rc == RC_OK; k++) {
@@ -88,19 +87,24 @@ static bool pin_final_bundle(struct step *s, const struct ca_dir *ca)
     return atomic_file_read(path, &text, NULL) == RC_OK &&
            trust_parse(buf_slice(&text), &s->calls.arena, &final, NULL) == RC_OK &&
            trust_check_next(&pin, SLICE_LIT(""), &final, NULL) == RC_OK &&
-           atomic_file_commit(AT_FDCWD, path, step_printf(s, "%s/" TRUST_FILE, ca->dir));
+           rotation_replace_file(s, ca, TRUST_FILE, buf_slice(&text)) == RC_OK;
 }
 
 /* ---- Waiting ---- */
 
-static const char *check_grace(struct step *s, struct rotation_file *f, size_t missing)
+static const char *check_grace(struct step *s, const struct ca_dir *ca, struct rotation_file *f)
 {
+    const struct rotation_clients list = rotation_list(ca, f, (struct texts){0}, &s->calls.arena);
+    const int64_t end_s = f->reissued_s + f->grace_s;
     char end[EVENT_TIME_LEN + 1];
-    event_time(f->reissued_s + f->grace_s, end);
-    f->blocked = s->now_s >= f->reissued_s + f->grace_s;
+    event_time(end_s, end);
+    f->blocked = s->now_s >= end_s;
     if (!f->blocked)
         return step_printf(s, "the grace period lasts until %s", end);
-    if (missing == 0 || f->force)
+    for (const struct rotation_client *c = list.v; c < list.v + list.n && f->force; c++)
+        if (c->fate == ROTATION_UNCONFIRMED && c->on_member && s->now_s < end_s + ROTATION_EXTRA_S)
+            return "the members' own clients are about to renew";
+    if (list.count[ROTATION_UNCONFIRMED] + list.count[ROTATION_BY_HAND] == 0 || f->force)
         return "";
     return "some clients have not confirmed the new CAs: renew or revoke them, or run `moat pki "
            "rotate-ca --force` to finish without them";
@@ -109,22 +113,19 @@ static const char *check_grace(struct step *s, struct rotation_file *f, size_t m
 /* Set f->waits_for, which is "" if the phase is complete. */
 static enum rc check_phase(struct step *s, const struct ca_dir *ca, struct rotation_file *f)
 {
-    size_t missing = 0;
     enum rc rc = RC_OK;
     f->waits_for = "";
     f->blocked = true;
     if (f->phase == ROTATION_PREPARE || (f->phase == ROTATION_RETIRE && !pin_final_bundle(s, ca)))
         f->waits_for = REPEAT;
     else if (f->phase < ROTATION_RETIRE)
-        rc = rotation_check_clients(s, ca, f, &missing);
+        rc = rotation_check_clients(s, ca, f);
     if (f->phase == ROTATION_CLIENTS)
-        f->waits_for = check_grace(s, f, missing);
+        f->waits_for = check_grace(s, ca, f);
     if (rc == RC_OK && f->phase == ROTATION_ISSUERS)
-        rc = cancel_old_tokens(s, ca);
+        rc = rotation_cancel_tokens(s, ca);
     if (rc == RC_OK && !*f->waits_for)
-        f->waits_for = rotation_check_members(s, ca, f->phase);
-    if (rc == RC_OK && !*f->waits_for && f->phase != ROTATION_RETIRE)
-        f->waits_for = rotation_check_clocks(s);
+        f->waits_for = rotation_check_members(s, ca, f);
     return rc;
 }
 
@@ -133,7 +134,6 @@ static enum rc finish(struct step *s, const struct ca_dir *ca)
     enum rc rc = rotation_forget_clients(s, ca);
     if (rc != RC_OK)
         return rc;
-    (void)unlink(step_printf(s, "%s/" CUSTODY_FINAL_FILE, ca->dir));
     (void)unlink(step_printf(s, "%s/" ROTATION_FILE, ca->dir));
     step_report(s, "The rotation of the CAs has finished.");
     return RC_OK;
@@ -163,7 +163,7 @@ static enum rc advance(struct step *s, struct rotation_file *f, bool *changed)
         step_report(s, "The rotation of the CAs enters the phase \"%s\".",
                     rotation_phases[++f->phase]);
     }
-    return rotation_file_write(s, f, changed);
+    return rotation_file_write(s, &ca, f, changed);
 }
 
 enum rc rotation_attend(struct step *s)

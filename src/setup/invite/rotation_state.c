@@ -1,9 +1,14 @@
 /* rotation_state - what the CA directory says about a rotation. */
+#include "core/base/mem.h"
 #include "core/os/atomic_file.h"
 #include "pki/ca/machines.h"
+#include "pki/ca/rotate.h"
+#include "setup/invite/custody.h"
 #include "setup/invite/inner.h"
 
-#define RECENT_S (30 * 86400L)
+#include <unistd.h>
+
+#define RECENT_S 600
 
 const char *const rotation_phases[] = {"none",    "prepare", "trust", "clients",
                                        "issuers", "retire",  NULL};
@@ -39,7 +44,17 @@ enum rc rotation_file_read(const char *dir, struct arena *arena, struct rotation
         path);
 }
 
-enum rc rotation_file_write(struct step *s, const struct rotation_file *f, bool *changed)
+enum rc rotation_replace_file(struct step *s, const struct ca_dir *ca, const char *name,
+                              struct slice text)
+{
+    AUTO(ca_close) struct ca_dir locked = {.record.fd = -1};
+    const char *path = step_printf(s, "%s/%s", ca->dir, name);
+    enum rc rc = ca->record.fd < 0 ? step_open_ca(s, &locked) : RC_OK;
+    return rc == RC_OK ? atomic_file_write(path, text, ATOMIC_FILE_PUBLIC, s->err) : rc;
+}
+
+enum rc rotation_file_write(struct step *s, const struct ca_dir *ca, const struct rotation_file *f,
+                            bool *changed)
 {
     AUTO(buf_fini) struct buf old = {0};
     AUTO(buf_fini) struct buf text = {0};
@@ -48,29 +63,26 @@ enum rc rotation_file_write(struct step *s, const struct rotation_file *f, bool 
     if (atomic_file_read(path, &old, NULL) == RC_OK && slice_eq(buf_slice(&old), buf_slice(&text)))
         return RC_OK;
     *changed = true;
-    return atomic_file_write(path, buf_slice(&text), ATOMIC_FILE_PUBLIC, s->err);
+    return rotation_replace_file(s, ca, ROTATION_FILE, buf_slice(&text));
 }
 
-bool rotation_is_old(const struct ca_dir *ca, const struct ca *one)
-{
-    for (const struct ca *later = one + 1; later < ca->cas + ca->cas_n; later++)
-        if (later->role == one->role)
-            return true;
-    return false;
-}
-
+/* A rotation leaves its final bundle behind, and signing any later bundle deletes that file. */
 bool rotation_is_recent(const struct ca_dir *ca)
 {
-    bool recent[CA_ROLE_COUNT] = {0};
-    int64_t since_s = ca->now_s - RECENT_S;
-    /* A recovery revokes the attendant's key, and may follow a theft. */
-    for (const struct issued *i = ca->issued.v; i < ca->issued.v + ca->issued.n; i++)
-        if (i->revoked_s > since_s && i->name && strcmp(i->name, AUTHORITY_USER) == 0)
-            since_s = i->revoked_s;
+    AUTO(mem_free_at) char *final = ca_path(ca, CUSTODY_FINAL_FILE);
+    const struct ca *old = ca->cas;
     for (const struct ca *one = ca->cas; one < ca->cas + ca->cas_n; one++)
-        if (rotation_is_old(ca, one))
-            recent[one->role] = one->retired_s > since_s;
-    return recent[CA_ROLE_TLS] && recent[CA_ROLE_MEMBERS];
+        old = rotation_is_old(ca, one) ? one : old;
+    for (const struct issued *i = ca->issued.v; i < ca->issued.v + ca->issued.n; i++) {
+        /* A recovery revokes the attendant. The lost directory may have had the new keys. */
+        if (i->name && strcmp(i->name, AUTHORITY_USER) == 0 &&
+            i->revoked_s > ca->cas[ca->cas_n - 1].added_s)
+            return false;
+        if (i->revoked_s >= old->retired_s && !issued_is_in_token(i))
+            return false;
+    }
+    int64_t age_s = ca->now_s - old->retired_s;
+    return age_s >= 0 && age_s < RECENT_S && access(final, F_OK) == 0;
 }
 
 static bool is_affected(const struct ca_dir *ca, const struct rotation_file *f,
@@ -78,8 +90,7 @@ static bool is_affected(const struct ca_dir *ca, const struct rotation_file *f,
 {
     const struct ca *by = ca_issuer_of(ca, i);
     return i->name && ca_is_valid(ca, i) && !by->retired &&
-           (f->phase <= ROTATION_PREPARE || rotation_is_old(ca, by)) &&
-           strcmp(i->profile, RULES_INVITATION) != 0;
+           (f->phase <= ROTATION_PREPARE || rotation_is_old(ca, by)) && !issued_is_in_token(i);
 }
 
 static void add_once(struct rotation_clients *list, struct rotation_client c)
@@ -92,7 +103,7 @@ static void add_once(struct rotation_clients *list, struct rotation_client c)
 }
 
 struct rotation_clients rotation_list(const struct ca_dir *ca, const struct rotation_file *f,
-                                      struct arena *arena)
+                                      struct texts keep, struct arena *arena)
 {
     const struct machines machines = machines_list(ca, arena);
     struct rotation_clients list = {arena_alloc(arena, (ca->issued.n + 1) * sizeof(*list.v))};
@@ -104,11 +115,11 @@ struct rotation_clients rotation_list(const struct ca_dir *ca, const struct rota
             add_once(&list, (struct rotation_client){ROTATION_BY_HAND, "", i->name, "", i});
         if (!m || !(m->adopted || (m->client && m->client->key == i->key)))
             continue;
-        enum rotation_fate fate = m->adopted                     ? ROTATION_ADOPTED
-                                  : strstr(f->confirmed, m->key) ? ROTATION_READY
-                                                                 : ROTATION_UNCONFIRMED;
-        add_once(&list,
-                 (struct rotation_client){fate, m->id, *m->user ? m->user : m->member, m->from, i});
+        enum rotation_fate fate = m->adopted && !texts_contain(keep, m->id) ? ROTATION_ADOPTED
+                                  : strstr(f->confirmed, m->key)            ? ROTATION_READY
+                                                                            : ROTATION_UNCONFIRMED;
+        add_once(&list, (struct rotation_client){fate, m->id, *m->user ? m->user : m->member,
+                                                 m->from, i, m->issuer != NULL});
     }
     return list;
 }

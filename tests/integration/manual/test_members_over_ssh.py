@@ -8,7 +8,7 @@ from pathlib import Path
 from harness import check, has, same, test, wait_for
 from hosts import Site
 from howto import Shell, blocks
-from invited import Local, form, tokens_of
+from invited import STATE, Local, form, tokens_of
 from sshlab import HOST_KEY, WAIT_S, Lab
 
 PAGE = "docs/howto/members-over-ssh.md"
@@ -156,6 +156,9 @@ def named_key(scratch):
         cluster.sh(line)
         check(sshd.log().count("Accepted publickey") > before, line, "did not log in")
     has(cluster.sh("moat invite --member --no-wait"), "--ssh-id /home/ann/.ssh/member\n")
+    cluster.sh(f"moat pki rotate-ca --recovery-key {STATE}/*/recovery.key --yes --grace 0s")
+    wait_for(lambda: "No rotation" in cluster.sh("moat pki rotate-ca --status"), WAIT_S, "the rotation")
+    cluster.sh(f"{CTL} endpoint health --cluster")
     cluster.sh("chmod 0 .ssh/member && moat join --renew")  # as in the sandbox of moat-renew@root.service
 
 
@@ -259,6 +262,10 @@ def only_port_22(scratch):
         before = dropped(site, "etcd-1")
         same(site.run("etcd-2", f"curl -m 0.2 https://etcd-1:{port}")[0], 28, "a timeout")
         wait_for(lambda n=before: dropped(site, "etcd-1") > n, WAIT_S, "a dropped packet")
+
+    status, _, said = site.run("etcd-1", "moat pki rotate-ca --recovery-key /etc/moat/recovery.key --yes")
+    same(status, 1, said)
+    has(said, "cannot create the new CAs", "open its peer and client ports")
 
     site.shell.sh('HOSTS="$HOSTS etcd-4" NEW=etcd-4')
     for block in preparation:

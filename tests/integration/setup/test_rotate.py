@@ -1,13 +1,19 @@
 """`moat pki rotate-ca --recovery-key` replaces both CAs of a cluster."""
 
+import base64
+import concurrent.futures
+import http.client
 import json
 import random
 import re
+import signal
+import threading
 import time
 from pathlib import Path
 
 from harness import by_tier, check, has, same, test, wait_for
 from invited import CA, STATE, Local, tokens_of
+from named_members import Named, context
 from previous_release import LATEST, require
 from sshlab import WAIT_S
 
@@ -180,7 +186,7 @@ def killed(scratch):
     same(cluster.sh(f"ls {CA}/ca").split(), ["members-1", "members-2", "tls-1", "tls-2"])
 
 
-@test("a rotation continues after the CA is recovered, and --again begins another", tier="soak")
+@test("a rotation continues after the CA is recovered, and --again begins another", tier="ci")
 def recovered(scratch):
     cluster = formed(scratch, 1, "app")
     cluster.sh(ROTATE)
@@ -205,7 +211,7 @@ def passphrase(scratch):
     has(Path(CA, "ca/tls-2/key.pem").read_text("ascii"), "ENCRYPTED")
 
 
-@test("a member of 0.3.0 blocks a rotation until it is upgraded", tier="soak")
+@test("a member of 0.3.0 blocks a rotation until it is upgraded", tier="ci")
 def not_upgraded(scratch):
     old = Path(require(LATEST)).read_bytes()
     cluster = Local(scratch)
@@ -252,3 +258,113 @@ def long_running(scratch):
             time.sleep(4)  # connections of the old CA may last for 3 s
     cluster.enrol("--user newest --read /a", "--dir newest")
     wait_for(lambda: "newest" in cluster.sh(f"curl -sL -b '' '{url}'"), 3 * WAIT_S, "the user on the page")
+
+
+@test("a finished rotation is repeated after a revocation, a new recovery key, or some minutes", tier="ci")
+def repeated(scratch):
+    cluster = formed(scratch, 1)
+    cluster.lab.needs("faketime")
+    cluster.sh(f"{ROTATE} --grace 0s")
+    finishes(cluster)
+    cluster.enrol("--user app --read /a", "--dir app")
+    ask = "moat pki rotate-ca --recovery-key"  # without --yes, a new rotation fails at its question
+    has(cluster.sh(f"{ask} key"), "Nothing was changed")
+    for offset in ("+11m", "-1h"):
+        has(cluster.fails(f"faketime -m --exclude-monotonic -f {offset} {ask} key"), "--yes")
+    cluster.sh("moat pki revoke app")
+    has(cluster.fails(f"{ask} key"), "--yes")
+    cluster.sh(f"{ROTATE} --grace 0s")
+    finishes(cluster)
+    has(cluster.sh(f"{ask} key"), "Nothing was changed")
+    cluster.sh("moat pki seal --new-key --recovery-key other --yes")
+    has(cluster.fails(f"{ask} other"), "--yes")
+
+
+@test("a rotation's options can change while other commands write to the CA directory", tier="ci")
+def busy_directory(scratch):
+    cluster = formed(scratch, 1)
+    other = cluster.start("sh -c 'until [ -e stop ]; do moat pki issue a --profile client || exit; done'")
+    cluster.sh(f"for days in $(seq 15); do {ROTATE} --grace ${{days}}d || exit; done; touch stop")
+    same(other.ends(), 0, other.log())
+
+
+@test("a rotation cancels the open tokens at once, because a copy of the CA directory has them")
+def open_token(scratch):
+    cluster = formed(scratch, 1)
+    token = cluster.invite("--user thief --root")
+    cluster.sh(ROTATE)
+    has(cluster.fails(f"moat join --dir thief {token}"), "cancelled")
+
+
+def overwrite(member, stop):
+    """Keep replacing a published certificate, until the member refuses the client."""
+    link = http.client.HTTPSConnection(*member.address, context=context("thief"), timeout=WAIT_S)
+    while not stop.is_set():
+        link.request("POST", "/v3/kv/put", b'{"key": "%s"}' % base64.b64encode(b"/_moat/cert/root"))
+        link.getresponse().read()
+
+
+@test("with --force, writes, issuers and learners from a copy of the old CA block no rotation", tier="ci")
+def stolen(scratch):
+    cluster = Named(scratch).form(1, "--recovery-key key")
+    cluster.sh(f"cp -r a/ca copy && rm copy/cluster && sleep 1 && {ROTATE}")  # CAs are ordered by seconds
+    # The member takes this issuer, whose notBefore is later than that of the new CA's issuer.
+    cluster.lab.needs("faketime")
+    cluster.restart_unattended()
+    cluster.sh("faketime -m --exclude-monotonic -f +4m moat pki renew a --dir copy && "
+               "moat ctl put /_moat/certs-for-servers <copy/issued/a/server-cert.pem && "
+               "cp copy/issued/a/cert.pem same-key && moat ctl put /_moat/cert/a <same-key")
+    offered = cluster.sh("cat same-key")
+    wait_for(lambda: cluster.members[0].read("pki/cert.pem") == offered, WAIT_S, "the copy's issuer")
+    cluster.sh("moat pki renew a --new-key --dir copy && "
+               "cat copy/issued/a/cert.pem same-key | moat ctl put /_moat/cert/a && "
+               "moat ctl member add x --learner --peer-urls https://127.0.0.1:1 && "
+               "moat join --renew --dir a/client && moat join --renew")
+    cluster.sh("moat pki issue root --profile client --replace --dir copy && cp -r a/client thief && "
+               "cp copy/issued/root/cert.pem copy/issued/root/key.pem thief")
+    with concurrent.futures.ThreadPoolExecutor() as pool:
+        stop = threading.Event()
+        writers = [pool.submit(overwrite, cluster.members[0], stop) for _ in range(3)]
+        try:
+            has(cluster.sh(f"{ROTATE} --grace 0s --force"), "has finished")
+            check(all(writer.exception(WAIT_S) for writer in writers), "the old CA's client still writes")
+        finally:
+            stop.set()
+    cluster.sh("moat ctl put a 1 && ! openssl verify -CAfile a/pki/members.pem copy/issued/a/cert.pem")
+
+
+@test("--force without a grace period keeps the members' own clients, and a standby", tier="ci")
+def hurried(scratch):
+    cluster = formed(scratch, 1)
+    cluster.start(f"moat join --dir standby {cluster.invite('--member --standby')}").logs(RUNNING)
+    cluster.programs[-1].process.send_signal(signal.SIGSTOP)  # delays its renewal, but not its server
+    command = cluster.start(f"{ROTATE} --grace 0s --force")
+    waits_for(cluster, "members' own clients")
+    cluster.programs[-2].process.send_signal(signal.SIGCONT)
+    same(command.ends(), 0, command.log())
+    wait_for(lambda: status(cluster)["phase"] == "none", WAIT_S, "the end of the rotation")
+    cluster.sh(f"for d in {STATE}/*/client standby/client; do "
+               "MOAT_CLIENT_DIR=$d moat ctl put a 1 || exit; done")
+    cluster.sh(f"cmp {CA}/members.pem standby/pki/members.pem")
+
+
+@test("a rotation waits for a member whose disk is full, and continues when it has space", tier="ci")
+def full_disk(scratch):
+    cluster = Named(scratch).form(1, "--recovery-key key")
+    member = cluster.members[0]
+    cluster.stop(cluster.programs[0])
+    cluster.lab.sh(f"cd {member.dir} && mkdir disk && mount -t tmpfs -o size=1m none disk && "
+                   "cp -a pki data/fixtures disk && mount --bind disk/pki pki && "
+                   "mount --bind disk/fixtures data/fixtures")
+    cluster.start(cluster.programs[0].line).logs(RUNNING)
+    for grace, reason in (("7d", "does not trust the new CAs"), ("0s", "does not present")):
+        cluster.fails("cat /dev/zero >a/disk/filler")
+        command = cluster.start(f"{ROTATE} --grace {grace}")
+        waits_for(cluster, reason)
+        member.logs("pki.not_updated", "ca.pem: no space" if grace == "7d" else "cert.pem: no space")
+        cluster.sh("moat ctl put a 1 && rm a/disk/filler")
+        same(command.ends(), 0, command.log())
+        if grace == "7d":
+            unconfirmed(cluster)
+    wait_for(lambda: status(cluster)["phase"] == "none", WAIT_S, "the end of the rotation")
+    cluster.sh("moat ctl put a 2")
