@@ -11,7 +11,7 @@
 static bool depends_on_ca(const struct ca_dir *a, const struct issued *i, const struct ca *ca)
 {
     i = i->replaced ? NULL : ca_renewable(a, i);
-    return ca_is_valid(a, i) && i->name && !ca_key_is_unconfirmed(a, i->key) &&
+    return i && ca_is_valid(a, i) && i->name && !ca_key_is_unconfirmed(a, i->key) &&
            strcmp(i->ca, ca->id) == 0;
 }
 
