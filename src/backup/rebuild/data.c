@@ -1,6 +1,7 @@
 /* data - restores the first member's data, without what belonged to the former members. */
 #include "backup/output/restore_dirs.h"
 #include "backup/rebuild/inner.h"
+#include "pki/ca/issue.h"
 #include "pki/ca/machines.h"
 #include "pki/ca/owner.h"
 #include "setup/connect/connection.h"
@@ -12,14 +13,10 @@
 
 #define LARGE_BYTES (INT64_C(1) << 30) /* more data might not fit the default quota */
 
-static bool is_issuer(struct slice pem)
+static bool is_issuer(const char *pem)
 {
     AUTO(pki_template_fini) struct pki_template t = {0};
-    struct pki_cert *cert = NULL;
-    if (pki_cert_read(pem, &cert, NULL) == RC_OK)
-        (void)!pki_cert_template(cert, &t, NULL);
-    pki_cert_free(cert);
-    return t.ca;
+    return issue_read_template(&(struct issued){.cert = pem}, &t) && t.ca;
 }
 
 /* A new CA does not know the former members, but their issuers were published. */
@@ -33,9 +30,9 @@ static enum rc list_members_users(struct rebuild *r, struct texts *out)
     for (size_t i = 0; i < all.n; i++)
         if (*all.v[i].member && !ca_is_valid(&ca, ca_find(&ca, all.v[i].user)))
             texts_add(out, &s->arena, all.v[i].user);
-    for (struct slice rest = buf_slice(&r->ca.certs); rest.n > 0 && r->opt->new_ca;) {
+    for (struct slice rest = buf_slice(&r->ca.from.certs); rest.n > 0 && r->opt->new_ca;) {
         const char *name = (const char *)slice_take_until(&rest, '\0').p;
-        if (is_issuer(slice_take_until(&rest, '\0')))
+        if (is_issuer((const char *)slice_take_until(&rest, '\0').p))
             texts_add(out, &s->arena, setup_text(s, "%s" AUTHORITY_ADMIN_SUFFIX, name));
     }
     return rc;

@@ -14,7 +14,7 @@ struct rebuild {
     struct restore_file file;     /* for a backup, it has no keys */
     struct recovery_key key;      /* its path is NULL if there is no key yet */
     struct refound ca;
-    struct arena copy; /* holds ca.copy */
+    struct arena copy; /* holds ca.from.copy */
 };
 
 /* search.c: set what r->ca has from the backup. Fails if its CA needs another recovery key. */

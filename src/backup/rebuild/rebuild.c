@@ -6,6 +6,7 @@
 #include "setup/invite/issuers.h"
 #include "setup/node/init_key.h"
 #include "setup/node/leftovers.h"
+#include "setup/node/recover.h"
 #include "setup/node/store.h"
 
 #include <sys/stat.h>
@@ -44,7 +45,7 @@ static void close_source(struct rebuild *r)
     r->backup.handle = NULL;
     restore_close(&r->file);
     arena_fini(&r->copy);
-    buf_fini(&r->ca.certs);
+    ca_remains_fini(&r->ca.from);
     recovery_key_fini(&r->key);
 }
 
@@ -63,7 +64,7 @@ static enum rc read_key(struct rebuild *r)
     r->key.path = NULL;
     err_set(&r->ca.no_key, rc,
             "the cluster's CA needs its recovery key, but %s does not exist: name the key with "
-            "--recovery-key. If it is lost, add --new-ca, and enrol all clients again",
+            "--recovery-key",
             path);
     return RC_OK;
 }
@@ -82,31 +83,25 @@ static enum rc check_ca_in(struct rebuild *r, const char *dir)
     return rc == RC_OK ? refound_check(&r->ca, dir, &c->s.arena, &c->s.err) : rc;
 }
 
-/* The copy is tried in memory if possible, so that a refusal leaves no CA key on a disk. A
- * repeated command uses the same path, and so removes what an interrupted one has left. */
+/* The copy is tried in a scratch directory, so that a refusal changes nothing. */
 static enum rc check_sealed_ca(struct rebuild *r)
 {
     struct setup *s = &r->init.s;
-    struct stat st = {0};
-    (void)stat(r->init.n.dir, &st);
-    const char *dir =
-        setup_text(s, "/dev/shm/moat-ca-%jx-%jx", (uintmax_t)st.st_dev, (uintmax_t)st.st_ino);
-    store_remove_tree(dir);
-    if (mkdir(dir, 0700) != 0)
-        dir = setup_text(s, "%s/checked-by-setup", r->init.n.dir);
-    enum rc rc = sealed_unpack(&r->ca.copy, r->ca.key, dir, &s->err);
+    const char *dir = setup_text(s, "%s/checked-by-setup", r->init.n.dir);
+    enum rc rc = sealed_unpack(&r->ca.from.copy, r->ca.key, dir, &s->err);
     if (rc == RC_OK)
         rc = check_ca_in(r, dir);
     store_remove_tree(dir);
+    if (rc != RC_OK && rc != RC_EXISTS)
+        setup_advise(s, "If the sealed CA is unusable, add --new-ca, and enrol all clients again.");
     return rc;
 }
 
 static enum rc check_ca(struct rebuild *r)
 {
     struct setup *s = &r->init.s;
-    bool unpacks = false;
-    enum rc rc = refound_choose(&r->ca, &unpacks, &s->err);
-    if (rc != RC_OK || unpacks)
+    enum rc rc = refound_choose(&r->ca, &s->err);
+    if (rc != RC_OK || r->ca.unpacks)
         return rc == RC_OK ? check_sealed_ca(r) : rc;
     if (authority_exists(r->ca.dir))
         return check_ca_in(r, r->ca.dir);
@@ -141,14 +136,16 @@ static enum rc verify(void *arg)
         rc = open_source(r);
     if (rc == RC_OK)
         rc = rebuild_search(r);
-    if (rc == RC_OK && r->ca.copy.bundle.pem && !authority_is_of(dir, r->ca.copy.bundle.cluster))
+    if (rc == RC_OK && r->ca.from.copy.bundle.pem &&
+        !authority_is_of(dir, r->ca.from.copy.bundle.cluster))
         rc = leftovers_set_ca_aside(&c->n, dir);
     if (rc == RC_OK && !r->opt->new_ca)
         rc = check_ca(r);
-    if (rc == RC_OK)
-        rc = refound_probe(&r->ca, &c->s.err);
-    identity_close(&r->ca.former.identity);
-    c->cluster = r->ca.former.cluster;
+    if (rc == RC_OK && r->ca.clock_doubt)
+        setup_say("Warning: %s. If the clock is wrong, set it, run `moat leave --force`, and "
+                  "restore again.",
+                  r->ca.clock_doubt);
+    c->cluster = r->ca.from.cluster;
     return rc;
 }
 
@@ -166,6 +163,7 @@ static enum rc take_over_ca(void *arg)
         return rc;
     store_remove_tree(setup_text(n->s, "%s/invitations", r->ca.dir));
     setup_say("The CA is restored, and all former members are revoked.");
+    recover_explain_theft(n->s, r->ca.dir);
     if (!r->backup.image)
         setup_say("Warning: a snapshot lacks the revocations that followed it. Check `moat pki "
                   "list`, and repeat them.");
@@ -183,9 +181,9 @@ static enum rc restore_data(void *arg)
         setup_say("The CA is new, so enrol each client again. Users keep their roles: moat invite "
                   "--user NAME");
     else if (rc == RC_OK)
-        setup_say(
-            "If the addresses have changed, run on each client: moat join --renew --endpoints %s",
-            setup_word(n->s, plan_url(n->s, &n->plan, n->plan.client_port)));
+        setup_say("Clients that joined after that revision need a new invitation. If the addresses "
+                  "have changed, run on each client: moat join --renew --endpoints %s",
+                  setup_word(n->s, plan_url(n->s, &n->plan, n->plan.client_port)));
     return rc;
 }
 

@@ -5,7 +5,6 @@
 #include "backup/restore/changes.h"
 #include "core/base/value.h"
 #include "db/mvcc/write_buffer.h"
-#include "setup/invite/accounts.h"
 #include "wire/kv_codec.h"
 #include "wire/mailbox.h"
 
@@ -16,15 +15,15 @@
 struct search {
     struct rebuild *r;
     struct setup *s;
-    struct buf values[2 + SEGMENTS_MAX]; /* the keys of a copy, as of `revision` */
+    struct buf *values; /* the bundle, the sealed keys and the segments, as of `revision` */
     int64_t revision;
     bool changed;         /* since the last call of consider */
-    int64_t found;        /* the revision of r->ca.copy */
+    int64_t found;        /* the revision of r->ca.from.copy */
     const char *doubt;    /* why the keys do not hold that copy, or NULL */
     struct err other_key; /* set if the CA seems to have another recovery key */
 };
 
-static struct buf *slot_of(struct search *f, struct slice key)
+static struct buf *slot_of(const struct search *f, struct slice key)
 {
     const struct slice prefix = SLICE_LIT(MAILBOX_RECORD_PREFIX);
     uint64_t n = 0;
@@ -36,7 +35,7 @@ static struct buf *slot_of(struct search *f, struct slice key)
     return NULL;
 }
 
-static struct slice value_of(void *arg, const char *key)
+static struct slice value_of(const void *arg, const char *key)
 {
     const struct buf *slot = slot_of(arg, slice_str(key));
     return slot ? buf_slice(slot) : (struct slice){0};
@@ -47,7 +46,7 @@ static const char *consider(struct search *f)
 {
     AUTO(arena_fini) struct arena arena = {0};
     struct refound *ca = &f->r->ca;
-    const struct trust_bundle *best = &ca->copy.bundle;
+    const struct trust_bundle *best = &ca->from.copy.bundle;
     struct sealed_copy c;
     struct err why = {0};
     enum rc rc = sealed_fetch((struct sealed_source){value_of, f}, &arena, &c, NULL);
@@ -63,12 +62,12 @@ static const char *consider(struct search *f)
     }
     if (best->pem && strcmp(best->cluster, c.bundle.cluster) != 0)
         return "belongs to another cluster";
-    if (!sealed_is_newer(&c, &ca->copy))
-        return slice_eq(c.sealed, ca->copy.sealed) ? NULL : "is outdated";
+    if (!sealed_is_newer(&c, &ca->from.copy))
+        return slice_eq(c.sealed, ca->from.copy.sealed) ? NULL : "is outdated";
     arena_fini(&f->r->copy);
     f->r->copy = arena;
     arena = (struct arena){0};
-    ca->copy = c;
+    ca->from.copy = c;
     f->found = f->revision;
     f->other_key = (struct err){0};
     return NULL;
@@ -84,8 +83,6 @@ static void end_revision(struct search *f)
 static void note_change(void *arg, int64_t revision, int64_t time_ms, const struct backup_event *e)
 {
     struct search *f = arg;
-    struct refound *ca = &f->r->ca;
-    struct arena *arena = &f->s->arena;
     struct buf *slot = slot_of(f, e->key);
     (void)time_ms;
     if (revision != f->revision)
@@ -95,18 +92,8 @@ static void note_change(void *arg, int64_t revision, int64_t time_ms, const stru
         buf_clear(slot);
         buf_append_slice(slot, e->value);
         f->changed = true;
-    } else if (e->value.n == 0 ||
-               slice_has_prefix(e->key,
-                                SLICE_LIT(MAILBOX_CERT_PREFIX ACCOUNTS_INVITATION_PREFIX))) {
-        return;
-    } else if (slice_has_prefix(e->key, SLICE_LIT(MAILBOX_CERT_PREFIX))) {
-        const struct slice name = slice_skip(e->key, strlen(MAILBOX_CERT_PREFIX));
-        buf_printf(&ca->certs, "%.*s%c%.*s%c", (int)name.n, (const char *)name.p, 0,
-                   (int)e->value.n, (const char *)e->value.p, 0);
-    } else if (slice_is(e->key, MAILBOX_CRL_CLIENTS) || slice_is(e->key, MAILBOX_CRL_MEMBERS)) {
-        enum ca_role role = slice_is(e->key, MAILBOX_CRL_CLIENTS) ? CA_ROLE_TLS : CA_ROLE_MEMBERS;
-        texts_add(&ca->crls[role], arena, arena_string(arena, e->value));
     }
+    ca_remains_add(&f->r->ca.from, e->key, e->value);
 }
 
 /* The import reports a damaged row. */
@@ -169,7 +156,7 @@ static enum rc search_backup(struct search *f)
         restored++;
     for (size_t i = restored + 1; i-- > 0 && rc == RC_OK;)
         rc = search_timeline(f, &all.timelines[i]);
-    const char *doubt = f->doubt;
+    const char *doubt = f->doubt; /* about the newest revision, not about earlier timelines */
     const int64_t found = f->found;
     for (size_t i = restored + 1; i < all.timelines_n && rc == RC_OK; i++)
         rc = search_timeline(f, &all.timelines[i]);
@@ -179,7 +166,8 @@ static enum rc search_backup(struct search *f)
 
 enum rc rebuild_search(struct rebuild *r)
 {
-    struct search f = {.r = r, .s = &r->init.s};
+    struct buf values[2 + SEGMENTS_MAX] = {0};
+    struct search f = {.r = r, .s = &r->init.s, .values = values};
     struct bbolt_bucket keys;
     enum rc rc = RC_OK;
     if (r->backup.image && r->opt->new_ca)
@@ -191,11 +179,13 @@ enum rc rebuild_search(struct rebuild *r)
         rc = err_set(&f.s->err, RC_CORRUPT, "%s is damaged, or is not an etcd snapshot",
                      r->opt->source);
     end_revision(&f);
-    for (size_t i = 0; i < ARRAY_LEN(f.values); i++)
-        buf_fini(&f.values[i]);
+    for (size_t i = 0; i < ARRAY_LEN(values); i++)
+        buf_fini(&values[i]);
     if (rc == RC_OK && f.other_key.rc != RC_OK)
-        return err_set(&f.s->err, f.other_key.rc, "%s", f.other_key.text);
-    if (rc == RC_OK && f.doubt && r->ca.copy.bundle.pem)
+        return err_set(&f.s->err, f.other_key.rc,
+                       "%s. If that key is lost, add --new-ca, and enrol all clients again",
+                       f.other_key.text);
+    if (rc == RC_OK && f.doubt && r->ca.from.copy.bundle.pem)
         setup_say("Warning: the sealed CA in the newest revision %s. Using the newest verified "
                   "copy, from revision %" PRId64 ".",
                   f.doubt, f.found);

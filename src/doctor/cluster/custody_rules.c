@@ -14,15 +14,9 @@ struct custody {
     bool alive;
     struct trust_bundle pin;
     struct sealed_copy copy;
-    struct err fault; /* why the copy cannot be used */
-    struct pki_crl
-        crl; /* the published list of clients; {0} unless the bundle's CA has signed it */
+    struct err fault;   /* why the copy cannot be used */
+    struct pki_crl crl; /* the clients' published list, if the bundle's CA has signed it */
 };
-
-static struct slice value_of(void *arg, const char *key)
-{
-    return calls_find(((const struct custody *)arg)->e->r->ca_keys, key).value;
-}
 
 static bool is_unsealed(const void *subject, struct rule_values *w)
 {
@@ -57,7 +51,7 @@ static bool is_unattended(const void *subject, struct rule_values *w)
     int64_t due_s = (c->crl.life.from_s + c->crl.life.to_s) / 2;
     bool overdue = due_s > 0 && c->e->r->now_s > due_s + RENEW_GRACE_S;
     WORD(w->got, "%s", overdue ? ", and a renewal is more than a week overdue" : "");
-    return !c->alive && (overdue || !sealed_is_by_hand(&c->copy)) &&
+    return !c->alive && (overdue || !c->copy.head.by_hand) &&
            !exam_has_finding(c->e, "ca-unattended");
 }
 
@@ -91,7 +85,8 @@ static void compare_with_list(struct custody *c)
     AUTO(buf_fini) struct buf revoked = {0};
     char serial[EVENT_SERIAL_LEN + 1];
     if (pki_chain_read(slice_str(c->copy.bundle.ca), &cas, NULL) != RC_OK ||
-        !pki_crl_read_signed(value_of(c, MAILBOX_CRL_CLIENTS), cas.v[0], c->e->texts, &c->crl))
+        !pki_crl_read_signed(calls_value(c->e->r->ca_keys, MAILBOX_CRL_CLIENTS), cas.v[0],
+                             c->e->texts, &c->crl))
         c->crl = (struct pki_crl){0};
     sealed_list_revoked(c->copy.record, &revoked);
     for (size_t i = 0; i < c->crl.n; i++) {
@@ -109,7 +104,8 @@ void examine_custody(struct exam *e)
     c.alive = calls_find(e->r->ca_keys, MAILBOX_ALIVE).lease != 0;
     if (e->context->client_dir)
         (void)!trust_read(e->context->client_dir, e->texts, &c.pin, NULL);
-    enum rc rc = sealed_fetch((struct sealed_source){value_of, &c}, e->texts, &c.copy, &c.fault);
+    enum rc rc = sealed_fetch((struct sealed_source){calls_value, e->r->ca_keys}, e->texts, &c.copy,
+                              &c.fault);
     if (rc == RC_NOT_FOUND && !c.pin.pem && !exam_has_user(e->r, "moat-ca"))
         return;
     c.fault.rc = rc;

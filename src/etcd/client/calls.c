@@ -211,6 +211,11 @@ struct err calls_try_snapshot(struct calls *c, uint64_t deadline_ns)
     return err;
 }
 
+struct slice calls_value(const void *response, const char *key)
+{
+    return calls_find(response, key).value;
+}
+
 struct pb_key_value calls_find(const struct pb_range_response *r, const char *key)
 {
     for (size_t i = 0; i < r->kvs_n; i++)

@@ -69,6 +69,7 @@ struct err calls_try_snapshot(struct calls *c, uint64_t deadline_ns);
 
 /* Return the key's entry in a response. For a missing key, all its fields are zero. */
 struct pb_key_value calls_find(const struct pb_range_response *r, const char *key);
+struct slice calls_value(const void *response, const char *key); /* its value, for callbacks */
 /* Return the end of the range of keys that begin with prefix. */
 struct slice calls_prefix_end(struct arena *arena, struct slice prefix);
 

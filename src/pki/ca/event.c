@@ -139,6 +139,12 @@ static void read_member(struct json_lex *l, struct arena *arena, struct event *o
     json_skip(l, &value);
 }
 
+/* Names become file names, and a line may come from another copy of the directory. */
+static bool is_path(const char *name)
+{
+    return name && (*name == '.' || strchr(name, '/'));
+}
+
 enum rc event_read(struct slice json, struct arena *arena, struct event *out, struct err *err)
 {
     struct json_lex l = {.all = json};
@@ -152,6 +158,8 @@ enum rc event_read(struct slice json, struct arena *arena, struct event *out, st
                   "this line of the CA's record file lacks its action, its time or its CA");
     if (l.failed != RC_OK)
         return err_set(err, l.failed, "%s", l.why);
+    if (is_path(e.ca) || is_path(e.name))
+        return err_set(err, RC_MALFORMED, "this line of the CA's record file has an invalid name");
     *out = e;
     return RC_OK;
 }

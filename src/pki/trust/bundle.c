@@ -12,7 +12,6 @@
 #define LINE_BYTES 48u /* 64 characters of base64 */
 #define CA_LABEL   "moat trust 1"
 #define VERSION    1
-/* Far below the limit of the type, so that a number can always be raised. */
 #define NUMBER_MAX (INT64_C(1) << 52) /* exact in JSON, and far from an overflow */
 
 struct stored {

@@ -23,6 +23,7 @@ const char *const sealed_files[SEALED_FILES] = {"policy.yaml", "trust-final.pem"
 static const struct field head_fields[] = {
     {"sequence", FIELD_NUMBER, offsetof(struct sealed_head, sequence)},
     {"by_hand", FIELD_BOOL, offsetof(struct sealed_head, by_hand)},
+    {"local_only", FIELD_BOOL, offsetof(struct sealed_head, local_only)},
     {"bundle_hash", FIELD_TEXT, offsetof(struct sealed_head, bundle_hash)},
     {"record_bytes", FIELD_NUMBER, offsetof(struct sealed_head, record_bytes)},
     {"record_hash", FIELD_TEXT, offsetof(struct sealed_head, record_hash)},
@@ -163,11 +164,6 @@ bool sealed_is_newer(const struct sealed_copy *next, const struct sealed_copy *o
     return next->head.sequence > old->head.sequence && has_revocations(next->record, old->record);
 }
 
-bool sealed_is_by_hand(const struct sealed_copy *c)
-{
-    return c->head.by_hand;
-}
-
 /* ---- Unpacking ---- */
 
 static bool is_key_file(const char *name)
@@ -190,8 +186,6 @@ static enum rc unpack_files(struct slice lines, const char *dir, struct err *err
             base64_decode(line, &bytes) != RC_OK)
             return err_set(err, RC_CORRUPT,
                            "the sealed copy contains the unexpected file \"%.60s\"", name);
-        if (!dir)
-            continue;
         const char *path = arena_printf(&arena, "%s/%s", dir, name);
         rc = atomic_file_make_dir(
             arena_printf(&arena, "%.*s", (int)(strrchr(path, '/') - path), path), err);
@@ -216,10 +210,7 @@ enum rc sealed_unpack(const struct sealed_copy *c, const struct recovery_key *ke
                         age_decrypt(&key->identity, buf_slice(&encrypted), &files, NULL) != RC_OK))
         return err_set(err, RC_CORRUPT, "the sealed keys were not encrypted to %s", key->path);
     if (rc == RC_OK)
-        rc = unpack_files(buf_slice(&files), NULL, err);
-    if (rc != RC_OK || !dir)
-        return rc;
-    rc = atomic_file_make_dir(arena_printf(&arena, "%s/issued", dir), err);
+        rc = atomic_file_make_dir(arena_printf(&arena, "%s/issued", dir), err);
     for (size_t i = 0; i < ARRAY_LEN(names) && rc == RC_OK; i++)
         rc = atomic_file_write(arena_printf(&arena, "%s/%s", dir, names[i]), contents[i],
                                ATOMIC_FILE_SECRET, err);

@@ -18,7 +18,8 @@ extern const char *const sealed_files[SEALED_FILES]; /* what is sealed besides c
 
 struct sealed_head {  /* the signed fields of MAILBOX_SEALED */
     int64_t sequence; /* orders the copies of one bundle */
-    bool by_hand;
+    bool by_hand;     /* no attendant is expected: none has ever run, or the CA has a passphrase */
+    bool local_only;  /* policy.yaml forbids remote requests; --new-ca cannot decrypt that file */
     const char *bundle_hash;
     int64_t record_bytes;
     const char *record_hash;
@@ -36,8 +37,8 @@ struct sealed_copy { /* {0} is no copy */
 /* Where the keys below MAILBOX_AUTHORITY_PREFIX are read from. `get` returns an empty value for a
  * missing key, and the value must stay valid until the next call. */
 struct sealed_source {
-    struct slice (*get)(void *arg, const char *key);
-    void *arg;
+    struct slice (*get)(const void *arg, const char *key);
+    const void *arg;
 };
 
 /* Read a complete copy into the arena, and verify it against its own bundle. The caller must still
@@ -53,11 +54,9 @@ MUST_USE enum rc sealed_save(const char *path, const struct sealed_copy *c, stru
 bool sealed_is_newer(const struct sealed_copy *next, const struct sealed_copy *old);
 /* Append the serial numbers that a record revokes, each followed by a space. */
 void sealed_list_revoked(struct slice record, struct buf *out);
-/* Return whether no attendant is expected to run: none ever has, or the CA has a passphrase. */
-bool sealed_is_by_hand(const struct sealed_copy *c);
 
 /* Check the key, decrypt the copy, and write its files into dir. The file `cluster` is written
- * last, and an interrupted call can be repeated. If dir is NULL, nothing is written. */
+ * last, and an interrupted call can be repeated. */
 MUST_USE enum rc sealed_unpack(const struct sealed_copy *c, const struct recovery_key *key,
                                const char *dir, struct err *err);
 
@@ -70,7 +69,7 @@ MUST_USE enum rc sealed_add_file(const char *dir, const char *name, struct buf *
                                  struct err *err);
 /* Like sealed_read_head, but c->sealed must also match c->record and the files. */
 bool sealed_is_current(struct sealed_copy *c, struct slice files, struct arena *arena);
-/* Set c->sealed. The caller has set the bundle, the record, `sequence` and `by_hand`. */
+/* Set c->sealed. The caller has set the bundle, the record, and the head up to `local_only`. */
 void sealed_sign(struct sealed_copy *c, struct slice files, const struct pki_key *ca_key,
                  struct arena *arena);
 

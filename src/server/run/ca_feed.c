@@ -16,7 +16,7 @@
 
 static enum ca_attendance attendance_of(const struct sealed_copy *c)
 {
-    return sealed_is_by_hand(c) ? CA_ATTENDANCE_BY_HAND : CA_ATTENDANCE_EXPECTED;
+    return c->head.by_hand ? CA_ATTENDANCE_BY_HAND : CA_ATTENDANCE_EXPECTED;
 }
 
 static const char *sealed_path(struct ca_feed *f)
@@ -26,7 +26,7 @@ static const char *sealed_path(struct ca_feed *f)
 
 /* ---- On the worker. RC_END means that the files are up to date. ---- */
 
-static struct slice value_of(void *arg, const char *key)
+static struct slice value_of(const void *arg, const char *key)
 {
     const struct ca_feed *f = arg;
     for (size_t i = 0; i < f->values_n; i++)

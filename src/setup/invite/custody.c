@@ -74,18 +74,21 @@ enum rc custody_sign(struct ca_dir *ca, const struct recovery_key *key, unsigned
     return rc == RC_OK ? write_bundle(ca, &next, key, TRUST_FILE, err) : rc;
 }
 
-enum rc custody_take_over(struct ca_dir *ca, const struct recovery_key *key, struct err *err)
+enum rc custody_take_over(struct ca_dir *ca, const struct recovery_key *key, unsigned flags,
+                          struct err *err)
 {
     const struct issue_request own = {
         .name = AUTHORITY_USER, .profile = RULES_ENROLLED, .replace = true};
     size_t count = 0;
     bool made = false;
-    enum rc rc = custody_sign(ca, key, CUSTODY_CLAIM, err);
+    enum rc rc = custody_sign(ca, key, CUSTODY_CLAIM | flags, err);
     for (size_t k = 0; k < ca->issued.n && rc == RC_OK; k++) {
         const struct issued *i = &ca->issued.v[k];
         if (i->name && !i->revoked_s &&
             (strcmp(i->name, AUTHORITY_USER) == 0 || strcmp(i->profile, RULES_INVITATION) == 0))
             rc = ca_revoke(ca, i->name, &count, err);
     }
-    return rc == RC_OK ? ca_issue(ca, &own, &made, err) : rc;
+    if (rc == RC_OK)
+        rc = ca_issue(ca, &own, &made, err);
+    return rc == RC_OK ? ca_finish(ca, err) : rc;
 }

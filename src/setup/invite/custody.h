@@ -23,10 +23,9 @@ enum custody_flags {
 MUST_USE enum rc custody_sign(struct ca_dir *ca, const struct recovery_key *key, unsigned flags,
                               struct err *err);
 
-/* For a directory that sealed_unpack has written, or an operator's copy: give the attendant a new
- * key, revoke its former keys and all tokens, and call custody_sign with CUSTODY_CLAIM. The
- * directory must be open for writing and unlocked. Call ca_finish afterwards. */
+/* Give the attendant of an unlocked directory a new key, revoke its former keys and all tokens,
+ * call custody_sign with CUSTODY_CLAIM and the flags, and call ca_finish. */
 MUST_USE enum rc custody_take_over(struct ca_dir *ca, const struct recovery_key *key,
-                                   struct err *err);
+                                   unsigned flags, struct err *err);
 
 #endif

@@ -76,6 +76,7 @@ struct attendant {
     int64_t renewed_s;     /* when the CA directory was last checked for renewals */
     off_t renewed_bytes;   /* the size of its record then */
     uint64_t heartbeat_ns; /* when the next heartbeat is due */
+    uint64_t reseal_ns;    /* when it may again replace what another copy has sealed */
     bool admitted;         /* the cluster has accepted this directory */
     bool superseded;       /* it never will again */
     bool unsealed;         /* the last change could not be sealed */

@@ -1,5 +1,6 @@
 #include "setup/invite/lost_ca.h"
 
+#include "core/base/mem.h"
 #include "core/os/atomic_file.h"
 #include "core/os/random.h"
 #include "core/x509/crl.h"
@@ -9,10 +10,11 @@
 
 static const char *next_id(struct ca_dir *ca, enum ca_role role)
 {
-    unsigned number = 1;
-    for (size_t i = 0; i < ca->cas_n; i++)
-        number += ca->cas[i].role == role;
-    return arena_printf(&ca->arena, "%s-%u", ca_names[role].id, number);
+    for (unsigned number = 1;; number++) {
+        const char *id = arena_printf(&ca->arena, "%s-%u", ca_names[role].id, number);
+        if (!ca_issuer_of(ca, &(struct issued){.ca = id}))
+            return id;
+    }
 }
 
 static enum rc record_cas(struct ca_dir *ca, enum ca_role role, struct slice pem, struct err *err)
@@ -23,17 +25,21 @@ static enum rc record_cas(struct ca_dir *ca, enum ca_role role, struct slice pem
                        ca_names[role].trusted);
     enum rc rc = RC_OK;
     for (size_t i = certs.n; i-- > 0 && rc == RC_OK;) { /* the newest is first */
-        AUTO(pki_template_fini) struct pki_template t = {0};
         AUTO(buf_fini) struct buf one = {0};
         pki_cert_write(certs.v[i], &one);
-        rc = pki_cert_template(certs.v[i], &t, err);
         struct event e = {.kind = EVENT_CA,
                           .ca = next_id(ca, role),
-                          .until_s = t.life.to_s,
+                          .until_s = pki_cert_not_after_s(certs.v[i]),
                           .cert = arena_string(&ca->arena, buf_slice(&one))};
-        rc = rc == RC_OK ? ca_log_event(ca, &e, err) : rc;
+        rc = ca_log_event(ca, &e, err);
     }
     return rc;
+}
+
+static enum rc write_file(const char *dir, const char *name, struct slice text, struct err *err)
+{
+    AUTO(mem_free_at) char *path = mem_printf("%s/%s", dir, name);
+    return atomic_file_write(path, text, ATOMIC_FILE_SECRET, err);
 }
 
 enum rc lost_ca_open(struct ca_dir *ca, const char *dir, const struct ca_remains *from,
@@ -47,33 +53,29 @@ enum rc lost_ca_open(struct ca_dir *ca, const char *dir, const struct ca_remains
     (void)!issue_read_template(&(struct issued){.cert = arena_string(&arena, from->issuer)}, &t);
     for (size_t i = 0; i < t.names.n; i++)
         texts_add(&cluster.names, &arena, t.names.v[i].text);
-    enum rc rc = atomic_file_write(arena_printf(&arena, "%s/record", dir), from->copy.record,
-                                   ATOMIC_FILE_SECRET, err);
+    const char *strict = arena_printf(&arena, "%sremote-requests: false\n", rules_initial);
+    enum rc rc = write_file(dir, "record", from->copy.record, err);
     if (rc == RC_OK && bundle) /* the new bundle continues its numbers */
-        rc = atomic_file_write(arena_printf(&arena, "%s/" TRUST_FILE, dir), slice_str(bundle),
-                               ATOMIC_FILE_PUBLIC, err);
+        rc = write_file(dir, TRUST_FILE, slice_str(bundle), err);
+    if (rc == RC_OK && from->copy.head.local_only)
+        rc = write_file(dir, "policy.yaml", slice_str(strict), err);
     if (rc == RC_OK)
         rc = ca_open(ca, dir, CHAIN_LOG_CREATE, calls_now_s(), err);
-    for (enum ca_role r = 0; r < CA_ROLE_COUNT && rc == RC_OK && !from->copy.bundle.pem; r++)
+    for (enum ca_role r = 0; r < CA_ROLE_COUNT && rc == RC_OK && from->copy.record.n == 0; r++)
         rc = record_cas(ca, r, from->cas[r], err);
-    struct machines list = machines_list(ca, &arena);
-    for (size_t i = 0; i < list.n && rc == RC_OK; i++) {
-        list.v[i].adopted = true;
-        rc = list.v[i].revoked ? RC_OK : machine_update(ca, &list.v[i], err);
-    }
     return rc == RC_OK ? cluster_file_write(ca, &cluster, err) : rc;
 }
 
-static enum rc mark_lost(struct ca_dir *ca, const struct ca *old, struct texts crls,
+static enum rc mark_lost(struct ca_dir *ca, const struct ca *old, struct slice crls,
                          struct err *err)
 {
     struct event e = {.kind = EVENT_CRL, .ca = old->id, .cert = ""};
-    for (size_t i = 0; i < crls.n; i++) {
+    while (crls.n > 0) {
+        const struct slice pem = slice_take_until(&crls, '\0');
         struct pki_crl crl;
-        if (!pki_crl_read_signed(slice_str(crls.v[i]), old->chain.v[0], &ca->arena, &crl) ||
-            crl.number <= e.number)
+        if (!pki_crl_read_signed(pem, old->chain.v[0], &ca->arena, &crl) || crl.number <= e.number)
             continue;
-        e.cert = crls.v[i];
+        e.cert = (const char *)pem.p;
         e.number = crl.number;
         e.until_s = crl.life.to_s;
     }
@@ -82,14 +84,19 @@ static enum rc mark_lost(struct ca_dir *ca, const struct ca *old, struct texts c
 }
 
 /* Servers find a CA by its name, and the names of all earlier CAs may not be known. */
-enum rc lost_ca_replace(struct ca_dir *ca, const struct ca_remains *from,
-                        const struct recovery_key *key, const char *passphrase, struct err *err)
+enum rc lost_ca_replace(struct ca_dir *ca, const struct ca_remains *from, const char *passphrase,
+                        struct err *err)
 {
+    const struct machines list = machines_list(ca, &ca->arena);
     enum rc rc = RC_OK;
     uint32_t unique;
     os_random(&unique, sizeof(unique));
+    for (size_t i = 0; i < list.n && rc == RC_OK; i++) {
+        list.v[i].adopted = true;
+        rc = list.v[i].revoked ? RC_OK : machine_update(ca, &list.v[i], err);
+    }
     for (size_t i = 0; i < ca->cas_n && rc == RC_OK; i++)
-        rc = mark_lost(ca, &ca->cas[i], from->crls, err);
+        rc = mark_lost(ca, &ca->cas[i], buf_slice(&from->crls[ca->cas[i].role]), err);
     for (enum ca_role r = 0; r < CA_ROLE_COUNT && rc == RC_OK; r++) {
         const char *name =
             arena_printf(&ca->arena, "moat %s-%08x", r == CA_ROLE_TLS ? "CA" : "members", unique);
@@ -98,10 +105,7 @@ enum rc lost_ca_replace(struct ca_dir *ca, const struct ca_remains *from,
     /* Doctor reports a rotation in this phase until the operator continues it. */
     const char *rotation = arena_printf(&ca->arena, "{\"phase\":\"%s\",\"grace\":%ld}",
                                         rotation_phases[ROTATION_PREPARE], ROTATION_GRACE_S);
-    if (rc == RC_OK)
-        rc = atomic_file_write(arena_printf(&ca->arena, "%s/" ROTATION_FILE, ca->dir),
-                               slice_str(rotation), ATOMIC_FILE_PUBLIC, err);
-    return rc == RC_OK ? custody_sign(ca, key, CUSTODY_NEW_KEY, err) : rc;
+    return rc == RC_OK ? write_file(ca->dir, ROTATION_FILE, slice_str(rotation), err) : rc;
 }
 
 bool lost_ca_is_recorded(const char *dir)

@@ -3,6 +3,7 @@ lib = static_library(folder.underscorify(), files(
   'admit.c',
   'attendant.c',
   'authority.c',
+  'ca_remains.c',
   'change_names.c',
   'crl_numbers.c',
   'custody.c',

@@ -49,14 +49,10 @@ static bool is_current(const struct ca_dir *ca, const struct issued *i)
 static bool is_due(const struct ca_dir *ca, const struct issued *i)
 {
     const struct ca *by = ca_issuer_of(ca, i);
-    struct pki_cert *cert = NULL;
-    struct pki_template t = {0};
-    if (pki_cert_read(slice_str(i->cert), &cert, NULL) == RC_OK)
-        (void)!pki_cert_template(cert, &t, NULL);
+    AUTO(pki_template_fini) struct pki_template t = {0};
+    (void)!issue_read_template(i, &t);
     int64_t age_s = ca->now_s - t.life.from_s;
     int64_t life_s = t.life.to_s - t.life.from_s;
-    pki_template_fini(&t);
-    pki_cert_free(cert);
     if (by != ca_signer(ca, CA_ROLE_TLS) || age_s < 0)
         return true;
     return i->until_s < by->until_s && (age_s >= RENEW_AGE_S || age_s >= life_s / 3);

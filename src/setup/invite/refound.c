@@ -3,20 +3,12 @@
 #include "core/base/secret.h"
 #include "core/os/atomic_file.h"
 #include "core/x509/crl.h"
-#include "pki/ca/merge.h"
-#include "pki/ca/revoke.h"
+#include "setup/connect/connection.h"
 #include "setup/invite/inner.h"
 
-#define PROBE_MS        3000u
-#define REPLACED_RECORD "record.replaced" /* the records that a sealed copy has replaced */
+#include <unistd.h>
 
-/* A missing file is empty. */
-static enum rc read_record(const char *path, struct buf *out, struct err *err)
-{
-    struct err why = {0};
-    enum rc rc = atomic_file_read_large(path, CHAIN_LOG_BYTES_MAX, out, &why);
-    return rc == RC_OK || rc == RC_NOT_FOUND ? RC_OK : err_set(err, rc, "%s", why.text);
-}
+#define PROBE_MS 3000u
 
 /* ---- Checks ---- */
 
@@ -26,40 +18,42 @@ enum rc refound_check_key(const struct refound *r, const struct trust_bundle *b,
                         : err_set(err, r->no_key.rc, "%s", r->no_key.text);
 }
 
-enum rc refound_choose(const struct refound *r, bool *unpacks, struct err *err)
+/* A record that has lines of its own is never replaced, because they may be revocations. */
+enum rc refound_choose(struct refound *r, struct err *err)
 {
     CA_OWNER_SCOPE(r->dir);
     AUTO(arena_fini) struct arena arena = {0};
-    AUTO(buf_fini) struct buf text = {0};
-    const struct sealed_copy *c = &r->copy;
+    AUTO(buf_fini) struct buf own = {0};
+    const char *path = arena_printf(&arena, "%s/record", r->dir);
+    const struct sealed_copy *c = &r->from.copy;
     struct trust_bundle pin;
     enum rc rc = trust_read(r->dir, &arena, &pin, err);
-    if (rc == RC_OK)
-        rc = read_record(arena_printf(&arena, "%s/record", r->dir), &text, err);
-    if (rc != RC_OK)
+    if (rc == RC_OK && access(path, F_OK) == 0)
+        rc = atomic_file_read_large(path, CHAIN_LOG_BYTES_MAX, &own, err);
+    r->unpacks = c->bundle.pem && (own.n == 0 || slice_has_prefix(c->record, buf_slice(&own))) &&
+                 pin.number <= c->bundle.number;
+    if (rc != RC_OK || r->unpacks)
         return rc;
-    const struct slice own = buf_slice(&text);
-    bool is_ahead = own.n > c->record.n && slice_has_prefix(own, c->record) && pin.pem &&
-                    pin.generation >= c->bundle.generation;
-    *unpacks = c->bundle.pem && !is_ahead && pin.number <= c->bundle.number;
-    if (c->bundle.pem && own.n > 0 && !slice_has_prefix(c->record, slice_before(own, '\n')))
+    if (pin.number < c->bundle.number || pin.generation < c->bundle.generation)
         return err_set(err, RC_FOREIGN,
-                       "%s holds the CA of another cluster: move that directory away, or choose "
+                       "the CA in %s is superseded, or belongs to another cluster: move that "
+                       "directory away, or choose "
                        "another one with --ca-dir",
                        r->dir);
-    return !*unpacks && pin.pem ? refound_check_key(r, &pin, err) : RC_OK;
+    return pin.pem ? refound_check_key(r, &pin, err) : RC_OK;
 }
 
 /* Without a sealed copy, only the published CRLs connect a directory with the backup. */
 static bool has_signed_last_crl(const struct refound *r, struct ca_dir *ca, enum ca_role role)
 {
-    const struct texts *crls = &r->crls[role];
+    struct slice last = {0};
     struct pki_crl crl;
-    for (size_t i = 0; i < ca->cas_n && crls->n > 0; i++)
-        if (pki_crl_read_signed(slice_str(crls->v[crls->n - 1]), ca->cas[i].chain.v[0], &ca->arena,
-                                &crl))
+    for (struct slice rest = buf_slice(&r->from.crls[role]); rest.n > 0;)
+        last = slice_take_until(&rest, '\0');
+    for (size_t i = 0; i < ca->cas_n; i++)
+        if (pki_crl_read_signed(last, ca->cas[i].chain.v[0], &ca->arena, &crl))
             return true;
-    return crls->n == 0;
+    return last.n == 0;
 }
 
 /* The attendant's key is not sealed. This one exists only in memory, so it is not recorded. */
@@ -89,38 +83,23 @@ static enum rc make_identity(struct ca_dir *ca, struct identity *out, struct err
     return rc;
 }
 
-static void note_refusal(void *refused, const char *sentence)
-{
-    (void)sentence;
-    *(bool *)refused = true;
-}
-
+/* A call would try a closed port again until it times out, so wait for the connection first. */
 static enum rc check_no_leader(const struct identity *id, const char *url, struct err *err)
 {
-    AUTO(blocking_loop_fini) struct blocking_loop loop = {0};
-    struct tls_options files = identity_options(id);
+    AUTO(connect_close) struct connection link = {0};
     const struct slice endpoint = slice_str(url);
-    struct pb_status_response status = {0};
-    bool refused = false;
-    files.ignore_dates = true;
-    if (blocking_loop_init(&loop, err) != RC_OK)
-        return RC_IO;
-    const struct client_options opt = {.endpoints = &endpoint,
-                                       .endpoints_n = 1,
-                                       .tls = client_tls_new(&files, err),
-                                       .trouble = note_refusal,
-                                       .arg = &refused};
-    if (!opt.tls)
-        return RC_INVALID;
-    AUTO(calls_fini) struct calls c = {.client = client_new(&loop, &opt), .timeout_ms = PROBE_MS};
     const uint64_t until_ns = blocking_deadline(PROBE_MS);
-    enum rc rc;
-    while ((rc = client_ready(c.client, METHOD_STATUS)) == RC_AGAIN && !refused &&
-           blocking_now_ns() < until_ns)
-        (void)blocking_loop_wait(&loop, until_ns, -1);
+    struct connect_settings to = {&endpoint, 1, identity_options(id), .timeout_ms = PROBE_MS};
+    struct pb_status_response status = {0};
+    to.tls.ignore_dates = true;
+    enum rc rc = connect_open(&link, &to, err);
+    if (rc != RC_OK)
+        return rc;
+    while ((rc = client_ready(link.calls.client, METHOD_STATUS)) == RC_AGAIN &&
+           link.calls.lost.rc == RC_OK && blocking_now_ns() < until_ns)
+        (void)blocking_loop_wait(&link.loop, until_ns, -1);
     if (rc == RC_OK)
-        rc = calls_run(&c, METHOD_STATUS, &(struct pb_status_request){0}, &status);
-    client_free(c.client);
+        rc = calls_run(&link.calls, METHOD_STATUS, &(struct pb_status_request){0}, &status);
     if (rc != RC_PERMISSION && status.leader == 0)
         return RC_OK;
     return err_set(
@@ -134,16 +113,19 @@ enum rc refound_check(struct refound *r, const char *dir, struct arena *arena, s
 {
     CA_OWNER_SCOPE(dir);
     AUTO(ca_close) struct ca_dir ca;
+    AUTO(identity_close) struct identity id = {0};
     struct cluster_file f;
     char now[EVENT_TIME_LEN + 1];
     enum rc rc = ca_open(&ca, dir, CHAIN_LOG_READ, calls_now_s(), err);
+    if (rc == RC_OK)
+        rc = ca_remains_check(&r->from, &ca, err);
     if (rc == RC_OK)
         rc = ca_unlock(&ca, r->passphrase, err);
     if (rc == RC_OK)
         rc = cluster_file_read(dir, arena, &f, err);
     if (rc != RC_OK)
         return rc;
-    for (enum ca_role role = 0; role < CA_ROLE_COUNT && !r->copy.bundle.pem; role++)
+    for (enum ca_role role = 0; role < CA_ROLE_COUNT && !r->from.copy.bundle.pem; role++)
         if (!has_signed_last_crl(r, &ca, role))
             return err_set(
                 err, RC_FOREIGN,
@@ -157,80 +139,33 @@ enum rc refound_check(struct refound *r, const char *dir, struct arena *arena, s
                        "the cluster's CA is not valid at %s: correct this machine's clock, or add "
                        "--new-ca if the CA has expired",
                        now);
-    r->former.cluster = f.id;
-    r->former.endpoints = f.endpoints;
-    return make_identity(&ca, &r->former.identity, err);
-}
-
-enum rc refound_probe(const struct refound *r, struct err *err)
-{
-    enum rc rc = RC_OK;
-    for (size_t i = 0; i < r->former.endpoints.n && rc == RC_OK; i++)
-        rc = check_no_leader(&r->former.identity, r->former.endpoints.v[i], err);
+    r->from.cluster = f.id;
+    r->clock_doubt = ca_remains_doubt_clock(&ca);
+    rc = make_identity(&ca, &id, err);
+    for (size_t i = 0; i < f.endpoints.n && rc == RC_OK; i++)
+        rc = check_no_leader(&id, f.endpoints.v[i], err);
     return rc;
 }
 
 /* ---- Taking over ---- */
 
-/* Unpack the copy if it is newer, and return the replaced records, which may revoke more. */
-static enum rc unpack(const struct refound *r, struct buf *replaced, struct err *err)
-{
-    AUTO(arena_fini) struct arena arena = {0};
-    AUTO(buf_fini) struct buf own = {0};
-    const char *path = arena_printf(&arena, "%s/" REPLACED_RECORD, r->dir);
-    bool unpacks = false;
-    enum rc rc = refound_choose(r, &unpacks, err);
-    if (rc == RC_OK)
-        rc = read_record(path, replaced, err);
-    if (rc != RC_OK || !unpacks)
-        return rc;
-    rc = read_record(arena_printf(&arena, "%s/record", r->dir), &own, err);
-    if (rc == RC_OK && !slice_has_prefix(r->copy.record, buf_slice(&own))) {
-        buf_append_slice(replaced, buf_slice(&own));
-        rc = atomic_file_write(path, buf_slice(replaced), ATOMIC_FILE_SECRET, err);
-    }
-    return rc == RC_OK ? sealed_unpack(&r->copy, r->key, r->dir, err) : rc;
-}
-
-static enum rc revoke_members(const struct refound *r, struct ca_dir *ca, struct slice replaced,
-                              struct err *err)
-{
-    struct merge m = {.ca = ca, .write = true, .err = err};
-    size_t count = 0;
-    (void)merge_record(&m, replaced, AUTHORITY_USER);
-    (void)merge_record(&m, r->copy.record, AUTHORITY_USER);
-    for (struct slice rest = buf_slice(&r->certs); rest.n > 0;) {
-        const struct slice name = slice_take_until(&rest, '\0');
-        merge_certificates(&m, name, slice_take_until(&rest, '\0'));
-    }
-    for (enum ca_role role = 0; role < CA_ROLE_COUNT; role++)
-        for (size_t i = 0; i < r->crls[role].n; i++)
-            merge_crl(&m, role, slice_str(r->crls[role].v[i]));
-    const struct machines all = machines_list(ca, &ca->arena);
-    for (size_t i = 0; i < all.n && m.rc == RC_OK; i++)
-        if (*all.v[i].member)
-            m.rc = machine_revoke(ca, &all.v[i], &count, err);
-    return m.rc;
-}
-
 enum rc refound_take_over(const struct refound *r, const char *name, const char *client_url,
                           struct err *err)
 {
     CA_OWNER_SCOPE(r->dir);
-    AUTO(buf_fini) struct buf replaced = {0};
     AUTO(ca_close) struct ca_dir ca = {.record.fd = -1};
     struct cluster_file f = {0};
-    enum rc rc = unpack(r, &replaced, err);
+    enum rc rc = r->unpacks ? sealed_unpack(&r->from.copy, r->key, r->dir, err) : RC_OK;
     if (rc == RC_OK)
         rc = ca_open(&ca, r->dir, CHAIN_LOG_WRITE, calls_now_s(), err);
     if (rc == RC_OK)
         rc = ca_unlock(&ca, r->passphrase, err);
     if (rc == RC_OK)
-        rc = revoke_members(r, &ca, buf_slice(&replaced), err);
-    if (rc == RC_OK)
-        rc = custody_sign(&ca, r->key, CUSTODY_CLAIM | CUSTODY_LEAP, err);
-    if (rc == RC_OK)
-        rc = custody_take_over(&ca, r->key, err);
+        rc = ca_remains_merge(&r->from, &ca, err);
+    const struct machines all = machines_list(&ca, &ca.arena);
+    for (size_t i = 0; i < all.n && rc == RC_OK; i++)
+        if (*all.v[i].member)
+            rc = machine_revoke(&ca, &all.v[i], &(size_t){0}, err);
     if (rc == RC_OK)
         rc = cluster_file_read(r->dir, &ca.arena, &f, err);
     f.first = name;
@@ -238,5 +173,5 @@ enum rc refound_take_over(const struct refound *r, const char *name, const char 
     f.founded = false;
     if (rc == RC_OK)
         rc = cluster_file_write(&ca, &f, err);
-    return rc == RC_OK ? ca_finish(&ca, err) : rc;
+    return rc == RC_OK ? custody_take_over(&ca, r->key, CUSTODY_LEAP, err) : rc;
 }

@@ -9,6 +9,7 @@
 #include <inttypes.h>
 
 #define TXN_SEGMENTS 3u /* well within a server's default limit for a request */
+#define RESEAL_MS    60000u
 
 /* ---- Other copies of the directory ---- */
 
@@ -47,8 +48,7 @@ static const char *find_conflict(struct step *s, const struct trust_bundle *own,
     return NULL;
 }
 
-/* The directory is read after the cluster, so a bundle that it has just published is no conflict.
- */
+/* Read the directory after the cluster, so that its own new bundle is not seen as a conflict. */
 static enum rc check_bundle(struct step *s, struct slice published, struct trust_bundle *own)
 {
     struct trust_bundle other;
@@ -69,16 +69,11 @@ enum rc seal_check_holder(struct step *s)
                        : calls_explain(&s->calls, rc, "read " MAILBOX_TRUST, s->err);
 }
 
-static struct slice value_of(void *keys, const char *key)
-{
-    return calls_find(keys, key).value;
-}
-
 enum rc seal_fetch(struct step *s, struct seal *out)
 {
     *out = (struct seal){0};
     enum rc rc = calls_get_prefix(&s->calls, MAILBOX_AUTHORITY_PREFIX, false, &out->keys);
-    (void)!sealed_fetch((struct sealed_source){value_of, &out->keys}, &s->calls.arena,
+    (void)!sealed_fetch((struct sealed_source){calls_value, &out->keys}, &s->calls.arena,
                         &out->published, NULL);
     return calls_explain(&s->calls, rc, "read the sealed copy of the CA", s->err);
 }
@@ -104,7 +99,7 @@ static enum rc read_record(struct step *s, const struct ca_dir *ca, struct seale
 enum rc seal_merge(struct step *s, struct seal *seal, struct merge *m)
 {
     const struct ca *signer = find_signer(m->ca, &seal->published.bundle);
-    enum rc rc = check_bundle(s, value_of(&seal->keys, MAILBOX_TRUST), &seal->own.bundle);
+    enum rc rc = check_bundle(s, calls_value(&seal->keys, MAILBOX_TRUST), &seal->own.bundle);
     if (rc != RC_OK || !seal->own.bundle.pem || !signer || signer->retired)
         return rc;
     rc = read_record(s, m->ca, &seal->own);
@@ -152,11 +147,19 @@ static enum rc sign(struct step *s, const struct ca_dir *ca, struct seal *seal, 
                              ATOMIC_FILE_PUBLIC, s->err);
 }
 
+/* Another copy of the directory, which may be outdated or stolen, has sealed last. A running
+ * attendant replaces that copy, but not every time, because two attendants would never stop. */
+static bool keeps_published(struct step *s, const struct seal *seal)
+{
+    return seal->published.bundle.pem && sealed_is_newer(&seal->published, &seal->own) &&
+           (!s->a->opt.resident || blocking_now_ns() < s->a->reseal_ns);
+}
+
 enum rc seal_update(struct step *s, const struct ca_dir *ca, struct seal *seal)
 {
     AUTO(secret_buf_fini) struct buf files = {0};
     struct sealed_copy *own = &seal->own;
-    struct sealed_copy other = {own->bundle, value_of(&seal->keys, MAILBOX_SEALED)};
+    struct sealed_copy other = {own->bundle, calls_value(&seal->keys, MAILBOX_SEALED)};
     enum rc rc = own->bundle.pem ? read_directory(s, ca, own, &files) : RC_OK;
     if (rc != RC_OK || !own->bundle.pem)
         return rc;
@@ -165,10 +168,11 @@ enum rc seal_update(struct step *s, const struct ca_dir *ca, struct seal *seal)
     bool by_hand = own->head.by_hand || own->sealed.n == 0;
     if (by_hand && s->a->opt.resident && !s->a->opt.passphrase)
         current = by_hand = false;
-    if (!slice_eq(other.sealed, own->sealed) && sealed_read_head(&other, &s->calls.arena) &&
-        other.head.sequence >= own->head.sequence) {
-        /* Another copy of the directory has sealed later. Always answering would never end. */
-        if (current && seal->published.bundle.pem && sealed_is_newer(&seal->published, own))
+    bool overtaken = !slice_eq(other.sealed, own->sealed) &&
+                     sealed_read_head(&other, &s->calls.arena) &&
+                     other.head.sequence >= own->head.sequence;
+    if (overtaken) {
+        if (current && keeps_published(s, seal))
             *own = seal->published;
         else
             current = false;
@@ -176,7 +180,15 @@ enum rc seal_update(struct step *s, const struct ca_dir *ca, struct seal *seal)
     }
     if (current || ca->record.fd < 0)
         return current ? RC_OK : RC_AGAIN;
+    if (overtaken) {
+        s->a->reseal_ns = blocking_deadline(RESEAL_MS);
+        step_report(s,
+                    "Another copy of the CA was used. The policy.yaml and names of %s replace that "
+                    "copy's: check them. If you do not know that copy, rotate the CAs.",
+                    ca->dir);
+    }
     own->head.sequence++;
+    own->head.local_only = ca->rules.no_remote_requests;
     own->head.by_hand = by_hand || s->a->opt.passphrase;
     return sign(s, ca, seal, buf_slice(&files));
 }

@@ -6,9 +6,9 @@
 #include "core/os/atomic_file.h"
 #include "core/os/disk.h"
 #include "pki/ca/owner.h"
-#include "pki/ca/revoke.h"
 #include "setup/invite/attendant.h"
 #include "setup/invite/authority.h"
+#include "setup/invite/rotation.h"
 #include "setup/node/approve.h"
 #include "setup/node/ca_home.h"
 #include "setup/node/remains.h"
@@ -22,6 +22,8 @@
 #include <fcntl.h>
 #include <sys/file.h>
 #include <unistd.h>
+
+#define NEW_CA "moat pki recover --new-ca --recovery-key new-" RECOVERY_KEY_FILE
 
 struct recovery {
     struct recover_options opt;
@@ -147,43 +149,63 @@ static bool has_current_ca(struct recovery *r)
 
 /* ---- Building ---- */
 
-static enum rc ask_passphrase(struct recovery *r, const char *dir)
+static enum rc ask_passphrase(struct recovery *r, const char *dir, bool fresh)
 {
-    bool fresh = !authority_exists(dir);
     if (r->passphrase.n > 0 || !(fresh ? r->opt.has_passphrase : authority_needs_passphrase(dir)))
         return RC_OK;
     return r->opt.read_passphrase(r->s, fresh, &r->passphrase);
 }
 
-static enum rc take_over(struct recovery *r)
+/* Call ca_close afterwards, even on failure. */
+static enum rc open_draft(struct recovery *r, struct ca_dir *ca, struct err *err)
 {
+    store_remove_tree(r->draft);
     CA_OWNER_SCOPE(r->dir);
-    AUTO(ca_close) struct ca_dir ca = {.record.fd = -1};
-    const char *passphrase = (const char *)r->passphrase.p;
-    struct err *err = &r->s->err;
-    enum rc rc = r->opt.new_ca ? lost_ca_open(&ca, r->draft, &r->remains.ca, err)
-                               : ca_open(&ca, r->draft, CHAIN_LOG_WRITE, calls_now_s(), err);
-    if (rc == RC_OK && !r->opt.force)
-        rc = remains_check_dates(&r->remains, &ca);
+    const struct ca_remains *from = &r->remains.ca;
+    enum rc rc = r->opt.new_ca ? atomic_file_make_dir(r->draft, err)
+                               : sealed_unpack(&from->copy, &r->key, r->draft, err);
     if (rc == RC_OK)
-        rc = remains_merge(&r->remains, &ca);
+        rc = r->opt.new_ca ? lost_ca_open(ca, r->draft, from, err)
+                           : ca_open(ca, r->draft, CHAIN_LOG_WRITE, calls_now_s(), err);
     if (rc == RC_OK)
-        rc = r->opt.new_ca ? lost_ca_replace(&ca, &r->remains.ca, &r->key, passphrase, err)
-                           : ca_unlock(&ca, passphrase, err);
-    if (rc == RC_OK)
-        rc = custody_take_over(&ca, &r->key, err);
-    return rc == RC_OK ? ca_finish(&ca, err) : rc;
+        rc = ca_remains_check(from, ca, err);
+    return rc == RC_OK ? ca_remains_merge(from, ca, err) : rc;
 }
 
-static enum rc build_draft(struct recovery *r)
+static enum rc take_over(struct recovery *r, struct ca_dir *ca)
 {
-    struct ca_owner owner = ca_owner_enter(r->dir);
-    enum rc rc = r->opt.new_ca ? atomic_file_make_dir(r->draft, &r->s->err)
-                               : sealed_unpack(&r->remains.ca.copy, &r->key, r->draft, &r->s->err);
-    ca_owner_leave(&owner);
+    CA_OWNER_SCOPE(r->dir);
+    const char *passphrase = (const char *)r->passphrase.p;
+    struct err *err = &r->s->err;
+    enum rc rc = r->opt.new_ca ? lost_ca_replace(ca, &r->remains.ca, passphrase, err)
+                               : ca_unlock(ca, passphrase, err);
+    return rc == RC_OK ? custody_take_over(ca, &r->key, r->opt.new_ca ? CUSTODY_NEW_KEY : 0, err)
+                       : rc;
+}
+
+static enum rc build_draft(struct recovery *r, bool checks_clock)
+{
+    AUTO(ca_close) struct ca_dir ca = {.record.fd = -1};
+    struct setup *s = r->s;
+    enum rc rc = open_draft(r, &ca, &s->err);
+    if (rc != RC_OK && r->opt.new_ca && r->remains.ca.copy.record.n > 0) {
+        setup_say("Warning: ignoring the lost CA's record: %s.", s->err.text);
+        setup_forget(s);
+        ca_close(&ca);
+        r->remains.ca.copy.record.n = 0;
+        rc = open_draft(r, &ca, &s->err);
+    }
+    const char *doubt = rc == RC_OK && checks_clock ? ca_remains_doubt_clock(&ca) : NULL;
+    if (doubt)
+        return err_set(&s->err, RC_INVALID, "%s: set the clock, or add --force if it is right",
+                       doubt);
     if (rc == RC_OK)
-        rc = ask_passphrase(r, r->draft);
-    return rc == RC_OK ? take_over(r) : rc;
+        rc = ask_passphrase(r, r->draft, r->opt.new_ca);
+    if (rc == RC_OK)
+        rc = take_over(r, &ca);
+    if (rc != RC_OK && !r->opt.new_ca)
+        setup_advise(s, "If the sealed copy is unusable, for example after a theft, run: " NEW_CA);
+    return rc;
 }
 
 /* ---- Checks ---- */
@@ -195,7 +217,7 @@ static enum rc survey(struct recovery *r)
     struct err why = {0};
     enum rc rc = remains_read_disk(found);
     if (rc == RC_OK && remains_ask_cluster(found, r->n.client_dir, &why) == RC_PERMISSION &&
-        found->ca.copy.bundle.pem && !r->opt.new_ca && (rc = build_draft(r)) == RC_OK) {
+        found->ca.copy.bundle.pem && !r->opt.new_ca && (rc = build_draft(r, false)) == RC_OK) {
         CA_OWNER_SCOPE(r->dir);
         why = (struct err){0};
         (void)!remains_ask_cluster(found, setup_text(r->s, "%s/issued/" AUTHORITY_USER, r->draft),
@@ -218,9 +240,9 @@ static enum rc survey(struct recovery *r)
 static enum rc check_copy(struct recovery *r)
 {
     if (r->remains.ca.copy.bundle.pem)
-        return sealed_unpack(&r->remains.ca.copy, &r->key, NULL, &r->s->err);
+        return trust_check_key(&r->remains.ca.copy.bundle, &r->key, &r->s->err);
     setup_advise(r->s, "Try another member. If none has a copy, or `moat pki seal` was never run:");
-    setup_advise(r->s, "  moat pki recover --new-ca");
+    setup_advise(r->s, "  " NEW_CA);
     return err_set(&r->s->err, RC_NOT_FOUND, "found no current sealed copy of the CA");
 }
 
@@ -267,7 +289,7 @@ static enum rc create(struct recovery *r)
         rc = set_aside(r);
     if (rc != RC_OK)
         return rc;
-    rc = build_draft(r);
+    rc = build_draft(r, !r->opt.force && !r->remains.keys.header);
     if (rc == RC_OK && r->remains.keys.header) /* the new attendant knows no invitations */
         (void)!accounts_remove_tokens(&r->remains.link.calls, (struct texts){0}, &(struct err){0});
     if (rc == RC_OK && r->n.managed) /* its sandbox would keep showing it the former directory */
@@ -332,7 +354,7 @@ static enum rc start(struct recovery *r)
     if (rc == RC_OK && !r->opt.new_ca)
         rc = trust_check_key(&b, &r->key, &s->err);
     if (rc == RC_OK)
-        rc = ask_passphrase(r, r->dir);
+        rc = ask_passphrase(r, r->dir, false);
     if (rc == RC_OK)
         rc = publish(r);
     if (rc == RC_OK)
@@ -348,8 +370,7 @@ static enum rc start(struct recovery *r)
     if (r->opt.new_ca)
         return announce_new_ca(r, &b);
     setup_say("To replace a lost member, run: moat invite --member --replace NAME");
-    setup_say(
-        "If its disk may be in other hands, then run: moat pki rotate-ca --recovery-key FILE");
+    recover_explain_theft(s, r->dir);
     return RC_OK;
 }
 
@@ -357,7 +378,7 @@ enum rc recover_ca(struct setup *s, const struct recover_options *opt)
 {
     struct recovery r = {.opt = *opt, .s = s, .remains.n = &r.n, .lock = -1};
     enum rc rc = find_member(&r);
-    bool had_dir = rc != RC_OK || access(r.dir, F_OK) == 0;
+    bool had_dir = !r.dir || access(r.dir, F_OK) == 0;
     if (rc == RC_OK && !opt->key_file)
         r.opt.key_file = setup_text(s, "%s/" RECOVERY_KEY_FILE, r.n.dir);
     if (rc == RC_OK && !opt->new_ca)
@@ -377,8 +398,21 @@ enum rc recover_ca(struct setup *s, const struct recover_options *opt)
     s->result.state = "recovered";
     s->result.client_dir = r.n.client_dir;
     close(r.lock);
+    ca_remains_fini(&r.remains.ca);
     recovery_key_fini(&r.key);
     secret_buf_fini(&r.passphrase);
     node_close(&r.n);
     return rc;
+}
+
+void recover_explain_theft(struct setup *s, const char *dir)
+{
+    setup_say(
+        "If the CA's former disk was stolen, a thief may have enrolled machines, and a rotation "
+        "would renew them. Revoke those in `moat pki list` that you do not know, then run:");
+    setup_say("  moat pki rotate-ca --recovery-key FILE --grace 0 --again");
+    if (access(setup_text(s, "%s/" ROTATION_FILE, dir), F_OK) == 0 ||
+        access(setup_text(s, "%s/" CUSTODY_FINAL_FILE, dir), F_OK) == 0)
+        setup_say("That disk also has the new keys of an unfinished rotation, so repeat the "
+                  "command when that rotation has finished.");
 }

@@ -16,5 +16,7 @@ struct recover_options {
 };
 
 MUST_USE enum rc recover_ca(struct setup *s, const struct recover_options *opt);
+/* Say how to lock out a thief of the directory from which the CA in dir was sealed. */
+void recover_explain_theft(struct setup *s, const char *dir);
 
 #endif

@@ -2,28 +2,15 @@
 
 #include "core/base/text.h"
 #include "core/os/atomic_file.h"
-#include "pki/ca/machines.h"
-#include "pki/ca/merge.h"
 #include "setup/invite/newcomer.h"
 #include "setup/profile/profile.h"
 #include "wire/mailbox.h"
 
 #include <stdlib.h>
 
-#define CRL_END  "-----END X509 CRL-----\n"
 #define DIAL_MS  1000u /* before the next member is tried */
 #define POLL_MS  500u
 #define SILENT_S 20 /* an attendant renews its lease every 5 s */
-
-static void add_crls(struct remains *r, struct slice pem)
-{
-    struct arena *arena = &r->n->s->arena;
-    const char *at = arena_string(arena, pem);
-    for (const char *end; r->ca.crls.n < TEXTS_MAX && (end = strstr(at, CRL_END)); at = end) {
-        end += strlen(CRL_END);
-        texts_add(&r->ca.crls, arena, arena_string(arena, slice_of(at, (size_t)(end - at))));
-    }
-}
 
 /* `why` has the result of reading the copy. One recovery key may serve several clusters. */
 static void add_copy(struct remains *r, const struct sealed_copy *c, const char *where,
@@ -65,9 +52,13 @@ enum rc remains_read_disk(struct remains *r)
     account_enter(&n->account);
     for (enum ca_role k = 0; k < CA_ROLE_COUNT; k++) {
         r->ca.cas[k] = read_file(s, n->places.pki, ca_names[k].trusted);
-        add_crls(r, read_file(s, n->places.pki, ca_names[k].revoked));
-        add_crls(r, read_file(s, n->places.pki, setup_text(s, "published-%s-crl.pem", kinds[k])));
-        add_crls(r, read_file(s, n->places.data, setup_text(s, "fixtures/%s/crl.pem", kinds[k])));
+        ca_remains_add_crls(&r->ca, k, read_file(s, n->places.pki, ca_names[k].revoked));
+        ca_remains_add_crls(
+            &r->ca, k,
+            read_file(s, n->places.pki, setup_text(s, "published-%s-crl.pem", kinds[k])));
+        ca_remains_add_crls(
+            &r->ca, k,
+            read_file(s, n->places.data, setup_text(s, "fixtures/%s/crl.pem", kinds[k])));
     }
     r->ca.issuer = read_file(s, n->places.pki, "cert.pem");
     enum rc rc = trust_read(n->places.pki, &s->arena, &r->ca.pin, &s->err);
@@ -75,11 +66,6 @@ enum rc remains_read_disk(struct remains *r)
     account_leave(&n->account);
     add_copy(r, &copy, path, &why);
     return rc;
-}
-
-static struct slice value_of(void *keys, const char *key)
-{
-    return calls_find(keys, key).value;
 }
 
 enum rc remains_ask_cluster(struct remains *r, const char *dir, struct err *why)
@@ -106,44 +92,11 @@ enum rc remains_ask_cluster(struct remains *r, const char *dir, struct err *why)
         rc = RC_PERMISSION;
     if (rc != RC_OK)
         return err_set(why, rc, "%s", (c->lost.rc ? c->lost : calls_failure(c)).text);
-    add_crls(r, value_of(&r->keys, MAILBOX_CRL_CLIENTS));
-    add_crls(r, value_of(&r->keys, MAILBOX_CRL_MEMBERS));
-    (void)!sealed_fetch((struct sealed_source){value_of, &r->keys}, &s->arena, &copy, why);
+    for (size_t k = 0; k < r->keys.kvs_n; k++)
+        ca_remains_add(&r->ca, r->keys.kvs[k].key, r->keys.kvs[k].value);
+    (void)!sealed_fetch((struct sealed_source){calls_value, &r->keys}, &s->arena, &copy, why);
     add_copy(r, &copy, "the cluster", why);
     return RC_OK;
-}
-
-/* Without its member ID, a machine would not be revoked when its member is removed. */
-static enum rc note_member_ids(struct remains *r, struct ca_dir *ca)
-{
-    const struct machines list = machines_list(ca, &ca->arena);
-    struct pb_member_list_response now = {0};
-    enum rc rc = RC_OK;
-    (void)!calls_run(&r->link.calls, METHOD_MEMBER_LIST, &(struct pb_member_list_request){0}, &now);
-    for (struct machine *m = list.v; m < list.v + list.n && now.header; m++) {
-        for (size_t i = 0; i < now.members_n && rc == RC_OK; i++) {
-            if (!*m->member || !slice_is(now.members[i].name, m->member))
-                continue;
-            m->member_id = now.members[i].id;
-            m->cluster_id = now.header->cluster_id;
-            rc = machine_update(ca, m, &r->n->s->err);
-        }
-    }
-    return rc;
-}
-
-enum rc remains_merge(struct remains *r, struct ca_dir *ca)
-{
-    struct merge m = {.ca = ca, .write = true, .err = &r->n->s->err};
-    const struct slice prefix = SLICE_LIT(MAILBOX_CERT_PREFIX);
-    bool lacks_record = !r->ca.copy.bundle.pem && r->keys.header;
-    for (size_t k = 0; k < r->keys.kvs_n && lacks_record; k++)
-        if (slice_has_prefix(r->keys.kvs[k].key, prefix))
-            merge_certificates(&m, slice_skip(r->keys.kvs[k].key, prefix.n), r->keys.kvs[k].value);
-    for (enum ca_role role = 0; role < CA_ROLE_COUNT; role++)
-        for (size_t i = 0; i < r->ca.crls.n; i++)
-            merge_crl(&m, role, slice_str(r->ca.crls.v[i]));
-    return m.rc == RC_OK && lacks_record ? note_member_ids(r, ca) : m.rc;
 }
 
 enum rc remains_check_clock(struct remains *r)
@@ -159,16 +112,6 @@ enum rc remains_check_clock(struct remains *r)
                    "this machine's clock is %lld s %s the cluster's, so new certificates would be "
                    "rejected: set the wrong clock",
                    llabs(offset_s), offset_s > 0 ? "ahead of" : "behind");
-}
-
-enum rc remains_check_dates(struct remains *r, const struct ca_dir *ca)
-{
-    for (size_t i = 0; i < ca->issued.n && !r->keys.header; i++)
-        if (ca->issued.v[i].at_s > ca->now_s + CA_BACKDATE_S)
-            return err_set(&r->n->s->err, RC_INVALID,
-                           "by this machine's clock, the CA has issued certificates in the future: "
-                           "set the clock, or add --force if it is right");
-    return RC_OK;
 }
 
 /* A new leader also extends every lease, so only a rise within one term is a renewal. */

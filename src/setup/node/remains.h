@@ -18,12 +18,8 @@ MUST_USE enum rc remains_read_disk(struct remains *r);
  * RC_PERMISSION if a certificate is the cause of the failure. */
 MUST_USE enum rc remains_ask_cluster(struct remains *r, const char *dir, struct err *why);
 
-/* Record the revocations and certificates that a directory, which is open for writing, lacks. */
-MUST_USE enum rc remains_merge(struct remains *r, struct ca_dir *ca);
-
-/* Compare this machine's clock with the member that has answered, and with the CA's record. */
+/* Compare this machine's clock with the member that has answered. */
 MUST_USE enum rc remains_check_clock(struct remains *r);
-MUST_USE enum rc remains_check_dates(struct remains *r, const struct ca_dir *ca);
 /* Wait until the heartbeat shows that no attendant runs. Fails if it is renewed. */
 MUST_USE enum rc remains_check_unattended(struct remains *r);
 

@@ -8,6 +8,7 @@ import signal
 from harness import by_tier, check, has, peer, same, test, wait_for
 from howto import blocks
 from init_site import RUNNING
+from mailbox_peer import clock
 from previous_release import LATEST, require
 from restored import RESTORE, Lost
 from sshlab import WAIT_S
@@ -110,7 +111,7 @@ def deleted(scratch):
     tampered(scratch, "moat ctl del --prefix /", "was deleted")
 
 
-@test("a forged copy of the CA is reported and ignored", tier="soak")
+@test("a forged copy of the CA is reported and ignored", tier="ci")
 def forged(scratch):
     tampered(scratch, f"moat ctl put {AUTHORITY}record/0 forged", "damaged or forged")
 
@@ -128,8 +129,8 @@ def existing_directory(scratch):
     cluster = Lost(scratch).found()
     for user in ("early", "late"):
         cluster.add_client(user)
-    cluster.sh("cp -a old/ca diverged && moat pki revoke early && moat backup run --once && "
-               "moat pki revoke late")
+    cluster.copy_ca("diverged")
+    cluster.sh("moat pki revoke early && moat backup run --once && moat pki revoke late")
     cluster.stop_all()
     cluster.sh("mv diverged/cluster . && moat pki revoke late --dir diverged && mv cluster diverged")
     for directory in ("old/ca", "diverged"):
@@ -148,7 +149,8 @@ def rotation(scratch):
     rotate = "moat pki rotate-ca --recovery-key recovery.key --yes --grace"
     cluster.add_client("slow")
     before = revision(cluster)
-    cluster.sh(f"cp -a old/ca outdated && cp -a app retired && {rotate} 1d && moat join --renew --dir app")
+    cluster.copy_ca("outdated")
+    cluster.sh(f"cp -a app retired && {rotate} 1d && moat join --renew --dir app")
     cluster.lose()
     cluster.restore(f"--revision {before}", members=2)
     for client in ("app", "slow"):
@@ -164,12 +166,12 @@ def rotation(scratch):
                   "|| exit 1")
 
 
-@test("a replaced recovery key does not bring back an earlier copy of the CA", tier="soak")
+@test("a replaced recovery key does not bring back an earlier copy of the CA", tier="ci")
 def replaced_key(scratch):
     cluster = Lost(scratch).found()
     cluster.sh("moat backup run --once && moat pki seal --new-key --recovery-key next.key --yes")
     cluster.lose()
-    refused(cluster, RESTORE, "is not the recovery key")
+    refused(cluster, RESTORE, "is not the recovery key", "--new-ca")
     cluster.restore("--recovery-key next.key")
     cluster.serves()
 
@@ -183,7 +185,7 @@ def unsealed(scratch):
         with open(old, "wb") as copy:
             shutil.copyfileobj(program, copy)
     cluster.found(options="", moat=old)
-    cluster.sh("cp -a old/ca copy")
+    cluster.copy_ca("copy")
     cluster.add_client("thief", old)
     cluster.sh(old + " pki revoke thief")
     cluster.start(f"{old} join --dir old2 --name m2 {cluster.invite('--member --standby')}").logs(RUNNING)
@@ -197,7 +199,7 @@ def unsealed(scratch):
 
 
 @test("a snapshot of a cluster whose CA has a passphrase is restored at another address, with a warning",
-      tier="soak")
+      tier="ci")
 def snapshot(scratch):
     cluster = Lost(scratch)
     flags = "--recovery-key recovery.key --passphrase-file secret"
@@ -265,3 +267,34 @@ def killed(scratch):
         cluster.refuses("old/client")
         cluster.stop_all()
         cluster.sh("rm -r new")
+
+
+@test("--time keeps a revocation from a later gap, and a client that joined later is told to enrol again",
+      tier="ci")
+def by_time(scratch):
+    cluster = Lost(scratch).found()
+    cluster.add_client("gone")
+    moment = cluster.sh("moat backup run --once >&2 && date -u +%FT%T.%3NZ").strip()
+    cluster.add_client("later")
+    cluster.sh("moat pki revoke gone && moat ctl put /app/key second")
+    cluster.sh(f"moat ctl compact --physical {revision(cluster)}")
+    cluster.lose()
+    has(cluster.restore(f"--time {moment}"), "need a new invitation")
+    cluster.serves()
+    cluster.refuses("gone")
+    has(cluster.fails("moat join --renew --dir later"), "moat invite --user later")
+    cluster.enrol("--user later --read '/app/*'", "--dir later")
+    cluster.serves("later")
+
+
+@test("a restore warns about a clock that is far ahead, and can be done again with the right one", tier="ci")
+def clock_ahead(scratch):
+    cluster = Lost(scratch).found()
+    cluster.lose()
+    has(cluster.start(RESTORE + " --members 1", **clock("+900d")).logs(RUNNING).log(), "this machine's clock")
+    cluster.stop_all()
+    cluster.sh("moat leave --dir new --force --yes")
+    cluster.restore()
+    cluster.sh("moat join --renew --dir app")
+    cluster.serves()
+    cluster.refuses("old/client")

@@ -1,5 +1,6 @@
 """moat pki recover, with and without the recovery key, seal --new-key, and join --trust."""
 
+import hashlib
 import json
 import random
 import re
@@ -93,7 +94,7 @@ def recovers(scratch):
     has(cluster.fails("moat pki recover --recovery-key a/recovery.key --dir b"), "not confirmed", "--yes")
     has(cluster.fails(RECOVER), "found no member", "--dir")
     check(not (HOME / "b/ca").exists(), "a refused command has left a directory")
-    has(cluster.sh(f"{RECOVER} --dir b"), "The CA is now in /home/ann/b/ca")
+    has(cluster.sh(f"{RECOVER} --dir b"), "The CA is now in /home/ann/b/ca", "a thief may have enrolled")
     cluster.running["b"].logs("also attends")
     same(json.loads(cluster.sh(f"{RECOVER} --dir b --force -w json"))["changed"], False)
     cluster.refuses("gone")
@@ -187,18 +188,20 @@ def forged_heartbeat(scratch):
 def killed(scratch):
     cluster = Members(scratch, "a")
     cluster.lab.needs("strace")
-    cluster.sh("moat pki rotate-ca --recovery-key a/recovery.key --yes && cp -r a/ca lost")
+    cluster.sh("moat pki rotate-ca --recovery-key a/recovery.key --yes")
+    cluster.sh("install -D a/ca/ca/tls-1/cert.pem lost/ca/tls-1/cert.pem")
     calls = "rename,renameat,renameat2"
     for count in random.Random(1).sample(range(1, 50), by_tier(4, soak=49)):
         cluster.stored("a")
         cluster.sh(f"mv a/ca lost{count}")
         cluster.lab.run(f"strace -o /dev/null -e {calls} -e inject={calls}:signal=KILL:when={count} "
                         f"{RECOVER} --dir a --force", "ann")
-        cluster.sh(f"{RECOVER} --dir a --force && moat pki verify && ! ls a/ca | grep recover")
+        has(cluster.sh(f"{RECOVER} --dir a --force && moat pki verify && ! ls a/ca | grep recover"),
+            "unfinished rotation", "--again")
     cluster.finish_rotation("a", "a/recovery.key", "a")
 
 
-@test("a CA with a passphrase still needs it after an ordinary user's recovery", tier="soak")
+@test("a CA with a passphrase still needs it after an ordinary user's recovery", tier="ci")
 def passphrase(scratch):
     cluster = Local(scratch)
     cluster.sh("echo right >right && echo wrong >wrong")
@@ -290,3 +293,83 @@ def new_key(scratch):
     has(cluster.fails(f"{RECOVER} --dir a"), "not the recovery key")
     cluster.sh(f"{RECOVER} --dir a --force --recovery-key new-recovery.key --ca-dir elsewhere")
     cluster.enrol("--user later", "--dir later")
+
+
+def without_attendant(scratch):
+    """One member, whose CA directory is now `lost`."""
+    cluster = Members(scratch, "a")
+    cluster.stop(cluster.running["a"])
+    cluster.sh("mv a/ca lost")
+    cluster.running["a"] = cluster.start("moat init --dir a").logs(RUNNING)
+    return cluster
+
+
+def reseal(cluster, change):
+    """Publish the lost directory's copy with a changed record."""
+    record = change((HOME / "lost/record").read_text())
+    head = json.loads(cluster.sh("moat ctl get /_moat/authority/sealed").split(" ", 1)[1])
+    text = json.dumps({**head, "sequence": head["sequence"] + 1, "record_bytes": len(record),
+                       "record_hash": hashlib.sha256(record.encode()).hexdigest()})
+    signature = cluster.sh("openssl dgst -sha256 -sign lost/ca/tls-1/key.pem | base64 -w0",
+                           said="moat sealed 1\0" + text)
+    cluster.sh("moat ctl put /_moat/authority/record/0", said=record)
+    cluster.sh("moat ctl put /_moat/authority/sealed", said=f"{signature} {text}")
+
+
+def adding(**event):
+    def change(record):
+        line = json.dumps({"at": "2026-01-01T00:00:00Z", "ca": "tls-1", **event})
+        chained = record.splitlines()[-1].split()[0] + line
+        return f"{record}{hashlib.sha256(chained.encode()).hexdigest()} {line}\n"
+    return change
+
+
+@test("a sealed copy with an invented record is refused, and --new-ca works without it", tier="ci")
+def invented_record(scratch):
+    cluster = without_attendant(scratch)
+    cluster.sh("moat pki crl --dir lost")
+    cert = (HOME / "app/cert.pem").read_text()
+    for change in (adding(did="issue", name="../../../../outside", profile="client", serial="01", cert=cert),
+                   adding(did="retire"), adding(did="crl", cert=""), lambda record: record + "junk\njunk\n"):
+        reseal(cluster, change)
+        has(cluster.fails(f"{RECOVER} --dir a --force"), "--new-ca")
+        cluster.sh("test ! -e a/ca && test ! -e outside")
+    cluster.sh("moat pki recover --new-ca --dir a --recovery-key next.key --yes --force")
+    cluster.enrol("--user later", "--dir later")
+    cluster.refuses("gone")
+
+
+@test("a CA that only the lost directory has added is never trusted; --new-ca keeps remote requests off",
+      tier="ci")
+def unapproved_ca(scratch):
+    cluster = without_attendant(scratch)
+    cluster.sh("echo 'remote-requests: false' >>lost/policy.yaml && moat pki rotate-ca --dir lost && "
+               "moat pki crl --dir lost")
+    has(cluster.fails(f"{RECOVER} --dir a --force"), "tls-2", "--new-ca")
+    cluster.sh("moat pki recover --new-ca --dir a --recovery-key next.key --yes --force")
+    check(cluster.sh("cat lost/ca/tls-2/cert.pem") not in cluster.sh("cat a/pki/ca.pem"), "tls-2 is trusted")
+    cluster.sh("grep -x 'remote-requests: false' a/ca/policy.yaml")
+
+
+@test("a recovery after a step-by-step rotation keeps its CA, with and without `pki seal`", tier="ci")
+def step_by_step(scratch):
+    cluster = Members(scratch, "a")
+    clients = ("app", "a/client", ".config/moat")
+
+    def step(flags="--endpoints https://127.0.0.1:2379"):
+        wait_for(lambda: cluster.lab.run(f"moat pki rotate-ca {flags}", "ann")[0] == 0, WAIT_S, "a step")
+        cluster.sh("cp a/ca/ca.pem a/ca/servers.pem a/ca/crl.pem a/pki")
+
+    for number, seal in enumerate(("moat pki seal --recovery-key a/recovery.key", "moat pki crl"), 1):
+        step("--again")
+        step()
+        cluster.sh("moat pki renew --all", **clock(f"+{number}m"))  # a renewal must expire later
+        for client in clients:
+            cluster.sh(f"cp a/ca/servers.pem {client} && moat join --renew --dir {client}")
+        step()
+        has(cluster.fails("moat doctor >&2"), "ca-bundle-outdated", "still lists the retired")
+        cluster.sh(f"{seal} && mv a/ca lost{number} && {RECOVER} --dir a --force")
+        cluster.sh(f"cmp a/ca/ca.pem lost{number}/ca.pem")
+        for client in clients:
+            cluster.sh(f"moat join --renew --dir {client}")
+        check("ca-bundle-outdated" not in cluster.lab.run("moat doctor", "ann")[1], "the finding remains")

@@ -2,6 +2,7 @@
 
 import base64
 import hashlib
+import itertools
 import json
 import os
 from pathlib import Path
@@ -202,3 +203,35 @@ def large_record(scratch):
     same(head(cluster)["record_bytes"], os.path.getsize(f"{MOVED}/record"))
     wait_for(lambda: any(path.stat().st_size > len(record) for path in Path(STATE).rglob("authority")),
              WAIT_S, "the member's verified copy")
+
+
+@test("the attendant reports and replaces what another copy of the directory has sealed")
+def other_copy(scratch):
+    cluster = Unattended(scratch)
+    cluster.sh(f"cp -r ca copy; echo '# newer' >>ca/policy.yaml; moat pki seal --dir ca {KEY}")
+    wanted = head(cluster)["files_hash"]
+    cluster.sh(f"echo '# other' >>copy/policy.yaml; moat pki seal --dir copy {KEY}")
+    check(head(cluster)["files_hash"] != wanted, "the copy has sealed nothing")
+    cluster.attend().logs("Another copy", "policy.yaml", f"Published {PREFIX}sealed")
+    same(head(cluster)["files_hash"], wanted)
+
+
+@test("`pki seal` can be killed before each rename, and repeated", tier="ci")
+def killed(scratch):
+    program = Path(require(LATEST)).read_bytes()
+    cluster = Local(scratch)
+    cluster.lab.needs("strace")
+    Path("/home/ann/moat").write_bytes(program)
+    os.chmod("/home/ann/moat", 0o755)
+    cluster.start("./moat init --members 1").logs("The server runs until")
+    os.rename(CA, MOVED)
+    for count in itertools.count(1):
+        seal = f"moat pki seal --dir ca{count} --recovery-key key{count} --yes"
+        cluster.sh(f"cp -r ca ca{count} && moat ctl del --prefix {PREFIX}")
+        status = cluster.lab.run(f"strace -o /dev/null -e inject=/^rename:signal=KILL:when={count} {seal}",
+                                 "ann")[0]
+        cluster.sh(f"{seal} && moat pki verify --dir ca{count}")
+        has(stored(cluster)["record/0"], '"member_id"')
+        if status == 0:
+            check(count > 3, "the command was not killed")
+            return

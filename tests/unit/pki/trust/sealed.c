@@ -31,7 +31,7 @@ static void sample_fini(struct sample *s)
     arena_fini(&s->arena);
 }
 
-static struct slice value_of(void *arg, const char *key)
+static struct slice value_of(const void *arg, const char *key)
 {
     const struct sealed_copy *c = arg;
     if (strcmp(key, MAILBOX_TRUST) == 0)
@@ -66,7 +66,7 @@ static void test_another_key_or_an_unexpected_name_writes_nothing(void **state)
         sealed_sign(&s.copy, slice_str(files[i]), s.ca.cas[0].key, &s.arena);
         assert_int_equal(sealed_unpack(&s.copy, &s.key, "new", NULL), RC_CORRUPT);
     }
-    assert_int_equal(lab_mode("new"), 0);
+    assert_int_equal(lab_mode("x") | lab_mode("new/key.pem"), 0);
 }
 
 static void test_only_the_ca_for_clients_signs(void **state)
