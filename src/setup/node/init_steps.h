@@ -17,8 +17,7 @@ struct init { /* {0} apart from opt and s is empty */
     const char *cluster; /* set by a restore that keeps a CA, which it has checked and unlocked */
 };
 
-/* Each takes a struct init. The table in init.c shows their order and the states that they reach.
- */
+/* Each takes a struct init. The table in init.c shows their order. */
 MUST_USE enum rc init_settle_plan(void *arg);
 MUST_USE enum rc init_open_store(void *arg);
 MUST_USE enum rc init_create_certificates(void *arg);

@@ -20,6 +20,10 @@
 #define REMOVE_POLLS 32 /* a member refuses removals for a while after a peer has connected */
 #define UNLOCK_POLLS 60 /* a foreground command may first have to finish a request */
 
+/* In the default client directory: a member has left, and repeating that must not delete this key.
+ */
+#define KEPT_FILE ".kept-by-leave"
+
 struct leaving {
     struct setup *s;
     struct node n;
@@ -223,6 +227,7 @@ static bool is_copy(struct leaving *c, const char *dir)
 
 static enum rc delete_client_dir(struct leaving *c, const char *dir)
 {
+    (void)unlink(setup_text(c->s, "%s/" KEPT_FILE, dir));
     enum rc rc = profile_delete(dir, &c->s->err);
     if (rc == RC_OK && !renew_has_dirs() && systemd_is_booted())
         (void)systemd_try(c->s, geteuid() == 0 ? "disable --now moat-renew@root.timer"
@@ -234,8 +239,13 @@ static enum rc delete_keys(void *arg)
 {
     struct leaving *c = arg;
     AUTO(mem_free_at) char *shared = places_client_dir();
-    if (shared && is_copy(c, shared) && profile_delete(shared, &c->s->err) != RC_OK)
-        return c->s->err.rc;
+    if (shared && is_copy(c, shared)) {
+        if (delete_client_dir(c, shared) != RC_OK)
+            return c->s->err.rc;
+    } else if (shared && !*c->s->options.dir) {
+        (void)!atomic_file_write(setup_text(c->s, "%s/" KEPT_FILE, shared), SLICE_LIT(""),
+                                 ATOMIC_FILE_PUBLIC, &(struct err){0});
+    }
     account_enter(&c->n.account); /* the server has issued these keys to itself */
     (void)unlink(setup_text(c->s, "%s/fixtures/client/key.pem", c->n.places.data));
     (void)unlink(setup_text(c->s, "%s/fixtures/peer/key.pem", c->n.places.data));
@@ -285,6 +295,11 @@ static enum rc leave_as_client(struct leaving *c)
                            "the member here belongs to root; run: sudo moat leave");
         setup_say("Nothing to do: found no member or client of `moat init` or `moat join`. If it "
                   "was set up with --dir, give the same --dir.");
+        return RC_OK;
+    }
+    if (!*given && access(setup_text(s, "%s/" KEPT_FILE, dir), F_OK) == 0) {
+        setup_say("The member has already left. To also delete the client's key, run: %s",
+                  setup_command(s, "dir", dir));
         return RC_OK;
     }
     const char *user = setup_text(s, "%s", p.settings.user ? p.settings.user : "");

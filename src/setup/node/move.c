@@ -36,7 +36,7 @@ struct move {
 
 /* ---- The cluster ---- */
 
-static void read_list(struct move *m)
+static void find_self(struct move *m)
 {
     size_t voters = 0;
     m->self = (struct pb_member){0};
@@ -57,7 +57,7 @@ static enum rc list_members(struct move *m, bool linearizable)
     m->list = rc == RC_OK ? list : m->list;
     if (!linearizable && list.header) /* a restore by hand changes the ID */
         m->next.member_id = list.header->member_id;
-    read_list(m);
+    find_self(m);
     return rc;
 }
 
@@ -102,7 +102,7 @@ static enum rc find_cluster(struct move *m)
         m->next.member_id = stored.member_id;
         m->list.members = stored.members;
         m->list.members_n = stored.members_n;
-        read_list(m);
+        find_self(m);
         m->alone = stored.voters_n == 1 && stored.voters[0] == stored.member_id;
     } else {
         (void)connect_to(m, (struct url_list){url, 1}, true);
@@ -203,7 +203,7 @@ static enum rc update_peer_url(struct move *m)
     return calls_explain(&m->c.calls, rc, "update the member's peer URL", &m->s->err);
 }
 
-/* The directory on this machine may be the copy that a recovery has left behind. */
+/* A recovery may have superseded this machine's CA, so ask the attendant if that CA fails. */
 static enum rc ask_ca(struct move *m, const char *csr)
 {
     struct setup *s = m->s;

@@ -48,6 +48,7 @@ def members_leave(scratch):
     same(json.loads(cluster.sh("moat leave --dir c --yes -w json")),
          {"changed": True, "name": "c", "member_id": member, "state": "left", "endpoints": []})
     same(cluster.programs[2].ends(), 0)
+    has(cluster.fails(cluster.programs[2].line), "token")  # as when its container restarts
     same(cluster.roles(), {"a": "voter", "b": "voter"})
     cluster.sh("test -s c/data/moat.old/db -a -s c/moat.yaml.old && ! grep -r 'PRIVATE KEY' c")
     same(json.loads(cluster.sh("moat leave --dir c -w json"))["changed"], False)
@@ -153,6 +154,17 @@ def before_restore(scratch):
     cluster.grow("moat init --dir old --restore bucket --key restore.key", "old")
     cluster.serves()
     cluster.refuses("thief")
+
+
+@test("a member's repeated leave keeps another key in the default client directory")
+def other_key(scratch):
+    cluster = Local(scratch).form(1)
+    cluster.enrol("--user app --read /a", "--dir app")
+    cluster.sh("rm -r .config/moat && mv app .config/moat")
+    for changed in (True, False):
+        same(json.loads(cluster.sh("moat leave --force --yes -w json"))["changed"], changed)
+    cluster.sh("test -s .config/moat/key.pem && moat leave --yes --dir .config/moat")
+    cluster.sh("test ! -e .config/moat/key.pem")
 
 
 @test("leave finishes inside a container, whose restarted command creates no new cluster")
