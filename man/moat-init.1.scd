@@ -25,11 +25,11 @@ If root runs the command without *--dir*, and systemd has moat's units, *moat in
 starts _moat.service_, _moat-ca.service_ and _moat-renew@root.timer_. It exits when the cluster is complete.
 If the units are missing, the static program first does what *--install-only* does.
 
-Otherwise the command stays in the foreground, and runs the server as its child. It also serves invitations
-and renews certificates, as *moat pki attend* and *moat join --renew* do. SIGINT and SIGTERM stop the server.
+Otherwise the command stays in the foreground, and runs the server as its child. It also does the work of
+*moat pki attend* and *moat join --renew*. SIGINT and SIGTERM stop the server.
 As root without *--dir*, the server runs as the account _moat_ if that account exists.
 
-The command can be the first process of a container. In the image _localhost/moat_, the default
+In the image _localhost/moat_, the default
 directories are on the volume _/var/lib/moat_, and *moat server* refuses to create a new server on a volume that
 holds a member. In another image, give *--dir* a volume that the container's account can write to.
 

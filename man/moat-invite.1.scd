@@ -58,7 +58,7 @@ foreground, or *moat pki attend*.
 	Without *--read*, *--write*, *--may* or *--root*, a new user can read only metrics, and the command warns about that.
 
 	Invite an existing user again for each further machine, or after its certificate has expired. The user keeps its
-	rights and its other certificates. If a key was stolen, first run *moat pki revoke* _NAME_.
+	rights and its other certificates. If a key was stolen, revoke it.
 	*--read*, *--write* and *--may* are refused for a user that has the role root. If the user was deleted, its old role is deleted too.
 
 *--read* _PATTERN_, *--write* _PATTERN_
@@ -67,7 +67,7 @@ foreground, or *moat pki attend*.
 
 *--may* _TASK_
 	Allow the task *snapshot*, *compact* or *inspect* without the role root, by granting its reserved role; see
-	*moat-server*(8). For several tasks, repeat the option or separate them with commas.
+	*moat-server*(8). The option can be repeated.
 	A snapshot contains every key and all password hashes, so *--read* does not limit a user with *--may snapshot*.
 
 *--root*
@@ -94,7 +94,7 @@ foreground, or *moat pki attend*.
 	The CA directory (default: the one that *moat init* created).
 
 *--passphrase-file* _FILE_
-	Read the CA key's passphrase from _FILE_'s first line (*-* for standard input) instead of prompting.
+	As in *moat-pki*(1).
 
 *-w*, *--write-out* *simple*|*json*
 	With *json*, standard output has one object with *id*, *token*, *expires* and the invitation's terms, and progress

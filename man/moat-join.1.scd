@@ -23,8 +23,7 @@ the directories and the free disk space are checked before the token is used.
 
 The CA's attendant (see *moat-invite*(1)) answers the request. If none is running, *moat join* says so and waits.
 
-If the command is interrupted, run it again to continue. On a finished member, the same command only starts
-the server, although its token is used.
+The command can be repeated like *moat init*, even with a used token.
 
 Without a token, *moat join* starts the member that has joined here. If an ordinary user has several stopped
 members, it lists a command for each.
@@ -32,8 +31,7 @@ members, it lists a command for each.
 ## A member
 
 The new member starts as a learner, and becomes a voter when it has caught up. Two kinds of members stay
-learners: a standby, and the second member of a new cluster until the third has caught up. The command says
-which applies, and does not wait for the third member.
+learners: a standby, and the second member of a new cluster until the third has caught up. The command does not wait for the third member.
 
 If the cluster cannot reach the new member's peer port for 30 seconds, it removes and revokes the member. Open the
 port, and repeat the command. If the token has expired meanwhile, use a new one.
@@ -46,8 +44,7 @@ A member also gets the user _NAME-admin_ with the role root, so that *moat ctl* 
 
 ## A client
 
-The command writes a client directory, _~/.config/moat_ or *MOAT_CLIENT_DIR* by default, with _cert.pem_,
-_key.pem_, _servers.pem_ and _client.yaml_. It prints the settings for etcdctl and Patroni. A directory of
+The command writes a client directory, _~/.config/moat_ or *MOAT_CLIENT_DIR* by default. It prints the settings for etcdctl and Patroni. A directory of
 another user or cluster is never overwritten.
 
 Under systemd, the command enables a timer that renews the certificate. An ordinary user's timer runs only
@@ -113,7 +110,7 @@ directory, and into those that the account has written with *--dir*. *moat-pki*(
 
 # EXIT STATUS
 
-As in *moat*(1). In the foreground, the exit status is the server's.
+As in *moat-init*(1).
 
 # EXAMPLES
 

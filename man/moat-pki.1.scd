@@ -98,8 +98,7 @@ Every command is safe to repeat, even if interrupted. Concurrent commands wait f
 
 	*--endpoints* lists the client and peer URLs of all servers, including etcd servers. Before a rotation
 	step, moat asks each server, without logging in, which CAs it trusts. *--status* only lists servers
-	unready for the next rotation step. Signing with the new CA starts only after all servers that have a
-	*member* certificate trust it. moat cannot check clients, or certificates that an imported CA
+	unready for the next rotation step. The new CA signs only when all members trust it. moat cannot check clients, or certificates that an imported CA
 	issued elsewhere.
 
 	Once the new CA signs, the old CA key is needed only for revocation. A second rotation requires *--again*
@@ -153,7 +152,7 @@ the cluster as the user *moat-ca*, opens no port, and does the following:
 - It renews its own certificate, even after it has expired. It renews the CRLs after 45 of their 90 days.
 - It publishes certificates and CRLs below /\_moat/, and restores these keys if they are changed.
 
-*pki attend* runs on any machine that has the CA directory and reaches the members' client URLs. It waits for a cluster
+*pki attend* must reach the members' client URLs, and waits for a cluster
 that is down. Several attendants can use one directory at the same time. The log goes to standard error, as JSON with
 *-w json*. Its events are *ca.attending*, *ca.invitation*, *ca.published*, *ca.failed*, *ca.recovered* and *ca.stopped*.
 

@@ -9,7 +9,7 @@ from cluster import Cluster
 from harness import MOAT, check, has, run, same, test, wait_for
 from hosts import Site
 from howto import blocks
-from init_site import MEMBERS, RUNNING, Reader, finds, members, voters
+from init_site import BACKUP, MEMBERS, RUNNING, Reader, finds, members, voters
 from invited import CA, Local, form, tokens_in
 from proxies import ask
 from watching import Stream
@@ -150,7 +150,7 @@ def copy_recovery_key(site):
 
 
 def start_backup(site):
-    """etcd-4 is also the page's backup-1."""
+    """etcd-4 also runs the backup."""
     for account in ("moat-backup", "moat-backup-drill"):
         invite = "moat invite --user backup --read '*' --may snapshot --no-wait"
         (token,) = tokens_in(site.sh("etcd-1", invite))
@@ -161,6 +161,8 @@ def start_backup(site):
 
 
 def check_backup(site):
+    for block in blocks(BACKUP, "Change the endpoints"):
+        site.sh("etcd-4", "set -e\n" + block.text)
     site.sh("etcd-4", "runuser -u moat-backup-drill -- moat ctl get greeting")
     revision = json.loads(site.sh("etcd-4", "moat ctl put last 1 -w json"))["header"]["revision"]
     wait_for(lambda: f" to {revision}" in site.run("etcd-4", "moat backup status")[1].replace(",", ""),
@@ -168,7 +170,7 @@ def check_backup(site):
 
 
 def steps(heading):
-    return [block._replace(text=block.text.replace("backup-1", "etcd-4")) for block in blocks(PAGE, heading)]
+    return blocks(PAGE, heading)
 
 
 def learner_finding(site):
