@@ -1,7 +1,9 @@
 #include "backup/config/create.h"
 
+#include "backup/config/settings.h"
 #include "backup/format/marker.h"
 #include "backup/seal/key_file.h"
+#include "core/base/mem.h"
 #include "core/base/secret.h"
 #include "core/os/clock.h"
 
@@ -76,4 +78,20 @@ enum rc backup_create(struct backup_creation *f, const struct backup_config *c,
     if (rc != RC_OK)
         remove_files(f, !f->failed && rc != RC_EXISTS);
     return rc;
+}
+
+bool backup_create_repeats(const struct backup_config *old, struct backup_config *c, bool plaintext,
+                           const struct backup_keys *extra)
+{
+    bool same = plaintext == old->keys.plaintext;
+    for (size_t i = 0; i < backup_settings_n && same; i++) {
+        AUTO(mem_free_at) char *stored = backup_setting_text(old, &backup_settings[i]);
+        AUTO(mem_free_at) char *given = backup_setting_text(c, &backup_settings[i]);
+        same = strcmp(stored, given) == 0;
+    }
+    for (size_t i = 0; i < extra->recipients_n && same; i++)
+        same = backup_keys_has_recipient(&old->keys, &extra->recipients[i]);
+    if (c->keys.identities_n > 0) /* the marker may have supplied further recipients */
+        return same && backup_keys_select(&c->keys, &old->keys.writer_verify);
+    return same && old->keys.recipients_n <= extra->recipients_n + 1;
 }

@@ -25,4 +25,8 @@ MUST_USE bool backup_create_keys(struct backup_keys *k, bool plaintext,
 MUST_USE enum rc backup_create(struct backup_creation *f, const struct backup_config *c,
                                struct backup_store *store, const char *location, struct err *err);
 
+/* Return true if creating a backup with the settings c and these keys would repeat `old`. */
+bool backup_create_repeats(const struct backup_config *old, struct backup_config *c, bool plaintext,
+                           const struct backup_keys *extra);
+
 #endif

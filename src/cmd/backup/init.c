@@ -8,6 +8,7 @@
 #include "core/base/secret.h"
 #include "core/base/text.h"
 #include "core/cli/environment.h"
+#include "core/os/atomic_file.h"
 #include "core/os/disk.h"
 #include "core/text/json_write.h"
 #include "core/text/shell_quote.h"
@@ -47,7 +48,9 @@ struct init {
     struct backup_keys extra; /* the recipients from --recipient */
     bool plaintext;
     struct backup_creation files;
-    bool has_objects; /* the target had a backup before, even if its marker was lost */
+    bool has_objects;         /* the target had a backup before, even if its marker was lost */
+    bool repeats;             /* backup.yaml exists, so nothing is written */
+    struct backup_config old; /* the contents of that file */
 };
 
 static char *path_in(const struct init *in, const char *name)
@@ -136,6 +139,15 @@ static int refuse_pipes(const struct backup_config *c)
     return 0;
 }
 
+static int refuse_config(const struct init *in)
+{
+    return backup_fail(
+        BACKUP_EXIT_UNKNOWN,
+        "%s already exists with other settings, and is never overwritten; run init in another "
+        "directory, or name a new file with --config",
+        in->files.config_path);
+}
+
 static int choose_paths(struct init *in)
 {
     const char *path = flag_given(&in->s.cli->flags, "config");
@@ -144,16 +156,16 @@ static int choose_paths(struct init *in)
     in->files.config_path = mem_strdup(path);
     in->files.dir = os_disk_parent(path);
     in->files.service = backup_service_find(path);
-    if (exists(path))
-        return backup_fail(BACKUP_EXIT_UNKNOWN,
-                           "%s already exists, and is never overwritten; run init in another "
-                           "directory, or name a new file with --config",
-                           path);
+    in->repeats = exists(path);
+    backup_config_init(&in->old);
+    if (in->repeats && (backup_config_read(&in->old, path, &(struct err){0}) != RC_OK ||
+                        strcmp(in->old.target, in->s.config.target) != 0))
+        return refuse_config(in);
     if (*in->s.key_file)
         return 0;
     in->files.key_path = path_in(in, BACKUP_KEY_FILE);
     AUTO(mem_free_at) char *word = shell_word(in->files.key_path);
-    if (exists(in->files.key_path))
+    if (!in->repeats && exists(in->files.key_path))
         return backup_fail(
             BACKUP_EXIT_UNKNOWN,
             "%s already exists, and is never overwritten; to use that key, add --key "
@@ -202,7 +214,7 @@ static int keep_password(struct init *in, struct slice password)
         return 0;
     in->files.password_path = path_in(in, PASSWORD_FILE);
     AUTO(mem_free_at) char *word = shell_word(in->files.password_path);
-    if (exists(in->files.password_path))
+    if (!in->repeats && exists(in->files.password_path))
         return backup_fail(BACKUP_EXIT_UNKNOWN,
                            "%s already exists, and is never overwritten; to use it, give --user "
                            "without a password, and --password-file %s",
@@ -210,7 +222,7 @@ static int keep_password(struct init *in, struct slice password)
     secret_buf_reserve(&in->files.password, password.n + 1);
     buf_append_slice(&in->files.password, password);
     buf_append_u8(&in->files.password, '\n');
-    c->cluster.password_file = PASSWORD_FILE;
+    c->cluster.password_file = in->repeats ? in->old.cluster.password_file : PASSWORD_FILE;
     return 0;
 }
 
@@ -368,6 +380,26 @@ static int create(struct init *in)
     return status;
 }
 
+static int check_repetition(struct init *in)
+{
+    AUTO(secret_buf_fini) struct buf password = {0};
+    struct err err = {0};
+    if (backup_target_open(&in->s.config, &in->s.store, &err) != RC_OK)
+        return backup_fail(BACKUP_EXIT_UNKNOWN, "%s", err.text);
+    remember_endpoint(&in->s);
+    if (in->files.password_path)
+        (void)!atomic_file_read(in->old.cluster.password_file, &password, NULL);
+    if (!slice_eq(buf_slice(&password), buf_slice(&in->files.password)) ||
+        !backup_create_repeats(&in->old, &in->s.config, in->plaintext, &in->extra))
+        return refuse_config(in);
+    if (backup_target_check(&in->old, in->s.store, &err) != RC_OK)
+        return backup_fail(BACKUP_EXIT_UNKNOWN, "%s already exists, but %s", in->files.config_path,
+                           err.text);
+    in->s.config.keys = in->old.keys;
+    in->has_objects = true;
+    return 0;
+}
+
 /* ---- The report ---- */
 
 static void print_json(const struct init *in)
@@ -378,7 +410,8 @@ static void print_json(const struct init *in)
     struct json_writer w = json_begin(&out, JSON_GO);
     JSON_PUT(&w, "target", STR(in->s.config.target), "config", STR(in->files.config_path), "key",
              STR(in->files.key_path ? in->files.key_path : in->s.key_file), "created",
-             BOOL(!in->has_objects), "encrypted", BOOL(!k->plaintext));
+             BOOL(!in->has_objects), "encrypted", BOOL(!k->plaintext), "changed",
+             BOOL(!in->repeats));
     json_begin_array(&w, "recipients");
     for (size_t i = 0; i < k->recipients_n; i++)
         json_put_value(&w, NULL, STR(age_recipient_text(&k->recipients[i], text)));
@@ -400,6 +433,11 @@ static void print_text(const struct init *in)
     AUTO(mem_free_at) char *config = shell_word(in->files.config_path);
     bool is_found = strcmp(in->files.config_path, BACKUP_CONFIG_FILE) == 0;
     const char *kind = in->plaintext ? "a backup WITHOUT ENCRYPTION" : "an encrypted backup";
+    if (in->repeats) {
+        printf("Nothing has changed: %s already describes %s in %s.\n", config, kind,
+               in->old.target);
+        return;
+    }
     printf("%s %s in %s. A test object was put, listed and read.\n",
            in->has_objects ? "Found" : "Created", kind, in->s.config.target);
     print_other_recipients(&in->s.config.keys);
@@ -424,7 +462,7 @@ static void print_text(const struct init *in)
 
 static void warn_if_key_is_in_backup(const struct init *in)
 {
-    if (in->files.key_path && backup_store_contains(in->s.store, in->files.dir))
+    if (in->files.key_path && !in->repeats && backup_store_contains(in->s.store, in->files.dir))
         fprintf(stderr,
                 "warning: %s is inside the backup's directory, so whoever gets the backup also "
                 "gets its key; move the key now\n",
@@ -447,8 +485,8 @@ int moat_backup_init(struct cli *cli)
     if (status == 0)
         status = check_cluster(&in);
     if (status == 0)
-        status = open_target(&in);
-    if (status == 0)
+        status = in.repeats ? check_repetition(&in) : open_target(&in);
+    if (status == 0 && !in.repeats)
         status = create(&in);
     if (status == 0) {
         (in.s.json ? print_json : print_text)(&in);
@@ -461,6 +499,7 @@ int moat_backup_init(struct cli *cli)
     free(in.files.key_path);
     free(in.files.config_path);
     free(in.files.dir);
+    backup_config_fini(&in.old);
     backup_close(&in.s);
     return status;
 }

@@ -106,6 +106,28 @@ def never_overwrites(scratch):
     same((here.files(), other.files()), (before, {}))
 
 
+@test("init can be repeated with the same arguments, also after the key was moved, but not with others")
+def repeated(scratch):
+    here, other = Folder(scratch), Folder(scratch, "other")
+    server = scratch.server()
+    server.start()
+    other("init", "objects")
+    recipient = re.search(r"age1\w+", other.read("restore.key"))[0]
+    line = ["init", "objects", "--config", "etc/b.yaml", "--endpoints", server.url, "--user", "ann:secret"]
+    has(here(*line, "-w", "json"), '"changed":true')
+    has(here(*line, "-w", "json"), '"changed":false', '"created":false')
+    (here.path / "etc/restore.key").rename(here.path / "safe")
+    before = here.files()
+    for flags in ([], ["--key", "safe"]):
+        has(here(*line, *flags), "Nothing has changed")
+    for flags in (["--keep", "3d"], ["--plaintext"], ["--user", "ann:other"], ["--recipient", recipient],
+                  ["--key", other.path / "restore.key"]):
+        has(here(*line, *flags, status=2), "already exists with other settings")
+    same(here.files(), before)
+    (here.path / "objects/moat-backup").unlink()
+    has(here(*line, status=2), "there is no backup")
+
+
 @test("init rejects the settings with which the writer could never run, and writes nothing")
 def unusable_settings(scratch):
     here = Folder(scratch)
