@@ -78,7 +78,7 @@ void connector_call_succeeded(struct connector *k)
 static void report_failure(struct connector *k, const char *sentence)
 {
     if (k->opt->trouble && !k->troubled)
-        k->opt->trouble(k->opt->arg, sentence);
+        k->opt->trouble(k->opt->arg, k->rejection.rc != RC_OK ? k->rejection.text : sentence);
     k->troubled = true;
 }
 
@@ -219,12 +219,15 @@ enum rc connector_ready(struct connector *k, bool proven)
         if (rc == RC_AGAIN)
             return rc;
         if (rc != RC_OK) {
+            if (strstr(err.text, " certificate"))
+                k->rejection = err;
             next_endpoint(k, err.text);
             continue;
         }
         if (!k->health_check) /* which has its time */
             stop_timer(k);
         k->tried = 0;
+        k->rejection.rc = RC_OK;
         backoff_reset(&k->backoff);
         k->used = true;
         return rc;
