@@ -120,7 +120,7 @@ const char about_pki_revoke[] =
     "publishes it in the cluster instead, and cancels the name's open invitations.";
 
 const struct flag pki_revoke_flags[] = {
-    {"force", FLAG_BOOL, NULL, "revoke a current member, or an unknown serial number"},
+    {"force", FLAG_BOOL, NULL, "revoke a current member, this machine, or an unknown serial"},
     {"machine", FLAG_STRING, NULL, "revoke the machine with this ID from `moat pki list`"},
     {"serial", FLAG_STRING, NULL,
      "revoke the certificate with this hexadecimal serial number, or its enrolled machine"},

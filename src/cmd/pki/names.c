@@ -36,6 +36,8 @@ int moat_pki_names(struct cli *cli)
     struct pki p;
     int status;
     bool lists = c.add.n + c.remove.n == 0;
+    if (lists && cli->args.n > 0)
+        return cli_usage_error(cli, "add a name with --san NAME, or remove one with --remove NAME");
     if (!pki_begin(&p, cli, 0, 0, &status))
         return status;
     enum rc rc = pki_require_cluster_ca(&p, "dir");

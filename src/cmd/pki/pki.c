@@ -25,11 +25,12 @@ static int refuse_arguments(const struct cli *cli, size_t args_max)
 {
     if (cli->args.n <= args_max)
         return cli_usage_error(cli, "an argument is missing");
-    return cli_usage_error(
-        cli,
-        "too many arguments: \"%s\" is not expected; separate the values of a list "
-        "with commas, without spaces",
-        cli->args.v[args_max]);
+    const char *hint = "";
+    for (size_t i = 0; i < cli->flags.n; i++)
+        if (cli->flags.v[i].changed && cli->flags.v[i].flag->type == FLAG_STRINGS)
+            hint = "; separate the values of a list with commas, without spaces";
+    return cli_usage_error(cli, "too many arguments: \"%s\" is not expected%s",
+                           cli->args.v[args_max], hint);
 }
 
 /* `moat invite` has --ca-dir, because --dir means the member's directory in `moat init`. */

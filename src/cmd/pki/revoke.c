@@ -16,7 +16,8 @@ static void print_lists(const struct pki *p, const struct dismissal *d, const ch
     struct json_writer w = {&out, JSON_PROTO};
     if (p->json) {
         json_begin_object(&w, NULL);
-        JSON_PUT(&w, "revoked", U64(d->revoked));
+        JSON_PUT(&w, "revoked", U64(d->revoked), "changed",
+                 BOOL(!what || d->revoked + d->cancelled > 0));
         if (what)
             pki_machines_json(p, d->invited, "invited", &w);
         json_begin_array(&w, "lists");
@@ -128,6 +129,9 @@ int moat_pki_revoke(struct cli *cli)
     int status = 0;
     if (d.serial && d.machine)
         return cli_usage_error(cli, "specify either --machine or --serial");
+    if (d.name && args == 0)
+        return cli_usage_error(cli, "--%s accepts one value and no name: omit \"%s\"",
+                               d.serial ? "serial" : "machine", d.name);
     if (!pki_begin(&p, cli, args, args, &status))
         return status;
     enum rc rc = revoke_any(&p, &d);

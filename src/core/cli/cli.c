@@ -5,6 +5,7 @@
 #include "core/base/text.h"
 #include "core/cli/help.h"
 
+#include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -214,9 +215,14 @@ int cli_close(struct cli *cli, int status)
     flag_args_fini(&cli->args);
     flag_values_fini(&cli->flags);
     free(cli->words);
-    if (fflush(stdout) == 0 && !ferror(stdout))
+    bool flushed = fflush(stdout) == 0;
+    if (flushed && !ferror(stdout))
         return status;
-    perror("moat: standard output");
+    /* If an earlier write has failed, errno may have changed since. */
+    if (!flushed || errno == ENOSPC || errno == EDQUOT || errno == EFBIG || errno == EPIPE)
+        perror("moat: standard output");
+    else
+        fputs("moat: standard output: a write failed, so the output is incomplete\n", stderr);
     clearerr(stdout); /* a program that has run this one need not say so again */
     return status == 0 ? 1 : status;
 }

@@ -3,6 +3,8 @@
 #include "core/os/disk.h"
 #include "core/text/fields.h"
 #include "doctor/machine/inner.h"
+#include "setup/node/host.h"
+#include "setup/node/plan.h"
 #include "setup/profile/places.h"
 
 #include <sys/stat.h>
@@ -28,10 +30,15 @@ static void append_runuser(struct buf *out, uid_t uid)
 }
 
 /* `moat init` and `moat join` leave setup.json beside the configuration file. They are the way to
- * start such a member, because they also renew its client certificate. */
+ * move such a member, and to start it without a service, because they renew its client certificate.
+ */
 static bool append_setup_command(struct buf *out, const struct program *p)
 {
-    static const struct field fields[] = {{"invitation", FIELD_TEXT, 0}, {NULL}};
+    static const struct field fields[] = {
+        {"invitation", FIELD_TEXT, offsetof(struct plan, invitation)},
+        {"address", FIELD_TEXT, offsetof(struct plan, address)},
+        {"behind_nat", FIELD_BOOL, offsetof(struct plan, behind_nat)},
+        {NULL}};
     const char *named = program_config_file(p);
     AUTO(mem_free_at) char *config = *named ? origin_path(&p->origin, named) : NULL;
     if (!config || !slice_has_suffix(slice_str(config), SLICE_LIT("/moat.yaml")))
@@ -40,17 +47,22 @@ static bool append_setup_command(struct buf *out, const struct program *p)
     AUTO(mem_free_at) char *plan = mem_printf("%s/setup.json", dir);
     AUTO(buf_fini) struct buf text = {0};
     AUTO(arena_fini) struct arena arena = {0};
-    const char *invitation = "";
+    struct plan member = {0};
     struct stat st;
     if (stat(plan, &st) != 0 || origin_read(plan, &text) != 0 ||
-        fields_read(fields, buf_slice(&text), &arena, &invitation) != RC_OK)
+        fields_read(fields, buf_slice(&text), &arena, &member) != RC_OK)
+        return false;
+    bool moves = plan_has_lost_address(&member);
+    if (!moves && (p->origin.unit || p->origin.manifest))
         return false;
     bool system = strcmp(config, PLACES_SYSTEM_CONFIG) == 0;
     if (!system)
         append_runuser(out, st.st_uid);
     else if (geteuid() != 0)
         buf_append_str(out, "sudo ");
-    buf_append_str(out, *invitation ? "moat join" : "moat init");
+    buf_append_str(out, *member.invitation ? "moat join" : "moat init");
+    if (moves)
+        buf_printf(out, " --address %s", host_suggest_address(&arena));
     if (!system) {
         buf_append_str(out, " --dir ");
         rule_append_shell_word(out, dir);
@@ -61,11 +73,13 @@ static bool append_setup_command(struct buf *out, const struct program *p)
 static void append_start(struct buf *out, const struct program *p)
 {
     const struct origin *o = &p->origin;
+    if (append_setup_command(out, p))
+        return;
     if (o->unit) {
         edit_append_systemctl(out, o, "restart");
     } else if (o->manifest) {
         buf_append_str(out, "systemctl restart kubelet");
-    } else if (!append_setup_command(out, p)) {
+    } else {
         append_runuser(out, o->uid);
         for (size_t i = 0; i < o->args.n; i++) {
             buf_append_str(out, i ? " " : "");

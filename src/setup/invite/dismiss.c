@@ -102,6 +102,10 @@ static enum rc revoke_chosen(struct step *s, struct dismissal *d, struct machine
 {
     struct ca_dir ca;
     enum rc rc = step_open_ca(s, &ca);
+    for (size_t k = 0; k < all.n && rc == RC_OK && d->name && d->cancelled == 0; k++)
+        if (machine_has_id(&all.v[k], d->name) && !ca_find(&ca, d->name))
+            rc = err_set(s->err, RC_NOT_FOUND, "%s is a machine's ID, not a name: use --machine %s",
+                         d->name, d->name);
     if (rc == RC_OK && d->name && (d->cancelled == 0 || ca_find(&ca, d->name)))
         rc = ca_revoke(&ca, d->name, &d->revoked, s->err);
     const char *admin =

@@ -7,6 +7,7 @@
 #include "core/os/random.h"
 #include "core/x509/signed_text.h"
 #include "pki/ca/machines.h"
+#include "pki/ca/revoke.h"
 #include "setup/invite/inner.h"
 #include "wire/mailbox.h"
 
@@ -19,6 +20,23 @@
 #define VALID_S   300 /* the largest difference between a request's time and the clock */
 #define POLL_MS   10u
 #define RECEIPT_S 10 /* a client waits this long for the receipt of a token that was used */
+
+static const char *option_of(const struct request *r, const char *name)
+{
+    for (size_t i = 0; i < REQUEST_OPTIONS; i++)
+        if (r->options[i].n > 0 && strcmp(request_options[i], name) == 0)
+            return r->options[i].v[0];
+    return "";
+}
+
+static bool revokes_sender(const struct ca_dir *ca, const struct request *r,
+                           const struct machine *m)
+{
+    const struct issued *i = ca_find_serial(ca, option_of(r, "serial"));
+    return r->action == REQUEST_REVOKE &&
+           (strcmp(r->subject, m->user) == 0 || machine_has_id(m, option_of(r, "machine")) ||
+            (i && i->key == m->client->key));
+}
 
 static enum rc authorize(struct step *s, const struct ca_dir *ca, const struct request *r,
                          struct slice text, struct machine *out)
@@ -60,6 +78,12 @@ static enum rc authorize(struct step *s, const struct ca_dir *ca, const struct r
                        !root        ? "lacks the role root"
                        : *m->member ? "has a member's certificate, which can only move that member"
                                     : "was not invited here with --root");
+    if (rc == RC_OK && revokes_sender(ca, r, m) && strcmp(option_of(r, "force"), "true") != 0)
+        return err_set(
+            s->err, RC_PERMISSION,
+            "nothing was revoked, because this machine (%s) would lose its access, and could not "
+            "read the result: run the command on another machine, or add --force",
+            m->id);
     *out = *m;
     return rc;
 }

@@ -6,6 +6,7 @@
 #include "net/io/address.h"
 #include "pki/ca/names.h"
 #include "setup/invite/authority.h"
+#include "setup/node/setup.h"
 
 #include <ctype.h>
 #include <ifaddrs.h>
@@ -177,6 +178,13 @@ enum rc host_choose_address(struct setup *s, const char **out)
     }
     *out = setup_text(s, "%s", own.n == 1 ? own.v[0].text : "127.0.0.1");
     return RC_OK;
+}
+
+const char *host_suggest_address(struct arena *arena)
+{
+    struct own_addresses own;
+    list_best(&own);
+    return own.n == 1 ? arena_string(arena, slice_str(own.v[0].text)) : "ADDRESS";
 }
 
 /* ---- Given addresses ---- */

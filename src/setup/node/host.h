@@ -2,7 +2,10 @@
 #ifndef MOAT_SETUP_NODE_HOST_H
 #define MOAT_SETUP_NODE_HOST_H
 
-#include "setup/node/setup.h"
+#include "core/base/arena.h"
+#include "core/base/err.h"
+
+struct setup;
 
 #define HOST_NAME_BYTES_MAX 48 /* leaves room for a suffix within a certificate's common name */
 
@@ -20,6 +23,8 @@ MUST_USE enum rc host_check_reachable(struct setup *s, const char *address);
 /* Return the only address by which other machines can reach this one, or 127.0.0.1 if there is
  * none. If there are several, fail with one ready command for each. */
 MUST_USE enum rc host_choose_address(struct setup *s, const char **out);
+/* Return that address for use in advice, or "ADDRESS" if there is none or several. */
+const char *host_suggest_address(struct arena *arena);
 /* Return the address from which this machine connects to a host, or NULL if there is no route. If
  * the host is this machine, return the host itself. */
 const char *host_address_towards(struct setup *s, const char *host);

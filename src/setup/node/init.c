@@ -65,8 +65,7 @@ static enum rc refuse_joined(struct init *c)
 {
     struct setup *s = &c->s;
     const char *other = setup_new_dir(s, "second-cluster");
-    setup_advise(s, "To start that member, run:");
-    setup_advise(s, "  %s", plan_start_command(s, &c->n.plan, c->n.places.dir));
+    plan_advise_start(s, &c->n.plan, c->n.places.dir);
     setup_advise(s, "To take that member out of its cluster and clear this machine, run: %s",
                  node_leave_command(&c->n));
     setup_advise(s, "To create a separate cluster on this machine, run:");
@@ -161,6 +160,9 @@ static enum rc plan_new_cluster(struct init *c)
     if (rc == RC_OK && untouched)
         rc = preflight_check_existing(n);
     n->plan.adopt = n->plan.adopt && store_exists(n);
+    if (rc == RC_OK && c->opt->adopt && !n->plan.adopt)
+        setup_say("Warning: --adopt found no data in %s, so the new cluster will be empty.",
+                  n->places.data);
     if (rc == RC_OK)
         rc = image_check_volumes(n->places.data, !n->plan.adopt, &c->s.err);
     if (rc == RC_OK)

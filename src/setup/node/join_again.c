@@ -23,10 +23,8 @@ static enum rc open_member(struct setup *s, const struct siblings *all, struct n
     }
     if (chosen && stopped <= 1)
         return node_open(n, s, chosen->dir_name);
-    for (size_t i = 0; i < all->n; i++) {
-        setup_advise(s, "To start %s, run:", all->v[i].plan.name);
-        setup_advise(s, "  %s", plan_start_command(s, &all->v[i].plan, all->v[i].dir));
-    }
+    for (size_t i = 0; i < all->n; i++)
+        plan_advise_start(s, &all->v[i].plan, all->v[i].dir);
     return err_set(&s->err, RC_INVALID, "the token is missing, and %s",
                    chosen ? "several members on this machine are stopped"
                           : "the member here was created by `moat init`");

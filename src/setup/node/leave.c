@@ -268,7 +268,8 @@ static enum rc rename_files(void *arg)
         rc = store_set_aside(n, setup_text(c->s, "%s/%s", n->dir, files[i]));
     if (rc != RC_OK)
         return rc;
-    setup_say("%s has left the cluster, and its keys are deleted.", n->plan.name);
+    setup_say("%s has left the cluster. The kept directories no longer contain its private keys.",
+              n->plan.name);
     c->s->result.name = n->plan.name;
     c->s->result.member_id = n->plan.member_id;
     c->s->changed = true;
@@ -311,6 +312,7 @@ static enum rc leave_as_client(struct leaving *c)
         return err_set(&s->err, RC_INVALID,
                        "%s seems to belong to a member that was set up with --dir", dir);
     }
+    const char *id = output_machine_id(dir, &s->arena);
     enum rc rc =
         c->yes ? RC_OK : setup_confirm(s, setup_text(s, "Delete the client's key in %s?", dir));
     if (rc == RC_OK)
@@ -320,8 +322,8 @@ static enum rc leave_as_client(struct leaving *c)
     s->result.name = user;
     s->changed = true;
     setup_say("The client's key in %s is deleted. If it has been copied, an administrator must "
-              "also run: moat pki revoke --machine ID",
-              dir);
+              "also run: moat pki revoke --machine %s",
+              dir, *id ? id : "ID");
     return RC_OK;
 }
 

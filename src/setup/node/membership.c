@@ -118,6 +118,9 @@ void membership_report(struct node *n)
     if (!output_is_due())
         return;
     bool known = ask_status(n, &own, &status);
+    AUTO(profile_fini) struct profile p = {0};
+    if (known && status.leader && profile_read(&p, n->client_dir, NULL) == RC_OK)
+        (void)renew_ask_members(&p, MEMBERSHIP_ASK_MS, &p.arena); /* stores the endpoints */
     o->name = n->plan.name;
     o->member_id = known ? status.header->member_id : n->plan.member_id;
     o->client_dir = n->client_dir;

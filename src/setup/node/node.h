@@ -7,6 +7,7 @@
 #include "setup/invite/message.h"
 #include "setup/node/account.h"
 #include "setup/node/plan.h"
+#include "setup/node/setup.h"
 #include "setup/profile/places.h"
 
 struct node {

@@ -2,13 +2,30 @@
 
 #include "core/base/fd.h"
 #include "core/base/text.h"
+#include "core/os/atomic_file.h"
 #include "core/text/json_write.h"
+#include "pki/ca/machines.h"
 #include "setup/profile/profile.h"
 
 #include <fcntl.h>
 #include <unistd.h>
 
 static int json_fd = -1; /* the original standard output, which belongs to the whole process */
+
+const char *output_machine_id(const char *dir, struct arena *arena)
+{
+    AUTO(buf_fini) struct buf pem = {0};
+    AUTO(pki_chain_fini) struct pki_chain certs = {0};
+    char hash[CA_KEY_HASH_LEN + 1] = "";
+    if (atomic_file_read(arena_printf(arena, "%s/" PROFILE_CERT_FILE, dir), &pem, NULL) != RC_OK ||
+        pki_chain_read(buf_slice(&pem), &certs, NULL) != RC_OK || certs.n == 0)
+        return "";
+    struct pki_key *key = pki_cert_key(certs.v[0]);
+    if (key)
+        ca_key_hash(key, hash);
+    pki_key_free(key);
+    return arena_printf(arena, "%.*s", MACHINE_ID_LEN, hash);
+}
 
 void output_use_json(void)
 {
@@ -46,6 +63,10 @@ void output_result(const struct output *o, bool changed)
         JSON_PUT(&w, "member_id", STR(""));
     JSON_PUT(&w, "state", STR(o->state ? o->state : ""));
     json_put_strings(&w, "endpoints", p.settings.endpoints, p.settings.endpoints_n);
+    if (o->client_dir)
+        JSON_PUT(&w, "machine_id", STR(output_machine_id(o->client_dir, &p.arena)));
+    if (o->replaced)
+        JSON_PUT(&w, "replaced_machine_id", STR(o->replaced));
     if (o->trust)
         JSON_PUT(&w, "trust", STR(o->trust), "recovery_key_file", STR(o->recovery_key_file));
     if (o->is_init) {

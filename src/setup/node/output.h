@@ -12,11 +12,15 @@ struct output { /* a NULL string is printed as "" */
     uint64_t member_id;
     const char *state;
     const char *client_dir; /* supplies the endpoints, and the name if that is NULL */
+    const char *replaced;   /* the machine ID of a replaced key; printed only if it is set */
     const char *trust;      /* a bundle to approve; printed only if it is set */
     bool is_init;           /* print the following fields */
     struct texts tokens;
     const char *recovery_key_file;
 };
+
+/* Return the ID that `moat pki list` shows for a client directory, or "" if it is unreadable. */
+const char *output_machine_id(const char *dir, struct arena *arena);
 
 void output_use_json(void);
 bool output_is_due(void); /* the object has yet to be printed */

@@ -4,6 +4,7 @@
 #include "core/os/atomic_file.h"
 #include "core/text/fields.h"
 #include "setup/node/host.h"
+#include "setup/node/setup.h"
 #include "setup/profile/places.h"
 
 #include "core/base/mem.h"
@@ -190,19 +191,26 @@ bool plan_has_lost_address(const struct plan *p)
     return !p->behind_nat && ip_is_address(p->address) && !host_is_own(p->address);
 }
 
+void plan_advise_start(struct setup *s, const struct plan *p, const char *dir)
+{
+    const char *to = s->options.address;
+    if (!to)
+        to = plan_has_lost_address(p) ? host_suggest_address(&s->arena) : p->address;
+    bool moves = strcmp(to, p->address) != 0;
+    setup_advise(s, "To %s %s, run:", moves ? "change the address of" : "start", p->name);
+    setup_advise(s, "  %s%s%s", plan_start_command(s, p, dir),
+                 moves ? setup_text(s, " --address %s", setup_word(s, to)) : "",
+                 moves && s->options.behind_nat ? " --behind-nat" : "");
+}
+
 void plan_advise_move(struct setup *s, const struct plan *p)
 {
-    const char *address = NULL;
-    struct setup quiet = {.cli = s->cli};
     if (*p->invitation && !plan_has_joined(p)) {
         setup_advise(s, "To join with another address, run `moat leave`, and use a new token.");
         return;
     }
-    bool found = host_choose_address(&quiet, &address) == RC_OK && !host_is_loopback(address);
     setup_advise(s, "To move the member to another address, with its data, run:");
-    setup_advise(s, "  %s", setup_command(s, "address", found ? address : "ADDRESS"));
-    arena_fini(&quiet.arena);
-    buf_fini(&quiet.advice);
+    setup_advise(s, "  %s", setup_command(s, "address", host_suggest_address(&s->arena)));
 }
 
 /* ---- Addresses ---- */

@@ -5,7 +5,10 @@
 #ifndef MOAT_SETUP_NODE_PLAN_H
 #define MOAT_SETUP_NODE_PLAN_H
 
-#include "setup/node/setup.h"
+#include "core/base/arena.h"
+#include "core/base/err.h"
+
+struct setup;
 
 #define PLAN_CLIENT_PORT 2379
 #define PLAN_PEER_PORT   2380
@@ -74,6 +77,8 @@ bool plan_is_startable(const struct plan *p);
 const char *plan_start_command(struct setup *s, const struct plan *p, const char *dir);
 /* Return true if the member's IP address no longer belongs to this machine. */
 bool plan_has_lost_address(const struct plan *p);
+/* Advise the command that starts the member in dir, or that moves it if its address changes. */
+void plan_advise_start(struct setup *s, const struct plan *p, const char *dir);
 /* Advise how to give the member another address. */
 void plan_advise_move(struct setup *s, const struct plan *p);
 

@@ -3,6 +3,7 @@
 #define MOAT_SETUP_NODE_SIBLINGS_H
 
 #include "setup/node/plan.h"
+#include "setup/node/setup.h"
 
 struct sibling {
     const char *dir_name; /* the name of its directory, for node_open */

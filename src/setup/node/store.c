@@ -212,7 +212,11 @@ enum rc store_rename(struct node *n, const char *from, const char *to)
     if (atomic_file_commit(AT_FDCWD, from, to))
         return RC_OK;
     enum rc rc = rc_of_errno(errno);
-    return err_set(&n->s->err, rc, "cannot rename %s to %s: %s", from, to, rc_text(rc));
+    return err_set(
+        &n->s->err, rc, "cannot rename %s to %s: %s", from, to,
+        errno == EBUSY
+            ? "it is a mount point; move its contents to another directory, and repeat this command"
+            : strerrordesc_np(errno));
 }
 
 enum rc store_set_aside(struct node *n, const char *path)

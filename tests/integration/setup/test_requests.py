@@ -81,10 +81,13 @@ def commands(scratch):
     has(cluster.sh("moat pki revoke admin 2>&1"), "invited", "web")
 
 
-@test("an administrator that revokes its own machine is told so", tier="ci")
+@test("an administrator needs --force to revoke its own machine", tier="ci")
 def own_machine(scratch):
     _, lab = with_admin(scratch)
-    has("".join(lab.run("moat pki revoke admin", "bob")[1:]), "revoked")
+    own, = (m for m in json.loads(lab.sh("moat pki list -w json", "bob"))["machines"] if m["user"] == "admin")
+    for what in ("admin", "admin --force=false", f"--machine {own['id']}", f"--serial {own['serial']}"):
+        has(refused(lab, f"moat pki revoke {what}"), "nothing was revoked", "--force")
+    has("".join(lab.run("moat pki revoke admin --force", "bob")[1:]), "revoked")
     has(refused(lab, "moat pki list"), "has been revoked")
 
 
