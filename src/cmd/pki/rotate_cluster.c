@@ -107,8 +107,12 @@ static void print_text(const struct pki *p, const struct view *v)
     if (f->phase == ROTATION_CLIENTS)
         puts("After a client has renewed, restart its programs that read their certificates only "
              "once.");
-    puts("A running attendant continues by itself; without one, repeat the command that began "
-         "the\nrotation. To see the progress, run: moat pki rotate-ca --status");
+    puts(
+        f->ssh
+            ? "Over SSH, moat-ca.service cannot finish the rotation. To continue, repeat the "
+              "command."
+            : "A running attendant continues by itself; without one, repeat the command that began "
+              "the\nrotation. To see the progress, run: moat pki rotate-ca --status");
 }
 
 static void on_event(void *arg, const struct attendant_event *e)

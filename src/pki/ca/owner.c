@@ -71,3 +71,13 @@ void ca_owner_leave(struct ca_owner *o)
     free(o->groups);
     *o = (struct ca_owner){0};
 }
+
+uid_t ca_owner_pause(void)
+{
+    return (uid_t)setfsuid(geteuid());
+}
+
+void ca_owner_resume(const uid_t *paused)
+{
+    (void)setfsuid(*paused);
+}

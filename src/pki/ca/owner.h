@@ -34,4 +34,11 @@ bool ca_owner_is_service(const char *dir);
 #define CA_OWNER_SCOPE(dir)                                                                        \
     AUTO(ca_owner_leave) __attribute__((unused)) struct ca_owner owner = ca_owner_enter(dir)
 
+/* Access files as the process's own account again until the end of the enclosing block, which must
+ * not access the CA directory. */
+#define CA_CALLER_SCOPE                                                                            \
+    AUTO(ca_owner_resume) __attribute__((unused)) uid_t paused = ca_owner_pause()
+uid_t ca_owner_pause(void);
+void ca_owner_resume(const uid_t *paused);
+
 #endif

@@ -57,6 +57,7 @@ void attendant_free(struct attendant *a)
     if (!a)
         return;
     client_free(a->client);
+    blocking_loop_fini(&a->ssh);
     blocking_loop_fini(&a->loop);
     identity_close(&a->identity);
     for (size_t i = 0; i < a->keys_n; i++)

@@ -43,7 +43,8 @@ static struct reply ask(struct step *s, const struct machine *m)
                                        .tls = client_tls_new(&files, &(struct err){0})};
     if (!opt.tls)
         return r;
-    AUTO(calls_fini) struct calls c = {client_new(&s->a->loop, &opt), .timeout_ms = ASK_MS};
+    CA_CALLER_SCOPE;
+    AUTO(calls_fini) struct calls c = {client_new(route_loop(s), &opt), .timeout_ms = ASK_MS};
     if (calls_run_in(&c, METHOD_MEMBER_LIST, &(struct pb_member_list_request){true},
                      &s->calls.arena, &r.list) != RC_OK)
         r = (struct reply){.has_vote = !calls_failed_with(&c, ETCD_NOT_SUPPORTED_FOR_LEARNER)};

@@ -65,6 +65,7 @@ void grant_append_chain(const struct ca_dir *ca, const struct issued *i, struct 
 struct attendant {
     struct attendant_options opt;
     struct blocking_loop loop;
+    struct blocking_loop ssh; /* of route.c; its io is NULL without SSH */
     struct identity identity;
     struct client *client;   /* NULL until the first step, and after a failure */
     struct buf client_basis; /* what the client was made from, without the key */
@@ -172,6 +173,12 @@ const struct pb_member *departures_find(const struct pb_member_list_response *li
 bool crl_numbers_are_known(struct step *s);
 /* Give each voter a second to apply the lists. Doctor reports a member that stays behind. */
 MUST_USE enum rc crl_numbers_await(struct step *s);
+
+/* ---- route.c ---- */
+
+/* Get and use the loop in a CA_CALLER_SCOPE, because the CA's account cannot read the SSH key. */
+struct blocking_loop *route_loop(struct step *s);
+bool route_has_ssh(struct step *s);
 
 /* ---- review.c ---- */
 

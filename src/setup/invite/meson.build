@@ -30,6 +30,7 @@ lib = static_library(folder.underscorify(), files(
   'rotation_checks.c',
   'rotation_phases.c',
   'rotation_state.c',
+  'route.c',
   'seal.c',
   'step.c',
   'token.c',

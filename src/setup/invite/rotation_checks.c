@@ -26,14 +26,14 @@ static int64_t clock_offset_s(struct step *s, const struct pb_member *m)
     if (!tls)
         return 0;
     c.client = client_new(
-        &s->a->loop,
+        route_loop(s),
         &(struct client_options){.endpoints = m->client_urls, .endpoints_n = 1, .tls = tls});
     enum rc rc = calls_run(&c, METHOD_DIAGNOSE, &(struct pb_diagnose_request){0}, &seen);
     client_free(c.client);
     return rc == RC_OK ? calls_now_s() - seen.time_ns / (int64_t)NS_PER_S : 0;
 }
 
-/* A member that is down can be waited for. A member that the cluster reaches only through SSH
+/* A member that is down can be waited for. A member that only its peers can reach
  * would block the rotation for ever. */
 static const char *explain_silence(struct step *s, const struct pb_member *m, unsigned phase,
                                    struct slice url)
@@ -45,7 +45,7 @@ static const char *explain_silence(struct step *s, const struct pb_member *m, un
         return NULL;
     return step_printf(s,
                        "is connected to the cluster, but does not answer this machine at %.*s: "
-                       "open its peer and client ports to this machine for the rotation",
+                       "open its peer and client ports, or set a working ssh-url in client.yaml",
                        (int)url.n, url.p);
 }
 
@@ -59,7 +59,7 @@ static const char *check_url(struct step *s, const struct ca_dir *ca, const stru
     fetch_endpoint_parse(url, &to);
     if (!to.tls)
         return NULL;
-    probe_server(&s->a->loop, &to, &(struct probe_options){.host = to.host, .out = &seen});
+    probe_server(route_loop(s), &to, &(struct probe_options){.host = to.host, .out = &seen});
     if (!seen.handshake_done)
         return explain_silence(s, m, phase, url);
     if (phase == ROTATION_PREPARE)
@@ -81,6 +81,7 @@ static const char *check_url(struct step *s, const struct ca_dir *ca, const stru
 static const char *check_member(struct step *s, const struct ca_dir *ca, const struct pb_member *m,
                                 unsigned phase)
 {
+    CA_CALLER_SCOPE;
     const char *why = m->peer_urls_n > 0 ? check_url(s, ca, m, phase, CA_ROLE_MEMBERS) : NULL;
     if (!why && m->client_urls_n > 0)
         why = check_url(s, ca, m, phase, CA_ROLE_TLS);

@@ -11,6 +11,7 @@
 #define PAUSE_STEP_MS 200u /* the pause grows by this much while nothing changes */
 #define PAUSE_MS_MAX  10000u
 #define REPEAT        "it needs the recovery key: run `moat pki rotate-ca --recovery-key FILE`"
+#define NEEDS_SSH     "moat-ca.service cannot use SSH: repeat `moat pki rotate-ca --recovery-key FILE`"
 
 /* ---- Actions ---- */
 
@@ -110,10 +111,22 @@ static const char *check_grace(struct step *s, const struct ca_dir *ca, struct r
            "rotate-ca --force` to finish without them";
 }
 
+/* An attendant that lacks the command's SSH access keeps the command's last result. */
+static const char *check_members(struct step *s, const struct ca_dir *ca,
+                                 const struct rotation_file *f, const char *last)
+{
+    if (f->ssh && !route_has_ssh(s))
+        return strstr(last, NEEDS_SSH) ? last : NEEDS_SSH;
+    const char *why = rotation_check_members(s, ca, f);
+    return *why && f->ssh && ca_owner_is_service(ca->dir) ? step_printf(s, "%s; " NEEDS_SSH, why)
+                                                          : why;
+}
+
 /* Set f->waits_for, which is "" if the phase is complete. */
 static enum rc check_phase(struct step *s, const struct ca_dir *ca, struct rotation_file *f)
 {
     enum rc rc = RC_OK;
+    const char *last = f->waits_for;
     f->waits_for = "";
     f->blocked = true;
     if (f->phase == ROTATION_PREPARE || (f->phase == ROTATION_RETIRE && !pin_final_bundle(s, ca)))
@@ -125,7 +138,7 @@ static enum rc check_phase(struct step *s, const struct ca_dir *ca, struct rotat
     if (rc == RC_OK && f->phase == ROTATION_ISSUERS)
         rc = rotation_cancel_tokens(s, ca);
     if (rc == RC_OK && !*f->waits_for)
-        f->waits_for = rotation_check_members(s, ca, f);
+        f->waits_for = check_members(s, ca, f, last);
     return rc;
 }
 

@@ -263,10 +263,6 @@ def only_port_22(scratch):
         same(site.run("etcd-2", f"curl -m 0.2 https://etcd-1:{port}")[0], 28, "a timeout")
         wait_for(lambda n=before: dropped(site, "etcd-1") > n, WAIT_S, "a dropped packet")
 
-    status, _, said = site.run("etcd-1", "moat pki rotate-ca --recovery-key /etc/moat/recovery.key --yes")
-    same(status, 1, said)
-    has(said, "cannot create the new CAs", "open its peer and client ports")
-
     site.shell.sh('HOSTS="$HOSTS etcd-4" NEW=etcd-4')
     for block in preparation:
         site.shell.run(block)
@@ -310,6 +306,35 @@ def only_port_22(scratch):
 
     wait_for(lambda: sessions(site, "etcd-1", "10.0.0.4") == 0, WAIT_S, "the end of the session")
     same(sessions(site, "etcd-1", "10.0.0.2"), 1)
+
+
+@test("members-over-ssh: with only port 22 open, the CA rotates and revokes", tier="ci")
+def authority(scratch):
+    site = own_machines(scratch, *MEMBERS)
+    site.on(MEMBERS, f"nft '{FIREWALL}'")
+    site.shell.follow(PAGE, "Prepare the hosts")
+    create(site)
+
+    def doctor():
+        return " ".join(site.run("etcd-1", "moat doctor")[1].split())
+
+    rotate = "moat pki rotate-ca --recovery-key /etc/moat/recovery.key --yes"
+    wait_for(lambda: 'phase "clients"' in site.sh("etcd-1", rotate), 2 * WAIT_S, "the grace period")
+    has(site.sh("etcd-1", "moat pki rotate-ca --status"), "To continue, repeat the command")
+    site.on(MEMBERS, "moat join --renew && moat join --renew")
+    site.sh("etcd-1", """sed -i 's/"grace": *[0-9]*/"grace":0/' /var/lib/moat-ca/rotation""")  # a week later
+    wait_for(lambda: "cannot use SSH: repeat `moat pki rotate-ca" in doctor(), WAIT_S, "doctor's advice")
+    wait_for(lambda: "no longer trusted" in site.sh("etcd-1", rotate), 2 * WAIT_S, "the end of the rotation")
+    site.on(MEMBERS, f"{CTL} endpoint health --cluster")
+
+    site.sh("etcd-2", "cp -rL .config/moat copy")
+    revoke = re.search("moat pki revoke .*", site.sh("etcd-2", "moat leave --yes"))[0]
+    has(doctor(), revoke)
+    read = "MOAT_CLIENT_DIR=copy moat ctl --endpoints https://10.0.0.1:2379 get greeting"
+    has(site.sh("etcd-2", read), "hello")
+    site.sh("etcd-1", revoke)
+    wait_for(lambda: "revoked" in site.run("etcd-2", f"{read} --command-timeout 1s")[2], WAIT_S, "a refusal")
+    check(revoke not in doctor(), "doctor still asks for the revocation")
 
 
 @test("standby: with only port 22 open, a standby joins, serves reads and takes over", tier="ci")
