@@ -20,11 +20,17 @@ enum rc pki_require_cluster_ca(struct pki *p, const char *flag)
                        "this account has no CA, and only root can use " PLACES_SYSTEM_CA
                        ": run the command with sudo, or name the CA directory with --%s",
                        flag);
+    if (pki_ca_is_elsewhere(p))
+        return err_set(&p->err, RC_NOT_FOUND,
+                       "this command needs the CA directory, and this account has no CA on this "
+                       "machine: run it where the CA is, or name the directory with --%s. If the "
+                       "CA is lost, run `moat pki recover` on a member",
+                       flag);
     return err_set(&p->err, RC_NOT_FOUND,
-                   "this account has no CA on this machine: run the command on the machine where "
-                   "`moat init` was run, or name the CA directory with --%s. If the CA is lost, "
-                   "run `moat pki recover` on a member. To create a cluster, "
-                   "run: moat init",
+                   "this account has no CA on this machine, and has not joined a cluster: run the "
+                   "command where the CA is, or name the CA directory with --%s. For a cluster "
+                   "that was switched from etcd or set up by hand, see \"Move to moat's CA\" in "
+                   "docs/howto/migrate-from-etcd.md. To create a cluster, run: moat init",
                    flag);
 }
 

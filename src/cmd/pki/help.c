@@ -50,7 +50,8 @@ const char about_pki[] =
     "issuance policy and a tamper-evident record of all operations. See moat-pki(1).";
 
 const struct flag pki_flags[] = {
-    {"dir", FLAG_STRING, "pki", "PKI directory that holds the CA and its certificates"},
+    {"dir", FLAG_STRING, "pki",
+     "PKI directory that holds the CA (for pki recover: the member's directory)"},
     {"passphrase-file", FLAG_STRING, NULL,
      "read the CA key's passphrase from this file (- for standard input), not a prompt"},
     {"write-out", FLAG_STRING, "simple", "output format: json, simple", 'w'},

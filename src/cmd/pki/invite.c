@@ -172,9 +172,8 @@ static void print_how_to_continue(const struct invite *v, const char *situation)
     AUTO(mem_free_at) char *dir = shell_word(v->pki.dir);
     fprintf(progress_stream(v),
             "%s moat-ca.service or a running `moat init` answers the join. If neither is "
-            "running, run%s:\n  moat pki attend%s%s\n",
-            situation, v->attendant ? "" : " where the CA is", v->attendant ? " --dir " : "",
-            v->attendant ? dir : "");
+            "running, run on the CA's machine:\n  moat pki attend%s%s\n",
+            situation, v->attendant ? " --dir " : "", v->attendant ? dir : "");
 }
 
 /* People write a prefix with a final slash, but only an asterisk makes a pattern a prefix. */

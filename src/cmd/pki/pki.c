@@ -111,6 +111,11 @@ enum rc pki_open(struct pki *p, enum chain_log_mode mode)
 {
     if (pki_ca_is_elsewhere(p))
         return pki_require_cluster_ca(p, "dir");
+    if (authority_is_superseded(p->dir))
+        fprintf(stderr,
+                "moat: warning: the CA in %s is superseded by a newer copy, so its contents are "
+                "outdated. Move this directory away, and use the machine that has the CA now.\n",
+                p->dir);
     pki_enter(p);
     return ca_open(&p->a, p->dir, mode, p->now_s, &p->err);
 }

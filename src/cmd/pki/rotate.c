@@ -4,9 +4,11 @@
 #include "core/text/json_write.h"
 #include "pki/ca/revoke.h"
 #include "pki/doctor/rotation.h"
+#include "pki/trust/bundle.h"
 #include "setup/invite/authority.h"
 
 #include <stdio.h>
+#include <unistd.h>
 
 #define ONLY_CA "%s is the only trusted CA, and signs all certificates.\n"
 
@@ -49,11 +51,11 @@ static void print_next_for_cluster(const struct pki *p, const struct rotation_ch
                    "/etc/moat/client on the members).\n",
                    ++n, p->dir);
     else if (!members)
-        buf_printf(
-            out,
-            "%u. On every client and member, run: moat join --renew\n   A client that has not "
-            "done so is locked out by the next step of the rotation.\n",
-            ++n);
+        buf_printf(out,
+                   "%u. On every client and member, as each account that has joined, run: moat "
+                   "join --renew\n   A client that has not "
+                   "done so is locked out by the next step of the rotation.\n",
+                   ++n);
     if (r->next || r->old)
         buf_printf(out,
                    "%u. Run this command again, with the client and peer URLs of all members in "
@@ -144,6 +146,11 @@ int moat_pki_rotate(struct cli *cli)
         return pki_end(&p,
                        err_set(&p.err, RC_NOT_FOUND,
                                "%s has no member CA yet: run `moat pki init` to add one", p.dir));
+    if (rc == RC_OK && !look_only &&
+        access(arena_printf(&p.a.arena, "%s/" TRUST_FILE, p.dir), F_OK) == 0)
+        fputs("moat: this is the step-by-step rotation. To do or continue it automatically, run: "
+              "moat pki rotate-ca --recovery-key FILE\n",
+              stderr);
     if (rc == RC_OK) {
         rotation_status(&p.a, w.role, &w.r);
         if (look_only || w.r.next || w.r.old) /* the first step concerns none of them */

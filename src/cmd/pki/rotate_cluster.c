@@ -1,6 +1,8 @@
 /* rotate_cluster - `moat pki rotate-ca --recovery-key`, and the status of such a rotation. */
 #include "cmd/pki/pki.h"
+#include "core/base/mem.h"
 #include "core/cli/prompt.h"
+#include "core/text/shell_quote.h"
 #include "pki/trust/bundle.h"
 #include "setup/invite/rotation.h"
 
@@ -10,6 +12,7 @@ struct view {
     struct arena arena;
     struct rotation_file file;
     struct rotation_clients clients;
+    struct rotation_clients before; /* the clients when the command began */
     bool changed;
 };
 
@@ -28,6 +31,9 @@ static const struct {
          "issued/NAME:"},
     [ROTATION_ADOPTED] = {"not_renewed", "These machines were adopted from the cluster. They lose "
                                          "access unless you add --keep ID:"},
+    [ROTATION_MISSED] =
+        {"locked_out", "These machines are locked out, because --force finished a rotation without "
+                       "them. Enrol them\nagain with `moat invite --user NAME`:"},
 };
 
 bool pki_rotation_is_automatic(const struct pki *p)
@@ -54,16 +60,49 @@ static enum rc look(struct pki *p, struct view *v)
 
 /* ---- Output ---- */
 
-static void print_clients(const struct rotation_clients *list, FILE *to)
+/* A NULL heading stands for the group's own. */
+static void print_group(const struct rotation_clients *list, enum rotation_fate fate,
+                        const char *heading, FILE *to)
 {
-    for (enum rotation_fate fate = ROTATION_UNCONFIRMED; fate < ROTATION_FATES; fate++) {
-        if (list->count[fate] > 0)
-            fprintf(to, "%s\n", groups[fate].heading);
-        for (const struct rotation_client *c = list->v; c < list->v + list->n; c++)
-            if (c->fate == fate)
-                fprintf(to, "  %-8s  %-20s  %s\n", *c->id ? c->id : "-", c->user,
-                        *c->from ? c->from : "-");
+    if (list->count[fate] > 0)
+        fprintf(to, "%s\n", heading ? heading : groups[fate].heading);
+    for (const struct rotation_client *c = list->v; c < list->v + list->n; c++)
+        if (c->fate == fate)
+            fprintf(to, "  %-8s  %-20s  %s\n", *c->id ? c->id : "-", c->user,
+                    *c->from ? c->from : "-");
+}
+
+static void print_keep_command(const struct pki *p, const struct rotation_clients *list, FILE *to)
+{
+    static const char *const repeated[] = {"dir", "passphrase-file", "recovery-key"};
+    const char *separator = " --keep ";
+    fputs("To keep them, delete the IDs that you do not know from this command, and run it:\n  "
+          "moat pki rotate-ca",
+          to);
+    for (size_t i = 0; i < ARRAY_LEN(repeated); i++) {
+        const char *value = flag_given(&p->cli->flags, repeated[i]);
+        AUTO(mem_free_at) char *word = value ? shell_word(value) : NULL;
+        if (word)
+            fprintf(to, " --%s %s", repeated[i], word);
     }
+    for (const struct rotation_client *c = list->v; c < list->v + list->n; c++)
+        if (c->fate == ROTATION_ADOPTED || texts_contain(pki_texts(p->cli, "keep"), c->id)) {
+            fprintf(to, "%s%s", separator, c->id);
+            separator = ",";
+        }
+    fputs("\n", to);
+}
+
+static void print_clients(const struct pki *p, const struct view *v, FILE *to)
+{
+    const struct rotation_clients *list = &v->clients;
+    print_group(list, ROTATION_UNCONFIRMED,
+                v->file.phase <= ROTATION_PREPARE ? "These machines keep their access:" : NULL, to);
+    print_group(list, ROTATION_BY_HAND, NULL, to);
+    print_group(list, ROTATION_MISSED, NULL, to);
+    print_group(list, ROTATION_ADOPTED, NULL, to);
+    if (list->count[ROTATION_ADOPTED] > 0)
+        print_keep_command(p, list, to);
 }
 
 static void print_json(const struct pki *p, const struct view *v)
@@ -80,7 +119,7 @@ static void print_json(const struct pki *p, const struct view *v)
     for (enum rotation_fate fate = 0; fate < ROTATION_FATES; fate++) {
         json_begin_array(&w, groups[fate].json);
         for (const struct rotation_client *c = list->v; c < list->v + list->n; c++)
-            if (c->fate == fate && f->phase != ROTATION_NONE)
+            if (c->fate == fate && (f->phase != ROTATION_NONE || fate == ROTATION_MISSED))
                 JSON_PUT_OBJECT(&w, NULL, "id", STR(c->id), "user", STR(c->user), "from",
                                 STR(c->from));
         json_end(&w);
@@ -99,14 +138,24 @@ static void print_text(const struct pki *p, const struct view *v)
                    "minutes. To "
                    "replace the CAs\nonce more, for example after a theft, add --again."
                  : "No rotation is running.");
+        print_group(&v->clients, ROTATION_MISSED, NULL, stdout);
+        print_group(&v->before, ROTATION_ADOPTED,
+                    "These machines were not kept, and are locked out:", stdout);
+        print_group(
+            &v->before, ROTATION_BY_HAND,
+            "These certificates were issued by hand, and work only if you have replaced them:",
+            stdout);
         return;
     }
     printf("The rotation is in the phase \"%s\"%s%s.\n", rotation_phases[f->phase],
            *f->waits_for ? ". It waits, because " : "", f->waits_for);
-    print_clients(&v->clients, stdout);
+    print_clients(p, v, stdout);
+    puts("The old CAs are still trusted until the rotation has finished.");
     if (f->phase == ROTATION_CLIENTS)
         puts("After a client has renewed, restart its programs that read their certificates only "
-             "once.");
+             "once.\n"
+             "To finish now, and lock out the clients that have not confirmed, run:\n"
+             "  moat pki rotate-ca --grace 0 --force");
     puts(
         f->ssh
             ? "Over SSH, moat-ca.service cannot finish the rotation. To continue, repeat the "
@@ -141,7 +190,7 @@ static enum rc confirm(struct pki *p, struct view *v, const struct rotation_opti
     if (!opt->key)
         return err_set(&p->err, RC_INVALID,
                        "no rotation is running. To begin one, add --recovery-key FILE");
-    print_clients(&v->clients, p->json ? stderr : stdout);
+    print_clients(p, v, p->json ? stderr : stdout);
     fflush(stdout);
     if (flag_bool(&p->cli->flags, "yes") || prompt_confirm("Replace both CAs?") == RC_OK)
         return RC_OK;
@@ -175,6 +224,7 @@ static enum rc rotate(struct pki *p, struct view *v, const struct recovery_key *
             "Continuing the running rotation. If the CA was stolen after this rotation began, the "
             "thief has\nthe new keys too: let it finish, and then rotate with --again.\n",
             stderr);
+    v->before = v->clients;
     ca_close(&p->a);
     if (rc == RC_OK)
         rc = pki_ask_passphrase_if_needed(p);

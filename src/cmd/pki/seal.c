@@ -47,16 +47,17 @@ static void print_result(const struct pki *p, struct upgrade *u, const char *key
             JSON_PUT(&w, "trust", STR(word));
         json_finish_line(&w);
     } else if (word) {
-        buf_printf(&out,
-                   "%s %s\n"
-                   "Every member and client, including this machine, trusts the former key until "
-                   "you run there:\n  moat join --trust %s\n"
-                   "The former key still opens old backups. If it has leaked, then run `moat pki "
-                   "rotate-ca`.\n",
-                   key_file,
-                   u->changed ? "has the new recovery key. Move it away from the cluster."
-                              : "is already the recovery key. To replace it, name a new file.",
-                   word);
+        buf_printf(
+            &out,
+            "%s %s\n"
+            "Every account that has joined, also on this machine, trusts the former key until "
+            "you run there:\n  moat join --trust %s\n"
+            "The former key still opens old backups. If it has leaked, then run `moat pki "
+            "rotate-ca`.\n",
+            key_file,
+            u->changed ? "has the new recovery key. Move it away from the cluster."
+                       : "is already the recovery key. To replace it, name a new file.",
+            word);
     } else {
         buf_printf(&out, "The CA %s sealed, and the cluster holds a current copy.\n",
                    u->changed ? "is" : "was already");

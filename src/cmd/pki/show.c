@@ -70,11 +70,12 @@ static const struct issued *machine_certificate(const struct machine *m)
 static const char *machine_state(const struct pki *p, const struct machine *m)
 {
     const struct issued *i = machine_certificate(m);
-    return m->revoked                             ? "revoked"
-           : i && i->until_s <= p->now_s          ? "expired"
-           : i && ca_issuer_of(&p->a, i)->retired ? "retired"
-           : m->adopted                           ? "adopted"
-                                                  : "good";
+    return m->revoked                               ? "revoked"
+           : i && i->until_s <= p->now_s            ? "expired"
+           : i && ca_issuer_of(&p->a, i)->retired   ? "retired"
+           : m->adopted                             ? "adopted"
+           : i && i->key->note.missed && !m->issuer ? "locked-out"
+                                                    : "good";
 }
 
 static const char *ca_state(const struct pki *p, const struct ca *ca)
@@ -126,7 +127,9 @@ static void add_row(struct text_table *b, int64_t until_s, const char *state, co
     text_append_shown(slice_str(!m ? "-" : *m->from ? m->from : "unknown"), from);
     if (m && *m->member && *m->user)
         buf_printf(from, ", user %s%s", m->user,
-                   m->client->revoked_s && !m->revoked ? " (revoked)" : "");
+                   m->client->revoked_s && !m->revoked ? " (revoked)"
+                   : m->client->key->note.missed       ? " (locked out)"
+                                                       : "");
     if (m && m->root)
         buf_append_str(from, ", with --root");
     if (m && *m->inviter)

@@ -5,7 +5,7 @@
 
 const char setup_recover_about[] =
     "Rebuilds a lost CA on this member's machine from the sealed copy, even without a quorum.\n"
-    "The former attendant stops. For this command, --dir is the directory given to `moat join`.\n\n"
+    "The former attendant stops. Use --dir only if `moat join` was given one.\n\n"
     "Without the recovery key, --new-ca creates a new CA with the default policy.yaml, and a new\n"
     "key. Approve it on every machine with the printed command, then run `moat pki rotate-ca`.";
 

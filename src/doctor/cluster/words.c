@@ -177,7 +177,7 @@ const char *say_invite_again(const struct exam *e)
 {
     return say(e,
                "moat invite --user %s  # on the CA's machine, with the user's --read and --write "
-               "rights; then run the printed `moat join` here",
+               "rights or --root; then run the printed `moat join` here",
                say_quoted(e, slice_str(e->r->cert_user)));
 }
 

@@ -6,6 +6,7 @@
 #include "doctor/machine/inner.h"
 #include "pki/ca/verify.h"
 #include "pki/trust/recovery_key.h"
+#include "setup/invite/authority.h"
 #include "setup/invite/rotation.h"
 #include "setup/profile/places.h"
 #include "setup/profile/profile.h"
@@ -122,6 +123,12 @@ static bool is_unattended(const void *subject, struct rule_values *w)
     return true;
 }
 
+static bool is_superseded(const void *subject, struct rule_values *w)
+{
+    (void)w;
+    return authority_is_superseded(((const struct subject *)subject)->dir);
+}
+
 static bool is_rotation_blocked(const void *subject, struct rule_values *w)
 {
     AUTO(arena_fini) struct arena arena = {0};
@@ -140,8 +147,8 @@ static const struct diag_rule rules[] = {
      ABOUT_DAMAGE},
     {"client-cert-expired", has_expired, "the certificate of the user {who} has expired: {got}",
      "an expired certificate cannot be used to fetch a new one",
-     "{fix}  # on the CA's machine, with the user's rights; then run the `moat join` command that "
-     "it prints",
+     "{fix}  # on the CA's machine, with the user's rights or --root; then run the `moat join` "
+     "command that it prints",
      ABOUT_CLIENT, .last = true},
     {"client-renewal-overdue", is_overdue,
      "the certificate of the user {who} is {want} days old, and has not been renewed",
@@ -151,6 +158,12 @@ static const struct diag_rule rules[] = {
      "other users can replace the files in the client directory",
      "only its owner should be able to change a client directory", "chmod go-w {path}",
      ABOUT_CLIENT},
+    {"ca-superseded", is_superseded,
+     "this CA directory is superseded: the cluster uses a newer copy, as it does after a recovery "
+     "or a restore",
+     "commands on this machine should not use an outdated CA directory",
+     "mv -T {path} {path}.superseded  # it still contains keys", ABOUT_CA, .warning = true,
+     .last = true},
     {"ca-rotation-blocked", is_rotation_blocked, "the rotation of the CAs waits, because {got}",
      "the old CAs stay trusted until the rotation has finished",
      "moat pki rotate-ca --status --dir {path}", ABOUT_CA, .warning = true},

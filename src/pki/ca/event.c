@@ -35,6 +35,7 @@ static const struct field {
     {"inviter", FIELD_TEXT, offsetof(struct event, inviter)},
     {"root", FIELD_NUMBER, offsetof(struct event, root)},
     {"adopted", FIELD_NUMBER, offsetof(struct event, adopted)},
+    {"missed", FIELD_NUMBER, offsetof(struct event, missed)},
 };
 
 static const char *const kinds[EVENT_KINDS] = {

@@ -42,6 +42,7 @@ struct event { /* fields that an event does not use are NULL or 0 */
     const char *inviter;
     uint64_t root;
     uint64_t adopted;
+    uint64_t missed; /* the last rotation was forced to finish without its confirmation */
 };
 
 void event_write(const struct event *e, struct buf *out); /* appends the event as JSON */

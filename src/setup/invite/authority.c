@@ -55,8 +55,8 @@ enum rc cluster_file_read(const char *dir, struct arena *arena, struct cluster_f
                        dir);
     if (rc == RC_NOT_FOUND)
         return err_set(err, rc,
-                       "there is no CA in %s: run the command on the machine where `moat init` was "
-                       "run, or create a cluster with `moat init`. If the CA is lost, run `moat "
+                       "there is no CA in %s: run the command where the CA is, or create a cluster "
+                       "with `moat init`. If the CA is lost, run `moat "
                        "pki recover` on a member",
                        dir);
     if (rc == RC_PERMISSION)
@@ -97,6 +97,21 @@ char *authority_find(void)
         return dir;
     mem_free_at(&dir);
     return NULL;
+}
+
+/* The client's pin is read first, because it follows the directory's own bundle. */
+bool authority_is_superseded(const char *dir)
+{
+    AUTO(profile_fini) struct profile client = {0};
+    struct trust_bundle pin;
+    struct trust_bundle own;
+    if (profile_read(&client, NULL, NULL) != RC_OK ||
+        trust_read(client.dir, &client.arena, &pin, NULL) != RC_OK || !pin.pem)
+        return false;
+    CA_OWNER_SCOPE(dir);
+    return authority_is_of(dir, pin.cluster) &&
+           trust_read(dir, &client.arena, &own, NULL) == RC_OK &&
+           (own.generation < pin.generation || own.number < pin.number);
 }
 
 bool authority_is_of(const char *dir, const char *cluster)

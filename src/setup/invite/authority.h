@@ -51,6 +51,8 @@ char *authority_find(void);
 /* Return whether dir is the CA directory of a cluster. */
 bool authority_exists(const char *dir);
 bool authority_is_of(const char *dir, const char *cluster); /* of the cluster with this identity */
+/* Return whether this account's client directory has a newer trust bundle than dir has. */
+bool authority_is_superseded(const char *dir);
 /* Like authority_exists, but err says why the directory cannot be used. */
 MUST_USE enum rc authority_check(const char *dir, struct err *err);
 /* Return whether the keys in the CA directory are encrypted with a passphrase. */

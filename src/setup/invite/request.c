@@ -91,8 +91,8 @@ static enum rc call(struct exchange *x, enum wire_method_id method, const void *
         return RC_PERMISSION;
     if (rc == RC_PERMISSION)
         return err_set(x->err, rc,
-                       "this account has no CA on this machine, and its user %s lacks the role "
-                       "root: run the command where the CA is, or enrol this machine from there "
+                       "the user %s lacks the role root: run the command where the CA is, or enrol "
+                       "this machine from there "
                        "with: moat invite --user NAME --root",
                        x->p->settings.user);
     return err_set(x->err, rc, "cannot reach the CA through the cluster (%s): run `moat doctor`",
@@ -136,8 +136,8 @@ static enum rc await_answer(struct exchange *x, bool slow, struct request_answer
                        "join --renew`, and repeat the command",
                        key, x->p->servers);
     return err_set(x->err, RC_TIMEOUT,
-                   "this account has no CA on this machine, and the CA's attendant does not "
-                   "answer: start moat-ca.service or `moat pki attend` of this release where the "
+                   "the CA's attendant does not answer: start moat-ca.service or `moat pki attend` "
+                   "of this release where the "
                    "CA is. If that machine is lost, run on a member: moat pki recover "
                    "--recovery-key FILE");
 }

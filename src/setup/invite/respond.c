@@ -69,14 +69,20 @@ static enum rc authorize(struct step *s, const struct ca_dir *ca, const struct r
                        "members, run where the CA is: moat pki seal --recovery-key FILE",
                        m->id);
     enum rc rc = accounts_is_root(s->calls.client, m->user, &root, s->err);
-    if (rc == RC_OK && (!root || (r->action != REQUEST_MOVE && (!m->root || m->adopted))))
+    if (rc == RC_OK && root && m->root && m->adopted)
+        return err_set(
+            s->err, RC_PERMISSION,
+            "the CA has adopted this machine from the cluster, and accepts its requests only after "
+            "a confirmation. Run where the CA is: moat pki rotate-ca --recovery-key FILE --keep %s",
+            m->id);
+    if (rc == RC_OK && (!root || (r->action != REQUEST_MOVE && !m->root)))
         return err_set(s->err, RC_PERMISSION,
-                       "this account has no CA on this machine, and its user %s %s: run the "
-                       "command where the CA is, or enrol an administrator's machine from there "
+                       "the user %s %s: run the command where the CA is, or enrol an "
+                       "administrator's machine from there "
                        "with: moat invite --user NAME --root",
                        m->user,
                        !root        ? "lacks the role root"
-                       : *m->member ? "has a member's certificate, which can only move that member"
+                       : *m->member ? "belongs to a member, and members may not manage the CA"
                                     : "was not invited here with --root");
     if (rc == RC_OK && revokes_sender(ca, r, m) && strcmp(option_of(r, "force"), "true") != 0)
         return err_set(

@@ -23,6 +23,58 @@ static enum rc create_cas(struct step *s, struct ca_dir *ca)
     return rc;
 }
 
+/* An adopted member gets no new certificate, so the rotation would wait for it for ever. */
+static enum rc check_members_are_kept(struct step *s, const struct ca_dir *ca, struct texts keep,
+                                      bool force)
+{
+    const struct machines list = machines_list(ca, &s->calls.arena);
+    const char *names = "";
+    const char *ids = "";
+    size_t voters = 0;
+    for (size_t k = 0; k < s->members.members_n; k++) {
+        const struct machine *found = NULL;
+        bool kept = false;
+        for (const struct machine *m = list.v; m < list.v + list.n && !kept; m++)
+            if (m->has_issuer && slice_is(s->members.members[k].name, m->member)) {
+                found = m;
+                kept = !m->adopted || texts_contain(keep, m->id);
+            }
+        voters += kept && !s->members.members[k].is_learner;
+        if (!found || kept)
+            continue;
+        names = step_printf(s, "%s%s%s", names, *names ? ", " : "", found->member);
+        ids = step_printf(s, "%s%s%s", ids, *ids ? "," : "", found->id);
+    }
+    if (!*ids || (force && 2 * voters > s->a->voters))
+        return RC_OK;
+    return err_set(
+        s->err, RC_INVALID,
+        "the rotation was not begun, because it cannot finish without these adopted members: %s. "
+        "Remove those that are lost or unknown, or repeat the command with: --keep %s",
+        names, ids);
+}
+
+/* A machine that is kept late needs the clients' phase too. */
+static enum rc keep_machines(struct step *s, struct ca_dir *ca, struct texts ids,
+                             struct rotation_file *f, bool *changed)
+{
+    const uint64_t recorded = (uint64_t)ca->record.bytes;
+    const struct machines list = machines_list(ca, &s->calls.arena);
+    for (const struct machine *m = list.v; m < list.v + list.n; m++)
+        if (f->phase == ROTATION_RETIRE && m->adopted && texts_contain(ids, m->id))
+            return err_set(s->err, RC_INVALID,
+                           "it is too late to keep the machine %s, because the old CAs are being "
+                           "dropped: enrol it again with `moat invite`",
+                           m->id);
+    enum rc rc = machines_keep(ca, ids, s->err);
+    if ((uint64_t)ca->record.bytes == recorded)
+        return rc;
+    *changed = true;
+    f->phase = f->phase == ROTATION_ISSUERS ? ROTATION_CLIENTS : f->phase;
+    f->reissued_s = 0;
+    return rc;
+}
+
 static enum rc apply_options(struct step *s, const struct rotation_options *opt,
                              struct rotation_file *f, bool *changed)
 {
@@ -33,13 +85,13 @@ static enum rc apply_options(struct step *s, const struct rotation_options *opt,
     f->grace_s = opt->grace_s < 0 ? f->grace_s : opt->grace_s;
     f->force = f->force || opt->force;
     enum rc rc = step_open_ca(s, &ca);
+    if (rc == RC_OK && prepares)
+        rc = check_members_are_kept(s, &ca, opt->keep, f->force);
     const char *obstacle = rc == RC_OK && prepares ? rotation_check_members(s, &ca, f) : "";
     if (*obstacle)
         rc = err_set(s->err, RC_INVALID, "cannot create the new CAs, because %s", obstacle);
-    const uint64_t recorded = (uint64_t)ca.record.bytes;
     if (rc == RC_OK)
-        rc = machines_keep(&ca, opt->keep, s->err);
-    *changed = *changed || (uint64_t)ca.record.bytes != recorded;
+        rc = keep_machines(s, &ca, opt->keep, f, changed);
     if (rc == RC_OK)
         rc = rotation_file_write(s, &ca, f, changed);
     if (rc == RC_OK && prepares)

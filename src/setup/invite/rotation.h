@@ -44,6 +44,7 @@ enum rotation_fate {
     ROTATION_UNCONFIRMED,
     ROTATION_BY_HAND, /* from `moat pki issue`; it cannot confirm */
     ROTATION_ADOPTED, /* it is not renewed, and does not delay the rotation */
+    ROTATION_MISSED,  /* --force has locked it out; it is renewed, but delays no later rotation */
     ROTATION_FATES
 };
 

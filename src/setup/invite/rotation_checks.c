@@ -142,7 +142,7 @@ enum rc rotation_check_clients(struct step *s, const struct ca_dir *ca, struct r
     struct pb_range_response keys = {0};
     enum rc rc = calls_get_prefix(&s->calls, MAILBOX_RENEWED_PREFIX, false, &keys);
     for (const struct rotation_client *c = list.v; c < list.v + list.n && rc == RC_OK; c++) {
-        if (c->fate != ROTATION_UNCONFIRMED)
+        if (c->fate != ROTATION_UNCONFIRMED && c->fate != ROTATION_MISSED)
             continue;
         const char *key = step_printf(s, MAILBOX_RENEWED_PREFIX "%.*s", MACHINE_ID_LEN, c->id);
         struct slice text = calls_find(&keys, key).value;

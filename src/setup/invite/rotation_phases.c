@@ -48,12 +48,32 @@ static enum rc change_record(struct step *s, struct ca_dir *ca, unsigned phase, 
     return write ? ca_renew(ca, member, false, s->err) : RC_OK;
 }
 
-static enum rc update_record(struct step *s, unsigned phase)
+/* Such a client is not revoked, because an operator may have given it the new CAs by hand. */
+static enum rc note_missed(struct step *s, struct ca_dir *ca, const struct rotation_file *f)
+{
+    const struct rotation_clients list = rotation_list(ca, f, (struct texts){0}, &s->calls.arena);
+    enum rc rc = RC_OK;
+    for (const struct rotation_client *c = list.v; c < list.v + list.n && rc == RC_OK; c++) {
+        if (c->fate != ROTATION_READY && c->fate != ROTATION_UNCONFIRMED)
+            continue;
+        const struct ca_key *key = c->cert->key; /* a note does not move the certificates */
+        struct event note = key->note;
+        note.key = key->hash;
+        note.missed = c->fate == ROTATION_UNCONFIRMED;
+        if (note.missed != key->note.missed)
+            rc = ca_key_note(ca, note, s->err);
+    }
+    return rc;
+}
+
+static enum rc update_record(struct step *s, const struct rotation_file *f)
 {
     struct ca_dir ca;
     enum rc rc = step_open_ca(s, &ca);
+    if (rc == RC_OK && f->phase == ROTATION_RETIRE)
+        rc = note_missed(s, &ca, f);
     while (rc == RC_OK)
-        rc = change_record(s, &ca, phase, true);
+        rc = change_record(s, &ca, f->phase, true);
     return step_close_ca(s, &ca, rc == RC_END ? RC_OK : rc);
 }
 
@@ -133,7 +153,8 @@ static enum rc check_phase(struct step *s, const struct ca_dir *ca, struct rotat
         f->waits_for = REPEAT;
     else if (f->phase < ROTATION_RETIRE)
         rc = rotation_check_clients(s, ca, f);
-    if (f->phase == ROTATION_CLIENTS)
+    /* `moat pki renew --keep` can add a client after the clients' phase. */
+    if (f->phase == ROTATION_CLIENTS || f->phase == ROTATION_ISSUERS)
         f->waits_for = check_grace(s, ca, f);
     if (rc == RC_OK && f->phase == ROTATION_ISSUERS)
         rc = rotation_cancel_tokens(s, ca);
@@ -158,7 +179,7 @@ static enum rc advance(struct step *s, struct rotation_file *f, bool *changed)
     enum rc rc = step_read_ca(s, &ca);
     if (rc == RC_OK && change_record(s, &ca, f->phase, false) == RC_OK) {
         *changed = true;
-        return update_record(s, f->phase);
+        return update_record(s, f);
     }
     /* The clients' certificates were published earlier in this step. */
     if (f->phase == ROTATION_CLIENTS && f->reissued_s == 0)

@@ -94,11 +94,12 @@ static bool is_affected(const struct ca_dir *ca, const struct rotation_file *f,
            (f->phase <= ROTATION_PREPARE || rotation_is_old(ca, by)) && !issued_is_in_token(i);
 }
 
-static void add_once(struct rotation_clients *list, struct rotation_client c)
+static void add_once(struct rotation_clients *list, struct arena *arena, struct rotation_client c)
 {
     for (size_t k = 0; k < list->n; k++)
         if (strcmp(list->v[k].id, c.id) == 0 && strcmp(list->v[k].user, c.user) == 0)
             return;
+    c.user = arena_string(arena, slice_str(c.user)); /* the list outlives the open directory */
     list->v[list->n++] = c;
     list->count[c.fate]++;
 }
@@ -113,14 +114,16 @@ struct rotation_clients rotation_list(const struct ca_dir *ca, const struct rota
             continue;
         const struct machine *m = machines_with_key(machines, i->key);
         if (!i->key)
-            add_once(&list, (struct rotation_client){ROTATION_BY_HAND, "", i->name, "", i});
+            add_once(&list, arena, (struct rotation_client){ROTATION_BY_HAND, "", i->name, "", i});
         if (!m || !(m->adopted || (m->client && m->client->key == i->key)))
             continue;
         enum rotation_fate fate = m->adopted && !texts_contain(keep, m->id) ? ROTATION_ADOPTED
                                   : strstr(f->confirmed, m->key)            ? ROTATION_READY
+                                  : i->key->note.missed                     ? ROTATION_MISSED
                                                                             : ROTATION_UNCONFIRMED;
-        add_once(&list, (struct rotation_client){fate, m->id, *m->user ? m->user : m->member,
-                                                 m->from, i, m->issuer != NULL});
+        add_once(&list, arena,
+                 (struct rotation_client){fate, m->id, *m->user ? m->user : m->member, m->from, i,
+                                          m->issuer != NULL});
     }
     return list;
 }

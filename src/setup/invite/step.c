@@ -11,6 +11,7 @@
 #include <fcntl.h>
 #include <signal.h>
 #include <sys/file.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #define DIAL_MS      1000u /* before the next endpoint is tried */
@@ -144,15 +145,14 @@ enum rc step_lock(struct step *s, bool wait)
     const char *dir = step_printf(s, "%s/invitations", s->a->opt.dir);
     const char *path = step_printf(s, "%s/lock", dir);
     uint64_t deadline_ns = blocking_deadline(LOCK_WAIT_MS);
-    bool exists = access(dir, F_OK) == 0;
-    enum rc rc = check_present(s);
-    if (rc == RC_OK && !exists)
-        rc = atomic_file_make_dir(dir, s->err);
-    int fd = rc == RC_OK ? open(path, O_RDWR | O_CREAT | O_CLOEXEC, 0600) : -1;
-    if (fd < 0) {
-        rc = rc == RC_OK ? rc_of_errno(errno) : rc;
-        return err_set(s->err, rc, "cannot open %s: %s", path, rc_text(rc));
-    }
+    /* Unlike atomic_file_make_dir, this cannot recreate a CA directory that was just moved. */
+    bool made = mkdir(dir, 0700) == 0;
+    int fd = made || errno == EEXIST ? open(path, O_RDWR | O_CREAT | O_CLOEXEC, 0600) : -1;
+    enum rc rc = fd < 0 ? rc_of_errno(errno) : RC_OK;
+    if (fd < 0)
+        return check_present(s) != RC_OK
+                   ? RC_NOT_FOUND
+                   : err_set(s->err, rc, "cannot open %s: %s", path, rc_text(rc));
     while (rc == RC_OK && flock(fd, LOCK_EX | LOCK_NB) != 0) {
         if (errno != EWOULDBLOCK)
             rc = err_set(s->err, RC_IO, "cannot lock %s: %s", path, rc_text(rc_of_errno(errno)));

@@ -11,6 +11,7 @@
 #include "core/text/json_write.h"
 #include "core/text/url_split.h"
 #include "core/x509/pkcs8.h"
+#include "core/x509/template.h"
 #include "setup/node/install.h"
 #include "setup/node/joining.h"
 #include "setup/node/systemd.h"
@@ -181,6 +182,34 @@ static bool is_enrolled(struct user_join *c, bool marked)
 
 /* ---- The enrolment ---- */
 
+static bool read_key(struct profile *p, const char *dir, struct buf *key)
+{
+    return profile_read(p, dir, NULL) == RC_OK && atomic_file_read(p->key, key, NULL) == RC_OK;
+}
+
+/* A member has the same key in its own client directory and in the default one. The copies are
+ * replaced first, so that an interrupted command finds them again. */
+static enum rc replace_copies(struct user_join *c, struct profile_contents contents)
+{
+    AUTO(pki_list_fini) struct pki_list dirs = {0};
+    AUTO(profile_fini) struct profile old = {0};
+    AUTO(secret_buf_fini) struct buf old_key = {0};
+    enum rc rc = RC_OK;
+    if (!c->owner.name && read_key(&old, c->dir, &old_key))
+        (void)!renew_list_dirs(&dirs, &(struct err){0});
+    for (size_t i = 0; i < dirs.n && rc == RC_OK; i++) {
+        AUTO(profile_fini) struct profile p = {0};
+        AUTO(secret_buf_fini) struct buf key = {0};
+        if (!read_key(&p, dirs.v[i].text, &key) || strcmp(p.dir, c->dir) == 0 ||
+            !slice_eq(buf_slice(&key), buf_slice(&old_key)))
+            continue;
+        setup_say("Also replacing the copy of the former key in %s.", p.dir);
+        contents.settings = p.settings;
+        rc = profile_write(p.dir, &contents, &c->s->err);
+    }
+    return rc;
+}
+
 static enum rc store_answer(struct user_join *c, const struct message_answer *a)
 {
     AUTO(secret_buf_fini) struct buf key = {0};
@@ -196,7 +225,8 @@ static enum rc store_answer(struct user_join *c, const struct message_answer *a)
     contents.servers = slice_str(a->servers);
     contents.trust = slice_str(a->trust);
     c->s->changed = true;
-    return profile_write(c->dir, &contents, &c->s->err);
+    enum rc rc = replace_copies(c, contents);
+    return rc == RC_OK ? profile_write(c->dir, &contents, &c->s->err) : rc;
 }
 
 static enum rc enrol(struct user_join *c)

@@ -11,6 +11,7 @@
 #include "setup/invite/rotation.h"
 #include "setup/node/approve.h"
 #include "setup/node/ca_home.h"
+#include "setup/node/membership.h"
 #include "setup/node/remains.h"
 #include "setup/node/siblings.h"
 #include "setup/node/store.h"
@@ -334,10 +335,12 @@ static enum rc announce_new_ca(struct recovery *r, const struct trust_bundle *b)
     s->result.recovery_key_file = file;
     if (*file)
         setup_say("The new recovery key is in %s. Move it away from the cluster.", file);
-    setup_say("Run this on every other member and on every client:");
+    setup_say("Run this on every member and client, as each account that has joined there:");
     setup_say("  moat join --trust %s", s->result.trust);
     setup_say("Then replace or remove any lost member. The lost CAs stay trusted until you run:");
-    setup_say("  moat pki rotate-ca --recovery-key %s", *file ? setup_word(s, file) : "FILE");
+    setup_say("  moat pki rotate-ca --recovery-key %s --keep ID,...",
+              *file ? setup_word(s, file) : "FILE");
+    setup_say("Only the machines in --keep keep their access. Omit it first, to see their IDs.");
     return RC_OK;
 }
 
@@ -394,9 +397,9 @@ enum rc recover_ca(struct setup *s, const struct recover_options *opt)
         rc = start(&r);
     if (!had_dir)
         (void)rmdir(r.dir); /* succeeds only if nothing was written */
-    s->result.name = r.n.plan.name;
     s->result.state = "recovered";
-    s->result.client_dir = r.n.client_dir;
+    if (rc == RC_OK)
+        membership_report(&r.n);
     close(r.lock);
     ca_remains_fini(&r.remains.ca);
     recovery_key_fini(&r.key);

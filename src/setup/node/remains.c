@@ -22,7 +22,10 @@ static void add_copy(struct remains *r, const struct sealed_copy *c, const char 
         (void)!trust_check_next(&r->ca.pin, r->ca.cas[CA_ROLE_TLS], &c->bundle, why);
     if (why->rc == RC_OK && sealed_is_newer(c, &r->ca.copy))
         r->ca.copy = *c;
-    if (why->rc != RC_OK && why->rc != RC_NOT_FOUND)
+    /* Until the attendant has published, the copies still have the former recovery key. */
+    bool replaced =
+        why->rc == RC_PERMISSION && c->bundle.pem && c->bundle.number < r->ca.pin.number;
+    if (why->rc != RC_OK && why->rc != RC_NOT_FOUND && !replaced)
         setup_say("Warning: ignoring the copy of the CA in %s: %s.", where, why->text);
 }
 

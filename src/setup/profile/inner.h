@@ -14,6 +14,9 @@ void profile_format(const struct profile_settings *s, struct buf *out);
 MUST_USE enum rc profile_read_settings(const char *dir, struct arena *arena,
                                        struct profile_settings *out, struct err *err);
 
+/* Return how to enrol the directory again. The caller frees the text. */
+char *profile_enrolment_advice(const struct profile *p);
+
 /* Append the contents of dir/name, which must be a regular file. */
 MUST_USE enum rc profile_read_file(const char *dir, const char *name, struct buf *out,
                                    struct err *err);

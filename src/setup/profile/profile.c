@@ -81,6 +81,16 @@ enum rc profile_read(struct profile *p, const char *dir, struct err *err)
     return rc;
 }
 
+char *profile_enrolment_advice(const struct profile *p)
+{
+    AUTO(mem_free_at) char *usual = places_client_dir();
+    AUTO(mem_free_at) char *user = shell_word(p->settings.user);
+    return mem_printf("run `moat invite --user %s` on the machine with the CA (with --root if the "
+                      "first invitation had it), and then the printed `moat join` command here%s",
+                      user,
+                      usual && strcmp(usual, p->dir) == 0 ? "" : ", with this directory as --dir");
+}
+
 enum rc profile_damaged(const struct profile *p, const struct err *why, struct err *err)
 {
     if (why->rc == RC_PERMISSION)
@@ -91,11 +101,8 @@ enum rc profile_damaged(const struct profile *p, const struct err *why, struct e
                        "%s; correct the file, or move %s away and enrol again with `moat invite "
                        "--user NAME` and `moat join`",
                        why->text, p->dir);
-    AUTO(mem_free_at) char *user = shell_word(p->settings.user);
-    return err_set(err, RC_CORRUPT,
-                   "%s; restore the file, or enrol again: run `moat invite --user %s` on the "
-                   "machine with the CA, and then the printed `moat join` command here",
-                   why->text, user);
+    AUTO(mem_free_at) char *advice = profile_enrolment_advice(p);
+    return err_set(err, RC_CORRUPT, "%s; restore the file, or enrol again: %s", why->text, advice);
 }
 
 void profile_fini(struct profile *p)

@@ -3,7 +3,6 @@
 #include "core/base/mem.h"
 #include "core/base/secret.h"
 #include "core/text/host_pattern.h"
-#include "core/text/shell_quote.h"
 #include "core/x509/signed_text.h"
 #include "etcd/client/client.h"
 #include "pki/ca/machines.h"
@@ -85,11 +84,9 @@ static int64_t due_s(const struct pki_life *life)
 
 static enum rc enrol_again(const struct profile *p, const char *cause, struct err *err)
 {
-    AUTO(mem_free_at) char *user = shell_word(p->settings.user);
-    return err_set(err, RC_PERMISSION,
-                   "the certificate in %s %s; to enrol again, run `moat invite --user %s` on the "
-                   "machine with the CA, and then the printed `moat join` command here",
-                   p->dir, cause, user);
+    AUTO(mem_free_at) char *advice = profile_enrolment_advice(p);
+    return err_set(err, RC_PERMISSION, "the certificate in %s %s; to enrol again, %s", p->dir,
+                   cause, advice);
 }
 
 static enum rc check_dates(const struct profile *p, const struct pki_life *life, struct err *err)
@@ -369,11 +366,12 @@ static void describe(const struct profile *p, const struct pki_life *life,
         err_set(&line, RC_END, "%s: ignored the %s; the current certificate is valid until %s",
                 p->dir, rejected->text, until);
     else if (out->rotating)
-        err_set(&line, RC_END,
-                "%s: trusts the new CAs of a rotation, but its new certificate is not published "
-                "yet; renew again later. For the reason, run `moat pki rotate-ca --status` on the "
-                "machine with the CA",
-                p->dir);
+        err_set(
+            &line, RC_END,
+            "%s: trusts the new CAs of a rotation, but its new certificate is not published "
+            "yet. Run `moat pki rotate-ca --status` on the machine with the CA: if this machine is "
+            "listed as adopted, it loses access without --keep. Otherwise renew again later",
+            p->dir);
     else if (out->due)
         err_set(&line, RC_END,
                 "%s: the certificate has been due for renewal since %s, but no renewal has been "

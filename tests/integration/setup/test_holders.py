@@ -79,7 +79,7 @@ def member_disk(scratch):
     cluster.holder(f"grep -r '{SECRET}' b/data")
     cluster.holder("moat ctl user add x --no-password", MOAT_CLIENT_DIR="b/client")
     for words in ("invite --member", "invite --user x", "pki revoke root", "pki list", "pki names --san x"):
-        has(cluster.holder_fails("moat " + words, MOAT_CLIENT_DIR="b/client"), "can only move that member")
+        has(cluster.holder_fails("moat " + words, MOAT_CLIENT_DIR="b/client"), "may not manage the CA")
     cluster.refuses("b/data/fixtures/peer", UNTRUSTED)
 
     cluster.sh("moat ctl member remove " + cluster.machine("b-admin")["member_id"])

@@ -231,7 +231,8 @@ def system(scratch):
 def install_new_ca(cluster):
     line = "moat pki recover --new-ca --dir b --yes -w json"
     result = json.loads(cluster.sh(line))
-    again = json.loads(cluster.sh(line))
+    again = json.loads(cluster.sh(f"{line} 2>said"))
+    check(again["member_id"] and "ignoring" not in cluster.sh("cat said"), cluster.sh("cat said"))
     same((result["changed"], again["changed"], again["trust"]), (True, False, result["trust"]))
     check("moat CA-" not in cluster.sh("openssl x509 -noout -subject -in c/pki/ca.pem"), "no approval")
     for name in ("c", "app", "gone"):
@@ -249,7 +250,9 @@ def install_new_ca(cluster):
     listed = cluster.fails("moat pki rotate-ca --dir b/ca --recovery-key b/recovery.key >&2")
     adopted = re.findall(r"^  (\w{8})  (\S+)", listed.split("were adopted")[1], re.M)
     same(sorted(user for _, user in adopted), ["app", "b-admin", "c-admin"])
-    cluster.finish_rotation("b", "b/recovery.key --keep " + ",".join(key for key, _ in adopted), "bcd")
+    has(cluster.fails("moat pki rotate-ca --dir b/ca --recovery-key b/recovery.key --yes"),
+        "cannot finish without these adopted members", "--keep")
+    cluster.finish_rotation("b", re.search(r"--recovery-key (.* --keep .*)", listed)[1], "bcd")
     cluster.on("b", "moat leave --dir c --yes")
     wait_for(lambda: "c-admin" not in cluster.on("b", "moat ctl user list"), WAIT_S, "the revocation")
 

@@ -111,7 +111,7 @@ def refusals(scratch):
     lab.start(f"moat join {tokens_of(invite, 1)[0]}", "eve").logs(RUNNING)
     same(invite.ends(), 0, invite.log())
     has(invite.log(), "The cluster has 1 voter and 1 learner.")
-    has(refused(lab, "moat invite --user x --root", "eve"), "a member's certificate", "--root")
+    has(refused(lab, "moat invite --user x --root", "eve"), "may not manage the CA", "--root")
     lab.sh(f"moat join --dir app {cluster.invite('--user app')}", "bob")
     cluster.sh("moat ctl user grant-role app root")
     has(refused(lab, "MOAT_CLIENT_DIR=app moat pki list"), "was not invited here with --root")
