@@ -141,7 +141,8 @@ const char *say_start(const struct exam *e, const struct survey_member *m)
 {
     const struct machine_server *local = exam_local_server(e, m);
     bool remote = *say_on_host(e, m, "");
-    if (local && !local->running && *local->start)
+    /* A server keeps running after its machine has lost the address. */
+    if (local && *local->start && (!local->running || strstr(local->start, " --address ")))
         return local->start;
     if (!exam_port_is_closed(m) && !remote)
         return "ps -o pid,stat,args -C moat,etcd"; /* shows a process that is stopped or hung */

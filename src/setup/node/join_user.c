@@ -281,7 +281,7 @@ static const char *yaml_text(struct setup *s, const char *text)
     return arena_string(&s->arena, buf_slice(&quoted));
 }
 
-static enum rc print_usage(struct user_join *c)
+static enum rc print_usage(struct user_join *c, const char *old_id)
 {
     struct setup *s = c->s;
     AUTO(profile_fini) struct profile p = {0};
@@ -299,6 +299,15 @@ static enum rc print_usage(struct user_join *c)
         c->is_default ? "" : setup_text(s, "MOAT_CLIENT_DIR=%s ", setup_word(s, c->dir));
     setup_say("The user %s is enrolled. %s has cert.pem, key.pem, servers.pem and client.yaml.",
               p.settings.user, c->dir);
+    const char *id = output_machine_id(c->dir, &s->arena);
+    setup_say("Its machine ID is %s.", id);
+    if (*old_id && strcmp(old_id, id) != 0) {
+        s->result.replaced = old_id;
+        setup_say("This command has replaced an earlier key, without revoking it. Unless a member "
+                  "or another client uses that key, an administrator should run: moat pki revoke "
+                  "--machine %s",
+                  old_id);
+    }
     setup_say("Try it%s%s:  %smoat ctl member list", c->owner.name ? " as " : "",
               c->owner.name ? c->owner.name : "", variable);
     setup_say("For etcdctl:  eval \"$(%smoat ctl env)\"", variable);
@@ -320,12 +329,13 @@ int join_user(struct joining *j, const char *owner)
         rc = choose_dir(&c);
     if (!c.pending)
         return setup_end(c.s, rc);
+    const char *old_id = output_machine_id(c.dir, &c.s->arena);
     if (!is_enrolled(&c, true))
         rc = enrol(&c);
     joining_disconnect(j);
     c.s->result = (struct output){.state = "client", .client_dir = c.dir};
     if (rc == RC_OK)
-        rc = print_usage(&c);
+        rc = print_usage(&c, old_id);
     if (rc == RC_OK)
         keep_renewed(&c);
     if (c.lock >= 0)
