@@ -87,6 +87,9 @@ foreground, or *moat pki attend*.
 *--valid* _TIME_
 	How long the token can be used, up to 30d (default: 1h).
 
+*--inviter* _ID_
+	Set by the attendant for remote requests.
+
 *--no-wait*
 	Exit after printing the token.
 

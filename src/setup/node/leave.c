@@ -18,6 +18,7 @@
 #include <unistd.h>
 
 #define REMOVE_POLLS 32 /* a member refuses removals for a while after a peer has connected */
+#define REVOKE_MS    5000u
 #define UNLOCK_POLLS 60 /* a foreground command may first have to finish a request */
 
 /* In the default client directory: a member has left, and repeating that must not delete this key.
@@ -235,10 +236,24 @@ static enum rc delete_client_dir(struct leaving *c, const char *dir)
     return rc;
 }
 
+/* The remaining members must confirm the removal to the attendant, so the next member should not
+ * leave before this one is revoked. */
+static void await_revocation(struct leaving *c)
+{
+    const uint64_t deadline_ns = blocking_deadline(REVOKE_MS);
+    for (; blocking_now_ns() < deadline_ns; setup_sleep_ms(SERVICE_POLL_MS))
+        if (membership_ask(&c->n, MEMBERSHIP_ASK_MS).revoked)
+            return;
+    setup_say("This machine is not revoked yet. On the CA's machine, run: moat pki revoke %s",
+              setup_word(c->s, c->n.plan.name));
+}
+
 static enum rc delete_keys(void *arg)
 {
     struct leaving *c = arg;
     AUTO(mem_free_at) char *shared = places_client_dir();
+    if (c->can_remove)
+        await_revocation(c);
     if (shared && is_copy(c, shared)) {
         if (delete_client_dir(c, shared) != RC_OK)
             return c->s->err.rc;
