@@ -373,6 +373,9 @@ _ca-damaged_ (error)
 _ca-unattended_ (warning)
 	No attendant runs.
 
+_ca-superseded_ (warning)
+	Another directory has taken over the CA.
+
 _ca-not-sealed_ (warning)
 	The cluster has no sealed CA.
 

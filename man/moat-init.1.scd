@@ -76,7 +76,7 @@ the next command to run.
 	Use or create this recovery key instead of _recovery.key_ beside _moat.yaml_.
 
 *-w*, *--write-out* json
-	Print one object before waiting: *changed*, *name*, *member_id* (hexadecimal), *state*, *endpoints*, *tokens* and
+	Print one object before waiting: *changed*, *name*, *member_id* (hexadecimal), *machine_id*, *state*, *endpoints*, *tokens* and
 	*recovery_key_file*, or *error* and *fix*.
 
 *--adopt*

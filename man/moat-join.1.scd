@@ -67,7 +67,7 @@ directory, and into those that the account has written with *--dir*. *moat-pki*(
 	*moat ctl* then do the same.
 
 *-w*, *--write-out* json
-	As in *moat-init*(1).
+	As in *moat-init*(1). *replaced_machine_id* names an earlier key, which stays valid until you revoke it.
 
 ## For a member
 

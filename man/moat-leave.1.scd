@@ -6,14 +6,28 @@ moat-leave - take this machine out of its cluster
 
 # SYNOPSIS
 
-*moat leave* [*--yes*] [*--force*] [*--dir* _DIR_] [*--name* _NAME_] [*--write-out* json]
+*moat leave* [_OPTION_ ...]
 
 # DESCRIPTION
 
 *moat leave* removes this machine's member, stops its services, deletes its keys, and renames its data and configuration
 to _FILE.old_. On a client, it deletes the client directory.
 
-It keeps a CA and a recovery key. It needs *--force* if the cluster is unreachable or would lose its quorum or CA.
+It keeps a CA and a recovery key.
+
+# OPTIONS
+
+*--yes*
+	Do not ask for confirmation.
+
+*--force*
+	Leave even if the cluster is unreachable, or would lose its quorum or CA.
+
+*--dir* _DIR_, *--name* _NAME_
+	Choose among several members on this machine.
+
+*-w*, *--write-out* json
+	As in *moat-init*(1).
 
 # SEE ALSO
 

@@ -63,7 +63,7 @@ Every command is safe to repeat, even if interrupted. Concurrent commands wait f
 *pki revoke* _NAME_ | *--machine* _ID_ | *--serial* _HEX_ [*--force*]
 	Revoke every TLS certificate of _NAME_ and cancel its open invitations, or revoke one machine or certificate.
 	The serial number of an enrolled certificate selects its whole machine.
-	A current member needs *--force*. So does an unknown serial number, unless the CA was imported.
+	A current member or your own machine needs *--force*. So does an unknown serial number, unless the CA was imported.
 	Without an attendant, copy crl.pem to each server's *--client-crl-file* and *--peer-crl-file*. moat
 	reloads crl.pem within 10 seconds. etcd 3.7 needs crl.der instead.
 
@@ -89,7 +89,7 @@ Every command is safe to repeat, even if interrupted. Concurrent commands wait f
 
 *pki rotate-ca --recovery-key* _FILE_ [*--grace* _7d_] [*--keep* _ID_] [*--force*] [*--yes*]
 	Replace a cluster's CAs, and cancel open tokens. Clients follow with *moat join --renew*. After the grace period, the attendant
-	drops the old CAs once all clients have confirmed, or with *--force*. *--status* lists
+	drops the old CAs once all clients have confirmed, or with *--force*, which leaves the rest _locked-out_. *--status* lists
 	the unconfirmed clients. For *--keep*, see CLUSTERS. Repeat the command to change these options.
 	Rotating within ten minutes may need *--again*.
 

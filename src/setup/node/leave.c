@@ -285,10 +285,6 @@ static enum rc rename_files(void *arg)
         return rc;
     setup_say("%s has left the cluster. The kept directories no longer contain its private keys.",
               n->plan.name);
-    if (*n->plan.ssh_url && !n->plan.ends_cluster)
-        setup_say("moat-ca.service cannot confirm a removal over SSH. On the CA's machine, run: "
-                  "moat pki revoke %s",
-                  setup_word(c->s, n->plan.name));
     c->s->result.name = n->plan.name;
     c->s->result.member_id = n->plan.member_id;
     c->s->changed = true;

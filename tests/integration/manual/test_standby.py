@@ -160,9 +160,12 @@ def start_backup(site):
                       "systemctl start moat-backup")
 
 
-def check_backup(site):
+def move_backup(site):
     for block in blocks(BACKUP, "Change the endpoints"):
         site.sh("etcd-4", "set -e\n" + block.text)
+
+
+def check_backup(site):
     site.sh("etcd-4", "runuser -u moat-backup-drill -- moat ctl get greeting")
     revision = json.loads(site.sh("etcd-4", "moat ctl put last 1 -w json"))["header"]["revision"]
     wait_for(lambda: f" to {revision}" in site.run("etcd-4", "moat backup status")[1].replace(",", ""),
@@ -187,7 +190,7 @@ def lose_first_site(site):
     site.on(MEMBERS, "systemctl stop moat-ca && kill -KILL $(cat /run/host/moat.pid) || true")
 
 
-@test("standby: the cluster moves to the second site", tier="soak")
+@test("standby: the cluster moves to the second site", tier="ci")
 def planned_move(scratch):
     site, reader = two_sites(scratch)
     start_backup(site)
@@ -199,11 +202,13 @@ def planned_move(scratch):
     *before, leave = steps("Move to the second site")
     copy_recovery_key(site)
     reader.follow([read, *before])
+    move_backup(site)
     reader.follow(leave._replace(text=leave.text.replace("etcd-1", host)) for host in MEMBERS)
     lose_first_site(site)
     same(members(site, "etcd-4"), voters("etcd-4"))
-    same(site.sh("etcd-4", "moat ctl get greeting && moat doctor >&2"), "greeting\nhello\n")
+    same(site.sh("etcd-4", "moat ctl get greeting"), "greeting\nhello\n")
     check_backup(site)
+    wait_for(lambda: site.run("etcd-4", "moat doctor")[0] == 0, WAIT_S, "a report without findings")
 
 
 @test("standby: after a restore, doctor reports the old standby, and the page replaces it", tier="ci")
@@ -249,6 +254,7 @@ def disaster(scratch):
         has(site.run("etcd-4", f"moat join {words}")[2], cause)
     site.sh("etcd-4", "grep -q 10.0.0.1 ~/.config/moat/client.yaml")
     reader.follow(steps("Take over after a disaster"))
+    move_backup(site)
     check_backup(site)
     site.sh("etcd-4", "! grep 10.0.0.1 ~/.config/moat/client.yaml /etc/moat/client/client.yaml")
     same(site.sh("etcd-4", "moat ctl get greeting --rev $(moat ctl get greeting -w json | "

@@ -129,7 +129,7 @@ def recovery_key(scratch):
     cluster.sh("moat leave --dir a --yes --force && moat pki verify --dir a/ca && cp safe a/recovery.key")
     same(init.ends(), 0)
     init = cluster.start(f"script -qec '{line}' /dev/null").logs(RUNNING)
-    has(init.log(), cluster.sh("tail -1 a/recovery.key").strip())
+    init.logs(cluster.sh("tail -1 a/recovery.key").strip())
     cluster.sh("cmp safe a/recovery.key.old && moat pki verify --dir a/ca.old")
 
     cluster.sh("moat leave --dir a --yes --force")

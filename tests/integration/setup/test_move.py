@@ -199,7 +199,7 @@ def corrected(scratch):
              "the revocation")
     if TIER == "soak":
         same(wrong.process.wait(3 * WAIT_S), 1)
-        has(wrong.log(), "cannot connect to https://10.7.1.1", "another --address")
+        wrong.logs("cannot connect to https://10.7.1.1", "another --address")
     wrong.kill()
     cluster.start("moat join --dir m3 --behind-nat=false --address 10.7.0.3").logs(MOVED, RUNNING)
     cluster.sh("moat ctl endpoint health --cluster")

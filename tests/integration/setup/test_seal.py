@@ -126,7 +126,7 @@ def older_copy(scratch):
     good = stored(cluster)
     attendant = cluster.start("moat pki attend --dir copy")
     same(attendant.ends(), 3, attendant.log())
-    has(attendant.log(), "before a rotation", "moat pki recover")
+    attendant.logs("before a rotation", "moat pki recover")
     has(cluster.fails("rm copy/trust.pem; moat pki seal --dir copy --recovery-key new --yes"), "superseded")
     same((stored(cluster), os.path.exists("/home/ann/new")), (good, False))
 
@@ -142,7 +142,7 @@ def revoked(scratch):
     record = cluster.sh("cat copy/record")
     attendant = cluster.start("moat pki attend --dir copy")
     same(attendant.ends(), 3, attendant.log())
-    has(attendant.log(), "refuses its certificate as revoked", "moat pki recover")
+    attendant.logs("refuses its certificate as revoked", "moat pki recover")
     same(cluster.sh("cat copy/record"), record)
     cluster.stop(own)
 
