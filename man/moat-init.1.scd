@@ -42,7 +42,7 @@ the next command to run.
 # OPTIONS
 
 *--members* _N_
-	The number of members, including this one, from 1 to 9. The default is 3. New members become voters
+	The number of members, from 1 to 9. The default is 3. New members become voters
 	in pairs, so that the cluster never rests at two voters, unless _N_ is even.
 
 *--address* _HOST_

@@ -112,9 +112,7 @@ cancelled during the wait.
 
 ```
 moat invite --user patroni --write '/service/*'
-moat invite --user backup --read '*' --may snapshot
 moat invite --member --host 10.0.0.4
-moat invite --member --replace etcd-2
 ```
 
 # SEE ALSO

@@ -30,14 +30,13 @@ members, it lists a command for each.
 
 ## A member
 
-The new member starts as a learner, and becomes a voter when it has caught up. Two kinds of members stay
-learners: a standby, and the second member of a new cluster until the third has caught up. The command does not wait for the third member.
+The new member starts as a learner, and becomes a voter when it has caught up. A standby stays a learner. So does
+the second member of a new cluster until the third has caught up, but the command does not wait for that.
 
 If the cluster cannot reach the new member's peer port for 30 seconds, it removes and revokes the member. Open the
 port, and repeat the command. If the token has expired meanwhile, use a new one.
 
-The server runs under systemd or in the foreground, with the same files and the same rules for existing files
-as in *moat-init*(1). If the directory holds an earlier member that the cluster no longer has, its data is
+The server and its files are as in *moat-init*(1). If the directory holds an earlier member that the cluster no longer has, its data is
 renamed to _moat.old_.
 
 A member also gets the user _NAME-admin_ with the role root, so that *moat ctl* works on its machine.
@@ -102,8 +101,7 @@ directory, and into those that the account has written with *--dir*. *moat-pki*(
 	_BUNDLE_ is the text that they print, a file, or *-*. Whoever created the bundle gains full access.
 
 *--endpoints* _URLS_
-	With *--renew*, find the cluster at these comma-separated URLs, and store them in the client directories. Use this when
-	no member is left at the stored endpoints. A directory is changed only if a member of its cluster answers there.
+	With *--renew*, find the cluster at these comma-separated URLs, and store them in the client directories. A directory is changed only if a member of its cluster answers there.
 
 *--follow*
 	With *--renew*, keep running, and renew whenever that is due.

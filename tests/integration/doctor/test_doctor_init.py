@@ -11,10 +11,10 @@ PATIENT = "moat doctor --command-timeout 30s"
 READY = "ready to serve client requests"
 
 
-def report_after_a_join(cluster):
+def report_after_a_join(cluster, line=PATIENT):
     """The first report after the revocation list of a join has reached every member. It has no finding."""
     (status, out, err), = wait_for(
-        lambda: [run for run in [cluster.lab.run(PATIENT, "ann")] if "(crl-differs)" not in run[1]],
+        lambda: [run for run in [cluster.lab.run(line, "ann")] if "(crl-" not in run[1]],
         WAIT_S, "the members to use the same revocation list")
     same(status, 0, out + err)
     return out
@@ -40,12 +40,12 @@ def healthy(scratch):
     same(cluster.sh("moat doctor tls"), "nothing is wrong\n")
 
     cluster.enrol("--user app --write '/app/*'", "--dir app")
-    has(cluster.sh(f"MOAT_CLIENT_DIR=app {PATIENT}"), "Not checked", "the role root")
+    has(report_after_a_join(cluster, f"MOAT_CLIENT_DIR=app {PATIENT}"), "Not checked", "the role root")
     cluster.start(f"moat join --dir standby --client-port 4379 --peer-port 4380 --name spare "
                   f"{cluster.invite('--member --standby')}").logs(RUNNING)
     report_after_a_join(cluster)
     for directory in ("app", ".config/moat"):
-        cluster.sh(f"MOAT_CLIENT_DIR={directory} {PATIENT}")
+        report_after_a_join(cluster, f"MOAT_CLIENT_DIR={directory} {PATIENT}")
     has(cluster.sh(f"MOAT_CLIENT_DIR=none {PATIENT}"), "could not be examined",
         "requires a client certificate")
 
