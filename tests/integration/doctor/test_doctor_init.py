@@ -4,7 +4,7 @@ from diagnosis import USUAL
 from harness import has, same, test, wait_for
 from howto import Shell
 from init_site import RUNNING, finds
-from invited import CA, STATE, Local, tokens_in
+from invited import CA, STATE, Local
 from sshlab import WAIT_S, Lab
 
 PATIENT = "moat doctor --command-timeout 30s"
