@@ -66,7 +66,7 @@ static void print_group(const struct rotation_clients *list, enum rotation_fate 
 {
     if (list->count[fate] > 0)
         fprintf(to, "%s\n", heading ? heading : groups[fate].heading);
-    for (const struct rotation_client *c = list->v; c < list->v + list->n; c++)
+    for (const struct rotation_client *c = list->v; c && c < list->v + list->n; c++)
         if (c->fate == fate)
             fprintf(to, "  %-8s  %-20s  %s\n", *c->id ? c->id : "-", c->user,
                     *c->from ? c->from : "-");
@@ -85,7 +85,7 @@ static void print_keep_command(const struct pki *p, const struct rotation_client
         if (word)
             fprintf(to, " --%s %s", repeated[i], word);
     }
-    for (const struct rotation_client *c = list->v; c < list->v + list->n; c++)
+    for (const struct rotation_client *c = list->v; c && c < list->v + list->n; c++)
         if (c->fate == ROTATION_ADOPTED || texts_contain(pki_texts(p->cli, "keep"), c->id)) {
             fprintf(to, "%s%s", separator, c->id);
             separator = ",";
@@ -118,7 +118,7 @@ static void print_json(const struct pki *p, const struct view *v)
         pki_time(&w, "grace_until", f->reissued_s + f->grace_s);
     for (enum rotation_fate fate = 0; fate < ROTATION_FATES; fate++) {
         json_begin_array(&w, groups[fate].json);
-        for (const struct rotation_client *c = list->v; c < list->v + list->n; c++)
+        for (const struct rotation_client *c = list->v; c && c < list->v + list->n; c++)
             if (c->fate == fate && (f->phase != ROTATION_NONE || fate == ROTATION_MISSED))
                 JSON_PUT_OBJECT(&w, NULL, "id", STR(c->id), "user", STR(c->user), "from",
                                 STR(c->from));

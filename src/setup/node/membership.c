@@ -94,7 +94,7 @@ struct other_voters membership_count(struct node *n, const struct pb_member_list
                                      uint64_t self)
 {
     struct other_voters v = {.down = ""};
-    for (const struct pb_member *m = list->members; m < list->members + list->members_n; m++) {
+    for (const struct pb_member *m = list->members; m && m < list->members + list->members_n; m++) {
         struct pb_status_response status;
         if (m->id == self || m->is_learner)
             continue;
