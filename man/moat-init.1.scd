@@ -108,8 +108,8 @@ the next command to run.
 	Install or upgrade the static program as _/usr/local/bin/moat_, with its units, accounts and sample
 	configurations (except _moat.yaml_), and start nothing. Needs root and systemd 239.
 
-*--ssh-url* _URL_, *--ssh-id* _FILE_
-	Connect to the other members through SSH, for example *--ssh-url 'moat-peer@%h'*. Both options are written to
+*--ssh-url* _URL_, *--ssh-id* _FILE_, *--ssh-hostkey* _KEY_
+	Connect to the other members through SSH, for example *--ssh-url 'moat-peer@%h'*. These options are written to
 	_moat.yaml_; see *moat-server*(8). The account that runs the server needs the key and the known hosts.
 
 # FILES

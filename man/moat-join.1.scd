@@ -61,7 +61,7 @@ directory, and into those that the account has written with *--dir*. *moat-pki*(
 	For a member, keep its files in _DIR_, and do not touch the system's service. For a client, write the
 	client directory to _DIR_. With *--renew*, renew only _DIR_.
 
-*--ssh-url* _URL_, *--ssh-id* _FILE_
+*--ssh-url* _URL_, *--ssh-id* _FILE_, *--ssh-hostkey* _KEY_
 	Connect to the members through SSH, for example *--ssh-url 'moat-peer@%h'*. A member's server and
 	*moat ctl* then do the same.
 

@@ -136,10 +136,12 @@ static void append_ssh_flags(const struct invite *v, struct buf *out)
     if (profile_read(&p, NULL, NULL) != RC_OK || strcmp(p.settings.ca_dir, dir) != 0)
         return;
     const char *const flags[][2] = {{"--ssh-url", p.settings.ssh_url},
-                                    {"--ssh-id", p.settings.ssh_id}};
-    for (size_t i = 0; i < ARRAY_LEN(flags) && *flags[i][1]; i++) {
+                                    {"--ssh-id", p.settings.ssh_id},
+                                    {"--ssh-hostkey", p.settings.ssh_hostkey}};
+    for (size_t i = 0; i < ARRAY_LEN(flags) && *p.settings.ssh_url; i++) {
         AUTO(mem_free_at) char *word = shell_word(flags[i][1]);
-        buf_printf(out, " %s %s", flags[i][0], word);
+        if (*flags[i][1])
+            buf_printf(out, " %s %s", flags[i][0], word);
     }
 }
 

@@ -35,6 +35,7 @@ const char setup_leave_about[] =
     {"client-port", FLAG_UINT, "2379", "port for clients"},                                        \
     {"name", FLAG_STRING, NULL, "the member's name (default: from the host name)"},                \
     {"peer-port", FLAG_UINT, "2380", "port for the other members"},                                \
+    {"ssh-hostkey", FLAG_STRING, NULL, "public key of the SSH host (default: use known_hosts)"},   \
     {"ssh-id", FLAG_STRING, NULL, "private key file for --ssh-url (default: ~/.ssh)"},             \
     {"ssh-url", FLAG_STRING, NULL, "connect to the members through SSH, such as user@%h"}
 /* clang-format on */
@@ -110,6 +111,7 @@ struct setup_options setup_options_of(const struct flag_values *flags)
                                   .dir = flag_string(flags, "dir"),
                                   .ssh_url = flag_string(flags, "ssh-url"),
                                   .ssh_id = flag_string(flags, "ssh-id"),
+                                  .ssh_hostkey = flag_string(flags, "ssh-hostkey"),
                                   .client_port = flag_uint(flags, "client-port"),
                                   .peer_port = flag_uint(flags, "peer-port"),
                                   .behind_nat = flag_bool(flags, "behind-nat"),

@@ -61,8 +61,9 @@ static int renew(struct cli *cli)
     const char *dir = flag_string(&cli->flags, "dir");
     dir = *dir ? dir : NULL;
     const char *unfit = first_given(cli, member_flags);
-    unfit =
-        unfit ? unfit : first_given(cli, (const char *const[]){"owner", "ssh-id", "ssh-url", NULL});
+    unfit = unfit ? unfit
+                  : first_given(cli, (const char *const[]){"owner", "ssh-hostkey", "ssh-id",
+                                                           "ssh-url", NULL});
     if (cli->args.n > 0)
         return cli_usage_error(cli, "--renew needs no token: it uses the existing certificate");
     if (unfit)

@@ -70,6 +70,7 @@ static void supply_all(struct connect_choice *c)
     if (!connect_is_set(c, "ssh-url")) {
         connect_supply(c, "ssh-url", p->settings.ssh_url, CONNECT_DIRECTORY);
         connect_supply(c, "ssh-id", p->settings.ssh_id, CONNECT_DIRECTORY);
+        connect_supply(c, "ssh-hostkey", p->settings.ssh_hostkey, CONNECT_DIRECTORY);
     }
     c->directory.applies = true;
 }

@@ -10,9 +10,10 @@ static void open_ssh(struct step *s, struct blocking_loop *loop)
     if (profile_read(&p, NULL, NULL) != RC_OK || !*p.settings.ssh_url ||
         strcmp(p.settings.cluster, s->cluster.id) != 0)
         return;
-    const struct bastion_options ssh = {.url = {.url = p.settings.ssh_url, .id = p.settings.ssh_id},
-                                        .try_names = true,
-                                        .unattended = true};
+    const struct bastion_options ssh = {
+        .url = {p.settings.ssh_url, p.settings.ssh_hostkey, p.settings.ssh_id},
+        .try_names = true,
+        .unattended = true};
     if (blocking_loop_init(loop, &why) != RC_OK || bastion_open(loop->io, &ssh, &why) != RC_OK) {
         blocking_loop_fini(loop);
         loop->io = NULL;

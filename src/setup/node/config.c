@@ -101,6 +101,8 @@ static void put_network(const struct node *n, struct buf *out)
         put(out, "ssh-url", p->ssh_url);
         if (*p->ssh_id)
             put(out, "ssh-id", p->ssh_id);
+        if (*p->ssh_hostkey)
+            put(out, "ssh-hostkey", p->ssh_hostkey);
     } else if (binds_source(p)) {
         buf_append_str(out, "# Connect to them from this address, which they compare with the "
                             "certificate.\nfeature-gates: SetMemberLocalAddr=true\n");

@@ -90,6 +90,7 @@ static enum rc make_plan(struct init *c)
                        .peer_port = PLAN_PEER_PORT,
                        .ssh_url = "",
                        .ssh_id = "",
+                       .ssh_hostkey = "",
                        .cluster_token = setup_text(s, "moat-%016" PRIx64, token),
                        .ca_dir = setup_text(s, "%s", ca_path),
                        .members = c->opt->members,
@@ -374,9 +375,12 @@ static void print_tokens(struct init *c, const struct invitations *list)
         *p->ssh_url ? setup_text(&c->s, " --ssh-url %s", setup_word(&c->s, p->ssh_url)) : "";
     const char *id =
         *p->ssh_id ? setup_text(&c->s, " --ssh-id %s", setup_word(&c->s, p->ssh_id)) : "";
+    const char *pin =
+        *p->ssh_hostkey ? setup_text(&c->s, " --ssh-hostkey %s", setup_word(&c->s, p->ssh_hostkey))
+                        : "";
     for (size_t i = 0; i < list->n; i++)
         if (list->v[i].state == INVITATION_OPEN)
-            setup_say("  moat join %s%s%s", list->v[i].token, ssh, id);
+            setup_say("  moat join %s%s%s%s", list->v[i].token, ssh, id, pin);
     if (process_is_static() && strcmp(setup_program(&c->s), "/usr/bin/moat") != 0)
         setup_say("Where moat is not installed, type ./moat instead, in the unpacked tarball.");
 }

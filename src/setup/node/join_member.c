@@ -30,8 +30,10 @@ static enum rc connect_to_cluster(struct member_join *c)
 {
     bool stored =
         c->n.s && strcmp(c->n.plan.invitation, c->j->token.id) == 0 && !c->s->options.has_ssh_url;
-    return stored ? joining_connect(c->j, c->n.plan.ssh_url, c->n.plan.ssh_id)
-                  : joining_connect(c->j, c->s->options.ssh_url, c->s->options.ssh_id);
+    return stored
+               ? joining_connect(c->j, c->n.plan.ssh_url, c->n.plan.ssh_id, c->n.plan.ssh_hostkey)
+               : joining_connect(c->j, c->s->options.ssh_url, c->s->options.ssh_id,
+                                 c->s->options.ssh_hostkey);
 }
 
 static enum rc send_request(struct member_join *c)

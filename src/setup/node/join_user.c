@@ -96,6 +96,7 @@ static enum rc choose_dir(struct user_join *c)
         (struct profile_contents){.settings = {.cluster = c->j->token.cluster,
                                                .user = c->j->token.name,
                                                .ssh_url = s->options.ssh_url,
+                                               .ssh_hostkey = s->options.ssh_hostkey,
                                                .ssh_id = key ? setup_text(s, "%s", key) : ""},
                                   .owned = c->owner.name,
                                   .uid = c->owner.uid,
@@ -233,7 +234,8 @@ static enum rc enrol(struct user_join *c)
 {
     struct joining *j = c->j;
     struct message_answer a;
-    enum rc rc = joining_connect(j, c->s->options.ssh_url, c->s->options.ssh_id);
+    enum rc rc =
+        joining_connect(j, c->s->options.ssh_url, c->s->options.ssh_id, c->s->options.ssh_hostkey);
     if (rc == RC_OK)
         rc = check_dir(c);
     if (rc == RC_OK)

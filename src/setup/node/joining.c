@@ -4,13 +4,16 @@
 
 #define QUIET_MS 3000u /* a wait that is shorter than this is not explained */
 
-enum rc joining_connect(struct joining *j, const char *ssh_url, const char *ssh_id)
+enum rc joining_connect(struct joining *j, const char *ssh_url, const char *ssh_id,
+                        const char *ssh_hostkey)
 {
     struct err *err = &j->s.err;
-    const struct bastion_options ssh = {.url = {ssh_url, NULL, *ssh_id ? ssh_id : NULL},
+    const struct bastion_options ssh = {.url = {ssh_url, ssh_hostkey, *ssh_id ? ssh_id : NULL},
                                         .try_names = true};
     if (j->newcomer)
         return RC_OK;
+    if (*ssh_hostkey && !*ssh_url)
+        return err_set(err, RC_INVALID, "--ssh-hostkey needs --ssh-url");
     enum rc rc = blocking_loop_init(&j->loop, err);
     if (rc == RC_OK && *ssh_url)
         rc = bastion_open(j->loop.io, &ssh, err);

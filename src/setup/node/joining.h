@@ -14,9 +14,10 @@ struct joining { /* {0} apart from s.options and s.cli is empty */
     const char *pending; /* the cluster's reason, until it has lasted long enough to print it */
 };
 
-/* Connect with the token, unless that has been done. ssh_url and ssh_id may be "". Fails like
+/* Connect with the token, unless that has been done. The SSH settings may be "". Fails like
  * newcomer_connect. */
-MUST_USE enum rc joining_connect(struct joining *j, const char *ssh_url, const char *ssh_id);
+MUST_USE enum rc joining_connect(struct joining *j, const char *ssh_url, const char *ssh_id,
+                                 const char *ssh_hostkey);
 void joining_disconnect(struct joining *j);
 
 /* Wait a few seconds for the next answer. Returns RC_AGAIN if none has come; a new reason for that

@@ -14,7 +14,8 @@ enum rc membership_connect(struct connection *c, const struct profile *p, struct
                                   .timeout_ms = timeout_ms / urls.n};
     if (*p->settings.ssh_url && !local)
         to.ssh = (struct bastion_options){
-            .url = {.url = p->settings.ssh_url, .id = p->settings.ssh_id}, .unattended = true};
+            .url = {p->settings.ssh_url, p->settings.ssh_hostkey, p->settings.ssh_id},
+            .unattended = true};
     c->calls.retry = CALLS_RETRY_UNAVAILABLE;
     enum rc rc = connect_open(c, &to, err);
     c->calls.timeout_ms = timeout_ms;

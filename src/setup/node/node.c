@@ -263,6 +263,7 @@ enum rc node_install(struct node *n, const struct message_answer *a, bool standb
                                                            .standby_url = standby ? own : NULL,
                                                            .ssh_url = n->plan.ssh_url,
                                                            .ssh_id = n->plan.ssh_id,
+                                                           .ssh_hostkey = n->plan.ssh_hostkey,
                                                            .ca_dir = n->plan.ca_dir},
                                               .cert = slice_str(a->client_cert),
                                               .key = buf_slice(&key),

@@ -310,6 +310,7 @@ static enum rc make_plan(struct placing *c, struct plan *p)
                        .cluster = t->cluster,
                        .ssh_url = "",
                        .ssh_id = "",
+                       .ssh_hostkey = "",
                        .ca_dir = is_of_cluster(c, was) ? was->ca_dir : ""};
     enum rc rc = plan_apply_flags(c->s, p);
     if (rc == RC_OK && !p->name && *t->name) /* the name of the member that is replaced */

@@ -28,6 +28,7 @@ static const struct field plan_fields[] = {
     {"behind_nat", FIELD_BOOL, offsetof(struct plan, behind_nat)},
     {"ssh_url", FIELD_TEXT, offsetof(struct plan, ssh_url)},
     {"ssh_id", FIELD_TEXT, offsetof(struct plan, ssh_id)},
+    {"ssh_hostkey", FIELD_TEXT, offsetof(struct plan, ssh_hostkey)},
     {"member_id", FIELD_ID, offsetof(struct plan, member_id)},
     {"cluster_token", FIELD_TEXT, offsetof(struct plan, cluster_token)},
     {"ca_dir", FIELD_TEXT, offsetof(struct plan, ca_dir)},
@@ -130,6 +131,8 @@ enum rc plan_apply_flags(struct setup *s, struct plan *p)
         p->behind_nat = o->behind_nat;
     if (o->has_ssh_url)
         p->ssh_url = o->ssh_url;
+    if (*o->ssh_hostkey)
+        p->ssh_hostkey = o->ssh_hostkey;
     if (*o->ssh_id) {
         AUTO(mem_free_at) char *path = places_absolute(o->ssh_id);
         p->ssh_id = setup_text(s, "%s", path);
@@ -156,7 +159,8 @@ enum rc plan_check_flags(struct setup *s, const char *config, const struct plan 
                                         setup_text(s, "%u", (unsigned)now.client_port)},
                                        {"peer-port", setup_text(s, "%u", (unsigned)p->peer_port),
                                         setup_text(s, "%u", (unsigned)now.peer_port)},
-                                       {"ssh-url", p->ssh_url, now.ssh_url}};
+                                       {"ssh-url", p->ssh_url, now.ssh_url},
+                                       {"ssh-hostkey", p->ssh_hostkey, now.ssh_hostkey}};
     for (size_t i = 0; i < ARRAY_LEN(compared) && rc == RC_OK; i++) {
         if (strcmp(compared[i][1], compared[i][2]) == 0)
             continue;

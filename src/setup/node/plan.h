@@ -38,6 +38,7 @@ struct plan {               /* no string of a loaded plan is NULL */
     bool behind_nat;
     const char *ssh_url;
     const char *ssh_id;
+    const char *ssh_hostkey;
     uint64_t member_id; /* for join: the ID that the data belongs to */
     /* For init: */
     const char *cluster_token;

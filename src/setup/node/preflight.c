@@ -245,9 +245,11 @@ enum rc preflight_check_ports(struct node *n)
 static enum rc check_ssh(struct node *n)
 {
     const struct plan *p = &n->plan;
-    const struct bastion_options ssh = {.url = {p->ssh_url, NULL, *p->ssh_id ? p->ssh_id : NULL},
-                                        .unattended = true};
+    const struct bastion_options ssh = {
+        .url = {p->ssh_url, p->ssh_hostkey, *p->ssh_id ? p->ssh_id : NULL}, .unattended = true};
     struct blocking_loop loop;
+    if (!*p->ssh_url && *p->ssh_hostkey)
+        return err_set(&n->s->err, RC_INVALID, "--ssh-hostkey needs --ssh-url");
     if (!*p->ssh_url)
         return *p->ssh_id ? err_set(&n->s->err, RC_INVALID, "--ssh-id needs --ssh-url") : RC_OK;
     account_enter(&n->account);

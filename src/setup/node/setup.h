@@ -11,9 +11,9 @@ struct token;
 
 /* An option that was not given leaves the value in a stored plan unchanged. */
 struct setup_options {
-    const char *name, *address;         /* NULL unless given */
-    const char *dir, *ssh_url, *ssh_id; /* "" unless given */
-    uint64_t client_port, peer_port;    /* plan_apply_flags checks the range */
+    const char *name, *address;                       /* NULL unless given */
+    const char *dir, *ssh_url, *ssh_id, *ssh_hostkey; /* "" unless given */
+    uint64_t client_port, peer_port;                  /* plan_apply_flags checks the range */
     bool behind_nat;
     bool has_ssh_url, has_client_port, has_peer_port, has_behind_nat;
 };

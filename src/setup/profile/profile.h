@@ -30,7 +30,8 @@ struct profile_settings {
     const char *standby_url; /* optional: the client URL of the standby that has joined here */
     const char *ssh_url; /* optional: the value of --ssh-url with which to reach the endpoints */
     const char *ssh_id;  /* optional: the value of --ssh-id that belongs to ssh_url */
-    const char *ca_dir;  /* optional: the CA directory that `moat init` created on this machine */
+    const char *ssh_hostkey; /* optional: the value of --ssh-hostkey that belongs to ssh_url */
+    const char *ca_dir; /* optional: the CA directory that `moat init` created on this machine */
 };
 
 struct profile { /* {0} is empty */

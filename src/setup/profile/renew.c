@@ -432,7 +432,7 @@ static enum rc renew_by(const struct profile *p, const char *ssh_url, uint64_t t
 {
     struct blocking_loop loop = {.stop_fd = -1};
     const struct bastion_options ssh = {
-        .url = {.url = *ssh_url ? ssh_url : NULL, .id = p->settings.ssh_id},
+        .url = {*ssh_url ? ssh_url : NULL, p->settings.ssh_hostkey, p->settings.ssh_id},
         .try_names = true,
         .unattended = true,
     };

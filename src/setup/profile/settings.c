@@ -49,6 +49,8 @@ static enum rc take_pair(struct slice key, const struct yml_node *value, struct 
         return take_text(value, "ssh-url", arena, &s->ssh_url, err);
     if (slice_is(key, "ssh-id"))
         return take_text(value, "ssh-id", arena, &s->ssh_id, err);
+    if (slice_is(key, "ssh-hostkey"))
+        return take_text(value, "ssh-hostkey", arena, &s->ssh_hostkey, err);
     if (slice_is(key, "ca-dir"))
         return take_text(value, "ca-dir", arena, &s->ca_dir, err);
     if (slice_is(key, "standby-url"))
@@ -82,8 +84,13 @@ bool profile_endpoint_valid(struct slice url)
 enum rc profile_parse(struct slice text, struct arena *arena, struct profile_settings *out,
                       struct err *err)
 {
-    struct profile_settings s = {
-        .cluster = "", .user = "", .standby_url = "", .ssh_url = "", .ssh_id = "", .ca_dir = ""};
+    struct profile_settings s = {.cluster = "",
+                                 .user = "",
+                                 .standby_url = "",
+                                 .ssh_url = "",
+                                 .ssh_id = "",
+                                 .ssh_hostkey = "",
+                                 .ca_dir = ""};
     struct yml_error error;
     const struct yml_node *root;
     if (!yml_check(text, SETTINGS_DEPTH_MAX, &error))
@@ -134,5 +141,6 @@ void profile_format(const struct profile_settings *s, struct buf *out)
     put_line(out, "standby-url: ", or_empty(s->standby_url));
     put_line(out, "ssh-url: ", or_empty(s->ssh_url));
     put_line(out, "ssh-id: ", or_empty(s->ssh_id));
+    put_line(out, "ssh-hostkey: ", or_empty(s->ssh_hostkey));
     put_line(out, "ca-dir: ", or_empty(s->ca_dir));
 }

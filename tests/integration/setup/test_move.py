@@ -173,9 +173,8 @@ def other_kinds(scratch):
 def through_ssh(scratch):
     cluster = Local(scratch, "peer")
     cluster.lab.authorize("peer", cluster.lab.key("ann", "member"), "restrict,port-forwarding")
-    cluster.lab.write("/etc/ssh/ssh_known_hosts", f"* {cluster.lab.host_key}\n")
     cluster.lab.sshd()
-    ssh = "--ssh-url peer@%h --ssh-id .ssh/member"
+    ssh = f"--ssh-url peer@%h --ssh-id .ssh/member --ssh-hostkey {cluster.lab.host_key.split()[1]}"
     move_and_leave(grow(cluster, 3, ssh, ssh), "10.7.0.4")
 
 

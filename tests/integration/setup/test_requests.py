@@ -193,3 +193,20 @@ def through_ssh(scratch):
     invite = lab.start("moat invite --user web", "bob").logs("Waiting")
     cluster.stop(invite)
     invite.logs("the invitation continues")
+
+
+@test("join --ssh-hostkey replaces known_hosts, also for ctl and the renewal")
+def pinned_host_key(scratch):
+    _, lab = with_admin(scratch)
+    other = lab.key("eve")
+    lab.authorize("ann", other)
+    lab.sshd()
+    right, wrong = lab.host_key.split()[1], other.split()[1]
+    token = tokens_of(lab.start("moat invite --user app --read /app", "bob").logs("Waiting"), 1)[0]
+    has(lab.run(f"moat join {token} --ssh-hostkey {right}", "eve")[2], "needs --ssh-url")
+    join = f"moat join {token} --ssh-url ann@127.0.0.1 --ssh-hostkey"
+    has(lab.run(f"{join} {wrong}", "eve")[2], "host key mismatch")
+    lab.sh(f"{join} {right} && moat ctl get /app && moat join --renew", "eve")
+    lab.sh(f"sed -i 's|{right}|{wrong}|' .config/moat/client.yaml", "eve")
+    for command in ("moat ctl get /app", "moat join --renew"):
+        has(lab.run(command, "eve")[2], "host key mismatch")
