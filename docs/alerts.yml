@@ -149,9 +149,13 @@ groups:
         expr: changes(process_start_time_seconds{job="moat-hub"}[1h]) > 2
         annotations: {summary: "The hub {{ $labels.instance }} has started more than twice within an hour."}
       - alert: MoatHubTunnelDown
-        expr: moat_hub_endpoints > moat_hub_reverse_tunnels
+        expr: moat_hub_unserved_endpoints > 0
         for: 10m
         annotations: {summary: "A tunnel endpoint on {{ $labels.instance }} has had no connected client for 10 minutes. Run moat hub status to see which, and moat hub release if it is no longer needed."}
+      - alert: MoatHubForwardsFail
+        expr: rate(moat_hub_forward_failures_total[5m]) > 0
+        for: 15m
+        annotations: {summary: "Connections through the hub {{ $labels.instance }} keep failing. Run moat hub status."}
       - alert: MoatHubReloadFailed
         expr: increase(moat_hub_reload_failures_total[15m]) > 0
         annotations: {summary: "The hub {{ $labels.instance }} has rejected a changed configuration or policy, and still uses the previous one. Run moat hub check."}

@@ -349,6 +349,9 @@ _config-changed_ (warning)
 _proxy-plaintext_ (error)
 	The gRPC proxy serves clients without TLS beyond loopback.
 
+_tunnel-unhealthy_ (error)
+	A running tunnel fails *moat tunnel status --check --strict*.
+
 _ssh-key-missing_, _ssh-key-denied_, _ssh-key-exposed_, _ssh-key-unusable_ (error)
 	The SSH key of *--ssh-url* or of a tunnel cannot be used.
 

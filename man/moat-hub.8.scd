@@ -104,7 +104,7 @@ connections to removed addresses.
 
 A session ends within a second after its key loses authorization; huge key files or long chains of
 symbolic links delay this. After a reload, open forwarded connections continue, and new ones follow the
-new rules. A remote forward that loses its permission stops until the client requests it again.
+new rules. A remote forward that loses its permission stops until it is permitted again.
 
 ## Connection limits
 
@@ -280,6 +280,7 @@ be just a port, if unambiguous.
 *hub status* [*-w*, *--write-out* *simple*|*json*]
 	List sessions, endpoints and their keys, with each key's fingerprint and its comment or certificate ID.
 	Whoever can edit authorized\_keys chooses the comment.
+	Stopped forwards, failed connections and unbound addresses appear with their causes.
 
 	The JSON object has the lists _sessions_ and _endpoints_, whose entries have _account_, _key_ and _comment_.
 	An endpoint's list _sessions_ is empty while its owner is not connected.
@@ -291,7 +292,7 @@ be just a port, if unambiguous.
 	Create an unencrypted Ed25519 host or client key in OpenSSH's format, unless _FILE_ exists. Print the public key, and write it to _FILE_.pub.
 
 *hub release* _ENDPOINT_
-	Free an endpoint for another key, without closing sessions.
+	Free an endpoint for another key, without closing sessions. A connected, authorized owner retakes it after 5 to 10 seconds.
 
 *hub audit* _COMMAND_
 	Read the audit log (_FILE_, by default in the state directory), even without a running hub.

@@ -9,7 +9,7 @@ moat-tunnel - SSH client for forwards that reconnect automatically
 *moat tunnel* [_OPTION_ ...] [_USER_@]_HOST_ [_COMMAND_]++
 *moat tunnel* [_OPTION_ ...] *ssh://*[_USER_@]_HOST_[:_PORT_] [_COMMAND_]++
 *moat tunnel* *--ssh-url* _URL_ *--seeds* _URL_,...++
-*moat tunnel status* [*--check*]
+*moat tunnel status* [*--check*] [*--strict*]
 
 # DESCRIPTION
 
@@ -59,8 +59,8 @@ ones. A failed forward is only a warning, unless *ExitOnForwardFailure* is set.
 # RECONNECTING
 
 With *-N*, moat reconnects more than once a second for two minutes, then every 5 to 10 seconds. When SSH
-disconnects, forwarded connections are lost, but local listeners stay bound. moat retries a rejected
-remote forward, and never exits because of one that has worked before.
+disconnects, forwarded connections are lost, but local listeners stay bound. moat retries a refused
+forward within 30 seconds, and never exits because of one that has worked before.
 
 moat gives up on a host after *ConnectionAttempts* failed attempts, or if its key or yours is rejected at
 the first login. With *-f*, *--seeds* or *ExitOnForwardFailure*, *ConnectionAttempts* defaults to 1,
@@ -105,6 +105,9 @@ fails, the host is not trusted. *Match exec* runs only at startup, without a tim
 
 *--check*
 	Also exit with 1 unless all hosts are connected and all forwards are listening.
+
+*--strict*
+	Like *--check*, but also exit with 1 if a forward is *failing*: its latest connection to a fixed target failed.
 
 *-w*, *--write-out* *simple*|*json*
 	The output format.

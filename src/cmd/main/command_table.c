@@ -130,6 +130,8 @@ static const struct flag tunnel_flags[] = {
     {"seeds", FLAG_STRINGS, NULL,
      "etcd server URLs, as seen from the SSH host; a local port is forwarded to each"},
     SSH_URL_FLAGS,
+    {"strict", FLAG_BOOL, NULL,
+     "like --check, but a forward's latest connection must not have failed"},
     {"wait", FLAG_DURATION, "15s",
      "how long a forwarded connection waits for the tunnel to reconnect"},
     {"write-out", FLAG_STRING, "simple", "output format of status: json, simple", 'w'},

@@ -185,6 +185,11 @@ static int admin_request(const struct cli *cli, const char *verb, const char *na
     struct err err = {0};
     if (hub_admin_request(opt.control, verb, name, &answer, &err) != RC_OK)
         return cli_fail(1, "%s", err.text);
+    struct slice rest = buf_slice(&answer);
+    if (strcmp(verb, "release") == 0 && slice_take_until(&rest, '\n').n > 0) { /* warnings follow */
+        fwrite(rest.p, 1, rest.n, stderr);
+        answer.n -= rest.n;
+    }
     cli_print(&answer, stdout);
     return 0;
 }

@@ -386,12 +386,14 @@ static int show_status(const struct call *c)
     struct buf text = {0};
     struct err err = {0};
     bool json = strcmp(form, "json") == 0;
+    bool strict = flag_bool(&c->flags, "strict");
     bool well;
     if (!json && strcmp(form, "simple") != 0)
         return cli_fail(2, "--write-out must be simple or json");
-    enum rc rc = tunnel_status(flag_given(&c->flags, "control"), json, &text, &well, &err);
+    enum rc rc = tunnel_status(flag_given(&c->flags, "control"), json, strict, &text, &well, &err);
     cli_print(&text, stdout);
-    return rc == RC_OK ? !well && flag_bool(&c->flags, "check") : cli_fail(1, "%s", err.text);
+    return rc == RC_OK ? !well && (strict || flag_bool(&c->flags, "check"))
+                       : cli_fail(1, "%s", err.text);
 }
 
 int moat_tunnel(struct cli *cli)

@@ -1,8 +1,11 @@
-/* Examines the files with which a server (--ssh-url) or a tunnel logs in to an SSH server. */
+/* Examines the files with which a server (--ssh-url) or a tunnel logs in to an SSH server, and asks
+ * a running tunnel for its status. */
 #include "core/base/mem.h"
 #include "core/base/secret.h"
+#include "core/base/text.h"
 #include "core/text/host_pattern.h"
 #include "doctor/machine/inner.h"
+#include "ssh/client/status.h"
 #include "ssh/client/url.h"
 #include "ssh/config/client_review.h"
 #include "ssh/config/findings.h"
@@ -277,6 +280,30 @@ static void examine_config(struct scan *s, const struct program *p, const char *
     rule_report_checked(s->report, "the tunnel configuration %s", path);
 }
 
+static void ask_tunnel(struct scan *s, const struct origin *o)
+{
+    static const struct diag_rule unhealthy = {
+        "tunnel-unhealthy", .rule = "a tunnel must be connected, and its forwards must work"};
+    const char *named = origin_flag(o, "control");
+    const char *runtime = origin_variable(&o->env, SLICE_LIT("XDG_RUNTIME_DIR"));
+    AUTO(mem_free_at)
+    char *control = named ? origin_path(o, named) : tunnel_status_socket(o->pid, o->uid, runtime);
+    AUTO(buf_fini) struct buf lines = {0};
+    AUTO(buf_fini) struct buf cause = {0};
+    if (!control) /* a tunnel that only runs a command has no status */
+        return;
+    tunnel_status_problems(control, &lines);
+    for (struct slice rest = buf_slice(&lines); rest.n > 0;) {
+        char line[2 * ERR_TEXT_MAX];
+        text_show(slice_take_until(&rest, '\n'), line, sizeof(line));
+        buf_printf(&cause, "%s%s", cause.n > 0 ? "; " : "", line + strspn(line, " "));
+    }
+    if (cause.n > 0)
+        rule_report_add(s->report, &unhealthy, o->unit ? o->unit : control, finish_text(&cause),
+                        "remove the cause of the last failure, then connect through the tunnel");
+    rule_report_checked(s->report, "the running tunnel at %s", control);
+}
+
 void ssh_examine_tunnel(struct scan *s, const struct program *p)
 {
     const char *config = origin_flag(&p->origin, "F");
@@ -287,4 +314,8 @@ void ssh_examine_tunnel(struct scan *s, const struct program *p)
     if (key && *key && !strchr(key, '%'))
         examine_named_key(s, p, key);
     examine_known_hosts(s, p, NULL, NULL);
+    if (p->origin.pid && geteuid() != 0 && geteuid() != p->origin.uid)
+        rule_report_skipped(s->report, "the status of another user's tunnel", USE_SUDO);
+    else if (p->origin.pid)
+        ask_tunnel(s, &p->origin);
 }

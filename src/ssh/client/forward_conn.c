@@ -61,12 +61,17 @@ static void reply(const struct forward_conn *p, enum socks_reply how)
 /* There will be no back. If the front has gone already, this frees the connection. */
 PRINTF(3, 4) static void refuse(struct forward_conn *p, enum socks_reply how, const char *fmt, ...)
 {
+    struct forward_failure failure = tunnel_failure(p->tunnel, "");
     va_list args;
     va_start(args, fmt);
-    vsnprintf(p->forward->failure, sizeof(p->forward->failure), fmt, args);
+    vsnprintf(failure.text, sizeof(failure.text), fmt, args);
     va_end(args);
+    if (p->forward->listens) /* otherwise keep the reason why it does not */
+        p->forward->failure = failure;
+    if (!p->socks)
+        p->forward->failing = failure;
     if (!p->tunnel->is_over)
-        tunnel_log(p->tunnel, SSHCONF_LOG_INFO, "%s", p->forward->failure);
+        tunnel_log(p->tunnel, SSHCONF_LOG_INFO, "%s", failure.text);
     if (!p->is_asking)
         reply(p, how);
     stop_waiting(p);
@@ -133,6 +138,7 @@ static struct layer *on_opened(void *arg, struct ssh_channel *c, const struct ad
         tunnel_log(p->tunnel, SSHCONF_LOG_INFO, "%s", note);
         p->forward->target = *accepted;
     }
+    p->forward->failing = (struct forward_failure){0};
     reply(p, SOCKS_GRANTED);
     return end_of(p, BACK);
 }
@@ -178,6 +184,7 @@ static struct layer *on_connect(void *arg, struct io_conn *c, struct slice peer)
     (void)peer;
     if (p->offered)
         ssh_channel_accept(p->offered, end_of(p, FRONT));
+    p->forward->failing = (struct forward_failure){0};
     reply(p, SOCKS_GRANTED);
     return end_of(p, BACK);
 }

@@ -2,6 +2,7 @@
  * the server (RFC 4254 7.1). */
 #include "core/base/mem.h"
 #include "core/base/rd.h"
+#include "core/base/text.h"
 #include "ssh/client/inner.h"
 #include "ssh/proto/request.h"
 
@@ -55,8 +56,8 @@ static void listen_on_path(struct forward *f, struct err *err)
 }
 
 /* As with ssh it is enough that one of a name's addresses is free. But whoever has another gets
- * some of our visitors, so that is always told. */
-static void listen_on_port(struct forward *f, struct err *err)
+ * some of our visitors, so that is always told. A retry adds the missing address family. */
+static void listen_on_port(struct forward *f, enum sshconf_log level, struct err *err)
 {
     static const int families[] = {AF_UNSPEC, AF_INET, AF_INET6};
     const struct tunnel *t = f->server->tunnel;
@@ -65,6 +66,7 @@ static void listen_on_port(struct forward *f, struct err *err)
     struct addrinfo hints = {.ai_flags = is_any ? AI_PASSIVE : 0,
                              .ai_family = families[f->server->host->family],
                              .ai_socktype = SOCK_STREAM};
+    const bool had_family[] = {f->has_family[0], f->has_family[1]};
     struct addrinfo *all;
     int error = getaddrinfo(is_any || io_host_is_localhost(name) ? NULL : name, "0", &hints, &all);
     if (error) {
@@ -75,37 +77,45 @@ static void listen_on_port(struct forward *f, struct err *err)
         struct io_listener_options opt = {.address = {.port = f->listen.port, .exact = true}};
         const char *host = opt.address.host;
         struct err why = {0};
-        if (getnameinfo(a->ai_addr, a->ai_addrlen, opt.address.host, IO_HOST_MAX, NULL, 0,
-                        NI_NUMERICHOST) != 0)
+        bool is_6 = a->ai_family == AF_INET6;
+        if (had_family[is_6] || getnameinfo(a->ai_addr, a->ai_addrlen, opt.address.host,
+                                            IO_HOST_MAX, NULL, 0, NI_NUMERICHOST) != 0)
             continue;
         if (listen_at(f, &opt, &why) == RC_OK)
             tunnel_log(t, SSHCONF_LOG_DEBUG, "Local forwarding listening on %s port %u.", host,
                        f->listen.port);
         else if (err->rc == RC_OK || err->rc == RC_INVALID) /* that IPv6 is missing says least */
             *err = why;
+        f->has_family[is_6] |= why.rc == RC_OK;
         if (why.rc == RC_ADDR_IN_USE)
-            tunnel_log(t, SSHCONF_LOG_ERROR, "bind [%s]:%u: Address already in use", host,
-                       f->listen.port);
+            tunnel_log(t, level, "bind [%s]:%u: Address already in use", host, f->listen.port);
     }
     freeaddrinfo(all);
 }
 
-static void listen_here(struct forward *f)
+static void listen_here(struct timer *retry)
 {
+    struct forward *f = CONTAINER_OF(retry, struct forward, retry);
+    enum sshconf_log level = f->backoff.last_ms ? SSHCONF_LOG_DEBUG : SSHCONF_LOG_ERROR;
     struct tunnel *t = f->server->tunnel;
     bool is_fatal = f->server->host->exit_on_forward_failure;
     struct err err = {0};
+    if (t->is_over)
+        return;
     if (f->listen.is_path)
         listen_on_path(f, &err);
     else
-        listen_on_port(f, &err);
+        listen_on_port(f, level, &err);
     f->listens = f->n_listeners > 0;
+    bool is_complete = f->listens && err.rc != RC_ADDR_IN_USE;
+    f->failure = is_complete ? f->failing : tunnel_failure(t, err.text);
+    if (!is_complete && t->opt.reconnect)
+        tunnel_back_off(t, retry, &f->backoff, TUNNEL_BACKOFF_MS_MAX);
     if (f->listens)
         return;
-    snprintf(f->failure, sizeof(f->failure), "%s", err.text);
     if (!f->listen.is_path)
-        tunnel_log(t, SSHCONF_LOG_ERROR, "cannot listen to port: %u", f->listen.port);
-    tunnel_log(t, SSHCONF_LOG_ERROR, "Could not request local forwarding.\n%s: %s",
+        tunnel_log(t, level, "cannot listen to port: %u", f->listen.port);
+    tunnel_log(t, level, "Could not request local forwarding.\n%s: %s",
                is_fatal ? "Error" : "Warning", err.text);
     if (is_fatal)
         tunnel_end(t, TUNNEL_FAILED);
@@ -143,7 +153,7 @@ static void take_grant(struct forward *f, struct slice body)
     f->server->said_shows &= !f->has_listened;
     log_pending_notice(f->server);
     f->listens = f->has_listened = true;
-    *f->failure = '\0';
+    f->failure = f->failing;
 }
 
 static const char *reason_for_refusal(const struct forward *f)
@@ -170,14 +180,14 @@ static void take_refusal(struct forward *f)
     AUTO(mem_free_at)
     char *where = f->listen.is_path ? mem_printf("path %s", f->listen.name)
                                     : mem_printf("port %u", f->listen.port);
-    snprintf(f->failure, sizeof(f->failure), "%s", reason_for_refusal(f));
+    f->failure = tunnel_failure(t, reason_for_refusal(f));
     *u->notice = '\0';
     tunnel_log(t,
                is_fatal             ? SSHCONF_LOG_ERROR
                : f->backoff.last_ms ? SSHCONF_LOG_DEBUG
                                     : SSHCONF_LOG_INFO,
                "%s: remote port forwarding failed for listen %s\n%s: %s",
-               is_fatal ? "Error" : "Warning", where, u->host->alias, f->failure);
+               is_fatal ? "Error" : "Warning", where, u->host->alias, f->failure.text);
     f->listen.port = f->is->listen.port; /* if the server has chosen it, any other will do */
     if (!f->has_listened)
         f->backoff.last_ms = TUNNEL_BACKOFF_MS_MAX;
@@ -243,14 +253,14 @@ void forwards_open(struct server_conn *u)
                               .server = u,
                               .listen = is->listen,
                               .target = is->target,
-                              .retry.fire = request_remote_forward};
+                              .retry.fire = is->remote ? request_remote_forward : listen_here};
         list_init(&f->conns);
         list_add_tail(&t->forwards, &f->item);
         if (!*f->listen.name)
             snprintf(f->listen.name, sizeof(f->listen.name), "%s",
                      !is->remote && u->host->gateway_ports ? "*" : "localhost");
         if (!is->remote)
-            listen_here(f);
+            listen_here(&f->retry);
     }
 }
 
@@ -282,12 +292,35 @@ void forwards_disconnected(struct server_conn *u)
     }
 }
 
+/* A hub has stopped or resumed a forward. The text is "ADDRESS: CAUSE", escaped for display. */
+static void take_change(struct server_conn *u, const char *text, bool resumed)
+{
+    char name[ADDRESS_TEXT_MAX];
+    char shown[SSH_TEXT_MAX];
+    list_each (item, &u->tunnel->forwards) {
+        struct forward *f = forward_of(item);
+        if (f->server != u || !f->has_listened)
+            continue;
+        const struct address asked = on_the_wire(f);
+        text_show(slice_str(address_format(&asked, name)), shown, sizeof(shown));
+        size_t n = strlen(shown);
+        if (strncmp(text, shown, n) == 0 && strncmp(text + n, ": ", 2) == 0) {
+            f->listens = resumed;
+            f->failure = resumed ? f->failing : tunnel_failure(u->tunnel, text + n + 2);
+        }
+    }
+}
+
 void forwards_on_notice(void *arg, const char *line, bool show)
 {
     struct server_conn *u = arg;
+    bool resumed = slice_has_prefix(slice_str(line), SLICE_LIT(SSH_NOTICE_RESUMED));
+    bool is_change = resumed || slice_has_prefix(slice_str(line), SLICE_LIT(SSH_NOTICE_STOPPED));
+    if (is_change && u->is_up)
+        take_change(u, line + strlen(resumed ? SSH_NOTICE_RESUMED : SSH_NOTICE_STOPPED), resumed);
     log_pending_notice(u);
     u->said_shows = show;
-    if (u->asked > 0)
+    if (u->asked > 0 && !is_change)
         snprintf(u->notice, sizeof(u->notice), "%s", line);
     else
         tunnel_log(u->tunnel, show ? SSHCONF_LOG_INFO : SSHCONF_LOG_DEBUG, "%s", line);

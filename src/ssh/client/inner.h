@@ -38,6 +38,11 @@ struct server_conn {
     uint64_t round_trip_ns;
 };
 
+struct forward_failure {
+    uint64_t at_s; /* Unix time; 0 if there is no failure */
+    char text[SSH_TEXT_MAX];
+};
+
 struct forward {
     struct list item;
     const struct sshconf_forward *is;
@@ -47,11 +52,13 @@ struct forward {
     struct address target;
     struct io_listener *listeners[FORWARD_LISTENERS];
     size_t n_listeners;
+    bool has_family[2]; /* it listens on IPv4, and on IPv6 */
     struct timer retry;
     struct backoff backoff;
     bool listens;
     bool has_listened;
-    char failure[SSH_TEXT_MAX]; /* the last error, from listening or from a connection */
+    struct forward_failure failure; /* the last error, from listening or from a connection */
+    struct forward_failure failing; /* the error of the latest connection to a fixed target */
     struct list conns;
     uint64_t connections;
     uint64_t bytes[2]; /* totals of closed connections: to the target, and from the target */
@@ -101,6 +108,13 @@ static inline void tunnel_log(const struct tunnel *t, enum sshconf_log level, co
     va_end(args);
 }
 
+static inline struct forward_failure tunnel_failure(const struct tunnel *t, const char *text)
+{
+    struct forward_failure failure = {t->env->clock->wall_ns(t->env->clock) / NS_PER_S};
+    snprintf(failure.text, sizeof(failure.text), "%s", text);
+    return failure;
+}
+
 /* Start the retry timer with a random delay between half and all of the next backoff delay, so that
  * clients that lose a host at the same time do not reconnect at the same time. */
 static inline void tunnel_back_off(struct tunnel *t, struct timer *retry, struct backoff *b,
@@ -123,8 +137,8 @@ MUST_USE enum rc status_listen(struct tunnel *t, struct err *err);
 
 /* ---- report.c ---- */
 
-bool report_is_healthy(const struct tunnel *t);
-void report_as_text(const struct tunnel *t, struct buf *out);
+bool report_is_healthy(const struct tunnel *t, bool strict);
+void report_as_text(const struct tunnel *t, bool only_problems, struct buf *out);
 void report_as_json(const struct tunnel *t, struct buf *out);
 
 /* ---- program.c: the command, or the shell, or -W ---- */

@@ -1,7 +1,9 @@
 /* Formats one tunnel's report for `moat tunnel status`, as text or JSON. */
+#include "core/base/mem.h"
 #include "core/base/text.h"
 #include "core/text/json_write.h"
 #include "ssh/client/inner.h"
+#include "ssh/config/words.h"
 
 #include <inttypes.h>
 #include <unistd.h>
@@ -37,7 +39,7 @@ static const char *state_of_forward(const struct forward *f)
 {
     if (f->listens)
         return "listening";
-    return !f->is->remote || (f->server->is_up && *f->failure) ? "refused" : "waiting";
+    return !f->is->remote || (f->server->is_up && *f->failure.text) ? "refused" : "waiting";
 }
 
 static const char *target_of(const struct forward *f, char text[ADDRESS_TEXT_MAX])
@@ -45,13 +47,18 @@ static const char *target_of(const struct forward *f, char text[ADDRESS_TEXT_MAX
     return f->is->socks ? "SOCKS" : address_format(&f->target, text);
 }
 
-bool report_is_healthy(const struct tunnel *t)
+static bool works(const struct forward *f, bool strict)
+{
+    return f->listens && !(strict && *f->failing.text);
+}
+
+bool report_is_healthy(const struct tunnel *t, bool strict)
 {
     bool well = true;
     for (size_t i = 0; i < t->opt.n_hosts; i++)
         well &= is_responding(&t->servers[i]);
     list_each (item, &t->forwards)
-        well &= CONTAINER_OF(item, struct forward, item)->listens;
+        well &= works(CONTAINER_OF(item, struct forward, item), strict);
     return well;
 }
 
@@ -90,19 +97,25 @@ static void forward_as_text(const struct forward *f, struct buf *out)
     if (f->is->remote)
         buf_printf(out, " on %s", f->server->host->alias);
     buf_printf(out,
-               " -> %s: %s, connections %" PRIu64 " (%zu open), %" PRIu64
+               " -> %s: %s%s, connections %" PRIu64 " (%zu open), %" PRIu64
                " bytes to the target, %" PRIu64 " from the target\n",
-               target_of(f, text), state_of_forward(f), f->connections, open, bytes[0], bytes[1]);
-    failure_as_text(f->failure, out);
+               target_of(f, text), state_of_forward(f), *f->failing.text ? ", failing" : "",
+               f->connections, open, bytes[0], bytes[1]);
+    AUTO(mem_free_at)
+    char *dated = mem_printf("%s: %s", sshconf_date_text(f->failure.at_s, text), f->failure.text);
+    failure_as_text(*f->failure.text ? dated : NULL, out);
 }
 
-void report_as_text(const struct tunnel *t, struct buf *out)
+void report_as_text(const struct tunnel *t, bool only_problems, struct buf *out)
 {
-    buf_printf(out, "tunnel, process %d\n", getpid());
+    if (!only_problems)
+        buf_printf(out, "tunnel, process %d\n", getpid());
     for (size_t i = 0; i < t->opt.n_hosts; i++)
-        host_as_text(&t->servers[i], out);
+        if (!only_problems || !is_responding(&t->servers[i]))
+            host_as_text(&t->servers[i], out);
     list_each (item, &t->forwards)
-        forward_as_text(CONTAINER_OF(item, struct forward, item), out);
+        if (!only_problems || !works(CONTAINER_OF(item, struct forward, item), true))
+            forward_as_text(CONTAINER_OF(item, struct forward, item), out);
 }
 
 /* ---- JSON ---- */
@@ -142,7 +155,10 @@ static void forward_as_json(const struct forward *f, struct json_writer *out)
     member("on", f->is->remote ? f->server->host->alias : NULL, out);
     member("target", target_of(f, text), out);
     member("state", state_of_forward(f), out);
-    member("last_failure", f->failure, out);
+    member("last_failure", f->failure.text, out);
+    if (*f->failure.text)
+        JSON_PUT(out, "last_failure_time", U64(f->failure.at_s));
+    JSON_PUT(out, "failing", BOOL(*f->failing.text != '\0'));
     JSON_PUT(out, "connections", U64(f->connections), "open", U64(open), "bytes_to_target",
              U64(bytes[0]), "bytes_back", U64(bytes[1]));
     json_end(out);

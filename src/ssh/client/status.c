@@ -1,5 +1,6 @@
-/* Both ends of a tunnel's status socket. The request is one letter that selects the output format.
- * The response is one letter that says whether the tunnel is healthy, followed by the report. */
+/* Both ends of a tunnel's status socket. The request is one letter that selects the output format,
+ * optionally followed by STRICT, which older tunnels ignore. The response is one letter that says
+ * whether the tunnel is healthy, followed by the report. */
 #include "ssh/client/status.h"
 
 #include "core/base/mem.h"
@@ -18,26 +19,31 @@
 /* The control sockets of the packaged moat-tunnel@NAME services. */
 #define SERVICE_SOCKETS "/run/moat-tunnel/*/control"
 
-enum { AS_TEXT = 't', AS_JSON = 'j', WELL = '+', UNWELL = '-' };
+enum { AS_TEXT = 't', AS_JSON = 'j', AS_PROBLEMS = 'p', STRICT = 's', WELL = '+', UNWELL = '-' };
 
 /* Where such sockets are, best first; to be freed. NULL: there is no such folder that is the
  * user's alone. A service and a shell seldom have the same environment, so all are searched. */
-static char *folder_at(unsigned number, bool make)
+static char *folder_of(uid_t uid, const char *runtime, unsigned number, bool make)
 {
-    const char *runtime = getenv("XDG_RUNTIME_DIR"); /* NOLINT(concurrency-mt-unsafe): never set */
-    AUTO(mem_free_at) char *usual = mem_printf("/run/user/%u", geteuid());
+    AUTO(mem_free_at) char *usual = mem_printf("/run/user/%u", uid);
     struct stat st;
     if (number == 0 && (!runtime || runtime[0] != '/' || strcmp(runtime, usual) == 0))
         return NULL;
     char *path = number < 2 ? mem_printf("%s/moat", number == 0 ? runtime : usual)
-                            : mem_printf("/tmp/moat-%u", geteuid());
+                            : mem_printf("/tmp/moat-%u", uid);
     if (make)
         (void)mkdir(path, S_IRWXU);
-    if (lstat(path, &st) == 0 && S_ISDIR(st.st_mode) && st.st_uid == geteuid() &&
+    if (lstat(path, &st) == 0 && S_ISDIR(st.st_mode) && st.st_uid == uid &&
         !(st.st_mode & (S_IWGRP | S_IWOTH)))
         return path;
     free(path);
     return NULL;
+}
+
+static char *folder_at(unsigned number, bool make)
+{
+    const char *runtime = getenv("XDG_RUNTIME_DIR"); /* NOLINT(concurrency-mt-unsafe): never set */
+    return folder_of(geteuid(), runtime, number, make);
 }
 
 /* Either end of a connection to the socket. */
@@ -106,8 +112,12 @@ static void on_poll(struct timer *timer)
         env_after(t->env, timer, LOOK_NS);
         return;
     }
-    buf_append_u8(&k->unsent, report_is_healthy(t) ? WELL : UNWELL);
-    (k->heard.p[0] == AS_JSON ? report_as_json : report_as_text)(t, &k->unsent);
+    bool strict = k->heard.n > 1 && k->heard.p[1] == STRICT;
+    buf_append_u8(&k->unsent, report_is_healthy(t, strict) ? WELL : UNWELL);
+    if (k->heard.p[0] == AS_JSON)
+        report_as_json(t, &k->unsent);
+    else
+        report_as_text(t, k->heard.p[0] == AS_PROBLEMS, &k->unsent);
     k->layer.below->finish(k->layer.below);
 }
 
@@ -116,7 +126,7 @@ static enum rc take_question(struct layer *l, struct slice in)
     struct talk *k = talk_of(l);
     if (k->heard.n > 0)
         return RC_OK;
-    buf_append(&k->heard, in.p, 1);
+    buf_append_slice(&k->heard, in);
     for (size_t i = 0; i < k->tunnel->opt.n_hosts; i++) {
         struct server_conn *u = &k->tunnel->servers[i];
         u->round_trip_ns = 0;
@@ -201,14 +211,14 @@ static void on_fail(void *arg, enum rc rc, const char *why)
 }
 
 /* Its outcome is RC_END if there is a report. */
-static void query_tunnel(const char *path, bool json, struct talk *k)
+static void query_tunnel(const char *path, uint8_t form, bool strict, struct talk *k)
 {
     static const struct layer_ops ops = {take_answer, talk_emit, talk_pending, on_hung_up};
     struct io_loop *loop;
     *k = (struct talk){.layer.ops = &ops};
     if (io_loop_new(&(struct io_loop_options){.command = true}, &loop, &k->outcome) != RC_OK)
         return;
-    buf_append_u8(&k->unsent, json ? AS_JSON : AS_TEXT);
+    buf_append(&k->unsent, (uint8_t[]){form, STRICT}, strict ? 2 : 1);
     io_dial(loop, &(struct io_dial_options){
                       .path = path, .arg = k, .on_connect = on_connect, .on_fail = on_fail});
     k->until_ns = env_now_ns(io_loop_env(loop)) + (uint64_t)TUNNEL_STATUS_MS * NS_PER_MS;
@@ -231,7 +241,8 @@ static void find_sockets(struct buf *paths)
         sshconf_files_glob(&disk, SERVICE_SOCKETS, paths);
 }
 
-enum rc tunnel_status(const char *control, bool json, struct buf *out, bool *well, struct err *err)
+enum rc tunnel_status(const char *control, bool json, bool strict, struct buf *out, bool *well,
+                      struct err *err)
 {
     AUTO(buf_fini) struct buf paths = {0};
     enum rc rc = RC_OK;
@@ -245,7 +256,7 @@ enum rc tunnel_status(const char *control, bool json, struct buf *out, bool *wel
     for (size_t at = 0; at < paths.n; at += strlen((const char *)paths.p + at) + 1) {
         const char *path = (const char *)paths.p + at;
         struct talk k;
-        query_tunnel(path, json, &k);
+        query_tunnel(path, json ? AS_JSON : AS_TEXT, strict, &k);
         if (k.outcome.rc == RC_END && k.heard.p) {
             buf_append_str(out, reports++ == 0 ? "" : json ? "," : "\n");
             buf_append_slice(out, slice_skip(buf_slice(&k.heard), 1));
@@ -264,4 +275,27 @@ enum rc tunnel_status(const char *control, bool json, struct buf *out, bool *wel
                        "this user has no running tunnel; if the tunnel was started with --control, "
                        "pass the same --control here");
     return rc;
+}
+
+char *tunnel_status_socket(pid_t pid, uid_t uid, const char *runtime)
+{
+    for (unsigned i = 0; i < FOLDERS; i++) {
+        AUTO(mem_free_at) char *folder = folder_of(uid, runtime, i, false);
+        char *path = folder ? mem_printf("%s/tunnel-%d.sock", folder, pid) : NULL;
+        if (path && access(path, F_OK) == 0)
+            return path;
+        free(path);
+    }
+    return NULL;
+}
+
+void tunnel_status_problems(const char *control, struct buf *out)
+{
+    struct talk k;
+    query_tunnel(control, AS_PROBLEMS, true, &k);
+    if (k.outcome.rc != RC_END || !k.heard.p)
+        buf_printf(out, "cannot get the tunnel's status: %s", k.outcome.text);
+    else if (k.heard.p[0] == UNWELL)
+        buf_append_slice(out, slice_skip(buf_slice(&k.heard), 1));
+    buf_fini(&k.heard);
 }

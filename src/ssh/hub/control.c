@@ -72,6 +72,11 @@ static void serve_release(struct control *c, const char *name, struct err *err)
                                                      .key = e->is.owner, .addr = addr});
     buf_printf(&c->answer, "released %s/%s, which was owned by %s\n", e->is.account, addr,
                e->is.owner);
+    if (!list_empty(&e->claims) || e->withdrawn > 0)
+        buf_append_str(
+            &c->answer,
+            "Warning: the owner is connected, and will take the endpoint again within seconds if "
+            "its key is still authorized; to prevent that, remove or revoke the key\n");
     listen_release(e, "an administrator released the tunnel endpoint");
 }
 

@@ -198,6 +198,7 @@ void endpoint_remove(struct endpoint *e)
 {
     AUTO(buf_fini) struct buf line = {0};
     must(list_empty(&e->claims) && !e->publication);
+    timer_stop(e->hub->env->timers, &e->republish);
     list_remove(&e->link);
     list_remove(&e->in_account);
     list_remove(&e->same_name);
@@ -219,6 +220,8 @@ void endpoint_drop(struct endpoint *e)
     tenant_drop(e->owner);
     buf_fini(&e->line);
     free(e->file);
+    free(e->failure);
+    free(e->publish_failure);
     free(e);
 }
 
@@ -272,6 +275,7 @@ void claim_withdraw(struct claim *c)
     c->bytes_out = e->bytes_out - c->bytes_out;
     list_remove(&c->in_endpoint);
     e->hub->counts.claims--;
+    e->unserved_s = hub_now_s(e->hub);
     e->refs++;
     refresh(e);
 }

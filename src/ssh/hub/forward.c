@@ -238,6 +238,13 @@ static void make_splice(struct forward *f, struct tenant *near, struct tenant *f
         .done = on_done});
 }
 
+static void set_failure(struct endpoint *e, const char *why)
+{
+    free(e->failure);
+    e->failure = why ? mem_strdup(why) : NULL;
+    e->failed_s = why ? hub_now_s(e->hub) : 0;
+}
+
 /* The far end is there. Returns its layer. */
 static struct layer *join(struct forward *f)
 {
@@ -251,6 +258,8 @@ static struct layer *join(struct forward *f)
     }
     if (f->for_admin)
         splice_inject(f->splice, NEAR, SLICE_LIT("ok\n"));
+    if (far->client_conn)
+        set_failure(f->endpoint, NULL);
     f->joined = true;
     f->since_ns = f->active_ns = env_now_ns(f->hub->env);
     f->hub->counts.forwards++;
@@ -266,6 +275,12 @@ static void fail(struct forward *f, enum ssh_refusal refusal, const char *why)
     AUTO(mem_free_at)
     char *text = mem_printf("open failed: %s: %.600s",
                             address_format(near->client_conn ? &f->target : &f->addr, addr), why);
+    f->hub->counts.failures++;
+    if (f->sides[FAR].client_conn) {
+        set_failure(f->endpoint, why);
+        if (!near->client_conn)
+            audit(f, AUDIT_DENIED, text);
+    }
     stop_trying(f);
     if (near->client_conn) {
         AUTO(mem_free_at)
@@ -276,7 +291,8 @@ static void fail(struct forward *f, enum ssh_refusal refusal, const char *why)
         forward_free(f);
         return;
     }
-    HUB_VERBOSE(&f->hub->log, "%s", text);
+    if (hub_log_allow(&f->hub->log, &f->endpoint->owner->ratelimit))
+        HUB_INFO(&f->hub->log, "[%s %s] %s", f->endpoint->is.account, f->endpoint->is.owner, text);
     if (f->for_admin)
         splice_inject(f->splice, NEAR, slice_str(text));
     struct layer *far = splice_end(f->splice, FAR);

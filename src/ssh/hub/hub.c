@@ -199,6 +199,7 @@ static void on_tick(struct timer *t)
     }
     hub->next_ticked = NULL;
     forwards_tick_left(hub);
+    hub_listeners_retry(hub);
     env_after(hub->env, t, (uint64_t)HUB_TICK_MS * NS_PER_MS);
 }
 
@@ -259,10 +260,12 @@ static enum rc open_listeners(struct process *p, struct err *err)
     struct hub *hub = &p->hub;
     hub->loop = p->daemon.loop;
     hub->env = p->daemon.env;
+    hub->started_s = hub_now_s(hub);
     hub->permit = (struct permit_hub){&hub->config.policy, hub->opt->args.strict, endpoints_next,
                                       hub, accounts_expect};
     hub->penalties = penalties_new(hub->env->rng);
     list_init(&hub->listeners);
+    list_init(&hub->unbound);
     list_init(&hub->clients);
     list_init(&hub->endpoints);
     list_init(&hub->left_sides);

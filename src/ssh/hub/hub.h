@@ -11,8 +11,10 @@
 #define HUB_EXIT_NO_KEYS 1
 #define HUB_EXIT_FAILED  255
 
-#define HUB_TICK_MS  500u  /* interval between checks for expired keys and idle channels */
-#define HUB_PROBE_MS 1000u /* how long a session has to answer a keepalive probe */
+#define HUB_TICK_MS  500u   /* interval between checks for expired keys and idle channels */
+#define HUB_PROBE_MS 1000u  /* how long a session has to answer a keepalive probe */
+#define HUB_RETRY_MS 2000u  /* between attempts to resume a remote forward, or to publish it */
+#define HUB_YIELD_MS 10000u /* the same, after `hub release` or while another session serves it */
 /* timeout for a target, or the client that serves a tunnel endpoint, to accept a connection */
 #define HUB_CONNECT_MS 30000u
 #define HUB_NAMES_MAX  16384u /* limit on tunnel endpoints per key, unless the policy sets one */

@@ -39,7 +39,7 @@
 struct hub_counts {
     uint64_t sessions, claims, channels;                                 /* current values */
     uint64_t connections, logins, unauthenticated, evictions, penalties; /* totals since startup */
-    uint64_t forwards, denials, takeovers, bytes, reloads, reloads_failed;
+    uint64_t forwards, failures, denials, takeovers, bytes, reloads, reloads_failed;
 };
 
 struct hub {
@@ -62,6 +62,7 @@ struct hub {
     /* event loop time budget shared by all sessions that have not logged in */
     struct ssh_share unauthenticated;
     struct list listeners;
+    struct list unbound;   /* struct unbound */
     struct list clients;   /* client connections whose sessions have not closed */
     struct list endpoints; /* oldest first */
     /* ends of forwarded connections that still hold data to deliver after their session closed */
@@ -80,6 +81,7 @@ struct hub {
     /* number of reloads to log once every account has applied the new configuration */
     uint64_t reloads_due;
     uint64_t descriptors_max;
+    uint64_t started_s;
     uint64_t endpoints_made;
     uint64_t rewrites;
     uint64_t rewritten_ns; /* when the file of tunnel endpoint names was last rewritten */
@@ -153,7 +155,7 @@ struct tenant {
     char key[SSH_FINGERPRINT_MAX];
     char *comment; /* permit_login.comment of the key's latest authorization; NULL before that */
     struct permit_limits limits;
-    uint32_t sessions, channels, names, sockets;
+    uint32_t sessions, channels, names, sockets, withdrawn;
     /* bytes buffered for this key's forwarded connections, as of the last periodic check */
     uint64_t held;
     uint64_t kept; /* bytes of the certificates stored for this key's tunnel endpoints */
@@ -267,7 +269,7 @@ struct client_conn {
     /* number of queued or running jobs that recheck this client's authorization */
     unsigned reviews;
 
-    struct list claims, sides, programs;
+    struct list claims, sides, programs, withdrawn;
     struct pending_listen *pending_listen; /* the remote forward request that has no reply yet */
     const struct permit_allowed *allowed;  /* the keys that the session's allow= command named */
     uint64_t since_ns;
@@ -324,6 +326,12 @@ struct endpoint {
     /* the sessions that serve this tunnel endpoint; the first gets the next connection */
     struct list claims;
     struct publication *publication;
+    char *publish_failure; /* why it is not published as configured, or NULL */
+    struct timer republish;
+    char *failure; /* why the latest connection failed, at failed_s; NULL if it succeeded */
+    uint64_t failed_s;
+    uint64_t unserved_s; /* when a session last stopped serving it; 0 if before the hub's start */
+    uint32_t withdrawn;  /* number of withdrawn forwards that served it */
     uint64_t bytes_in, bytes_out; /* bytes from and to the tunnel endpoint's owner */
 };
 
@@ -389,11 +397,21 @@ MUST_USE enum rc publish(struct endpoint *e, const struct permit_listening *list
                          const struct sshconf_rules *rules, struct sshconf_connection from,
                          struct err *err);
 void unpublish(struct endpoint *e);
+/* Set e->publish_failure, and log it if it is new. */
+void publish_report(struct endpoint *e, const char *failure);
 /* If any sessions serve the tunnel endpoint, unbind the addresses that none of these sessions
  * uses. */
 void publish_trim(struct endpoint *e);
 
 /* ---- listen.c ---- */
+
+/* A granted remote forward that the hub has stopped. Clients do not repeat a granted request, so
+ * the hub retries it for as long as the session lasts. */
+struct withdrawn {
+    struct list in_client;
+    struct endpoint *from; /* may have been removed since */
+    char *why;
+};
 
 void listen_request(struct client_conn *cc, const struct address *asked);
 void listen_cancel(struct client_conn *cc, const struct address *asked);
@@ -441,10 +459,17 @@ void session_tick(struct client_conn *cc);
 
 /* ---- listeners.c ---- */
 
+struct unbound { /* a configured listen address that could not be bound */
+    struct list link;
+    struct io_address address;
+    struct err why;
+};
+
 /* Bind the configured listen addresses and close all other listeners. If no address can be bound,
  * this fails and closes nothing. */
 MUST_USE enum rc hub_listeners_bind(struct hub *hub, struct err *err);
 MUST_USE enum rc hub_listeners_start(struct hub *hub, struct err *err);
+void hub_listeners_retry(struct hub *hub);
 void hub_listeners_close(struct hub *hub);
 
 /* ---- status.c ---- */

@@ -26,6 +26,7 @@ struct pending_listen {
     struct endpoint *endpoint;  /* that is being published */
     struct client_conn *holder; /* who is being probed */
     struct timer timer;
+    struct withdrawn withdrawn; /* {0} if the client waits for an answer */
 };
 
 static void discard(struct endpoint *e)
@@ -46,14 +47,49 @@ static void release_endpoint(struct pending_listen *w)
     w->endpoint = NULL;
 }
 
-static void pending_listen_free(struct pending_listen *w)
+static void stop_waiting(struct pending_listen *w)
 {
     if (w->holder)
         ssh_request_forget(w->holder->session, w);
+    w->holder = NULL;
+    w->waits = 0;
     release_endpoint(w);
     timer_stop(w->client_conn->hub->env->timers, &w->timer);
-    w->client_conn->pending_listen = NULL;
+}
+
+static void pending_listen_free(struct pending_listen *w)
+{
+    stop_waiting(w);
+    if (w->withdrawn.from) {
+        list_remove(&w->withdrawn.in_client);
+        w->client_conn->tenant->withdrawn--;
+        w->withdrawn.from->withdrawn--;
+        endpoint_drop(w->withdrawn.from);
+        free(w->withdrawn.why);
+    } else {
+        w->client_conn->pending_listen = NULL;
+    }
     free(w);
+}
+
+static void notify(const struct pending_listen *w, const char *notice, const char *why)
+{
+    char name[ADDRESS_TEXT_MAX];
+    AUTO(mem_free_at)
+    char *text = mem_printf("%s%s: %s", notice, address_format(&w->asked, name), why);
+    ssh_session_notify(w->client_conn->session, text);
+}
+
+/* The delay is random, because one mistake can withdraw thousands of forwards. */
+static void retry_withdrawn(struct pending_listen *w, const char *why, uint64_t within_ms)
+{
+    struct env *env = w->client_conn->hub->env;
+    if (!w->withdrawn.why || strcmp(w->withdrawn.why, why) != 0)
+        notify(w, SSH_NOTICE_STOPPED, why);
+    free(w->withdrawn.why);
+    w->withdrawn.why = mem_strdup(why);
+    stop_waiting(w);
+    env_after(env, &w->timer, rng_between(env->rng, within_ms / 2, within_ms) * NS_PER_MS);
 }
 
 /* The answer has no room for a reason, so that goes ahead of it. */
@@ -61,6 +97,10 @@ static void refuse_listen(struct pending_listen *w, const char *text)
 {
     char headline[PERMIT_TEXT_MAX];
     struct client_conn *cc = w->client_conn;
+    if (w->withdrawn.from) {
+        retry_withdrawn(w, text, HUB_RETRY_MS);
+        return;
+    }
     client_conn_denied(cc, permit_listen_log(&w->asked, &cc->from, headline), &w->asked, text);
     ssh_session_notify(cc->session, text);
     ssh_request_answer(cc->session, false, (struct slice){0});
@@ -78,7 +118,10 @@ static void refuse_as_held(struct pending_listen *w, const struct client_conn *h
         "session, or add pool: ['%s/%s'] to the hub's policy to share the tunnel endpoint",
         name, holder->tenant->key, holder->from.name, holder->from.port, holder->account->name,
         name);
-    refuse_listen(w, text);
+    if (w->withdrawn.from)
+        retry_withdrawn(w, text, HUB_YIELD_MS);
+    else
+        refuse_listen(w, text);
 }
 
 static void grant(struct pending_listen *w, const struct permit_listening *l)
@@ -90,6 +133,7 @@ static void grant(struct pending_listen *w, const struct permit_listening *l)
     list_each (item, &w->endpoint->claims) /* of a pool: this may be one of them, come back */
         if (CONTAINER_OF(item, struct claim, in_endpoint)->client_conn != cc)
             client_conn_probe(CONTAINER_OF(item, struct claim, in_endpoint)->client_conn);
+    publish_report(w->endpoint, NULL);
     endpoint_apply_verdict(w->endpoint, l, cc->login.at);
     claim_apply_verdict(claim_add(w->endpoint, cc, &w->asked, w->picks > 0), l);
     client_conn_audit(cc,
@@ -101,7 +145,10 @@ static void grant(struct pending_listen *w, const struct permit_listening *l)
     if (l->verdict.text[0])
         ssh_session_notify(cc->session, l->verdict.text);
     store_u32_big(port, w->asked.port);
-    ssh_request_answer(cc->session, true, slice_of(port, w->picks > 0 ? sizeof(port) : 0));
+    if (w->withdrawn.from)
+        notify(w, SSH_NOTICE_RESUMED, "the hub permits it again");
+    else
+        ssh_request_answer(cc->session, true, slice_of(port, w->picks > 0 ? sizeof(port) : 0));
     pending_listen_free(w);
 }
 
@@ -237,8 +284,24 @@ static void on_timer(struct timer *t)
         refuse_as_held(w, w->holder);
 }
 
+/* Returns the endpoint that the forward had served, with a reference; NULL if there is none. */
+static struct endpoint *forget_withdrawn(struct client_conn *cc, const struct address *asked)
+{
+    list_each (item, &cc->withdrawn) {
+        struct pending_listen *w = CONTAINER_OF(item, struct pending_listen, withdrawn.in_client);
+        struct endpoint *e = w->withdrawn.from;
+        if (address_eq(&w->asked, asked)) {
+            e->refs++;
+            pending_listen_free(w);
+            return e;
+        }
+    }
+    return NULL;
+}
+
 void listen_request(struct client_conn *cc, const struct address *asked)
 {
+    endpoint_drop(forget_withdrawn(cc, asked));
     cc->pending_listen = mem_alloc(sizeof(*cc->pending_listen));
     *cc->pending_listen =
         (struct pending_listen){.client_conn = cc, .asked = *asked, .timer.fire = on_timer};
@@ -280,19 +343,21 @@ static struct claim *claim_at(const struct client_conn *cc, const struct address
 
 void listen_cancel(struct client_conn *cc, const struct address *asked)
 {
-    struct claim *c = claim_at(cc, asked);
-    struct endpoint *e = c ? c->endpoint : NULL;
+    struct endpoint *former = forget_withdrawn(cc, asked);
+    struct claim *c = former ? NULL : claim_at(cc, asked);
+    struct endpoint *e = c ? c->endpoint : former;
     if (c)
         claim_remove(c, "cancelled");
-    else
+    else if (!former)
         ssh_session_notify(
             cc->session,
             "cannot cancel the remote forward: this session does not listen on that address");
     ssh_request_answer(cc->session, e != NULL, (struct slice){0});
-    if (e && list_empty(&e->claims))
+    if (e && list_empty(&e->claims) && !list_empty(&e->link) && e->withdrawn == 0)
         listen_release(e, "the client cancelled its remote forward");
     else if (e)
         publish_trim(e);
+    endpoint_drop(former);
 }
 
 /* A session's last claims, which are recorded one by one. */
@@ -326,6 +391,8 @@ void listen_leave(struct client_conn *cc, const char *why)
 {
     if (cc->pending_listen)
         pending_listen_free(cc->pending_listen);
+    list_each (item, &cc->withdrawn)
+        pending_listen_free(CONTAINER_OF(item, struct pending_listen, withdrawn.in_client));
     list_each (item, &cc->claims)
         claim_withdraw(CONTAINER_OF(item, struct claim, in_client));
     for (unsigned i = 0; i < ENDED_AT_ONCE && !list_empty(&cc->claims); i++)
@@ -339,21 +406,29 @@ void listen_leave(struct client_conn *cc, const char *why)
     work_add(cc->account, &l->job);
 }
 
-static void dismiss(struct claim *c, const char *why)
+static void dismiss(struct claim *c, const char *why, uint64_t retry_ms)
 {
-    char name[ADDRESS_TEXT_MAX];
-    AUTO(mem_free_at)
-    char *text =
-        mem_printf("stopped forwarding %s: %s", address_format(&c->endpoint->is.name, name), why);
-    ssh_session_notify(c->client_conn->session, text);
+    struct client_conn *cc = c->client_conn;
+    struct pending_listen *w = mem_alloc(sizeof(*w));
+    *w = (struct pending_listen){.client_conn = cc,
+                                 .asked = c->asked,
+                                 .picks = c->endpoint->picked ? PICKS_MAX : 0, /* keep the port */
+                                 .timer.fire = on_timer,
+                                 .withdrawn.from = c->endpoint};
+    c->endpoint->refs++;
+    c->endpoint->withdrawn++;
+    list_add_tail(&cc->withdrawn, &w->withdrawn.in_client);
+    retry_withdrawn(w, why, retry_ms);
     claim_remove(c, why);
+    if (++cc->tenant->withdrawn > HUB_NAMES_MAX)
+        client_conn_disconnect(cc, SSH_REASON_TOO_MANY, "too many forwards have stopped: %s", why);
 }
 
 void listen_release(struct endpoint *e, const char *why)
 {
     char name[ADDRESS_TEXT_MAX];
     list_each (item, &e->claims)
-        dismiss(CONTAINER_OF(item, struct claim, in_endpoint), why);
+        dismiss(CONTAINER_OF(item, struct claim, in_endpoint), why, HUB_YIELD_MS);
     if (hub_log_allow(&e->hub->log, &e->owner->ratelimit))
         HUB_INFO(&e->hub->log, "Tunnel endpoint %s/%s was released: %s", e->is.account,
                  address_format(&e->is.name, name), why);
@@ -362,20 +437,29 @@ void listen_release(struct endpoint *e, const char *why)
 
 /* ---- When the files have changed ---- */
 
+static void on_republish(struct timer *t)
+{
+    struct endpoint *e = CONTAINER_OF(t, struct endpoint, republish);
+    if (!list_empty(&e->claims)) /* otherwise the owner's next request publishes it */
+        (void)listen_review(e);
+}
+
 /* False: it may not listen there now. The name is still its own. */
 static bool review(struct endpoint *e, const struct permit_login *login,
                    struct sshconf_connection from, const struct address *asked,
                    struct permit_listening *l)
 {
-    char name[ADDRESS_TEXT_MAX];
     struct err err = {0};
     permit_listen(&e->hub->permit, login, asked, l);
     if (!l->verdict.allowed)
         return false;
     endpoint_apply_verdict(e, l, login->at);
-    if (publish(e, l, &login->rules, from, &err) != RC_OK && err.rc != RC_OK)
-        HUB_ERROR(&e->hub->log, "Cannot publish tunnel endpoint %s: %s",
-                  address_format(&l->name, name), err.text);
+    if (publish(e, l, &login->rules, from, &err) == RC_OK)
+        return true;
+    if (err.rc != RC_OK)
+        publish_report(e, err.text);
+    e->republish.fire = on_republish;
+    env_after(e->hub->env, &e->republish, (uint64_t)HUB_RETRY_MS * NS_PER_MS);
     return true;
 }
 
@@ -422,6 +506,7 @@ bool listen_review(struct endpoint *e)
     struct permit_listening l;
     if (e->line.n == 0 || e->hub->permit.strict) /* sshd's listeners last as their sessions do */
         return false;
+    timer_stop(e->hub->env->timers, &e->republish);
     review_addresses(e);
     list_each (item, &e->claims) {
         struct claim *c = CONTAINER_OF(item, struct claim, in_endpoint);
@@ -431,8 +516,10 @@ bool listen_review(struct endpoint *e)
         } else if (!review(e, &cc->login, client_conn_addresses(cc), &c->asked, &l)) {
             client_conn_denied(cc, permit_listen_log(&c->asked, &cc->from, headline), &c->asked,
                                l.verdict.text);
-            dismiss(c, l.verdict.text);
+            dismiss(c, l.verdict.text, HUB_RETRY_MS);
         }
     }
+    if (!timer_active(&e->republish))
+        publish_report(e, NULL);
     return list_empty(&e->claims);
 }

@@ -39,10 +39,25 @@ static struct hub_listener *listener_find(const struct list *listeners, const st
     return NULL;
 }
 
+static void add_unbound(struct hub *hub, struct unbound failed)
+{
+    struct unbound *u = mem_alloc(sizeof(*u));
+    *u = failed;
+    list_add_tail(&hub->unbound, &u->link);
+}
+
+static void clear_unbound(struct hub *hub)
+{
+    for (struct list *item; (item = list_pop(&hub->unbound));)
+        free(CONTAINER_OF(item, struct unbound, link));
+}
+
 static void complain(struct hub *hub, const struct io_address *a, const struct err *err)
 {
     HUB_ERROR(&hub->log, "Bind to port %u on %s failed: %s%s", a->port, a->host,
               err->rc == RC_ADDR_IN_USE ? "Address already in use: " : "", err->text);
+    if (err->rc != RC_INVALID || strcmp(a->host, "::") != 0) /* a machine may lack IPv6 */
+        add_unbound(hub, (struct unbound){.address = *a, .why = *err});
 }
 
 static bool serves(const struct hub_listener *d, const struct io_conn *conn)
@@ -166,6 +181,10 @@ static void want_all(struct hub *hub, const struct sshconf_listen *l, struct lis
     if (error) {
         HUB_ERROR(&hub->log, "%s: bad addr or host: %s (%s)", sshconf_where(l->at, where), l->host,
                   gai_strerror(error));
+        struct unbound name = {0};
+        err_set(&name.why, RC_NOT_FOUND, "cannot listen on %s: %s; correct the name or send SIGHUP",
+                l->host, gai_strerror(error));
+        add_unbound(hub, name);
         return;
     }
     for (const struct addrinfo *i = all; i; i = i->ai_next) {
@@ -186,11 +205,12 @@ enum rc hub_listeners_bind(struct hub *hub, struct err *err)
 {
     struct list wanted;
     list_init(&wanted);
+    clear_unbound(hub);
     for (size_t i = 0; i < hub->config.server->n_listens; i++)
         want_all(hub, &hub->config.server->listens[i], &wanted);
     enum rc rc = have_any(&wanted, err);
     if (rc == RC_OK)
-        hub_listeners_close(hub);
+        close_all(&hub->listeners);
     list_move_all(&hub->listeners, &wanted);
     return rc;
 }
@@ -216,7 +236,24 @@ enum rc hub_listeners_start(struct hub *hub, struct err *err)
     return have_any(&hub->listeners, err);
 }
 
+/* Host names are not retried, because a slow lookup would stall every session. */
+void hub_listeners_retry(struct hub *hub)
+{
+    bool opened = false;
+    list_each (item, &hub->unbound) {
+        struct unbound *u = CONTAINER_OF(item, struct unbound, link);
+        if (u->address.exact && listener_open(hub, &u->address, &hub->listeners, NULL) == RC_OK) {
+            opened = true;
+            list_remove(item);
+            free(u);
+        }
+    }
+    if (opened)
+        (void)!hub_listeners_start(hub, NULL);
+}
+
 void hub_listeners_close(struct hub *hub)
 {
+    clear_unbound(hub);
     close_all(&hub->listeners);
 }

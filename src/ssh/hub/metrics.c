@@ -17,6 +17,9 @@ struct exporter {
 static void write_metrics(const struct hub *hub, struct buf *out)
 {
     const struct hub_counts *c = &hub->counts;
+    uint64_t unserved = 0;
+    list_each (item, &hub->endpoints)
+        unserved += list_empty(&CONTAINER_OF(item, struct endpoint, link)->claims);
     const struct {
         const char *name;
         uint64_t value;
@@ -28,6 +31,7 @@ static void write_metrics(const struct hub *hub, struct buf *out)
         {"moat_hub_endpoints", hub->by_name.n,
          "Number of tunnel endpoints (remote forward addresses) owned by an SSH key, whether or "
          "not a client with that key is connected."},
+        {"moat_hub_unserved_endpoints", unserved, "Number of endpoints that no session serves."},
         {"moat_hub_reverse_tunnels", c->claims, "Number of active reverse tunnels."},
         {"moat_hub_channels", c->channels, "Number of open forwarded connections."},
         {"moat_hub_connections_total", c->connections, "Total number of SSH connections accepted."},
@@ -39,6 +43,8 @@ static void write_metrics(const struct hub *hub, struct buf *out)
         {"moat_hub_penalties_total", c->penalties,
          "Total number of penalties imposed on source addresses (PerSourcePenalties)."},
         {"moat_hub_forwards_total", c->forwards, "Total number of forwarded connections."},
+        {"moat_hub_forward_failures_total", c->failures,
+         "Total number of permitted connections that did not reach their target."},
         {"moat_hub_forwarded_bytes_total", c->bytes,
          "Total number of bytes forwarded, in both directions."},
         {"moat_hub_denials_total", c->denials,

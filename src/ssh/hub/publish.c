@@ -38,8 +38,10 @@ static struct layer *on_accept(void *arg, struct io_conn *c, struct slice peer)
     struct io_sockaddr remote = io_conn_remote(c);
     struct address from = {.port = io_sockaddr_port(&remote)};
     (void)peer;
-    if (!is_claimed(b) || tenant_has_room(b->endpoint->owner, TENANT_CHANNEL, NULL) != RC_OK)
+    if (!is_claimed(b) || tenant_has_room(b->endpoint->owner, TENANT_CHANNEL, NULL) != RC_OK) {
+        b->endpoint->hub->counts.failures++;
         return NULL;
+    }
     io_sockaddr_host(&remote, from.name);
     return forward_accept(b->endpoint, &from, b->address);
 }
@@ -163,8 +165,7 @@ static void on_bound(void *arg, int fd, const struct err *err)
         io_listener_adopt(e->hub->loop, &opt, fd, &b->listener, &p->failure) != RC_OK)
         monitor_unbind(e->hub->monitor, e->is.name.name);
     if (p->failure.rc != RC_OK && e->line.n > 0) /* else a request waits to hear it */
-        HUB_ERROR(&e->hub->log, "Cannot publish tunnel endpoint %s: %s", e->is.name.name,
-                  p->failure.text);
+        publish_report(e, p->failure.text);
 }
 
 static enum rc bind_socket(struct endpoint *e, const struct sshconf_rules *rules,
@@ -229,4 +230,14 @@ void unpublish(struct endpoint *e)
     e->is.published = false;
     e->publication = NULL;
     free(p);
+}
+
+void publish_report(struct endpoint *e, const char *failure)
+{
+    char name[ADDRESS_TEXT_MAX];
+    if (failure && (!e->publish_failure || strcmp(failure, e->publish_failure) != 0))
+        HUB_ERROR(&e->hub->log, "Cannot publish tunnel endpoint %s: %s",
+                  address_format(&e->is.name, name), failure);
+    free(e->publish_failure);
+    e->publish_failure = failure ? mem_strdup(failure) : NULL;
 }

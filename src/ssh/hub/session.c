@@ -244,6 +244,7 @@ struct layer *session_accept(void *hub, struct io_conn *conn, struct slice peer)
     io_sockaddr_host_and_zone(&remote, cc->from.name);
     io_sockaddr_host_and_zone(&local, cc->local_address);
     list_init(&cc->claims);
+    list_init(&cc->withdrawn);
     list_init(&cc->sides);
     list_init(&cc->programs);
     list_add_tail(&h->clients, &cc->link);

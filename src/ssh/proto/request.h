@@ -11,6 +11,11 @@
 /* maximum total bytes of the peer's global requests that wait to be handled */
 #define SSH_REQUESTS_BYTES_MAX (256u << 10)
 
+/* SSH cannot revoke a granted LISTEN, so the hub sends these notices. Each continues with the
+ * address as it was requested, ": " and the cause. */
+#define SSH_NOTICE_STOPPED "stopped forwarding "
+#define SSH_NOTICE_RESUMED "resumed forwarding "
+
 enum ssh_request_kind {
     SSH_REQUEST_LISTEN,    /* tcpip-forward (RFC 4254 7.1), streamlocal-forward (PROTOCOL 2.4) */
     SSH_REQUEST_CANCEL,    /* cancel-tcpip-forward, cancel-streamlocal-forward */
