@@ -16,6 +16,7 @@
 #include "cmd/probe/probe.h"
 #include "cmd/serve/grpc_proxy.h"
 #include "cmd/setup/commands.h"
+#include "cmd/setup/tunnels.h"
 #include "cmd/ssh/hub.h"
 #include "ssh/client/bastion.h"
 
@@ -103,7 +104,7 @@ static const struct flag import_flags[] = {
 static const char about_tunnel[] =
     "Forwards ports and sockets through an SSH server, using ssh's options and configuration, and\n"
     "reconnects when the connection is lost. `moat tunnel status` lists the running tunnels.\n"
-    "See moat-tunnel(1).\n\n"
+    "`moat tunnel remove NAME` deletes a tunnel that `moat join` set up. See moat-tunnel(1).\n\n"
     "  -L [ADDRESS:]PORT:HOST:PORT   forward a local port or socket to a remote target\n"
     "  -R [ADDRESS:]PORT:HOST:PORT   forward a remote port to a local target (no target: SOCKS)\n"
     "  -D [ADDRESS:]PORT             run a local SOCKS proxy that connects through the server\n"
@@ -120,6 +121,7 @@ static const struct flag tunnel_flags[] = {
     {"check", FLAG_BOOL, NULL,
      "make `tunnel status` exit with 1 if a host is disconnected or a forward is not listening"},
     {"control", FLAG_STRING, NULL, "path of the control socket that `moat tunnel status` uses"},
+    {"dir", FLAG_STRING, NULL, "for `tunnel remove`, the directory that was given to `moat join`"},
     {"listen", FLAG_STRINGS, NULL,
      "local address for each --seeds URL: [ADDRESS:]PORT or a socket path"},
     {"permit-remote-open", FLAG_STRINGS, NULL,
@@ -390,11 +392,15 @@ static const struct cmd commands[] = {
      COMMAND_FLAGS(hub_explain_flags), .run = moat_hub_explain},
     {"hub graph", NULL, "show which keys can connect to which tunnel endpoints and addresses",
      COMMAND_FLAGS(hub_graph_flags), .run = moat_hub_graph},
+    {"hub invite", "<name> | --list", "create a token that enrols a device, or list the devices",
+     .is.text = hub_invite_about, SETUP_FLAGS(hub_invite_flags), .run = moat_hub_invite},
     {"hub keygen", "<file>", "create an SSH key unless the file exists, and print the public key",
      .run = moat_hub_keygen},
     {"hub release", "<endpoint>",
      "release a reserved tunnel endpoint name, so that another key can use it",
      .run = moat_hub_release},
+    {"hub revoke", "<name>", "revoke an enrolled key or a token, and end its connections",
+     SETUP_FLAGS(hub_status_flags), .run = moat_hub_revoke},
     {"hub status", NULL, "list the SSH sessions and tunnel endpoints of a running hub",
      COMMAND_FLAGS(hub_status_flags), .run = moat_hub_status},
     {"hub who-can", "reach <endpoint>",
@@ -409,7 +415,7 @@ static const struct cmd commands[] = {
      "create a token for a new member or client", .is.text = about_invite,
      COMMAND_FLAGS(invite_flags), .run = moat_invite},
     {"join", "[<token> | - | --renew | --trust BUNDLE]",
-     "join a cluster as a member or as a client", .is.text = setup_join_about,
+     "join a cluster as a member or client, or set up a tunnel", .is.text = setup_join_about,
      SETUP_FLAGS(setup_join_flags), .run = moat_join},
     {"leave", NULL, "take this machine out of its cluster", .is.text = setup_leave_about,
      SETUP_FLAGS(setup_leave_flags), .run = moat_leave},
@@ -475,6 +481,9 @@ static const struct cmd commands[] = {
     {"server", NULL,
      "run a server (accepts etcd's flags, ETCD_* variables and config files; see --help)",
      .is.reads = READS_NOTHING, .run = moat_server},
+    {"share", "<[host:]port>... --with NAME | --list | --revoke NAME",
+     "let a guest reach ports of this machine through a hub", .is.text = share_about,
+     SETUP_FLAGS(share_flags), .run = moat_share},
     {"tunnel", "[options] [USER@]HOST [command]",
      "forward ports over SSH, like ssh, and reconnect automatically", .is.text = about_tunnel,
      COMMAND_FLAGS(tunnel_flags), .is.reads = READS_NOTHING, .run = moat_tunnel},

@@ -16,9 +16,10 @@ const char setup_init_about[] =
 const char setup_join_about[] =
     "Joins a cluster with a token from `moat init` or `moat invite`; \"-\" reads the token from\n"
     "standard input. A member's token sets up and starts a server. A user's token writes a\n"
-    "certificate, its key and the settings for clients.\n\n"
+    "certificate, its key and the settings for clients. A token from `moat hub invite` or\n"
+    "`moat share` sets up and starts an SSH tunnel.\n\n"
     "Repeat the command to continue after an interruption. Without a token, the command starts\n"
-    "the member that has joined on this machine. See moat-join(1).";
+    "the member or tunnel that has joined on this machine. See moat-join(1).";
 
 const char setup_leave_about[] =
     "Removes this machine's member from its cluster, stops its services, deletes its keys, and\n"
@@ -67,6 +68,8 @@ const struct flag setup_join_flags[] = {
     {"dir", FLAG_STRING, NULL, "keep all files in this directory, and use no system service"},
     {"endpoints", FLAG_STRINGS, NULL, "with --renew, the new URLs of a cluster that has moved"},
     {"follow", FLAG_BOOL, NULL, "with --renew, keep running and renew whenever that is due"},
+    {"listen", FLAG_STRINGS, NULL, "local [ADDRESS:]PORT for each address that a tunnel reaches"},
+    {"to", FLAG_STRING, NULL, "[HOST:]PORT of the service that a tunnel offers to the hub"},
     {"owner", FLAG_STRING, NULL, "as root, write a user's files for this account"},
     {"renew", FLAG_BOOL, NULL, "fetch renewed client certificates; needs no token"},
     {"trust", FLAG_STRING, NULL,

@@ -1,4 +1,5 @@
 /* join - `moat join`: reads the token, and checks that the flags fit its kind. */
+#include "setup/tunnel/join.h"
 #include "cmd/setup/commands.h"
 #include "core/base/mem.h"
 #include "core/base/secret.h"
@@ -13,6 +14,8 @@
 
 static const char *const member_flags[] = {"address", "behind-nat", "client-port",
                                            "name",    "peer-port",  NULL};
+
+static const char *const tunnel_flags[] = {"listen", "to", NULL};
 
 static const char *first_given(const struct cli *cli, const char *const *flags)
 {
@@ -90,18 +93,20 @@ static enum rc read_input(struct joining *j, struct buf *text)
     if (terminal)
         fputs("Paste the token, and press Enter:\n", stderr);
     for (bool complete = false; rc == RC_OK && !complete && text->n <= TOKEN_TEXT_MAX;) {
-        AUTO(token_fini) struct token t = {0};
+        AUTO(secret_buf_fini) struct buf body = {0};
         size_t before = text->n;
         rc = input_line(&in, false, TOKEN_TEXT_MAX, text, &j->s.err);
-        complete = token_parse(buf_slice(text), &t, &(struct err){0}) == RC_OK ||
-                   (terminal && before > 0 && text->n == before);
+        complete =
+            token_unwrap(buf_slice(text), token_version(buf_slice(text)), &body, NULL) == RC_OK ||
+            (terminal && before > 0 && text->n == before);
         buf_append_u8(text, '\n');
     }
     secret_wipe(&in, sizeof(in));
     return rc == RC_INVALID ? rc : RC_OK; /* token_parse explains missing or too much input */
 }
 
-static enum rc read_token(struct joining *j)
+/* Fill in j->token or *tunnel. */
+static enum rc read_token(struct joining *j, struct tunnel_token *tunnel)
 {
     const struct flag_args *args = &j->s.cli->args;
     AUTO(secret_buf_fini) struct buf text = {0};
@@ -110,6 +115,8 @@ static enum rc read_token(struct joining *j)
     for (size_t i = 0; !from_input && i < args->n; i++)
         buf_printf(&text, "%s%s", i > 0 ? " " : "", args->v[i]);
     enum rc rc = from_input ? read_input(j, &text) : RC_OK;
+    if (rc == RC_OK && token_version(buf_slice(&text)) == TUNNEL_TOKEN_VERSION)
+        return tunnel_token_parse(buf_slice(&text), &j->s.arena, tunnel, &j->s.err);
     return rc == RC_OK ? token_parse(buf_slice(&text), &j->token, &j->s.err) : rc;
 }
 
@@ -117,6 +124,10 @@ static enum rc check_flags(struct joining *j)
 {
     struct setup *s = &j->s;
     const char *unfit = first_given(s->cli, member_flags);
+    if (first_given(s->cli, tunnel_flags))
+        return err_set(&s->err, RC_INVALID,
+                       "--%s is for a tunnel, but this token is for a cluster; omit the flag",
+                       first_given(s->cli, tunnel_flags));
     if (j->token.kind == TOKEN_USER && unfit) {
         setup_advise(s, "Leave the flag out. For a member's token, run this where the CA is:");
         setup_advise(s, "  moat invite --member");
@@ -133,21 +144,45 @@ static enum rc check_flags(struct joining *j)
     return RC_OK;
 }
 
+static enum rc join_tunnel(struct setup *s, const struct tunnel_token *token)
+{
+    static const char *const cluster_flags[] = {"address", "behind-nat", "client-port",
+                                                "owner",   "peer-port",  "ssh-hostkey",
+                                                "ssh-id",  "ssh-url",    NULL};
+    const struct flag_value *listen = flag_strings(&s->cli->flags, "listen");
+    const struct tunnel_join_options opt = {flag_given(&s->cli->flags, "to"),
+                                            {(const char *const *)listen->list, listen->list_n}};
+    const char *unfit = first_given(s->cli, cluster_flags);
+    if (unfit)
+        return err_set(&s->err, RC_INVALID,
+                       "--%s is for a cluster, but this token is for a tunnel; omit the flag",
+                       unfit);
+    return tunnel_join(s, token, &opt);
+}
+
 static int start_again(struct cli *cli)
 {
     struct setup s = {
         .options = setup_options_of(&cli->flags), .cli = cli, .has_remote_members = true};
     int status = flag_changed(&cli->flags, "owner") ? JOIN_NO_MEMBER : join_again(&s);
-    if (status == JOIN_NO_MEMBER)
-        return cli_usage_error(cli, "the token is missing, and no member has joined here; `moat "
-                                    "init` and `moat invite` print a token");
-    return status;
+    if (status != JOIN_NO_MEMBER)
+        return status;
+    s = (struct setup){.options = setup_options_of(&cli->flags), .cli = cli};
+    enum rc rc = tunnel_join_again(&s);
+    if (rc != RC_NOT_FOUND || s.err.rc != RC_OK)
+        return setup_end(&s, rc);
+    setup_free(&s);
+    return cli_usage_error(cli,
+                           "the token is missing, and no member has joined here, nor a tunnel; "
+                           "`moat init`, `moat invite` and `moat hub invite` print a token");
 }
 
 int moat_join(struct cli *cli)
 {
     if (!setup_choose_format(cli))
         return 2;
+    if (cli->args.n == 0 && first_given(cli, tunnel_flags))
+        return cli_usage_error(cli, "--%s needs a token", first_given(cli, tunnel_flags));
     if (flag_changed(&cli->flags, "trust"))
         return moat_join_trust(cli);
     if (flag_bool(&cli->flags, "renew"))
@@ -163,7 +198,10 @@ int moat_join(struct cli *cli)
                               .cli = cli,
                               .token = &j.token,
                               .has_remote_members = true}};
-    enum rc rc = read_token(&j);
+    struct tunnel_token tunnel = {0};
+    enum rc rc = read_token(&j, &tunnel);
+    if (rc == RC_OK && tunnel.name)
+        return setup_end(&j.s, join_tunnel(&j.s, &tunnel));
     if (rc == RC_OK)
         rc = check_flags(&j);
     int status = rc != RC_OK                    ? setup_end(&j.s, rc)

@@ -5,4 +5,5 @@ lib = static_library(folder.underscorify(), files(
   'leave.c',
   'recover.c',
   'restore.c',
+  'tunnels.c',
 ), kwargs: folder_options)

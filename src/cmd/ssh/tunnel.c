@@ -2,6 +2,7 @@
  * options of a tunnel. */
 #include "ssh/client/tunnel.h"
 #include "core/text/host_pattern.h"
+#include "setup/tunnel/join.h"
 
 #include "cmd/common/cmd.h"
 #include "core/base/mem.h"
@@ -396,11 +397,29 @@ static int show_status(const struct call *c)
                        : cli_fail(1, "%s", err.text);
 }
 
+static int remove_tunnel(struct cli *cli, struct call *c)
+{
+    AUTO(flag_args_fini) struct flag_args names = {0};
+    struct setup s = {.cli = cli};
+    command_flags(&moat_program, tunnel_command(), &c->flags);
+    if (flag_values_parse(&c->flags, (int)cli->args.n - 1, cli->args.v + 1, &names, &s.err) !=
+        RC_OK)
+        return cli_usage_error(cli, "%s", s.err.text);
+    if (flag_bool(&c->flags, "help"))
+        return show_help();
+    if (names.n != 1)
+        return cli_usage_error(cli, "expected the name of one tunnel");
+    s.options.dir = flag_string(&c->flags, "dir");
+    return setup_end(&s, tunnel_remove(&s, names.v[0]));
+}
+
 int moat_tunnel(struct cli *cli)
 {
     AUTO(call_fini) struct call c = {cli->program ? "moat tunnel" : cli->name, !cli->program};
     struct err err = {0};
     char **words = cli->args.v;
+    if (!c.as_ssh && cli->args.n > 0 && strcmp(words[0], "remove") == 0)
+        return remove_tunnel(cli, &c);
     bool is_status = !c.as_ssh && cli->args.n > 0 && strcmp(words[0], "status") == 0;
     if ((is_status ? parse_flags(&c, cli->args.n - 1, words + 1, &err) : parse(&c, words, &err)) !=
         RC_OK)

@@ -16,7 +16,7 @@
 #define FLAG_STANDBY 2u
 #define CRC_BYTES    4u
 #define TIME_S_MAX   253402300799 /* the end of the year 9999 */
-#define COPY_AGAIN   "copy the whole token again, or create a new one with `moat invite`"
+#define COPY_AGAIN   "copy the whole token again, or ask for a new one"
 
 void token_derive_id(struct token *t)
 {
@@ -93,8 +93,7 @@ static enum rc read_bytes(struct slice text, struct buf *out, struct err *err)
     take_characters(&text, 4, &characters);
     if (characters.n < 4)
         return err_set(err, RC_MALFORMED,
-                       "the token is truncated: it ends just after \"" TOKEN_PREFIX
-                       "\"; " COPY_AGAIN);
+                       "the token is truncated: it ends just after its prefix; " COPY_AGAIN);
     if (!decode(&characters, out) || out->p[2] != (uint8_t)(out->p[0] ^ out->p[1] ^ 0xff))
         return damaged(err);
     size_t wanted = 4 * (out->p[0] | (size_t)out->p[1] << 8);
@@ -155,7 +154,7 @@ static int64_t read_seconds(struct rd *r)
 /* Bytes after the last field are padding. */
 static enum rc read_fields(struct slice bytes, struct token *t, struct err *err)
 {
-    struct rd r = {.in = slice_skip(bytes, 3)};
+    struct rd r = {.in = bytes};
     unsigned flags = rd_u8(&r);
     t->kind = flags & FLAG_USER ? TOKEN_USER : TOKEN_MEMBER;
     t->standby = flags & FLAG_STANDBY;
@@ -183,25 +182,38 @@ static enum rc read_fields(struct slice bytes, struct token *t, struct err *err)
     return RC_OK;
 }
 
-enum rc token_parse(struct slice text, struct token *out, struct err *err)
+uint8_t token_version(struct slice text)
 {
-    AUTO(secret_buf_fini) struct buf bytes = {0};
-    *out = (struct token){.name = "", .host = ""};
+    return text.n <= TOKEN_TEXT_MAX ? find_prefix(&text) : 0;
+}
+
+enum rc token_unwrap(struct slice text, uint8_t version, struct buf *body, struct err *err)
+{
     if (text.n > TOKEN_TEXT_MAX)
         return err_set(err, RC_LIMIT,
                        "this is not a token: it is longer than %u bytes; " COPY_AGAIN,
                        TOKEN_TEXT_MAX);
-    uint8_t version = find_prefix(&text);
-    if (!version)
+    uint8_t found = find_prefix(&text);
+    if (!found)
         return err_set(err, RC_MALFORMED,
                        "this is not a token, or its beginning is missing: a token begins with "
-                       "\"" TOKEN_PREFIX "\"; " COPY_AGAIN);
-    if (version != '1')
+                       "\"" TOKEN_PREFIX "\" or \"moat2.\"; " COPY_AGAIN);
+    if (found != version)
         return err_set(err, RC_VERSION,
                        "this release of moat cannot read a token that begins with \"moat%c.\": "
                        "install the release that created the token",
-                       version);
-    enum rc rc = read_bytes(text, &bytes, err);
+                       found);
+    enum rc rc = read_bytes(text, body, err);
+    if (rc == RC_OK)
+        buf_consume(body, 3);
+    return rc;
+}
+
+enum rc token_parse(struct slice text, struct token *out, struct err *err)
+{
+    AUTO(secret_buf_fini) struct buf bytes = {0};
+    *out = (struct token){.name = "", .host = ""};
+    enum rc rc = token_unwrap(text, '1', &bytes, err);
     return rc == RC_OK ? read_fields(buf_slice(&bytes), out, err) : rc;
 }
 
@@ -232,16 +244,17 @@ static void write_fields(const struct token *t, struct buf *out)
         buf_append_sized(out, t->anchors[i].key);
     }
     buf_append_sized(out, t->cert);
-    secret_buf_reserve(out, sizeof(t->seed) + 2 + CRC_BYTES);
+    secret_buf_reserve(out, sizeof(t->seed));
     buf_append(out, t->seed, sizeof(t->seed));
 }
 
 /* The length is a multiple of three bytes, so that the checksum covers every bit of the text. */
-void token_write(const struct token *t, struct buf *out)
+void token_wrap(struct slice body, uint8_t version, struct buf *out)
 {
     AUTO(secret_buf_fini) struct buf bytes = {0};
+    secret_buf_reserve(&bytes, 3 + body.n + 2 + CRC_BYTES);
     (void)buf_extend(&bytes, 3);
-    write_fields(t, &bytes);
+    buf_append_slice(&bytes, body);
     while ((bytes.n + CRC_BYTES) % 3)
         buf_append_u8(&bytes, 0);
     size_t groups = (bytes.n + CRC_BYTES) / 3;
@@ -249,11 +262,18 @@ void token_write(const struct token *t, struct buf *out)
     bytes.p[1] = (uint8_t)(groups >> 8);
     bytes.p[2] = bytes.p[0] ^ bytes.p[1] ^ 0xff;
     buf_append_u32(&bytes, crc32c(0, buf_slice(&bytes)));
-    buf_append_str(out, TOKEN_PREFIX);
+    buf_printf(out, "moat%c.", version);
     size_t start = out->n;
     base64_encode(buf_slice(&bytes), out);
     for (size_t i = start; i < out->n; i++)
         out->p[i] = out->p[i] == '+' ? '-' : out->p[i] == '/' ? '_' : out->p[i];
+}
+
+void token_write(const struct token *t, struct buf *out)
+{
+    AUTO(secret_buf_fini) struct buf body = {0};
+    write_fields(t, &body);
+    token_wrap(buf_slice(&body), '1', out);
 }
 
 /* ---- What TLS needs ---- */

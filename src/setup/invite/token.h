@@ -53,6 +53,13 @@ struct token { /* {0} is empty; no string of a parsed token is NULL */
 MUST_USE enum rc token_parse(struct slice text, struct token *out, struct err *err);
 void token_fini(struct token *t); /* wipes the secret */
 
+/* The framing that all kinds of token share: "moatN.", a length, a body and a checksum. */
+uint8_t token_version(struct slice text); /* the digit N, or 0 if the text has no token */
+void token_wrap(struct slice body, uint8_t version, struct buf *out);
+/* Fails like token_parse. `body` must be empty, and may end with zero bytes afterwards. */
+MUST_USE enum rc token_unwrap(struct slice text, uint8_t version, struct buf *body,
+                              struct err *err);
+
 /* Append the token as one word. */
 void token_write(const struct token *t, struct buf *out);
 

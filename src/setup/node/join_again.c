@@ -57,7 +57,7 @@ int join_again(struct setup *s)
     struct siblings all = {0};
     enum rc rc = siblings_list_members(s, &all);
     if (rc == RC_OK && all.n == 0) {
-        (void)setup_end(s, RC_OK);
+        setup_free(s);
         return JOIN_NO_MEMBER;
     }
     if (rc == RC_OK)

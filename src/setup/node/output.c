@@ -39,7 +39,7 @@ bool output_is_due(void)
 }
 
 /* Closing ends the input of a reader such as jq, while a server stays in the foreground. */
-static void finish(struct json_writer *w)
+void output_finish(struct json_writer *w)
 {
     json_finish_line(w);
     if (!output_is_due())
@@ -75,7 +75,7 @@ void output_result(const struct output *o, bool changed)
         for (size_t i = 0; i < o->tokens.n; i++)
             json_quote(json_next(&w, NULL), JSON_PROTO, slice_str(o->tokens.v[i]));
     }
-    finish(&w);
+    output_finish(&w);
 }
 
 void output_failure(const char *error, struct slice fix)
@@ -85,5 +85,5 @@ void output_failure(const char *error, struct slice fix)
     if (fix.n == 0)
         fix = SLICE_LIT("Correct the cause that the error names, and repeat the command.");
     JSON_PUT(&w, "error", STR(error), "fix", BYTES(text_trim(fix)));
-    finish(&w);
+    output_finish(&w);
 }

@@ -24,6 +24,8 @@ const char *output_machine_id(const char *dir, struct arena *arena);
 
 void output_use_json(void);
 bool output_is_due(void); /* the object has yet to be printed */
+struct json_writer;
+void output_finish(struct json_writer *w); /* ends and prints a result of another form */
 void output_result(const struct output *o, bool changed);
 void output_failure(const char *error, struct slice fix);
 

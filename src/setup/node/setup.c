@@ -23,10 +23,15 @@ int setup_end(struct setup *s, enum rc rc)
     } else {
         output_result(&s->result, s->changed);
     }
+    setup_free(s);
+    return rc != RC_OK;
+}
+
+void setup_free(struct setup *s)
+{
     buf_fini(&s->advice);
     arena_wipe(&s->arena);
     arena_fini(&s->arena);
-    return rc != RC_OK;
 }
 
 char *setup_text(struct setup *s, const char *fmt, ...)

@@ -32,6 +32,7 @@ struct setup {
 
 /* Print the failure or the JSON result, free s, and return the exit status. */
 int setup_end(struct setup *s, enum rc rc);
+void setup_free(struct setup *s); /* without printing */
 
 char *setup_text(struct setup *s, const char *fmt, ...) PRINTF(2, 3);
 /* Return the word, quoted for the shell if necessary. */

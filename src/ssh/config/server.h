@@ -112,8 +112,10 @@ struct sshconf_penalties { /* PerSourcePenalties, with the defaults of OpenSSH 1
     struct sshconf_at at;
 };
 
-struct sshconf_server { /* A parsed sshd_config. It is read-only. */
-    bool strict;        /* --strict-openssh */
+struct sshconf_server {   /* A parsed sshd_config. It is read-only. */
+    bool strict;          /* --strict-openssh */
+    const char *enrolled; /* this field and the next are from the arguments */
+    bool surveys;
     /* the result of combining Port, ListenAddress and AddressFamily */
     const struct sshconf_listen *listens;
     size_t n_listens;
@@ -158,6 +160,8 @@ struct sshconf_server_args {
     /* The file is being checked for use with OpenSSH's sshd: bad lines are reported as notes, not
      * errors, and features that the hub lacks are not reported. */
     bool for_sshd;
+    const char *enrolled; /* the hub's directory of enrolled keys (ssh/enrol/store.h), or NULL */
+    bool surveys;         /* for a report, give each unused token the rights that it would enrol */
 };
 
 /* Read and parse the server configuration. The result borrows nothing from the arguments. Error

@@ -416,6 +416,9 @@ static enum rc read_all(struct reader *r)
     s->owners = 1;
     s->for_sshd = r->args->for_sshd;
     s->server.strict = r->args->strict || r->args->for_sshd;
+    s->server.surveys = r->args->surveys;
+    if (r->args->enrolled && !s->server.strict)
+        s->server.enrolled = arena_string(&s->arena, slice_str(r->args->enrolled));
     sshconf_zone_load();
     enum rc rc = take_command_line(r);
     if (rc == RC_OK)

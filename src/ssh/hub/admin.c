@@ -176,6 +176,7 @@ enum rc hub_admin_settings(const char *control, struct arena *arena, struct hub_
         return err_set(err, RC_CLOSED, "the hub at %s closed the connection unexpectedly", control);
     *out = (struct hub_settings){
         .args = {.file = value_of(fields, 'f', arena), .strict = value_of(fields, 's', arena)},
+        .state_dir = value_of(fields, 'd', arena),
         .policy = value_of(fields, 'P', arena),
         .policy_text = slice_skip(all, end + 1)};
     out->args.options = values_of(fields, 'o', arena, &out->args.n_options);

@@ -22,6 +22,7 @@ MUST_USE enum rc hub_admin_endpoints(const char *control, struct arena *arena,
 
 struct hub_settings {
     struct sshconf_server_args args; /* from the hub's command line */
+    const char *state_dir;           /* NULL if the hub is too old to enrol keys */
     const char *policy;              /* path of the policy file, or NULL */
     /* the policy in effect, which may differ from the file's current contents */
     struct slice policy_text;

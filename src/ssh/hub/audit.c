@@ -30,6 +30,9 @@ static const struct kind {
     [AUDIT_CLOSE] = {"close", true},
     [AUDIT_ALLOW] = {"allow"},
     [AUDIT_RELEASE] = {"release"},
+    [AUDIT_INVITE] = {"invite"},
+    [AUDIT_ENROL] = {"enrol"},
+    [AUDIT_REVOKE] = {"revoke"},
     [AUDIT_DENIED] = {"denied", .every_ms = AUDIT_DENIED_MS},
     [AUDIT_LOGIN_DENIED] = {"login-denied", .every_ms = AUDIT_LOGIN_DENIED_MS},
 };

@@ -38,7 +38,10 @@ enum audit_kind {
     AUDIT_CLOSE,    /* a forwarded connection ends; includes bytes and duration */
     /* the owner of a tunnel endpoint grants access to the key given in `reason` */
     AUDIT_ALLOW,
-    AUDIT_RELEASE,      /* an administrator released a tunnel endpoint's name */
+    AUDIT_RELEASE, /* an administrator released a tunnel endpoint's name */
+    AUDIT_INVITE,  /* a token was created; this event and the next two have the name in `comment` */
+    AUDIT_ENROL,
+    AUDIT_REVOKE,
     AUDIT_DENIED,       /* a request of a logged-in client is denied */
     AUDIT_LOGIN_DENIED, /* a login is denied */
 };
@@ -52,7 +55,7 @@ struct audit_event { /* Strings may be NULL, and may contain any bytes. */
     const char *addr;   /* the address listened on or connected to */
     const char *reason; /* the rule that allowed the action, or the cause of a denial or close */
     uint64_t bytes_in, bytes_out, duration_ms; /* totals; "in" is from the client */
-    const char *comment; /* the key's comment; only in AUDIT_LOGIN, which has no `addr` */
+    const char *comment; /* the key's comment; only in events that have no `addr` */
 };
 
 struct audit;

@@ -114,6 +114,7 @@ static void serve_settings(const struct hub *hub, struct buf *out)
         add_setting('p', args->ports[i], out);
     for (size_t i = 0; i < args->n_host_keys; i++)
         add_setting('h', args->host_keys[i], out);
+    add_setting('d', hub->opt->state_path, out);
     add_setting('P', hub->opt->policy_path, out);
     buf_append_u8(out, '\0');
     buf_append_slice(out, hub->config.policy.text);
@@ -129,6 +130,8 @@ static void serve(struct control *c)
         serve_connect(c, name, &err);
     else if (strcmp(verb, "release") == 0 && name)
         serve_release(c, name, &err);
+    else if (strcmp(verb, "enrolment") == 0 && name)
+        enrolment_changed(c->hub, name);
     else if (strcmp(verb, "status") == 0)
         status_text(c->hub, &c->answer);
     else if (strcmp(verb, "status-json") == 0)

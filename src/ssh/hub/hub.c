@@ -261,8 +261,9 @@ static enum rc open_listeners(struct process *p, struct err *err)
     hub->loop = p->daemon.loop;
     hub->env = p->daemon.env;
     hub->started_s = hub_now_s(hub);
-    hub->permit = (struct permit_hub){&hub->config.policy, hub->opt->args.strict, endpoints_next,
-                                      hub, accounts_expect};
+    hub->permit =
+        (struct permit_hub){&hub->config.policy, hub->opt->args.strict, endpoints_next, hub,
+                            accounts_expect,     accounts_reserve};
     hub->penalties = penalties_new(hub->env->rng);
     list_init(&hub->listeners);
     list_init(&hub->unbound);
@@ -388,6 +389,8 @@ static void close_all(struct process *p)
     io_loop_close_conns(hub->loop);
     while (!work_is_done(hub)) /* a thread may still use an account */
         io_loop_run_until(hub->loop, RESTORE_MS, work_is_done, hub);
+    if (hub->enrolling) /* the loop does not run again, so no answer will come */
+        client_conn_unref(hub->enrolling);
     names_close(hub->names);
     hub->names = NULL; /* so they stay in the file */
     list_each (item, &hub->endpoints) {
@@ -451,6 +454,9 @@ static enum rc prepare(void *arg, struct err *err)
     enum rc rc = opt->foreground ? RC_OK : background_begin(opt->log_to_stderr, &p->report_fd, err);
     if (hub_log_open(&p->hub.log, opt, p->report_fd, err) != RC_OK)
         rc = err->rc;
+    /* The helper's sandbox needs the directory. open_state reports why it cannot be created. */
+    if (!opt->args.file || strcmp(opt->args.file, "none") == 0 || access(opt->args.file, F_OK) == 0)
+        (void)!hub_options_make_state(opt, NULL);
     if (rc == RC_OK)
         rc = open_helpers(p, err);
     if (rc == RC_OK)

@@ -11,9 +11,11 @@
 #ifndef MOAT_SSH_HUB_INNER_H
 #define MOAT_SSH_HUB_INNER_H
 
+#include "core/base/token_bucket.h"
 #include "net/io/listener.h"
 #include "net/io/resolve.h"
 #include "net/stream/splice.h"
+#include "ssh/enrol/request.h"
 #include "ssh/hub/audit.h"
 #include "ssh/hub/hub.h"
 #include "ssh/hub/log.h"
@@ -35,6 +37,9 @@
 /* a session's copy of its authorized_keys options counts towards the key's memory limit only above
  * this size */
 #define HUB_LOGIN_FREE (64u << 10)
+
+#define HUB_ENROLMENTS_PER_S  4u   /* enrolment requests of one key */
+#define HUB_ENROLMENT_BUCKETS 251u /* rate limiters, to which the keys are hashed */
 
 struct hub_counts {
     uint64_t sessions, claims, channels;                                 /* current values */
@@ -85,6 +90,10 @@ struct hub {
     uint64_t endpoints_made;
     uint64_t rewrites;
     uint64_t rewritten_ns; /* when the file of tunnel endpoint names was last rewritten */
+    /* the client whose `enrolment` the privileged helper is executing, or NULL */
+    struct client_conn *enrolling;
+    struct enrol_request enrolment;
+    struct token_bucket enrolment_rates[HUB_ENROLMENT_BUCKETS];
     struct hub_counts counts;
 };
 
@@ -185,6 +194,7 @@ void account_reload_done(struct account *a);
 /* Return true if a permitlisten option in the login's account names this tunnel endpoint (the
  * permit_hub.expects callback). */
 bool accounts_expect(void *hub, const struct permit_login *login, const struct address *name);
+bool accounts_reserve(void *hub, const struct permit_login *login, const struct address *name);
 void accounts_close(struct hub *hub);
 
 struct tenant *tenant_hold(struct hub *hub, const char *account, const char *key);
@@ -428,6 +438,12 @@ void listen_release(struct endpoint *e, const char *why);
 
 void rights_check(struct client_conn *cc, struct slice body);
 void rights_list(struct client_conn *cc, struct slice body);
+
+/* ---- enrolment.c ---- */
+
+void enrolment_request(struct client_conn *cc, struct slice body);
+/* Record and apply a change that an administrator's command has made to the records. */
+void enrolment_changed(struct hub *hub, char *line);
 
 /* ---- program.c ---- */
 

@@ -74,7 +74,13 @@ enum rc hub_inquiry_load(struct hub_inquiry *q, bool hub_is_expected, struct sli
 {
     AUTO(sshconf_files_fini) struct sshconf_files files = {0};
     ask_hub(q, hub_is_expected);
-    enum rc rc = sshconf_server_read(&q->opt.args, &files, &q->server, &q->err);
+    if (q->running.state_dir)
+        q->opt.state_dir = q->running.state_dir;
+    hub_options_complete(&q->opt);
+    struct sshconf_server_args args = q->opt.args;
+    args.enrolled = q->omits_enrolled ? NULL : args.enrolled;
+    args.surveys = true;
+    enum rc rc = sshconf_server_read(&args, &files, &q->server, &q->err);
     q->config_is_bad = rc != RC_OK;
     if (rc == RC_OK)
         rc = load_policy(q, &files);

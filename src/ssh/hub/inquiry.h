@@ -8,7 +8,8 @@
 
 struct hub_inquiry {
     struct hub_options opt;
-    bool checks; /* the files as they are on disk, not what a running hub has in force */
+    bool checks;         /* the files as they are on disk, not what a running hub has in force */
+    bool omits_enrolled; /* survey only the hand-written keys */
     bool hub_runs;
     bool config_is_bad;
     struct hub_settings running;

@@ -7,6 +7,7 @@ lib = static_library(folder.underscorify(), files(
   'control.c',
   'credential.c',
   'endpoint.c',
+  'enrolment.c',
   'forward.c',
   'hub.c',
   'inquiry.c',

@@ -3,15 +3,13 @@
 #include "core/base/fnv.h"
 #include "core/base/mem.h"
 #include "core/os/atomic_file.h"
+#include "ssh/enrol/records.h"
 
 #include <stdlib.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
 #define SYSTEM_STATE "/var/lib/moat-hub"
-/* The packaged service uses the default state directory, so that `moat hub status` needs no flag.
- */
-#define SERVICE_CONFIG "/etc/moat/hub.conf"
 
 static const char *options_keep(struct hub_options *opt, char *text)
 {
@@ -66,7 +64,7 @@ static char *default_state(const char *file)
     if (!is_systems(config) && can_have(beside))
         return mem_strdup(beside);
     if (geteuid() == 0 &&
-        (strcmp(config, SSHCONF_SERVER_FILE) == 0 || strcmp(config, SERVICE_CONFIG) == 0))
+        (strcmp(config, SSHCONF_SERVER_FILE) == 0 || strcmp(config, HUB_SERVICE_CONFIG) == 0))
         return mem_strdup(SYSTEM_STATE);
     if (geteuid() == 0)
         return mem_printf(SYSTEM_STATE "/%08x", hash);
@@ -81,6 +79,8 @@ void hub_options_complete(struct hub_options *opt)
     opt->policy_path = opt->policy ? options_keep(opt, absolute(opt->policy)) : NULL;
     if (!opt->state_dir)
         opt->state_dir = options_keep(opt, default_state(opt->args.file));
+    opt->state_path = options_keep(opt, absolute(opt->state_dir));
+    opt->args.enrolled = arena_printf(&opt->arena, "%s/" ENROL_DIR, opt->state_dir);
     if (!opt->control)
         opt->control = options_keep(opt, mem_printf("%s/control", opt->state_dir));
 }
@@ -111,8 +111,11 @@ enum rc hub_options_make_state(const struct hub_options *opt, struct err *err)
     if (atomic_file_make_dir(opt->state_dir, &why) != RC_OK)
         return err_set(err, why.rc, "%s; choose another directory with --state-dir", why.text);
     if (lstat(opt->state_dir, &own) == 0 && stat(parent, &above) == 0 &&
-        (own.st_uid == geteuid() || own.st_uid == 0 || !(above.st_mode & S_IWOTH)))
+        (own.st_uid == geteuid() || own.st_uid == 0 || !(above.st_mode & S_IWOTH))) {
+        (void)!atomic_file_make_dir(opt->args.enrolled,
+                                    NULL); /* a full disk must not stop the hub */
         return RC_OK;
+    }
     return err_set(err, RC_PERMISSION,
                    "%s belongs to another user and is in a world-writable directory; remove it, or "
                    "choose another directory with --state-dir",

@@ -4,6 +4,12 @@
 
 #include "ssh/config/server.h"
 
+/* The packaged service uses the default state directory, so that `moat hub status` needs no flag.
+ */
+#define HUB_SERVICE_CONFIG "/etc/moat/hub.conf"
+#define HUB_SERVICE_POLICY "/etc/moat/hub-policy.yaml"
+#define HUB_OWN_CONFIG     "hub.conf" /* in the state directory of a hub that moat has configured */
+
 struct hub_options {                 /* Options that were not given are zero or NULL. */
     struct sshconf_server_args args; /* -f, -o, -p, -h, --strict-openssh */
     const char *policy;
@@ -14,7 +20,7 @@ struct hub_options {                 /* Options that were not given are zero or 
     bool log_to_stderr;
     bool foreground;
     /* absolute paths, for commands that run in another directory */
-    const char *config_path, *policy_path;
+    const char *config_path, *policy_path, *state_path;
     struct arena arena;
 };
 

@@ -118,6 +118,8 @@ static void on_request(void *arg, const struct ssh_request *r)
         rights_check(cc, r->body);
     else if (r->kind == SSH_REQUEST_RULES)
         rights_list(cc, r->body);
+    else if (r->kind == SSH_REQUEST_ENROL)
+        enrolment_request(cc, r->body);
     else if (r->kind == SSH_REQUEST_PROVE)
         cc->call =
             signer_prove(cc->hub->signer, facts->id, facts->host_key, r->keys, on_proved, cc);

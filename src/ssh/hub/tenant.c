@@ -108,6 +108,12 @@ bool accounts_expect(void *hub, const struct permit_login *login, const struct a
     return a && a->keys && permit_keys_expect(a->keys, name);
 }
 
+bool accounts_reserve(void *hub, const struct permit_login *login, const struct address *name)
+{
+    const struct account *a = account_find(hub, login->account);
+    return a && a->keys && permit_keys_reserve(a->keys, name);
+}
+
 void accounts_close(struct hub *hub)
 {
     for (struct map_node *n; (n = map_after(&hub->accounts, NULL));)

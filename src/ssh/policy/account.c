@@ -203,6 +203,7 @@ static void list_file(const struct listing *l, enum permit_role role, const char
     struct permit_file *f = arena_zalloc(l->arena, sizeof(*f));
     f->role = role;
     f->setting = setting;
+    f->is_enrolled = strcmp(setting, PERMIT_ENROLLED) == 0;
     f->path = arena_string(l->arena, slice_str(path));
     if (sshconf_files_read(l->files, path, l->owner, &text, &f->failure) == RC_OK)
         f->text = arena_copy(l->arena, buf_slice(&text));
@@ -257,6 +258,9 @@ void permit_account_list(const struct permit_account *a, const struct sshconf_se
     struct listing l = {a, strict ? &owner : NULL, which, files, arena, list};
     struct sshconf_connection c = {a->name, a->groups, a->n_groups};
     sshconf_server_variants(server, &c, list_rules, &l);
+    if (which == PERMIT_FILES_ROOT && server->enrolled)
+        list_file(&l, PERMIT_KEYS, PERMIT_ENROLLED,
+                  arena_printf(arena, "%s/%s", server->enrolled, a->name));
     /* Those of all accounts: one account's files also serve the names that do not exist. */
     if (which == PERMIT_FILES_ROOT && server->has_banner)
         sshconf_server_variants(server, &(struct sshconf_connection){0}, list_banner, &l);

@@ -93,6 +93,11 @@ bool permit_gate_refuse(const struct permit_gate *g, enum permit_cause cause, co
 
 bool permit_gate_refuse_generated(const struct permit_gate *g)
 {
+    if (g->login->is_enrolled)
+        return permit_gate_refuse(g, PERMIT_BY_RULE,
+                                  "the invitation of %s does not include %.100s; ask the hub's "
+                                  "administrator for a new invitation",
+                                  g->login->comment, g->shown);
     return permit_gate_refuse(g, PERMIT_BY_RULE,
                               "key %s may not %s %.100s; add the address to the key's %s list in "
                               "the access file, and run \"moat access ssh\" again",

@@ -52,7 +52,8 @@ bool permit_gate_has_line(const struct permit_gate *g);
 /* Return the base name of the file that contains the line that authorized the login. */
 const char *permit_gate_file(const struct permit_gate *g);
 
-/* Refuse a key whose line lacks the address and must not be edited (permit_login.is_generated). */
+/* Refuse a key whose line lacks the address and must not be edited (is_generated or is_enrolled).
+ */
 bool permit_gate_refuse_generated(const struct permit_gate *g);
 
 #endif

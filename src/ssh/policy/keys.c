@@ -5,6 +5,7 @@
 #include "core/base/mem.h"
 #include "core/base/must.h"
 #include "ssh/config/words.h"
+#include "ssh/policy/enrolled.h"
 #include "ssh/policy/reach.h"
 #include "ssh/proto/cert.h"
 #include "ssh/proto/krl.h"
@@ -95,7 +96,7 @@ static void add_line(struct permit_keys *k, struct permit_file *f, struct permit
     struct err why = {0};
     struct ssh_key key;
     if (permit_line_parse(k, f, &line, &arena, &parsed, &why) == RC_OK)
-        sshconf_authorized_review(&parsed, &k->notes);
+        sshconf_authorized_review(&parsed, f->is_enrolled ? NULL : &k->notes);
     else
         sshconf_note(&k->notes, SSHCONF_DEAD, at, "%s; this line allows no login", why.text);
     if (parsed.subject.n == 0 || (f->role == PERMIT_CAS && why.rc != RC_OK))
@@ -168,6 +169,17 @@ static void index_lines(struct permit_keys *k, struct permit_file *f,
         review_repeat(k, f, f->sorted[i - 1], f->sorted[i]);
 }
 
+static void index_enrolled(struct permit_keys *k, struct permit_file *f,
+                           const struct sshconf_rules *rules)
+{
+    AUTO(buf_fini) struct buf lines = {0};
+    permit_enrolled_lines(k, f, &lines);
+    const struct permit_line *v = (const void *)lines.p;
+    for (size_t i = 0; i < lines.n / sizeof(*v); i++)
+        add_line(k, f, v[i], rules);
+    sort_lines(k, f);
+}
+
 struct revoking {
     struct arena *arena;
     struct permit_file *file;
@@ -206,6 +218,8 @@ static void parse_file(struct permit_keys *k, struct permit_file *f,
     };
     if (f->failure.rc == RC_OK && f->role == PERMIT_REVOKED)
         index_revoked(k, f);
+    else if (f->failure.rc == RC_OK && f->is_enrolled)
+        index_enrolled(k, f, rules);
     else if (f->failure.rc == RC_OK && f->role != PERMIT_BANNER)
         index_lines(k, f, rules);
     bool optional = f->role == PERMIT_KEYS || f->role == PERMIT_PRINCIPALS;
@@ -307,6 +321,21 @@ bool permit_keys_expect(const struct permit_keys *k, const struct address *name)
     uint64_t hash = hash_of(name);
     return k->n_expected > 0 &&
            bsearch(&hash, k->expected, k->n_expected, sizeof(hash), compare_u64);
+}
+
+bool permit_keys_reserve(const struct permit_keys *k, const struct address *name)
+{
+    return k->enrolled_ports && strcmp(name->name, "localhost") == 0 &&
+           k->enrolled_ports[name->port];
+}
+
+bool permit_keys_have_written(const struct permit_keys *k, const char *fingerprint)
+{
+    size_t first;
+    for (const struct permit_file *f = k->files; f; f = f->next)
+        if (f->role == PERMIT_KEYS && !f->is_enrolled && permit_file_search(f, fingerprint, &first))
+            return true;
+    return false;
 }
 
 struct slice permit_keys_banner(const struct permit_keys *k, const struct sshconf_rules *rules)

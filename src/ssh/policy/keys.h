@@ -13,11 +13,16 @@ struct permit_line {
     struct slice text;
     struct slice subject;
     unsigned number;
+    bool publishes;                        /* the enrolled key was invited with --publish */
     bool is_ca;                            /* the line has the cert-authority option */
     char fingerprint[SSH_FINGERPRINT_MAX]; /* "" for a principal */
 };
 
+#define PERMIT_ENROLLED                                                                            \
+    "\n" /* the `setting` of the file of enrolled keys; no configuration has it */
+
 struct permit_file {
+    bool is_enrolled;
     struct permit_file *next;
     enum permit_role role;
     const char *setting; /* the configured path, before its tokens were expanded */
@@ -40,6 +45,7 @@ struct permit_keys {
     /* sorted hashes of the tunnel endpoints that the account's permitlisten options name */
     uint64_t *expected;
     size_t n_expected;
+    bool *enrolled_ports; /* for each port, whether an invitation reserves it; may be NULL */
     struct sshconf_notes notes;
     struct arena arena;
 };

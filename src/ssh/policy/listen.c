@@ -20,7 +20,7 @@ static bool pass_key(const struct permit_gate *g)
     permit_gate_cite_key(g);
     if (permit_gate_key_passes(g) && !permit_gate_is_one_way(g))
         return true;
-    if (g->login->is_generated)
+    if (g->login->is_generated || g->login->is_enrolled)
         return permit_gate_refuse_generated(g);
     return permit_gate_refuse(
         g, PERMIT_BY_RULE,
@@ -33,6 +33,9 @@ static bool pass_reserved(const struct permit_gate *g, const struct permit_liste
     const struct permit_rule *r = find_rule(g, PERMIT_RESERVE, &l->name);
     if (r)
         permit_gate_cite(g, r->at, "%s", r->text);
+    else if (!g->login->is_enrolled && g->hub->reserves &&
+             g->hub->reserves(g->hub->arg, g->login, &l->name))
+        permit_gate_cite(g, g->login->at, "an invitation reserves the port for another key");
     else if (l->published && g->login->uid != 0 && l->name.port > 0 &&
              l->name.port < FIRST_UNPRIVILEGED_PORT)
         permit_gate_cite(g, g->login->at, "only root may publish ports below 1024");
@@ -150,8 +153,10 @@ void permit_listen(const struct permit_hub *hub, const struct permit_login *logi
         return;
     out->invites = !hub->strict && g.by_key.fit == PERMIT_NAMES;
     out->pooled = find_rule(&g, PERMIT_POOL, &out->name) != NULL;
-    out->published = hub->strict || (gateway->at.file && !out->name.is_path) ||
-                     find_rule(&g, PERMIT_PUBLISH, &out->name);
+    out->published =
+        hub->strict ||
+        (login->is_enrolled ? login->publishes : gateway->at.file && !out->name.is_path) ||
+        find_rule(&g, PERMIT_PUBLISH, &out->name);
     if (!pass_reserved(&g, out) || !pass_others(&g, out))
         return;
     if (out->published && !out->name.is_path) {

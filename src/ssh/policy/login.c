@@ -385,6 +385,8 @@ static bool line_admits(struct trial *t, const struct permit_file *f,
     t->line_at = at;
     l->at = parsed.at;
     l->is_generated = is_generated(f);
+    l->is_enrolled = f->is_enrolled;
+    l->publishes = line->publishes;
     l->options = parsed.options;
     if (t->kind != CERTIFICATE)
         l->comment =
@@ -454,6 +456,7 @@ static bool a_line_admits(struct trial *t)
     bool admitted = t->kind == CERTIFICATE && trusted_ca_admits(t);
     for (size_t i = 0; !admitted && i < files->n; i++)
         admitted = files_admit(t, PERMIT_KEYS, files->values[i]);
+    admitted = admitted || files_admit(t, PERMIT_KEYS, PERMIT_ENROLLED);
     if (admitted)
         t->refusal = (struct permit_refusal){0};
     return admitted;

@@ -38,6 +38,10 @@ bool permit_keys_have(const struct permit_keys *k, const char *fingerprint);
 /* Return true if a permitlisten option in the account names this tunnel endpoint. `name` must come
  * from permit_name. */
 bool permit_keys_expect(const struct permit_keys *k, const struct address *name);
+/* Return true if this normalized address is the tunnel endpoint of an invited device. */
+bool permit_keys_reserve(const struct permit_keys *k, const struct address *name);
+/* Return true if an authorized_keys file, as opposed to an enrolment, lists the key. */
+bool permit_keys_have_written(const struct permit_keys *k, const char *fingerprint);
 /* Return the contents of the Banner file in these settings, or an empty slice if there is none. The
  * slice is valid as long as k. */
 struct slice permit_keys_banner(const struct permit_keys *k, const struct sshconf_rules *rules);
@@ -68,6 +72,8 @@ struct permit_login {
     const char *comment;  /* the line's comment or the certificate's ID, escaped */
     struct sshconf_at at; /* the line that authorized the key and holds its options */
     bool is_generated;    /* `moat access ssh` wrote that line's file */
+    bool is_enrolled;     /* the line is from an invitation (ssh/enrol/records.h) */
+    bool publishes;       /* that invitation makes the key's tunnel endpoint a real port */
     /* the line's and the certificate's options combined; the stricter value wins */
     struct sshconf_key_options options;
     /* ForceCommand, or else the command= option, or NULL (see sshconf_command_echoes) */

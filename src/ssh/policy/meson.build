@@ -1,6 +1,7 @@
 lib = static_library(folder.underscorify(), files(
   'account.c',
   'allow.c',
+  'enrolled.c',
   'equivalents.c',
   'gate.c',
   'graph.c',

@@ -254,7 +254,7 @@ static void lead_past_endpoints(const struct search *s, struct permit_opening *o
                              g->shown);
         permit_gate_allow(g, "connects to the tunnel endpoint %s/%s once a key listens on it",
                           promised, g->shown);
-    } else if (g->login->is_generated) {
+    } else if (g->login->is_generated || g->login->is_enrolled) {
         permit_gate_refuse_generated(g);
     } else {
         refuse_open(s);
@@ -279,14 +279,17 @@ void permit_open(const struct permit_hub *hub, const struct permit_login *login,
     s.real = find_real_right(&s, &out->target);
     narrow(&login->rules.permit_open, &out->target);
     s.awaited = find_grant(&s, true, NULL);
-    out->dials = s.real != PERMIT_MISSES;
+    /* The right to reach a device is no right to whatever else has its port number. */
+    bool means_device =
+        login->is_enrolled && hub->reserves && hub->reserves(hub->arg, login, &s.name);
+    out->dials = s.real != PERMIT_MISSES && !means_device;
     out->skips_published = s.real == PERMIT_COVERS;
 
     struct candidate best = {CLAIM_NONE};
     bool published = false;
     for (const struct permit_endpoint *e = NULL; (e = hub->next(hub->arg, &s.name, e));) {
         struct candidate c = rank_endpoint(&s, e);
-        if (c.claim > best.claim) {
+        if (c.claim > best.claim && !(means_device && c.claim == CLAIM_NAMED_AFAR)) {
             best = c;
             out->endpoint = e;
         }

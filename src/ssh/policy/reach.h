@@ -51,6 +51,8 @@ struct permit_hub {
     /* Returns true if a permitlisten option in the login's account names this tunnel endpoint. May
      * be NULL. */
     bool (*expects)(void *arg, const struct permit_login *login, const struct address *name);
+    /* Returns true if an invitation reserves this name in the login's account. May be NULL. */
+    bool (*reserves)(void *arg, const struct permit_login *login, const struct address *name);
 };
 
 enum permit_cause {

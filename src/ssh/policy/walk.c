@@ -104,6 +104,7 @@ static bool walk(struct walk w)
     w.principals = r->authorized_principals_file.value;
     for (size_t i = 0; i < r->authorized_keys_file.n; i++)
         walk_files(&w, PERMIT_KEYS, r->authorized_keys_file.values[i]);
+    walk_files(&w, PERMIT_KEYS, PERMIT_ENROLLED);
     walk_files(&w, PERMIT_CAS, r->trusted_user_ca_keys.value);
     permit_login_fini(&t.login);
     map_fini(&w.first_lines);

@@ -37,6 +37,7 @@ enum message_kind {
     MESSAGE_PROVE,
     /* Tells the hub that nobody can log in. The body is a log line without a length prefix. */
     MESSAGE_LOCKOUT,
+    MESSAGE_ENROL, /* fields: the client's address, and a struct enrol_request */
 };
 
 enum message_piece {

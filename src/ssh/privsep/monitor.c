@@ -171,6 +171,15 @@ void monitor_forget(struct monitor *k, const char *name)
     send_request(k, MESSAGE_FORGET, &body, NULL, NULL);
 }
 
+void monitor_enrol(struct monitor *k, const char *from, struct slice request, monitor_done *done,
+                   void *arg)
+{
+    AUTO(buf_fini) struct buf body = {0};
+    message_wr_name(&body, from);
+    buf_append_slice(&body, request);
+    send_request(k, MESSAGE_ENROL, &body, done, arg);
+}
+
 static struct buf opening(const struct monitor_socket *s)
 {
     struct buf body = {0};

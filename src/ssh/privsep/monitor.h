@@ -1,9 +1,10 @@
 /* monitor - the hub's privileged helper (process name moat-keeper). It keeps the privileges that
  * the hub was started with, and has no network access.
  *
- * The monitor reads files and opens Unix sockets for the hub, but does not trust the hub. The
- * configuration alone determines which files it reads, and it acts for an account with that
- * account's permissions. If it was not started by root, it knows only the starting user's account.
+ * The monitor reads files, records enrolled keys and opens Unix sockets for the hub, but does not
+ * trust the hub. The configuration alone determines which files it reads, and it acts for an
+ * account with that account's permissions. If it was not started by root, it knows only the
+ * starting user's account.
  *
  * A hub starts in this order: daemonize (optional); monitor_open; signer_open; sandbox_prepare;
  * create a loop without worker threads; attach both helpers; bind the listeners and open the hub's
@@ -75,6 +76,10 @@ typedef void monitor_done(void *arg, int fd, const struct err *err);
 struct monitor_call *monitor_look_up(struct monitor *k, const char *name, monitor_done *done,
                                      void *arg);
 void monitor_forget(struct monitor *k, const char *name);
+
+/* Run enrol_request_execute (ssh/enrol/request.h). Only one such call may be pending. */
+void monitor_enrol(struct monitor *k, const char *from, struct slice request, monitor_done *done,
+                   void *arg);
 
 struct monitor_socket {
     const char *account; /* must be an account that is tracked (monitor_look_up) */

@@ -2,6 +2,7 @@
 
 #include "core/base/ip.h"
 #include "core/base/mem.h"
+#include "ssh/enrol/request.h"
 #include "ssh/privsep/follow.h"
 #include "ssh/privsep/message.h"
 #include "ssh/privsep/sandbox.h"
@@ -18,6 +19,9 @@ struct server {
     struct follow follow;
     struct sockets sockets;
     uint64_t requests; /* so far */
+    /* An enrolment waits for a lock and for the disk, so it runs on a thread. */
+    struct task enrolment;
+    struct follow_request *enrolling;
 };
 
 static int64_t now_ms(void)
@@ -76,7 +80,25 @@ static void answer(struct server *s, struct follow_request *q, enum message_kind
     follow_request_free(q);
 }
 
-/* True: the request waits for its account. */
+static void run_enrolment(struct task *t)
+{
+    const struct server *s = CONTAINER_OF(t, struct server, enrolment);
+    struct rd r = {.in = s->enrolling->message.body};
+    char bare[IP_TEXT_MAX];
+    const char *from = rd_address(&r);
+    (void)!enrol_request_execute(r.in, s->follow.opt->args.enrolled,
+                                 from ? ip_without_zone(from, bare) : "", time(NULL),
+                                 &s->enrolling->err);
+}
+
+static void finish_enrolment(struct task *t)
+{
+    struct server *s = CONTAINER_OF(t, struct server, enrolment);
+    answer(s, s->enrolling, MESSAGE_DEFERRED_ANSWER);
+    s->enrolling = NULL;
+}
+
+/* True: the request is answered later. */
 static bool begin(struct server *s, struct follow_request *q)
 {
     struct rd r = {.in = q->message.body};
@@ -106,6 +128,14 @@ static bool begin(struct server *s, struct follow_request *q)
         sockets_unbind(&s->sockets, path, serial);
         break;
     }
+    case MESSAGE_ENROL:
+        r.failed = s->enrolling || !s->follow.server->enrolled;
+        waits = !r.failed;
+        if (waits) {
+            s->enrolling = q;
+            tasks_start(&s->follow.tasks, &s->enrolment);
+        }
+        break;
     default:
         r.failed = true;
     }
@@ -166,9 +196,9 @@ static void remove_pid_file(const char *path, pid_t hub)
 
 void monitor_serve(int socket, const void *options)
 {
-    struct server s = {.socket = socket};
+    struct server s = {.socket = socket, .enrolment = {run_enrolment, finish_enrolment}};
     pid_t hub = getppid();
-    sandbox_monitor();
+    sandbox_monitor(((const struct monitor_options *)options)->args.enrolled);
     follow_init(&s.follow, options, socket);
     if (!s.follow.server)
         return;
@@ -178,5 +208,7 @@ void monitor_serve(int socket, const void *options)
     sockets_fini(&s.sockets);
     remove_pid_file(first->pid_file.value, hub);
     sshconf_server_free(first);
+    while (s.enrolling)
+        tasks_complete(&s.follow.tasks);
     follow_fini(&s.follow);
 }

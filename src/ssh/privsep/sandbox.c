@@ -49,7 +49,7 @@ static const uint32_t for_keeper_and_hub[] = {
     SYS_ppoll, SYS_pselect6, SYS_epoll_create1, SYS_epoll_ctl, SYS_epoll_pwait, SYS_eventfd2,
     SYS_pipe2, SYS_timerfd_create, SYS_timerfd_settime, SYS_clock_nanosleep, SYS_clock_getres,
     SYS_getuid, SYS_geteuid, SYS_getgid, SYS_getegid, SYS_uname, SYS_sysinfo,
-    SYS_sched_getaffinity, SYS_set_robust_list, SYS_rseq,
+    SYS_sched_getaffinity, SYS_set_robust_list, SYS_rseq, SYS_renameat, SYS_renameat2, SYS_fsync,
 #ifdef __x86_64__
     SYS_access, SYS_readlink, SYS_dup2, SYS_unlink, SYS_poll, SYS_epoll_wait, SYS_time,
 #endif
@@ -58,8 +58,8 @@ static const uint32_t for_keeper_and_hub[] = {
 static const uint32_t for_keeper[] = {SYS_openat2, SYS_setgroups, SYS_setresgid, SYS_setresuid};
 
 static const uint32_t for_hub[] = {
-    SYS_accept4, SYS_socketpair, SYS_renameat, SYS_renameat2, SYS_pwrite64, SYS_fsync,
-    SYS_fdatasync, SYS_ftruncate, SYS_wait4, SYS_getrusage,
+    SYS_accept4, SYS_socketpair, SYS_pwrite64, SYS_fdatasync, SYS_ftruncate, SYS_wait4,
+    SYS_getrusage,
 };
 /* clang-format on */
 
@@ -226,10 +226,13 @@ struct sandbox sandbox_hub(int state_fd, struct log *log)
     return m;
 }
 
-struct sandbox sandbox_monitor(void)
+struct sandbox sandbox_monitor(const char *enrolled)
 {
     struct ruleset r = ruleset_open();
     grant(r, AT_FDCWD, "/", READ | LANDLOCK_ACCESS_FS_MAKE_SOCK | LANDLOCK_ACCESS_FS_REMOVE_FILE);
+    if (enrolled)
+        grant(r, AT_FDCWD, enrolled,
+              TRUNCATE | LANDLOCK_ACCESS_FS_WRITE_FILE | LANDLOCK_ACCESS_FS_MAKE_REG);
     return enter(KEEPER, r);
 }
 

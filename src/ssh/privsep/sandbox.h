@@ -21,9 +21,9 @@ void sandbox_prepare(void);
  * restrictions in effect. */
 struct sandbox sandbox_hub(int state_fd, struct log *log);
 
-/* Sandbox a helper process. The monitor keeps access to files and Unix sockets. The signer keeps
- * only its open descriptors. */
-struct sandbox sandbox_monitor(void);
+/* Sandbox a helper process. The monitor keeps access to files and Unix sockets, and can write files
+ * only in the directory `enrolled` (NULL for none). The signer keeps only its open descriptors. */
+struct sandbox sandbox_monitor(const char *enrolled);
 struct sandbox sandbox_signer(void);
 
 #endif

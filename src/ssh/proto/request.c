@@ -22,6 +22,7 @@ static const struct name {
     {"keepalive@openssh.com", SSH_REQUEST_PROBE},
     {"check-forward@moat", SSH_REQUEST_CHECK},
     {"list-rules@moat", SSH_REQUEST_RULES},
+    {"enrol@moat", SSH_REQUEST_ENROL},
 };
 
 static bool has_address(enum ssh_request_kind kind)
@@ -95,7 +96,8 @@ static bool parse(struct slice name, struct rd *r, struct ssh_request *out)
         *out = (struct ssh_request){.kind = names[i].kind};
         if (has_address(out->kind))
             out->addr = ssh_rd_address(r, names[i].is_path);
-        else if (out->kind == SSH_REQUEST_CHECK || out->kind == SSH_REQUEST_RULES)
+        else if (out->kind == SSH_REQUEST_CHECK || out->kind == SSH_REQUEST_RULES ||
+                 out->kind == SSH_REQUEST_ENROL)
             out->body = rd_bytes(r, r->in.n);
         else
             out->keys = rd_bytes(r, r->in.n);

@@ -26,13 +26,14 @@ enum ssh_request_kind {
     SSH_REQUEST_PROBE,
     SSH_REQUEST_CHECK, /* check-forward@moat (ssh/proto/rights.h) */
     SSH_REQUEST_RULES, /* list-rules@moat */
+    SSH_REQUEST_ENROL, /* enrol@moat (ssh/enrol/request.h) */
 };
 
 struct ssh_request {
     enum ssh_request_kind kind;
     struct address addr; /* for LISTEN and CANCEL */
     struct slice keys;   /* for HOST_KEYS and PROVE: key blobs as consecutive SSH strings */
-    struct slice body;   /* for CHECK and RULES */
+    struct slice body;   /* for moat's own requests */
 };
 
 /* Receives the reply to a global request. rc is RC_OK if the request was granted, RC_PERMISSION if

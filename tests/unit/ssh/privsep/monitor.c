@@ -449,7 +449,7 @@ static bool hub_is_confined(pid_t parent)
 
 static bool monitor_is_confined(pid_t parent)
 {
-    struct sandbox in = sandbox_monitor();
+    struct sandbox in = sandbox_monitor(NULL);
     return opens("keys", O_WRONLY) != in.landlock &&
            (!in.seccomp || (is_alone(parent) && !has_sockets(AF_INET)));
 }

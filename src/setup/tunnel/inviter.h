@@ -1,0 +1,49 @@
+/* inviter - creates, lists and revokes the invitations of a hub on this machine. The hub need not
+ * be running. */
+#ifndef MOAT_SETUP_TUNNEL_INVITER_H
+#define MOAT_SETUP_TUNNEL_INVITER_H
+
+#include "setup/node/setup.h"
+#include "setup/tunnel/token.h"
+#include "ssh/enrol/store.h"
+#include "ssh/hub/inquiry.h"
+
+struct inviter_terms { /* What was not given is NULL or 0. */
+    const char *name;
+    const char *address; /* HOST[:PORT] */
+    const char *account;
+    const char *key_file; /* enrol this public key instead of creating a token */
+    uint16_t listen;
+    struct texts reach; /* NAME, PORT or HOST:PORT */
+    bool publishes, shares, replaces;
+    int64_t valid_s, for_s;
+};
+
+struct inviter {
+    struct setup *s;
+    struct hub_inquiry hub;
+    struct enrol_store store;
+    bool may_start; /* the user has named no hub, so the default one is started if necessary */
+    const char *given_key;
+    /* inviter_prepare sets these. */
+    struct enrol_record record;
+    struct tunnel_token token; /* without a seed if a key was given */
+};
+
+/* Takes over `opt`, which must be completed. Call inviter_fini afterwards. */
+struct inviter inviter_of(struct setup *s, struct hub_options opt);
+void inviter_fini(struct inviter *v);
+
+/* Lock and read the records. The following functions do this themselves. */
+MUST_USE enum rc inviter_open(struct inviter *v);
+/* Read terms->key_file, if there is one. inviter_prepare does this unless it has been done. */
+MUST_USE enum rc inviter_read_key(struct inviter *v, const struct inviter_terms *terms);
+/* Check an invitation against the hub's files and records, without changing them. */
+MUST_USE enum rc inviter_prepare(struct inviter *v, const struct inviter_terms *terms);
+/* Store the prepared invitation, revoke what it replaces, and unlock the records. */
+MUST_USE enum rc inviter_commit(struct inviter *v);
+/* Revoke a key or token with its guests, and end their connections. Returns RC_NOT_FOUND for an
+ * unknown name. */
+MUST_USE enum rc inviter_revoke(struct inviter *v, const char *name);
+
+#endif

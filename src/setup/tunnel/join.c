@@ -1,0 +1,304 @@
+#include "setup/tunnel/join.h"
+
+#include "core/base/fd.h"
+#include "core/base/fnv.h"
+#include "core/os/atomic_file.h"
+#include "core/text/json_write.h"
+#include "setup/node/install.h"
+#include "setup/node/ports.h"
+#include "setup/node/store.h"
+#include "setup/tunnel/exchange.h"
+#include "setup/tunnel/service.h"
+#include "ssh/hub/keygen.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <inttypes.h>
+#include <sys/file.h>
+#include <unistd.h>
+
+#define FIRST_USER_PORT 1024
+
+struct join {
+    struct setup *s;
+    struct tunnel_token token;
+    struct device device;
+    bool is_repeated;     /* the device's files are from this token */
+    const char *forwards; /* lines of ssh_config */
+    const char *to;
+    struct texts listen;
+};
+
+/* ---- Before the token is used ---- */
+
+static enum rc open_device(struct join *j)
+{
+    struct setup *s = j->s;
+    const struct tunnel_token *old = &j->device.token;
+    const char *name = s->options.name ? s->options.name : j->token.name;
+    enum rc rc = device_open(s, name, &j->device);
+    if (rc == RC_OK && old->name &&
+        (strcmp(old->hub.key, j->token.hub.key) != 0 || strcmp(old->name, j->token.name) != 0 ||
+         strcmp(old->inviter, j->token.inviter) != 0)) {
+        setup_advise(s, "If you no longer need that tunnel, run: moat tunnel remove %s", name);
+        rc = err_set(&s->err, RC_EXISTS, "%s belongs to another tunnel, through %s",
+                     j->device.config, old->hub.address);
+    }
+    if (rc == RC_EXISTS) {
+        setup_advise(s, "The token is still unused. To choose another name on this machine, run:");
+        setup_advise(
+            s, "  %s",
+            setup_command(s, "name",
+                          *j->token.inviter ? j->token.inviter : setup_text(s, "%s-2", name)));
+    }
+    j->is_repeated = rc == RC_OK && old->name && strcmp(old->id, j->token.id) == 0;
+    return rc;
+}
+
+static enum rc parse_local(struct setup *s, const char *flag, const char *given, const char **out)
+{
+    *out = strchr(given, ':') ? given : setup_text(s, "localhost:%s", given);
+    if (!enrol_address_parse(*out, &(struct address){0}))
+        return err_set(&s->err, RC_INVALID,
+                       "invalid --%s \"%s\": expected a port number or HOST:PORT", flag, given);
+    return RC_OK;
+}
+
+static int try_port(const struct address *a)
+{
+    if (strcmp(a->name, "localhost") != 0)
+        return ports_try(a->name, a->port);
+    return ports_try("::1", a->port) == EADDRINUSE ? EADDRINUSE : ports_try("127.0.0.1", a->port);
+}
+
+void tunnel_warn_if_unserved(const char *address)
+{
+    struct address a = tunnel_address(address);
+    if (try_port(&a) == 0)
+        setup_say("Warning: nothing listens at %s yet.", address);
+}
+
+static enum rc add_local_forward(struct join *j, const char *given, const char *target)
+{
+    struct setup *s = j->s;
+    const char *local;
+    if (parse_local(s, "listen", given, &local) != RC_OK)
+        return s->err.rc;
+    struct address a = tunnel_address(local);
+    const char *start = setup_text(s, "LocalForward %s ", local);
+    int error = texts_contain(j->listen, local) ? EADDRINUSE
+                : strstr(j->device.text, start) ? 0 /* this tunnel has the port */
+                : a.port < FIRST_USER_PORT && j->device.account.uid != 0 ? EACCES
+                                                                         : try_port(&a);
+    texts_add(&j->listen, &s->arena, local);
+    j->forwards = setup_text(s, "%s%s%s\n", j->forwards, start, target);
+    if (error == 0)
+        return RC_OK;
+    const char *owner = error == EADDRINUSE ? ports_owner(s, a.port) : NULL;
+    setup_advise(s, "The token is still unused. Choose another local port with --listen PORT.");
+    return err_set(&s->err, RC_ADDR_IN_USE, "cannot listen on %s: %s%s%s", local,
+                   strerrordesc_np(error), owner ? " by " : "", owner ? owner : "");
+}
+
+/* Only --to selects a local service, so that a token cannot expose one. */
+static enum rc plan_forwards(struct join *j, const struct tunnel_join_options *opt)
+{
+    struct setup *s = j->s;
+    const struct tunnel_token *t = &j->token;
+    bool offers = t->listen > 0 && !t->shares;
+    if (offers && !opt->to)
+        return err_set(&s->err, RC_INVALID,
+                       "this token offers a service of this machine as port %d of the hub; name "
+                       "the service with --to PORT or --to HOST:PORT",
+                       (int)t->listen);
+    if (opt->to && !offers)
+        return err_set(&s->err, RC_INVALID,
+                       "--to needs a token from `moat hub invite --listen`; omit the flag");
+    if (opt->listen.n > t->reach.n)
+        return err_set(&s->err, RC_INVALID,
+                       "--listen has more ports than the token has addresses to reach (%zu)",
+                       t->reach.n);
+    enum rc rc = offers ? parse_local(s, "to", opt->to, &j->to) : RC_OK;
+    j->forwards = offers ? setup_text(s, "RemoteForward %d %s\n", (int)t->listen, j->to) : "";
+    for (size_t i = 0; rc == RC_OK && i < t->reach.n; i++)
+        rc = add_local_forward(j,
+                               i < opt->listen.n
+                                   ? opt->listen.v[i]
+                                   : setup_text(s, "%u", tunnel_token_local_port(t, i)),
+                               t->reach.v[i]);
+    return rc;
+}
+
+/* ---- The enrolment ---- */
+
+/* An earlier command may have enrolled the key with a token that can no longer log in. */
+static enum rc enrol_at(struct setup *s, struct exchange *x, bool is_new)
+{
+    enum rc rc = exchange_run(s, x);
+    if (rc != RC_PERMISSION || is_new)
+        return rc;
+    setup_forget(s);
+    return exchange_run(s, &(struct exchange){x->hub, x->jump, x->key, x->key});
+}
+
+/* *is_new says that no hub knows the key, before and after. */
+static enum rc enrol_key(struct join *j, const struct pki_key *key, bool *is_new)
+{
+    struct setup *s = j->s;
+    const struct tunnel_token *t = &j->token;
+    struct pki_key *signer = tunnel_token_key(t);
+    struct enrol_request request = {ENROL_JOIN};
+    struct exchange x = {&t->hub, NULL, signer, key, &request};
+    enum rc rc = enrol_at(s, &x, *is_new);
+    if (rc == RC_OK && *t->inviter)
+        rc = enrol_at(s, &(struct exchange){&t->inner, &t->hub, signer, key, &request}, *is_new);
+    pki_key_free(signer);
+    *is_new = *is_new && !x.may_be_done;
+    if (rc == RC_CLOSED || rc == RC_IO) {
+        setup_advise(s, "The token stays valid. When the cause is gone, repeat the command.");
+    } else if (rc != RC_OK) {
+        setup_advise(s, "For a new token, which also revokes whoever has used this one, run on %s:",
+                     *t->inviter ? t->inviter : "the hub");
+        setup_advise(s, "  moat %s %s --replace", *t->inviter ? "share --with" : "hub invite",
+                     t->name);
+    }
+    return rc;
+}
+
+/* Create the key unless it exists, and update its .pub file. With `from`, first move that key. */
+static enum rc put_key(const struct device *d, const char *from, const char *path)
+{
+    AUTO(buf_fini) struct buf line = {0};
+    account_enter(&d->account);
+    enum rc rc =
+        from && !atomic_file_commit(AT_FDCWD, from, path)
+            ? err_set(&d->s->err, RC_IO, "cannot write %s: %s", path, strerrordesc_np(errno))
+            : hub_keygen(path, &line, &d->s->err);
+    account_leave(&d->account);
+    return rc;
+}
+
+static enum rc store_files(struct join *j)
+{
+    struct device *d = &j->device;
+    if (j->is_repeated && d->token.inner_port > 0) /* `moat share` has written the forward */
+        return RC_OK;
+    if (d->token.name && !j->is_repeated) {
+        if (tunnel_service_stop(d) != RC_OK)
+            return j->s->err.rc;
+        store_remove_tree(d->share); /* the hub has revoked the former key's guests */
+    }
+    d->token = j->token;
+    return device_write(d, j->forwards);
+}
+
+static enum rc enrol(struct join *j)
+{
+    struct setup *s = j->s;
+    const struct device *d = &j->device;
+    const char *dir = setup_text(s, "%s/.ssh/%s", d->home, j->token.id);
+    const char *pending = setup_text(s, "%s/key", dir);
+    struct pki_key *key = NULL;
+    AUTO(fd_close_at) int lock = open(d->home, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    if (flock(lock, LOCK_EX | LOCK_NB) != 0)
+        return err_set(&s->err, RC_LOCKED, "another `moat join` is setting up %s; let it finish",
+                       d->name);
+    bool is_new = access(pending, F_OK) != 0 && !j->is_repeated;
+    bool is_pending = is_new || access(pending, F_OK) == 0;
+    enum rc rc = is_new ? put_key(d, NULL, pending) : RC_OK;
+    if (rc == RC_OK)
+        rc = device_read_key(d, is_pending ? pending : d->key, &key);
+    if (rc == RC_OK)
+        rc = enrol_key(j, key, &is_new);
+    if (rc == RC_OK)
+        rc = store_files(j);
+    if (rc == RC_OK && is_pending)
+        rc = put_key(d, pending, d->key);
+    s->changed |= is_pending;
+    account_enter(&d->account);
+    if (rc == RC_OK || is_new)
+        store_remove_tree(dir);
+    (void)rmdir(setup_text(s, "%s/.ssh", d->home)); /* only if they are empty */
+    account_leave(&d->account);
+    (void)rmdir(d->home);
+    pki_key_free(key);
+    return rc;
+}
+
+/* ---- The commands ---- */
+
+static void report(void *arg)
+{
+    AUTO(buf_fini) struct buf json = {0};
+    const struct join *j = arg;
+    const struct device *d = &j->device;
+    const struct tunnel_token *t = &d->token;
+    setup_say("%s is enrolled at the hub %s. Its configuration is %s.", t->name, t->hub.address,
+              d->config);
+    if (j->to) {
+        setup_say("Port %d of the hub now leads to %s.", (int)t->listen, j->to);
+        tunnel_warn_if_unserved(j->to);
+    }
+    for (size_t i = 0; i < j->listen.n; i++)
+        setup_say("%s now leads to %s at %s. Every user of this machine can connect to it.",
+                  j->listen.v[i], t->reach.v[i], *t->inviter ? t->inviter : "the hub");
+    if (t->shares && t->inner_port == 0)
+        setup_say("Nothing is shared yet. To invite a guest, run: moat share PORT --with NAME%s%s",
+                  *j->s->options.dir ? " --dir " : "",
+                  *j->s->options.dir ? setup_word(j->s, d->dir) : "");
+    struct json_writer w = json_begin(&json, JSON_PROTO);
+    JSON_PUT(&w, "changed", BOOL(j->s->changed), "name", STR(d->name), "state", STR("tunnel"),
+             "hub", STR(t->hub.address), "config", STR(d->config), "key_file", STR(d->key));
+    json_put_strings(&w, "endpoints", arena_slices(&j->s->arena, j->listen.v, j->listen.n),
+                     j->listen.n);
+    output_finish(&w);
+}
+
+static enum rc start(struct join *j)
+{
+    if (strstr(j->device.text, "Forward "))
+        return tunnel_service_run(&j->device, report, j);
+    report(j);
+    return RC_OK;
+}
+
+enum rc tunnel_join(struct setup *s, const struct tunnel_token *token,
+                    const struct tunnel_join_options *opt)
+{
+    struct join j = {s, *token};
+    j.token.id = setup_text(
+        s, "%016" PRIx64, fnv_hash(FNV_SEED, slice_str(tunnel_token_public_key(token, &s->arena))));
+    if ((install_is_needed(s) && install_services(s) != RC_OK) || open_device(&j) != RC_OK ||
+        plan_forwards(&j, opt) != RC_OK || device_make_dirs(&j.device) != RC_OK ||
+        enrol(&j) != RC_OK)
+        return s->err.rc;
+    return start(&j);
+}
+
+enum rc tunnel_join_again(struct setup *s)
+{
+    struct join j = {s};
+    enum rc rc = device_choose(s, false, &j.device);
+    if (rc == RC_OK && access(j.device.key, F_OK) != 0)
+        return err_set(&s->err, RC_INVALID, "%s is missing; repeat `moat join` with the token",
+                       j.device.key);
+    return rc == RC_OK ? start(&j) : rc;
+}
+
+enum rc tunnel_remove(struct setup *s, const char *name)
+{
+    struct device d;
+    if (device_open(s, name, &d) != RC_OK)
+        return s->err.rc;
+    if (!d.token.name && access(d.home, F_OK) != 0)
+        return err_set(&s->err, RC_NOT_FOUND, "there is no tunnel \"%s\" in %s", name, d.dir);
+    if (tunnel_service_stop(&d) != RC_OK || device_delete(&d) != RC_OK)
+        return s->err.rc;
+    s->changed = true;
+    setup_say("Removed the tunnel %s, its files and its key.", name);
+    if (d.token.name)
+        setup_say("To free its name, run on %s: moat %s %s",
+                  *d.token.inviter ? d.token.inviter : "the hub",
+                  *d.token.inviter ? "share --revoke" : "hub revoke", d.token.name);
+    return RC_OK;
+}

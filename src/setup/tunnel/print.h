@@ -1,0 +1,12 @@
+/* print - shows invitations to people, or with -w json to programs (setup/node/output.h). */
+#ifndef MOAT_SETUP_TUNNEL_PRINT_H
+#define MOAT_SETUP_TUNNEL_PRINT_H
+
+#include "setup/tunnel/inviter.h"
+
+/* Print the command for the invited device: `moat join`, or OpenSSH's if key_file is set. */
+void print_invitation(struct inviter *v, const char *key_file);
+void print_records(struct setup *s, const struct enrol_records *all);
+void print_removal(struct setup *s, const char *name); /* only with -w json */
+
+#endif

@@ -1,0 +1,95 @@
+#include "ssh/enrol/store.h"
+
+#include "core/base/fd.h"
+#include "core/base/mem.h"
+#include "core/os/atomic_file.h"
+#include "ssh/config/files.h"
+
+#include <dirent.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <stdlib.h>
+#include <sys/file.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#define PART ".part"
+
+static enum rc failed(const struct enrol_store *s, const char *verb, struct err *err)
+{
+    int errnum = errno;
+    return err_set(err, RC_IO, "cannot %s %s: %s", verb, s->dir_path, strerrordesc_np(errnum));
+}
+
+static int is_visible(const struct dirent *entry)
+{
+    return entry->d_name[0] != '.';
+}
+
+/* An editor's backup copy has a longer name, and so comes after the file. */
+static char *find_account(int dir)
+{
+    struct dirent **entries = NULL;
+    int n = scandirat(dir, ".", &entries, is_visible, alphasort);
+    char *first = n > 0 ? mem_strdup(entries[0]->d_name) : NULL;
+    while (n > 0)
+        free(entries[--n]);
+    free((void *)entries);
+    return first;
+}
+
+enum rc enrol_store_open(struct enrol_store *s, const char *dir_path, struct err *err)
+{
+    AUTO(buf_fini) struct buf text = {0};
+    *s = (struct enrol_store){open(dir_path, O_RDONLY | O_DIRECTORY | O_CLOEXEC), dir_path};
+    if (s->dir < 0 || flock(s->dir, LOCK_EX) != 0)
+        return errno == ENOENT ? RC_OK : failed(s, "open", err);
+    AUTO(mem_free_at) char *account = find_account(s->dir);
+    if (!account)
+        return RC_OK;
+    AUTO(mem_free_at) char *path = mem_printf("%s/%s", dir_path, account);
+    enum rc rc = atomic_file_read_large(path, SSHCONF_FILE_MAX, &text, err);
+    enrol_records_parse(buf_slice(&text), &s->records);
+    s->account = arena_string(&s->records.arena, slice_str(account));
+    return rc;
+}
+
+void enrol_store_close(struct enrol_store *s)
+{
+    fd_close_at(&s->dir);
+    enrol_records_fini(&s->records);
+    s->dir = -1;
+}
+
+enum rc enrol_store_save(struct enrol_store *s, struct err *err)
+{
+    AUTO(buf_fini) struct buf text = {0};
+    struct stat st;
+    if (s->records.damaged)
+        return err_set(err, RC_CORRUPT,
+                       "%s/%s:%u is damaged; correct the line, or restore the file", s->dir_path,
+                       s->account, s->records.damaged);
+    if (fstat(s->dir, &st) == 0 && st.st_uid != geteuid()) /* the hub could not read the file */
+        return err_set(err, RC_PERMISSION,
+                       "%s belongs to another user; run the command as the user who starts the hub",
+                       s->dir_path);
+    enrol_records_write(&s->records, &text);
+    if (text.n > SSHCONF_FILE_MAX)
+        return err_set(err, RC_LIMIT,
+                       "the hub cannot store more than %zu devices; revoke unused ones",
+                       s->records.n - 1);
+    AUTO(fd_close_at) int fd = atomic_file_begin(s->dir, PART);
+    if (fd >= 0 && fd_write_all(fd, buf_slice(&text)) == RC_OK && fsync(fd) == 0 &&
+        atomic_file_commit(s->dir, PART, s->account))
+        return RC_OK;
+    enum rc rc = failed(s, "write to", err);
+    (void)unlinkat(s->dir, PART, 0);
+    return rc;
+}
+
+enum rc enrol_store_delete(struct enrol_store *s, const struct enrol_record *r, struct err *err)
+{
+    AUTO(fd_close_at) int fd = openat(s->dir, s->account, O_WRONLY | O_NOFOLLOW | O_CLOEXEC);
+    bool done = fd >= 0 && pwrite(fd, "#", 1, (off_t)r->offset) == 1 && fsync(fd) == 0;
+    return done ? RC_OK : failed(s, "write to", err);
+}
