@@ -312,12 +312,46 @@ be just a port, if unambiguous.
 
 	*--follow* then prints each new event, also after the log is rotated.
 
+# INVITATIONS
+
+*hub invite* _NAME_ prints a token with which *moat-join*(1) enrols one key. Without *-f*, *--state-dir* and *--control*, it starts the hub if necessary.
+The configuration and the policy also apply to enrolled keys. A hub with *--strict-openssh* or the files of *moat access ssh* accepts no invitations.
+
+*--listen* _PORT_ [*--publish*]
+	Reserve this endpoint for the device. *GatewayPorts* alone does not publish it.
+
+*--reach* _NAME_|_HOST_:_PORT_,...
+	Let the device connect to another device, until that one is revoked, or to an address.
+
+*--share*
+	Let the device use *moat-share*(1). Its guests are named _NAME_/_GUEST_.
+
+*--replace*
+	Revoke the name's key and guests, and keep its rights. With *--reach*, change them.
+
+*--address* _HOST_[:_PORT_]
+	The hub's address, as devices see it.
+
+*--valid* _DURATION_, *--for* _DURATION_
+	How long from now the token (default: 1h) and the access (default: unlimited) last, by the hub's clock.
+
+*--key* _FILE_
+	Enrol this public key at once, and print an *ssh* command.
+
+*--account* _ACCOUNT_
+	The account of all enrolled keys, which the first invitation sets (default: _moat-tunnel_, or else yours).
+
+*--list*
+	List the keys and tokens.
+
+*hub revoke* _NAME_ deletes a key or token with its guests, and ends their connections. Both commands accept *-w json*.
+
 # LOGS
 
 The log gives the reason for each rejected login after "Failed publickey", "Refused a login", "Invalid
 user" or "Disconnecting".
 
-_audit.log_ records logins, forwards and denials as hash-chained JSON lines. If denials are too frequent
+_audit.log_ records invitations, logins, forwards and denials as hash-chained JSON lines. If denials are too frequent
 or the disk is full, the hub skips audit records, keeps serving, and later records their number. Rotate
 _audit.log_ with logrotate's *copytruncate*.
 
@@ -333,7 +367,7 @@ _hub.sandbox_; see SECURITY.md.
 
 # FILES
 
-The state directory contains the socket _control_ (mode 0600), _audit.log_, and _own/names_, which records
+The state directory contains the socket _control_ (mode 0600), _audit.log_, _enrolled_, and _own/names_, which records
 each tunnel endpoint's key. The hub logs the state directory at startup.
 
 For root with /etc/ssh/sshd_config or /etc/moat/hub.conf, the default state directory is
@@ -430,4 +464,4 @@ sshd. *--strict-openssh* removes the differences *own-options*, *one-name*, *vir
 
 # SEE ALSO
 
-*moat*(1), *moat-tunnel*(1), *sshd_config*(5), docs/howto/hub.md, docs/hub/
+*moat*(1), *moat-tunnel*(1), *sshd_config*(5), docs/howto/tunnels.md, docs/hub/

@@ -2,7 +2,7 @@ moat-join(1)
 
 # NAME
 
-moat-join - join a cluster as a member or as a client
+moat-join - join a cluster as a member or client, or set up a tunnel
 
 # SYNOPSIS
 
@@ -14,18 +14,18 @@ moat-join - join a cluster as a member or as a client
 
 # DESCRIPTION
 
-*moat join* uses a token from *moat-init*(1) or *moat-invite*(1). The token decides whether this machine
-becomes a member or a client. With *-*, the token is read from standard input, which keeps it out of the
+*moat join* uses a token from *moat-init*(1), *moat-invite*(1), *moat-hub*(8) or *moat-share*(1). The token decides whether this machine
+becomes a member or a client, or gets a tunnel. With *-*, the token is read from standard input, which keeps it out of the
 process list and the shell's history. Line breaks and quotation marks in a token are ignored.
 
 The command generates its own keys, and sends only the public keys. The clock, the ports,
 the directories and the free disk space are checked before the token is used.
 
-The CA's attendant (see *moat-invite*(1)) answers the request. If none is running, *moat join* says so and waits.
+The CA's attendant (see *moat-invite*(1)) answers a cluster's token. If none is running, *moat join* says so and waits.
 
 The command can be repeated like *moat init*, even with a used token.
 
-Without a token, *moat join* starts the member that has joined here. If an ordinary user has several stopped
+Without a token, *moat join* starts the member, or else the tunnel, that has joined here. If an ordinary user has several stopped
 members, it lists a command for each.
 
 ## A member
@@ -49,6 +49,11 @@ another user or cluster is never overwritten.
 Under systemd, the command enables a timer that renews the certificate. An ordinary user's timer runs only
 while that user is logged in, unless *loginctl enable-linger* is set. Without a timer, the command prints a line for
 *crontab*(5). Missing units are installed as in *moat-init*(1).
+
+## A tunnel
+
+The command verifies the hub's host key, enrols a new key, and starts *moat-tunnel@*_NAME_ (see *moat-tunnel*(1)).
+An ordinary user gets a user unit, with files in _~/.config/moat/tunnels_. Without systemd, or with *--dir*, the tunnel runs in the foreground.
 
 ## Renewal
 
@@ -105,6 +110,17 @@ directory, and into those that the account has written with *--dir*. *moat-pki*(
 
 *--follow*
 	With *--renew*, keep running, and renew whenever that is due.
+
+## For a tunnel
+
+*--to* [_HOST_:]_PORT_
+	The service to offer, for a token from *hub invite --listen*.
+
+*--listen* [_ADDRESS_:]_PORT_,...
+	The local port for each address that the token reaches. The default is the same port on loopback, plus 10000 if it is below 1024.
+
+*--name* _NAME_
+	The tunnel's local name, if the token's is taken.
 
 # EXIT STATUS
 

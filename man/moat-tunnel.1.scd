@@ -9,7 +9,8 @@ moat-tunnel - SSH client for forwards that reconnect automatically
 *moat tunnel* [_OPTION_ ...] [_USER_@]_HOST_ [_COMMAND_]++
 *moat tunnel* [_OPTION_ ...] *ssh://*[_USER_@]_HOST_[:_PORT_] [_COMMAND_]++
 *moat tunnel* *--ssh-url* _URL_ *--seeds* _URL_,...++
-*moat tunnel status* [*--check*] [*--strict*]
+*moat tunnel status* [*--check*] [*--strict*]++
+*moat tunnel remove* [*--dir* _DIR_] _NAME_
 
 # DESCRIPTION
 
@@ -17,7 +18,7 @@ moat-tunnel - SSH client for forwards that reconnect automatically
 *moat tunnel* supports only public key authentication, and no terminal, X11 or agent forwarding. Without
 *-N* or *-W*, moat runs _COMMAND_ or a shell, and exits once it and all forwarded connections end.
 
-When the program is named *ssh*, *status* is a host name, a failed first connection is fatal, and
+When the program is named *ssh*, *status* and *remove* are host names, a failed first connection is fatal, and
 *--ssh-try-loopback-names* defaults to false.
 
 # FORWARDS
@@ -225,7 +226,8 @@ The remote command's status, 255 on error, or 0 when SIGTERM, SIGINT or SIGHUP e
 # SERVICE
 
 moat has the template unit *moat-tunnel@*_NAME_*.service*, which runs *moat tunnel -N* with
-the destination _NAME_. Root's *tunnel status* also lists these tunnels. See docs/howto/hub.md.
+the destination _NAME_. Root's *tunnel status* also lists these tunnels. *moat-join*(1) creates one, and
+*tunnel remove* stops it and deletes its files and key.
 
 /etc/moat/tunnels/_NAME_.conf
 	The tunnel's configuration. example.conf in the same directory is a commented sample.

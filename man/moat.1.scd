@@ -89,6 +89,9 @@ A link named *etcdutl*, *etcd-ca*, *cfssl* or *cfssljson* runs the command of th
 *tunnel*
 	Forward ports through SSH: *moat-tunnel*(1).
 
+*share*
+	Offer ports to a guest through a hub: *moat-share*(1).
+
 *relay*
 	Forward connections through a command's pipes: *moat-relay*(1).
 

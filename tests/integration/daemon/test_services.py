@@ -51,7 +51,7 @@ def stable_conffile(_scratch):
     same(hashlib.sha256((DEBIAN / "moat.yaml").read_bytes()).hexdigest()[:16], "079af5ddd3228f68")
 
 
-@test("hub.md and monitoring.md: the packaged hub and tunnel offer a port, and the hub serves metrics")
+@test("monitoring.md: the packaged hub and tunnel offer a port, and the hub serves metrics")
 def hub_and_tunnel(scratch):
     site = Site(scratch, "hub")
     site.lab.needs("useradd")
@@ -60,7 +60,14 @@ def hub_and_tunnel(scratch):
     site.sh("hub", "cp -r /run/lab/checkout/debian/etc/* /etc/moat && mkdir -p /etc/moat/hub/keys")
     site.sh("hub", "systemctl start moat && sed -i s/:80$/:2379/ /etc/moat/tunnels/example.conf")
     shell = Shell(site.lab, command="ssh root@hub bash")
-    shell.follow("docs/howto/hub.md", "Run the hub as a service", "Run a tunnel as a service")
+    shell.sh("""cd /etc/moat
+        systemctl enable --now moat-hub
+        sed 's/^HostName .*/HostName hub/' tunnels/example.conf > tunnels/web.conf
+        echo "[hub]:2200 $(cat hub/host_key.pub)" >> tunnels/known_hosts
+        key=$(moat hub keygen /var/lib/moat-tunnel/web/.ssh/id_ed25519)
+        echo 'restrict,port-forwarding,permitlisten="8001"' "$key" >> hub/keys/moat-tunnel
+        systemctl enable --now moat-tunnel@web""")
+    has(shell.sh("moat tunnel status --check"), "8001", "listening")
     request = "printf 'GET /version HTTP/1.0\\r\\n\\r\\n'"
     has(shell.sh(f"{request} | moat hub connect moat-tunnel/localhost:8001"), "etcdserver")
     has(shell.sh("moat hub check"), "1 key, 0 errors, 0 warnings")

@@ -8,16 +8,16 @@ from sshlab import HOST_KEY, WAIT_S, Lab
 
 HUB = "docs/howto/hub.md"
 OVER_SSH = "docs/howto/etcd-over-ssh.md"
-TOUR = "Start a hub", "Keep tenants apart", "Connect two machines behind firewalls"
+TOUR = "Start a hub", "Keep tenants apart"
 
 
-@test("hub.md works for a user without privileges, and its tenants are not invited to the guest's desk")
+@test("hub.md works for a user without privileges")
 def hub_tour(scratch):
     lab = Lab(scratch, "ann")
     shell = Shell(lab, "ann")
     shell.follow(HUB, *TOUR)
-    lines = shell.sh("moat hub who-can -f hub.conf reach ann/localhost:2222").splitlines()
-    same(sorted(line.split()[2] for line in lines), ["guest", "owner"])
+    lines = shell.sh("moat hub who-can -f hub.conf reach ann/localhost:8001").splitlines()
+    same(sorted(line.split()[2] for line in lines), ["client1", "client2"])
     has(shell.sh("moat hub check -f hub.conf"), "0 errors, 0 warnings")
     shell.follow(HUB, "Review and stop")
     wait_for(lambda: not lab.sh("ss -Htln") and not lab.sh("ss -Hxl"), WAIT_S, "every listener to close")
