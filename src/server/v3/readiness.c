@@ -102,10 +102,20 @@ static void retry_later(struct api *a)
         env_after(a->opt.env, &a->readiness.retry, (uint64_t)READINESS_RETRY_MS * NS_PER_MS);
 }
 
+/* etcd's followers believe in a dead leader for at least one election timeout, so clients that
+ * reconnect at once do not expect "no leader". moat notices the loss sooner. */
+static bool awaits_election(const struct api *a, const struct rpc_call *call, uint64_t waited_ns)
+{
+    bool just_lost = a->readiness.has_leader && waited_ns == 0; /* api_led runs later in the turn */
+    return call->needs_leader && consensus_leader(a->consensus) == 0 &&
+           (just_lost || env_now_ns(a->opt.env) < a->readiness.election_until_ns);
+}
+
 bool readiness_defers(void *arg, struct rpc_call *call, struct slice message, uint64_t waited_ns)
 {
     struct api *a = arg;
-    if (!a->readiness.stopping && access_awaits_login(a, call, waited_ns)) {
+    if (!a->readiness.stopping &&
+        (awaits_election(a, call, waited_ns) || access_awaits_login(a, call, waited_ns))) {
         retry_later(a);
         return true;
     }

@@ -24,6 +24,8 @@ struct readiness_waiter {
 struct readiness {
     struct list waiters;
     struct timer retry;
+    bool has_leader;
+    uint64_t election_until_ns; /* one election timeout after the last leader was lost */
     /* The member was serving all requests (MEMBER_SERVES_ALL) in the last event loop iteration. */
     bool all;
     bool stopping; /* the server is stopping, so requests fail instead of waiting */

@@ -91,6 +91,9 @@ void api_led(struct member_observer *o, uint64_t leader)
 {
     struct api *a = CONTAINER_OF(o, struct api, observer);
     uint64_t election_ms = a->opt.election_ms ? a->opt.election_ms : CONSENSUS_ELECTION_MS;
+    if (leader == 0 && a->readiness.has_leader)
+        a->readiness.election_until_ns = env_now_ns(a->opt.env) + election_ms * NS_PER_MS;
+    a->readiness.has_leader = leader != 0;
     if (leader != 0)
         timer_stop(a->opt.env->timers, &a->leaderless);
     else if (!timer_active(&a->leaderless))

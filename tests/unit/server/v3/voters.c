@@ -4,6 +4,7 @@
 #include "db/raft/driver.h"
 #include "db/state/lessor.h"
 #include "db/state/members.h"
+#include "server/v3/readiness.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -198,6 +199,38 @@ static void who_needs_a_leader_is_told_when_there_is_none(void **state)
     lab_close(&l);
 }
 
+static struct caller_reply *watch_without_leader(struct lab *l)
+{
+    while (consensus_leader(l->consensus) != 0)
+        lab_pass_ms(l, 1);
+    struct caller_reply *reply = watch(l, "true");
+    assert_true(!reply->ended && reply->body.n == 0);
+    return reply;
+}
+
+static void a_new_call_waits_one_election_timeout_for_a_leader(void **state)
+{
+    (void)state;
+    struct lab l;
+    lab_open(&l, NULL);
+    uint64_t other = lab_add_voter(&l, "http://10.0.0.2:2380");
+    struct caller_reply *served = watch_without_leader(&l);
+    receive(&l, other,
+            &(struct raft_message){.type = RAFT_APPEND_ENTRIES,
+                                   .append_entries.term = consensus_term(l.consensus) + 1});
+    l.consensus->led_term = consensus_term(l.consensus);
+    lab_pass_ms(&l, READINESS_RETRY_MS);
+    assert_true(!served->ended && served->body.n > 0);
+    caller_cancel(&l.caller, served);
+
+    struct caller_reply *refused = watch_without_leader(&l);
+    lab_pass_ms(&l, CONSENSUS_ELECTION_MS - READINESS_RETRY_MS);
+    assert_false(refused->ended);
+    lab_pass_ms(&l, READINESS_RETRY_MS);
+    caller_refused(refused, GRPC_UNAVAILABLE, "etcdserver: no leader");
+    lab_close(&l);
+}
+
 /* What has many answers may wait for ever, too; what has one is answered in its time. */
 static void so_is_who_waits_for_answers_to_one_message(void **state)
 {
@@ -252,6 +285,7 @@ int main(void)
         cmocka_unit_test(what_waits_for_a_leader_goes_on_when_one_comes),
         cmocka_unit_test(without_the_lead_no_lease_ends),
         cmocka_unit_test(who_needs_a_leader_is_told_when_there_is_none),
+        cmocka_unit_test(a_new_call_waits_one_election_timeout_for_a_leader),
         cmocka_unit_test(so_is_who_waits_for_answers_to_one_message),
         cmocka_unit_test(others_are_dropped_when_there_are_any),
     };
