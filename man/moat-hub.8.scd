@@ -110,6 +110,7 @@ new rules. A remote forward that loses its permission stops until it is permitte
 
 When unauthenticated connections exceed *MaxStartups* (its last number, default: 1024) or
 *PerSourceMaxStartups*, the hub closes those that have stalled longest instead of rejecting new ones.
+Waiting for the hub is not stalling.
 
 *PerSourcePenalties* never blocks an authorized key, because many users may share an address. The hub
 delays rejecting logins from a penalized address, and reports the remaining penalty time. When the

@@ -59,7 +59,8 @@ ones. A failed forward is only a warning, unless *ExitOnForwardFailure* is set.
 
 # RECONNECTING
 
-With *-N*, moat reconnects more than once a second for two minutes, then every 5 to 10 seconds. When SSH
+With *-N*, moat reconnects more than once a second for two minutes, then every 5 to 10 seconds.
+If the host reports too many connections, the longer delay applies at once. When SSH
 disconnects, forwarded connections are lost, but local listeners stay bound. moat retries a refused
 forward within 30 seconds, and never exits because of one that has worked before.
 

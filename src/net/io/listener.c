@@ -18,7 +18,7 @@
 
 #define BACKLOG          4096 /* the kernel cuts it to net.core.somaxconn */
 #define ACCEPTS_PER_TURN 64   /* of one socket per turn */
-#define BACKOFF_MS       100u /* pause when there is not even a descriptor to refuse a connection */
+#define BACKOFF_MS       100u /* pause when a connection can be neither accepted nor refused */
 #define KEEPALIVE_S      30   /* idle, then between probes: as etcd's listeners */
 #define TEXT_MAX         (IO_HOST_MAX + 16)
 
@@ -350,6 +350,10 @@ static void accept_some(const struct listen_socket *s, int max)
 {
     struct io_listener *l = s->listener;
     for (int i = 0; i < max && !l->closed; i++) {
+        if (l->opt.is_busy && l->opt.is_busy(l->opt.arg)) {
+            pause_accepting(l);
+            return;
+        }
         struct io_sockaddr peer = {.len = sizeof(struct sockaddr_un)};
         int fd = accept4(s->fd, &peer.any, &peer.len, SOCK_NONBLOCK | SOCK_CLOEXEC);
         if (fd >= 0) {

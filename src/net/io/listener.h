@@ -45,6 +45,8 @@ struct io_listener_options {
      * is needed earlier. `peer` is the address as text ("127.0.0.1:54321", "[::1]:5", or "@" for a
      * Unix peer) and lives as long as c. c lives until the layer has been closed. */
     struct layer *(*on_accept)(void *arg, struct io_conn *c, struct slice peer);
+    /* While this returns true, new connections wait in the kernel's queue. May be NULL. */
+    bool (*is_busy)(void *arg);
 };
 
 /* Bind the address. Connections are refused until io_listener_begin is called; a Unix socket is

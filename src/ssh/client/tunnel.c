@@ -52,11 +52,21 @@ static bool tries_again(const struct server_conn *u, enum rc rc)
     return !is_refusal(rc) && u->failures != opt->first_attempts;
 }
 
+/* The host has disconnected with SSH_REASON_TOO_MANY. The text is OpenSSH's, and so is stable. */
+static bool is_overloaded(const struct server_conn *u, enum rc rc)
+{
+    return rc == RC_END && strstr(u->failure, ":12: ");
+}
+
 static void try_later(struct server_conn *u, enum rc rc)
 {
     struct tunnel *t = u->tunnel;
     bool is_near = env_now_ns(t->env) - u->since_ns < (uint64_t)TUNNEL_EARLY_S * NS_PER_S;
     bool is_counted = u->logins == 0 && t->opt.first_attempts > 0;
+    if (is_overloaded(u, rc)) {
+        is_near = false;
+        u->backoff.last_ms = TUNNEL_BACKOFF_MS_LATE;
+    }
     if ((is_refusal(rc) || is_counted) && u->backoff.last_ms < TUNNEL_BACKOFF_MS_EARLY)
         u->backoff.last_ms = TUNNEL_BACKOFF_MS_EARLY;
     tunnel_back_off(t, &u->retry, &u->backoff,

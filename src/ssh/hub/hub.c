@@ -275,7 +275,7 @@ static enum rc open_listeners(struct process *p, struct err *err)
     map_init(&hub->by_name, hub->env->rng);
     work_init(hub);
     ssh_share_init(&hub->unauthenticated, hub->env);
-    preauth_init(&hub->preauth, hub->env, session_evicted);
+    preauth_init(&hub->preauth, hub->env, session_evicted, session_waits);
     monitor_attach(hub->monitor, hub->loop, &events, p);
     signer_attach(hub->signer, hub->loop, on_lost, p);
     (void)!permit_account_find(NULL, &p->starter, NULL);

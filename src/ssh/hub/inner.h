@@ -471,6 +471,7 @@ void update_account(struct hub *hub, const char *name, struct permit_account *en
 
 struct layer *session_accept(void *hub, struct io_conn *conn, struct slice peer);
 void session_evicted(struct preauth_slot *slot, const char *limit);
+enum preauth_wait session_waits(struct preauth_slot *slot);
 void session_tick(struct client_conn *cc);
 
 /* ---- listeners.c ---- */

@@ -83,11 +83,18 @@ static struct layer *on_accept(void *arg, struct io_conn *conn, struct slice pee
     return NULL;
 }
 
+static bool is_busy(void *arg)
+{
+    const struct hub_listener *d = arg;
+    return preauth_is_full(&d->hub->preauth);
+}
+
 static enum rc listener_open(struct hub *hub, const struct io_address *a, struct list *listeners,
                              struct err *err)
 {
     struct hub_listener *d = mem_alloc(sizeof(*d));
-    struct io_listener_options opt = {.address = *a, .arg = d, .on_accept = on_accept};
+    struct io_listener_options opt = {
+        .address = *a, .arg = d, .on_accept = on_accept, .is_busy = is_busy};
     *d = (struct hub_listener){.hub = hub, .address = *a};
     enum rc rc = io_listener_bind(hub->loop, &opt, &d->listener, err);
     if (rc == RC_OK)

@@ -180,7 +180,6 @@ void login_try(struct client_conn *cc, const struct ssh_login *key)
     cc->key = *key;
     cc->key.user = cc->account->name;
     cc->key.blob = buf_slice(&cc->blob);
-    preauth_step(&cc->hub->preauth, &cc->slot);
     work_add(cc->account, check_new(cc, true, conclude_try));
 }
 
@@ -204,7 +203,6 @@ static void greet(struct check *c)
     if (cc->ending)
         return;
     struct sshconf_rules rules = rules_for(cc, &arena);
-    preauth_step(&cc->hub->preauth, &cc->slot);
     show_banner(cc, &rules);
     ssh_server_continue(cc->session, rules.max_auth_tries.value);
 }

@@ -40,9 +40,13 @@ static bool sweep(struct preauth *l, uint32_t share)
     list_each (item, &l->slots) {
         struct preauth_slot *slot = CONTAINER_OF(item, struct preauth_slot, in_all);
         const char *limit = slot->source->n >= share ? limit_passed(l, slot) : NULL;
-        if (limit && slot->until_ns <= now_ns)
+        if (!limit)
+            continue;
+        if (slot->until_ns <= now_ns && l->waits(slot) != PREAUTH_FOR_CLIENT)
+            slot->until_ns = now_ns + (uint64_t)PREAUTH_STEP_MS * NS_PER_MS;
+        if (slot->until_ns <= now_ns)
             evict(l, slot, limit);
-        else if (limit)
+        else
             spared = true;
     }
     return spared;
@@ -57,9 +61,10 @@ static void on_timer(struct timer *t)
 }
 
 void preauth_init(struct preauth *l, struct env *env,
-                  void (*evicted)(struct preauth_slot *slot, const char *limit))
+                  void (*evicted)(struct preauth_slot *slot, const char *limit),
+                  enum preauth_wait (*waits)(struct preauth_slot *slot))
 {
-    *l = (struct preauth){.env = env, .evicted = evicted, .timer.fire = on_timer};
+    *l = (struct preauth){.env = env, .evicted = evicted, .waits = waits, .timer.fire = on_timer};
     list_init(&l->slots);
     map_init(&l->sources, env->rng);
 }
@@ -92,6 +97,12 @@ static void add_slot(struct preauth *l, struct preauth_slot *slot, uint64_t mome
     slot->until_ns = env_now_ns(l->env) + moment_ms * NS_PER_MS;
     list_add_tail(&l->slots, &slot->in_all);
     list_add_tail(&slot->source->slots, &slot->in_source);
+}
+
+bool preauth_is_full(const struct preauth *l)
+{
+    return l->n >= l->limits.hard_max &&
+           l->waits(CONTAINER_OF(l->slots.next, struct preauth_slot, in_all)) == PREAUTH_FOR_HUB;
 }
 
 void preauth_enter(struct preauth *l, struct preauth_slot *slot, const char *address)

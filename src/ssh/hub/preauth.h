@@ -4,8 +4,9 @@
  * At the limit sshd drops new connections, so a hundred stalled connections lock everyone out. The
  * hub instead accepts the new connection and evicts the one that has gone longest without progress
  * towards its login. Each connection has a grace period for its next step, so that a flood cannot
- * evict a client that is making progress. Beyond `hard_max` connections there is no grace
- * period. */
+ * evict a client that is making progress. The period begins with the hub's last reply, and does not
+ * end while the client waits for the hub. Beyond `hard_max` connections there is no grace period.
+ */
 #ifndef MOAT_SSH_HUB_PREAUTH_H
 #define MOAT_SSH_HUB_PREAUTH_H
 
@@ -31,12 +32,20 @@ struct preauth_slot { /* One pre-authentication connection. A zeroed struct is n
     uint64_t until_ns; /* end of the current grace period */
 };
 
+enum preauth_wait { /* What a login is waiting for. */
+                    PREAUTH_FOR_CLIENT,
+                    PREAUTH_FOR_HUB,
+                    PREAUTH_FOR_ACCOUNT, /* also the hub's turn, but the cause may concern only one
+                                            account */
+};
+
 struct preauth {
     struct env *env;
     struct preauth_limits limits; /* may be changed at any time */
     /* Called when a pre-authentication connection is evicted. `limit` is the name of the setting
      * that was exceeded. */
     void (*evicted)(struct preauth_slot *slot, const char *limit);
+    enum preauth_wait (*waits)(struct preauth_slot *slot);
     /* the pre-authentication connections, ordered by last progress, oldest first */
     struct list slots;
     uint32_t n;
@@ -45,10 +54,14 @@ struct preauth {
 };
 
 void preauth_init(struct preauth *l, struct env *env,
-                  void (*evicted)(struct preauth_slot *slot, const char *limit));
+                  void (*evicted)(struct preauth_slot *slot, const char *limit),
+                  enum preauth_wait (*waits)(struct preauth_slot *slot));
 /* Remove all connections with preauth_leave before this call. */
 void preauth_fini(struct preauth *l);
 
+/* Return true if one more connection would evict a client that is waiting for the hub. Neither
+ * silent connections, nor one source, nor one slow account can cause this. */
+bool preauth_is_full(const struct preauth *l);
 void preauth_enter(struct preauth *l, struct preauth_slot *slot, const char *address);
 /* preauth_step records a connection's progress towards the login, and preauth_leave stops tracking
  * the connection. Both do nothing if the connection is not being tracked. */

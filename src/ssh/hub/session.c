@@ -8,6 +8,8 @@
 #include "ssh/proto/request.h"
 #include "ssh/proto/wire.h"
 
+#include <poll.h>
+
 #define LINGER_NS (2ull * NS_PER_S) /* for a client to read why its session has ended */
 
 /* ---- The host's keys ---- */
@@ -22,8 +24,6 @@ static void on_signed(void *arg, struct slice signature)
 {
     struct client_conn *cc = arg;
     cc->signing = NULL;
-    if (!cc->account && ssh_session_facts(cc->session)->exchanges == 0)
-        preauth_step(&cc->hub->preauth, &cc->slot);
     if (signature.n > 0)
         ssh_server_signed(cc->session, signature);
     else
@@ -159,7 +159,9 @@ static void on_closed(void *arg, enum rc rc, const char *why)
     monitor_cancel(cc->call);
     timer_stop(cc->hub->env->timers, &cc->delay);
     timer_stop(cc->hub->env->timers, &cc->probe_timer);
-    env_after(cc->hub->env, &cc->linger, LINGER_NS);
+    /* In a flood, the descriptor is closed as soon as the reason has been sent. */
+    bool is_flood = !cc->ready && cc->hub->preauth.n >= cc->hub->preauth.limits.hard_max / 2;
+    env_after(cc->hub->env, &cc->linger, is_flood ? 0 : LINGER_NS);
     if (cc->tenant)
         cc->tenant->sessions--;
     if (cc->ready)
@@ -191,7 +193,13 @@ static enum rc layer_feed(struct layer *l, struct slice in)
 
 static enum rc layer_emit(struct layer *l, struct buf *out, size_t max)
 {
-    return session_layer_of(l)->ops->emit(session_layer_of(l), out, max);
+    struct client_conn *cc = CONTAINER_OF(l, struct client_conn, layer);
+    size_t before = out->n;
+    enum rc rc = session_layer_of(l)->ops->emit(session_layer_of(l), out, max);
+    /* From the key exchange on, each reply is a step. The session limits their number. */
+    if (!cc->ready && out->n > before && ssh_session_facts(cc->session)->id.n > 0)
+        preauth_step(&cc->hub->preauth, &cc->slot);
+    return rc;
 }
 
 static bool layer_pending(const struct layer *l)
@@ -264,13 +272,20 @@ struct layer *session_accept(void *hub, struct io_conn *conn, struct slice peer)
 void session_evicted(struct preauth_slot *slot, const char *limit)
 {
     struct client_conn *cc = CONTAINER_OF(slot, struct client_conn, slot);
-    const struct preauth *preauth = &cc->hub->preauth;
     cc->hub->counts.evictions++;
     client_conn_disconnect(cc, SSH_REASON_TOO_MANY,
                            "Exceeded %s: too many unauthenticated connections", limit);
-    if (preauth->n >=
-        preauth->limits.hard_max / 2) /* a goodbye keeps the descriptor for a second */
-        io_conn_abort(cc->conn);
+}
+
+enum preauth_wait session_waits(struct preauth_slot *slot)
+{
+    const struct client_conn *cc = CONTAINER_OF(slot, struct client_conn, slot);
+    /* A busy hub has not yet read all input, nor noticed which clients have given up. */
+    struct pollfd socket = {.fd = io_conn_fd(cc->conn), .events = POLLIN | POLLRDHUP};
+    bool has_unread = poll(&socket, 1, 0) > 0;
+    if (socket.revents & POLLRDHUP || !ssh_session_delays_login(cc->session, has_unread))
+        return PREAUTH_FOR_CLIENT;
+    return cc->account ? PREAUTH_FOR_ACCOUNT : PREAUTH_FOR_HUB;
 }
 
 void session_tick(struct client_conn *cc)

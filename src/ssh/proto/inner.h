@@ -131,7 +131,8 @@ struct ssh_session {
     struct timer soon; /* zero-delay timer, so that callbacks never run inside an API call */
 
     struct ssh_share *share; /* the time budget that this session uses; may be NULL */
-    struct list in_share;    /* link in share->waiting while the session waits for a time slice */
+    struct list in_share;    /* link in a queue of `share` while waiting for a time slice */
+    uint64_t turns;          /* number of packets, or pieces of them, that a share has allowed */
     uint64_t begun_ns;       /* start of the work that is next charged to the time budget `share` */
 
     struct ssh_packets in;

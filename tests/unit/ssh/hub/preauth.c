@@ -10,6 +10,7 @@
 struct client {
     struct preauth_slot slot;
     const char *evicted;
+    enum preauth_wait waits;
 };
 
 struct bench {
@@ -32,11 +33,16 @@ static void on_evicted(struct preauth_slot *slot, const char *limit)
     CONTAINER_OF(slot, struct client, slot)->evicted = limit;
 }
 
+static enum preauth_wait waits(struct preauth_slot *slot)
+{
+    return CONTAINER_OF(slot, struct client, slot)->waits;
+}
+
 static void bench_init(struct bench *t, struct preauth_limits limits)
 {
     *t = (struct bench){.clock = {now}, .env = {&t->clock, &t->timers, &t->rng}};
     rng_seed(&t->rng, 1);
-    preauth_init(&t->preauth, &t->env, on_evicted);
+    preauth_init(&t->preauth, &t->env, on_evicted, waits);
     t->preauth.limits = limits;
 }
 
@@ -109,12 +115,32 @@ static void a_crowd_has_no_moment(void **state)
     assert_int_equal(t.preauth.n, 100);
 }
 
+static void only_a_slow_hub_makes_new_connections_wait(void **state)
+{
+    (void)state;
+    AUTO(bench_fini) struct bench t;
+    bench_init(&t, (struct preauth_limits){1, 0, 2, 32, 128});
+    struct client *oldest = enter(&t, "192.0.2.1");
+    oldest->waits = PREAUTH_FOR_HUB;
+    assert_false(preauth_is_full(&t.preauth));
+    enter(&t, "192.0.2.2")->waits = PREAUTH_FOR_ACCOUNT;
+    pass(&t, 5 * PREAUTH_STEP_MS);
+    assert_true(preauth_is_full(&t.preauth));
+    oldest->waits = PREAUTH_FOR_ACCOUNT;
+    assert_false(preauth_is_full(&t.preauth));
+    oldest->waits = PREAUTH_FOR_CLIENT;
+    assert_false(preauth_is_full(&t.preauth));
+    pass(&t, PREAUTH_STEP_MS);
+    assert_non_null(oldest->evicted);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_flood_pushes_out_neither_a_neighbour_under_way_nor_a_stranger),
         cmocka_unit_test(a_source_is_a_network),
         cmocka_unit_test(a_crowd_has_no_moment),
+        cmocka_unit_test(only_a_slow_hub_makes_new_connections_wait),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

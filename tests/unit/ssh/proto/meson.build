@@ -9,6 +9,7 @@ foreach name : [
   'private',
   'rights',
   'session',
+  'share',
   'sign',
 ]
   test(folder / name,
