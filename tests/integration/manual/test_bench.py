@@ -9,7 +9,7 @@ from importlib import import_module
 from pathlib import Path
 from xml.etree import ElementTree
 
-from harness import MOAT, check, has, peer, run, same, test
+from harness import MOAT, check, has, peer, root_or_leave_out, run, same, test
 
 BENCH = Path(__file__).resolve().parents[3] / "bench"
 sys.path.append(str(BENCH))
@@ -62,6 +62,15 @@ def rotation(_):
     status, out, err = bench("../tools/isolated", BENCH / "rotation", f"--moat={MOAT}",
                              "--clients=3", "--grace=0")
     same(status, 0, out + err)
+
+
+@test("bench/fleet brings all devices back to the hub and to sshd", tier="ci")
+def fleet(_):
+    peer("openssh/usr/sbin/sshd")
+    root_or_leave_out()
+    status, out, err = bench("fleet", "--devices=30", "--sshd-devices=3")
+    same(status, 0, out + err)
+    has(out, "| devices | 30 | 3 | 3 |")
 
 
 @test("bench/switch measures each of its rows", tier="ci")
