@@ -140,9 +140,12 @@ skipped. For UTF-16 files, the log suggests a conversion command. Unlisted key o
 A remote forward (*ssh -R*) creates a _tunnel endpoint_ ("endpoint" below): an address within the login account, such as
 _tun/localhost:8001_ or _tun/unix:/home/tun/web.sock_. The host is always localhost. Socket paths must be absolute, without "..".
 
-The client's key owns the endpoint across disconnections and hub restarts, until the client cancels the forward, the key or its CA is
+The client's key owns the endpoint across disconnections and hub restarts, until the client cancels the forward, the plain key or the CA is
 removed or revoked, or you run *hub release*. A new session of that key takes over if the old one does not respond within a second
 (longer on slow links). *-R 0* reuses the key's earlier port, if free.
+
+An empty or missing key file frees nothing. If the owner would now be refused, another key of the account can take
+the endpoint if its own *permitlisten* names it, or its certificate has the same CA and ID.
 
 Endpoints are _virtual_, without a real port or file, unless the policy's *publish* section lists them. A _published_
 endpoint has a real port or socket, which local users can reach. Any
@@ -456,7 +459,7 @@ sshd. *--strict-openssh* removes the differences *own-options*, *one-name*, *vir
 
 *doubtful-values*
 	Likely mistakes are rejected: addresses such as 127.1, rare service names as ports, unknown
-	%-tokens, malformed numbers, *Match* patterns over 1022 bytes, _PerSourceMaxStartups 0_, NUL bytes,
+	%-tokens, malformed numbers, ambiguous *Match* syntax, patterns over 1022 bytes, _PerSourceMaxStartups 0_, NUL bytes,
 	certificates without principals, _!_ in algorithm lists, and configurations that allow no login.
 
 	If the hub rejects an authorized_keys line that sshd might accept, it also ignores later lines with that

@@ -243,6 +243,15 @@ int moat_hub_explain(struct cli *cli)
 
 /* ---- who-can, graph ---- */
 
+/* A key that is missing from the result may be in a line that could not be read. */
+static void warn_of_lines(const struct permit_survey *s)
+{
+    char where[SSHCONF_WHERE_MAX];
+    for (const struct sshconf_note *n = s->notes.first; n; n = n->next)
+        if (n->severity != SSHCONF_NOTE)
+            fprintf(stderr, "%s: warning: %s\n", sshconf_where(n->at, where), n->text);
+}
+
 /* One line, even if the key gets there from several accounts. */
 static void add_line(const struct permit_survey *s, const struct permit_survey_key *key,
                      const struct permit_question *t, struct buf *out)
@@ -277,6 +286,7 @@ int moat_hub_who_can(struct cli *cli)
         return cli_fail(TROUBLE, "%s", q.err.text);
     for (const struct permit_survey_key *k = q.survey.keys; k; k = k->next)
         add_line(&q.survey, k, &target, &out);
+    warn_of_lines(&q.survey);
     cli_print(&out, stdout);
     if (!target.account[0] && !q.opt.args.strict &&
         permit_question_endpoint(&target, q.survey.targets))
@@ -297,6 +307,7 @@ int moat_hub_graph(struct cli *cli)
                                     "--format must be text or svg");
     if (load(cli, (struct slice){0}, &q) != RC_OK)
         return cli_fail(TROUBLE, "%s", q.err.text);
+    warn_of_lines(&q.survey);
     if (strcmp(format, "svg") == 0)
         permit_graph_svg(&q.survey, &out);
     else

@@ -65,10 +65,17 @@ static void say_how_to_check(struct hostkey_verifier *t)
 {
     static const char *const files[] = {
         [PKI_RSA] = "rsa", [PKI_ECDSA] = "ecdsa", [PKI_ED25519] = "ed25519"};
-    buf_printf(&t->refusal,
-               "%sCheck that `ssh-keygen -lf /etc/ssh/ssh_host_%s_key.pub` on the server itself "
-               "prints %s.\n",
-               hints(t), files[t->key.type->kind], t->fingerprint);
+    if (t->is_hub)
+        buf_printf(&t->refusal,
+                   "%sCheck that `ssh-keygen -lf /etc/moat/hub/host_key.pub` on the hub itself "
+                   "prints %s. If the hub has another HostKey, use that file.\n",
+                   hints(t), t->fingerprint);
+    else
+        buf_printf(
+            &t->refusal,
+            "%sCheck that `ssh-keygen -lf /etc/ssh/ssh_host_%s_key.pub` on the server itself "
+            "prints %s.\n",
+            hints(t), files[t->key.type->kind], t->fingerprint);
 }
 
 static bool refuse_changed(struct hostkey_verifier *t, const struct known_host *offending)
@@ -478,8 +485,9 @@ static void take_certificate(struct hostkey_verifier *t)
         err_set(&t->broken, rc, "%s", err.text);
 }
 
-void hostkey_check(struct hostkey_verifier *t, struct slice blob)
+void hostkey_check(struct hostkey_verifier *t, struct slice blob, bool is_hub)
 {
+    t->is_hub = is_hub;
     t->blob = arena_copy(&t->arena, blob);
     take_certificate(t);
     if (t->broken.rc == RC_OK && ssh_key_claimed(t->blob, &t->key, &t->broken) == RC_OK) {

@@ -48,8 +48,8 @@ void hostkey_free(struct hostkey_verifier *t);
 void hostkey_order(struct hostkey_verifier *t);
 
 /* Verify the key that the session's `host_key` callback (ssh/proto/client.h) received. Call this
- * once. The `verdict` callback runs within the call or later. */
-void hostkey_check(struct hostkey_verifier *t, struct slice blob);
+ * once. The `verdict` callback runs within the call or later. is_hub affects only advice. */
+void hostkey_check(struct hostkey_verifier *t, struct slice blob, bool is_hub);
 
 /* Implement UpdateHostKeys for the `keys` of an SSH_REQUEST_HOST_KEYS request. New keys are added
  * to known_hosts once the server has proved that it holds them, and keys that it does not list are

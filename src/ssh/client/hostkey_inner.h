@@ -45,6 +45,7 @@ struct hostkey_verifier {
     size_t from_files; /* number of lines in known[HOSTKEY_EXACT] that came from files */
 
     /* The key that the server presented. */
+    bool is_hub;
     struct slice blob;
     struct ssh_key key;
     char fingerprint[SSH_FINGERPRINT_MAX];

@@ -218,7 +218,7 @@ static void on_host_key(void *arg, struct slice blob)
     if (l->why)
         return;
     timer_stop(l->env->timers, &l->timer); /* name servers and commands have their own limits */
-    hostkey_check(l->hostkey_verifier, blob);
+    hostkey_check(l->hostkey_verifier, blob, ssh_client_denial(l->session).is_hub);
 }
 
 static struct slice on_key(void *arg, size_t number)

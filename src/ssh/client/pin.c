@@ -8,7 +8,9 @@
 #define LETTERS "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/"
 #define SHA256  "SHA256:"
 #define SHOWN   12 /* bytes on each side of a bad one */
-#define WANTED  "use the second field of the server's /etc/ssh/ssh_host_ed25519_key.pub"
+#define WANTED                                                                                     \
+    "use the second field of the server's /etc/ssh/ssh_host_ed25519_key.pub, or of a hub's "       \
+    "/etc/moat/hub/host_key.pub"
 
 /* The word behind the name of a type, cut off in its place; or else all. */
 static char *find_base64(char *text)

@@ -105,6 +105,8 @@ enum rc client_match_applies(struct client_draft *d, const struct sshconf_settin
             holds = client_word_is(name, "all") || d->is_final;
         } else {
             const char *value = rest ? rest : ++i < s->n ? s->words[i] : NULL;
+            if (!rest && value && *value == '=') /* "host =name" */
+                value++;
             enum rc rc = check_criterion(d, name, value, *applies, &holds, err);
             if (rc != RC_OK)
                 return rc;

@@ -27,6 +27,20 @@ static bool has_long_pattern(struct slice list)
     return false;
 }
 
+/* Older versions of sshd know neither single quotes nor escapes in a Match line, and end a word at
+ * a closing quote or a CR. */
+static bool has_doubtful_quoting(const char *text)
+{
+    bool quoted = false;
+    for (const char *c = text; *c && (quoted || !strchr(" \t", *c) || c[1] != '#'); c++) {
+        if ((*c == '\\' && c[1] && strchr("\\\"' ", c[1])) ||
+            (quoted ? *c == '"' && !strchr(" \t", c[1]) : *c == '\'' || *c == '\r'))
+            return true;
+        quoted ^= *c == '"';
+    }
+    return false;
+}
+
 /* "User ann" or "User=ann"; steps over its words. */
 static enum rc parse_condition(const struct sshconf_setting *setting, size_t *i,
                                struct sshd_match *m, struct err *err)
@@ -50,6 +64,10 @@ static enum rc parse_condition(const struct sshconf_setting *setting, size_t *i,
     m->patterns = slice_str(value);
     if (!*value)
         return err_set(err, RC_INVALID, "Missing Match criteria for %s", word);
+    if (strchr(value, '=') || has_doubtful_quoting(setting->rest))
+        return err_set(err, RC_INVALID,
+                       "versions of sshd read this Match line differently; write each criterion as "
+                       "NAME LIST or NAME \"LIST\", without =, single quotes or escapes");
     if (m->attribute <= HOST && has_long_pattern(m->patterns))
         return err_set(err, RC_INVALID, "Match %s has a pattern of more than %u bytes: shorten it",
                        attributes[m->attribute], PATTERN_MAX);

@@ -33,6 +33,7 @@ static const struct kind {
     [AUDIT_INVITE] = {"invite"},
     [AUDIT_ENROL] = {"enrol"},
     [AUDIT_REVOKE] = {"revoke"},
+    [AUDIT_TRANSFER] = {"transfer"},
     [AUDIT_DENIED] = {"denied", .every_ms = AUDIT_DENIED_MS},
     [AUDIT_LOGIN_DENIED] = {"login-denied", .every_ms = AUDIT_LOGIN_DENIED_MS},
 };

@@ -42,6 +42,7 @@ enum audit_kind {
     AUDIT_INVITE,  /* a token was created; this event and the next two have the name in `comment` */
     AUDIT_ENROL,
     AUDIT_REVOKE,
+    AUDIT_TRANSFER,     /* a tunnel endpoint passes to the client's key */
     AUDIT_DENIED,       /* a request of a logged-in client is denied */
     AUDIT_LOGIN_DENIED, /* a login is denied */
 };

@@ -2,7 +2,9 @@
  * them. */
 #include "core/base/mem.h"
 #include "core/base/must.h"
+#include "core/base/text.h"
 #include "ssh/hub/inner.h"
+#include "ssh/proto/cert.h"
 
 #include <stdlib.h>
 
@@ -101,6 +103,17 @@ static void refresh(struct endpoint *e)
         list_add_tail(&e->owner->spare, &e->in_spare);
 }
 
+/* A revoked certificate gets no login from which the status could take its ID. */
+static void restore_id(struct endpoint *e)
+{
+    char id[PERMIT_COMMENT_MAX];
+    struct ssh_cert cert;
+    if (!e->credential || ssh_cert_parse(buf_slice(&e->credential->blob), &cert, NULL) != RC_OK)
+        return;
+    text_show(cert.id, id, sizeof(id));
+    tenant_set_comment(e->owner, &(struct permit_login){.comment = id});
+}
+
 static void restore(void *arg, const struct name *name, bool taken)
 {
     struct hub *hub = arg;
@@ -119,6 +132,9 @@ static void restore(void *arg, const struct name *name, bool taken)
     tenant_drop(owner);
     e->picked = name->picked;
     remember(e, *name);
+    free(e->file);
+    e->file = name->file ? mem_strdup(name->file) : NULL;
+    restore_id(e);
     refresh(e);
 }
 
@@ -246,7 +262,7 @@ struct claim *claim_add(struct endpoint *e, struct client_conn *cc, const struct
     e->line = (struct buf){0};
     remember(e, (struct name){e->is.account, e->is.name, e->is.owner, cc->login.ca_fingerprint,
                               asked->name, picked, cc->from.name, cc->local_address, cc->local_port,
-                              cc->key.blob});
+                              cc->key.blob, e->file});
     if (!slice_eq(buf_slice(&before), buf_slice(&e->line)))
         store(e->hub, e->credential, buf_slice(&e->line));
     return c;
@@ -273,6 +289,8 @@ void claim_withdraw(struct claim *c)
     struct endpoint *e = c->endpoint;
     c->bytes_in = e->bytes_in - c->bytes_in;
     c->bytes_out = e->bytes_out - c->bytes_out;
+    e->until_s = c->client_conn->login.until_s;
+    e->version = e->owner->account->version;
     list_remove(&c->in_endpoint);
     e->hub->counts.claims--;
     e->unserved_s = hub_now_s(e->hub);

@@ -123,8 +123,9 @@ struct account {
     struct permit_account entry;
     /* the parsed key files; NULL if the account does not exist or its files have not arrived yet */
     struct permit_keys *keys;
-    bool is_large; /* the account's files are large, so they are parsed on a thread */
-    bool is_stale; /* the account has not applied the latest configuration yet */
+    uint64_t version; /* how often `keys` has been set */
+    bool is_large;    /* the account's files are large, so they are parsed on a thread */
+    bool is_stale;    /* the account has not applied the latest configuration yet */
     /* The account's connections and tunnel endpoints. While changed files are being applied, the
      * entries not yet rechecked are in the lists of struct update instead. */
     struct list clients, endpoints;
@@ -332,6 +333,9 @@ struct endpoint {
     struct credential *credential;
     struct buf line; /* the tunnel endpoint's line in the names file (a formatted struct name) */
     char *file;      /* the allocated string that is.at.file points to */
+    /* While no session serves the endpoint: when the owner's right to it expires, or 0 if the owner
+     * is refused anyway, according to this version of the account's files. */
+    uint64_t until_s, version;
     bool picked;
     /* the sessions that serve this tunnel endpoint; the first gets the next connection */
     struct list claims;
@@ -385,6 +389,11 @@ void claim_record_end(struct claim *c, const char *why);
 void claim_apply_verdict(struct claim *c, const struct permit_listening *listening);
 bool claim_binds(const struct claim *c, const char *address);
 void claims_allow(struct client_conn *cc, const struct permit_allowed *allowed);
+
+/* ---- transfer.c ---- */
+
+/* Return true, and write an audit event, if the client may replace the owner of l->contested. */
+bool transfer_approve(const struct client_conn *cc, const struct permit_listening *l);
 
 /* ---- forward.c ---- */
 

@@ -239,6 +239,11 @@ static bool try_listen_at_port(struct pending_listen *w)
     if (w->endpoint && list_empty(&w->endpoint->link))
         release_endpoint(w);
     permit_listen(&cc->hub->permit, &cc->login, &w->asked, &l);
+    if (w->picks == 0 && transfer_approve(cc, &l)) {
+        listen_release(endpoint_of(l.contested),
+                       "the tunnel endpoint was transferred to another key");
+        permit_listen(&cc->hub->permit, &cc->login, &w->asked, &l);
+    }
     if (l.verdict.allowed ? !w->asked.is_path && w->asked.port == 0 : may_pick)
         return false;
     if (!l.verdict.allowed) {
@@ -478,8 +483,10 @@ static void review_absent(void *arg, const struct name *name, bool taken)
     struct address asked = name->addr;
     (void)taken;
     snprintf(asked.name, sizeof(asked.name), "%s", name->host);
-    if (!review(a->endpoint, a->login, from, &asked, &l))
+    if (!review(a->endpoint, a->login, from, &asked, &l)) {
+        a->endpoint->until_s = 0;
         unpublish(a->endpoint);
+    }
 }
 
 /* As if the owner came back from where it was. */

@@ -28,6 +28,7 @@ lib = static_library(folder.underscorify(), files(
   'session.c',
   'status.c',
   'tenant.c',
+  'transfer.c',
   'update.c',
   'work.c',
 ), kwargs: folder_options)

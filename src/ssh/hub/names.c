@@ -71,6 +71,7 @@ bool names_parse_line(struct slice text, names_visit *visit, void *arg)
         if (!permit_is_fingerprint(slice_str(f[OWNER])) ||
             ssh_line_read(slice_str(f[KEY]), &blob, NULL) != RC_OK)
             return false;
+        const char *comment = strchr(f[KEY], '#');
         name = (struct name){.owner = f[OWNER],
                              .ca = f[CA],
                              .host = f[HOST],
@@ -78,7 +79,8 @@ bool names_parse_line(struct slice text, names_visit *visit, void *arg)
                              .address = f[ADDRESS],
                              .local_address = f[LOCAL],
                              .local_port = (uint16_t)strtoul(f[LOCAL_PORT], NULL, 10),
-                             .blob = buf_slice(&blob)};
+                             .blob = buf_slice(&blob),
+                             .file = comment ? comment + 1 : NULL};
     }
     name.account = f[ACCOUNT];
     if (address_parse(f[PLACE], &name.addr, NULL) != RC_OK)
@@ -118,6 +120,8 @@ void names_format(const struct name *name, bool taken, struct buf *out)
                    name->picked ? "picked" : "asked", name->address, name->local_address,
                    name->local_port);
         ssh_line_write(name->blob, "", out);
+        if (name->file && !strpbrk(name->file, " \t\r\n"))
+            buf_printf(out, " #%s", name->file);
     }
     buf_append_u8(out, '\n');
 }

@@ -28,6 +28,7 @@ struct name {
     const char *address, *local_address;
     uint16_t local_port;
     struct slice blob; /* the key or certificate that owns the tunnel endpoint */
+    const char *file;  /* the file that authorized the key; NULL if unknown */
 };
 
 struct names;

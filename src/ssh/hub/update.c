@@ -2,6 +2,7 @@
  * and endpoints. The old keys stay in effect until the new ones are parsed. */
 #include "core/base/mem.h"
 #include "ssh/hub/inner.h"
+#include "ssh/proto/cert.h"
 
 /* How long the check of endpoints may delay newer files, which may remove a key. */
 #define ENDPOINTS_MS 1000u
@@ -60,6 +61,7 @@ static void install(struct update *u)
     struct permit_keys *old_keys = a->keys;
     bool was_large = a->is_large;
     a->keys = u->keys;
+    a->version++;
     a->is_large = u->is_large;
     u->keys = old_keys;
     u->is_large = was_large;
@@ -104,7 +106,11 @@ static void ask_about(void *arg, const struct name *name, bool taken)
                                      name->local_address,
                                      name->local_port,
                                      u->now_s};
+    struct ssh_cert cert;
     (void)taken;
+    /* A device that is late with its renewal keeps its published port, too. */
+    if (ssh_cert_parse(attempt.key.blob, &cert, NULL) == RC_OK && u->now_s >= cert.until_s)
+        attempt.now_s = cert.until_s - 1;
     permit_login_fini(&absence->login);
     absence->is_listed = keys && (permit_keys_have(keys, name->owner) ||
                                   (*name->ca && permit_keys_have(keys, name->ca)));
@@ -166,7 +172,11 @@ static void apply_absent(struct update *u)
     struct endpoint *e = u->absent;
     const struct absence *absence = &u->absence;
     bool is_away = !list_empty(&e->link) && list_empty(&e->claims) && !e->hub->stopping;
-    if (is_away && !absence->is_listed)
+    const struct permit_keys *keys = u->account->keys;
+    e->until_s = absence->rc == RC_OK ? absence->login.until_s : 0;
+    e->version = u->account->version;
+    /* A file without keys is probably being rewritten. */
+    if (is_away && !absence->is_listed && !(keys && permit_keys_are_blank(keys, e->file)))
         listen_release(e, "the key that owned the tunnel endpoint is no longer authorized");
     else if (is_away && absence->rc == RC_OK)
         listen_review_absent(e, &absence->login);

@@ -291,6 +291,22 @@ bool permit_keys_have(const struct permit_keys *k, const char *fingerprint)
     return unknown;
 }
 
+bool permit_keys_are_blank(const struct permit_keys *k, const char *path)
+{
+    bool has_cas = false;
+    bool needs_cas = false;
+    for (const struct permit_file *f = k->files; f; f = f->next) {
+        bool is_meant = !path || strcmp(f->path, path) == 0;
+        if (is_meant && f->n_lines > 0 && (f->role == PERMIT_KEYS || f->role == PERMIT_CAS))
+            return false;
+        if (path && is_meant && f->is_enrolled && f->failure.rc == RC_OK)
+            return false; /* only a revocation empties it */
+        has_cas |= f->role == PERMIT_CAS && f->n_lines > 0;
+        needs_cas |= f->role == PERMIT_PRINCIPALS && is_meant;
+    }
+    return !(needs_cas && has_cas);
+}
+
 /* Stops counting once the sum is above `max`. */
 static size_t add_cost(const struct permit_file *f, const char *fingerprint, size_t sum, size_t max)
 {

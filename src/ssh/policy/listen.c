@@ -63,6 +63,7 @@ static bool pass_others(const struct permit_gate *g, struct permit_listening *l)
         if (same_account && strcmp(e->owner, g->login->fingerprint) == 0) {
             l->held = e;
         } else if (same_account || (e->published && l->published)) {
+            l->contested = same_account ? e : NULL;
             permit_gate_cite(g, g->login->at,
                              "a tunnel endpoint belongs to the first key that used it");
             return permit_gate_refuse(

@@ -17,8 +17,6 @@
 #include <stdarg.h>
 #include <stdio.h>
 
-#define COMMENT_MAX 256
-
 /* Returns false. */
 PRINTF(3, 4) static bool refuse(struct trial *t, struct sshconf_at at, const char *fmt, ...)
 {
@@ -43,7 +41,7 @@ static const char *trial_strdup(struct trial *t, struct slice text)
 
 static const char *keep_shown(struct trial *t, struct slice text)
 {
-    char shown[COMMENT_MAX];
+    char shown[PERMIT_COMMENT_MAX];
     text_show(text, shown, sizeof(shown));
     return trial_strdup(t, slice_str(shown));
 }

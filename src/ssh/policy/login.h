@@ -18,6 +18,7 @@
  * number of bytes that follow the first * of each entry. The limit bounds the matching time,
  * because each such byte may be compared with each character of a requested name. */
 #define PERMIT_PATTERN_BYTES_MAX 2048u
+#define PERMIT_COMMENT_MAX       256 /* size of permit_login.comment */
 
 struct permit_keys;
 
@@ -35,6 +36,9 @@ const struct sshconf_notes *permit_keys_notes(const struct permit_keys *k);
 /* Return true if some line still lists the key or CA with this fingerprint, and it is not revoked.
  * An expired line, a line with invalid options and an unreadable file all count as listing it. */
 bool permit_keys_have(const struct permit_keys *k, const char *fingerprint);
+/* Return true if the key file at `path` is missing or lists no key. NULL stands for all key files,
+ * and a principals file for TrustedUserCAKeys. */
+bool permit_keys_are_blank(const struct permit_keys *k, const char *path);
 /* Return true if a permitlisten option in the account names this tunnel endpoint. `name` must come
  * from permit_name. */
 bool permit_keys_expect(const struct permit_keys *k, const struct address *name);

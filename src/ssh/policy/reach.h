@@ -87,6 +87,8 @@ struct permit_listening {
     size_t bind_count;
     /* the existing tunnel endpoint, if this key already owns the name */
     const struct permit_endpoint *held;
+    /* with PERMIT_TAKEN: the tunnel endpoint, if another key of this account owns it */
+    const struct permit_endpoint *contested;
 };
 
 /* Authorize a remote forward. If a request for port 0 is allowed, the hub picks a port and calls

@@ -121,6 +121,17 @@ void permit_survey_add_held(struct permit_survey *s, const struct permit_endpoin
         p->is.allowed = memcpy(arena_alloc(&s->arena, size), e->allowed, size);
 }
 
+/* Would the hub transfer the endpoint to a key whose line names it? */
+static bool has_lapsed(const struct permit_survey *s, const struct permit_endpoint *e,
+                       const struct address *asked)
+{
+    const struct permit_survey_key *owner = e ? permit_survey_owner(s, e) : NULL;
+    struct permit_listening l = {0};
+    if (owner && !owner->refusal)
+        permit_listen(&s->hub, &owner->login, asked, &l);
+    return owner && !l.verdict.allowed;
+}
+
 static void predict_endpoints(struct permit_survey *s, const struct permit_login *login)
 {
     for (size_t i = 0; i < login->options.listen.n; i++) {
@@ -132,7 +143,7 @@ static void predict_endpoints(struct permit_survey *s, const struct permit_login
         if (strpbrk(addr.name, "*?"))
             snprintf(addr.name, sizeof(addr.name), "localhost");
         permit_listen(&s->hub, login, &addr, &l);
-        if (l.verdict.allowed)
+        if (l.verdict.allowed || has_lapsed(s, l.contested, &addr))
             add_target(s, (struct permit_endpoint){login->account, login->fingerprint, l.name,
                                                    l.published, l.invites, login->at});
         else if (strcmp(p->name, "*") == 0 || !strpbrk(p->name, "*?"))

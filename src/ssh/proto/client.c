@@ -68,6 +68,7 @@ struct ssh_denial ssh_client_denial(struct ssh_session *s)
     denial.methods = client_of(s)->methods ? client_of(s)->methods : "";
     denial.no_rsa_sha2 =
         !ssh_names_have(announced, "rsa-sha2-512") && !ssh_names_have(announced, "rsa-sha2-256");
+    denial.is_hub = slice_has_prefix(slice_str(s->facts.version), SLICE_LIT(SSH_PRODUCT));
     return denial;
 }
 

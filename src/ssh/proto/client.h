@@ -56,6 +56,7 @@ struct ssh_denial {
     size_t accepted;    /* if `partial` is set, the index of the accepted key */
     bool proof_refused; /* the server recognized a key, but denied the signed login request */
     bool no_rsa_sha2;   /* the server announced no RSA signature algorithm that we may use */
+    bool is_hub;        /* the server identifies itself as moat */
 };
 struct ssh_denial ssh_client_denial(struct ssh_session *s);
 

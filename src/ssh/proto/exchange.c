@@ -311,11 +311,12 @@ static enum rc take_reply(struct ssh_session *s, struct rd *r)
         return ssh_fail(s, RC_PROTOCOL, SSH_REASON_HOST_KEY, "invalid server host key: %s",
                         err.text);
     struct slice hashed = hash(s, host_key, buf_slice(&x->share), share);
-    if (key.type->kind == PKI_RSA && ssh_key_bits(&key) < PKI_RSA_BITS_MIN)
+    if (key.type->kind == PKI_RSA &&
+        (ssh_key_bits(&key) < PKI_RSA_BITS_MIN || ssh_key_bits(&key) > PKI_RSA_BITS_MAX))
         return ssh_fail(s, RC_UNSUPPORTED, SSH_REASON_HOST_KEY,
                         "Bad server host key: Invalid key length: the RSA key has %u bits, and "
-                        "moat needs at least %u. Give the server an Ed25519 key.",
-                        ssh_key_bits(&key), PKI_RSA_BITS_MIN);
+                        "moat needs at least %u and at most %u. Give the server an Ed25519 key.",
+                        ssh_key_bits(&key), PKI_RSA_BITS_MIN, PKI_RSA_BITS_MAX);
     if (!ssh_signature_is_by(signature, ssh_algorithm_plain(x->agreed[HOST_KEY])) ||
         ssh_verify(&key, hashed, signature) != RC_OK)
         return ssh_fail(s, RC_PROTOCOL, SSH_REASON_HOST_KEY,

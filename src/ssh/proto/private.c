@@ -185,6 +185,10 @@ static enum rc name_what_it_is(struct slice text, struct err *err)
     if (find_text(text, "BEGIN SSH2 ENCRYPTED PRIVATE KEY"))
         return err_set(err, RC_UNSUPPORTED,
                        "the key is in ssh.com format; convert it with `ssh-keygen -i`");
+    if (ssh_key_type_find(ssh_rd_string(&(struct rd){.in = text}), false))
+        return err_set(err, RC_UNSUPPORTED,
+                       "the key is in Dropbear format; convert it with `dropbearconvert dropbear "
+                       "openssh KEY NEW_KEY`");
     const char *what = "the file contains no private key";
     if (slice_has_prefix(text, SLICE_LIT("\xff\xfe")) ||
         slice_has_prefix(text, SLICE_LIT("\xfe\xff")))

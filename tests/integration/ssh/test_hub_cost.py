@@ -188,7 +188,7 @@ def endpoints(scratch):
     lab.sh(f"ssh-keygen -q -s .ssh/ca -I new -n eve {large} .ssh/id_ed25519.pub", "eve")
     line = "ssh -v -N -o ExitOnForwardFailure=yes -R 9000:localhost:7 hub"
     has(lab.run(line, "eve")[2], "would exceed the limit of 32 KiB")
-    lab.replace("")
+    lab.replace(lab.host_key)
     wait_for(lambda: "localhost:1" not in lab.sh("moat hub status"), WAIT_S, "the endpoints to be freed")
 
 

@@ -1,0 +1,37 @@
+/* Decides whether an endpoint passes to a second key of its account. That key must be entitled:
+ * its line names the endpoint, or its certificate has the owner's CA and ID. The owner must be
+ * unable to return, which update.c works out in advance because authorizing a key can be slow. */
+#include "core/base/mem.h"
+#include "ssh/hub/inner.h"
+#include "ssh/proto/cert.h"
+
+static bool is_same_device(const struct endpoint *e, const struct client_conn *cc)
+{
+    struct ssh_cert owner;
+    struct ssh_cert next;
+    return e->credential &&
+           ssh_cert_parse(buf_slice(&e->credential->blob), &owner, NULL) == RC_OK &&
+           ssh_cert_parse(cc->key.blob, &next, NULL) == RC_OK && next.id.n > 0 &&
+           slice_eq(next.id, owner.id) && slice_eq(next.signer, owner.signer);
+}
+
+bool transfer_approve(const struct client_conn *cc, const struct permit_listening *l)
+{
+    char addr[ADDRESS_TEXT_MAX];
+    const struct endpoint *e = endpoint_of(l->contested);
+    if (!e || !list_empty(&e->claims) || e->version != cc->account->version ||
+        hub_now_s(cc->hub) < e->until_s)
+        return false;
+    /* A line that a fleet shares entitles no device to the port of another that renews late. */
+    bool has_expired = e->until_s > 0;
+    bool is_named = l->invites && !(has_expired && sshconf_at_eq(e->is.at, cc->login.at));
+    if (!(is_named || is_same_device(e, cc)) ||
+        tenant_has_room(cc->tenant, TENANT_NAME, NULL) != RC_OK)
+        return false;
+    AUTO(mem_free_at)
+    char *why = mem_printf("the previous owner %s %s", e->is.owner,
+                           has_expired ? "has expired" : "is no longer authorized to listen there");
+    address_format(&e->is.name, addr);
+    client_conn_audit(cc, (struct audit_event){AUDIT_TRANSFER, .addr = addr, .reason = why});
+    return true;
+}
