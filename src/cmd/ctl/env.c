@@ -16,14 +16,15 @@ static char *value_of(struct ctl *ctl, const char *flag)
 }
 
 /* ETCDCTL_API is left out: 3 is the default since etcdctl 3.4, and 3.6 warns about the variable. */
-static void print_variables(struct ctl *ctl, bool json)
+static void print_variables(struct ctl *ctl, const char *tunnel, bool json)
 {
     static const char *const flags[] = {"endpoints", "cacert", "cert", "key"};
     struct buf out = {0};
     struct json_writer w = json ? json_begin(&out, JSON_GO) : (struct json_writer){0};
     for (size_t i = 0; i < ARRAY_LEN(flags); i++) {
         AUTO(buf_fini) struct buf name = {0};
-        AUTO(mem_free_at) char *value = value_of(ctl, flags[i]);
+        AUTO(mem_free_at)
+        char *value = i == 0 && *tunnel ? mem_strdup(tunnel) : value_of(ctl, flags[i]);
         AUTO(mem_free_at) char *word = shell_word(value);
         environment_name(&ctl_program, flags[i], &name);
         buf_append_u8(&name, '\0');
@@ -63,11 +64,17 @@ int cmd_env(struct ctl *ctl)
         return cli_fail(EXIT_ERROR, "%s", err.text);
     if (!ctl->choice.directory.applies)
         return no_directory(&ctl->choice.directory);
-    print_variables(ctl, strcmp(format, "json") == 0);
-    if (*flag_string(&ctl->choice.values, "ssh-url")) {
+    bool uses_ssh = *flag_string(&ctl->choice.values, "ssh-url");
+    const char *tunnel =
+        uses_ssh && !flag_changed(ctl->flags, "endpoints")
+            ? profile_tunnel_urls(&ctl->choice.directory.profile.settings, &ctl->arena)
+            : "";
+    print_variables(ctl, tunnel, strcmp(format, "json") == 0);
+    if (uses_ssh && !*tunnel)
         ctl_explain(ctl, "these endpoints are reached through SSH, which the real etcdctl cannot "
-                         "do; forward their ports with `moat tunnel`");
+                         "do; forward their ports with `moat tunnel`, or add --listen PORT to the "
+                         "`moat join` command from `moat invite --ssh`");
+    if (uses_ssh)
         ctl->choice.directory.identity = false; /* no renewal: this command has no SSH session */
-    }
     return EXIT_OK;
 }

@@ -7,6 +7,7 @@
 #include "setup/invite/authority.h"
 #include "setup/profile/places.h"
 
+#include <fcntl.h>
 #include <stdio.h>
 #include <unistd.h>
 
@@ -38,6 +39,22 @@ void pki_enter(struct pki *p)
 {
     if (!p->owner.entered && (authority_exists(p->dir) || ca_owner_is_service(p->dir)))
         p->owner = ca_owner_enter(p->dir);
+}
+
+int pki_pause(struct pki *p)
+{
+    int output = p->json ? fcntl(STDOUT_FILENO, F_DUPFD_CLOEXEC, STDERR_FILENO + 1) : -1;
+    if (output >= 0)
+        (void)dup2(STDERR_FILENO, STDOUT_FILENO);
+    ca_owner_leave(&p->owner);
+    return output;
+}
+
+void pki_resume(struct pki *p, int output)
+{
+    if (output >= 0 && dup2(output, STDOUT_FILENO) >= 0)
+        close(output);
+    pki_enter(p);
 }
 
 enum rc pki_publish(struct pki *p, struct err *err)

@@ -7,10 +7,14 @@ const char about_invite[] =
     "--root. See moat-invite(1).";
 
 const struct flag invite_flags[] = {
+    {"address", FLAG_STRING, NULL, "with --ssh: HOST[:PORT] by which the client reaches the hub"},
     {"ca-dir", FLAG_STRING, NULL, "CA directory (default: the one that `moat init` created)"},
     {"cancel", FLAG_STRING, NULL, "cancel the invitation with this ID"},
+    {"for", FLAG_DURATION, NULL, "with --ssh: end the SSH access this long from now"},
     {"host", FLAG_STRING, NULL, "the only address or DNS name that the new member may use"},
+    {"hub", FLAG_STRING, NULL, "with --ssh: your own hub's configuration file or state directory"},
     {"inviter", FLAG_STRING}, /* the attendant runs the command for this machine, which waits */
+    {"key", FLAG_STRING, NULL, "with --ssh: enrol this .pub file, and print an ssh command"},
     {"list", FLAG_BOOL, NULL, "list the invitations, and who has used them"},
     {"may", FLAG_STRINGS, NULL,
      "task that the user may do without root: snapshot, compact, inspect"},
@@ -21,6 +25,7 @@ const struct flag invite_flags[] = {
     {"read", FLAG_STRINGS, NULL, "key that the user may read, or a prefix followed by *"},
     {"replace", FLAG_STRING, NULL, "first remove this lost member and revoke its certificates"},
     {"root", FLAG_BOOL, NULL, "give the user the role root"},
+    {"ssh", FLAG_BOOL, NULL, "let the client connect through this machine's hub"},
     {"standby", FLAG_BOOL, NULL, "keep the new member a learner, which does not vote"},
     {"user", FLAG_STRING, NULL, "invite a client that authenticates as this user"},
     {"valid", FLAG_DURATION, "1h", "how long the token can be used"},

@@ -5,7 +5,7 @@
 #include "core/cli/flags.h"
 
 extern const char about_invite[];
-extern const struct flag invite_flags[17];
+extern const struct flag invite_flags[22];
 extern const char about_pki_attend[];
 extern const char about_pki_seal[];
 extern const struct flag pki_seal_flags[3];

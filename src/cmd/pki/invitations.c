@@ -74,7 +74,6 @@ void invitations_put_json(struct json_writer *w, const struct invitation *i, int
     if (i->used_s && t->kind == TOKEN_MEMBER)
         JSON_PUT(w, "name", STR(i->request.name), "peer_url", STR(i->request.peer_url));
     put_texts(w, "history", i->history);
-    json_end(w);
 }
 
 static void describe_use(const struct invitation *i, struct buf *out)
@@ -120,8 +119,10 @@ enum rc invitations_print(struct pki *p)
     if (p->json) {
         struct json_writer w = json_begin(&out, JSON_PROTO);
         json_begin_array(&w, "invitations");
-        for (size_t k = 0; k < list.n; k++)
+        for (size_t k = 0; k < list.n; k++) {
             invitations_put_json(&w, &list.v[k], p->now_s, false);
+            json_end(&w);
+        }
         json_finish_line(&w);
     } else if (list.n > 0) {
         write_table(&list, p->now_s, &out);

@@ -8,7 +8,7 @@
 /* Append what an invitation is for, such as "a new member at 10.0.0.4". */
 void invitations_describe(const struct invitation_terms *terms, struct buf *out);
 
-/* Append an invitation as a JSON object. */
+/* Append an invitation as a JSON object, which the caller ends. */
 void invitations_put_json(struct json_writer *w, const struct invitation *i, int64_t now_s,
                           bool with_token);
 

@@ -7,6 +7,8 @@
 #include "setup/invite/attendant.h"
 #include "setup/profile/places.h"
 #include "setup/profile/profile.h"
+#include "setup/tunnel/client_invite.h"
+#include "setup/tunnel/print.h"
 
 #include <ctype.h>
 #include <stdio.h>
@@ -15,6 +17,8 @@
 struct invite {
     struct pki pki;
     struct arena arena;
+    struct setup s;
+    struct attendant_options options;
     struct attendant *attendant;
     const char *id; /* the invitation whose progress is shown; NULL until its token is printed */
     const char *printed; /* the output of the command on the CA's machine */
@@ -36,6 +40,13 @@ static const char *find_misuse(const struct flag_values *f)
     if (actions > 1)
         return "use only one of --member (with --replace or --standby), --user, --list and "
                "--cancel";
+    if (!user && flag_bool(f, "ssh"))
+        return "--ssh needs --user NAME";
+    if (!flag_bool(f, "ssh") && (flag_changed(f, "address") || flag_changed(f, "for") ||
+                                 flag_changed(f, "hub") || flag_changed(f, "key")))
+        return "--address, --for, --hub and --key need --ssh";
+    if (flag_changed(f, "for") && flag_duration(f, "for") < (int64_t)NS_PER_S)
+        return "--for must be a duration such as 8h or 90d";
     if (!member && flag_changed(f, "host"))
         return "--host needs --member";
     if (flag_bool(f, "root") && limited)
@@ -49,7 +60,8 @@ static const char *find_misuse(const struct flag_values *f)
 /* An unset shell variable must not make an invitation broader than intended. */
 static const char *find_empty(const struct flag_values *f)
 {
-    static const char *const texts[] = {"user", "host", "replace", "cancel", "ca-dir"};
+    static const char *const texts[] = {"user",   "host",    "replace", "cancel",
+                                        "ca-dir", "address", "hub",     "key"};
     static const char *const lists[] = {"read", "write", "may"};
     for (size_t i = 0; i < ARRAY_LEN(texts); i++)
         if (flag_changed(f, texts[i]) && text_trim(slice_str(flag_string(f, texts[i]))).n == 0)
@@ -145,15 +157,39 @@ static void append_ssh_flags(const struct invite *v, struct buf *out)
     }
 }
 
-static void print_token(const struct invite *v, const struct invitation *i)
+static void append_route(struct inviter *hub, const char *key_file, struct buf *out)
 {
+    const struct tunnel_token *t = &hub->token;
+    struct setup *s = hub->s;
+    if (key_file)
+        buf_printf(out,
+                   " --ssh-url %s@%s --ssh-hostkey '%s' --ssh-id PRIVATE_KEY_FILE\n\n"
+                   "That command creates the user and its certificate. The SSH key already works.\n"
+                   "For OpenSSH, add this to ~/.ssh/known_hosts:\n\n%s\nThen run:\n\n  %s",
+                   t->hub.account, setup_word(s, t->hub.address), t->hub.key,
+                   tunnel_token_known_hosts(t, &s->arena), print_ssh_command(s, t, key_file));
+    buf_printf(
+        out,
+        "\n\nThe hub at %s is the client's only route to the cluster. Its SSH key is named %s.",
+        t->hub.address, t->name);
+}
+
+static void print_token(const struct invite *v, const struct invitation *i, struct inviter *hub)
+{
+    const char *key_file = flag_given(&v->pki.cli->flags, "key");
+    const struct tunnel_token *t = &hub->token;
     struct buf out = {0};
     char until[EVENT_TIME_LEN + 1];
-    event_time(i->expires_s, until);
+    event_time(t->name && t->expires_s < i->expires_s ? t->expires_s : i->expires_s, until);
     if (v->pki.json) {
         struct json_writer w = {&out, JSON_PROTO};
         invitations_put_json(&w, i, v->pki.now_s, true);
-        buf_append_u8(&out, '\n');
+        if (t->name)
+            JSON_PUT(&w, "hub", STR(t->hub.address), "account", STR(t->hub.account), "name",
+                     STR(t->name), "known_hosts", STR(tunnel_token_known_hosts(t, &hub->s->arena)));
+        if (key_file)
+            JSON_PUT(&w, "command", STR(print_ssh_command(hub->s, t, key_file)));
+        json_finish_line(&w);
     } else {
         buf_printf(&out, "Invitation %s is for ", i->id);
         invitations_describe(&i->terms, &out);
@@ -163,6 +199,8 @@ static void print_token(const struct invite *v, const struct invitation *i)
                    i->terms.kind == TOKEN_MEMBER ? "new member" : "client", until, i->token);
         if (i->terms.kind == TOKEN_MEMBER)
             append_ssh_flags(v, &out);
+        if (t->name)
+            append_route(hub, key_file, &out);
         buf_append_str(&out, "\n\n");
     }
     cli_print(&out, stdout);
@@ -210,12 +248,12 @@ static enum rc open_attendant(struct invite *v)
 {
     enum rc rc = pki_ask_passphrase_if_needed(&v->pki);
     v->stop_fd = process_catch_stop();
-    const struct attendant_options opt = {.dir = v->pki.dir,
-                                          .passphrase = (const char *)v->pki.passphrase.p,
-                                          .stop_fd = v->stop_fd,
-                                          .report = on_event,
-                                          .arg = v};
-    return rc == RC_OK ? attendant_new(&opt, &v->attendant, &v->pki.err) : rc;
+    v->options = (struct attendant_options){.dir = v->pki.dir,
+                                            .passphrase = (const char *)v->pki.passphrase.p,
+                                            .stop_fd = v->stop_fd,
+                                            .report = on_event,
+                                            .arg = v};
+    return rc == RC_OK ? attendant_new(&v->options, &v->attendant, &v->pki.err) : rc;
 }
 
 /* The wait outlasts a restart of the attendant or of the cluster. */
@@ -262,21 +300,41 @@ static enum rc await_use(struct invite *v, enum token_kind kind)
     return RC_OK;
 }
 
+static enum rc invite_at_hub(struct invite *v, struct inviter *hub, struct invitation *i)
+{
+    const struct cli *cli = v->pki.cli;
+    const struct inviter_terms terms = {.address = flag_given(&cli->flags, "address"),
+                                        .key_file = flag_given(&cli->flags, "key"),
+                                        .valid_s = pki_seconds(cli, "valid"),
+                                        .for_s = pki_seconds(cli, "for")};
+    int output = pki_pause(&v->pki);
+    *hub = client_inviter(hub->s, flag_given(&cli->flags, "hub"));
+    enum rc rc = client_invite(hub, terms, &v->options, i);
+    pki_resume(&v->pki, output);
+    if (rc == RC_OK)
+        return RC_OK;
+    (void)!attendant_cancel(v->attendant, i->id, &(bool){false}, &(struct err){0});
+    return err_set(&v->pki.err, rc, "%s", hub->s->err.text);
+}
+
 static enum rc create(struct invite *v)
 {
+    AUTO(inviter_fini) struct inviter hub = inviter_of(&v->s, (struct hub_options){0});
     const struct invitation_terms terms = read_terms(v);
     struct invitation i;
     enum rc rc = open_attendant(v);
     if (rc == RC_OK)
         rc = attendant_invite(v->attendant, &terms, &i, &v->pki.err);
+    if (rc == RC_OK && flag_bool(&v->pki.cli->flags, "ssh"))
+        rc = invite_at_hub(v, &hub, &i);
     if (rc != RC_OK)
         return rc;
     v->id = i.id;
     warn_about_slashes("read", terms.rights.read);
     warn_about_slashes("write", terms.rights.write);
     rc = attendant_report_progress(v->attendant, &v->pki.err);
-    print_token(v, &i);
-    if (rc == RC_OK && !flag_bool(&v->pki.cli->flags, "no-wait"))
+    print_token(v, &i, &hub);
+    if (rc == RC_OK && !hub.given_key && !flag_bool(&v->pki.cli->flags, "no-wait"))
         return *terms.inviter ? RC_OK : await_use(v, terms.kind);
     if (!v->pki.json)
         print_how_to_continue(v, "This command does not wait.");
@@ -288,9 +346,11 @@ static const char *read_id(struct invite *v)
 {
     AUTO(token_fini) struct token token = {0};
     char *id = read_word(v, "cancel");
-    if (token_parse(slice_str(id), &token, NULL) == RC_OK)
+    struct tunnel_token outer;
+    bool is_wrapped = tunnel_token_parse(slice_str(id), &v->arena, &outer, NULL) == RC_OK;
+    if (token_parse(slice_str(is_wrapped ? outer.cluster : id), &token, NULL) == RC_OK)
         return arena_string(&v->arena, slice_str(token.id));
-    if (strstr(id, TOKEN_PREFIX))
+    if (strstr(id, TOKEN_PREFIX) || token_version(slice_str(id)))
         return TOKEN_PREFIX "..."; /* a damaged token is still a secret */
     for (char *c = id; *c; c++)
         *c = (char)tolower((unsigned char)*c);
@@ -318,7 +378,11 @@ static enum rc cancel(struct invite *v)
                                "deletes the token's user and revokes its certificate.");
     buf_append_u8(&out, '\n');
     cli_print(&out, stdout);
-    return RC_OK;
+    fflush(stdout);
+    int output = pki_pause(&v->pki);
+    rc = client_revoke(&v->options, (struct texts){&id, 1}, &v->pki.err);
+    pki_resume(&v->pki, output);
+    return rc;
 }
 
 static enum rc forward(struct invite *v)
@@ -329,7 +393,7 @@ static enum rc forward(struct invite *v)
     if (flag_changed(f, "cancel")) /* a request is not encrypted, so it must not have a token */
         (void)!flag_value_set(flag_find(f, SLICE_LIT("cancel")), read_id(v), NULL);
     enum rc rc = pki_forward(&v->pki, REQUEST_INVITE, &output);
-    if (rc != RC_OK || v->pki.remote_status || flag_bool(f, "no-wait") || flag_bool(f, "list"))
+    if (rc != RC_OK || v->pki.exit_status || flag_bool(f, "no-wait") || flag_bool(f, "list"))
         return rc;
     for (const char *at = output; (at = strstr(at, TOKEN_PREFIX)); at++) {
         if (token_parse(slice_of(at, strcspn(at, " \"\n")), &token, NULL) != RC_OK)
@@ -344,7 +408,7 @@ static enum rc forward(struct invite *v)
 
 int moat_invite(struct cli *cli)
 {
-    struct invite v = {.stop_fd = -1};
+    struct invite v = {.s = {.options.dir = "", .cli = cli}, .stop_fd = -1};
     const char *misuse = find_misuse(&cli->flags);
     const char *empty = find_empty(&cli->flags);
     const char *unknown = find_unknown_task(&cli->flags);
@@ -373,5 +437,8 @@ int moat_invite(struct cli *cli)
     arena_fini(&v.arena);
     if (v.stop_fd >= 0)
         close(v.stop_fd);
-    return pki_end(&v.pki, rc);
+    status = pki_end(&v.pki, rc);
+    cli_print(&v.s.advice, stderr);
+    setup_free(&v.s);
+    return status;
 }

@@ -101,7 +101,7 @@ int pki_end(struct pki *p, enum rc rc)
     mem_free_at(&p->found);
     connect_close(&p->remote);
     if (rc == RC_OK)
-        return p->remote_status ? p->remote_status : unpublished && p->publish;
+        return p->exit_status ? p->exit_status : unpublished && p->publish;
     fflush(stdout);
     fprintf(stderr, "moat: %s\n", p->err.text[0] ? p->err.text : rc_text(rc));
     return 1;

@@ -27,7 +27,7 @@ struct pki {
     /* NUL-terminated passphrase of the CAs' keys; empty if they are not encrypted */
     struct buf passphrase;
     struct connection remote; /* to the cluster, if the CA is on another machine */
-    int remote_status;
+    int exit_status;
     struct err err;
 };
 
@@ -67,6 +67,10 @@ MUST_USE enum rc pki_require_cluster_ca(struct pki *p, const char *flag);
 /* As root, access files as the owner of a cluster's CA directory, until ca_owner_leave(&p->owner).
  * pki_open calls this, so leave before using a file that the command line names. */
 void pki_enter(struct pki *p);
+/* Between these calls, a hub can be changed: files are accessed as the caller, and with -w json,
+ * standard output goes to standard error. Pass the first call's result to the second. */
+int pki_pause(struct pki *p);
+void pki_resume(struct pki *p, int output);
 
 /* Close the CA directory, and publish its CRLs and certificates. The second function also prints
  * the outcome. */

@@ -51,7 +51,7 @@ enum rc pki_forward(struct pki *p, enum request_action action, const char **outp
     fputs(answer.out, stdout);
     fflush(stdout);
     fputs(answer.err, stderr);
-    p->remote_status = (int)answer.status;
+    p->exit_status = (int)answer.status;
     if (output)
         *output = arena_printf(&p->remote.calls.arena, "%s%s", answer.out, answer.err);
     return RC_OK;

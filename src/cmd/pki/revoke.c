@@ -6,6 +6,7 @@
 #include "core/text/json_write.h"
 #include "core/text/shell_quote.h"
 #include "setup/invite/dismiss.h"
+#include "setup/tunnel/client_invite.h"
 
 #include <stdio.h>
 
@@ -17,7 +18,7 @@ static void print_lists(const struct pki *p, const struct dismissal *d, const ch
     if (p->json) {
         json_begin_object(&w, NULL);
         JSON_PUT(&w, "revoked", U64(d->revoked), "changed",
-                 BOOL(!what || d->revoked + d->cancelled > 0));
+                 BOOL(!what || d->revoked + d->cancelled + d->with_ssh.n > 0));
         if (what)
             pki_machines_json(p, d->invited, "invited", &w);
         json_begin_array(&w, "lists");
@@ -83,6 +84,10 @@ static enum rc revoke_in_cluster(struct pki *p, struct dismissal *d)
                                           .stop_fd = -1};
     ca_close(&p->a);
     enum rc rc = dismiss(&opt, d, &p->err);
+    int output = pki_pause(p);
+    if (client_revoke(&opt, d->with_ssh, &(struct err){0}) != RC_OK)
+        p->exit_status = 1; /* the certificates' revocation must still be published */
+    pki_resume(p, output);
     return rc == RC_OK ? pki_open(p, CHAIN_LOG_READ) : rc;
 }
 

@@ -8,6 +8,7 @@
 #include "setup/node/child.h"
 #include "setup/node/joining.h"
 #include "setup/profile/renew.h"
+#include "setup/tunnel/client_join.h"
 
 #include <signal.h>
 #include <unistd.h>
@@ -160,6 +161,24 @@ static enum rc join_tunnel(struct setup *s, const struct tunnel_token *token)
     return tunnel_join(s, token, &opt);
 }
 
+static int join_through_hub(struct joining *j, const struct tunnel_token *token)
+{
+    static const char *const others[] = {"address",   "behind-nat",  "client-port",
+                                         "peer-port", "ssh-hostkey", "ssh-id",
+                                         "ssh-url",   "to",          NULL};
+    struct setup *s = &j->s;
+    const struct flag_value *listen = flag_strings(&s->cli->flags, "listen");
+    if (first_given(s->cli, others))
+        err_set(&s->err, RC_INVALID,
+                "a token from `moat invite --ssh` needs no --%s; omit the flag",
+                first_given(s->cli, others));
+    else if (token_parse(slice_str(token->cluster), &j->token, &s->err) == RC_OK)
+        return client_join(j, token,
+                           (struct texts){(const char *const *)listen->list, listen->list_n},
+                           flag_given(&s->cli->flags, "owner"));
+    return setup_end(s, s->err.rc);
+}
+
 static int start_again(struct cli *cli)
 {
     struct setup s = {
@@ -200,13 +219,15 @@ int moat_join(struct cli *cli)
                               .has_remote_members = true}};
     struct tunnel_token tunnel = {0};
     enum rc rc = read_token(&j, &tunnel);
-    if (rc == RC_OK && tunnel.name)
+    if (rc == RC_OK && tunnel.name && !*tunnel.cluster)
         return setup_end(&j.s, join_tunnel(&j.s, &tunnel));
-    if (rc == RC_OK)
+    if (rc == RC_OK && !tunnel.name)
         rc = check_flags(&j);
-    int status = rc != RC_OK                    ? setup_end(&j.s, rc)
-                 : j.token.kind == TOKEN_MEMBER ? join_member(&j)
-                                                : join_user(&j, flag_given(&cli->flags, "owner"));
+    int status = rc != RC_OK   ? setup_end(&j.s, rc)
+                 : tunnel.name ? join_through_hub(&j, &tunnel)
+                 : j.token.kind == TOKEN_MEMBER
+                     ? join_member(&j)
+                     : join_user(&j, flag_given(&cli->flags, "owner"), NULL);
     joining_disconnect(&j);
     token_fini(&j.token);
     return status;

@@ -1,6 +1,7 @@
 /* leave - the command line of `moat leave`. */
 #include "setup/node/leave.h"
 #include "cmd/setup/commands.h"
+#include "setup/tunnel/client_join.h"
 
 int moat_leave(struct cli *cli)
 {
@@ -14,5 +15,5 @@ int moat_leave(struct cli *cli)
                                     "member, run `moat ctl member remove`");
     if (flag_changed(f, "dir") && !*s.options.dir)
         return cli_usage_error(cli, "--dir is empty");
-    return leave_cluster(&s, flag_bool(f, "yes"), flag_bool(f, "force"));
+    return leave_cluster(&s, flag_bool(f, "yes"), flag_bool(f, "force"), client_remove_tunnel);
 }

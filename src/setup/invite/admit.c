@@ -515,7 +515,7 @@ enum rc admit_all(struct step *s)
     enum rc rc = RC_OK;
     for (size_t k = 0; k < s->list.n && may_continue(rc); k++) {
         struct invitation *i = &s->list.v[k];
-        if (invitation_is_finished(i) && s->now_s > i->expires_s + KEPT_S)
+        if (invitation_is_finished(i) && s->now_s > i->expires_s + KEPT_S && !*i->hub_dir)
             invitation_delete(s->a->opt.dir, i);
         if (invitation_is_finished(i))
             continue;

@@ -88,6 +88,17 @@ static bool must_cancel(const struct dismissal *d, struct machines all, const st
            was_invited(d, all, i->terms.inviter);
 }
 
+static bool is_for_chosen(const struct dismissal *d, const struct invitation *i)
+{
+    char hash[CA_KEY_HASH_LEN + 1] = "";
+    struct pki_key *key = message_csr_key(i->request.client_csr);
+    if (key)
+        ca_key_hash(key, hash);
+    pki_key_free(key);
+    return d->name ? strcmp(d->name, i->terms.user) == 0
+                   : d->machine && strcmp(d->machine, hash) == 0;
+}
+
 static void delete_admin(struct step *s, struct dismissal *d, struct machines all,
                          const struct machine *m)
 {
@@ -106,7 +117,7 @@ static enum rc revoke_chosen(struct step *s, struct dismissal *d, struct machine
         if (machine_has_id(&all.v[k], d->name) && !ca_find(&ca, d->name))
             rc = err_set(s->err, RC_NOT_FOUND, "%s is a machine's ID, not a name: use --machine %s",
                          d->name, d->name);
-    if (rc == RC_OK && d->name && (d->cancelled == 0 || ca_find(&ca, d->name)))
+    if (rc == RC_OK && d->name && (d->cancelled + d->with_ssh.n == 0 || ca_find(&ca, d->name)))
         rc = ca_revoke(&ca, d->name, &d->revoked, s->err);
     const char *admin =
         d->name && d->member ? step_printf(s, "%s" AUTHORITY_ADMIN_SUFFIX, d->name) : "";
@@ -134,6 +145,8 @@ enum rc dismiss_in_step(struct step *s, struct dismissal *d)
     enum rc rc = choose(s, d, &all);
     for (size_t k = 0; k < s->list.n && rc == RC_OK; k++) {
         struct invitation *i = &s->list.v[k];
+        if (*i->hub_dir && is_for_chosen(d, i))
+            texts_add(&d->with_ssh, d->arena, i->id);
         if (!must_cancel(d, all, i))
             continue;
         i->cancelled = true;

@@ -166,6 +166,21 @@ static enum rc begin_locked(struct step *s, struct attendant *a, struct err *err
     return rc == RC_OK ? step_list_members(s) : rc;
 }
 
+static struct texts list_addresses(struct step *s)
+{
+    struct texts urls = s->cluster.endpoints;
+    struct texts addresses = {0};
+    for (size_t k = 0; k < s->members.members_n; k++) {
+        const struct pb_member *m = &s->members.members[k];
+        if (m->is_learner && m->client_urls_n > 0)
+            texts_add(&urls, &s->calls.arena, arena_string(&s->calls.arena, m->client_urls[0]));
+    }
+    for (size_t k = 0; k < urls.n; k++)
+        if (grant_parse_url(urls.v[k], &(struct address){0}, NULL) == RC_OK)
+            texts_add(&addresses, &s->a->kept, urls.v[k] + strlen("https://"));
+    return addresses;
+}
+
 static enum rc invite(struct step *s, const struct invitation_terms *given, struct invitation *out)
 {
     struct invitation_terms terms = complete_terms(s, given);
@@ -187,6 +202,7 @@ static enum rc invite(struct step *s, const struct invitation_terms *given, stru
         invitation_copy(made, &s->a->kept, out);
     else if (rc == RC_OK)
         rc = err_set(s->err, RC_IO, "the invitation %s was deleted from %s", id, s->a->opt.dir);
+    out->addresses = list_addresses(s);
     invitations_fini(&now);
     return rc;
 }
@@ -197,6 +213,29 @@ enum rc attendant_invite(struct attendant *a, const struct invitation_terms *ter
     struct step s;
     enum rc rc = begin_locked(&s, a, err);
     return step_end(&s, rc == RC_OK ? invite(&s, terms, out) : rc);
+}
+
+enum rc attendant_note_hub(const struct attendant_options *opt, const char *id, const char *dir,
+                           const char *name, struct err *err)
+{
+    struct attendant *a = NULL;
+    struct step s;
+    if (attendant_new(opt, &a, err) != RC_OK)
+        return err->rc;
+    enum rc rc = step_begin(&s, a, err);
+    if (rc == RC_OK)
+        rc = step_lock(&s, true);
+    struct invitation *i = rc == RC_OK ? invitations_find(&s.list, id) : NULL;
+    if (i && !(i->cancelled && *name)) {
+        i->hub_dir = dir;
+        i->hub_name = name;
+        rc = invitation_save(opt->dir, i, err);
+    } else {
+        rc = err_set(err, RC_END, "the invitation %s was cancelled", id);
+    }
+    step_end(&s, rc);
+    attendant_free(a);
+    return rc;
 }
 
 /* ---- The founders ---- */

@@ -35,6 +35,8 @@ struct user_join {
     struct account owner;
     const char *pending_dir;
     const char *pending; /* the file .invitation-ID */
+    struct joining_hub *hub;
+    const char *pending_ssh; /* the SSH key, until the client directory has it */
     int lock;
     struct pki_key *key;
     struct profile_contents contents;
@@ -90,7 +92,9 @@ static enum rc choose_dir(struct user_join *c)
     /* Root keeps nothing in a directory of another account. */
     c->pending_dir = c->owner.name ? setup_text(s, "%s", state ? state : "/root") : c->dir;
     c->pending = setup_text(s, "%s/.invitation-%s", c->pending_dir, c->j->token.id);
-    const char *ssh_id = s->options.ssh_id;
+    c->pending_ssh = setup_text(s, "%s.ssh", c->pending);
+    const char *ssh_id =
+        c->hub ? setup_text(s, "%s/" PROFILE_SSH_KEY_FILE, dir) : s->options.ssh_id;
     AUTO(mem_free_at) char *key = *ssh_id ? places_absolute(ssh_id) : NULL;
     c->contents =
         (struct profile_contents){.settings = {.cluster = c->j->token.cluster,
@@ -115,8 +119,10 @@ static enum rc check_dir(struct user_join *c)
                      c->j->token.name);
     if (rc == RC_OK)
         rc = profile_check(c->dir, &c->contents, &s->err);
-    if (rc == RC_OK && profile_read(&old, c->dir, NULL) == RC_OK) /* root is enrolled again */
+    if (rc == RC_OK && profile_read(&old, c->dir, NULL) == RC_OK) { /* enrolled again */
         c->contents.settings.ca_dir = setup_text(s, "%s", old.settings.ca_dir);
+        c->contents.settings.tunnel = setup_text(s, "%s", old.settings.tunnel);
+    }
     if (rc == RC_OK)
         return RC_OK;
     setup_advise(s, "The token is still unused. To write the files to another directory, run:");
@@ -230,10 +236,24 @@ static enum rc store_answer(struct user_join *c, const struct message_answer *a)
     return rc == RC_OK ? profile_write(c->dir, &contents, &c->s->err) : rc;
 }
 
+static enum rc enrol_at_hub(struct user_join *c)
+{
+    AUTO(secret_buf_fini) struct buf key = {0};
+    struct setup *s = c->s;
+    if (check_dir(c) != RC_OK || c->hub->enrol(c->hub, c->pending_ssh) != RC_OK ||
+        atomic_file_read(c->pending_ssh, &key, &s->err) != RC_OK)
+        return s->err.rc;
+    c->contents.ssh_key = arena_copy(&s->arena, buf_slice(&key));
+    s->options.ssh_id = c->pending_ssh;
+    return RC_OK;
+}
+
 static enum rc enrol(struct user_join *c)
 {
     struct joining *j = c->j;
     struct message_answer a;
+    if (c->hub && enrol_at_hub(c) != RC_OK)
+        return c->s->err.rc;
     enum rc rc =
         joining_connect(j, c->s->options.ssh_url, c->s->options.ssh_id, c->s->options.ssh_hostkey);
     if (rc == RC_OK)
@@ -291,8 +311,8 @@ static enum rc print_usage(struct user_join *c, const char *old_id)
     enum rc rc = profile_read(&p, c->dir, &s->err);
     if (rc != RC_OK)
         return rc;
-    for (size_t i = 0; i < p.settings.endpoints_n; i++) {
-        struct slice url = p.settings.endpoints[i];
+    for (size_t i = 0; i < (c->hub ? c->hub->listen.n : p.settings.endpoints_n); i++) {
+        struct slice url = c->hub ? slice_str(c->hub->listen.v[i]) : p.settings.endpoints[i];
         (void)url_take_scheme(&url);
         hosts = setup_text(s, "%s%s%s", hosts, i > 0 ? ", " : "",
                            yaml_text(s, arena_string(&s->arena, url)));
@@ -312,29 +332,39 @@ static enum rc print_usage(struct user_join *c, const char *old_id)
     }
     setup_say("Try it%s%s:  %smoat ctl member list", c->owner.name ? " as " : "",
               c->owner.name ? c->owner.name : "", variable);
+    if (!*hosts) {
+        setup_say("Other programs need a tunnel: repeat this command with --listen 12379.");
+        return RC_OK;
+    }
     setup_say("For etcdctl:  eval \"$(%smoat ctl env)\"", variable);
     setup_say("For Patroni:");
     setup_say("  etcd3:");
     setup_say("    protocol: https");
     setup_say("    hosts: [%s]", hosts);
+    if (c->hub)
+        setup_say("    use_proxies: true");
     setup_say("    cacert: %s", yaml_text(s, p.servers));
     setup_say("    cert: %s", yaml_text(s, p.cert));
     setup_say("    key: %s", yaml_text(s, p.key));
     return RC_OK;
 }
 
-int join_user(struct joining *j, const char *owner)
+int join_user(struct joining *j, const char *owner, struct joining_hub *hub)
 {
-    struct user_join c = {.j = j, .s = &j->s, .lock = -1};
+    struct user_join c = {.j = j, .hub = hub, .s = &j->s, .lock = -1};
     enum rc rc = find_owner(&c, owner);
     if (rc == RC_OK)
         rc = choose_dir(&c);
-    if (!c.pending)
+    if (rc == RC_OK && hub)
+        rc = hub->check(hub, c.dir, &c.owner);
+    if (rc != RC_OK || !c.pending)
         return setup_end(c.s, rc);
     const char *old_id = output_machine_id(c.dir, &c.s->arena);
     if (!is_enrolled(&c, true))
         rc = enrol(&c);
     joining_disconnect(j);
+    if (rc == RC_OK)
+        (void)unlink(c.pending_ssh);
     c.s->result = (struct output){.state = "client", .client_dir = c.dir};
     if (rc == RC_OK)
         rc = print_usage(&c, old_id);
@@ -343,5 +373,7 @@ int join_user(struct joining *j, const char *owner)
     if (c.lock >= 0)
         close(c.lock);
     pki_key_free(c.key);
+    if (rc == RC_OK && hub && hub->listen.n > 0)
+        rc = hub->start_tunnel(hub, c.dir, &c.owner);
     return setup_end(c.s, rc);
 }

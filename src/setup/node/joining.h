@@ -3,7 +3,9 @@
 #define MOAT_SETUP_NODE_JOINING_H
 
 #include "setup/invite/newcomer.h"
+#include "setup/node/account.h"
 #include "setup/node/setup.h"
+#include "setup/profile/profile.h"
 
 struct joining { /* {0} apart from s.options and s.cli is empty */
     struct setup s;
@@ -12,6 +14,13 @@ struct joining { /* {0} apart from s.options and s.cli is empty */
     struct newcomer *newcomer;
     struct err waiting;  /* the last reason for waiting that was printed */
     const char *pending; /* the cluster's reason, until it has lasted long enough to print it */
+};
+
+struct joining_hub { /* the steps that a token from `moat invite --ssh` adds to join_user */
+    enum rc (*check)(struct joining_hub *hub, const char *dir, const struct account *owner);
+    enum rc (*enrol)(struct joining_hub *hub, const char *key_file);
+    enum rc (*start_tunnel)(struct joining_hub *hub, const char *dir, const struct account *owner);
+    struct texts listen; /* the tunnel's local addresses, which `check` sets */
 };
 
 /* Connect with the token, unless that has been done. The SSH settings may be "". Fails like
@@ -26,8 +35,8 @@ MUST_USE enum rc joining_await(struct joining *j, struct message_answer *out);
 
 /* Run `moat join` with a member's token. Frees j->s, and returns the exit status. */
 int join_member(struct joining *j);
-/* Like join_member, with a user's token. The files belong to `owner`, unless it is NULL. */
-int join_user(struct joining *j, const char *owner);
+/* Like join_member, with a user's token. The files' `owner` and `hub` may be NULL. */
+int join_user(struct joining *j, const char *owner, struct joining_hub *hub);
 
 /* Start the member that has joined here. Frees s, and returns the exit status or JOIN_NO_MEMBER. */
 #define JOIN_NO_MEMBER (-1)

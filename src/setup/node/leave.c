@@ -29,6 +29,7 @@ struct leaving {
     struct setup *s;
     struct node n;
     bool yes, force;
+    enum rc (*remove_tunnel)(struct setup *s, const struct profile *client);
     struct membership m;
     struct other_voters others;
     bool can_remove; /* the cluster keeps its quorum without this member */
@@ -331,6 +332,8 @@ static enum rc leave_as_client(struct leaving *c)
     enum rc rc =
         c->yes ? RC_OK : setup_confirm(s, setup_text(s, "Delete the client's key in %s?", dir));
     if (rc == RC_OK)
+        rc = c->remove_tunnel(s, &p);
+    if (rc == RC_OK)
         rc = delete_client_dir(c, dir);
     if (rc != RC_OK)
         return rc;
@@ -380,9 +383,10 @@ static enum rc find_member(struct leaving *c)
     return RC_OK;
 }
 
-int leave_cluster(struct setup *s, bool yes, bool force)
+int leave_cluster(struct setup *s, bool yes, bool force,
+                  enum rc (*remove_tunnel)(struct setup *s, const struct profile *client))
 {
-    struct leaving c = {.s = s, .yes = yes, .force = force};
+    struct leaving c = {.s = s, .yes = yes, .force = force, .remove_tunnel = remove_tunnel};
     s->result.state = "left";
     enum rc rc = find_member(&c);
     if (rc == RC_OK && plan_exists(&c.n.plan))

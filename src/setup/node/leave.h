@@ -6,8 +6,10 @@
 #define MOAT_SETUP_NODE_LEAVE_H
 
 #include "setup/node/setup.h"
+#include "setup/profile/profile.h"
 
 /* Run or resume `moat leave`. Frees s, and returns the exit status. */
-int leave_cluster(struct setup *s, bool yes, bool force);
+int leave_cluster(struct setup *s, bool yes, bool force,
+                  enum rc (*remove_tunnel)(struct setup *s, const struct profile *client));
 
 #endif

@@ -1,5 +1,6 @@
 /* endpoints - compares endpoints, and derives a client directory's endpoints from a member list. */
 #include "core/base/ip.h"
+#include "core/os/atomic_file.h"
 #include "net/fetch/endpoint.h"
 #include "setup/profile/inner.h"
 
@@ -24,6 +25,24 @@ bool profile_knows_learner(const struct profile_settings *s, struct slice url)
     const struct slice standby = slice_str(s->standby_url);
     return endpoints_contain(s->learners, s->learners_n, url) ||
            endpoints_contain(&standby, standby.n > 0, url);
+}
+
+const char *profile_tunnel_urls(const struct profile_settings *s, struct arena *arena)
+{
+    AUTO(buf_fini) struct buf config = {0};
+    const char *urls = "";
+    (void)!atomic_file_read(s->tunnel, &config, NULL);
+    for (const char *at = arena_string(arena, buf_slice(&config));
+         (at = strstr(at, "\nLocalForward "));) {
+        at += strcspn(at, " ") + 1;
+        /* The members' certificates do not have the address 0.0.0.0. */
+        bool is_local = slice_has_prefix(slice_str(at), SLICE_LIT("localhost:")) ||
+                        slice_has_prefix(slice_str(at), SLICE_LIT("0.0.0.0:"));
+        at += is_local ? strcspn(at, ":") : 0;
+        urls = arena_printf(arena, "%s%shttps://%s%.*s", urls, *urls ? "," : "",
+                            is_local ? "127.0.0.1" : "", (int)strcspn(at, " "), at);
+    }
+    return urls;
 }
 
 static bool is_loopback(struct slice url)

@@ -15,6 +15,7 @@
 #define PROFILE_CERT_FILE     "cert.pem"
 #define PROFILE_KEY_FILE      "key.pem"
 #define PROFILE_SERVERS_FILE  "servers.pem"
+#define PROFILE_SSH_KEY_FILE  "hub-key"
 #define PROFILE_ENDPOINTS_MAX 256
 
 /* The contents of client.yaml. profile_read never leaves a string NULL; for writing, NULL means
@@ -31,6 +32,7 @@ struct profile_settings {
     const char *ssh_url; /* optional: the value of --ssh-url with which to reach the endpoints */
     const char *ssh_id;  /* optional: the value of --ssh-id that belongs to ssh_url */
     const char *ssh_hostkey; /* optional: the value of --ssh-hostkey that belongs to ssh_url */
+    const char *tunnel;      /* optional: the configuration file of the tunnel from --listen */
     const char *ca_dir; /* optional: the CA directory that `moat init` created on this machine */
 };
 
@@ -77,9 +79,10 @@ struct profile_contents {
     struct slice cert; /* PEM, as are key and servers */
     struct slice key;
     struct slice servers;
-    struct slice trust; /* the pin (pki/trust/bundle.h); if empty, an earlier pin is deleted */
-    bool replace_user;  /* replace the files of another user of the same cluster */
-    bool owned;         /* give a new or empty directory to uid and gid; only root can */
+    struct slice trust;   /* the pin (pki/trust/bundle.h); if empty, an earlier pin is deleted */
+    struct slice ssh_key; /* optional */
+    bool replace_user;    /* replace the files of another user of the same cluster */
+    bool owned;           /* give a new or empty directory to uid and gid; only root can */
     uid_t uid;
     gid_t gid;
 };
@@ -115,6 +118,10 @@ MUST_USE enum rc profile_set_cert(const struct profile *p, struct slice old, str
 struct trust_bundle;
 MUST_USE enum rc profile_set_trust(const struct profile *p, const struct trust_bundle *b,
                                    bool approved, struct err *err);
+
+MUST_USE enum rc profile_set_tunnel(const char *dir, const char *config, struct err *err);
+/* Return the comma-separated URLs at which the tunnel listens, or "" if there is no tunnel. */
+const char *profile_tunnel_urls(const struct profile_settings *s, struct arena *arena);
 
 /* Store ca_dir, if dir (as for profile_read) is a writable client directory of this cluster. */
 void profile_set_ca_dir(const char *dir, const char *cluster, const char *ca_dir);

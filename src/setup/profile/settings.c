@@ -51,6 +51,8 @@ static enum rc take_pair(struct slice key, const struct yml_node *value, struct 
         return take_text(value, "ssh-id", arena, &s->ssh_id, err);
     if (slice_is(key, "ssh-hostkey"))
         return take_text(value, "ssh-hostkey", arena, &s->ssh_hostkey, err);
+    if (slice_is(key, "tunnel"))
+        return take_text(value, "tunnel", arena, &s->tunnel, err);
     if (slice_is(key, "ca-dir"))
         return take_text(value, "ca-dir", arena, &s->ca_dir, err);
     if (slice_is(key, "standby-url"))
@@ -90,6 +92,7 @@ enum rc profile_parse(struct slice text, struct arena *arena, struct profile_set
                                  .ssh_url = "",
                                  .ssh_id = "",
                                  .ssh_hostkey = "",
+                                 .tunnel = "",
                                  .ca_dir = ""};
     struct yml_error error;
     const struct yml_node *root;
@@ -142,5 +145,6 @@ void profile_format(const struct profile_settings *s, struct buf *out)
     put_line(out, "ssh-url: ", or_empty(s->ssh_url));
     put_line(out, "ssh-id: ", or_empty(s->ssh_id));
     put_line(out, "ssh-hostkey: ", or_empty(s->ssh_hostkey));
+    put_line(out, "tunnel: ", or_empty(s->tunnel));
     put_line(out, "ca-dir: ", or_empty(s->ca_dir));
 }

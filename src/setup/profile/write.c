@@ -143,6 +143,7 @@ static enum rc check_no_strangers(const char *dir, const struct profile_contents
     const struct new_file files[] = {{PROFILE_CERT_FILE, c->cert, 0},
                                      {PROFILE_KEY_FILE, c->key, 0},
                                      {PROFILE_SERVERS_FILE, c->servers, 0},
+                                     {PROFILE_SSH_KEY_FILE, c->ssh_key, 0},
                                      {TRUST_FILE, c->trust, 0}};
     for (size_t i = 0; i < ARRAY_LEN(files); i++) {
         AUTO(secret_buf_fini) struct buf text = {0};
@@ -315,6 +316,9 @@ enum rc profile_write(const char *dir, const struct profile_contents *c, struct 
                                      {PROFILE_KEY_FILE, c->key, 0600},
                                      {PROFILE_CERT_FILE, c->cert, 0644},
                                      {TRUST_FILE, c->trust, 0644}};
+    const struct new_file ssh[] = {files[0], {PROFILE_SSH_KEY_FILE, c->ssh_key, 0600}};
+    if (rc == RC_OK && c->ssh_key.n > 0)
+        rc = replace_files(&d, ssh, ARRAY_LEN(ssh), err);
     bool unpinned = c->trust.n == 0;
     if (rc == RC_OK)
         rc = replace_files(&d, files, ARRAY_LEN(files) - unpinned, err);
@@ -327,8 +331,9 @@ enum rc profile_write(const char *dir, const struct profile_contents *c, struct 
 
 enum rc profile_delete(const char *dir, struct err *err)
 {
-    static const char *const files[] = {PROFILE_CERT_FILE, PROFILE_SERVERS_FILE, TRUST_FILE,
-                                        PROFILE_KEY_FILE, PROFILE_SETTINGS_FILE};
+    static const char *const files[] = {PROFILE_CERT_FILE, PROFILE_SERVERS_FILE,
+                                        TRUST_FILE,        PROFILE_SSH_KEY_FILE,
+                                        PROFILE_KEY_FILE,  PROFILE_SETTINGS_FILE};
     for (size_t i = 0; i < ARRAY_LEN(files); i++) {
         AUTO(mem_free_at) char *path = mem_printf("%s/%s", dir, files[i]);
         enum rc rc = unlink(path) == 0 ? RC_OK : rc_of_errno(errno);
@@ -408,6 +413,19 @@ enum rc profile_set_trust(const struct profile *p, const struct trust_bundle *b,
                                      {TRUST_FILE, slice_str(b->pem), 0644}};
     size_t first = approved || (b->number > pin.number && b->number > 1) ? 0 : 1;
     return rc == RC_OK ? replace_files(&d, files + first, ARRAY_LEN(files) - first, err) : rc;
+}
+
+enum rc profile_set_tunnel(const char *dir, const char *config, struct err *err)
+{
+    AUTO(profile_fini) struct profile p = {0};
+    AUTO(buf_fini) struct buf text = {0};
+    AUTO(unlock_dir) struct locked_dir d = {.fd = -1};
+    if (lock_dir(&d, dir, err) != RC_OK || profile_read(&p, dir, err) != RC_OK)
+        return err->rc;
+    p.settings.tunnel = config;
+    profile_format(&p.settings, &text);
+    return replace_files(&d, &(struct new_file){PROFILE_SETTINGS_FILE, buf_slice(&text), 0644}, 1,
+                         err);
 }
 
 void profile_set_ca_dir(const char *dir, const char *cluster, const char *ca_dir)

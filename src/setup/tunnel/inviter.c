@@ -135,6 +135,11 @@ static enum rc begin_record(struct inviter *v, const struct inviter_terms *terms
     const struct enrol_record *old = enrol_find(&v->store.records, terms->name);
     struct enrol_record *r = &v->record;
     int64_t now_s = os_clock_wall_ms() / 1000;
+    const char *name = terms->name;
+    for (unsigned n = 2; terms->invitation && old && !enrol_has_expired(old, now_s); n++) {
+        name = setup_text(s, "%s-%u", terms->name, n);
+        old = enrol_find(&v->store.records, name);
+    }
     if (old && !terms->replaces && !enrol_has_expired(old, now_s)) {
         setup_advise(s, "To revoke it and invite another device, run:");
         setup_advise(s, "  %s", setup_command(s, "replace", NULL));
@@ -147,7 +152,8 @@ static enum rc begin_record(struct inviter *v, const struct inviter_terms *terms
                        terms->name);
     *r = terms->replaces ? *old : ENROL_RECORD_INIT;
     v->token.seed = v->given_key ? NULL : tunnel_token_new_seed(&s->arena);
-    r->name = terms->name;
+    r->name = name;
+    r->invitation = terms->invitation ? terms->invitation : r->invitation;
     r->key = v->given_key ? v->given_key : "";
     r->token = v->given_key ? "" : tunnel_token_public_key(&v->token, &s->arena);
     r->used_s = 0;

@@ -12,7 +12,8 @@ struct inviter_terms { /* What was not given is NULL or 0. */
     const char *name;
     const char *address; /* HOST[:PORT] */
     const char *account;
-    const char *key_file; /* enrol this public key instead of creating a token */
+    const char *key_file;   /* enrol this public key instead of creating a token */
+    const char *invitation; /* the cluster's; a name that is taken then gets a number */
     uint16_t listen;
     struct texts reach; /* NAME, PORT or HOST:PORT */
     bool publishes, shares, replaces;

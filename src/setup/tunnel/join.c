@@ -27,6 +27,7 @@ struct join {
     const char *forwards; /* lines of ssh_config */
     const char *to;
     struct texts listen;
+    struct slice key;
 };
 
 /* ---- Before the token is used ---- */
@@ -38,7 +39,9 @@ static enum rc open_device(struct join *j)
     const char *name = s->options.name ? s->options.name : j->token.name;
     enum rc rc = device_open(s, name, &j->device);
     if (rc == RC_OK && old->name &&
-        (strcmp(old->hub.key, j->token.hub.key) != 0 || strcmp(old->name, j->token.name) != 0 ||
+        (strcmp(old->hub.key, j->token.hub.key) != 0 ||
+         strcmp(old->client_dir, j->token.client_dir) != 0 ||
+         (!*old->client_dir && strcmp(old->name, j->token.name) != 0) ||
          strcmp(old->inviter, j->token.inviter) != 0)) {
         setup_advise(s, "If you no longer need that tunnel, run: moat tunnel remove %s", name);
         rc = err_set(&s->err, RC_EXISTS, "%s belongs to another tunnel, through %s",
@@ -156,6 +159,11 @@ static enum rc enrol_key(struct join *j, const struct pki_key *key, bool *is_new
     *is_new = *is_new && !x.may_be_done;
     if (rc == RC_CLOSED || rc == RC_IO) {
         setup_advise(s, "The token stays valid. When the cause is gone, repeat the command.");
+    } else if (rc != RC_OK && *t->client_dir) {
+        const char *user = setup_word(s, s->token->name);
+        setup_advise(s, "If a stranger has used the token, run: moat pki revoke %s", user);
+        setup_advise(s, "For a new token, run this on the CA's machine, with the same rights:");
+        setup_advise(s, "  moat invite --user %s --ssh", user);
     } else if (rc != RC_OK) {
         setup_advise(s, "For a new token, which also revokes whoever has used this one, run on %s:",
                      *t->inviter ? t->inviter : "the hub");
@@ -206,6 +214,12 @@ static enum rc enrol(struct join *j)
     bool is_new = access(pending, F_OK) != 0 && !j->is_repeated;
     bool is_pending = is_new || access(pending, F_OK) == 0;
     enum rc rc = is_new ? put_key(d, NULL, pending) : RC_OK;
+    if (rc == RC_OK && is_pending && j->key.n > 0) {
+        account_enter(&d->account);
+        rc = atomic_file_write(pending, j->key, ATOMIC_FILE_SECRET, &s->err);
+        account_leave(&d->account);
+        is_new = false;
+    }
     if (rc == RC_OK)
         rc = device_read_key(d, is_pending ? pending : d->key, &key);
     if (rc == RC_OK)
@@ -265,7 +279,7 @@ static enum rc start(struct join *j)
 enum rc tunnel_join(struct setup *s, const struct tunnel_token *token,
                     const struct tunnel_join_options *opt)
 {
-    struct join j = {s, *token};
+    struct join j = {s, *token, .key = opt->key};
     j.token.id = setup_text(
         s, "%016" PRIx64, fnv_hash(FNV_SEED, slice_str(tunnel_token_public_key(token, &s->arena))));
     if ((install_is_needed(s) && install_services(s) != RC_OK) || open_device(&j) != RC_OK ||
@@ -273,6 +287,32 @@ enum rc tunnel_join(struct setup *s, const struct tunnel_token *token,
         enrol(&j) != RC_OK)
         return s->err.rc;
     return start(&j);
+}
+
+enum rc tunnel_check(struct setup *s, const struct tunnel_token *token,
+                     const struct tunnel_join_options *opt, const char **config,
+                     struct texts *listen)
+{
+    struct join j = {s, *token};
+    if (open_device(&j) != RC_OK || plan_forwards(&j, opt) != RC_OK)
+        return s->err.rc;
+    *config = j.device.config;
+    *listen = j.listen;
+    return RC_OK;
+}
+
+enum rc tunnel_enrol(struct setup *s, const struct tunnel_token *token, const char *file)
+{
+    struct join j = {s, *token, {s}};
+    struct pki_key *key = NULL;
+    bool is_new = access(file, F_OK) != 0;
+    if (put_key(&j.device, NULL, file) == RC_OK &&
+        device_read_key(&j.device, file, &key) == RC_OK && enrol_key(&j, key, &is_new) != RC_OK &&
+        is_new)
+        (void)unlink(file);
+    (void)unlink(setup_text(s, "%s.pub", file));
+    pki_key_free(key);
+    return s->err.rc;
 }
 
 enum rc tunnel_join_again(struct setup *s)

@@ -1,4 +1,6 @@
 lib = static_library(folder.underscorify(), files(
+  'client_invite.c',
+  'client_join.c',
   'device.c',
   'exchange.c',
   'inviter.c',

@@ -40,7 +40,7 @@ static const char *destination(struct setup *s, const struct token_hub *hub)
                       setup_word(s, setup_text(s, "%s@%s", hub->account, a.name)));
 }
 
-static const char *ssh_command(struct setup *s, const struct tunnel_token *t, const char *key_file)
+const char *print_ssh_command(struct setup *s, const struct tunnel_token *t, const char *key_file)
 {
     bool is_named = slice_has_suffix(slice_str(key_file), SLICE_LIT(".pub"));
     const char *key = is_named ? setup_text(s, "%.*s", (int)strlen(key_file) - 4, key_file) : "KEY";
@@ -71,7 +71,7 @@ void print_invitation(struct inviter *v, const char *key_file)
     const char *token = key_file ? "" : tunnel_token_text(&v->token, &s->arena);
     const char *hosts = tunnel_token_known_hosts(&v->token, &s->arena);
     const char *command =
-        key_file ? ssh_command(s, &v->token, key_file)
+        key_file ? print_ssh_command(s, &v->token, key_file)
                  : setup_text(s, "moat join %s%s", token, needs_target ? " --to PORT" : "");
     if (output_is_due()) {
         struct json_writer w = json_begin(&json, JSON_PROTO);

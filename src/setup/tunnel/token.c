@@ -21,6 +21,7 @@ static const struct field fields[] = {
     {"reach", FIELD_TEXTS, AT(reach)},        {"inviter", FIELD_TEXT, AT(inviter)},
     {"inner", FIELD_TEXT, AT(inner.address)}, {"inner_account", FIELD_TEXT, AT(inner.account)},
     {"inner_key", FIELD_TEXT, AT(inner.key)}, {"inner_port", FIELD_NUMBER, AT(inner_port)},
+    {"cluster", FIELD_TEXT, AT(cluster)},     {"client_dir", FIELD_TEXT, AT(client_dir)},
     {"seed", FIELD_TEXT, AT(seed)},           {0},
 };
 
@@ -59,7 +60,8 @@ enum rc tunnel_token_parse(struct slice text, struct arena *arena, struct tunnel
         return rc;
     /* With inner_port, a token would choose a local port to expose. */
     if (!tunnel_token_read_json(slice_before(buf_slice(&body), '\0'), arena, out) ||
-        !value_hex_read(slice_str(out->seed), TOKEN_SEED_BYTES, body.p) || out->inner_port > 0)
+        !value_hex_read(slice_str(out->seed), TOKEN_SEED_BYTES, body.p) || out->inner_port > 0 ||
+        *out->client_dir || (*out->cluster && (out->listen > 0 || *out->inviter)))
         return err_set(
             err, RC_MALFORMED,
             "the token is not valid, although its checksum is correct; ask for a new one");

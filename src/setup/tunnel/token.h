@@ -29,6 +29,8 @@ struct tunnel_token { /* No string of a parsed token is NULL. */
     const char *inviter;    /* for a guest, the sharing device; otherwise "" */
     struct token_hub inner; /* for a guest, the inviter's own hub, as seen from `hub` */
     int64_t inner_port;     /* only in a sharing device's copy: where its own hub listens */
+    const char *cluster;    /* from `moat invite --ssh`: the user's token; never in a copy */
+    const char *client_dir; /* only in a copy: the client directory that the tunnel belongs to */
 };
 
 /* Parse a token as people paste it (setup/invite/token.h). Wipe the arena after use. */

@@ -25,6 +25,7 @@ static const struct field fields[] = {
     {"used", FIELD_NUMBER, AT(used_s)},
     {"from", FIELD_TEXT, AT(used_from)},
     {"counter", FIELD_NUMBER, AT(counter)},
+    {"invitation", FIELD_TEXT, AT(invitation)},
     {0},
 };
 

@@ -28,15 +28,17 @@ struct enrol_record {  /* Times are seconds since 1970. No string is NULL. */
     int64_t until_s;     /* when the access ends; 0 for never */
     int64_t listen;      /* the port of the key's tunnel endpoint; 0 for none */
     bool publishes;
-    bool shares;        /* the key may invite guests to its tunnel endpoint */
-    int64_t counter;    /* of the key's requests about guests */
-    struct texts reach; /* names of other records, and HOST:PORT */
-    unsigned line;      /* this field and the next locate the record in the file */
+    bool shares;            /* the key may invite guests to its tunnel endpoint */
+    int64_t counter;        /* of the key's requests about guests */
+    struct texts reach;     /* names of other records, and HOST:PORT */
+    const char *invitation; /* the cluster's, from `moat invite --ssh` */
+    unsigned line;          /* this field and the next locate the record in the file */
     size_t offset;
 };
 
 #define ENROL_RECORD_INIT                                                                          \
-    ((struct enrol_record){"", "", .key = "", .used_from = "", .host = "", .address = ""})
+    ((struct enrol_record){"", "", .key = "", .used_from = "", .host = "", .address = "",          \
+                           .invitation = ""})
 
 struct enrol_records {      /* {0} is empty */
     struct enrol_record *v; /* sorted by name */

@@ -28,7 +28,7 @@ def etcd_over_ssh(scratch, uses_sshd):
     lab.needs("useradd")
     lab.start("moat server").logs("ready to serve client requests")
     client, server = Shell(lab, "ann"), Shell(lab)
-    make_key, make_account, restrict_sshd, *connect = blocks(OVER_SSH)
+    make_key, make_account, restrict_sshd, *connect = blocks(OVER_SSH, "With sshd")
     client.run(make_key)
     server.sh("cp ~ann/agent.pub .")
     server.run(make_account)

@@ -1,0 +1,152 @@
+"""moat invite --ssh: one token enrols a client at the hub and in the cluster."""
+
+import json
+import re
+import shlex
+
+from harness import check, has, same, test, wait_for
+from howto import blocks
+from invited import CA, Local, suggested
+from mailbox_peer import clock
+from sshlab import WAIT_S
+
+APP = "--user app --write '/app/*'"
+CTL = "MOAT_CLIENT_DIR=app moat ctl"
+PAGE = "docs/howto/etcd-over-ssh.md"
+
+
+def invite(cluster, options=APP):
+    return json.loads(cluster.sh(f"moat invite --ssh --no-wait -w json --address 127.0.0.1 {options}"))
+
+
+def keys(cluster, options=""):
+    listed = json.loads(cluster.sh(f"moat hub invite --list -w json {options}"))
+    return {r["name"]: r["state"] for r in listed["invitations"]}
+
+
+@test("etcd-over-ssh.md enrols a client that reaches a loopback cluster from another network, until it is revoked")
+def how_to(scratch):
+    cluster = Local(scratch, "bob").form(1)
+    lab = cluster.lab
+    lab.sh("ip netns add far && ip link add near type veth peer name eth netns far && ip addr add 10.0.0.1/24 dev near"
+           " && ip link set near up && ip -n far addr add 10.0.0.2/24 dev eth && ip -n far link set eth up"
+           " && ip -n far link set lo up")
+
+    def far(line):
+        return f"nsenter --net=/run/netns/far setpriv --reuid bob env HOME=/home/bob sh -ec {shlex.quote(line)}"
+
+    inviting, joining, listening, using = blocks(PAGE, "With a token")
+    waiting = cluster.start(inviting.text.splitlines()[-1]).logs("only route")
+    token = re.search(r"moat2\.\S+", waiting.log())[0]
+    joining.check_output(lab.sh(far(joining.text.replace("TOKEN", token))))
+    same(waiting.ends(), 0)
+    has(lab.run(far("moat ctl put /other 1"))[2], "permission denied")
+    has(lab.run(far("moat ctl env"))[2], "--listen")
+    before = lab.sh("cat ~bob/.config/moat/cert.pem")
+    cluster.sh("moat pki renew app", **clock("+1m"))
+    lab.sh(far("moat join --renew"))
+    check(before != lab.sh("cat ~bob/.config/moat/cert.pem"), "the certificate is renewed")
+
+    tunnel = lab.start(far(listening.text.replace("TOKEN", token))).logs("now leads to")
+    using.check_output(lab.sh(far(using.text.replace("etcdctl", "/run/lab/peers/etcd-3.7/etcdctl"))))
+    lab.sh("! grep -r 'moat[12][.]' ~bob")
+    has(cluster.sh("moat pki revoke app"), "Revoked the key of app", "2 certificate(s) revoked")
+    has(lab.run(far("moat ctl get /app/greeting"))[2], "Permission denied (publickey)")
+    lab.sh(far("moat leave --yes"))
+    tunnel.ends()
+    lab.sh("! grep -r 'PRIVATE KEY' ~bob")
+
+
+@test("revoking a machine or cancelling an invitation revokes its SSH key and no other")
+def revocation(scratch):
+    cluster = Local(scratch).form(1)
+    first, second, third, _ = (invite(cluster) for _ in range(4))
+    cluster.sh(f"moat join --dir app {first['token']}")
+    has(cluster.fails(f"moat join --dir late {first['token']}"), "127.0.0.1", "moat invite --user app --ssh")
+    machine = json.loads(cluster.sh(f"moat join --dir two -w json {second['token']}"))["machine_id"]
+    same(json.loads(cluster.sh(f"moat pki revoke --machine {machine} -w json"))["revoked"], 1)
+    check(json.loads(cluster.sh(f"moat invite --cancel {third['token']} -w json"))["cancelled"], "cancelled")
+    same(keys(cluster), {"app": "enrolled", "app-4": "unused"})
+    cluster.sh(f"{CTL} put /app/a 1")
+
+    cluster.sh("moat hub revoke app-4 && moat hub invite app-4 --listen 8001 --address 127.0.0.1")
+    cluster.sh(f"""cd {CA}/invitations && sed -i 's/"expires":[0-9]*/"expires":1/' {first['id']} {second['id']}""")
+    cluster.enrol("--user ops --root", "--dir ops")
+    wait_for(lambda: second["id"] not in cluster.sh("moat invite --list"), WAIT_S, "old invitations to be deleted")
+    remote = "HOME=/nowhere MOAT_CLIENT_DIR=ops moat"
+    has(cluster.fails(f"{remote} invite {APP} --ssh"), "only on the CA's machine")
+    cluster.sh("chmod 0 .local/state/moat-hub/*/enrolled")
+    commands = suggested(cluster.fails(f"{remote} pki revoke app"))
+    check(any(c.startswith("moat hub revoke app --state-dir /") for c in commands), commands)
+    cluster.sh("chmod 700 .local/state/moat-hub/*/enrolled && moat pki revoke app")
+    same(keys(cluster), {"app-4": "unused"})
+
+
+@test("a failed invite leaves no token, and a failed or killed join can be repeated, also with --owner")
+def failures(scratch):
+    cluster = Local(scratch, "bob").form(1)
+    lab = cluster.lab
+    for options in ("--member --ssh", f"{APP} --key k.pub", f"{APP} --ssh --for 0s", f"{APP} --ssh --hub ''"):
+        same(lab.run(f"moat invite {options}", "ann")[0], 2, options)
+    for options in ("--key missing", "--hub missing", "--address 'a b'", "--user 'a b'"):
+        has(cluster.fails(f"moat invite --ssh {APP} {options}"), options.split(" ", 1)[1].strip("'"))
+    same({i["state"] for i in json.loads(cluster.sh("moat invite --list -w json"))["invitations"]}, {"cancelled"})
+    same(keys(cluster), {})
+
+    token = invite(cluster, "--user a.b@c --write k")["token"]
+    has(cluster.fails(f"moat join {token}"), "still unused", "--dir")
+    has(cluster.fails(f"moat join --dir app --listen 2379 {token}"), "still unused", "--listen")
+    has(cluster.fails(f"moat join --dir app --to 80 {token}"), "--to")
+    same(keys(cluster), {"a_b_c": "unused"})
+    cluster.stop(cluster.programs[0])
+    join = lab.start(f"moat join --owner bob {token}")
+    wait_for(lambda: keys(cluster) == {"a_b_c": "enrolled"}, WAIT_S, "the SSH key")
+    join.kill()
+    cluster.init(1)
+    for changed in (True, False):
+        same(json.loads(lab.sh(f"moat join --owner bob -w json {token}"))["changed"], changed)
+    lab.sh("moat ctl put k 1", "bob")
+    lab.sh("! grep -r 'PRIVATE KEY' ~/.local")
+    lab.sh("mount -t tmpfs none /var/lib")
+    tunnel = lab.start(f"moat join --owner bob --listen 12379 {token}").logs("now leads to")
+    has(lab.sh('eval "$(moat ctl env)" && moat ctl endpoint status', "bob"), "12379")
+    has(lab.sh("moat leave --yes", "bob"), "moat tunnel remove a_b_c")
+    lab.sh("moat tunnel remove a_b_c")
+    same(tunnel.ends(), 0)
+
+
+@test("a client outlasts a new member, and a new token adds that member and keeps the tunnel's port")
+def new_member(scratch):
+    cluster = Local(scratch).form(1)
+    old = cluster.start(f"moat join --dir app --listen 12379 {invite(cluster)['token']}").logs("now leads to")
+    cluster.start(f"moat join --client-port 4379 --peer-port 4380 {cluster.invite('--member')}").logs("The server runs until")
+    cluster.sh("moat join --renew --dir app && grep 4379 app/client.yaml")
+    cluster.sh(f"for i in 1 2 3 4 5 6; do {CTL} put /app/a $i || exit; done")
+    newest = f"{CTL} --endpoints https://127.0.0.1:4379 --command-timeout 2s get /app/a"
+    has(cluster.lab.run(newest, "ann")[2], "does not include", ":4379", "new invitation")
+    token = invite(cluster, "--user app")["token"]
+    has(cluster.fails(f"moat join --dir app {token}"), "--listen is missing")
+    cluster.start(f"moat join --dir app --listen 12379,14379 {token}").logs("now leads to")
+    same(old.ends(), 0)
+    cluster.sh(f"moat hub revoke app && {newest}")
+    has(cluster.sh(f"{CTL} env"), "https://127.0.0.1:12379,https://127.0.0.1:14379")
+    cluster.sh(f'eval "$({CTL} env)" && moat ctl endpoint status')
+    cluster.sh("moat leave --dir ./app/ --yes && ! grep -r 'PRIVATE KEY' app")
+
+
+@test("--key prints commands that work with OpenSSH, at the hub that --hub names")
+def own_key(scratch):
+    cluster = Local(scratch).form(1)
+    cluster.sh("moat hub keygen host && ssh-keygen -q -t ecdsa -N '' -f k && mkdir -p .ssh && printf"
+               r" 'ListenAddress 127.0.0.1:2022\nHostKey /home/ann/host\nPidFile none\n' >hub.conf && moat hub -f hub.conf")
+    printed = cluster.sh(f"moat invite {APP} --ssh --hub hub.conf --key k.pub --for 8h")
+    has(cluster.sh("moat hub invite --list -f hub.conf"), "enrolled", "valid until")
+    known = re.search(r"^\[.*", printed, re.M)[0]
+    cluster.sh(f"echo '{known}' >.ssh/known_hosts")
+    cluster.sh(suggested(printed, "moat join")[0].replace("PRIVATE_KEY_FILE", "k --dir app"))
+    ssh = cluster.start(suggested(printed, "ssh ")[0].replace("-L 2379:", "-v -L 12379:")).logs("forwarding listening")
+    cluster.sh("moat ctl --endpoints https://localhost:12379 --cacert app/servers.pem --cert app/cert.pem"
+               " --key app/key.pem put /app/a 1")
+    has(cluster.lab.run(f"moat pki revoke app --dir {CA}")[2], "belongs to the CA's account", "moat hub revoke app")
+    cluster.sh("moat pki revoke app")
+    same(ssh.ends(), 255)
