@@ -74,10 +74,10 @@ static void review_permitopen(struct permit_survey *s, const struct permit_surve
 
 static void review_target(struct permit_survey *s, const struct permit_survey_target *addr)
 {
-    const struct permit_survey_target *first = s->targets;
+    const struct permit_survey_target *first = permit_survey_alike(s, &addr->is.name);
     char where[SSHCONF_WHERE_MAX];
     while (strcmp(first->label, addr->label) != 0)
-        first = first->next;
+        first = first->alike;
     if (first != addr)
         sshconf_note(&s->notes, SSHCONF_WARNING, addr->is.at,
                      "the key at %s is also configured to listen on %s; the first key to listen "
@@ -103,7 +103,7 @@ static void review_invitation(struct permit_survey *s, const struct permit_surve
     AUTO(buf_fini) struct buf names = {0};
     for (const struct permit_survey_key *k = s->keys; k; k = k->next) {
         struct permit_verdict v;
-        if (!permit_survey_reaches(s, k, addr, &v) ||
+        if (k->login.options.restricted || !permit_survey_reaches(s, k, addr, &v) ||
             !slice_has_prefix(slice_str(v.rule), SLICE_LIT("permitlisten")))
             continue;
         buf_printf(&names, "%s%s", names.n ? ", " : "", k->name);
@@ -145,12 +145,15 @@ static void review_refusal(struct permit_survey *s, const struct permit_survey_k
 
 void permit_survey_review(struct permit_survey *s)
 {
-    for (const struct permit_survey_key *k = s->keys; k; k = k->next)
+    bool has_unrestricted = false;
+    for (const struct permit_survey_key *k = s->keys; k; k = k->next) {
+        has_unrestricted = has_unrestricted || !k->login.options.restricted;
         if (k->refusal)
             review_refusal(s, k);
+    }
     for (const struct permit_survey_target *p = s->targets; p; p = p->next) {
         review_target(s, p);
-        if (p->is.invites)
+        if (p->is.invites && has_unrestricted)
             review_invitation(s, p);
     }
     for (const struct permit_survey_key *k = s->keys; k; k = k->next)

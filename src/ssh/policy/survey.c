@@ -6,12 +6,28 @@
 
 #include <stdio.h>
 
+static uint64_t hash_of(const struct permit_survey *s, const struct address *name)
+{
+    return map_hash(&s->by_name, slice_str(name->name)) + name->port;
+}
+
+struct permit_survey_target *permit_survey_alike(const struct permit_survey *s,
+                                                 const struct address *name)
+{
+    struct map_node *n = map_find(&s->by_name, hash_of(s, name));
+    return n ? CONTAINER_OF(n, struct permit_survey_target, node) : NULL;
+}
+
 static const struct permit_endpoint *next_endpoint(void *arg, const struct address *name,
                                                    const struct permit_endpoint *after)
 {
     const struct permit_survey *s = arg;
     const struct permit_survey_target *p = (const void *)after;
-    for (p = p ? p->next : s->targets; p; p = p->next)
+    /* The single target of permit_survey_reaches is in no map. */
+    for (p = p              ? p->alike
+             : s->by_name.n ? permit_survey_alike(s, name)
+                            : s->targets;
+         p; p = p->alike)
         if (p->is.account && (p->held || s->predicts) && address_eq(&p->is.name, name))
             return &p->is;
     return NULL;
@@ -29,17 +45,30 @@ static bool is_key(const struct permit_login *l, const char *account, const char
     return strcmp(l->fingerprint, fingerprint) == 0 && strcmp(l->account, account) == 0;
 }
 
+static struct permit_survey_key *keys_like(const struct permit_survey *s, const char *fingerprint)
+{
+    const struct map *m = &s->by_fingerprint;
+    struct map_node *n = map_find(m, map_hash(m, slice_str(fingerprint)));
+    return n ? CONTAINER_OF(n, struct permit_survey_key, node) : NULL;
+}
+
 static void add_key(void *arg, struct permit_login *login, const struct permit_refusal *refusal)
 {
     struct permit_survey *s = arg;
-    struct permit_survey_key **end = &s->keys;
-    for (; *end; end = &(*end)->next) {
+    struct permit_survey_key *alike = keys_like(s, login->fingerprint);
+    struct permit_survey_key **end = &alike;
+    for (; *end; end = &(*end)->alike) {
         const struct permit_login *first = &(*end)->login;
         if (is_key(first, login->account, login->fingerprint) && !(*end)->refusal &&
             !first->options.from && !first->ca_fingerprint[0] && !login->ca_fingerprint[0])
             return; /* the first line that lets a key in counts */
     }
     struct permit_survey_key *key = *end = arena_zalloc(&s->arena, sizeof(*key));
+    if (key == alike)
+        map_add(&s->by_fingerprint, &key->node,
+                map_hash(&s->by_fingerprint, slice_str(login->fingerprint)));
+    *(s->last_key ? &s->last_key->next : &s->keys) = key;
+    s->last_key = key;
     key->login = *login;
     key->name = login->comment && *login->comment ? login->comment : key->login.fingerprint;
     if (refusal) {
@@ -67,10 +96,7 @@ static void add_offered(struct permit_survey *s, const struct permit_keys *keys,
             ssh_key_fingerprint(&key, login.fingerprint);
     }
     add_key(s, &login, rc == RC_OK ? NULL : &refusal);
-    struct permit_survey_key *last = s->keys;
-    while (last->next)
-        last = last->next;
-    last->offered = true;
+    s->last_key->offered = true;
 }
 
 void permit_survey_add_keys(struct permit_survey *s, const struct permit_keys *keys,
@@ -94,20 +120,24 @@ static struct permit_survey_target *add_target(struct permit_survey *s, struct p
         name[strlen(name) - 1] = '*';
     AUTO(mem_free_at)
     char *label = e.account ? mem_printf("%s/%s", e.account, name) : mem_strdup(name);
-    struct permit_survey_target **end = &s->targets;
-    for (; *end; end = &(*end)->next)
-        if (strcmp((*end)->label, label) == 0 &&
-            (!*e.owner || strcmp((*end)->is.owner, e.owner) == 0))
-            return *end;
     if (e.name.is_path && strcmp(e.name.name, "any") == 0)
         snprintf(e.name.name, sizeof(e.name.name), "/*");
     for (char *wild = e.name.name; (wild = strpbrk(wild, "*?"));)
         *wild = '%';
+    struct permit_survey_target *alike = permit_survey_alike(s, &e.name);
+    struct permit_survey_target **end = &alike;
+    for (; *end; end = &(*end)->alike)
+        if (strcmp((*end)->label, label) == 0 &&
+            (!*e.owner || strcmp((*end)->is.owner, e.owner) == 0))
+            return *end;
     e.account = e.account ? arena_string(&s->arena, slice_str(e.account)) : NULL;
     e.owner = arena_string(&s->arena, slice_str(e.owner));
     *end = arena_alloc(&s->arena, sizeof(**end));
     **end = (struct permit_survey_target){e, .label = arena_string(&s->arena, slice_str(label))};
-    return *end;
+    if (*end == alike)
+        map_add(&s->by_name, &alike->node, hash_of(s, &e.name));
+    *(s->last_target ? &s->last_target->next : &s->targets) = *end;
+    return s->last_target = *end;
 }
 
 void permit_survey_add_held(struct permit_survey *s, const struct permit_endpoint *e)
@@ -189,6 +219,8 @@ void permit_survey_fini(struct permit_survey *s)
     for (struct permit_survey_key *k = s->keys; k; k = k->next)
         permit_login_fini(&k->login);
     sshconf_notes_fini(&s->notes);
+    map_fini(&s->by_fingerprint);
+    map_fini(&s->by_name);
     arena_fini(&s->arena);
 }
 
@@ -211,9 +243,9 @@ permit_survey_target(struct permit_survey *s, const char *account, const struct 
 const struct permit_survey_key *permit_survey_owner(const struct permit_survey *s,
                                                     const struct permit_endpoint *e)
 {
-    const struct permit_survey_key *k = e->account ? s->keys : NULL;
+    const struct permit_survey_key *k = e->account ? keys_like(s, e->owner) : NULL;
     while (k && !is_key(&k->login, e->account, e->owner))
-        k = k->next;
+        k = k->alike;
     return k;
 }
 

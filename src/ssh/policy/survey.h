@@ -7,6 +7,7 @@
 #ifndef MOAT_SSH_POLICY_SURVEY_H
 #define MOAT_SSH_POLICY_SURVEY_H
 
+#include "core/base/map.h"
 #include "ssh/policy/login.h"
 #include "ssh/policy/reach.h"
 
@@ -18,6 +19,8 @@ struct permit_survey_key {
     struct sshconf_at refused_at;
     /* this entry is the certificate given in the login attempt, not a line of a file */
     bool offered;
+    struct map_node node;
+    struct permit_survey_key *alike; /* the next key whose fingerprint has the same hash */
 };
 
 struct permit_survey_target {
@@ -28,12 +31,15 @@ struct permit_survey_target {
     struct permit_survey_target *next;
     const char *label; /* "tun/localhost:8001", "db:*" */
     bool held;         /* the tunnel endpoint exists in the running hub */
+    struct map_node node;
+    struct permit_survey_target *alike; /* the next target whose name has the same hash */
 };
 
 struct permit_survey { /* This struct must not be moved. */
     struct permit_hub hub;
-    struct permit_survey_key *keys;
-    struct permit_survey_target *targets;
+    struct permit_survey_key *keys, *last_key;
+    struct permit_survey_target *targets, *last_target;
+    struct map by_fingerprint, by_name; /* the first key and target with each hash */
     struct sshconf_notes notes;
     bool predicts;
     /* the hub is running, so a target whose `held` is false is currently owned by no key */
@@ -57,6 +63,9 @@ void permit_survey_fini(struct permit_survey *s);
  * real service. */
 const struct permit_survey_target *
 permit_survey_target(struct permit_survey *s, const char *account, const struct address *name);
+/* Return the first target whose name has the same hash as this name, or NULL. */
+struct permit_survey_target *permit_survey_alike(const struct permit_survey *s,
+                                                 const struct address *name);
 const struct permit_survey_key *
 permit_survey_owner(const struct permit_survey *s,
                     const struct permit_endpoint *e); /* NULL if unknown */
