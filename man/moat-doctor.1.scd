@@ -21,7 +21,7 @@ If no server shows its member list to the user, "The cluster could not be examin
 
 On this machine, *moat doctor* examines the running moat and etcd processes, the enabled systemd services, the members in
 ~/.local/state/moat, hubs, tunnels, proxies, the client directory and the CA directory. If there is no such server, it reads
-/etc/moat/moat.yaml, /etc/default/etcd and /etc/kubernetes/manifests/etcd.yaml. A moat member on another machine reports
+/etc/moat/moat.yaml (unless systemd runs only hubs or tunnels), /etc/default/etcd and /etc/kubernetes/manifests/etcd.yaml. A moat member on another machine reports
 the problems of its own settings to users with the role root or moat:inspect.
 
 Any user can start a process that is named etcd. So root examines another user's process with that user's access to files, and

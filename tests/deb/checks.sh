@@ -136,6 +136,14 @@ example()
     awk -v title="$1" 'index($0, title) == 1 { found = 1 } found && /^```/ { fences++; next } fences == 1' "$2"
 }
 
+# block PAGE HEADING NUMBER - print that block of commands.
+block()
+{
+    awk -v heading="## $2" -v number="$3" '/^#+ / && fences % 2 == 0 { inside = $0 == heading }
+        inside && /^ *```/ { fences++; next } inside && fences == 2 * number - 1' "docs/howto/$1.md" |
+        sed 's/^   //' | grep .
+}
+
 # healthy MACHINE COUNT - that machine sees so many voters, no learner, and all are healthy.
 healthy()
 {
@@ -147,13 +155,25 @@ healthy()
 # token FILE NUMBER - print the token of that "moat join" line.
 token()
 {
-    sed -n 's/^ *moat join \(moat1\.[^ ]*\).*/\1/p' "$1" | sed -n "$2p" | grep .
+    sed -n 's/^ *moat join \(moat[12]\.[^ ]*\).*/\1/p' "$1" | sed -n "$2p" | grep .
 }
 
 # pid MACHINE UNIT
 pid()
 {
     on "$1" systemctl show -P MainPID "$2"
+}
+
+# restarted MACHINE UNIT PID - the unit is ready, with another process.
+restarted()
+{
+    on "$1" systemctl -q is-active "$2" && [ "$(pid "$1" "$2")" != "$3" ]
+}
+
+# sees MACHINE UNIT FILE - the file exists in the unit's view of the file system.
+sees()
+{
+    on "$1" test -e "/proc/$(pid "$1" "$2")/root$3"
 }
 
 # The sandboxes of moat's units have not blocked anything on this machine.

@@ -26,14 +26,6 @@ job()
     check "no sandbox has blocked anything" no_denials
 }
 
-# block PAGE HEADING NUMBER - print that block of commands.
-block()
-{
-    awk -v heading="## $2" -v number="$3" '/^#+ / && fences % 2 == 0 { inside = $0 == heading }
-        inside && /^ *```/ { fences++; next } inside && fences == 2 * number - 1' "docs/howto/$1.md" |
-        sed 's/^   //' | grep .
-}
-
 # follow MACHINE PAGE HEADING NUMBER [TEXT REPLACEMENT] - run a block there, in root's home directory.
 follow()
 {

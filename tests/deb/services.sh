@@ -107,7 +107,7 @@ two_tunnels()
     on b moat ctl put machine b
     configure_tunnel a to-b 'LocalForward 8002 localhost:8001'
     on a sed -i 's/^StrictHostKeyChecking yes/StrictHostKeyChecking accept-new/' /etc/moat/tunnels/to-b.conf
-    on a moat hub keygen /var/lib/moat-tunnel/to-b/.ssh/id_ed25519 # as in docs/howto/hub.md
+    on a moat hub keygen /var/lib/moat-tunnel/to-b/.ssh/id_ed25519
     authorize 'permitopen="localhost:8001"' a /var/lib/moat-tunnel/to-b/.ssh/id_ed25519.pub
     on a systemctl enable --now moat-tunnel@to-b
     reaches_b
@@ -180,27 +180,15 @@ no_ca()
     on b systemctl reset-failed
 }
 
-# replaced MACHINE UNIT PID - the unit is ready, with another process.
-replaced()
-{
-    on "$1" systemctl -q is-active "$2" && [ "$(pid "$1" "$2")" != "$3" ]
-}
-
 crashes()
 {
     for unit in moat moat-hub moat-tunnel@to-b $proxies; do
         before=$(pid a "$unit")
         on a systemctl kill --kill-whom=main --signal=KILL "$unit"
-        soon replaced a "$unit" "$before"
+        soon restarted a "$unit" "$before"
     done
     soon reaches_b
     soon through_proxies
-}
-
-# sees MACHINE UNIT FILE - the file exists in the unit's view of the file system.
-sees()
-{
-    on "$1" test -e "/proc/$(pid "$1" "$2")/root$3"
 }
 
 sandboxes()
@@ -230,7 +218,7 @@ upgrade_running()
     for unit in $running; do pid a "$unit" >"$work/$unit.before"; done
     on a cat /etc/moat/hub.conf /etc/moat/hub/host_key $hub_keys >"$work/before"
     install a /opt/next.deb
-    for unit in $running; do soon replaced a "$unit" "$(cat "$work/$unit.before")"; done
+    for unit in $running; do soon restarted a "$unit" "$(cat "$work/$unit.before")"; done
     for unit in moat moat-gateway moat-ca; do
         [ "$(on a systemctl show -P ActiveState $unit)" = inactive ]
     done
@@ -268,6 +256,7 @@ without_package()
     cp "$work/next/usr/bin/moat" "$work/b/opt/checkout/build/src/cmd"
     on b env SERVICES=yes /opt/checkout/tools/install
     on b systemctl start moat-hub moat-gateway
+    says "ExecStart=/usr/local/bin/moat hub" on b systemctl cat moat-share@desk
     on b moat init --members 1
     on b moat ctl put greeting hello
     on b systemctl is-active moat moat-ca moat-renew@root.timer

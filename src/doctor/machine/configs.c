@@ -86,6 +86,11 @@ static void add_moat(struct scan *s)
     bool enrolled = access(PLACES_SYSTEM_PKI, F_OK) == 0;
     if (access(PLACES_SYSTEM_CONFIG, F_OK) != 0 && errno == ENOENT)
         return;
+    /* A machine that runs only a hub or tunnels has the disabled server's sample, too. */
+    bool may_be_unused = !enrolled && !s->opt->data_dir && units_are_managed();
+    for (size_t i = 0; may_be_unused && i < s->program_count; i++)
+        if (s->programs[i].kind == PROGRAM_HUB || s->programs[i].kind == PROGRAM_TUNNEL)
+            return;
     if (units_are_managed() && unit_read("moat.service", &p)) {
         p.expected = enrolled;
         program_add(s, &p);

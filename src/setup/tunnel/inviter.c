@@ -62,8 +62,7 @@ static enum rc load_hub(struct inviter *v)
     struct setup *s = v->s;
     struct hub_inquiry *hub = &v->hub;
     const char *note = NULL;
-    if (v->may_start && !hub_admin_finds_hub(hub->opt.control) &&
-        local_hub_start(s, &hub->opt, &note) != RC_OK)
+    if (v->may_start && local_hub_start(s, &hub->opt, &note) != RC_OK)
         return s->err.rc;
     if (hub_inquiry_load(hub, false, (struct slice){0}, NULL) != RC_OK)
         return err_set(&s->err, RC_INVALID, "%s", hub->err.text);

@@ -5,6 +5,7 @@
 #include "core/os/process.h"
 #include "setup/node/install.h"
 #include "setup/node/systemd.h"
+#include "ssh/hub/admin.h"
 #include "ssh/hub/keygen.h"
 
 #include <sys/wait.h>
@@ -68,6 +69,13 @@ static enum rc start_process(struct setup *s, const struct hub_options *opt, con
 
 enum rc local_hub_start(struct setup *s, const struct hub_options *opt, const char **note)
 {
+    if (hub_admin_finds_hub(opt->control)) {
+        if (geteuid() != 0 || !systemd_is_booted() || systemd_try(s, "is-enabled " UNIT) ||
+            !systemd_try(s, "is-active " UNIT))
+            return RC_OK;
+        *note = "Enabled " UNIT ", so that it starts after a reboot.";
+        return systemd_run(s, "enable " UNIT);
+    }
     if (install_is_needed(s) && install_services(s) != RC_OK)
         return s->err.rc;
     if (!systemd_has_unit(s, UNIT))

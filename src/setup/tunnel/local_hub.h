@@ -12,7 +12,7 @@ MUST_USE enum rc local_hub_check_path(struct setup *s, const char *path);
 MUST_USE enum rc local_hub_configure(struct setup *s, const char *dir, const char *listen);
 
 /* Start the hub with the default state directory: moat-hub.service, or else a background process.
- * *note says which, for the user. */
+ * *note says which, for the user, and is unchanged if there was nothing to do. */
 MUST_USE enum rc local_hub_start(struct setup *s, const struct hub_options *opt, const char **note);
 
 #endif

@@ -17,7 +17,7 @@
 
 #define POLL_MS    10
 #define STOP_POLLS 1000
-#define WAIT_NS    (15 * NS_PER_S) /* the default of `moat tunnel --wait` */
+#define WAIT_NS    (UINT64_C(15) * NS_PER_S) /* the default of `moat tunnel --wait` */
 
 /* ---- Under systemd ---- */
 
@@ -37,16 +37,21 @@ bool tunnel_service_is_managed(const struct device *d)
            systemd_try(d->s, "--user show-environment");
 }
 
+static const char *request(const struct device *d, const char *verb, const char *unit)
+{
+    return setup_text(d->s, "%s%s %s", d->is_system ? "" : "--user ", verb, unit);
+}
+
 static enum rc control(const struct device *d, const char *verb, const char *unit)
 {
-    return systemd_run(d->s,
-                       setup_text(d->s, "%s%s %s", d->is_system ? "" : "--user ", verb, unit));
+    return systemd_run(d->s, request(d, verb, unit));
 }
 
 /* A packaged template could not name a program that the user has only unpacked. */
 static enum rc write_user_unit(const struct device *d, const char *unit, const char *arguments)
 {
     struct setup *s = d->s;
+    const char *path = user_unit_path(d, unit);
     const char *text = setup_text(s,
                                   "[Unit]\nDescription=%%p %%i\nStartLimitIntervalSec=0\n\n"
                                   "[Service]\nType=notify\nExecStart=\"%s\" %s\nRestart=always\n"
@@ -54,9 +59,11 @@ static enum rc write_user_unit(const struct device *d, const char *unit, const c
                                   "[Install]\nWantedBy=default.target\n",
                                   setup_program(s), arguments);
     if (local_hub_check_path(s, setup_program(s)) != RC_OK ||
-        atomic_file_make_dir(user_unit_path(d, "."), &s->err) != RC_OK)
+        atomic_file_make_dir(user_unit_path(d, "."), &s->err) != RC_OK ||
+        atomic_file_write(path, slice_str(text), ATOMIC_FILE_PUBLIC, &s->err) != RC_OK)
         return s->err.rc;
-    return atomic_file_write(user_unit_path(d, unit), slice_str(text), ATOMIC_FILE_PUBLIC, &s->err);
+    /* systemd does not know an XDG_CONFIG_HOME that only the shell sets. */
+    return strchr(path, ' ') ? RC_OK : control(d, "link", path);
 }
 
 static enum rc start_unit(const struct device *d, const char *kind, const char *arguments)
@@ -94,9 +101,9 @@ static enum rc start_units(const struct device *d)
 static enum rc stop_unit(const struct device *d, const char *kind)
 {
     const char *unit = setup_text(d->s, "moat-%s@%s.service", kind, d->name);
-    if (!d->is_system && access(user_unit_path(d, unit), F_OK) != 0)
-        return RC_OK;
-    enum rc rc = control(d, "disable --now", unit);
+    bool is_known = systemd_try(d->s, request(d, "cat", unit));
+    enum rc rc = is_known ? control(d, "disable --now", unit) : RC_OK;
+    (void)systemd_try(d->s, request(d, "reset-failed", unit));
     if (rc == RC_OK && !d->is_system)
         (void)unlink(user_unit_path(d, unit));
     return rc;
@@ -174,6 +181,10 @@ static enum rc run_here(struct device *d, void (*ready)(void *arg), void *arg)
               "--name %s%s%s",
               d->name, *s->options.dir ? " --dir " : "",
               *s->options.dir ? setup_word(s, d->dir) : "");
+    if (systemd_is_booted() && !*s->options.dir)
+        setup_say("To run it as a service, first %s.",
+                  d->is_system ? "install moat's package, or run `make install SERVICES=yes`"
+                               : "log in as this user directly, without su or sudo");
     int status = tunnel_run(
         &(struct tunnel_options){&host, 1, .reconnect = true, .wait_ns = WAIT_NS,
                                  .control = socket ? setup_text(s, "%s/control", socket) : NULL,

@@ -221,6 +221,7 @@ def samples(scratch):
     machine = Machine(scratch)
     enabled = ["moat-gateway", "moat-grpc-proxy", "moat-hub", "moat-proxy"]
     install_units(machine, *enabled)
+    machine.sh("cp /run/lab/checkout/debian/moat.yaml /etc/moat")  # of the disabled server
     machine.findings(user="root")
     same([(finding["id"], finding["where"]) for finding in machine.report["findings"]],
          [("service-stopped", name + ".service") for name in enabled])
