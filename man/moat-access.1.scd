@@ -99,6 +99,9 @@ access.yaml:10: monitor can read "/service/pg/secret/", allowed by line 4 (read:
 	has only a part of the right), _part_, an example as _key_ or _address_, and the list _allowed\_by_ (_line_ or _role_,
 	and _rule_).
 
+	Without _FILE_, *reach* and *listen* ask this machine's hubs about one address or device name. JSON users then add
+	_account_, _fingerprint_, _file_, _inviter_ and _unused\_token_. A published port sets _everybody_ and _without\_key_.
+
 *access graph* [_FILE_] [*--svg*]
 	Show each user's SSH keys with their addresses, and key patterns, each with its line. Without _FILE_, *graph* reads the
 	cluster as *who-can* does; a cluster does not know SSH keys.

@@ -261,7 +261,7 @@ To address a running hub, pass the *-f*, *--state-dir* or *--control* option it 
 other accounts' keys. *from=* and *Match Address* are ignored unless *--from* gives a client address, and
 *Match LocalPort* uses the first port.
 
-A _TARGET_ is [_ACCOUNT_/]_HOST_:_PORT_ or [_ACCOUNT_/]unix:_PATH_. If _TARGET_ is a tunnel endpoint, the
+A _TARGET_ is a device's name, [_ACCOUNT_/]_HOST_:_PORT_ or [_ACCOUNT_/]unix:_PATH_. If _TARGET_ is a tunnel endpoint, the
 output omits wildcard permissions for an ordinary service at the same address. An _ENDPOINT_ argument may
 be just a port, if unambiguous.
 

@@ -151,6 +151,7 @@ is a virtual tunnel endpoint of the hub, which occupies no port. Each excess rig
 
 *-F*, *--ssh-config* _FILE_
 	Read this ssh\_config. No other is read, so that no default can select the server.
+	A joined tunnel's _NAME_.conf needs no URL; *ssh://hub.jump* selects a guest's public hub.
 
 *--reach* _ADDRESS_, *--listen* _ADDRESS_
 	Also try one address: _HOST_*:*_PORT_, a _PORT_ of localhost, or *unix:*_PATH_. May be repeated.

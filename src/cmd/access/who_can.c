@@ -5,12 +5,18 @@
 #include "cmd/access/input.h"
 #include "cmd/access/json.h"
 #include "core/base/mem.h"
+#include "core/base/text.h"
+#include "doctor/machine/machine.h"
+#include "ssh/config/words.h"
+#include "ssh/hub/inquiry.h"
+#include "ssh/policy/question.h"
 
 #define COLUMN_MAX 40 /* a wider cell does not widen its column */
 
 const char access_who_can_about[] =
     "Lists the users that have a right, or a part of it, and the rules that allow it. Reads FILE,\n"
-    "or without FILE the cluster, with the connection settings of `moat ctl`.\n\n"
+    "or without FILE the cluster, with the connection settings of `moat ctl`. For reach and\n"
+    "listen, it then asks this machine's hubs, and also accepts the name of a device.\n\n"
     "QUESTION is 'read PATTERN', 'write PATTERN', 'reach HOST:PORT', 'listen HOST:PORT', root,\n"
     "snapshot, compact or inspect. A PATTERN is a key, or a prefix followed by *.\n\n"
     "Exit status: 0 answered, 2 invalid file or command line, or the cluster cannot be read.";
@@ -25,6 +31,8 @@ struct holder {
     struct slice example;
     const struct access_answer *rules;
     size_t rules_n;
+    const char *file, *account, *fingerprint, *inviter; /* set only for a key of a hub */
+    bool is_token;
 };
 
 struct search {
@@ -34,6 +42,8 @@ struct search {
     const char *everybody; /* why the right needs no user, or NULL */
     struct holder *holders;
     size_t holders_n;
+    size_t hubs_n;  /* hubs that have answered */
+    struct err err; /* why a hub did not accept the question */
     struct arena arena;
 };
 
@@ -156,6 +166,57 @@ static bool find_holders(struct search *s, const struct access_claims *claims)
     return true;
 }
 
+static void add_key(struct search *s, const struct permit_survey_key *k,
+                    const struct permit_verdict *v)
+{
+    struct arena *a = &s->arena;
+    struct access_user *user = arena_zalloc(a, sizeof(*user));
+    struct access_answer *rule = arena_alloc(a, sizeof(*rule));
+    user->name = arena_copy(a, slice_str(k->record ? k->record->name : k->name));
+    *rule = (struct access_answer){.line = v->at.line, .rule = arena_string(a, slice_str(v->rule))};
+    bool is_guest = k->record && strchr(k->name, '/');
+    const char *inviter = is_guest ? arena_string(a, slice_before(user->name, '/')) : "";
+    s->holders = sshconf_grow(a, s->holders, s->holders_n, sizeof(*s->holders));
+    s->holders[s->holders_n++] = (struct holder){
+        user,
+        arena_printf(a, "%s%s%s", k->name, is_guest ? ", guest of " : "", inviter),
+        (const char *)s->question.address.p,
+        true,
+        s->question.address,
+        rule,
+        1,
+        .file = key_text_word_str(a, slice_str(v->at.file ? v->at.file : "default")),
+        .account = arena_string(a, slice_str(k->login.account)),
+        .fingerprint = arena_string(a, slice_str(k->login.fingerprint)),
+        .inviter = inviter,
+        .is_token = k->record && !*k->record->key};
+}
+
+static void ask_hub(void *arg, struct hub_inquiry *hub)
+{
+    struct search *s = arg;
+    struct permit_question t = {0};
+    bool listens = s->question.kind == ACCESS_ASK_LISTEN;
+    if (hub->err.rc != RC_OK) {
+        char why[ERR_TEXT_MAX];
+        text_show(slice_str(hub->err.text), why, sizeof(why));
+        fprintf(stderr, "warning: the answer omits a hub: %s\n", why);
+        return;
+    }
+    if (permit_question_parse(&hub->survey, (const char *)s->question.address.p, &t, &s->err) !=
+        RC_OK)
+        return;
+    s->hubs_n++;
+    if (!listens && !s->everybody)
+        s->everybody = permit_question_public(&hub->survey, &t);
+    for (const struct permit_survey_key *k = hub->survey.keys; k; k = k->next) {
+        struct permit_verdict v = listens ? permit_question_listen(&hub->survey, k, &t)
+                                          : permit_question_answer(&hub->survey, k, &t);
+        if (v.allowed)
+            add_key(s, k, &v);
+    }
+}
+
 /* ---- output ---- */
 
 static void put_json(const struct search *s, struct buf *out)
@@ -163,12 +224,17 @@ static void put_json(const struct search *s, struct buf *out)
     struct json_writer w = json_begin(out, JSON_GO);
     access_json_question(&w, &s->question);
     JSON_PUT(&w, "everybody", BOOL(s->everybody != NULL));
+    if (s->everybody && s->hubs_n > 0)
+        JSON_PUT(&w, "without_key", STR(s->everybody));
     json_begin_array(&w, "users");
     for (const struct holder *h = s->holders; h < s->holders + s->holders_n; h++) {
         json_begin_object(&w, NULL);
         access_json_bytes(&w, "user", h->user->name);
         JSON_PUT(&w, "all", BOOL(h->all), "part", STR(h->part));
         access_json_example(&w, &s->question, h->example);
+        if (h->file)
+            JSON_PUT(&w, "account", STR(h->account), "fingerprint", STR(h->fingerprint), "inviter",
+                     STR(h->inviter), "unused_token", BOOL(h->is_token), "file", STR(h->file));
         json_begin_array(&w, "allowed_by");
         for (size_t i = 0; i < h->rules_n; i++) {
             json_begin_object(&w, NULL);
@@ -199,6 +265,8 @@ static void put_table(const struct search *s, struct buf *out)
     }
     for (const struct holder *h = s->holders; h < s->holders + s->holders_n; h++) {
         buf_printf(out, "%-*s  %-*s  allowed by ", names, h->name, parts, h->part);
+        if (h->file)
+            buf_printf(out, "%s ", h->file);
         for (size_t i = 0; i < h->rules_n; i++) {
             access_answer_cite(out, &h->rules[i]);
             buf_append_str(out, i + 1 < h->rules_n ? ", " : "\n");
@@ -214,7 +282,7 @@ static void put_table(const struct search *s, struct buf *out)
 static int answer(struct search *s, const struct access_claims *claims)
 {
     struct buf out = {0};
-    if (!find_holders(s, claims))
+    if (claims && !find_holders(s, claims))
         return 2;
     if (s->json)
         put_json(s, &out);
@@ -252,12 +320,24 @@ static int ask_cluster(const struct cli *cli, struct search *s)
     return answer(s, &(struct access_claims){&model});
 }
 
+static int ask_hubs(struct search *s)
+{
+    if (strpbrk((const char *)s->question.address.p, "*?"))
+        return cli_fail(2, "for a wildcard, name the access file, or run: moat hub graph");
+    machine_survey_hubs(ask_hub, s);
+    err_set(&s->err, RC_NOT_FOUND,
+            "found no hub to ask; run this on the hub, or name the access file");
+    return s->hubs_n > 0 ? answer(s, NULL) : cli_fail(2, "%s", s->err.text);
+}
+
 int moat_access_who_can(struct cli *cli)
 {
     AUTO(search_fini) struct search s = {0};
     AUTO(access_input_close) struct access_input in = {0};
     if (!parse_arguments(cli, &s))
         return 2;
+    if (!s.path && access_question_is_ssh(&s.question) && !flag_changed(&cli->flags, "endpoints"))
+        return ask_hubs(&s);
     if (!s.path)
         return ask_cluster(cli, &s);
     return access_input_open(&in, s.path) ? answer(&s, &in.claims) : 2;

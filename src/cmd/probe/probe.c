@@ -44,7 +44,7 @@ const struct flag probe_flags[] = {
 static int check_command_line(const struct cli *cli)
 {
     const char *access = flag_given(&cli->flags, "access");
-    if (cli->args.n == 0)
+    if (cli->args.n == 0 && !flag_given(&cli->flags, "ssh-config"))
         return cli_usage_error(cli, "the server is missing: give its URL, such as "
                                     "https://HOST:2379");
     if (cli->args.n > 1)
@@ -114,7 +114,10 @@ int moat_probe(struct cli *cli)
     int status = check_command_line(cli);
     if (status != 0)
         return status;
-    const char *url = arena_string(&arena, text_trim(slice_str(cli->args.v[0])));
+    const char *config = flag_given(&cli->flags, "ssh-config");
+    const char *alias = config && strchr(config, '/') ? strrchr(config, '/') + 1 : config;
+    const char *url = cli->args.n > 0 ? arena_string(&arena, text_trim(slice_str(cli->args.v[0])))
+                                      : arena_printf(&arena, "ssh://%s", alias);
     const char *access = flag_given(&cli->flags, "access");
     status = check_flags_fit(cli, probe_target_is_ssh(url));
     if (status != 0)

@@ -125,6 +125,9 @@ int probe_command_ssh(const struct probe_command *c, struct probe_report *report
     const struct sshconf_host *host = resolve(c, &arena, &err);
     if (!host)
         return cli_fail(PROBE_EXIT_UNDECIDED, "%s", err.text);
+    if (c->cli->args.n == 0 && strcasecmp(host->alias, host->hostname) == 0)
+        return cli_usage_error(c->cli,
+                               "the file has no HostName for all hosts: add the server's URL");
     if (strcasecmp(host->alias, host->hostname) != 0)
         probe_report_note(report, "%s stands for %s port %u", host->alias, host->hostname,
                           host->port);

@@ -3,9 +3,9 @@
 #include "cmd/common/cmd.h"
 #include "core/base/mem.h"
 #include "core/cli/help.h"
-#include "ssh/hub/admin.h"
-#include "ssh/hub/hub.h"
+#include "ssh/hub/inquiry.h"
 #include "ssh/hub/keygen.h"
+#include "ssh/policy/question.h"
 
 #include <getopt.h>
 #include <stdio.h>
@@ -169,13 +169,17 @@ int moat_hub(struct cli *cli)
 
 int moat_hub_connect(struct cli *cli)
 {
-    AUTO(hub_options_fini) struct hub_options opt = hub_options_of(cli);
-    struct err err = {0};
+    AUTO(hub_inquiry_fini) struct hub_inquiry q = {.opt = hub_options_of(cli)};
+    struct permit_question t = {0};
     if (cli->args.n != 1)
         return cli_usage_error(cli, "expected one tunnel endpoint, such as tun/localhost:8001");
-    return hub_admin_connect(opt.control, cli->args.v[0], &err) == RC_OK
-               ? 0
-               : cli_fail(1, "%s", err.text);
+    const char *name = cli->args.v[0];
+    if (enrol_name_is_valid(name) && hub_admin_finds_hub(q.opt.control) &&
+        hub_inquiry_load(&q, true, (struct slice){0}, NULL) == RC_OK &&
+        permit_question_parse(&q.survey, name, &t, NULL) == RC_OK)
+        name = arena_printf(&q.opt.arena, "%s/localhost:%u", t.account, t.name.port);
+    return hub_admin_connect(q.opt.control, name, &q.err) == RC_OK ? 0
+                                                                   : cli_fail(1, "%s", q.err.text);
 }
 
 static int admin_request(const struct cli *cli, const char *verb, const char *name)

@@ -33,14 +33,15 @@ static bool is_selected(void *arg, const struct audit_summary *event)
 {
     struct selection *s = arg;
     int64_t at_ms = 0;
-    /* Only a login has the key's comment. It identifies a key that has since been removed. */
-    if (s->is_comment && slice_is(event->comment, s->key) && !has_fingerprint(s, event->key)) {
+    /* Only some events have the comment. It identifies a key that has since been removed. */
+    bool is_named = s->is_comment && slice_is(event->comment, s->key);
+    if (is_named && event->key.n > 0 && !has_fingerprint(s, event->key)) {
         buf_append_slice(&s->fingerprints, event->key);
         buf_append_u8(&s->fingerprints, '\0');
     }
     if (time_arg_absolute(event->time, &at_ms) && at_ms < s->since_ms)
         return false;
-    return !s->key || has_fingerprint(s, event->key);
+    return !s->key || is_named || has_fingerprint(s, event->key);
 }
 
 static char *log_path(const struct cli *cli)

@@ -111,10 +111,14 @@ static const char *read_key(const char *word, struct buf *blob, char out[SSH_FIN
     return is_key ? ssh_key_fingerprint(&key, out) : word;
 }
 
+static bool has_name(const struct permit_survey_key *k, const char *name)
+{
+    return strcmp(name, k->name) == 0 || (k->record && strcmp(name, k->record->name) == 0);
+}
+
 bool hub_find_keys(const struct cli *cli, const char *word, struct buf *out)
 {
-    AUTO(hub_inquiry_fini) struct hub_inquiry q = {.opt = hub_options_of(cli)};
-    AUTO(sshconf_files_fini) struct sshconf_files files = {0};
+    AUTO(hub_inquiry_fini) struct hub_inquiry q = {.opt = hub_options_of(cli), .checks = true};
     AUTO(buf_fini) struct buf blob = {0};
     char fingerprint[SSH_FINGERPRINT_MAX];
     word = read_key(word, &blob, fingerprint);
@@ -122,14 +126,10 @@ bool hub_find_keys(const struct cli *cli, const char *word, struct buf *out)
         buf_append(out, word, strlen(word) + 1);
         return false;
     }
-    if (hub_admin_settings(q.opt.control, &q.opt.arena, &q.running, NULL) == RC_OK)
-        q.opt.args = q.running.args;
-    if (sshconf_server_read(&q.opt.args, &files, &q.server, &q.err) != RC_OK)
+    if (hub_inquiry_load(&q, false, (struct slice){0}, NULL) != RC_OK)
         return true;
-    permit_survey_init(&q.survey, &q.policy, q.opt.args.strict);
-    hub_review_add_accounts(&q.survey, q.server, NULL, (struct permit_attempt){0});
     for (const struct permit_survey_key *k = q.survey.keys; k; k = k->next)
-        if (strcmp(word, k->name) == 0)
+        if (has_name(k, word))
             buf_append(out, k->login.fingerprint, strlen(k->login.fingerprint) + 1);
     return true;
 }
@@ -141,8 +141,7 @@ static bool matches_query(const struct cli *cli, const struct permit_survey_key 
     const char *user = flag_given(&cli->flags, "user");
     if (user && strcmp(user, k->login.account) != 0)
         return false;
-    return word ? strcmp(word, k->login.fingerprint) == 0 || strcmp(word, k->name) == 0
-                : k->offered;
+    return word ? strcmp(word, k->login.fingerprint) == 0 || has_name(k, word) : k->offered;
 }
 
 static void add_answer(const struct permit_survey_key *k, const struct permit_verdict *v,
@@ -259,7 +258,8 @@ static void add_line(const struct permit_survey *s, const struct permit_survey_k
     struct permit_verdict v = permit_question_answer(s, key, t);
     AUTO(buf_fini) struct buf accounts = {0};
     char where[SSHCONF_WHERE_MAX];
-    for (const struct permit_survey_key *k = s->keys; v.allowed && k; k = k->next) {
+    for (const struct permit_survey_key *k = permit_survey_keys_like(s, key->login.fingerprint);
+         v.allowed && k; k = k->alike) {
         if (strcmp(k->login.fingerprint, key->login.fingerprint) != 0 ||
             !permit_question_answer(s, k, t).allowed)
             continue;
@@ -288,8 +288,10 @@ int moat_hub_who_can(struct cli *cli)
         add_line(&q.survey, k, &target, &out);
     warn_of_lines(&q.survey);
     cli_print(&out, stdout);
+    if (permit_question_public(&q.survey, &target))
+        fprintf(stderr, "Without a key: %s.\n", permit_question_public(&q.survey, &target));
     if (!target.account[0] && !q.opt.args.strict &&
-        permit_question_endpoint(&target, q.survey.targets))
+        permit_question_endpoint(&q.survey, &target, NULL))
         fputs("This address is the name of a tunnel endpoint on the hub. For keys that reach a "
               "real service at the same address through a wildcard or PermitOpen, see \"moat hub "
               "graph\".\n",

@@ -1,9 +1,9 @@
-/* Examines a hub's files as `moat hub check` does. */
-#include "ssh/hub/hub.h"
+/* Examines a hub's files as `moat hub check` does, and surveys this machine's hubs. */
 #include "core/base/mem.h"
+#include "core/os/disk.h"
 #include "doctor/machine/inner.h"
 #include "ssh/config/findings.h"
-#include "ssh/hub/review.h"
+#include "ssh/hub/inquiry.h"
 
 #include <stdlib.h>
 #include <unistd.h>
@@ -11,20 +11,17 @@
 #define VALUES_MAX 64u /* of one repeatable switch */
 
 struct hub_files {
-    struct sshconf_server_args args;
+    struct hub_inquiry q;
     const char *options[VALUES_MAX], *ports[VALUES_MAX], *host_keys[VALUES_MAX];
-    char *policy;
-    char *config;
-    struct sshconf_server *server;
-    struct permit_policy rules;
-    struct permit_survey survey;
+    char *policy, *config, *state_dir, *control;
+    char account[256];
 };
 
 static void hub_files_fini(struct hub_files *h)
 {
-    permit_survey_fini(&h->survey);
-    permit_policy_fini(&h->rules);
-    sshconf_server_free(h->server);
+    hub_inquiry_fini(&h->q);
+    free(h->state_dir);
+    free(h->control);
     free(h->policy);
     free(h->config);
 }
@@ -43,6 +40,24 @@ static size_t collect(const struct program *p, char letter, const char **out)
     return n;
 }
 
+static void find_state(const struct origin *o, struct hub_files *h)
+{
+    const char *state_dir = origin_flag(o, "state-dir");
+    const char *control = origin_flag(o, "control");
+    h->q.opt.state_dir = h->state_dir = state_dir ? origin_path(o, state_dir) : NULL;
+    h->q.opt.control = h->control = control ? origin_path(o, control) : NULL;
+    hub_options_complete(&h->q.opt);
+    state_dir = h->q.opt.state_dir;
+    hub_options_use_alternate_paths(&h->q.opt); /* of a second hub with the same configuration */
+    if (!hub_admin_finds_hub(h->q.opt.control)) {
+        h->q.opt.state_dir = state_dir;
+        h->q.opt.control = h->control;
+        hub_options_complete(&h->q.opt);
+    }
+    origin_account(o, h->account, sizeof(h->account));
+    h->q.account = o->uid == 0 ? NULL : h->account;
+}
+
 /* Returns false if the caller cannot see the files as the hub sees them. */
 static bool find_files(const struct program *p, struct hub_files *h)
 {
@@ -53,44 +68,43 @@ static bool find_files(const struct program *p, struct hub_files *h)
     config = config ? config : SSHCONF_SERVER_FILE;
     h->config = strcmp(config, "none") == 0 ? mem_strdup(config) : origin_path(&p->origin, config);
     h->policy = policy ? origin_path(&p->origin, policy) : NULL;
-    h->args = (struct sshconf_server_args){.file = h->config,
-                                           .options = h->options,
-                                           .n_options = collect(p, 'o', h->options),
-                                           .ports = h->ports,
-                                           .n_ports = collect(p, 'p', h->ports),
-                                           .host_keys = h->host_keys,
-                                           .n_host_keys = collect(p, 'h', h->host_keys),
-                                           .strict = origin_flag(&p->origin, "strict-openssh")};
+    h->q.opt.args =
+        (struct sshconf_server_args){.file = h->config,
+                                     .options = h->options,
+                                     .n_options = collect(p, 'o', h->options),
+                                     .ports = h->ports,
+                                     .n_ports = collect(p, 'p', h->ports),
+                                     .host_keys = h->host_keys,
+                                     .n_host_keys = collect(p, 'h', h->host_keys),
+                                     .surveys = true,
+                                     .strict = origin_flag(&p->origin, "strict-openssh")};
     if (n == 0 && !origin_flag(&p->origin, "config") && h->config && access(h->config, F_OK) != 0)
-        h->args.file = NULL;
+        h->q.opt.args.file = NULL;
+    find_state(&p->origin, h);
     return h->config && (!policy || h->policy) && (geteuid() == 0 || geteuid() == p->origin.uid);
 }
 
-static void review(struct scan *s, const struct program *p, struct hub_files *h)
+static void review(struct scan *s, struct hub_files *h)
 {
     AUTO(sshconf_files_fini) struct sshconf_files files = {0};
     AUTO(sshconf_notes_fini) struct sshconf_notes faults = {0};
     struct err why = {0};
-    char account[256];
-    if (sshconf_server_read(&h->args, &files, &h->server, &why) != RC_OK)
-        sshconf_server_faults(&h->args, &faults);
-    else if (!h->policy || permit_policy_read(&files, h->policy, &h->rules, &why) == RC_OK)
-        (void)!hub_check_host_keys(h->server, &why);
+    if (sshconf_server_read(&h->q.opt.args, &files, &h->q.server, &why) != RC_OK)
+        sshconf_server_faults(&h->q.opt.args, &faults);
+    else if (!h->policy || permit_policy_read(&files, h->policy, &h->q.policy, &why) == RC_OK)
+        (void)!hub_check_host_keys(h->q.server, &why);
     if (why.rc != RC_OK) {
         if (!faults.first)
             sshconf_note(&faults, SSHCONF_DEAD, (struct sshconf_at){h->config}, "%s", why.text);
         sshconf_findings_add(&faults, s->report);
         return;
     }
-    origin_account(&p->origin, account, sizeof(account));
-    bool all = p->origin.uid == 0;
-    permit_survey_init(&h->survey, &h->rules, h->args.strict);
-    hub_review_add_accounts(&h->survey, h->server, all ? NULL : account,
-                            (struct permit_attempt){0});
-    permit_survey_predict(&h->survey);
-    hub_review_finish(&h->survey, h->server);
-    sshconf_findings_add(&h->server->notes, s->report);
-    sshconf_findings_add(&h->survey.notes, s->report);
+    permit_survey_init(&h->q.survey, &h->q.policy, h->q.opt.args.strict);
+    hub_review_add_accounts(&h->q.survey, h->q.server, h->q.account, (struct permit_attempt){0});
+    permit_survey_predict(&h->q.survey);
+    hub_review_finish(&h->q.survey, h->q.server);
+    sshconf_findings_add(&h->q.server->notes, s->report);
+    sshconf_findings_add(&h->q.survey.notes, s->report);
 }
 
 void hub_examine(struct scan *s, const struct program *p)
@@ -100,6 +114,56 @@ void hub_examine(struct scan *s, const struct program *p)
         rule_report_skipped(s->report, "the hub", USE_SUDO);
         return;
     }
-    review(s, p, &h);
+    review(s, &h);
     rule_report_checked(s->report, "the hub's configuration, policy and keys (%s)", h.config);
+}
+
+struct hub_scan {
+    struct scan scan;
+    void (*visit)(void *arg, struct hub_inquiry *hub);
+    void *arg;
+    const char *visited; /* the default hub's state directory, or NULL */
+};
+
+static void survey_program(struct scan *s, const struct program *p)
+{
+    AUTO(hub_files_fini) struct hub_files h = {.q.checks = !p->origin.pid};
+    const struct hub_scan *all = CONTAINER_OF(s, struct hub_scan, scan);
+    if (!find_files(p, &h) || (p->origin.pid && !hub_admin_finds_hub(h.q.opt.control))) {
+        err_set(&h.q.err, RC_PERMISSION,
+                "cannot query a hub of the user %s; run \"moat hub who-can\" as that user, with "
+                "the hub's -f or --state-dir",
+                h.account);
+    } else if (os_disk_is_same_file(all->visited, h.q.opt.state_dir)) {
+        return;
+    } else {
+        h.q.opt.policy = p->origin.pid ? NULL : h.policy; /* a running hub reports its policy */
+        (void)!hub_inquiry_load(&h.q, false, (struct slice){0}, NULL);
+    }
+    all->visit(all->arg, &h.q);
+}
+
+void machine_survey_hubs(void (*visit)(void *arg, struct hub_inquiry *hub), void *arg)
+{
+    AUTO(rule_report_fini) struct rule_report unused = {0};
+    AUTO(hub_inquiry_fini) struct hub_inquiry usual = {0};
+    struct hub_scan all = {{.report = &unused}, visit, arg};
+    hub_options_complete(&usual.opt);
+    usual.checks = !hub_admin_finds_hub(usual.opt.control);
+    if (!usual.checks || hub_options_use_enrolled(&usual.opt)) {
+        (void)!hub_inquiry_load(&usual, false, (struct slice){0}, NULL);
+        visit(arg, &usual);
+        all.visited = usual.opt.state_dir;
+    }
+    programs_add_running(&all.scan);
+    units_add_enabled(&all.scan);
+    for (size_t i = 0; i < all.scan.program_count; i++) {
+        struct program *p = &all.scan.programs[i];
+        if (!p->origin.cwd) /* only root can see it; the control socket confirms this guess */
+            p->origin.cwd = ".";
+        if (p->kind == PROGRAM_HUB)
+            stranger_examine(&all.scan, p, survey_program);
+        origin_fini(&p->origin);
+    }
+    free(all.scan.programs);
 }

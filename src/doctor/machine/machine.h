@@ -78,4 +78,9 @@ bool machine_become_service(struct conf *out);
 /* Set `found` if an etcd has data in a usual or a configured place. Only root sees all places. */
 void machine_find_etcd_data(struct err *found);
 
+struct hub_inquiry;
+/* Visit each running or enabled hub, and the default hub if it has enrolled keys. If a hub cannot
+ * be surveyed, hub->err says why. */
+void machine_survey_hubs(void (*visit)(void *arg, struct hub_inquiry *hub), void *arg);
+
 #endif

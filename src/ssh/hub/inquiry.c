@@ -9,6 +9,8 @@ static void ask_hub(struct hub_inquiry *q, bool hub_is_expected)
     struct err err = {0};
     enum rc rc = hub_admin_settings(q->opt.control, &q->opt.arena, &q->running, &err);
     q->hub_runs = rc == RC_OK || rc == RC_INVALID; /* an older hub does not know the request */
+    if (!q->hub_runs)
+        (void)hub_options_use_enrolled(&q->opt);
     if (rc == RC_INVALID && !q->opt.policy)
         fputs("The running hub is too old to report its policy. If it uses a policy file, add "
               "--policy.\n",
@@ -87,7 +89,7 @@ enum rc hub_inquiry_load(struct hub_inquiry *q, bool hub_is_expected, struct sli
     if (rc != RC_OK)
         return rc;
     permit_survey_init(&q->survey, &q->policy, q->opt.args.strict);
-    hub_review_add_accounts(&q->survey, q->server, NULL,
+    hub_review_add_accounts(&q->survey, q->server, q->account,
                             (struct permit_attempt){.key.blob = certificate, .address = from});
     if (q->hub_runs)
         add_held(q);

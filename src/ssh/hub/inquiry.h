@@ -10,6 +10,7 @@ struct hub_inquiry {
     struct hub_options opt;
     bool checks;         /* the files as they are on disk, not what a running hub has in force */
     bool omits_enrolled; /* survey only the hand-written keys */
+    const char *account; /* the only account that the hub serves; NULL if the caller started it */
     bool hub_runs;
     bool config_is_bad;
     struct hub_settings running;

@@ -5,6 +5,7 @@
 #include "core/os/atomic_file.h"
 #include "ssh/enrol/records.h"
 
+#include <glob.h>
 #include <stdlib.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -95,6 +96,25 @@ void hub_options_use_alternate_paths(struct hub_options *opt)
     opt->state_dir = options_keep(opt, mem_printf("%s/%08x", opt->state_dir, hash));
     opt->control = NULL;
     hub_options_complete(opt);
+}
+
+bool hub_options_use_enrolled(struct hub_options *opt)
+{
+    const char *own = arena_printf(&opt->arena, "%s/" HUB_OWN_CONFIG, opt->state_dir);
+    const char *pattern = arena_printf(&opt->arena, "%s/*", opt->args.enrolled);
+    glob_t found = {0};
+    /* NOLINTNEXTLINE(concurrency-mt-unsafe): there is no thread */
+    bool has_keys = glob(pattern, 0, NULL, &found) == 0;
+    globfree(&found);
+    if (!has_keys || opt->args.file)
+        return has_keys;
+    if (strcmp(opt->state_dir, SYSTEM_STATE) == 0 && access(HUB_SERVICE_CONFIG, F_OK) == 0) {
+        opt->args.file = HUB_SERVICE_CONFIG;
+        opt->policy = opt->policy ? opt->policy : HUB_SERVICE_POLICY;
+    } else if (access(own, F_OK) == 0) {
+        opt->args.file = own;
+    }
+    return true;
 }
 
 void hub_options_fini(struct hub_options *opt)

@@ -31,6 +31,9 @@ void hub_options_complete(struct hub_options *opt);
 /* Derive different paths for state_dir and control, from -p and -o as well, so that a second hub
  * can run with the same configuration file. */
 void hub_options_use_alternate_paths(struct hub_options *opt);
+/* For a stopped hub with enrolled keys, select the files with which `moat hub invite` starts it,
+ * unless -f was given. Returns true if the hub has enrolled keys. */
+bool hub_options_use_enrolled(struct hub_options *opt);
 void hub_options_fini(struct hub_options *opt);
 
 /* Create state_dir if it does not exist. Returns RC_PERMISSION if another user could have created

@@ -13,9 +13,8 @@ static void add_account(struct permit_survey *survey, const struct sshconf_serve
     AUTO(sshconf_files_fini) struct sshconf_files files = {0};
     if (permit_account_find(name, &account, NULL) != RC_OK)
         return;
-    struct permit_keys *keys = permit_keys_new(server, &account, &files);
-    permit_survey_add_keys(survey, keys, account.name, attempt);
-    permit_keys_free(keys);
+    permit_survey_add_keys(survey, permit_keys_new(server, &account, &files), account.name,
+                           attempt);
 }
 
 void hub_review_add_accounts(struct permit_survey *survey, const struct sshconf_server *server,

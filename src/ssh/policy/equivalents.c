@@ -61,10 +61,9 @@ static void add_ways(struct permit_equivalents *t, const struct permit_survey *s
     size_t to = index_of(t, p->is.account);
     if (to < t->n)
         t->accounts[to].ways += addr;
-    for (const struct permit_survey_key *k = s->keys; k; k = k->next) {
-        struct permit_verdict v;
-        if (!permit_survey_reaches(s, k, p, &v))
-            continue;
+    const struct permit_survey_key *k;
+    struct permit_verdict v;
+    for (size_t at = 0; (k = permit_survey_visitor(s, p, &at, &v));) {
         uint64_t way = add_text(add_key(addr, k), v.rule);
         size_t from = index_of(t, k->login.account);
         t->accounts[from].ways += add_other(t, add_text(way, "out"), from, p->is.account);

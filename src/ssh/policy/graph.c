@@ -8,10 +8,7 @@
 static bool is_shown(const struct permit_survey *s, const struct permit_survey_target *p)
 {
     struct permit_verdict v;
-    for (const struct permit_survey_key *k = s->keys; k && !p->is.account; k = k->next)
-        if (permit_survey_reaches(s, k, p, &v))
-            return true;
-    return p->is.account != NULL;
+    return p->is.account || permit_survey_visitor(s, p, &(size_t){0}, &v);
 }
 
 static char *describe(const struct permit_survey *s, const struct permit_survey_target *p)
@@ -32,12 +29,12 @@ void permit_graph_text(const struct permit_survey *s, struct buf *out)
             continue;
         AUTO(mem_free_at) char *kind = describe(s, p);
         buf_printf(out, "%s (%s)\n", p->label, kind);
-        for (const struct permit_survey_key *k = s->keys; k; k = k->next) {
-            struct permit_verdict v;
+        const struct permit_survey_key *k;
+        struct permit_verdict v;
+        for (size_t at = 0; (k = permit_survey_visitor(s, p, &at, &v));) {
             char where[SSHCONF_WHERE_MAX];
-            if (permit_survey_reaches(s, k, p, &v))
-                buf_printf(out, "  <- %-8s %-16s %s %s\n", k->login.account, k->name,
-                           sshconf_where(v.at, where), v.rule);
+            buf_printf(out, "  <- %-8s %-16s %s %s\n", k->login.account, k->name,
+                       sshconf_where(v.at, where), v.rule);
         }
     }
     if (out->n == before)
@@ -84,19 +81,19 @@ static enum way way_of(const struct permit_verdict *v)
 }
 
 static void draw_arrows(const struct permit_survey *s, const struct permit_equivalents *equivalents,
-                        const struct permit_survey_target *p, unsigned y, struct buf *out)
+                        const struct permit_survey_target *p, const unsigned *key_y, unsigned y,
+                        struct buf *out)
 {
     struct permit_verdict v;
     char where[SSHCONF_WHERE_MAX];
     unsigned gaps = 1;
     unsigned drawn = 0;
-    unsigned from = DIAGRAM_TOP + DIAGRAM_BOX_HEIGHT / 2;
-    for (const struct permit_survey_key *k = s->keys; k; k = k->next)
-        gaps += is_drawn(equivalents, k) && permit_survey_reaches(s, k, p, &v);
-    for (const struct permit_survey_key *k = s->keys; k; k = k->next) {
-        if (!is_drawn(equivalents, k))
-            continue;
-        if (permit_survey_reaches(s, k, p, &v)) {
+    const struct permit_survey_key *k;
+    for (size_t at = 0; (k = permit_survey_visitor(s, p, &at, &v));)
+        gaps += is_drawn(equivalents, k);
+    for (size_t at = 0; (k = permit_survey_visitor(s, p, &at, &v));) {
+        if (is_drawn(equivalents, k)) {
+            unsigned from = key_y[k->number] + DIAGRAM_BOX_HEIGHT / 2;
             AUTO(mem_free_at) char *why = mem_printf("%s %s", sshconf_where(v.at, where), v.rule);
             diagram_begin_group(why, out);
             diagram_arrow(&ways[way_of(&v)], (struct diagram_point){left.x + left.width, from},
@@ -104,13 +101,13 @@ static void draw_arrows(const struct permit_survey *s, const struct permit_equiv
                           out);
             diagram_end_group(out);
         }
-        from += ROW;
     }
 }
 
 /* These two return where their column ends. */
 static unsigned draw_keys(const struct permit_survey *s,
-                          const struct permit_equivalents *equivalents, struct buf *out)
+                          const struct permit_equivalents *equivalents, unsigned *key_y,
+                          struct buf *out)
 {
     unsigned y = DIAGRAM_TOP;
     for (const struct permit_survey_key *k = s->keys; k; k = k->next) {
@@ -125,13 +122,15 @@ static unsigned draw_keys(const struct permit_survey *s,
         begin_folded_group(k->login.fingerprint, &others, out);
         diagram_box(left, y, "#f6f8fa", k->name, detail, out);
         diagram_end_group(out);
+        key_y[k->number] = y;
         y += ROW;
     }
     return y;
 }
 
 static unsigned draw_targets(const struct permit_survey *s,
-                             const struct permit_equivalents *equivalents, struct buf *out)
+                             const struct permit_equivalents *equivalents, const unsigned *key_y,
+                             struct buf *out)
 {
     unsigned y = DIAGRAM_TOP;
     for (const struct permit_survey_target *p = s->targets; p; p = p->next) {
@@ -146,7 +145,7 @@ static unsigned draw_targets(const struct permit_survey *s,
         begin_folded_group(p->label, &others, out);
         diagram_box(right, y, p->is.account ? fill : "#ffffff", p->label, kind, out);
         diagram_end_group(out);
-        draw_arrows(s, equivalents, p, y, out);
+        draw_arrows(s, equivalents, p, key_y, y, out);
         y += ROW;
     }
     return y;
@@ -156,8 +155,10 @@ void permit_graph_svg(const struct permit_survey *s, struct buf *out)
 {
     AUTO(buf_fini) struct buf body = {0};
     struct permit_equivalents *equivalents = permit_equivalents_find(s);
-    unsigned keys_end = draw_keys(s, equivalents, &body);
-    unsigned targets_end = draw_targets(s, equivalents, &body);
+    AUTO(mem_free_at)
+    unsigned *key_y = mem_calloc(s->keys ? s->last_key->number + 1 : 1, sizeof(*key_y));
+    unsigned keys_end = draw_keys(s, equivalents, key_y, &body);
+    unsigned targets_end = draw_targets(s, equivalents, key_y, &body);
     permit_equivalents_free(equivalents);
     unsigned legend = (keys_end > targets_end ? keys_end : targets_end) + 12;
     diagram_begin(WIDTH, legend + DIAGRAM_MARGIN, "Who can reach what", out);

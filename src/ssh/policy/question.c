@@ -1,12 +1,21 @@
 #include "ssh/policy/question.h"
 
 #include "core/base/mem.h"
+#include "ssh/policy/keys.h"
 
 #include <stdio.h>
 
 enum rc permit_question_parse(struct permit_survey *s, const char *text, struct permit_question *t,
                               struct err *err)
 {
+    const struct enrol_record *device = enrol_find(&s->records, text);
+    if (device && device->listen > 0)
+        text = arena_printf(&s->arena, "%s/%d", s->enrolled->account.name, (int)device->listen);
+    else if (device || enrol_name_is_valid(text))
+        return err_set(err, RC_NOT_FOUND,
+                       "no device named \"%s\" has a tunnel endpoint; expected HOST:PORT, "
+                       "unix:/PATH or a name from \"moat hub invite --list\"",
+                       text);
     size_t n = strcspn(text, "/:~");
     if (n > 0 && text[n] == '/') {
         snprintf(t->account, sizeof(t->account), "%.*s", (int)n, text);
@@ -31,23 +40,23 @@ enum rc permit_question_parse(struct permit_survey *s, const char *text, struct 
     return RC_OK;
 }
 
-const struct permit_survey_target *permit_question_endpoint(const struct permit_question *t,
-                                                            const struct permit_survey_target *p)
+const struct permit_survey_target *
+permit_question_endpoint(const struct permit_survey *s, const struct permit_question *t,
+                         const struct permit_survey_target *after)
 {
-    while (p && !(p->is.account && address_eq(&p->is.name, &t->name) &&
-                  (!t->account[0] || strcmp(p->is.account, t->account) == 0)))
-        p = p->next;
-    return p;
+    const struct permit_endpoint *e = (const void *)after;
+    while ((e = s->hub.next(s->hub.arg, &t->name, e)))
+        if (!t->account[0] || strcmp(e->account, t->account) == 0)
+            break;
+    return (const void *)e;
 }
 
-static void note_absence(const struct permit_survey *s, const struct permit_endpoint *e,
-                         struct permit_verdict *v)
+static void note_absence(const struct permit_survey_target *p, struct permit_verdict *v)
 {
     size_t n = strlen(v->text);
-    for (const struct permit_survey_target *p = s->targets; p; p = p->next)
-        if (&p->is == e && !p->held)
-            snprintf(v->text + n, sizeof(v->text) - n,
-                     "; the tunnel endpoint's owner is not connected");
+    if (p && !p->held)
+        snprintf(v->text + n, sizeof(v->text) - n,
+                 "; the tunnel endpoint's owner is not connected");
 }
 
 struct permit_verdict permit_question_answer(const struct permit_survey *s,
@@ -55,15 +64,15 @@ struct permit_verdict permit_question_answer(const struct permit_survey *s,
                                              const struct permit_question *t)
 {
     const struct permit_survey_target *first =
-        s->hub.strict ? NULL : permit_question_endpoint(t, s->targets);
+        s->hub.strict ? NULL : permit_question_endpoint(s, t, NULL);
     struct permit_opening o;
     struct permit_verdict v;
     permit_survey_open(s, key, &t->asked, &o);
     if (s->hub_runs)
-        note_absence(s, o.endpoint, &o.verdict);
+        note_absence((const void *)o.endpoint, &o.verdict);
     if (!first || !o.verdict.allowed || (o.endpoint && !t->account[0]))
         return o.verdict;
-    for (const struct permit_survey_target *p = first; p; p = permit_question_endpoint(t, p->next))
+    for (const struct permit_survey_target *p = first; p; p = permit_question_endpoint(s, t, p))
         if (permit_survey_reaches(s, key, p, &v))
             return v;
     o.verdict.allowed = !t->account[0] && o.dials && !o.skips_published;
@@ -73,4 +82,31 @@ struct permit_verdict permit_question_answer(const struct permit_survey *s,
              o.dials ? "would reach a real service at this address, not" : "may not connect to",
              first->label, first->label, key->login.fingerprint);
     return o.verdict;
+}
+
+struct permit_verdict permit_question_listen(struct permit_survey *s,
+                                             const struct permit_survey_key *key,
+                                             const struct permit_question *t)
+{
+    struct permit_listening l = {0};
+    s->predicts = false; /* a predicted endpoint keeps no other key from listening first */
+    if (!key->refusal && (!t->account[0] || strcmp(key->login.account, t->account) == 0))
+        permit_listen(&s->hub, &key->login, &t->asked, &l);
+    s->predicts = true;
+    l.verdict.allowed |= l.verdict.cause == PERMIT_TAKEN && l.invites;
+    return l.verdict;
+}
+
+const char *permit_question_public(const struct permit_survey *s, const struct permit_question *t)
+{
+    const struct permit_survey_target *p = permit_question_endpoint(s, t, NULL);
+    while (p && !p->is.published)
+        p = permit_question_endpoint(s, t, p);
+    if (!p || t->name.is_path)
+        return p ? "every local user whom the published socket's permissions admit" : NULL;
+    const struct permit_survey_key *owner = permit_survey_owner(s, &p->is);
+    return owner && owner->login.rules.gateway_ports.value == SSHCONF_GATEWAY_NO
+               ? "every local user, because the port is published"
+               : "every local user, and other machines as GatewayPorts allows, because the port is "
+                 "published";
 }

@@ -1,5 +1,6 @@
 /* Warns about lines that are valid by themselves, but that another file makes ineffective
  * (ssh/policy/survey.h). */
+#include "core/base/text.h"
 #include "ssh/policy/match.h"
 #include "ssh/policy/survey.h"
 
@@ -41,7 +42,7 @@ static const struct permit_survey_key *find_squatter(const struct permit_survey 
 {
     for (const struct permit_survey_key *k = s->keys; k; k = k->next) {
         struct permit_listening l;
-        if (k == key || k->refusal)
+        if (k->record || k == key || k->refusal)
             continue;
         permit_listen(&s->hub, &k->login, name, &l);
         bool near = strcmp(k->login.account, key->login.account) == 0 || l.bind_count > 0;
@@ -143,12 +144,28 @@ static void review_refusal(struct permit_survey *s, const struct permit_survey_k
                      key->refusal);
 }
 
+/* The tests of an access file prove nothing about keys that it does not list. */
+static void review_generated(struct permit_survey *s)
+{
+    bool is_generated =
+        text_contains(slice_before(s->hub.policy->text, '\n'), PERMIT_GENERATED_MARK);
+    for (const struct permit_survey_key *k = s->keys; k; k = k->next)
+        is_generated |= k->login.is_generated;
+    for (const struct permit_survey_key *k = s->keys; is_generated && k; k = k->next)
+        if (k->record && !k->refusal)
+            sshconf_note(&s->notes, SSHCONF_DEAD, k->login.at,
+                         "an access file manages this hub, but its tests do not cover the enrolled "
+                         "key %s; add the key to the access file, and run: moat hub revoke %s",
+                         k->name, k->record->name);
+}
+
 void permit_survey_review(struct permit_survey *s)
 {
     bool has_unrestricted = false;
+    review_generated(s);
     for (const struct permit_survey_key *k = s->keys; k; k = k->next) {
         has_unrestricted = has_unrestricted || !k->login.options.restricted;
-        if (k->refusal)
+        if (k->refusal && !(k->record && strstr(k->refusal, "entry expired"))) /* as --for asked */
             review_refusal(s, k);
     }
     for (const struct permit_survey_target *p = s->targets; p; p = p->next) {

@@ -1,10 +1,19 @@
 #include "ssh/policy/survey.h"
 
 #include "core/base/mem.h"
+#include "ssh/policy/keys.h"
 #include "ssh/policy/match.h"
 #include "ssh/proto/cert.h"
 
 #include <stdio.h>
+
+#define ANY_PORT (-1)
+
+/* A port that a key might reach. Trying every key of a fleet on every target would take minutes. */
+struct candidate {
+    const struct permit_survey_key *key;
+    int port;
+};
 
 static uint64_t hash_of(const struct permit_survey *s, const struct address *name)
 {
@@ -33,9 +42,15 @@ static const struct permit_endpoint *next_endpoint(void *arg, const struct addre
     return NULL;
 }
 
+static bool reserves(void *arg, const struct permit_login *login, const struct address *name)
+{
+    const struct permit_keys *k = ((const struct permit_survey *)arg)->enrolled;
+    return k && strcmp(k->account.name, login->account) == 0 && permit_keys_reserve(k, name);
+}
+
 void permit_survey_init(struct permit_survey *s, const struct permit_policy *policy, bool strict)
 {
-    *s = (struct permit_survey){.hub = {policy, strict, next_endpoint, s}};
+    *s = (struct permit_survey){.hub = {policy, strict, next_endpoint, s, .reserves = reserves}};
 }
 
 /* ---- Keys ---- */
@@ -45,7 +60,8 @@ static bool is_key(const struct permit_login *l, const char *account, const char
     return strcmp(l->fingerprint, fingerprint) == 0 && strcmp(l->account, account) == 0;
 }
 
-static struct permit_survey_key *keys_like(const struct permit_survey *s, const char *fingerprint)
+struct permit_survey_key *permit_survey_keys_like(const struct permit_survey *s,
+                                                  const char *fingerprint)
 {
     const struct map *m = &s->by_fingerprint;
     struct map_node *n = map_find(m, map_hash(m, slice_str(fingerprint)));
@@ -55,7 +71,7 @@ static struct permit_survey_key *keys_like(const struct permit_survey *s, const 
 static void add_key(void *arg, struct permit_login *login, const struct permit_refusal *refusal)
 {
     struct permit_survey *s = arg;
-    struct permit_survey_key *alike = keys_like(s, login->fingerprint);
+    struct permit_survey_key *alike = permit_survey_keys_like(s, login->fingerprint);
     struct permit_survey_key **end = &alike;
     for (; *end; end = &(*end)->alike) {
         const struct permit_login *first = &(*end)->login;
@@ -68,9 +84,13 @@ static void add_key(void *arg, struct permit_login *login, const struct permit_r
         map_add(&s->by_fingerprint, &key->node,
                 map_hash(&s->by_fingerprint, slice_str(login->fingerprint)));
     *(s->last_key ? &s->last_key->next : &s->keys) = key;
+    key->number = s->last_key ? s->last_key->number + 1 : 0;
     s->last_key = key;
     key->login = *login;
     key->name = login->comment && *login->comment ? login->comment : key->login.fingerprint;
+    if (login->is_enrolled)
+        key->record = enrol_find(&s->records,
+                                 arena_string(&s->arena, slice_before(slice_str(key->name), ' ')));
     if (refusal) {
         key->refusal = arena_string(&s->arena, slice_str(refusal->why.text));
         key->refused_at = refusal->at.file ? refusal->at : login->at;
@@ -99,14 +119,21 @@ static void add_offered(struct permit_survey *s, const struct permit_keys *keys,
     s->last_key->offered = true;
 }
 
-void permit_survey_add_keys(struct permit_survey *s, const struct permit_keys *keys,
-                            const char *account, const struct permit_attempt *attempt)
+void permit_survey_add_keys(struct permit_survey *s, struct permit_keys *keys, const char *account,
+                            const struct permit_attempt *attempt)
 {
     for (const struct sshconf_note *n = permit_keys_notes(keys)->first; n; n = n->next)
         sshconf_note(&s->notes, n->severity, n->at, "%s", n->text);
+    if (keys->enrolled_ports && !s->enrolled) {
+        s->enrolled = keys;
+        enrol_records_parse(permit_file_find(keys->files, PERMIT_KEYS, PERMIT_ENROLLED)->text,
+                            &s->records);
+    }
     permit_keys_walk(keys, attempt, add_key, s);
     if (attempt->key.blob.n > 0)
         add_offered(s, keys, account, attempt);
+    if (keys != s->enrolled)
+        permit_keys_free(keys);
 }
 
 /* ---- Places ---- */
@@ -194,6 +221,24 @@ static void predict_real(struct permit_survey *s, const struct sshconf_permits *
     }
 }
 
+static void add_candidate(struct permit_survey *s, const struct permit_survey_key *k, int port)
+{
+    buf_append(&s->candidates, &(struct candidate){k, port}, sizeof(struct candidate));
+}
+
+/* An enrolled key has no wildcards, and inherits nothing from sshd_config. */
+static void predict_ports(struct permit_survey *s, const struct permit_survey_key *k)
+{
+    add_candidate(s, k, k->record ? (int)k->record->listen : ANY_PORT);
+    if (!k->record)
+        return;
+    for (size_t i = 0; i < k->login.options.open.n; i++)
+        add_candidate(s, k, k->login.options.open.entries[i].port);
+    for (const struct permit_rule *r = s->hub.policy->rules[PERMIT_GRANTS]; r; r = r->next)
+        if (permit_match_login(r, &k->login))
+            add_candidate(s, k, r->addr.port || r->addr.is_path ? r->addr.port : ANY_PORT);
+}
+
 void permit_survey_predict(struct permit_survey *s)
 {
     for (const struct permit_survey_key *k = s->keys; k; k = k->next)
@@ -207,6 +252,7 @@ void permit_survey_predict(struct permit_survey *s)
             permit_survey_target(s, r->account, &r->addr);
     }
     for (const struct permit_survey_key *k = s->keys; k; k = k->next) {
+        predict_ports(s, k);
         predict_real(s, &k->login.options.open);
         predict_real(s, &k->login.rules.permit_open);
         predict_real(s, &k->login.rules.permit_stream_local_open);
@@ -218,6 +264,9 @@ void permit_survey_fini(struct permit_survey *s)
 {
     for (struct permit_survey_key *k = s->keys; k; k = k->next)
         permit_login_fini(&k->login);
+    buf_fini(&s->candidates);
+    permit_keys_free(s->enrolled);
+    enrol_records_fini(&s->records);
     sshconf_notes_fini(&s->notes);
     map_fini(&s->by_fingerprint);
     map_fini(&s->by_name);
@@ -243,7 +292,7 @@ permit_survey_target(struct permit_survey *s, const char *account, const struct 
 const struct permit_survey_key *permit_survey_owner(const struct permit_survey *s,
                                                     const struct permit_endpoint *e)
 {
-    const struct permit_survey_key *k = e->account ? keys_like(s, e->owner) : NULL;
+    const struct permit_survey_key *k = e->account ? permit_survey_keys_like(s, e->owner) : NULL;
     while (k && !is_key(&k->login, e->account, e->owner))
         k = k->alike;
     return k;
@@ -268,7 +317,25 @@ bool permit_survey_reaches(const struct permit_survey *s, const struct permit_su
     struct permit_opening o;
     permit_survey_init(&alone, s->hub.policy, s->hub.strict);
     alone.targets = &only;
+    alone.enrolled = s->enrolled;
     permit_survey_open(addr->is.account ? &alone : s, key, &addr->is.name, &o);
     *out = o.verdict;
     return addr->is.account && !s->hub.strict ? o.endpoint != NULL : o.dials;
+}
+
+const struct permit_survey_key *permit_survey_visitor(const struct permit_survey *s,
+                                                      const struct permit_survey_target *p,
+                                                      size_t *cursor, struct permit_verdict *out)
+{
+    const struct candidate *v = (const void *)s->candidates.p;
+    const struct permit_survey_key *previous = *cursor > 0 ? v[*cursor - 1].key : NULL;
+    bool names_keys = p->is.allowed && p->is.allowed->n > 0;
+    for (size_t i = *cursor; i < s->candidates.n / sizeof(*v); i++) {
+        if ((names_keys || v[i].port == ANY_PORT || v[i].port == p->is.name.port) &&
+            v[i].key != previous && permit_survey_reaches(s, v[i].key, p, out)) {
+            *cursor = i + 1;
+            return v[i].key;
+        }
+    }
+    return NULL;
 }
