@@ -74,10 +74,10 @@ foreground, or *moat pki attend*.
 	Give the user the role root.
 
 *--ssh* [*--address* _HOST_[:_PORT_]] [*--for* _TIME_] [*--key* _FILE_] [*--hub* _PATH_]
-	Also enrol an SSH key, like *moat hub invite* (*moat-hub*(8)). The key reaches only the current members.
+	Also enrol an SSH key, like *moat hub invite*. It reaches only current members.
 	*--key* implies *--no-wait*. *--hub* names another hub's configuration file or state directory.
 
-	*moat pki revoke* and *--cancel* also revoke the key, or else exit with 1 and print the command. After recovering
+	*moat pki revoke* and *--cancel* also revoke the key, or fail and print the command. After recovering
 	the CA, use *moat hub revoke*.
 
 # OPTIONS

@@ -19,10 +19,11 @@ struct client {
 static bool select_tunnel(struct setup *s, const struct profile *p)
 {
     const char *config = p->settings.tunnel;
-    if (!config || access(config, F_OK) != 0)
+    const char *slash = config ? strrchr(config, '/') : NULL;
+    if (!slash || access(config, F_OK) != 0)
         return false;
-    s->options.name = arena_string(&s->arena, slice_before(slice_str(basename(config)), '.'));
-    bool is_inside = strcmp(config, setup_text(s, "%s/%s", p->dir, basename(config))) == 0;
+    s->options.name = arena_string(&s->arena, slice_before(slice_str(slash + 1), '.'));
+    bool is_inside = strcmp(config, setup_text(s, "%s%s", p->dir, slash)) == 0;
     s->options.dir = is_inside ? setup_text(s, "%s", p->dir) : "";
     return true;
 }

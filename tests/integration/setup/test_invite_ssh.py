@@ -24,16 +24,17 @@ def keys(cluster, options=""):
     return {r["name"]: r["state"] for r in listed["invitations"]}
 
 
-@test("etcd-over-ssh.md enrols a client that reaches a loopback cluster from another network, until it is revoked")
+@test("etcd-over-ssh.md enrols, renews and revokes a client that can reach only the hub")
 def how_to(scratch):
     cluster = Local(scratch, "bob").form(1)
     lab = cluster.lab
-    lab.sh("ip netns add far && ip link add near type veth peer name eth netns far && ip addr add 10.0.0.1/24 dev near"
-           " && ip link set near up && ip -n far addr add 10.0.0.2/24 dev eth && ip -n far link set eth up"
+    lab.sh("ip netns add far && ip link add near type veth peer name eth netns far"
+           " && ip addr add 10.0.0.1/24 dev near && ip link set near up"
+           " && ip -n far addr add 10.0.0.2/24 dev eth && ip -n far link set eth up"
            " && ip -n far link set lo up")
 
     def far(line):
-        return f"nsenter --net=/run/netns/far setpriv --reuid bob env HOME=/home/bob sh -ec {shlex.quote(line)}"
+        return f"env HOME=/home/bob nsenter -n/run/netns/far setpriv --reuid bob sh -ec {shlex.quote(line)}"
 
     inviting, joining, listening, using = blocks(PAGE, "With a token")
     waiting = cluster.start(inviting.text.splitlines()[-1]).logs("only route")
@@ -70,9 +71,10 @@ def revocation(scratch):
     cluster.sh(f"{CTL} put /app/a 1")
 
     cluster.sh("moat hub revoke app-4 && moat hub invite app-4 --listen 8001 --address 127.0.0.1")
-    cluster.sh(f"""cd {CA}/invitations && sed -i 's/"expires":[0-9]*/"expires":1/' {first['id']} {second['id']}""")
+    cluster.sh(f"""cd {CA}/invitations &&
+                   sed -i 's/"expires":[0-9]*/"expires":1/' {first['id']} {second['id']}""")
     cluster.enrol("--user ops --root", "--dir ops")
-    wait_for(lambda: second["id"] not in cluster.sh("moat invite --list"), WAIT_S, "old invitations to be deleted")
+    wait_for(lambda: second["id"] not in cluster.sh("moat invite --list"), WAIT_S, "the cleanup")
     remote = "HOME=/nowhere MOAT_CLIENT_DIR=ops moat"
     has(cluster.fails(f"{remote} invite {APP} --ssh"), "only on the CA's machine")
     cluster.sh("chmod 0 .local/state/moat-hub/*/enrolled")
@@ -90,7 +92,8 @@ def failures(scratch):
         same(lab.run(f"moat invite {options}", "ann")[0], 2, options)
     for options in ("--key missing", "--hub missing", "--address 'a b'", "--user 'a b'"):
         has(cluster.fails(f"moat invite --ssh {APP} {options}"), options.split(" ", 1)[1].strip("'"))
-    same({i["state"] for i in json.loads(cluster.sh("moat invite --list -w json"))["invitations"]}, {"cancelled"})
+    listed = json.loads(cluster.sh("moat invite --list -w json"))
+    same({i["state"] for i in listed["invitations"]}, {"cancelled"})
     same(keys(cluster), {})
 
     token = invite(cluster, "--user a.b@c --write k")["token"]
@@ -119,9 +122,10 @@ def failures(scratch):
 def new_member(scratch):
     cluster = Local(scratch).form(1)
     old = cluster.start(f"moat join --dir app --listen 12379 {invite(cluster)['token']}").logs("now leads to")
-    cluster.start(f"moat join --client-port 4379 --peer-port 4380 {cluster.invite('--member')}").logs("The server runs until")
+    member = cluster.invite("--member")
+    cluster.start(f"moat join --client-port 4379 --peer-port 4380 {member}").logs("The server runs until")
     cluster.sh("moat join --renew --dir app && grep 4379 app/client.yaml")
-    cluster.sh(f"for i in 1 2 3 4 5 6; do {CTL} put /app/a $i || exit; done")
+    cluster.sh(f"{CTL} put /app/a 1 && {CTL} --endpoints 127.0.0.1:4379,127.0.0.1:2379 put /app/a 2")
     newest = f"{CTL} --endpoints https://127.0.0.1:4379 --command-timeout 2s get /app/a"
     has(cluster.lab.run(newest, "ann")[2], "does not include", ":4379", "new invitation")
     token = invite(cluster, "--user app")["token"]
@@ -138,15 +142,21 @@ def new_member(scratch):
 def own_key(scratch):
     cluster = Local(scratch).form(1)
     cluster.sh("moat hub keygen host && ssh-keygen -q -t ecdsa -N '' -f k && mkdir -p .ssh && printf"
-               r" 'ListenAddress 127.0.0.1:2022\nHostKey /home/ann/host\nPidFile none\n' >hub.conf && moat hub -f hub.conf")
+               r" 'ListenAddress 127.0.0.1:2022\nHostKey /home/ann/host\nPidFile none\n' >hub.conf")
+    cluster.sh("moat hub -f hub.conf")
     printed = cluster.sh(f"moat invite {APP} --ssh --hub hub.conf --key k.pub --for 8h")
     has(cluster.sh("moat hub invite --list -f hub.conf"), "enrolled", "valid until")
     known = re.search(r"^\[.*", printed, re.M)[0]
     cluster.sh(f"echo '{known}' >.ssh/known_hosts")
     cluster.sh(suggested(printed, "moat join")[0].replace("PRIVATE_KEY_FILE", "k --dir app"))
-    ssh = cluster.start(suggested(printed, "ssh ")[0].replace("-L 2379:", "-v -L 12379:")).logs("forwarding listening")
+    ssh = cluster.start(suggested(printed, "ssh ")[0].replace("-L 2379:", "-v -L 12379:"))
+    ssh.logs("forwarding listening")
     cluster.sh("moat ctl --endpoints https://localhost:12379 --cacert app/servers.pem --cert app/cert.pem"
                " --key app/key.pem put /app/a 1")
-    has(cluster.lab.run(f"moat pki revoke app --dir {CA}")[2], "belongs to the CA's account", "moat hub revoke app")
+    has(cluster.lab.run(f"moat pki revoke app --dir {CA}")[2], "the CA's account", "moat hub revoke app")
     cluster.sh("moat pki revoke app")
     same(ssh.ends(), 255)
+
+    cluster.lab.sh(f"mount -t tmpfs -o mode=755 none /var/lib && moat invite {APP} --ssh --ca-dir {CA}"
+                   " --address 127.0.0.1 --no-wait")
+    has(cluster.lab.sh(f"moat pki revoke app --dir {CA}"), "Revoked the unused token of app")
