@@ -134,6 +134,8 @@ static void announce(const struct permit_gate *g, const struct permit_listening 
                           l->binds[0], l->bind_count > 1 ? " and " : "", l->binds[1]);
     else if (l->published)
         permit_gate_allow(g, "%s/%s is published as a real socket", account, name);
+    else if (g->login->is_enrolled)
+        permit_gate_allow(g, "%s/%s is virtual (no real socket listens)", account, name);
     else
         permit_gate_allow(
             g,

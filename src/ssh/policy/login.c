@@ -482,6 +482,8 @@ static bool key_is_usable(struct trial *t)
 {
     struct pki_key *loaded = NULL;
     struct err why = {0};
+    if (t->attempt->key.proved) /* saves half of the time of checking a session again */
+        return true;
     enum rc rc = ssh_key_load(&t->key, &loaded, &why);
     pki_key_free(loaded);
     return rc == RC_OK || refuse(t, t->line_at, "%s", why.text);
