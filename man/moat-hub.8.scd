@@ -319,7 +319,7 @@ be just a port, if unambiguous.
 # INVITATIONS
 
 *hub invite* _NAME_ prints a token with which *moat-join*(1) enrols one key. Without *-f*, *--state-dir* and *--control*, it starts the hub if necessary.
-The configuration and the policy also apply to enrolled keys. A hub with *--strict-openssh* or the files of *moat access ssh* accepts no invitations.
+The configuration and the policy also apply to enrolled keys, but a grant only if it names the key. A hub with *--strict-openssh* or the files of *moat access ssh* accepts no invitations.
 
 *--listen* _PORT_ [*--publish*]
 	Reserve this endpoint for the device. *GatewayPorts* alone does not publish it.

@@ -5,6 +5,7 @@
 
 #include <fcntl.h>
 #include <string.h>
+#include <sys/prctl.h>
 #include <unistd.h>
 
 /* Standard descriptors may be closed at the start. Open them, so that no file or socket of ours
@@ -28,6 +29,9 @@ int main(int argc, char **argv)
     }
     const char *slash = argc > 0 ? strrchr(argv[0], '/') : NULL;
     const char *name = slash ? slash + 1 : argc > 0 ? argv[0] : "moat";
+    char process[16] = "";
+    if (prctl(PR_GET_NAME, process) == 0 && strcmp(process, "exe") == 0) /* /proc/self/exe */
+        (void)prctl(PR_SET_NAME, name);
     struct cli cli = {.name = name, .args = {.v = argv + 1, .n = (size_t)argc - 1}};
     for (size_t i = 0; i < moat_names_n; i++)
         if (*moat_names[i].path && strcmp(name, moat_names[i].name) == 0)

@@ -77,7 +77,7 @@ static enum rc invite(struct setup *s, const struct inviter_terms *terms)
         !flag_changed(f, "config") && !flag_changed(f, "state-dir") && !flag_changed(f, "control");
     if (!terms->name) {
         if (inviter_open(&v) == RC_OK)
-            print_records(s, &v.store.records);
+            print_records(s, &v.store);
     } else if (inviter_prepare(&v, terms) == RC_OK && inviter_commit(&v) == RC_OK) {
         if (!v.hub.hub_runs)
             setup_say("Warning: no hub is running at %s. Start it before the device joins.",

@@ -1,5 +1,6 @@
 #include "setup/node/ports.h"
 
+#include "core/base/fd.h"
 #include "net/io/address.h"
 
 #include <errno.h>
@@ -38,6 +39,23 @@ int ports_try(const char *host, unsigned port)
     /* The kernel has no IPv6, so the wildcard means IPv4. */
     return try_bind(&(struct io_sockaddr){.in = {.sin_family = AF_INET, .sin_port = htons(a.port)},
                                           .len = sizeof(struct sockaddr_in)});
+}
+
+bool ports_accepts(const char *host, unsigned port)
+{
+    const struct timeval limit = {.tv_sec = 1};
+    struct io_address a = {.kind = IO_ADDRESS_TCP, .port = (uint16_t)port};
+    struct io_sockaddr sa[IO_SOCKADDRS_MAX];
+    size_t n = 0;
+    snprintf(a.host, sizeof(a.host), "%s", host);
+    (void)!io_address_resolve(&a, sa, &n, NULL);
+    for (size_t i = 0; i < n; i++) {
+        AUTO(fd_close_at) int fd = socket(sa[i].any.sa_family, SOCK_STREAM | SOCK_CLOEXEC, 0);
+        if (setsockopt(fd, SOL_SOCKET, SO_SNDTIMEO, &limit, sizeof(limit)) == 0 &&
+            connect(fd, &sa[i].any, sa[i].len) == 0)
+            return true;
+    }
+    return false;
 }
 
 /* Returns the socket as /proc/PID/fd shows it, or NULL. */

@@ -6,6 +6,8 @@
 
 /* Try to listen as the server would, without accepting connections. Returns 0 or an errno value. */
 int ports_try(const char *host, unsigned port);
+/* Return true if an address of the host accepts a connection within a second. */
+bool ports_accepts(const char *host, unsigned port);
 
 /* Return the process that listens on a TCP port, such as "etcd (pid 812)", or NULL if that process
  * is not visible to this user. */

@@ -117,7 +117,7 @@ static enum rc send_request(struct call *c, struct exchange *x, const char *who)
     } while (c->link && blocking_now_ns() < deadline_ns);
     x->may_be_done |= c->reply != ENROL_REFUSED;
     if (c->reply == ENROL_DONE)
-        return RC_OK;
+        return x->request->kind == ENROL_REVOKE_GUEST && !*c->text ? RC_NOT_FOUND : RC_OK;
     if (c->reply == ENROL_REFUSED)
         return err_set(err, RC_INVALID, "%s", c->text);
     if (c->reply < 0)

@@ -16,7 +16,8 @@ struct exchange {
     bool may_be_done;              /* set if the hub has, or may have, executed the request */
 };
 
-/* Returns RC_PERMISSION if the login is denied, and RC_INVALID if the request is refused. */
+/* Returns RC_PERMISSION if the login is denied, RC_INVALID if the request is refused, and
+ * RC_NOT_FOUND, without a message, if there was no such guest to revoke. */
 MUST_USE enum rc exchange_run(struct setup *s, struct exchange *x);
 
 #endif

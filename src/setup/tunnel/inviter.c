@@ -1,5 +1,6 @@
 #include "setup/tunnel/inviter.h"
 
+#include "access/ssh/public_key.h"
 #include "core/base/ip.h"
 #include "core/base/secret.h"
 #include "core/env/env.h"
@@ -49,10 +50,8 @@ enum rc inviter_read_key(struct inviter *v, const struct inviter_terms *terms)
     if (atomic_file_read(terms->key_file, &text, &s->err) != RC_OK)
         return s->err.rc;
     struct err why = {0};
-    if (ssh_line_read(buf_slice(&text), &blob, &why) != RC_OK ||
-        ssh_key_parse(buf_slice(&blob), &(struct ssh_key){0}, &why) != RC_OK)
-        return err_set(&s->err, RC_INVALID, "--key %s: %s; name a public key's .pub file",
-                       terms->key_file, why.text);
+    if (access_key_parse(buf_slice(&text), &blob, &why) != RC_OK)
+        return err_set(&s->err, RC_INVALID, "--key %s %s", terms->key_file, why.text);
     v->given_key = enrol_key_text(buf_slice(&blob), &s->arena);
     return RC_OK;
 }
@@ -139,7 +138,10 @@ static enum rc begin_record(struct inviter *v, const struct inviter_terms *terms
         name = setup_text(s, "%s-%u", terms->name, n);
         old = enrol_find(&v->store.records, name);
     }
-    if (old && !terms->replaces && !enrol_has_expired(old, now_s)) {
+    bool has_visitors = false; /* only --replace passes them on, even after the expiry */
+    for (size_t i = 0; old && i < v->store.records.n; i++)
+        has_visitors |= texts_contain(v->store.records.v[i].reach, old->name);
+    if (old && !terms->replaces && (has_visitors || !enrol_has_expired(old, now_s))) {
         setup_advise(s, "To revoke it and invite another device, run:");
         setup_advise(s, "  %s", setup_command(s, "replace", NULL));
         return err_set(&s->err, RC_EXISTS, "the name %s is taken by %s (%s)", old->name,
@@ -257,12 +259,14 @@ enum rc inviter_revoke(struct inviter *v, const char *name)
     struct setup *s = v->s;
     if (inviter_open(v) != RC_OK)
         return s->err.rc;
+    for (size_t i = 0; i < all->n; i++) /* a file that was merged by hand may repeat a name */
+        if (strcmp(all->v[i].name, name) == 0 &&
+            enrol_store_delete(&v->store, &all->v[i], &s->err) != RC_OK)
+            return s->err.rc;
     take_out(all, name, &old);
     if (old.n == 0)
         return err_set(&s->err, RC_NOT_FOUND, "no key or token is named \"%s\" in %s", name,
                        v->store.dir_path);
-    if (enrol_store_delete(&v->store, &old.v[0], &s->err) != RC_OK)
-        return s->err.rc;
     announce_revoked(v, &old);
     s->changed = true;
     for (size_t i = 0; i < all->n; i++)

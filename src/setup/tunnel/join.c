@@ -77,7 +77,8 @@ static int try_port(const struct address *a)
 void tunnel_warn_if_unserved(const char *address)
 {
     struct address a = tunnel_address(address);
-    if (try_port(&a) == 0)
+    int error = try_port(&a); /* unlike a connection, this does not disturb the service */
+    if (error == 0 || (error != EADDRINUSE && !ports_accepts(a.name, a.port)))
         setup_say("Warning: nothing listens at %s yet.", address);
 }
 

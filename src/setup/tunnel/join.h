@@ -25,7 +25,7 @@ MUST_USE enum rc tunnel_enrol(struct setup *s, const struct tunnel_token *token,
 MUST_USE enum rc tunnel_join_again(struct setup *s);
 MUST_USE enum rc tunnel_remove(struct setup *s, const char *name);
 
-/* Print a warning if the address is on this machine, and nothing listens there. */
+/* Print a warning if nothing listens at the address. */
 void tunnel_warn_if_unserved(const char *address);
 
 #endif

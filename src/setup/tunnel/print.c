@@ -4,6 +4,7 @@
 #include "core/os/clock.h"
 #include "core/text/json_write.h"
 
+#include <sys/file.h>
 #include <time.h>
 
 static const char *time_text(struct setup *s, time_t at_s)
@@ -42,7 +43,8 @@ static const char *destination(struct setup *s, const struct token_hub *hub)
 
 const char *print_ssh_command(struct setup *s, const struct tunnel_token *t, const char *key_file)
 {
-    bool is_named = slice_has_suffix(slice_str(key_file), SLICE_LIT(".pub"));
+    bool is_named = slice_has_suffix(slice_str(key_file), SLICE_LIT(".pub")) &&
+                    !strpbrk(key_file, "%$"); /* ssh would expand these */
     const char *key = is_named ? setup_text(s, "%.*s", (int)strlen(key_file) - 4, key_file) : "KEY";
     const char *ssh = setup_text(s, "ssh -i %s -o IdentitiesOnly=yes", setup_word(s, key));
     const char *line =
@@ -98,10 +100,12 @@ void print_invitation(struct inviter *v, const char *key_file)
     fflush(stdout);
 }
 
-void print_records(struct setup *s, const struct enrol_records *all)
+void print_records(struct setup *s, struct enrol_store *store)
 {
+    const struct enrol_records *all = &store->records;
     AUTO(buf_fini) struct buf json = {0};
     struct json_writer w = json_begin(&json, JSON_PROTO);
+    (void)flock(store->dir, LOCK_UN); /* a pager must not block enrolments and revocations */
     json_begin_array(&w, "invitations");
     if (all->damaged)
         setup_say("Warning: line %u of the hub's records is damaged; run `moat hub check`.",

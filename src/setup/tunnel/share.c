@@ -134,7 +134,7 @@ enum rc share_list(struct setup *s)
     enum rc rc = inviter_open(&h.inner);
     account_leave(&h.device.account);
     if (rc == RC_OK)
-        print_records(s, &h.inner.store.records);
+        print_records(s, &h.inner.store);
     return rc;
 }
 
@@ -147,12 +147,20 @@ enum rc share_revoke(struct setup *s, const char *guest)
     enum rc rc = inviter_revoke(&h.inner, guest);
     account_leave(&h.device.account);
     enrol_store_close(&h.inner.store);
-    if (rc == RC_OK &&
-        tell_public_hub(&h.device, &(struct enrol_request){ENROL_REVOKE_GUEST}, guest) != RC_OK) {
+    if (rc != RC_OK && (rc != RC_NOT_FOUND || !enrol_name_is_valid(guest)))
+        return rc;
+    /* An earlier command may have revoked the guest here while the public hub was down. */
+    setup_forget(s);
+    enum rc told = tell_public_hub(&h.device, &(struct enrol_request){ENROL_REVOKE_GUEST}, guest);
+    if (rc != RC_OK && told != RC_OK)
+        return err_set(&s->err, told, "no guest is named \"%s\"; --list shows the names", guest);
+    if (rc != RC_OK) {
+        setup_say("Removed %s from the hub's list of guests.", guest);
+    } else if (told != RC_OK && told != RC_NOT_FOUND) {
         setup_say("Warning: %s", s->err.text);
-        setup_say("The guest can reach none of your ports, but the hub still lists it. Its "
-                  "administrator can run: moat hub revoke %s/%s",
-                  h.device.token.name, guest);
+        setup_say("The guest can reach none of your ports, but the hub still counts it. When the "
+                  "hub is back, repeat this command.");
     }
-    return rc;
+    s->changed = true;
+    return RC_OK;
 }

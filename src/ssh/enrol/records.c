@@ -40,7 +40,7 @@ static bool is_valid(const struct enrol_record *r)
 {
     const char *slash = strchr(r->name, '/');
     return enrol_name_is_valid(slash ? slash + 1 : r->name) && (*r->key || *r->token) &&
-           r->listen <= UINT16_MAX && r->reach.n <= ENROL_REACH_MAX;
+           r->listen <= (slash ? 0 : UINT16_MAX) && r->reach.n <= ENROL_REACH_MAX;
 }
 
 static void drop_dangling(struct enrol_records *all)

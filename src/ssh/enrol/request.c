@@ -73,6 +73,7 @@ struct change {
     struct enrol_record *signer;
     const char *key, *from;
     int64_t now_s;
+    const char *revoked; /* the key or token of the guest that is revoked or replaced, or "" */
 };
 
 static bool has_signed(const struct change *c, const uint8_t *key, const uint8_t *signature)
@@ -123,12 +124,13 @@ static enum rc join(const struct change *c, struct err *err)
     return rc;
 }
 
-static enum rc change_guest(const struct change *c, struct err *err)
+static enum rc change_guest(struct change *c, struct err *err)
 {
     struct enrol_records *all = c->all;
     const struct enrol_record inviter = *c->signer;
     struct enrol_record guest = ENROL_RECORD_INIT;
     uint32_t for_s = number_of(c->q.for_s);
+    const char *names = "";
     size_t others = 0;
     if (number_of(c->q.counter) != c->signer->counter++)
         return err_set(err, RC_VERSION, "%lld", (long long)inviter.counter);
@@ -137,17 +139,20 @@ static enum rc change_guest(const struct change *c, struct err *err)
         struct enrol_record *r = &all->v[i];
         if (!enrol_is_guest_of(r, inviter.name))
             continue;
-        if (strcmp(r->name, guest.name) == 0 || enrol_has_expired(r, c->now_s))
+        bool is_named = strcmp(r->name, guest.name) == 0;
+        if (is_named)
+            c->revoked = *r->key ? r->key : r->token;
+        if (is_named || enrol_has_expired(r, c->now_s))
             enrol_remove(all, r);
-        else
-            others++;
+        else if (others++ < ENROL_GUESTS_MAX)
+            names = arena_printf(&all->arena, " %s%s", strchr(r->name, '/') + 1, names);
     }
     if (c->q.kind == ENROL_REVOKE_GUEST)
         return RC_OK;
     if (others >= ENROL_GUESTS_MAX)
         return err_set(err, RC_PERMISSION,
-                       "%s already has %u guests; remove one with `moat share --revoke NAME`",
-                       inviter.name, ENROL_GUESTS_MAX);
+                       "%s already has %u guests; remove one with `moat share --revoke NAME`:%s",
+                       inviter.name, ENROL_GUESTS_MAX, names);
     *(c->q.kind == ENROL_ADD_GUEST ? &guest.key : &guest.token) = c->key;
     guest.expires_s = c->now_s + number_of(c->q.valid_s);
     guest.until_s = inviter.until_s;
@@ -164,7 +169,8 @@ enum rc enrol_request_execute(struct slice body, const char *dir_path, const cha
                               int64_t now_s, struct err *err)
 {
     AUTO(enrol_store_close) struct enrol_store store = {.dir = -1};
-    struct change c = {.all = &store.records, .key = "", .from = from, .now_s = now_s};
+    struct change c = {
+        .all = &store.records, .key = "", .from = from, .now_s = now_s, .revoked = ""};
     if (!enrol_request_read(body, &c.q))
         return err_set(err, RC_PERMISSION, "the enrolment request is malformed");
     enum rc rc = enrol_store_open(&store, dir_path, err);
@@ -175,5 +181,7 @@ enum rc enrol_request_execute(struct slice body, const char *dir_path, const cha
     if (c.q.kind != ENROL_REVOKE_GUEST)
         c.key = enrol_key_text(slice_of(c.q.key, ENROL_KEY_LEN), &c.all->arena);
     rc = c.q.kind == ENROL_JOIN ? join(&c, err) : change_guest(&c, err);
-    return rc == RC_OK ? enrol_store_save(&store, err) : rc;
+    if (rc == RC_OK)
+        rc = enrol_store_save(&store, err);
+    return rc == RC_OK ? err_set(err, rc, "%s", enrol_fingerprint(c.revoked, &c.all->arena)) : rc;
 }

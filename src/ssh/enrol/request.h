@@ -33,7 +33,7 @@ struct enrol_request {
 
 /* The first byte of the hub's reply. A text follows. */
 enum enrol_reply {
-    ENROL_DONE,
+    ENROL_DONE, /* if a guest was revoked or replaced, the text is its fingerprint */
     ENROL_REFUSED,
     ENROL_FAILED,  /* the hub could not store the change; the request can be repeated later */
     ENROL_BUSY,    /* repeat the request after a moment */
@@ -48,9 +48,9 @@ void enrol_request_sign(struct enrol_request *q, const char *host, const struct 
 /* Check the form of a request, but not its signatures. */
 MUST_USE bool enrol_request_read(struct slice body, struct enrol_request *out);
 
-/* Verify a request from the address `from`, and durably change the records in dir_path. Returns
- * RC_OK, or else sets err: RC_END if there was nothing to change, RC_PERMISSION for a refusal,
- * RC_VERSION with the expected counter as the text, or another code for a failure. */
+/* Verify a request from the address `from`, and durably change the records in dir_path. Always
+ * sets err: RC_OK with the text of ENROL_DONE, RC_END if there was nothing to change, RC_PERMISSION
+ * for a refusal, RC_VERSION with the expected counter, or another code for a failure. */
 MUST_USE enum rc enrol_request_execute(struct slice body, const char *dir_path, const char *from,
                                        int64_t now_s, struct err *err);
 

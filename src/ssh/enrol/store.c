@@ -26,16 +26,23 @@ static int is_visible(const struct dirent *entry)
     return entry->d_name[0] != '.';
 }
 
-/* An editor's backup copy has a longer name, and so comes after the file. */
-static char *find_account(int dir)
+/* A backup copy such as ACCOUNT~ comes after the file. Any other file could be the one that the hub
+ * reads, and a revocation in the wrong file would have no effect. */
+static enum rc find_account(const struct enrol_store *s, char **out, struct err *err)
 {
     struct dirent **entries = NULL;
-    int n = scandirat(dir, ".", &entries, is_visible, alphasort);
-    char *first = n > 0 ? mem_strdup(entries[0]->d_name) : NULL;
+    int n = scandirat(s->dir, ".", &entries, is_visible, alphasort);
+    enum rc rc = n < 0 ? failed(s, "read", err) : RC_OK;
+    if (n > 0 && slice_has_prefix(slice_str(entries[n - 1]->d_name), slice_str(entries[0]->d_name)))
+        *out = mem_strdup(entries[0]->d_name);
+    else if (n > 0)
+        rc = err_set(err, RC_CORRUPT,
+                     "%s contains both %s and %s; keep only the account's file there", s->dir_path,
+                     entries[0]->d_name, entries[n - 1]->d_name);
     while (n > 0)
         free(entries[--n]);
     free((void *)entries);
-    return first;
+    return rc;
 }
 
 enum rc enrol_store_open(struct enrol_store *s, const char *dir_path, struct err *err)
@@ -44,11 +51,12 @@ enum rc enrol_store_open(struct enrol_store *s, const char *dir_path, struct err
     *s = (struct enrol_store){open(dir_path, O_RDONLY | O_DIRECTORY | O_CLOEXEC), dir_path};
     if (s->dir < 0 || flock(s->dir, LOCK_EX) != 0)
         return errno == ENOENT ? RC_OK : failed(s, "open", err);
-    AUTO(mem_free_at) char *account = find_account(s->dir);
+    AUTO(mem_free_at) char *account = NULL;
+    enum rc rc = find_account(s, &account, err);
     if (!account)
-        return RC_OK;
+        return rc;
     AUTO(mem_free_at) char *path = mem_printf("%s/%s", dir_path, account);
-    enum rc rc = atomic_file_read_large(path, SSHCONF_FILE_MAX, &text, err);
+    rc = atomic_file_read_large(path, SSHCONF_FILE_MAX, &text, err);
     enrol_records_parse(buf_slice(&text), &s->records);
     s->account = arena_string(&s->records.arena, slice_str(account));
     return rc;

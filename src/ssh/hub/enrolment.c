@@ -23,7 +23,7 @@ static void reply(struct client_conn *cc, enum enrol_reply code, const char *tex
 /* The call is never canceled, so a client cannot avoid the audit log by disconnecting. */
 static void on_executed(void *arg, int fd, const struct err *err)
 {
-    static const enum audit_kind kinds[] = {AUDIT_ENROL, AUDIT_INVITE, AUDIT_ENROL, AUDIT_REVOKE};
+    static const enum audit_kind kinds[] = {AUDIT_ENROL, AUDIT_INVITE, AUDIT_ENROL};
     AUTO(arena_fini) struct arena arena = {0};
     struct hub *hub = arg;
     struct client_conn *cc = hub->enrolling;
@@ -31,12 +31,14 @@ static void on_executed(void *arg, int fd, const struct err *err)
     (void)fd;
     if (err->rc == RC_OK) {
         const char *own = arena_string(&arena, slice_before(slice_str(cc->login.comment), ' '));
-        client_conn_audit(
-            cc, (struct audit_event){
-                    kinds[q->kind],
-                    .key = q->kind == ENROL_REVOKE_GUEST ? "" : fingerprint_of(q->key, &arena),
-                    .comment =
-                        q->kind == ENROL_JOIN ? own : arena_printf(&arena, "%s/%s", own, q->name)});
+        const char *name =
+            q->kind == ENROL_JOIN ? own : arena_printf(&arena, "%s/%s", own, q->name);
+        if (*err->text)
+            client_conn_audit(
+                cc, (struct audit_event){AUDIT_REVOKE, .key = err->text, .comment = name});
+        if (q->kind != ENROL_REVOKE_GUEST)
+            client_conn_audit(cc, (struct audit_event){kinds[q->kind], .comment = name,
+                                                       .key = fingerprint_of(q->key, &arena)});
     }
     if (!cc->ending)
         reply(cc,

@@ -163,7 +163,7 @@ void permit_listen(const struct permit_hub *hub, const struct permit_login *logi
     if (!pass_reserved(&g, out) || !pass_others(&g, out))
         return;
     if (out->published && !out->name.is_path) {
-        choose_binds(gateway->value, g.asked.name, out);
+        choose_binds(login->publishes ? SSHCONF_GATEWAY_NO : gateway->value, g.asked.name, out);
         if (!pass_family(&g, out))
             return;
     }

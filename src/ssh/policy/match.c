@@ -141,6 +141,8 @@ const struct permit_rule *permit_match_section(const struct permit_rule *first, 
 
 bool permit_match_login(const struct permit_rule *r, const struct permit_login *login)
 {
+    if (login->is_enrolled && !r->to_key) /* a rule for everybody must not widen an invitation */
+        return false;
     return permit_rule_is_for(r, login->account, login->fingerprint) ||
            permit_rule_is_for(r, login->account, login->ca_fingerprint);
 }

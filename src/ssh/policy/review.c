@@ -23,7 +23,8 @@ static void review_rule(struct permit_survey *s, enum permit_section section,
                 &s->notes, SSHCONF_WARNING, r->at,
                 "\"%s\" does not apply to certificates signed by this CA; use to: 'account:%s'",
                 r->text, l->account);
-        if (!works && permit_match_login(r, l))
+        bool limits = section == PERMIT_LIMITS && permit_rule_is_for(r, l->account, l->fingerprint);
+        if (!works && (limits || permit_match_login(r, l)))
             works = !literal || permit_survey_reaches(s, k, addr, &v) || v.allowed;
         else if (l->options.cert_authority && r->to_key)
             works = true; /* the key may come with a certificate */

@@ -132,9 +132,8 @@ static void on_answer(struct monitor_call *call, struct message *m)
     bool had_fd = rd_u8(&r);
     int fd = m->fd;
     m->fd = -1;
-    if (rc != RC_OK) {
-        err_set(&err, rc, "%s", message_rd_name(&r));
-    } else if (had_fd && fd < 0) {
+    err_set(&err, rc, "%s", message_rd_name(&r));
+    if (had_fd && fd < 0) {
         err_set(&err, RC_NO_FDS, "the hub has too many open files");
         monitor_cancel(call);
     }

@@ -444,13 +444,19 @@ static bool hub_is_confined(pid_t parent)
            opens("state/a", O_WRONLY | O_CREAT | O_TRUNC) &&
            renameat(AT_FDCWD, "state/a", AT_FDCWD, "state/b") == 0 &&
            opens("key", O_RDONLY) != in.landlock &&
+           opens("enrolled/new", O_WRONLY | O_CREAT) != in.landlock &&
+           opens("enrolled/tun", O_WRONLY) != in.landlock &&
            (!in.seccomp || (is_alone(parent) && fork() < 0));
 }
 
 static bool monitor_is_confined(pid_t parent)
 {
-    struct sandbox in = sandbox_monitor(NULL);
-    return opens("keys", O_WRONLY) != in.landlock &&
+    struct sandbox in = sandbox_monitor("enrolled");
+    return opens("enrolled/a", O_WRONLY | O_CREAT | O_TRUNC) &&
+           renameat(AT_FDCWD, "enrolled/a", AT_FDCWD, "enrolled/b") == 0 &&
+           (renameat(AT_FDCWD, "enrolled/b", AT_FDCWD, "b") == 0) != in.landlock &&
+           opens("state/c", O_WRONLY | O_CREAT) != in.landlock &&
+           opens("keys", O_WRONLY) != in.landlock &&
            (!in.seccomp || (is_alone(parent) && !has_sockets(AF_INET)));
 }
 
@@ -464,6 +470,8 @@ static void test_what_a_sandbox_says_is_in_force(void **state)
 {
     (void)state;
     assert_int_equal(mkdir("state", 0700), 0);
+    assert_int_equal(mkdir("enrolled", 0700), 0);
+    put("enrolled/tun", SLICE_LIT("records"));
     in_child(hub_is_confined, getpid());
     in_child(monitor_is_confined, getpid());
     in_child(signer_is_confined, getpid());

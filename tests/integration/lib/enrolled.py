@@ -1,0 +1,144 @@
+"""A hub that invites devices, without systemd. Each device is a directory of the user ann."""
+
+import base64
+import contextlib
+import fcntl
+import json
+import os
+import re
+import struct
+import textwrap
+from pathlib import Path
+
+from harness import WAIT_S, has, same, wait_for
+from sshlab import Lab, connect
+
+RECORDS = Path("/var/lib/moat-hub/enrolled/moat-tunnel")
+JOINED = "is enrolled at the hub"
+SSH = "ssh -o KexAlgorithms=curve25519-sha256 -o ExitOnForwardFailure=yes"
+
+
+def key_of(device: str) -> str:
+    """The path of a device's private key."""
+    return f"/home/ann/{device}/{device}.state/.ssh/id_ed25519"
+
+
+def body_of(token: str) -> dict:
+    """The fields of a token."""
+    return json.loads(base64.urlsafe_b64decode(token.removeprefix("moat2."))[3:-4].rstrip(b"\0"))
+
+
+def records(path: Path = RECORDS) -> dict[str, dict]:
+    """A hub's records, by name."""
+    found = [json.loads(line) for line in path.read_text("ascii").splitlines() if line.startswith("{")]
+    return {record["name"]: record for record in found}
+
+
+def edit(name: str, **fields: object) -> None:
+    """Change a record, for example to move its expiry time."""
+    found = records()
+    found[name].update(fields)
+    new = RECORDS.with_name(".new")
+    new.write_text("\n".join(["moat hub enrolments 1", *map(json.dumps, found.values()), ""]), "ascii")
+    new.rename(RECORDS)
+
+
+@contextlib.contextmanager
+def stalled_keeper():
+    """Hold the lock of the records. Yields a function that waits until a request needs it."""
+    fd = os.open(RECORDS.parent, os.O_RDONLY)
+    waiter = re.compile(rf"-> FLOCK .*:{os.fstat(fd).st_ino} ")
+    try:
+        fcntl.flock(fd, fcntl.LOCK_EX)
+        yield lambda: wait_for(lambda: waiter.search(Path("/proc/locks").read_text("ascii")), WAIT_S,
+                               "the keeper to wait for the lock")
+    finally:
+        os.close(fd)
+
+
+@contextlib.contextmanager
+def connection_that_ends(port: int):
+    """Open a connection to a service, which the block must end."""
+    with connect(port) as s:
+        same(len(s.recv(1)), 1, "the greeting")
+        yield
+        with contextlib.suppress(ConnectionResetError):
+            same(s.recv(1), b"")
+
+
+class Fleet(Lab):
+    """Ports 80 and 81 say "a" and "b"."""
+
+    def __init__(self, scratch):
+        super().__init__(scratch, "moat-tunnel", "ann")
+        self.server = None
+        self.service(80, b"a")
+        self.service(81, b"b")
+
+    def open(self, *lines, policy="{}"):
+        """Start the hub."""
+        self.server = self.hub("ListenAddress 127.0.0.1", *lines,
+                               options="--policy " + self.write("/etc/ssh/policy.yaml", policy))
+        return self
+
+    def close(self):
+        """Stop the hub."""
+        self.server.process.terminate()
+        same(self.server.ends(), 0, self.server.log())
+
+    def fails(self, line, *parts, user="ann", status=1):
+        """Run a command that must fail with these texts."""
+        found, out, err = self.run(line, user)
+        same(found, status, f"{line}:\n{out}{err}")
+        has(err, *parts)
+
+    def invite(self, words):
+        """Return a new token."""
+        return json.loads(self.sh(f"moat hub invite {words} -w json"))["token"]
+
+    def join(self, token, flags=""):
+        """Join, and wait until the tunnel is up."""
+        directory = "" if "--dir" in flags else "--dir " + body_of(token)["name"]
+        return self.start(f"moat join {token} {directory} {flags}", "ann").logs(JOINED)
+
+    def states(self, command="hub invite", user="root"):
+        """The state of each name that the command lists."""
+        listed = json.loads(self.sh(f"moat {command} --list -w json", user))["invitations"]
+        return {entry["name"]: entry["state"] for entry in listed}
+
+    def denies(self, key, forward, text=None):
+        """Check that the hub refuses a key's -W or -R."""
+        text = text or ("administratively prohibited" if "-W" in forward else "forwarding failed")
+        self.fails(f"{SSH} -N -i {key} {forward} moat-tunnel@hub", text, status=255)
+
+    def fingerprint(self, key):
+        """The fingerprint of a key file."""
+        return self.sh(f"ssh-keygen -lf {key}", "ann").split()[1]
+
+    def token_key(self, token, name):
+        """Save the token of a record as an OpenSSH private key, and return its path."""
+        def strings(*parts):
+            return b"".join(struct.pack(">I", len(part)) + part for part in parts)
+
+        blob = base64.b64decode(records()[name]["token"].split()[1])
+        secret = bytes(8) + blob + strings(bytes.fromhex(body_of(token)["seed"]) + blob[-32:], b"token")
+        data = b"openssh-key-v1\0" + strings(b"none", b"none", b"") + b"\0\0\0\1" + strings(blob, secret)
+        text, label = textwrap.fill(base64.b64encode(data).decode()), "OPENSSH PRIVATE KEY"
+        path = self.write("token-key", f"-----BEGIN {label}-----\n{text}\n-----END {label}-----\n", "ann")
+        os.chmod(path, 0o600)
+        return path
+
+    def follow_ssh(self, printed):
+        """Do what an invitation with --key says. The device's service is port 80."""
+        self.write("/etc/ssh/ssh_known_hosts", "")
+        hosts = re.findall(r"^\S+ ssh-ed25519 \S+\n", printed, re.M)
+        self.write(".ssh/known_hosts", "".join(hosts), "ann")
+        command = re.search(r"^  (ssh .*)", printed, re.M)[1]
+        return self.start(re.sub(r"(-R \d+:localhost):\d+", r"\1:80", command), "ann")
+
+    def changes(self):
+        """The invitations, enrolments and revocations in the audit log, as (event, name, key)."""
+        self.sh("moat hub audit verify")
+        events = [json.loads(line[65:]) for line in self.sh("cat /var/lib/moat-hub/audit.log").splitlines()]
+        return [(e["event"], e["comment"], e.get("key")) for e in events
+                if e["event"] in ("invite", "enrol", "revoke")]

@@ -1,0 +1,7 @@
+foreach name : [
+  'token',
+]
+  test(folder / name,
+    executable('test_' + name, name + '.c', dependencies: [folders[folder], cmocka]),
+    kwargs: tap)
+endforeach

@@ -1,0 +1,8 @@
+foreach name : [
+  'records',
+  'request',
+]
+  test(folder / name,
+    executable('test_' + name, name + '.c', dependencies: [folders[folder], cmocka]),
+    kwargs: tap)
+endforeach
