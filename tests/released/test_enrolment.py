@@ -4,7 +4,7 @@ import json
 import re
 
 import archive
-from enrolled import JOINED, Fleet, edit, key_of
+from enrolled import INNER, JOINED, Fleet, edit, key_of
 from harness import Scratch, check, same, test
 from sshlab import DISK, HOST_KEY, ask
 
@@ -39,6 +39,8 @@ def opens(scratch, version):
     recorded = archive.unpack(f"{version}-enrolment", DISK)
     lab.sh("cp -p ssh_host_* /etc/ssh && sed 's/^/hub /' ssh_host_*.pub >/etc/ssh/ssh_known_hosts")
     check(archive.covers(listed(lab.open()), recorded["list"]), listed(lab))
+    edit("desk/laptop", expires=1)  # so that the test does not depend on the sample's age
+    edit("laptop", INNER, expires=1)
     for device in ("web", "desk"):
         lab.start(f"moat join --dir {device}", "ann").logs(JOINED)
     lab.join(recorded["tokens"]["laptop"])

@@ -49,6 +49,9 @@ static void advise_on_refused(const struct denial_facts *f, struct buf *out)
                    "Check that %s trusts the certificate's CA (TrustedUserCAKeys, or a "
                    "cert-authority line in authorized_keys) and has not revoked the certificate. ",
                    host->hostname);
+    if (f->refused_key && f->server && f->server->is_hub)
+        buf_append_str(
+            out, "A key from `moat join` may have expired or been revoked; ask for a new token. ");
     AUTO(mem_free_at)
     char *file =
         f->server && f->server->is_hub

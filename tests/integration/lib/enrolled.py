@@ -14,6 +14,7 @@ from harness import WAIT_S, has, same, wait_for
 from sshlab import Lab, connect
 
 RECORDS = Path("/var/lib/moat-hub/enrolled/moat-tunnel")
+INNER = Path("/home/ann/desk/desk.state/share/enrolled/ann")  # of the device desk
 JOINED = "is enrolled at the hub"
 SSH = "ssh -o KexAlgorithms=curve25519-sha256 -o ExitOnForwardFailure=yes"
 
@@ -34,13 +35,14 @@ def records(path: Path = RECORDS) -> dict[str, dict]:
     return {record["name"]: record for record in found}
 
 
-def edit(name: str, **fields: object) -> None:
+def edit(name: str, path: Path = RECORDS, **fields: object) -> None:
     """Change a record, for example to move its expiry time."""
-    found = records()
+    found = records(path)
     found[name].update(fields)
-    new = RECORDS.with_name(".new")
+    new = path.with_name(".new")
     new.write_text("\n".join(["moat hub enrolments 1", *map(json.dumps, found.values()), ""]), "ascii")
-    new.rename(RECORDS)
+    os.chown(new, path.stat().st_uid, -1)
+    new.rename(path)
 
 
 @contextlib.contextmanager

@@ -1,5 +1,6 @@
 """The how-tos about SSH work as they are written."""
 
+import re
 from pathlib import Path
 
 from harness import has, same, test, wait_for
@@ -21,6 +22,37 @@ def hub_tour(scratch):
     has(shell.sh("moat hub check -f hub.conf"), "0 errors, 0 warnings")
     shell.follow(HUB, "Review and stop")
     wait_for(lambda: not lab.sh("ss -Htln") and not lab.sh("ss -Hxl"), WAIT_S, "every listener to close")
+
+
+@test("tunnels.md works without systemd, where each tunnel stays in the foreground")
+def tunnels(scratch):
+    lab = Lab(scratch, "moat-tunnel")
+    lab.needs("curl", "nsenter")
+    lab.sh("ip netns add far && ip link add near type veth peer eth netns far && ip link set near up && "
+           "ip address add 10.0.0.1/24 dev near")
+    far = "nsenter --net=/run/netns/far "  # the machine of the visitor and the guest
+    lab.sh(far + "ip -batch -", said="address add 10.0.0.2/24 dev eth\nlink set eth up\nlink set lo up\n")
+    for port in (80, 5900):
+        lab.service(port, b"HTTP/1.1 200 OK\r\nContent-Length: 5\r\n\r\nhello")
+    token, name, joins = "", "", {}
+    for block in blocks("docs/howto/tunnels.md"):
+        printed = ""
+        for line in re.findall(r"^\w.*", block.text.replace("TOKEN", token), re.M):
+            if line.startswith("moat join"):
+                joins[name] = lab.start(far * (name in ("ops", "laptop")) + line).logs("is enrolled")
+            elif line.startswith("curl"):
+                same(lab.sh(far + line), "hello")
+            elif "--with" in line:
+                printed += lab.start(line).logs("moat2.").log()
+            else:
+                if "--revoke" in line:
+                    same(lab.sh(far + "curl -sS localhost:5900"), "hello")
+                printed += lab.sh(line)
+        block.check_output(printed)
+        if invited := re.search(r"Invited (\w+).*(moat2\.\S+)", printed, re.S):
+            name, token = invited.groups()
+    joins["web"].ends()
+    same([lab.run(f"{far} curl -s localhost:{port}")[1] for port in (8001, 5900)], ["", ""])
 
 
 def etcd_over_ssh(scratch, uses_sshd):

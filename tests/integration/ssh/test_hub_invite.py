@@ -123,7 +123,7 @@ def revoke(scratch):
     web, _ = web_and_ops(lab)
     with connection_that_ends(9000):
         has(lab.sh("moat hub revoke web"), "ops has lost its right to reach web")
-    web.logs("it was revoked")
+    web.logs("it was revoked", "ask for a new token")
     lab.denies(key_of("web"), "-R 8001:localhost:80", DENIED)
     token = lab.invite(WEB)
     lab.write(RECORDS, json.dumps(records()["web"]) + "\n", mode="a")  # a repeated line is revoked too

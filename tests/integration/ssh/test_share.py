@@ -7,13 +7,12 @@ import socket
 import threading
 from pathlib import Path
 
-from enrolled import JOINED, SSH, Fleet, body_of, connection_that_ends, key_of, records
+from enrolled import INNER, JOINED, SSH, Fleet, body_of, connection_that_ends, key_of, records
 from harness import check, has, same, test
 from processes import family
 from sshlab import ask, connect
 
 SHARE = "moat share --dir desk"
-INNER = Path("/home/ann/desk/desk.state/share/enrolled/ann")
 
 
 class Desk(Fleet):
