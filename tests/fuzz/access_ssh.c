@@ -3,9 +3,9 @@
  * may add an option or a line to authorized_keys, or an element to the picture. */
 #include "access/graph/picture.h"
 #include "access/rights/proof.h"
-#include "access/ssh/public_key.h"
 #include "core/base/must.h"
 #include "core/base/text.h"
+#include "ssh/config/public_key.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
@@ -39,7 +39,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     struct slice text = slice_of(data, size);
     struct access_address p;
     struct ssh_key key;
-    if (access_key_parse(text, &blob, NULL) == RC_OK)
+    if (sshconf_public_key_parse(text, &blob, NULL) == RC_OK)
         must(ssh_key_parse(buf_slice(&blob), &key, NULL) == RC_OK);
     if (access_address_parse(&arena, text, ACCESS_REACH, &p, NULL) == RC_OK)
         must(!strpbrk(p.text, "\"'\\, ") && !text_hidden(slice_str(p.text)));

@@ -5,7 +5,6 @@ lib = static_library(folder.underscorify(), files(
   'directory.c',
   'generate.c',
   'hub_policy.c',
-  'public_key.c',
   'review.c',
   'rights.c',
 ), kwargs: folder_options)

@@ -3,11 +3,11 @@
 
 #include "access/rights/key_text.h"
 #include "access/ssh/inner.h"
-#include "access/ssh/public_key.h"
 #include "core/base/mem.h"
 #include "core/base/must.h"
 #include "core/base/secret.h"
 #include "core/base/text.h"
+#include "ssh/config/public_key.h"
 #include "ssh/config/words.h"
 
 #include <stdarg.h>
@@ -35,7 +35,7 @@ static enum rc read_key_file(const char *dir, const char *name, struct buf *blob
             why.text);
     if (rc != RC_OK)
         return err_set(err, rc, "%s", why.text);
-    rc = access_key_parse(buf_slice(&text), blob, &why);
+    rc = sshconf_public_key_parse(buf_slice(&text), blob, &why);
     return rc == RC_OK ? RC_OK : err_set(err, rc, "%s %s", path, why.text);
 }
 
@@ -45,11 +45,11 @@ static enum rc read_key(struct access_ssh_rights *r, struct access_word value,
     AUTO(buf_fini) struct buf blob = {0};
     struct err why = {0};
     struct ssh_key key;
-    if (!access_key_is_inline(value.text)) {
+    if (!sshconf_public_key_is_inline(value.text)) {
         const char *name = arena_string(&r->arena, text_trim_blanks(value.text));
         if (read_key_file(r->file->dir, name, &blob, &why) != RC_OK)
             return fail(r, value.line, why.text, err);
-    } else if (access_key_parse(value.text, &blob, &why) != RC_OK) {
+    } else if (sshconf_public_key_parse(value.text, &blob, &why) != RC_OK) {
         return fail(r, value.line, arena_printf(&r->arena, "the value of key %s", why.text), err);
     }
     out->blob = arena_copy(&r->arena, buf_slice(&blob));

@@ -1,6 +1,5 @@
 #include "setup/tunnel/inviter.h"
 
-#include "access/ssh/public_key.h"
 #include "core/base/ip.h"
 #include "core/base/secret.h"
 #include "core/env/env.h"
@@ -9,6 +8,7 @@
 #include "setup/node/host.h"
 #include "setup/tunnel/local_hub.h"
 #include "setup/tunnel/rights.h"
+#include "ssh/config/public_key.h"
 #include "ssh/config/usable.h"
 #include "ssh/hub/admin.h"
 #include "ssh/hub/audit.h"
@@ -50,7 +50,7 @@ enum rc inviter_read_key(struct inviter *v, const struct inviter_terms *terms)
     if (atomic_file_read(terms->key_file, &text, &s->err) != RC_OK)
         return s->err.rc;
     struct err why = {0};
-    if (access_key_parse(buf_slice(&text), &blob, &why) != RC_OK)
+    if (sshconf_public_key_parse(buf_slice(&text), &blob, &why) != RC_OK)
         return err_set(&s->err, RC_INVALID, "--key %s %s", terms->key_file, why.text);
     v->given_key = enrol_key_text(buf_slice(&blob), &s->arena);
     return RC_OK;

@@ -16,6 +16,7 @@ lib = static_library(folder.underscorify(), files(
   'known_hosts.c',
   'lines.c',
   'permits.c',
+  'public_key.c',
   'server.c',
   'shell.c',
   'sshd_keywords.c',

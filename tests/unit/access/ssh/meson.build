@@ -1,7 +1,6 @@
 foreach name : [
   'address',
   'answer',
-  'public_key',
 ]
   test(folder / name,
     executable('test_' + name, name + '.c',

@@ -1,6 +1,7 @@
 foreach name : [
   'known_hosts',
   'lines',
+  'public_key',
   'wrappers',
 ]
   test(folder / name,

@@ -1,4 +1,4 @@
-#include "access/ssh/public_key.h"
+#include "ssh/config/public_key.h"
 
 #include "core/base/base64.h"
 #include "core/base/secret.h"
@@ -13,7 +13,7 @@ static bool is_private(struct slice text)
 }
 
 /* Each blob starts with a 32-bit length, which is AAAA in base64. */
-bool access_key_is_inline(struct slice value)
+bool sshconf_public_key_is_inline(struct slice value)
 {
     return is_private(value) || text_contains(value, " AAAA") || text_contains(value, "\tAAAA") ||
            slice_has_byte(value, '\n') || text_contains(value, "-----BEGIN") ||
@@ -117,19 +117,19 @@ static enum rc parse_words(struct slice rest, bool has_type, struct buf *blob, s
         if (starts_blob(take_word(&rest)))
             return err_set(err, RC_INVALID,
                            "contains more than one key; give each key its own file, and its own "
-                           "entry in the list under ssh");
+                           "entry or invitation");
     if (ssh_key_load(&key, &loaded, &why) != RC_OK)
         return err_set(err, RC_INVALID, "contains an unusable key: %s", why.text);
     pki_key_free(loaded);
     return RC_OK;
 }
 
-enum rc access_key_parse(struct slice text, struct buf *blob, struct err *err)
+enum rc sshconf_public_key_parse(struct slice text, struct buf *blob, struct err *err)
 {
     AUTO(secret_buf_fini) struct buf ascii = {0};
     AUTO(buf_fini) struct buf words = {0};
     AUTO(buf_fini) struct buf found = {0};
-    if (text.n > ACCESS_KEY_FILE_MAX)
+    if (text.n > SSHCONF_PUBLIC_KEY_MAX)
         return err_set(err, RC_LIMIT, "is too large for a public key");
     to_ascii(text, &ascii);
     text = buf_slice(&ascii);

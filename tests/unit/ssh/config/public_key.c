@@ -1,8 +1,8 @@
 /* A public key is read however it was saved, and anything else gets a message with the cause. */
-#include "access/ssh/public_key.h"
+#include "ssh/config/public_key.h"
 
 #include "core/base/base64.h"
-#include "sample_keys.h"
+#include "unit/access/ssh/sample_keys.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -14,7 +14,7 @@ static void expect_key(struct slice text)
     AUTO(buf_fini) struct buf blob = {0};
     AUTO(buf_fini) struct buf digits = {0};
     struct err err = {0};
-    if (access_key_parse(text, &blob, &err) != RC_OK)
+    if (sshconf_public_key_parse(text, &blob, &err) != RC_OK)
         fail_msg("%.*s: %s", (int)text.n, (const char *)text.p, err.text);
     base64_encode(buf_slice(&blob), &digits);
     assert_true(slice_is(buf_slice(&digits), BLOB_A));
@@ -47,7 +47,8 @@ static void a_key_may_be_wrapped_but_not_cut(void **state)
     (void)state;
     for (int n = 0; n < (int)strlen(KEY_A); n++) {
         AUTO(buf_fini) struct buf text = {0};
-        assert_int_equal(access_key_parse(slice_of(KEY_A, (size_t)n), &text, NULL), RC_INVALID);
+        assert_int_equal(sshconf_public_key_parse(slice_of(KEY_A, (size_t)n), &text, NULL),
+                         RC_INVALID);
         buf_printf(&text, "%.*s\r\n%s ann", n, KEY_A, &KEY_A[n]);
         if (n >= (int)strlen("ssh-ed25519 AAAA"))
             expect_key(buf_slice(&text));
@@ -74,7 +75,7 @@ static void other_texts_are_refused_with_the_cause(void **state)
     for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
         AUTO(buf_fini) struct buf blob = {0};
         struct err err = {0};
-        assert_int_equal(access_key_parse(slice_str(cases[i][0]), &blob, &err), RC_INVALID);
+        assert_int_equal(sshconf_public_key_parse(slice_str(cases[i][0]), &blob, &err), RC_INVALID);
         if (!strstr(err.text, cases[i][1]) || blob.n > 0)
             fail_msg("%s: %s", cases[i][0], err.text);
     }
