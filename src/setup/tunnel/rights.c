@@ -4,6 +4,7 @@
 #include "core/os/clock.h"
 #include "core/os/random.h"
 #include "setup/node/ports.h"
+#include "ssh/policy/survey.h"
 
 #include <unistd.h>
 

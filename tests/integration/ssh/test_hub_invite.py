@@ -96,6 +96,7 @@ def bad_invitations(scratch):
     for words, text in (("../x --share", "invalid name"), ("x --reach nobody", "cannot grant"),
                         ("x --reach '*:80'", "cannot grant"), ("x --reach 81", "PermitOpen"),
                         ("x --listen 8005", "reserved"), ("x --share --address 'a b'", "--address"),
+                        ("x --reach " + ",".join(map(str, range(1, 34))), "at most 32"),
                         ("x --replace", "no x to replace")):
         lab.fails("moat hub invite " + words, text, user="root")
     for words in ("x", "x --listen 65537", "x --reach 80 --publish", "x --share --for 0s"):
