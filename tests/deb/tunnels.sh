@@ -24,6 +24,7 @@ job()
     check "tunnel remove leaves no unit, file or key" remove_tunnels
     check "the how-to offers a service, shares a port, and manages the devices" tunnels_howto
     check "invite enables a hub that was only started, and publishes a port" published
+    check "an etcd client's local port survives a reboot, until pki revoke" etcd_port
     check "an ordinary user joins and shares, and lingering survives a reboot" user_units
     check "user units take over from a foreground tunnel, and can be removed" remove_user_units
     check "no sandbox has blocked anything, and a purge leaves nothing" purge_tunnels
@@ -45,7 +46,20 @@ readme()
 {
     example "## Connect through SSH" README.md | sed -n "/^# $1/,/^\$/p" | sed 's/first member$/hub/' |
         grep '^moat' >"$work/commands"
-    while read -r line; do types "${line##* }" "$line" </dev/null; done <"$work/commands"
+    waiting=
+    while read -r line; do
+        case $line in
+        "moat invite"*) # waits for the join
+            : >"$work/invitation"
+            on "${line##* }" timeout 120 sh -c "umask 077; $line" >"$work/invitation" 2>&1 &
+            waiting=$!
+            soon token "$work/invitation" 1
+            token "$work/invitation" 1 >"$work/token"
+            ;;
+        *) types "${line##* }" "$line" </dev/null ;;
+        esac
+    done <"$work/commands"
+    [ -z "$waiting" ] || wait "$waiting"
 }
 
 # steps HEADING MACHINE... - run each block of the how-to's section on the next machine.
@@ -138,6 +152,11 @@ may_only()
     [ "$(awk '/^(reach|listen) .* allowed/ { print $1, $2 }' "$work/probe" | xargs)" = "$rights" ]
 }
 
+client_setting()
+{
+    on client sed -n "s/^$1: //p" /root/.config/moat/client.yaml | xargs
+}
+
 # A key may always reach its own tunnel endpoint.
 probes()
 {
@@ -147,6 +166,8 @@ probes()
     may_only "reach localhost:$shared listen localhost:$shared" desktop -F $dir/desk.conf ssh://desk
     may_only "reach localhost:$shared" laptop -F $dir/laptop.conf ssh://hub.jump
     may_only "reach localhost:5900" laptop -F $dir/laptop.conf ssh://laptop
+    may_only "reach 10.0.0.1:2379" client -i "$(client_setting ssh-id)" \
+        --ssh-hostkey "$(client_setting ssh-hostkey)" ssh://moat-tunnel@10.0.0.1:2200
 }
 
 reboot_each()
@@ -162,7 +183,8 @@ stopped_hub()
 {
     on hub moat hub check
     not says "no authorized key" on hub journalctl -u moat-hub --since "$(on hub systemctl show -P UserspaceTimestamp)"
-    for machine in $machines; do soon on "$machine" moat doctor; done
+    for machine in hub device desktop laptop; do soon on $machine moat doctor; done
+    says "Found 0 errors" on client moat doctor # it warns about the sample moat.yaml
     for machine in device desktop laptop; do on $machine moat tunnel status --check --strict; done
     on hub systemctl stop moat-hub
     says "moat-hub.service is enabled, but is not running" on hub moat doctor
@@ -270,6 +292,19 @@ published()
     soon leads hub 8002 device
 }
 
+etcd_port()
+{
+    install device etcd-client
+    types hub 'moat invite --no-wait --user reader --read "/app/*" --ssh'
+    types device 'moat join TOKEN --listen 12379'
+    shut_down device
+    switch_on device
+    # shellcheck disable=SC2016 # for the inner shell
+    soon says hello types device 'eval "$(moat ctl env)"; etcdctl get /app/greeting'
+    types hub 'moat pki revoke reader'
+    soon says "Permission denied (publickey)" on device journalctl -u moat-tunnel@reader
+}
+
 # On the desktop, the configuration directory is group-writable. On the laptop, only the shell knows it.
 user_units()
 {
@@ -305,6 +340,7 @@ remove_user_units()
 
 purge_tunnels()
 {
+    on hub rm /etc/moat/recovery.key
     for machine in $machines; do
         nothing_forbidden "$machine"
         online "$machine" apt-get -qq -y purge moat
