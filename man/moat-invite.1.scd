@@ -77,14 +77,15 @@ foreground, or *moat pki attend*.
 	Also enrol an SSH key, like *moat hub invite*. It reaches only current members.
 	*--key* implies *--no-wait*. *--hub* names another hub's configuration file or state directory.
 
-	*moat pki revoke* and *--cancel* also revoke the key, or fail and print the command. After recovering
-	the CA, use *moat hub revoke*.
+	*moat pki revoke* and *--cancel* also revoke the key, or fail and print the command. A recovered CA
+	forgets unused invitations, and with *--new-ca* all: use *moat hub revoke*.
 
 # OPTIONS
 
 *--list*
 	List the invitations with their state, and who used them and when. Tokens are not shown. An invitation is listed until
-	30 days after its expiry. The states are *open*, *adding*, *joining*, *undoing*, *held* (the member waits for another
+	30 days after its expiry, and until its SSH key is revoked.
+	The states are *open*, *adding*, *joining*, *undoing*, *held* (the member waits for another
 	to be promoted with), *used*, *expired* and *cancelled*.
 
 *--cancel* _ID_

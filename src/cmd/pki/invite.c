@@ -101,6 +101,8 @@ static struct texts read_patterns(struct invite *v, const char *flag)
 static struct invitation_terms read_terms(struct invite *v)
 {
     const struct flag_values *f = &v->pki.cli->flags;
+    int64_t valid_s = pki_seconds(v->pki.cli, "valid");
+    int64_t for_s = pki_seconds(v->pki.cli, "for");
     char *host = read_word(v, "host");
     size_t n = strlen(host);
     if (n > 2 && host[0] == '[' && host[n - 1] == ']') {
@@ -108,7 +110,7 @@ static struct invitation_terms read_terms(struct invite *v)
         host++;
     }
     return (struct invitation_terms){.kind = flag_changed(f, "user") ? TOKEN_USER : TOKEN_MEMBER,
-                                     .valid_s = pki_seconds(v->pki.cli, "valid"),
+                                     .valid_s = for_s > 0 && for_s < valid_s ? for_s : valid_s,
                                      .user = read_word(v, "user"),
                                      .rights = {flag_bool(f, "root"), read_patterns(v, "read"),
                                                 read_patterns(v, "write"), read_patterns(v, "may")},
@@ -180,7 +182,7 @@ static void print_token(const struct invite *v, const struct invitation *i, stru
     const struct tunnel_token *t = &hub->token;
     struct buf out = {0};
     char until[EVENT_TIME_LEN + 1];
-    event_time(t->name && t->expires_s < i->expires_s ? t->expires_s : i->expires_s, until);
+    event_time(i->expires_s, until);
     if (v->pki.json) {
         struct json_writer w = {&out, JSON_PROTO};
         invitations_put_json(&w, i, v->pki.now_s, true);
@@ -379,8 +381,12 @@ static enum rc cancel(struct invite *v)
     buf_append_u8(&out, '\n');
     cli_print(&out, stdout);
     fflush(stdout);
+    AUTO(invitations_fini) struct invitations all = {0};
+    rc = invitations_load(v->pki.dir, &all, &v->pki.err);
+    const struct invitation *i = invitations_find(&all, id);
     int output = pki_pause(&v->pki);
-    rc = client_revoke(&v->options, (struct texts){&id, 1}, &v->pki.err);
+    if (i && *i->hub_key)
+        v->pki.exit_status = client_revoke(&v->options, i->hub_key);
     pki_resume(&v->pki, output);
     return rc;
 }

@@ -85,8 +85,8 @@ static enum rc revoke_in_cluster(struct pki *p, struct dismissal *d)
     ca_close(&p->a);
     enum rc rc = dismiss(&opt, d, &p->err);
     int output = pki_pause(p);
-    if (client_revoke(&opt, d->with_ssh, &(struct err){0}) != RC_OK)
-        p->exit_status = 1; /* the certificates' revocation must still be published */
+    for (size_t k = 0; k < d->with_ssh.n; k++) /* a failure must not stop the publication */
+        p->exit_status |= client_revoke(&opt, d->with_ssh.v[k]);
     pki_resume(p, output);
     return rc == RC_OK ? pki_open(p, CHAIN_LOG_READ) : rc;
 }

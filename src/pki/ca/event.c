@@ -33,6 +33,7 @@ static const struct field {
     {"from", FIELD_TEXT, offsetof(struct event, from)},
     {"peer_url", FIELD_TEXT, offsetof(struct event, peer_url)},
     {"inviter", FIELD_TEXT, offsetof(struct event, inviter)},
+    {"hub_key", FIELD_TEXT, offsetof(struct event, hub_key)},
     {"root", FIELD_NUMBER, offsetof(struct event, root)},
     {"adopted", FIELD_NUMBER, offsetof(struct event, adopted)},
     {"missed", FIELD_NUMBER, offsetof(struct event, missed)},

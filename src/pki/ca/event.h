@@ -40,6 +40,7 @@ struct event { /* fields that an event does not use are NULL or 0 */
     const char *from;
     const char *peer_url; /* for an issuer: where its member has asked to move */
     const char *inviter;
+    const char *hub_key;
     uint64_t root;
     uint64_t adopted;
     uint64_t missed; /* the last rotation was forced to finish without its confirmation */

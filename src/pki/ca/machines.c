@@ -81,6 +81,7 @@ static struct machine begin_machine(const struct ca_dir *a, const struct part *p
                                 note->cluster_id ? strtoull(note->cluster_id, NULL, 16) : 0,
                             .from = keep(arena, note->from),
                             .inviter = keep(arena, note->inviter),
+                            .hub_key = keep(arena, note->hub_key),
                             .root = note->root,
                             .revoked = true};
 }
@@ -176,6 +177,7 @@ enum rc machine_update(struct ca_dir *a, const struct machine *m, struct err *er
                                .cluster_id = m->member_id ? cluster_id : NULL,
                                .from = m->from && *m->from ? m->from : NULL,
                                .inviter = m->inviter && *m->inviter ? m->inviter : NULL,
+                               .hub_key = m->hub_key && *m->hub_key ? m->hub_key : NULL,
                                .root = m->root,
                                .adopted = m->adopted};
     enum rc rc = RC_OK;

@@ -18,6 +18,7 @@ struct machine { /* no string is NULL; what the record does not say is "", 0 or 
     uint64_t cluster_id; /* the cluster in which member_id is valid */
     const char *from;    /* ACCOUNT@HOST */
     const char *inviter; /* a machine's ID; "" for a command on the CA's machine */
+    const char *hub_key; /* from `moat invite --ssh`: "INVITATION NAME HUB_DIRECTORY" */
     bool root;           /* a client that was invited with --root; never a member */
     bool adopted;        /* found in the cluster, and not confirmed by an operator */
     bool revoked;        /* all its keys are */

@@ -66,6 +66,7 @@ static enum rc act_on_grant(struct step *s, const struct invitation *i, enum gra
                                       s->members.header ? s->members.header->cluster_id : 0,
                                   .from = i->request.from,
                                   .inviter = i->terms.inviter,
+                                  .hub_key = i->hub_key,
                                   .root = !is_member(i) && i->terms.rights.root};
     const struct grant g = {
         user_of(s, i), client_key,          is_member(i) ? i->request.name : NULL,
@@ -515,7 +516,7 @@ enum rc admit_all(struct step *s)
     enum rc rc = RC_OK;
     for (size_t k = 0; k < s->list.n && may_continue(rc); k++) {
         struct invitation *i = &s->list.v[k];
-        if (invitation_is_finished(i) && s->now_s > i->expires_s + KEPT_S && !*i->hub_dir)
+        if (invitation_is_finished(i) && s->now_s > i->expires_s + KEPT_S && !*i->hub_key)
             invitation_delete(s->a->opt.dir, i);
         if (invitation_is_finished(i))
             continue;

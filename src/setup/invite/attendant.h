@@ -48,9 +48,9 @@ void attendant_free(struct attendant *a); /* accepts NULL */
 MUST_USE enum rc attendant_invite(struct attendant *a, const struct invitation_terms *terms,
                                   struct invitation *out, struct err *err);
 
-/* Store an invitation's hub_dir and hub_name. This does not need the cluster. */
+/* Store an invitation's hub_key. This does not need the cluster. */
 MUST_USE enum rc attendant_note_hub(const struct attendant_options *opt, const char *id,
-                                    const char *dir, const char *name, struct err *err);
+                                    const char *hub_key, struct err *err);
 
 /* For `moat init`: return the invitations that are still needed for a cluster of `members`, and
  * create those that are missing or have expired. Print the tokens of those in INVITATION_OPEN. Once

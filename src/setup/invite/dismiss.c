@@ -23,11 +23,15 @@ static bool is_chosen(const struct dismissal *d, const struct machine *m)
     return d->member && strcmp(m->member, d->member) == 0 && (d->name || !*m->user);
 }
 
+static bool loses_access(const struct dismissal *d, const struct machine *m)
+{
+    return is_chosen(d, m) || (d->name && strcmp(m->user, d->name) == 0);
+}
+
 static bool was_invited(const struct dismissal *d, struct machines all, const char *inviter)
 {
     for (size_t k = 0; inviter && *inviter && k < all.n; k++)
-        if (machine_has_id(&all.v[k], inviter) &&
-            (is_chosen(d, &all.v[k]) || (d->name && strcmp(all.v[k].user, d->name) == 0)))
+        if (machine_has_id(&all.v[k], inviter) && loses_access(d, &all.v[k]))
             return true;
     return false;
 }
@@ -130,6 +134,9 @@ static enum rc revoke_chosen(struct step *s, struct dismissal *d, struct machine
     d->invited.v = arena_alloc(d->arena, (all.n + 1) * sizeof(*all.v));
     for (size_t k = 0; k < all.n && rc == RC_OK; k++) {
         const struct machine *m = &all.v[k];
+        if (*m->hub_key && !m->revoked && loses_access(d, m) &&
+            !texts_contain(d->with_ssh, m->hub_key))
+            texts_add(&d->with_ssh, d->arena, m->hub_key); /* a recovered CA has no invitations */
         if (is_chosen(d, m))
             rc = machine_revoke(&ca, m, &d->revoked, s->err);
         else if (ca_key_is_in_use(ca_key_find(&ca, m->key)) && was_invited(d, all, m->inviter))
@@ -145,8 +152,8 @@ enum rc dismiss_in_step(struct step *s, struct dismissal *d)
     enum rc rc = choose(s, d, &all);
     for (size_t k = 0; k < s->list.n && rc == RC_OK; k++) {
         struct invitation *i = &s->list.v[k];
-        if (*i->hub_dir && is_for_chosen(d, i))
-            texts_add(&d->with_ssh, d->arena, i->id);
+        if (*i->hub_key && is_for_chosen(d, i))
+            texts_add(&d->with_ssh, d->arena, i->hub_key);
         if (!must_cancel(d, all, i))
             continue;
         i->cancelled = true;

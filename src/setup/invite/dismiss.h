@@ -17,7 +17,7 @@ struct dismissal {
     size_t revoked;          /* certificates */
     size_t cancelled;        /* invitations */
     struct machines invited; /* by the revoked machines, and still valid; without certificates */
-    struct texts with_ssh;   /* IDs of the invitations whose SSH keys the caller must revoke */
+    struct texts with_ssh;   /* each hub_key that the caller must revoke */
     struct err incomplete;   /* why the revocation is stored, but must be repeated */
 };
 

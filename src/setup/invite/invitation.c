@@ -53,8 +53,7 @@ static const struct field invitation_fields[] = {
     {"waits_for", FIELD_TEXT, AT(waits_for)},
     {"history", FIELD_TEXTS, AT(history)},
     {"history_dropped", FIELD_NUMBER, AT(history_dropped)},
-    {"hub_dir", FIELD_TEXT, AT(hub_dir)},
-    {"hub_name", FIELD_TEXT, AT(hub_name)},
+    {"hub_key", FIELD_TEXT, AT(hub_key)},
     {0},
 };
 

@@ -58,9 +58,8 @@ struct invitation { /* no string of a loaded invitation is NULL */
     const char *waits_for;   /* why the cluster cannot add the member yet */
     struct texts history;    /* sentences for the operator, oldest first */
     int64_t history_dropped; /* number of earlier sentences that are no longer stored */
-    /* With --ssh, until the SSH key is revoked: the hub's state directory, and the key's name. */
-    const char *hub_dir, *hub_name;
-    struct texts addresses; /* only from attendant_invite: the members' HOST:PORT, voters first */
+    const char *hub_key;     /* as in struct machine, until the SSH key is revoked */
+    struct texts addresses;  /* only from attendant_invite: the members' HOST:PORT, voters first */
 };
 
 struct invitations {      /* {0} is empty */

@@ -215,8 +215,8 @@ enum rc attendant_invite(struct attendant *a, const struct invitation_terms *ter
     return step_end(&s, rc == RC_OK ? invite(&s, terms, out) : rc);
 }
 
-enum rc attendant_note_hub(const struct attendant_options *opt, const char *id, const char *dir,
-                           const char *name, struct err *err)
+enum rc attendant_note_hub(const struct attendant_options *opt, const char *id, const char *hub_key,
+                           struct err *err)
 {
     struct attendant *a = NULL;
     struct step s;
@@ -226,9 +226,8 @@ enum rc attendant_note_hub(const struct attendant_options *opt, const char *id, 
     if (rc == RC_OK)
         rc = step_lock(&s, true);
     struct invitation *i = rc == RC_OK ? invitations_find(&s.list, id) : NULL;
-    if (i && !(i->cancelled && *name)) {
-        i->hub_dir = dir;
-        i->hub_name = name;
+    if (i && !(i->cancelled && *hub_key)) {
+        i->hub_key = hub_key;
         rc = invitation_save(opt->dir, i, err);
     } else {
         rc = err_set(err, RC_END, "the invitation %s was cancelled", id);

@@ -41,22 +41,15 @@ static enum rc take_urls(const struct yml_node *node, const char *what, struct a
 static enum rc take_pair(struct slice key, const struct yml_node *value, struct arena *arena,
                          struct profile_settings *s, struct err *err)
 {
-    if (slice_is(key, "cluster"))
-        return take_text(value, "cluster", arena, &s->cluster, err);
-    if (slice_is(key, "user"))
-        return take_text(value, "user", arena, &s->user, err);
-    if (slice_is(key, "ssh-url"))
-        return take_text(value, "ssh-url", arena, &s->ssh_url, err);
-    if (slice_is(key, "ssh-id"))
-        return take_text(value, "ssh-id", arena, &s->ssh_id, err);
-    if (slice_is(key, "ssh-hostkey"))
-        return take_text(value, "ssh-hostkey", arena, &s->ssh_hostkey, err);
-    if (slice_is(key, "tunnel"))
-        return take_text(value, "tunnel", arena, &s->tunnel, err);
-    if (slice_is(key, "ca-dir"))
-        return take_text(value, "ca-dir", arena, &s->ca_dir, err);
-    if (slice_is(key, "standby-url"))
-        return take_text(value, "standby-url", arena, &s->standby_url, err);
+    const struct {
+        const char *name, **value;
+    } texts[] = {{"cluster", &s->cluster},         {"user", &s->user},
+                 {"ssh-url", &s->ssh_url},         {"ssh-id", &s->ssh_id},
+                 {"ssh-hostkey", &s->ssh_hostkey}, {"tunnel", &s->tunnel},
+                 {"ca-dir", &s->ca_dir},           {"standby-url", &s->standby_url}};
+    for (size_t i = 0; i < ARRAY_LEN(texts); i++)
+        if (slice_is(key, texts[i].name))
+            return take_text(value, texts[i].name, arena, texts[i].value, err);
     if (slice_is(key, "learners"))
         return take_urls(value, "learners", arena, &s->learners, &s->learners_n, err);
     if (slice_is(key, "endpoints"))

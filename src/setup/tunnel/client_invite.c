@@ -1,6 +1,7 @@
 #include "setup/tunnel/client_invite.h"
 
 #include "core/base/mem.h"
+#include "core/base/text.h"
 
 #include <ctype.h>
 #include <stdlib.h>
@@ -32,8 +33,8 @@ enum rc client_invite(struct inviter *v, struct inviter_terms terms,
     if (inviter_prepare(v, &terms) != RC_OK)
         return s->err.rc;
     AUTO(mem_free_at) char *dir = realpath(v->hub.opt.state_dir, NULL);
-    if (attendant_note_hub(ca, i->id, dir, v->record.name, &s->err) != RC_OK ||
-        inviter_commit(v) != RC_OK)
+    const char *hub_key = setup_text(s, "%s %s %s", i->id, v->record.name, dir);
+    if (attendant_note_hub(ca, i->id, hub_key, &s->err) != RC_OK || inviter_commit(v) != RC_OK)
         return s->err.rc;
     if (!v->hub.hub_runs)
         setup_say("Warning: no hub is running at %s. Start it before the client joins.", dir);
@@ -51,40 +52,36 @@ static enum rc check_path(struct setup *s, const char *path, const char *ca_dir)
     if (stat(ca_dir, &ca) == 0 && ca.st_uid == geteuid())
         return RC_OK;
     for (int n = 1; path[n - 1]; n++)
-        if ((path[n] == '/' || !path[n]) && (lstat(setup_text(s, "%.*s", n, path), &st) != 0 ||
-                                             !S_ISDIR(st.st_mode) || st.st_uid == ca.st_uid))
+        if ((path[n] == '/' || !path[n]) &&
+            (lstat(setup_text(s, "%.*s", n, path), &st) != 0 || !S_ISDIR(st.st_mode) ||
+             st.st_uid == ca.st_uid || st.st_mode & (S_IWGRP | S_IWOTH)))
             return err_set(&s->err, RC_PERMISSION,
-                           "%.*s is not a directory, or belongs to the CA's account", n, path);
+                           "%.*s is not a directory, or the CA's account may change it", n, path);
     return RC_OK;
 }
 
-static enum rc revoke_key(struct setup *s, const struct invitation *i)
+static enum rc revoke_key(struct setup *s, const char *id, const char *name, const char *dir)
 {
-    AUTO(inviter_fini) struct inviter v = client_inviter(s, i->hub_dir);
+    AUTO(inviter_fini) struct inviter v = client_inviter(s, dir);
     if (inviter_open(&v) != RC_OK || !v.store.account || v.store.records.damaged)
-        return err_set(&s->err, RC_IO, "the hub's records are missing or damaged");
-    const struct enrol_record *r = enrol_find(&v.store.records, i->hub_name);
-    return r && strcmp(r->invitation, i->id) == 0 ? inviter_revoke(&v, i->hub_name) : RC_OK;
+        return err_set(&s->err, RC_IO, "the hub's records are damaged, or not on this machine");
+    const struct enrol_record *r = enrol_find(&v.store.records, name);
+    return r && strcmp(r->invitation, id) == 0 ? inviter_revoke(&v, name) : RC_OK;
 }
 
-enum rc client_revoke(const struct attendant_options *ca, struct texts ids, struct err *err)
+int client_revoke(const struct attendant_options *ca, const char *hub_key)
 {
-    AUTO(invitations_fini) struct invitations all = {0};
-    enum rc rc = ids.n > 0 ? invitations_load(ca->dir, &all, err) : RC_OK;
-    for (size_t k = 0; k < all.n; k++) {
-        const struct invitation *i = &all.v[k];
-        struct setup s = {0};
-        if (!*i->hub_dir || !texts_contain(ids, i->id))
-            continue;
-        if (check_path(&s, i->hub_dir, ca->dir) == RC_OK && revoke_key(&s, i) == RC_OK) {
-            (void)!attendant_note_hub(ca, i->id, "", "", &(struct err){0});
-        } else {
-            setup_advise(&s, "To revoke the SSH key, run this on the hub's machine:");
-            setup_advise(&s, "  moat hub revoke %s --state-dir %s", setup_word(&s, i->hub_name),
-                         setup_word(&s, i->hub_dir));
-            rc = err_set(err, s.err.rc, "an SSH key of %s was not revoked", i->terms.user);
-        }
-        (void)setup_end(&s, s.err.rc);
+    struct setup s = {0};
+    struct slice rest = slice_str(hub_key);
+    const char *id = arena_string(&s.arena, slice_take_until(&rest, ' '));
+    const char *name = arena_string(&s.arena, slice_take_until(&rest, ' '));
+    const char *dir = arena_string(&s.arena, rest);
+    if (check_path(&s, dir, ca->dir) == RC_OK && revoke_key(&s, id, name, dir) == RC_OK) {
+        (void)!attendant_note_hub(ca, id, "", &(struct err){0});
+    } else {
+        setup_advise(&s, "The SSH key was not revoked. Run this on the hub's machine:");
+        setup_advise(&s, "  moat hub revoke %s --state-dir %s", setup_word(&s, name),
+                     setup_word(&s, dir));
     }
-    return rc;
+    return setup_end(&s, s.err.rc);
 }

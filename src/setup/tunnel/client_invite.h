@@ -14,8 +14,7 @@ struct inviter client_inviter(struct setup *s, const char *hub);
  * both the hub and the cluster. */
 MUST_USE enum rc client_invite(struct inviter *v, struct inviter_terms terms,
                                const struct attendant_options *ca, struct invitation *i);
-/* Revoke the SSH keys of the invitations with these IDs. Prints a command for each that fails. */
-MUST_USE enum rc client_revoke(const struct attendant_options *ca, struct texts ids,
-                               struct err *err);
+/* Revoke a machine's or invitation's hub_key, or print the command. Returns an exit status. */
+int client_revoke(const struct attendant_options *ca, const char *hub_key);
 
 #endif

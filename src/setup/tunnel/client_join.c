@@ -80,6 +80,8 @@ int client_join(struct joining *j, const struct tunnel_token *token, struct text
                 const char *owner)
 {
     struct client c = {{check, enrol, start}, &j->s, *token, {.listen = listen}};
+    if (j->token.kind != TOKEN_USER)
+        return setup_end(c.s, err_set(&c.s->err, RC_MALFORMED, "the token is not for a client"));
     c.token.cluster = ""; /* a secret, which the tunnel must not store */
     j->s.options.ssh_url = setup_text(&j->s, "%s@%s", token->hub.account, token->hub.address);
     j->s.options.ssh_hostkey = token->hub.key;

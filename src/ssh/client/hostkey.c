@@ -65,17 +65,11 @@ static void say_how_to_check(struct hostkey_verifier *t)
 {
     static const char *const files[] = {
         [PKI_RSA] = "rsa", [PKI_ECDSA] = "ecdsa", [PKI_ED25519] = "ed25519"};
-    if (t->is_hub)
-        buf_printf(&t->refusal,
-                   "%sCheck that `ssh-keygen -lf /etc/moat/hub/host_key.pub` on the hub itself "
-                   "prints %s. If the hub has another HostKey, use that file.\n",
-                   hints(t), t->fingerprint);
-    else
-        buf_printf(
-            &t->refusal,
-            "%sCheck that `ssh-keygen -lf /etc/ssh/ssh_host_%s_key.pub` on the server itself "
-            "prints %s.\n",
-            hints(t), files[t->key.type->kind], t->fingerprint);
+    AUTO(mem_free_at) char *sshd = mem_printf("/etc/ssh/ssh_host_%s_key", files[t->key.type->kind]);
+    buf_printf(&t->refusal,
+               "%sCheck that `ssh-keygen -lf %s.pub` on the server itself prints %s.%s\n", hints(t),
+               t->is_hub ? "/etc/moat/hub/host_key" : sshd, t->fingerprint,
+               t->is_hub ? " If the hub has another HostKey, use that file." : "");
 }
 
 static bool refuse_changed(struct hostkey_verifier *t, const struct known_host *offending)

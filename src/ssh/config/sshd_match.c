@@ -27,18 +27,21 @@ static bool has_long_pattern(struct slice list)
     return false;
 }
 
-/* Older versions of sshd know neither single quotes nor escapes in a Match line, and end a word at
- * a closing quote or a CR. */
-static bool has_doubtful_quoting(const char *text)
+/* The hub splits a line as OpenSSH 10 does. Return true if OpenSSH 9.2, which knows no single
+ * quotes and also ends a word at =, CR or a closing quote, could match more clients. */
+static bool is_ambiguous(const char *list, const char *line)
 {
-    bool quoted = false;
-    for (const char *c = text; *c && (quoted || !strchr(" \t", *c) || c[1] != '#'); c++) {
-        if ((*c == '\\' && c[1] && strchr("\\\"' ", c[1])) ||
-            (quoted ? *c == '"' && !strchr(" \t", c[1]) : *c == '\'' || *c == '\r'))
+    const char *verbatim = strstr(line, list);
+    if (verbatim && verbatim > line && verbatim[-1] == '"')
+        return false;
+    for (enum attribute a = USER; a < ALL; a++) {
+        AUTO(mem_free_at) char *criterion = mem_printf("%s=", attributes[a]);
+        if (strcasestr(list, criterion))
             return true;
-        quoted ^= *c == '"';
     }
-    return false;
+    bool has_stray_equals = *list == '=' || list[strlen(list) - 1] == '=' || strstr(list, "=#");
+    return has_stray_equals || strchr(list, '\r') ||
+           (!verbatim && strpbrk(list, strchr(line, '\'') ? "#!" : "#"));
 }
 
 /* "User ann" or "User=ann"; steps over its words. */
@@ -64,7 +67,7 @@ static enum rc parse_condition(const struct sshconf_setting *setting, size_t *i,
     m->patterns = slice_str(value);
     if (!*value)
         return err_set(err, RC_INVALID, "Missing Match criteria for %s", word);
-    if (strchr(value, '=') || has_doubtful_quoting(setting->rest))
+    if (is_ambiguous(value, setting->rest))
         return err_set(err, RC_INVALID,
                        "versions of sshd read this Match line differently; write each criterion as "
                        "NAME LIST or NAME \"LIST\", without =, single quotes or escapes");

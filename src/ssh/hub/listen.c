@@ -93,12 +93,12 @@ static void retry_withdrawn(struct pending_listen *w, const char *why, uint64_t 
 }
 
 /* The answer has no room for a reason, so that goes ahead of it. */
-static void refuse_listen(struct pending_listen *w, const char *text)
+static void refuse_listen(struct pending_listen *w, const char *text, uint64_t retry_ms)
 {
     char headline[PERMIT_TEXT_MAX];
     struct client_conn *cc = w->client_conn;
     if (w->withdrawn.from) {
-        retry_withdrawn(w, text, HUB_RETRY_MS);
+        retry_withdrawn(w, text, retry_ms);
         return;
     }
     client_conn_denied(cc, permit_listen_log(&w->asked, &cc->from, headline), &w->asked, text);
@@ -118,10 +118,7 @@ static void refuse_as_held(struct pending_listen *w, const struct client_conn *h
         "session, or add pool: ['%s/%s'] to the hub's policy to share the tunnel endpoint",
         name, holder->tenant->key, holder->from.name, holder->from.port, holder->account->name,
         name);
-    if (w->withdrawn.from)
-        retry_withdrawn(w, text, HUB_YIELD_MS);
-    else
-        refuse_listen(w, text);
+    refuse_listen(w, text, HUB_YIELD_MS);
 }
 
 static void grant(struct pending_listen *w, const struct permit_listening *l)
@@ -247,7 +244,7 @@ static bool try_listen_at_port(struct pending_listen *w)
     if (l.verdict.allowed ? !w->asked.is_path && w->asked.port == 0 : may_pick)
         return false;
     if (!l.verdict.allowed) {
-        refuse_listen(w, l.verdict.text);
+        refuse_listen(w, l.verdict.text, HUB_RETRY_MS);
         return true;
     }
     /* To OpenSSH nobody owns a name: the kernel says whether it is free. */
@@ -259,7 +256,8 @@ static bool try_listen_at_port(struct pending_listen *w)
     if (rival && rival->client_conn == cc)
         refuse_listen(
             w,
-            "this session already listens on that address (localhost includes 127.0.0.1 and ::1)");
+            "this session already listens on that address (localhost includes 127.0.0.1 and ::1)",
+            HUB_RETRY_MS);
     else if (rival)
         probe(w, rival->client_conn);
     else if (rc == RC_AGAIN)
@@ -267,7 +265,7 @@ static bool try_listen_at_port(struct pending_listen *w)
     else if (rc == RC_OK)
         grant(w, &l);
     else
-        refuse_listen(w, err.text);
+        refuse_listen(w, err.text, HUB_RETRY_MS);
     return true;
 }
 

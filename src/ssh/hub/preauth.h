@@ -32,11 +32,10 @@ struct preauth_slot { /* One pre-authentication connection. A zeroed struct is n
     uint64_t until_ns; /* end of the current grace period */
 };
 
-enum preauth_wait { /* What a login is waiting for. */
-                    PREAUTH_FOR_CLIENT,
-                    PREAUTH_FOR_HUB,
-                    PREAUTH_FOR_ACCOUNT, /* also the hub's turn, but the cause may concern only one
-                                            account */
+enum preauth_wait {
+    PREAUTH_FOR_CLIENT,
+    PREAUTH_FOR_HUB,
+    PREAUTH_FOR_ACCOUNT, /* also the hub's turn, but the cause may concern only one account */
 };
 
 struct preauth {

@@ -33,10 +33,9 @@ static const struct permit_endpoint *next_endpoint(void *arg, const struct addre
     const struct permit_survey *s = arg;
     const struct permit_survey_target *p = (const void *)after;
     /* The single target of permit_survey_reaches is in no map. */
-    for (p = p              ? p->alike
-             : s->by_name.n ? permit_survey_alike(s, name)
-                            : s->targets;
-         p; p = p->alike)
+    const struct permit_survey_target *first =
+        s->by_name.n ? permit_survey_alike(s, name) : s->targets;
+    for (p = p ? p->alike : first; p; p = p->alike)
         if (p->is.account && (p->held || s->predicts) && address_eq(&p->is.name, name))
             return &p->is;
     return NULL;

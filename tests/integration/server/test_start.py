@@ -12,6 +12,7 @@ import struct
 import time
 
 import h2
+from checksum import crc32c
 from harness import (MOAT, WAIT_S, LeftOut, check, free_port, has, locking_or_leave_out, run, same, test,
                      wait_for)
 
@@ -195,15 +196,6 @@ def newer_version(scratch):
         f.seek(0)
         f.write(newer_header(head))
     explains(server.sentence(), segment, "format", "newer")
-
-
-def crc32c(data):
-    crc = 0xFFFFFFFF
-    for byte in data:
-        crc ^= byte
-        for _ in range(8):
-            crc = crc >> 1 ^ (0x82F63B78 if crc & 1 else 0)
-    return crc ^ 0xFFFFFFFF
 
 
 def newer_header(head):

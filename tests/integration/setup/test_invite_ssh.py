@@ -1,9 +1,11 @@
 """moat invite --ssh: one token enrols a client at the hub and in the cluster."""
 
+import base64
 import json
 import re
 import shlex
 
+from checksum import crc32c
 from harness import check, has, same, test, wait_for
 from howto import blocks
 from invited import CA, Local, suggested
@@ -17,6 +19,15 @@ PAGE = "docs/howto/etcd-over-ssh.md"
 
 def invite(cluster, options=APP):
     return json.loads(cluster.sh(f"moat invite --ssh --no-wait -w json --address 127.0.0.1 {options}"))
+
+
+def with_inner(token, inner):
+    """Replace the cluster's half of a token."""
+    body = re.sub(rb'moat1[^"]*', inner.encode(), base64.urlsafe_b64decode(token[6:])[3:-4].rstrip(b"\0"))
+    body += bytes(-(len(body) + 7) % 3)
+    high, low = divmod((len(body) + 7) // 3, 256)
+    framed = bytes([low, high, low ^ high ^ 255]) + body
+    return "moat2." + base64.urlsafe_b64encode(framed + crc32c(framed).to_bytes(4, "little")).decode()
 
 
 def keys(cluster, options=""):
@@ -100,6 +111,8 @@ def failures(scratch):
     has(cluster.fails(f"moat join {token}"), "still unused", "--dir")
     has(cluster.fails(f"moat join --dir app --listen 2379 {token}"), "still unused", "--listen")
     has(cluster.fails(f"moat join --dir app --to 80 {token}"), "--to")
+    forged = with_inner(token, cluster.invite("--member"))
+    has(cluster.fails(f"moat join --dir app {forged}"), "not for a client")
     same(keys(cluster), {"a_b_c": "unused"})
     cluster.stop(cluster.programs[0])
     join = lab.start(f"moat join --owner bob {token}")
@@ -118,7 +131,7 @@ def failures(scratch):
     same(tunnel.ends(), 0)
 
 
-@test("a client outlasts a new member, and a new token adds that member and keeps the tunnel's port")
+@test("a client outlasts changes of members, and a new token adds a member and keeps the tunnel's port")
 def new_member(scratch):
     cluster = Local(scratch).form(1)
     old = cluster.start(f"moat join --dir app --listen 12379 {invite(cluster)['token']}").logs("now leads to")
@@ -135,6 +148,10 @@ def new_member(scratch):
     cluster.sh(f"moat hub revoke app && {newest}")
     has(cluster.sh(f"{CTL} env"), "https://127.0.0.1:12379,https://127.0.0.1:14379")
     cluster.sh(f'eval "$({CTL} env)" && moat ctl endpoint status')
+    members = json.loads(cluster.sh("moat ctl member list -w json"))["members"]
+    cluster.sh(f"moat ctl member remove {next(m['ID'] for m in members if '4380' in m['peerURLs'][0]):x}")
+    cluster.sh(f"{CTL} put /app/a 3 && moat join --renew --dir app && ! grep :4379 app/client.yaml")
+    cluster.sh(f'eval "$({CTL} env)" && moat ctl put /app/a 4')
     cluster.sh("moat leave --dir ./app/ --yes && ! grep -r 'PRIVATE KEY' app")
 
 
@@ -159,4 +176,19 @@ def own_key(scratch):
 
     cluster.lab.sh(f"mount -t tmpfs -o mode=755 none /var/lib && moat invite {APP} --ssh --ca-dir {CA}"
                    " --address 127.0.0.1 --no-wait")
-    has(cluster.lab.sh(f"moat pki revoke app --dir {CA}"), "Revoked the unused token of app")
+    revoke = f"chmod 777 /var/lib/moat-hub && moat pki revoke app --dir {CA}"
+    has(cluster.lab.run(revoke)[2], "the CA's account", "moat hub revoke app")
+    has(cluster.lab.sh(revoke.replace("777", "700")), "Revoked the unused token of app")
+
+
+@test("--for ends the client's open connections, and limits both halves of a token")
+def limited(scratch):
+    cluster = Local(scratch).form(1)
+    cluster.sh(f"moat join --dir app {invite(cluster, APP + ' --for 8h')['token']}")
+    cluster.sh(f"{CTL} put /app/a before")
+    watch = cluster.start(f"env {CTL} watch --rev 1 /app/a").logs("before")
+    cluster.sh("""sed -i 's/"until":[0-9]*/"until":1/' .local/state/moat-hub/*/enrolled/ann""")
+    watch.logs("Permission denied")
+    has(cluster.lab.run(f"{CTL} get /app/a", "ann")[2], "Permission denied (publickey)")
+    unused = cluster.start(f"moat invite {APP} --ssh --address 127.0.0.1 --for 1s").logs("expired")
+    same(unused.ends(), 1)

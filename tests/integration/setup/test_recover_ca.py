@@ -376,3 +376,18 @@ def step_by_step(scratch):
         for client in clients:
             cluster.sh(f"moat join --renew --dir {client}")
         check("ca-bundle-outdated" not in cluster.lab.run("moat doctor", "ann")[1], "the finding remains")
+
+
+@test("a recovered CA revokes its clients' SSH keys, or prints the command for the hub's machine")
+def ssh_keys(scratch):
+    cluster = Members(scratch, "a")
+    for user in ("near", "far"):
+        invited = cluster.sh(f"moat invite --user {user} --ssh --address 127.0.0.1 --no-wait -w json")
+        joined = json.loads(cluster.sh(f"moat join --dir {user} -w json {json.loads(invited)['token']}"))
+    cluster.stored("a")
+    cluster.sh(f"mv a/ca lost && {RECOVER} --dir a --force")
+    has(cluster.sh("moat pki revoke near"), "Revoked the key of near")
+    cluster.sh("mv .local/state/moat-hub elsewhere")
+    has(cluster.fails(f"moat pki revoke --machine {joined['machine_id']}"), "moat hub revoke far --state-dir")
+    cluster.sh("mv elsewhere .local/state/moat-hub")
+    cluster.refuses("far")

@@ -120,3 +120,28 @@ def invited(scratch):
         lab.serve(user, FORWARD)
     lab.sh("moat hub revoke web")
     lab.shows("endpoints 0")
+
+
+@test("a stopped forward takes no endpoint that was transferred or reserved, and ends with its revoked key")
+def stopped(scratch):
+    lab = Site(scratch)
+    lab.open()
+    ann = lab.serve("ann", "8001:localhost:80")
+    lab.admit(ann='permitlisten="9"', bob=NAMED)
+    ann.logs("stopped forwarding")
+    bob = lab.serve("bob", FORWARD)
+    lab.admit(ann=NAMED, bob=NAMED)
+    ann.logs(TAKEN)
+    same(lab.sh("moat hub connect 8001"), "b")
+
+    lab.admit(ann='permitlisten="9"')
+    bob.ends()
+    lab.shows("endpoints 0")
+    lab.sh("moat hub invite web --account tun --address server --listen 8001 --key ~bob/.ssh/id_ed25519.pub")
+    lab.admit(ann=NAMED)
+    ann.logs("is reserved")
+    bob = lab.serve("bob", FORWARD)
+    lab.sh("moat hub release 8001 && moat hub revoke web")
+    bob.logs("no longer authorized")
+    ann.logs("resumed forwarding")
+    same((lab.sh("moat hub connect 8001"), len(transfers())), ("a", 1))

@@ -23,8 +23,9 @@ def files(scratch):
 def match(scratch):
     lab = Site(scratch)
     plain = ("User tun", 'User "tun" # it\'s = fine', "User=tun", r"User tun,AD\ann", 'User "tun,o\'b"')
+    plain += ('User "tun,a=b"', "User tun,'ann'", r"User tun,AD\\ann", 'User *,!"ann"')
     doubtful = ("User =tun", "User = tun", "Group =tun", "Host =*", "User tun=Host=*", "User *,!'tun'",
-                'User "tun"#x', r"User tun,\ Host *", "User tun\rHost\r*")
+                'User "tun"#x', r"User tun,\ Host *", "User tun\rHost\r*", "User tun=", "User tun=#x")
     for criteria in plain + doubtful:
         lines = f"Match {criteria}", "DisableForwarding yes"
         question = "-T -C user=tun,addr=127.0.0.1,host=h"
@@ -32,6 +33,10 @@ def match(scratch):
         status, out, err = lab.run(f"moat hub -f {lab.config(lines)} {question}")
         same(status == 0, criteria in plain, criteria)
         has(out + err, "sshd_config:" if status else "disableforwarding yes")
+    for criteria in ("User 'tun'", r"Group tun,domain\ users", 'User "ann","tun"', "Group tun,cn=users",
+                     "User '*,!ann'"):  # these need a newer sshd
+        config = lab.config([f"Match {criteria}", "DisableForwarding yes"])
+        has(lab.sh(f"moat hub -f {config} -T -C user=tun"), "disableforwarding yes")
     lab.write("config", "Match host =server\nPort 99\n")
     for client in ("ssh", "moat tunnel"):
         has(lab.sh(f"{client} -F config -G server"), "port 99")
