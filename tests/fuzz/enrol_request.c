@@ -53,7 +53,7 @@ static void check_records(void)
     must(strcmp(all->v[0].key, text_of(DESK, &all->arena)) == 0);
     for (size_t i = 0; i < all->n; i++) {
         const struct enrol_record *r = &all->v[i];
-        const char *rights = i == 0           ? "share through 2"
+        const char *rights = i == 0           ? "share (hub port 2)"
                              : i + 1 < all->n ? "reach desk"
                                               : "listen 1";
         must(strcmp(enrol_describe(r, &all->arena), rights) == 0);

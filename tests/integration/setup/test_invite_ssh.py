@@ -48,7 +48,7 @@ def how_to(scratch):
         return f"env HOME=/home/bob nsenter -n/run/netns/far setpriv --reuid bob sh -ec {shlex.quote(line)}"
 
     inviting, joining, listening, using = blocks(PAGE, "With a token")
-    waiting = cluster.start(inviting.text.splitlines()[-1]).logs("only route")
+    waiting = cluster.start(inviting.text.splitlines()[-1]).logs("only route", "also works without the hub")
     token = re.search(r"moat2\.\S+", waiting.log())[0]
     joining.check_output(lab.sh(far(joining.text.replace("TOKEN", token))))
     same(waiting.ends(), 0)
@@ -72,7 +72,7 @@ def how_to(scratch):
 @test("revoking a machine or cancelling an invitation revokes its SSH key and no other")
 def revocation(scratch):
     cluster = Local(scratch).form(1)
-    first, second, third, _ = (invite(cluster) for _ in range(4))
+    first, second, third, fourth = (invite(cluster) for _ in range(4))
     cluster.sh(f"moat join --dir app {first['token']}")
     has(cluster.fails(f"moat join --dir late {first['token']}"), "127.0.0.1", "moat invite --user app --ssh")
     machine = json.loads(cluster.sh(f"moat join --dir two -w json {second['token']}"))["machine_id"]
@@ -81,7 +81,9 @@ def revocation(scratch):
     same(keys(cluster), {"app": "enrolled", "app-4": "unused"})
     cluster.sh(f"{CTL} put /app/a 1")
 
-    cluster.sh("moat hub revoke app-4 && moat hub invite app-4 --listen 8001 --address 127.0.0.1")
+    has(cluster.fails("moat hub invite app-4 --replace"), "pki revoke app\n", "moat invite --user app --ssh")
+    has(cluster.sh("moat hub revoke app-4"), f"moat invite --cancel {fourth['id']}")
+    cluster.sh("moat hub invite app-4 --listen 8001 --address 127.0.0.1")
     cluster.sh(f"""cd {CA}/invitations &&
                    sed -i 's/"expires":[0-9]*/"expires":1/' {first['id']} {second['id']}""")
     cluster.enrol("--user ops --root", "--dir ops")
@@ -145,7 +147,7 @@ def new_member(scratch):
     has(cluster.fails(f"moat join --dir app {token}"), "--listen is missing")
     cluster.start(f"moat join --dir app --listen 12379,14379 {token}").logs("now leads to")
     same(old.ends(), 0)
-    cluster.sh(f"moat hub revoke app && {newest}")
+    has(cluster.sh(f"moat hub revoke app && {newest}"), "stay valid", "moat pki revoke app\n")
     has(cluster.sh(f"{CTL} env"), "https://127.0.0.1:12379,https://127.0.0.1:14379")
     cluster.sh(f'eval "$({CTL} env)" && moat ctl endpoint status')
     members = json.loads(cluster.sh("moat ctl member list -w json"))["members"]

@@ -75,6 +75,7 @@ def tenant(scratch):
         status, _, err = lab.run(f"moat access who-can '{question}'")
         check(status == 2 and message in err, status, err)
     has(lab.run("moat access who-can reach web", "ann")[2], "the answer omits a hub")
+    has(lab.run("moat hub invite --list", "ann")[2], "  sudo moat hub invite --list")
 
     has(lab.sh("moat hub who-can reach web 2>&1"), " ops ", "every local user")
     same([lab.run(f"moat hub explain {name} web")[0] for name in ("ops", "later", "other")], [0, 0, 1])
@@ -123,6 +124,23 @@ def other_hubs(scratch):
     lab.invite("first --reach db:1 -f my.conf", "ann")
     for user in ("root", "ann"):
         same(set(lab.who_can("reach db:1", user)), {"first", "second"})
+    for words in ("invite --list", "invite next --reach db:1", "revoke first"):
+        status, _, err = lab.run("moat hub " + words, "ann")
+        same(status, 1, words)
+        lab.sh(re.search(r"^  (moat .*my.conf.state)$", err, re.M)[1], "ann")
+
+
+@test("doctor asks the tunnels that run in the foreground of join")
+def foreground(scratch):
+    lab = Site(scratch)
+    hub = lab.hub()
+    for user, port in (("ann", 9000), ("root", 9001)):
+        lab.start(f"moat join {lab.invite(user + ' --reach 80')} --listen {port}", user).logs("now leads")
+    same(lab.sh("moat doctor -w json").count("the running tunnel at"), 2)
+    hub.kill()
+    for user, count in (("ann", 1), ("root", 2)):
+        status, out, _ = lab.run("moat doctor -w json", user)
+        same((status, out.count("tunnel-unhealthy"), "no-cluster" in out), (1, count, False), out)
 
 
 @test("a stopped default hub is surveyed with its own files, and expiry is no fault")

@@ -23,6 +23,8 @@ def web_and_ops(lab):
     web = lab.join(lab.invite("web --listen 8001"), "--to 80")
     ops = lab.join(lab.invite("ops --reach web"), "--listen 9000")
     same(ask(9000), b"a")
+    web.logs("ready for invited visitors")
+    ops.logs("localhost:9000 now leads to port 8001 of the hub.")
     return web, ops
 
 
@@ -77,16 +79,21 @@ def hand_written(scratch):
     lab.start(f"{SSH} -vN -i .ssh/old -R 8002:localhost:81 moat-tunnel@hub", "ann").logs("forward success")
     token = lab.invite("web --listen 8001")
     lab.denies(".ssh/old", "-R 8001:localhost:81")
+    lab.denies(".ssh/old", "-W localhost:8001")
+    lab.denies(".ssh/named", "-W localhost:8001", "owner is not connected")
+    lab.service(8080)
     for words, owner in (("web --listen 8009", "an unused token"), ("x --listen 8001", "taken by web"),
                          ("x --listen 8002", "ann-old"), ("x --listen 8003", "ann-named"),
-                         ("x --listen 80 --publish", f"pid {os.getpid()}"),
+                         ("x --listen 8080 --publish", f"pid {os.getpid()}"),
                          ("x --reach 80 --key ~ann/.ssh/old.pub", "already authorized as")):
         lab.fails("moat hub invite " + words, owner, user="root")
     lab.join(token, "--to 80")
     lab.join(lab.invite("ops --reach 8002"), "--listen 9000")
     same(ask(9000), b"b")
-    for key in ("named", "old"):  # as with permitlisten, the account's unrestricted keys may connect
-        same(lab.sh(f"{SSH} -i .ssh/{key} -W localhost:8001 moat-tunnel@hub", "ann"), "a")
+    lab.service(8001, b"real")
+    same(lab.sh(f"{SSH} -i .ssh/named -W localhost:8001 moat-tunnel@hub", "ann"), "a")
+    lab.denies(".ssh/old", "-W localhost:8001", 'add permitopen="localhost:8001"')
+    check("ann-old" not in lab.sh("moat access who-can reach web"), "an unrestricted key is listed")
     same(lab.states(), {"ops": "enrolled", "web": "enrolled"})
 
 
@@ -102,6 +109,40 @@ def bad_invitations(scratch):
     for words in ("x", "x --listen 65537", "x --reach 80 --publish", "x --share --for 0s"):
         lab.fails("moat hub invite " + words, user="root", status=2)
     same(lab.states(), {})
+
+
+@test("an invitation inherits the last --address, and NAME:PORT means the device with that port")
+def defaults(scratch):
+    lab = Fleet(scratch).open()
+    lab.invite("db --listen 8002 --address 127.0.0.2 --valid 9h")
+    lab.invite("web --listen 8001 --address 127.0.0.3")
+    lab.invite("desk --share --address 127.0.0.4:2222")
+    same(body_of(lab.invite("db --replace"))["hub"], "127.0.0.2:22")
+    same(body_of(lab.invite("ops --reach web:8001,db:5432"))["hub"], "127.0.0.4:2222")
+    same(records()["ops"]["reach"], ["web", "db:5432"])
+
+
+@test("a refused invitation starts no hub, and the printed commands stop and start one")
+def background_hub(scratch):
+    lab = Fleet(scratch)
+    for words, text in (("web --replace", "no web to replace"), ("x --reach nosuch", "cannot grant"),
+                        ("x --share --address 'a b'", "--address"), ("x --listen 82 --publish", "1024")):
+        lab.fails("moat hub invite " + words, text)
+        same(ask(2200), None, words)
+    has(lab.sh("moat hub invite --list", "ann"), "no enrolled keys or tokens in /home/ann/.local/")
+    lab.write("/etc/moat/hub.conf", "Port 2200\nHostKey /etc/moat/hub/host_key\n")
+    lab.write("/etc/moat/hub-policy.yaml", "{}")
+    for user in ("ann", "root"):
+        said = lab.sh("moat hub invite web --listen 8001 --address 127.0.0.1", user)
+        stop = re.search("To stop it, run: (.*)", said)[1]
+        for restarts_it in (True, False):
+            has(lab.sh("moat doctor", user), "No problems found")
+            lab.sh(stop, user)
+            wait_for(lambda u=user: "hub-stopped" in lab.run("moat doctor -w json", u)[1], WAIT_S, "the end")
+            if restarts_it:
+                (finding,) = json.loads(lab.run("moat doctor -w json", user)[1])["findings"]
+                has(said, finding["fix"])
+                lab.sh(finding["fix"], user)
 
 
 @test("the printed commands work with OpenSSH's ssh")
@@ -124,7 +165,7 @@ def revoke(scratch):
     web, _ = web_and_ops(lab)
     with connection_that_ends(9000):
         has(lab.sh("moat hub revoke web"), "ops has lost its right to reach web")
-    web.logs("it was revoked", "ask for a new token")
+    web.logs("it was revoked", "ask for a new token. For any other key, check")
     lab.denies(key_of("web"), "-R 8001:localhost:80", DENIED)
     token = lab.invite(WEB)
     lab.write(RECORDS, json.dumps(records()["web"]) + "\n", mode="a")  # a repeated line is revoked too
@@ -143,6 +184,7 @@ def replace(scratch):
     with connection_that_ends(9000):
         token = lab.invite("web --replace")
     same(ask(9000), b"")
+    lab.denies(key_of("ops"), "-W localhost:8001", "owner is not connected")
     lab.denies(key_of("web"), "-R 8001:localhost:80", DENIED)
     new = lab.join(token, "--to 81 --dir new")
     same(ask(9000), b"b")
@@ -177,7 +219,8 @@ def restarts(scratch):
     lab.sh("cd /var/lib && tar cf ~/state.tar moat-hub && rm -r moat-hub && tar xf ~/state.tar")
     again = lab.open().start("moat join --dir web", "ann").logs(JOINED)
     same(ask(8001), b"a")
-    lab.sh("moat tunnel remove web --dir web", "ann")
+    has(lab.sh("moat tunnel remove web --dir web", "ann"), "Unless another device has replaced")
+    has(lab.sh("moat join --help"), "name of the member or tunnel")
     same([again.ends(), os.listdir("/home/ann/web")], [0, []])
 
 
@@ -234,7 +277,7 @@ def concurrent(scratch):
     same([sorted(statuses[:4]), statuses[4:]], [[0, 1, 1, 1], [0] * 4])
     loser = statuses.index(1)
     has(joins[loser].log(), time.strftime("%H:%M", time.gmtime(records()["web"]["used"])), "already used",
-        "from 127.0.0.1", REPLACE)
+        "UTC from 127.0.0.1", REPLACE)
     same(os.listdir(f"/home/ann/{loser}"), [])
     same(list(lab.states().values()), ["enrolled"] * 5)
 
@@ -244,7 +287,7 @@ def expiry(scratch):
     lab = Fleet(scratch).open()
     token = lab.invite("web --share --valid 1s")
     wait_for(lambda: lab.states() == {"web": "expired"}, WAIT_S, "the expiry")
-    lab.fails(f"moat join {token}", "expired at", "hub's clock", REPLACE)
+    lab.fails(f"moat join {token}", "expired at", "UTC, by the hub's clock", REPLACE)
     edit("web", expires=1)
     lab.fails(f"moat join {token}", "has expired", REPLACE)
     edit("web", expires=int(time.time()) + 3600)  # as if the device's clock were ahead

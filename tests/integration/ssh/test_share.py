@@ -7,7 +7,7 @@ import socket
 import threading
 from pathlib import Path
 
-from enrolled import INNER, JOINED, SSH, Fleet, body_of, connection_that_ends, key_of, records
+from enrolled import INNER, JOINED, SSH, Fleet, body_of, connection_that_ends, edit, key_of, records
 from harness import check, has, same, test
 from processes import family
 from sshlab import ask, connect
@@ -28,6 +28,13 @@ class Desk(Fleet):
     def share(self, words):
         """Return a guest's token."""
         return json.loads(self.sh(f"{SHARE} {words} -w json", "ann"))["token"]
+
+    def intrude(self, name):
+        """Forward port 9000 to the desktop's hub, with a right that only an edited record gives."""
+        self.join(self.invite(name + " --share")).ends()
+        edit(name, reach=["desk"])
+        self.start(f"{SSH} -N -i {key_of(name)} -L 9000:localhost:{self.endpoint} moat-tunnel@hub", "ann")
+        has(self.reaches(9000), b"SSH-2.0")
 
     def guests(self):
         """The state of each guest at the desktop."""
@@ -57,7 +64,9 @@ def untrusted_hub(scratch):
     lab = Desk(scratch)
     lab.join(lab.token).kill()
     unused = lab.share("80 --with phone")
-    lab.join(lab.invite("added --reach desk"), "--listen 9000")
+    for target in ("desk", lab.endpoint):
+        lab.fails(f"moat hub invite added --reach {target}", "moat share PORT --with added", user="root")
+    lab.intrude("added")
     lab.fails(f"{SSH} -o StrictHostKeyChecking=no -i {key_of('added')} -p 9000 -W localhost:80 ann@localhost",
               "Permission denied", status=255)
     lab.desk.kill()
@@ -129,11 +138,12 @@ def revoke_without_hub(scratch):
     lab = Desk(scratch)
     lab.join(lab.token).kill()
     lab.close()
-    has(lab.sh(f"{SHARE} --revoke laptop", "ann"), "Revoked", "repeat this command")
+    has(lab.sh(f"{SHARE} --revoke laptop", "ann"), "Revoked", "can still log in", "repeat this command")
     lab.fails(f"{SHARE} 80 --with phone", "cannot reach")
+    has(lab.run("moat doctor -w json", "ann")[1], "tunnel-unhealthy")
+    has(lab.sh("moat hub invite --list", "ann"), "no enrolled keys")  # the desktop's hub does not count
     same(lab.guests(), {})
-    lab.open().join(lab.invite("ops --reach desk"), "--listen 9000")
-    has(lab.reaches(9000), b"SSH-2.0")
+    lab.open().intrude("ops")
     lab.fails(f"{SSH} -F laptop/laptop.conf laptop", "ann@localhost: Permission denied", status=255)
     lab.sh(f"{SHARE} --revoke laptop", "ann")
     same(list(lab.states()), ["desk", "ops"])
@@ -143,6 +153,8 @@ def revoke_without_hub(scratch):
 def revoke_desk(scratch):
     lab = Desk(scratch)
     lab.join(lab.token)
+    has(lab.sh("moat hub invite --list"), f"share (hub port {lab.endpoint})")
+    lab.fails("moat hub revoke laptop", "moat hub revoke desk/laptop", user="root")
     with connection_that_ends(10080):
         has(lab.sh("moat hub revoke desk"), "desk/laptop")
     lab.fails(f"{SHARE} 80 --with phone", "revoked")
