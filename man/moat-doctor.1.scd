@@ -343,6 +343,9 @@ _data-dir-space_ (warning)
 _server-stopped_, _service-stopped_ (error)
 	A configured member or an enabled service is not running.
 
+_hub-stopped_ (warning)
+	The default hub has devices, but is stopped.
+
 _config-changed_ (warning)
 	The configuration file has changed since the server started.
 

@@ -179,7 +179,7 @@ A key's local forward (*-L*, *-W*, *-J*, *-D*) may connect to an endpoint only i
 . The policy grants the key access.
 . The key's *permitopen* names the endpoint without wildcards, and the endpoint is in the same account or is a published port.
 . The key is in the owner's account and has no *restrict*, *no-port-forwarding* or *permitopen*, and the owner's
-  *permitlisten* names the exact port or path.
+  *permitlisten* names the exact port or path. This excludes enrolled owners.
 . The owner shared the endpoint using *allow=* (see POLICY).
 
 Among endpoints with the same address, the hub chooses in this order, except that wildcard grants and other accounts' published ports
@@ -319,7 +319,8 @@ be just a port, if unambiguous.
 # INVITATIONS
 
 *hub invite* _NAME_ prints a token with which *moat-join*(1) enrols one key. Without *-f*, *--state-dir* and *--control*, it starts the hub if necessary.
-The configuration and the policy also apply to enrolled keys, but a grant only if it names the key. A hub with *--strict-openssh* or the files of *moat access ssh* accepts no invitations.
+_NAME_ has up to 48 letters, digits, - and \_, including a letter.
+The configuration and policy apply to enrolled keys, except grants to _any_ or an account. A hub with *--strict-openssh* or the files of *moat access ssh* accepts no invitations.
 
 *--listen* _PORT_ [*--publish*]
 	Reserve this endpoint for the device. *GatewayPorts* alone does not publish it.
@@ -331,19 +332,22 @@ The configuration and the policy also apply to enrolled keys, but a grant only i
 	Let the device use *moat-share*(1). Its guests are named _NAME_/_GUEST_.
 
 *--replace*
-	Revoke the name's key and guests, and keep its rights. With *--reach*, change them.
+	Revoke the name's key and guests, and keep its rights. *--reach* replaces its destinations.
 
 *--address* _HOST_[:_PORT_]
-	The hub's address, as devices see it.
+	The hub's address for devices (default: the last given).
 
-*--valid* _DURATION_, *--for* _DURATION_
-	How long from now the token (default: 1h) and the access (default: unlimited) last, by the hub's clock.
+*--valid* _DURATION_
+	The token's lifetime (default: 1h).
+
+*--for* _DURATION_
+	End the access this long from now (default: never).
 
 *--key* _FILE_
-	Enrol this public key at once, and print an *ssh* command.
+	Enrol this public key, and print an *ssh* command.
 
 *--account* _ACCOUNT_
-	The account of all enrolled keys, which the first invitation sets (default: _moat-tunnel_, or else yours).
+	All enrolled keys' account, set by the first invitation (default: _moat-tunnel_, or else yours).
 
 *--list*
 	List the keys and tokens.

@@ -23,7 +23,7 @@ the directories and the free disk space are checked before the token is used.
 
 The CA's attendant (see *moat-invite*(1)) answers a cluster's token. If none is running, *moat join* says so and waits.
 
-The command can be repeated like *moat init*, even with a used token.
+The command can be repeated on the same machine, even with a used token.
 
 Without a token, *moat join* starts the member, or else the tunnel, that has joined here. If an ordinary user has several stopped
 members, it lists a command for each.

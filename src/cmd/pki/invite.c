@@ -172,7 +172,8 @@ static void append_route(struct inviter *hub, const char *key_file, struct buf *
                    tunnel_token_known_hosts(t, &s->arena), print_ssh_command(s, t, key_file));
     buf_printf(
         out,
-        "\n\nThe hub at %s is the client's only route to the cluster. Its SSH key is named %s.",
+        "\n\nThe hub at %s is the only route that `moat join` sets up, with the SSH key %s.\n"
+        "The certificate also works without the hub, wherever a member is reachable.",
         t->hub.address, t->name);
 }
 

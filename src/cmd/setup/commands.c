@@ -34,7 +34,6 @@ const char setup_leave_about[] =
     {"address", FLAG_STRING, NULL, "IP address or host name by which others reach this member"},   \
     {"behind-nat", FLAG_BOOL, NULL, "accept an --address that is forwarded to this machine"},      \
     {"client-port", FLAG_UINT, "2379", "port for clients"},                                        \
-    {"name", FLAG_STRING, NULL, "the member's name (default: from the host name)"},                \
     {"peer-port", FLAG_UINT, "2380", "port for the other members"},                                \
     {"ssh-hostkey", FLAG_STRING, NULL, "public key of the SSH host (default: use known_hosts)"},   \
     {"ssh-id", FLAG_STRING, NULL, "private key file for --ssh-url (default: ~/.ssh)"},             \
@@ -48,6 +47,7 @@ const struct flag setup_init_flags[] = {
     {"dir", FLAG_STRING, NULL, "keep all files in this directory, and use no system service"},
     {"install-only", FLAG_BOOL, NULL, "only install or upgrade the static program and its units"},
     {"members", FLAG_UINT, "3", "number of members, including this one"},
+    {"name", FLAG_STRING, NULL, "the member's name (default: from the host name)"},
     {"no-wait", FLAG_BOOL, NULL, "under systemd, exit after printing the tokens"},
     {"passphrase", FLAG_BOOL, NULL, "prompt for a passphrase and encrypt the CA's keys with it"},
     {"passphrase-file", FLAG_STRING, NULL,
@@ -69,6 +69,7 @@ const struct flag setup_join_flags[] = {
     {"endpoints", FLAG_STRINGS, NULL, "with --renew, the new URLs of a cluster that has moved"},
     {"follow", FLAG_BOOL, NULL, "with --renew, keep running and renew whenever that is due"},
     {"listen", FLAG_STRINGS, NULL, "local [ADDRESS:]PORT for each address that a tunnel reaches"},
+    {"name", FLAG_STRING, NULL, "name of the member or tunnel (default: from the host or token)"},
     {"to", FLAG_STRING, NULL, "[HOST:]PORT of the service that a tunnel offers to the hub"},
     {"owner", FLAG_STRING, NULL, "as root, write a user's files for this account"},
     {"renew", FLAG_BOOL, NULL, "fetch renewed client certificates; needs no token"},

@@ -2,8 +2,11 @@
 
 #include "cmd/setup/commands.h"
 #include "cmd/ssh/hub.h"
+#include "doctor/machine/machine.h"
 #include "setup/tunnel/print.h"
 #include "setup/tunnel/share.h"
+
+#include <unistd.h>
 
 const char hub_invite_about[] =
     "Prints a `moat join` command that enrols one device. Without -f, it starts this machine's\n"
@@ -60,13 +63,26 @@ static const char *find_misuse(const struct flag_values *f, const struct inviter
         return "--valid must be from 1s to 30d";
     if (flag_changed(f, "for") && (t->for_s < 1 || t->for_s > INT32_MAX))
         return "--for must be a duration such as 8h or 90d";
-    if (t->publishes && t->listen == 0)
-        return "--publish needs --listen PORT";
+    if (t->publishes && t->listen < 1024) /* the hub has dropped root's privileges */
+        return "--publish needs --listen with a port of at least 1024";
     if (t->shares && (t->listen > 0 || t->reach.n > 0 || t->key_file))
         return "--share cannot be used with --listen, --reach or --key";
     if (!t->name && (t->listen > 0 || t->reach.n > 0 || t->shares || t->replaces || t->key_file))
         return "the name of the device to invite is missing";
     return NULL;
+}
+
+static void suggest_hub(void *arg, struct hub_inquiry *hub)
+{
+    struct setup *s = arg;
+    if (hub->checks || slice_has_suffix(slice_str(hub->opt.state_dir), SLICE_LIT("/share")))
+        return; /* it is stopped, or belongs to `moat share` */
+    err_set(&s->err, RC_EXISTS, "another hub runs on this machine; select it, as its user:");
+    const char *line = setup_command(s, "control", hub->opt.control);
+    if (!hub->hub_runs) /* only its user can find the socket */
+        line = setup_text(s, "%s  # with the hub's -f, if any", setup_command(s, NULL, NULL));
+    const char *sudo = hub->account ? setup_text(s, "sudo -u %s ", hub->account) : "sudo ";
+    setup_advise(s, "  %s%s", hub->hub_runs && (geteuid() != 0 || !hub->account) ? "" : sudo, line);
 }
 
 static enum rc invite(struct setup *s, const struct inviter_terms *terms)
@@ -75,6 +91,11 @@ static enum rc invite(struct setup *s, const struct inviter_terms *terms)
     const struct flag_values *f = &s->cli->flags;
     v.may_start =
         !flag_changed(f, "config") && !flag_changed(f, "state-dir") && !flag_changed(f, "control");
+    if (v.may_start && !hub_admin_finds_hub(v.hub.opt.control) && inviter_open(&v) == RC_OK &&
+        v.store.records.n == 0)
+        machine_survey_hubs(suggest_hub, s);
+    if (s->err.rc != RC_OK)
+        return s->err.rc;
     if (!terms->name) {
         if (inviter_open(&v) == RC_OK)
             print_records(s, &v.store);
@@ -122,6 +143,12 @@ int moat_hub_revoke(struct cli *cli)
     if (cli->args.n != 1)
         return cli_usage_error(cli, "expected one name; `moat hub invite --list` shows them");
     enum rc rc = inviter_revoke(&v, cli->args.v[0]);
+    if (rc == RC_OK && *v.record.user && *v.record.key)
+        setup_say("Its etcd user's certificates stay valid. To revoke all, run: moat pki revoke %s",
+                  setup_word(&s, v.record.user));
+    else if (rc == RC_OK && *v.record.user)
+        setup_say("The token can still get a certificate. Also run: moat invite --cancel %s",
+                  v.record.invitation);
     if (rc == RC_OK)
         print_removal(&s, cli->args.v[0]);
     if (rc == RC_NOT_FOUND)

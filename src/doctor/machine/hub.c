@@ -3,6 +3,7 @@
 #include "core/os/disk.h"
 #include "doctor/machine/inner.h"
 #include "ssh/config/findings.h"
+#include "ssh/enrol/store.h"
 #include "ssh/hub/inquiry.h"
 
 #include <stdlib.h>
@@ -114,8 +115,32 @@ void hub_examine(struct scan *s, const struct program *p)
         rule_report_skipped(s->report, "the hub", USE_SUDO);
         return;
     }
+    AUTO(hub_options_fini) struct hub_options usual = {0};
+    hub_options_complete(&usual);
+    s->has_default_hub |= os_disk_is_same_file(usual.state_dir, h.q.opt.state_dir);
     review(s, &h);
     rule_report_checked(s->report, "the hub's configuration, policy and keys (%s)", h.config);
+}
+
+void hub_examine_stopped(struct scan *s)
+{
+    static const struct diag_rule rule = {"hub-stopped", .rule = "devices need a running hub",
+                                          .warning = true};
+    AUTO(hub_options_fini) struct hub_options opt = {0};
+    AUTO(enrol_store_close) struct enrol_store store = {.dir = -1};
+    hub_options_complete(&opt);
+    if (s->has_default_hub || hub_admin_finds_hub(opt.control) || !hub_options_use_enrolled(&opt) ||
+        enrol_store_open(&store, opt.args.enrolled, NULL) != RC_OK || store.records.n == 0)
+        return;
+    AUTO(mem_free_at)
+    char *fix = edit_shell(!opt.args.file ? "moat hub"
+                           : !opt.policy  ? "moat hub -f %s --state-dir %s"
+                           : units_are_managed()
+                               ? "systemctl enable --now moat-hub.service"
+                               : "moat hub -f %s --state-dir %s --policy=%s -oPidFile=%s/pid",
+                           opt.args.file, opt.state_dir, opt.policy, opt.state_dir);
+    rule_report_add(s->report, &rule, opt.state_dir, "the hub has devices, but is stopped", fix);
+    s->out->service_count++;
 }
 
 struct hub_scan {

@@ -38,6 +38,7 @@ struct scan {
     struct machine *out;
     struct program *programs;
     size_t program_count;
+    bool has_default_hub; /* among the examined programs */
 };
 
 /* ---- programs.c ---- */
@@ -93,6 +94,7 @@ void service_examine_file(struct scan *s, const struct program *p, const char *p
 void ssh_examine_route(struct scan *s, const struct program *p, const struct conf *conf);
 void ssh_examine_tunnel(struct scan *s, const struct program *p);
 void hub_examine(struct scan *s, const struct program *p);
+void hub_examine_stopped(struct scan *s); /* the caller's default hub */
 void enrolment_examine(struct scan *s);
 
 /* ---- switch_check.c ---- */

@@ -83,6 +83,7 @@ void machine_examine(const struct machine_options *opt, struct machine *out,
         for (size_t i = 0; i < s.program_count; i++)
             stranger_examine(&s, &s.programs[i], examine_program);
         examine_usual_data_dirs(&s);
+        hub_examine_stopped(&s);
         enrolment_examine(&s);
     }
     for (size_t i = 0; i < s.program_count; i++)

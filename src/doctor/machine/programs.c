@@ -3,6 +3,7 @@
 #include "core/os/disk.h"
 #include "core/os/process.h"
 #include "doctor/machine/inner.h"
+#include "ssh/client/status.h"
 
 #include <dirent.h>
 #include <limits.h>
@@ -152,6 +153,14 @@ static bool is_set_id(pid_t pid)
     return stat(exe, &st) == 0 && st.st_mode & S_ISUID;
 }
 
+/* Without systemd, these commands run a tunnel in the foreground. */
+static bool runs_joined_tunnel(const struct program *p)
+{
+    const char *runtime = origin_variable(&p->origin.env, SLICE_LIT("XDG_RUNTIME_DIR"));
+    AUTO(mem_free_at) char *control = tunnel_status_socket(p->origin.pid, p->origin.uid, runtime);
+    return control && (strcmp(word_at(p, 1), "join") == 0 || strcmp(word_at(p, 1), "share") == 0);
+}
+
 void programs_add_running(struct scan *s)
 {
     DIR *proc = opendir("/proc");
@@ -168,6 +177,7 @@ void programs_add_running(struct scan *s)
             continue;
         if (origin_of_process(&p.origin, pid))
             program_classify(&p);
+        p.kind = runs_joined_tunnel(&p) ? PROGRAM_TUNNEL : p.kind;
         p.origin.real_etcd = p.as_etcd && !runs_moat(&p);
         program_add(s, &p);
     }

@@ -106,11 +106,22 @@ static enum rc choose_host_key(struct inviter *v)
     return RC_OK;
 }
 
-static enum rc choose_address(struct inviter *v, const char *given)
+/* Return the given address, or else the replaced record's, or else the last one that was given. */
+static const char *recall_address(struct inviter *v, const char *given)
+{
+    const struct enrol_record *last = &v->record;
+    for (size_t i = 0; (given || !*v->record.address) && i < v->store.records.n; i++)
+        if (v->store.records.v[i].address_order > last->address_order)
+            last = &v->store.records.v[i];
+    v->record.address_order = last->address_order + (given != NULL);
+    return given ? given : *last->address ? last->address : NULL;
+}
+
+static enum rc choose_address(struct inviter *v, const char *given,
+                              const struct sshconf_listen *listen)
 {
     struct setup *s = v->s;
-    const struct sshconf_listen *listen = &v->hub.server->listens[0];
-    const char *host = given ? given : *v->record.address ? v->record.address : listen->host;
+    const char *host = given ? given : listen->host;
     bool is_any = strcmp(host, "0.0.0.0") == 0 || strcmp(host, "::") == 0;
     char text[ADDRESS_TEXT_MAX];
     struct address a;
@@ -149,12 +160,18 @@ static enum rc begin_record(struct inviter *v, const struct inviter_terms *terms
                        enrol_describe(old, &s->arena));
     }
     if (!old && terms->replaces)
-        return err_set(&s->err, RC_NOT_FOUND, "there is no %s to replace; --list shows the names",
-                       terms->name);
+        return err_set(&s->err, RC_NOT_FOUND, "there is no %s to replace in %s; see --list",
+                       terms->name, v->store.dir_path);
+    if (terms->replaces && *old->user) {
+        setup_advise(s, "To revoke all machines of its user, and invite a new one, run:");
+        setup_advise(s, "  moat pki revoke %s", setup_word(s, old->user));
+        setup_advise(s, "  moat invite --user %s --ssh", setup_word(s, old->user));
+        return err_set(&s->err, RC_INVALID, "%s is an etcd client, and needs a certificate", name);
+    }
     *r = terms->replaces ? *old : ENROL_RECORD_INIT;
     v->token.seed = v->given_key ? NULL : tunnel_token_new_seed(&s->arena);
     r->name = name;
-    r->invitation = terms->invitation ? terms->invitation : r->invitation;
+    r->invitation = terms->invitation ? terms->invitation : "";
     r->key = v->given_key ? v->given_key : "";
     r->token = v->given_key ? "" : tunnel_token_public_key(&v->token, &s->arena);
     r->used_s = 0;
@@ -169,15 +186,27 @@ static enum rc begin_record(struct inviter *v, const struct inviter_terms *terms
     return RC_OK;
 }
 
+/* Check what needs no hub, so that a mistaken command does not leave one listening. */
+static enum rc check_before_start(struct inviter *v, const struct inviter_terms *terms)
+{
+    if (v->may_start && !hub_admin_finds_hub(v->hub.opt.control) && inviter_open(v) == RC_OK &&
+        begin_record(v, terms) == RC_OK && rights_take_terms(v, terms) == RC_OK && terms->address)
+        (void)choose_address(v, terms->address, &(struct sshconf_listen){.port = 1});
+    enrol_store_close(&v->store);
+    v->token = (struct tunnel_token){0};
+    return v->s->err.rc;
+}
+
 enum rc inviter_prepare(struct inviter *v, const struct inviter_terms *terms)
 {
     struct setup *s = v->s;
     const struct enrol_record *r = &v->record;
     if (!enrol_name_is_valid(terms->name))
         return err_set(&s->err, RC_INVALID, "invalid name \"%s\": " ENROL_NAME_RULE, terms->name);
-    if (inviter_read_key(v, terms) != RC_OK || load_hub(v) != RC_OK ||
-        begin_record(v, terms) != RC_OK || rights_assign(v, terms) != RC_OK ||
-        choose_host_key(v) != RC_OK || choose_address(v, terms->address) != RC_OK)
+    if (inviter_read_key(v, terms) != RC_OK || check_before_start(v, terms) != RC_OK ||
+        load_hub(v) != RC_OK || begin_record(v, terms) != RC_OK ||
+        rights_assign(v, terms) != RC_OK || choose_host_key(v) != RC_OK ||
+        choose_address(v, recall_address(v, terms->address), v->hub.server->listens) != RC_OK)
         return s->err.rc;
     v->token.name = r->name;
     v->token.expires_s = r->expires_s;
@@ -264,10 +293,14 @@ enum rc inviter_revoke(struct inviter *v, const char *name)
             enrol_store_delete(&v->store, &all->v[i], &s->err) != RC_OK)
             return s->err.rc;
     take_out(all, name, &old);
+    for (size_t i = 0; old.n == 0 && i < all->n; i++)
+        if (slice_has_suffix(slice_str(all->v[i].name), slice_str(setup_text(s, "/%s", name))))
+            setup_advise(s, "For the guest, run: moat hub revoke %s", all->v[i].name);
     if (old.n == 0)
         return err_set(&s->err, RC_NOT_FOUND, "no key or token is named \"%s\" in %s", name,
                        v->store.dir_path);
     announce_revoked(v, &old);
+    v->record = old.v[0];
     s->changed = true;
     for (size_t i = 0; i < all->n; i++)
         if (texts_contain(all->v[i].reach, name))

@@ -44,7 +44,7 @@ MUST_USE enum rc inviter_prepare(struct inviter *v, const struct inviter_terms *
 /* Store the prepared invitation, revoke what it replaces, and unlock the records. */
 MUST_USE enum rc inviter_commit(struct inviter *v);
 /* Revoke a key or token with its guests, and end their connections. Returns RC_NOT_FOUND for an
- * unknown name. */
+ * unknown name. On success, v->record is the revoked record. */
 MUST_USE enum rc inviter_revoke(struct inviter *v, const char *name);
 
 #endif

@@ -254,9 +254,13 @@ static void report(void *arg)
         setup_say("Port %d of the hub now leads to %s.", (int)t->listen, j->to);
         tunnel_warn_if_unserved(j->to);
     }
-    for (size_t i = 0; i < j->listen.n; i++)
-        setup_say("%s now leads to %s at %s. Every user of this machine can connect to it.",
-                  j->listen.v[i], t->reach.v[i], *t->inviter ? t->inviter : "the hub");
+    for (size_t i = 0; i < j->listen.n; i++) {
+        struct address a = tunnel_address(t->reach.v[i]);
+        setup_say("%s now leads to port %u of %s%s. Every user of this machine can connect to it.",
+                  j->listen.v[i], a.port,
+                  address_host_is_localhost(a.name) ? "" : setup_text(j->s, "%s, through ", a.name),
+                  *t->inviter ? t->inviter : "the hub");
+    }
     if (t->shares && t->inner_port == 0)
         setup_say("Nothing is shared yet. To invite a guest, run: moat share PORT --with NAME%s%s",
                   *j->s->options.dir ? " --dir " : "",
@@ -338,7 +342,7 @@ enum rc tunnel_remove(struct setup *s, const char *name)
     s->changed = true;
     setup_say("Removed the tunnel %s, its files and its key.", name);
     if (d.token.name)
-        setup_say("To free its name, run on %s: moat %s %s",
+        setup_say("Unless another device has replaced this one, free its name on %s: moat %s %s",
                   *d.token.inviter ? d.token.inviter : "the hub",
                   *d.token.inviter ? "share --revoke" : "hub revoke", d.token.name);
     return RC_OK;

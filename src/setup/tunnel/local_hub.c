@@ -51,6 +51,7 @@ static enum rc start_process(struct setup *s, const struct hub_options *opt, con
                                 "--state-dir",
                                 dir,
                                 is_packaged ? "--policy=" HUB_SERVICE_POLICY : NULL,
+                                setup_text(s, "-oPidFile=%s/pid", dir),
                                 NULL};
     int status = -1;
     pid_t pid;
@@ -61,7 +62,9 @@ static enum rc start_process(struct setup *s, const struct hub_options *opt, con
     if (process_spawn_self(argv, (const int[]){-1, -1, STDERR_FILENO}, &pid) != 0 ||
         waitpid(pid, &status, 0) != pid || status != 0)
         return err_set(&s->err, RC_IO, "the hub did not start; its configuration is %s", config);
-    *note = "Started a hub in the background. After a reboot, start it with:";
+    *note = setup_text(
+        s, "Started a background hub; `kill $(cat %s/pid)` stops it. After a reboot, run:",
+        setup_word(s, dir));
     for (size_t i = 0; argv[i]; i++)
         *note = setup_text(s, "%s %s", *note, setup_word(s, argv[i]));
     return RC_OK;

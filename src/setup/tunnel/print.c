@@ -111,7 +111,7 @@ void print_records(struct setup *s, struct enrol_store *store)
         setup_say("Warning: line %u of the hub's records is damaged; run `moat hub check`.",
                   all->damaged);
     if (!output_is_due() && all->n == 0)
-        setup_say("There are no enrolled keys or tokens.");
+        setup_say("There are no enrolled keys or tokens in %s.", store->dir_path);
     else if (!output_is_due())
         setup_say("%-20s %-9s %-28s DETAILS", "NAME", "STATE", "RIGHTS");
     for (size_t i = 0; i < all->n; i++) {

@@ -35,10 +35,16 @@ static enum rc add_reach(struct inviter *v, const char *given)
     const struct enrol_record *device = enrol_find(all, given);
     bool is_port = !given[strspn(given, "0123456789")];
     const char *address = is_port ? setup_text(s, "localhost:%s", given) : given;
-    unsigned port = loopback_port(address);
-    for (size_t i = 0; port > 0 && i < all->n; i++)
-        device = all->v[i].listen == port ? &all->v[i] : device;
-    if (device ? device->listen == 0 : !enrol_address_parse(address, &(struct address){0}))
+    struct address a;
+    bool is_address = enrol_address_parse(address, &a);
+    for (size_t i = 0; is_address && i < all->n; i++)
+        if (all->v[i].listen == a.port &&
+            (address_host_is_localhost(a.name) || strcmp(a.name, all->v[i].name) == 0))
+            device = &all->v[i];
+    if (device && device->shares)
+        return err_set(&s->err, RC_INVALID, "only %s invites its guests, with `moat share`",
+                       device->name);
+    if (device ? device->listen == 0 : !is_address)
         return err_set(&s->err, RC_INVALID,
                        "cannot grant access to \"%s\": expected PORT, HOST:PORT, or the name of a "
                        "device that was invited with --listen",
@@ -81,7 +87,7 @@ static const char *find_owner(struct inviter *v, unsigned port, bool any_use)
     return program ? program : "another program";
 }
 
-static enum rc take_terms(struct inviter *v, const struct inviter_terms *terms)
+enum rc rights_take_terms(struct inviter *v, const struct inviter_terms *terms)
 {
     struct enrol_record *r = &v->record;
     struct setup *s = v->s;
@@ -219,7 +225,7 @@ enum rc rights_assign(struct inviter *v, const struct inviter_terms *terms)
     AUTO(permit_login_fini) struct permit_login login = {0};
     struct permit_listening listening = {.verdict.allowed = true};
     struct permit_opening opening;
-    if (take_terms(v, terms) != RC_OK || check_other_keys(v) != RC_OK ||
+    if (rights_take_terms(v, terms) != RC_OK || check_other_keys(v) != RC_OK ||
         choose_account(v, terms->account, &login) != RC_OK)
         return v->s->err.rc;
     if (v->record.listen > 0)

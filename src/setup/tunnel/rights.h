@@ -7,6 +7,8 @@
 
 /* Set the rights in v->record, the addresses in v->token.reach, and v->store.account. */
 MUST_USE enum rc rights_assign(struct inviter *v, const struct inviter_terms *terms);
+/* The first step of rights_assign, which also works before the hub's files are loaded. */
+MUST_USE enum rc rights_take_terms(struct inviter *v, const struct inviter_terms *terms);
 
 /* Return a random port that no common service and no outgoing connection uses. */
 uint16_t rights_random_port(void);

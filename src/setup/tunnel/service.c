@@ -168,7 +168,7 @@ static enum rc run_here(struct device *d, void (*ready)(void *arg), void *arg)
     if (sshconf_host_resolve(&(struct sshconf_query){d->name, .file = d->config}, &s->arena, &host,
                              &s->err) != RC_OK)
         return s->err.rc;
-    const char *socket = d->account.uid != 0 ? setup_text(s, "/run/moat-tunnel/%s", d->name) : NULL;
+    const char *socket = d->account.uid ? setup_text(s, "/run/moat-tunnel/%d", getpid()) : NULL;
     if (socket &&
         mkdir("/run/moat-tunnel", 0755) == 0) /* where root's `moat tunnel status` looks */
         (void)chmod("/run/moat-tunnel", 0755);

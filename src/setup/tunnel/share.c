@@ -158,8 +158,8 @@ enum rc share_revoke(struct setup *s, const char *guest)
         setup_say("Removed %s from the hub's list of guests.", guest);
     } else if (told != RC_OK && told != RC_NOT_FOUND) {
         setup_say("Warning: %s", s->err.text);
-        setup_say("The guest can reach none of your ports, but the hub still counts it. When the "
-                  "hub is back, repeat this command.");
+        setup_say("The guest can reach none of your ports, but can still log in to the hub. When "
+                  "the hub is back, repeat this command.");
     }
     s->changed = true;
     return RC_OK;

@@ -49,20 +49,20 @@ static void advise_on_refused(const struct denial_facts *f, struct buf *out)
                    "Check that %s trusts the certificate's CA (TrustedUserCAKeys, or a "
                    "cert-authority line in authorized_keys) and has not revoked the certificate. ",
                    host->hostname);
-    if (f->refused_key && f->server && f->server->is_hub)
-        buf_append_str(
-            out, "A key from `moat join` may have expired or been revoked; ask for a new token. ");
+    bool is_hub = f->server && f->server->is_hub;
     AUTO(mem_free_at)
     char *file =
-        f->server && f->server->is_hub
-            ? mem_printf("authorized_keys file (/etc/moat/hub/keys/%s for the packaged hub)",
-                         host->user)
-            : mem_strdup("~/.ssh/authorized_keys");
+        is_hub ? mem_printf("authorized_keys file (/etc/moat/hub/keys/%s for the packaged hub)",
+                            host->user)
+               : mem_strdup("~/.ssh/authorized_keys");
     if (f->refused_key)
         buf_printf(
             out,
             "%s that %s is the correct account, and that its %s on %s contains the public key. ",
-            f->refused_certificate ? "To use the key without a certificate, check" : "Check",
+            f->refused_certificate ? "To use the key without a certificate, check"
+            : is_hub ? "A key from `moat join` was probably revoked or replaced, or has expired; "
+                       "ask for a new token. For any other key, check"
+                     : "Check",
             host->user, file, host->hostname);
     if (f->refused_rsa && f->server && f->server->no_rsa_sha2)
         buf_append_str(out, "The server may accept RSA keys only with SHA-1, which moat does not "

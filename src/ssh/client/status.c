@@ -16,7 +16,7 @@
 #define LOOK_NS (5ull * NS_PER_MS) /* between two checks of the probes */
 #define ASKERS  16u
 #define FOLDERS 3u
-/* The control sockets of the packaged moat-tunnel@NAME services. */
+/* The control sockets of the packaged moat-tunnel@NAME services, and of root's `moat join`. */
 #define SERVICE_SOCKETS "/run/moat-tunnel/*/control"
 
 enum { AS_TEXT = 't', AS_JSON = 'j', AS_PROBLEMS = 'p', STRICT = 's', WELL = '+', UNWELL = '-' };
@@ -286,7 +286,8 @@ char *tunnel_status_socket(pid_t pid, uid_t uid, const char *runtime)
             return path;
         free(path);
     }
-    return NULL;
+    AUTO(mem_free_at) char *joined = mem_printf("/run/moat-tunnel/%d/control", pid);
+    return access(joined, F_OK) == 0 ? mem_strdup(joined) : NULL;
 }
 
 void tunnel_status_problems(const char *control, struct buf *out)

@@ -21,11 +21,13 @@ static const struct field fields[] = {
     {"expires", FIELD_NUMBER, AT(expires_s)},
     {"host", FIELD_TEXT, AT(host)},
     {"address", FIELD_TEXT, AT(address)},
+    {"address_order", FIELD_NUMBER, AT(address_order)},
     {"key", FIELD_TEXT, AT(key)},
     {"used", FIELD_NUMBER, AT(used_s)},
     {"from", FIELD_TEXT, AT(used_from)},
     {"counter", FIELD_NUMBER, AT(counter)},
     {"invitation", FIELD_TEXT, AT(invitation)},
+    {"user", FIELD_TEXT, AT(user)},
     {0},
 };
 
@@ -158,7 +160,7 @@ const char *enrol_describe(const struct enrol_record *r, struct arena *arena)
 {
     AUTO(buf_fini) struct buf text = {0};
     if (r->listen > 0)
-        buf_printf(&text, "%s %d%s", r->shares ? "share through" : "listen", (int)r->listen,
+        buf_printf(&text, r->shares ? "share (hub port %d)%s" : "listen %d%s", (int)r->listen,
                    r->publishes ? " (published)" : "");
     for (size_t i = 0; i < r->reach.n; i++)
         buf_printf(&text, "%sreach %s", text.n > 0 ? ", " : "", r->reach.v[i]);

@@ -23,22 +23,23 @@ struct enrol_record {  /* Times are seconds since 1970. No string is NULL. */
     const char *key;   /* "" while the token is unused */
     int64_t used_s;
     const char *used_from;
-    const char *host;    /* fingerprint of the host key in the token, which each request signs */
-    const char *address; /* the hub's address in the token */
-    int64_t until_s;     /* when the access ends; 0 for never */
-    int64_t listen;      /* the port of the key's tunnel endpoint; 0 for none */
+    const char *host;      /* fingerprint of the host key in the token, which each request signs */
+    const char *address;   /* the hub's address in the token */
+    int64_t address_order; /* grows with each --address; 0 if the address was detected */
+    int64_t until_s;       /* when the access ends; 0 for never */
+    int64_t listen;        /* the port of the key's tunnel endpoint; 0 for none */
     bool publishes;
-    bool shares;            /* the key may invite guests to its tunnel endpoint */
-    int64_t counter;        /* of the key's requests about guests */
-    struct texts reach;     /* names of other records, and HOST:PORT */
-    const char *invitation; /* the cluster's, from `moat invite --ssh` */
-    unsigned line;          /* this field and the next locate the record in the file */
+    bool shares;                   /* the key may invite guests to its tunnel endpoint */
+    int64_t counter;               /* of the key's requests about guests */
+    struct texts reach;            /* names of other records, and HOST:PORT */
+    const char *invitation, *user; /* the cluster's, from `moat invite --ssh` */
+    unsigned line;                 /* this field and the next locate the record in the file */
     size_t offset;
 };
 
 #define ENROL_RECORD_INIT                                                                          \
     ((struct enrol_record){"", "", .key = "", .used_from = "", .host = "", .address = "",          \
-                           .invitation = ""})
+                           .invitation = "", .user = ""})
 
 struct enrol_records {      /* {0} is empty */
     struct enrol_record *v; /* sorted by name */

@@ -6,6 +6,8 @@
 #include "ssh/enrol/store.h"
 #include "ssh/proto/sign.h"
 
+#include <time.h>
+
 #define LABEL      "moat hub enrolment 1"
 #define KEY_PREFIX SLICE_LIT("\0\0\0\013ssh-ed25519\0\0\0\040")
 
@@ -105,6 +107,12 @@ static enum rc check_key_is_new(const struct change *c, struct err *err)
     return RC_OK;
 }
 
+static const char *utc_text(time_t at_s, char out[SSHCONF_DATE_MAX])
+{
+    struct tm utc;
+    return gmtime_r(&at_s, &utc) && strftime(out, SSHCONF_DATE_MAX, "%F %T UTC", &utc) ? out : "?";
+}
+
 static enum rc join(const struct change *c, struct err *err)
 {
     struct enrol_record *r = c->signer;
@@ -113,10 +121,10 @@ static enum rc join(const struct change *c, struct err *err)
         return err_set(err, RC_END, "the key is already enrolled");
     if (*r->key)
         return err_set(err, RC_PERMISSION, "the token was already used at %s from %s",
-                       sshconf_date_text((uint64_t)r->used_s, date), r->used_from);
+                       utc_text(r->used_s, date), r->used_from);
     if (enrol_has_expired(r, c->now_s))
         return err_set(err, RC_PERMISSION, "the token expired at %s, by the hub's clock",
-                       sshconf_date_text((uint64_t)r->expires_s, date));
+                       utc_text(r->expires_s, date));
     enum rc rc = check_key_is_new(c, err);
     r->key = c->key;
     r->used_s = c->now_s;

@@ -135,7 +135,7 @@ static void announce(const struct permit_gate *g, const struct permit_listening 
     else if (l->published)
         permit_gate_allow(g, "%s/%s is published as a real socket", account, name);
     else if (g->login->is_enrolled)
-        permit_gate_allow(g, "%s/%s is virtual (no real socket listens)", account, name);
+        permit_gate_allow(g, "%s/%s is ready for invited visitors", account, name);
     else
         permit_gate_allow(
             g,

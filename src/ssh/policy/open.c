@@ -30,6 +30,7 @@ struct search {
     struct address name;
     enum permit_fit real; /* the right to the real service */
     struct grant awaited; /* for an endpoint of this name, whether there is one or not */
+    bool is_device;       /* an invitation reserves the name in the login's account */
 };
 
 /* The best for this login and name: among rules with an account (NULL: any), or those without. */
@@ -104,9 +105,11 @@ static const struct permit_rule *find_consent(const struct search *s,
     return r;
 }
 
-static bool is_plain(const struct sshconf_key_options *o)
+/* An enrolled device invites nobody, because a token grants only what its inviter typed. */
+static bool may_be_invited(const struct search *s)
 {
-    return !o->restricted && !o->no_port_forwarding && o->open.n == 0;
+    const struct sshconf_key_options *o = &s->gate.login->options;
+    return !s->is_device && !o->restricted && !o->no_port_forwarding && o->open.n == 0;
 }
 
 struct candidate {
@@ -125,7 +128,7 @@ static struct candidate rank_endpoint(const struct search *s, const struct permi
         return (struct candidate){CLAIM_GRANTED, grant.rule};
     if (s->real == PERMIT_NAMES && (at_home || (e->published && !e->name.is_path)))
         return (struct candidate){at_home ? CLAIM_NAMED : CLAIM_NAMED_AFAR};
-    if (at_home && e->invites && is_plain(&l->options))
+    if (at_home && e->invites && may_be_invited(s))
         return (struct candidate){CLAIM_INVITED};
     if (grant.rule)
         return (struct candidate){at_home ? CLAIM_COVERED : CLAIM_COVERED_AFAR, grant.rule};
@@ -180,10 +183,9 @@ static const char *find_promise(const struct search *s)
         return s->awaited.rule->account;
     if (!may_be_endpoint(s))
         return NULL;
-    bool claims = is_plain(&l->options) || s->real == PERMIT_NAMES;
-    bool promised =
-        is_own_name(s) || (claims && hub->expects && hub->expects(hub->arg, l, &s->name));
-    return promised ? l->account : NULL;
+    bool claims = may_be_invited(s) || s->real == PERMIT_NAMES;
+    bool expected = s->is_device || (hub->expects && hub->expects(hub->arg, l, &s->name));
+    return is_own_name(s) || (claims && expected) ? l->account : NULL;
 }
 
 /* account: of the endpoint that the key may reach; NULL: it knows of none. */
@@ -279,9 +281,9 @@ void permit_open(const struct permit_hub *hub, const struct permit_login *login,
     s.real = find_real_right(&s, &out->target);
     narrow(&login->rules.permit_open, &out->target);
     s.awaited = find_grant(&s, true, NULL);
+    s.is_device = hub->reserves && hub->reserves(hub->arg, login, &s.name);
     /* The right to reach a device is no right to whatever else has its port number. */
-    bool means_device =
-        login->is_enrolled && hub->reserves && hub->reserves(hub->arg, login, &s.name);
+    bool means_device = login->is_enrolled && s.is_device;
     out->dials = s.real != PERMIT_MISSES && !means_device;
     out->skips_published = s.real == PERMIT_COVERS;
 

@@ -78,7 +78,7 @@ struct permit_listening {
     struct permit_verdict verdict;
     /* the tunnel endpoint's name: localhost:PORT for any requested host, or a normalized path */
     struct address name;
-    bool invites;   /* the account's unrestricted keys may connect to the tunnel endpoint */
+    bool invites;   /* the account's unrestricted keys may connect, unless the owner is enrolled */
     bool pooled;    /* several sessions of the key may serve the tunnel endpoint at once */
     bool published; /* the tunnel endpoint is also a real port or socket */
     /* The IP addresses to bind for a published port; as in sshd, it is enough if one can be bound.

@@ -154,6 +154,10 @@ def new_member(scratch):
     cluster.sh(f"moat ctl member remove {next(m['ID'] for m in members if '4380' in m['peerURLs'][0]):x}")
     cluster.sh(f"{CTL} put /app/a 3 && moat join --renew --dir app && ! grep :4379 app/client.yaml")
     cluster.sh(f'eval "$({CTL} env)" && moat ctl put /app/a 4')
+    revoking, inviting = suggested(cluster.fails("moat hub invite app-2 --replace"))
+    cluster.sh(revoking)
+    token = json.loads(cluster.sh(inviting + " --no-wait -w json"))["token"]
+    cluster.sh(f"moat join --dir next {token} && MOAT_CLIENT_DIR=next moat ctl put /app/a 3")
     cluster.sh("moat leave --dir ./app/ --yes && ! grep -r 'PRIVATE KEY' app")
 
 

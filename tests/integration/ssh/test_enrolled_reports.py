@@ -124,10 +124,10 @@ def other_hubs(scratch):
     lab.invite("first --reach db:1 -f my.conf", "ann")
     for user in ("root", "ann"):
         same(set(lab.who_can("reach db:1", user)), {"first", "second"})
-    for words in ("invite --list", "invite next --reach db:1", "revoke first"):
+    for words in ("invite --list", "invite next --reach db:1"):
         status, _, err = lab.run("moat hub " + words, "ann")
         same(status, 1, words)
-        lab.sh(re.search(r"^  (moat .*my.conf.state)$", err, re.M)[1], "ann")
+        lab.sh(re.search(r"^  (moat .*my.conf.state/control.*)$", err, re.M)[1], "ann")
 
 
 @test("doctor asks the tunnels that run in the foreground of join")

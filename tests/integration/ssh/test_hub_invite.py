@@ -106,7 +106,8 @@ def bad_invitations(scratch):
                         ("x --reach " + ",".join(map(str, range(1, 34))), "at most 32"),
                         ("x --replace", "no x to replace")):
         lab.fails("moat hub invite " + words, text, user="root")
-    for words in ("x", "x --listen 65537", "x --reach 80 --publish", "x --share --for 0s"):
+    for words in ("x", "x --listen 65537", "x --reach 80 --publish", "x --share --for 0s",
+                  "x --listen 1023 --publish --account root"):
         lab.fails("moat hub invite " + words, user="root", status=2)
     same(lab.states(), {})
 
@@ -126,7 +127,7 @@ def defaults(scratch):
 def background_hub(scratch):
     lab = Fleet(scratch)
     for words, text in (("web --replace", "no web to replace"), ("x --reach nosuch", "cannot grant"),
-                        ("x --share --address 'a b'", "--address"), ("x --listen 82 --publish", "1024")):
+                        ("x --share --address 'a b'", "--address")):
         lab.fails("moat hub invite " + words, text)
         same(ask(2200), None, words)
     has(lab.sh("moat hub invite --list", "ann"), "no enrolled keys or tokens in /home/ann/.local/")
@@ -134,7 +135,7 @@ def background_hub(scratch):
     lab.write("/etc/moat/hub-policy.yaml", "{}")
     for user in ("ann", "root"):
         said = lab.sh("moat hub invite web --listen 8001 --address 127.0.0.1", user)
-        stop = re.search("To stop it, run: (.*)", said)[1]
+        stop = re.search("`(.*)` stops it", said)[1]
         for restarts_it in (True, False):
             has(lab.sh("moat doctor", user), "No problems found")
             lab.sh(stop, user)

@@ -65,7 +65,7 @@ def untrusted_hub(scratch):
     lab.join(lab.token).kill()
     unused = lab.share("80 --with phone")
     for target in ("desk", lab.endpoint):
-        lab.fails(f"moat hub invite added --reach {target}", "moat share PORT --with added", user="root")
+        lab.fails(f"moat hub invite added --reach {target}", "only desk", "moat share", user="root")
     lab.intrude("added")
     lab.fails(f"{SSH} -o StrictHostKeyChecking=no -i {key_of('added')} -p 9000 -W localhost:80 ann@localhost",
               "Permission denied", status=255)
