@@ -12,7 +12,7 @@ CHECKOUT = os.path.normpath(os.path.join(HERE, "../../.."))
 COMMAND_PAGES = [
     "access", "audit", "backup", "cfssl", "ctl", "ctl-v2", "doctor", "etcd-ca", "etcdutl", "gateway",
     "grpc-proxy", "import", "init", "invite", "join", "leave", "pki", "probe", "proxy", "recover", "relay",
-    "tunnel", "verify",
+    "share", "tunnel", "verify",
 ]
 MAN_PAGES = {
     *(f"share/man/man1/moat-{command}.1" for command in COMMAND_PAGES),
