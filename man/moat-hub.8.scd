@@ -404,18 +404,13 @@ its own *--state-dir*, so that it finds its state after restarting.
 
 # PROTOCOL EXTENSIONS
 
-A key that has logged in can send two global requests about its own rights. *moat-probe*(1) uses them,
-because a real remote forward would reserve a name. Neither request changes anything.
+*moat-probe*(1) asks about its key's rights with two global requests that change nothing.
 
 *check-forward@moat*
-	Asks whether the key may connect to, or listen on, one address. The reply names the deciding rule.
-	The hub logs the request only if another key owns the tunnel endpoint.
+	Checks one forward. It is logged only if another key owns the endpoint.
 
 *list-rules@moat*
-	Lists the addresses in the key's *permitopen* and *permitlisten* options and in the policy's grants
-	to the key. For a key without such options, the list has the addresses of *PermitOpen*,
-	*PermitListen* and the *PermitStreamLocal* keywords, if the key may forward in that direction. A rule with a wildcard
-	is followed by the addresses that these keywords leave of it.
+	Lists the addresses in the key's options and grants, or else in the *Permit* keywords, which also narrow wildcards.
 
 # DIFFERENCES FROM SSHD
 

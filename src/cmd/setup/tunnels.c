@@ -77,12 +77,14 @@ static void suggest_hub(void *arg, struct hub_inquiry *hub)
     struct setup *s = arg;
     if (hub->checks || slice_has_suffix(slice_str(hub->opt.state_dir), SLICE_LIT("/share")))
         return; /* it is stopped, or belongs to `moat share` */
+    if (geteuid() == 0 && hub->account)
+        return; /* an ordinary user must not keep root from starting the service */
     err_set(&s->err, RC_EXISTS, "another hub runs on this machine; select it, as its user:");
     const char *line = setup_command(s, "control", hub->opt.control);
     if (!hub->hub_runs) /* only its user can find the socket */
         line = setup_text(s, "%s  # with the hub's -f, if any", setup_command(s, NULL, NULL));
     const char *sudo = hub->account ? setup_text(s, "sudo -u %s ", hub->account) : "sudo ";
-    setup_advise(s, "  %s%s", hub->hub_runs && (geteuid() != 0 || !hub->account) ? "" : sudo, line);
+    setup_advise(s, "  %s%s", hub->hub_runs ? "" : sudo, line);
 }
 
 static enum rc invite(struct setup *s, const struct inviter_terms *terms)

@@ -277,7 +277,8 @@ def concurrent(scratch):
     statuses = [join.ends() for join in joins]
     same([sorted(statuses[:4]), statuses[4:]], [[0, 1, 1, 1], [0] * 4])
     loser = statuses.index(1)
-    has(joins[loser].log(), time.strftime("%H:%M", time.gmtime(records()["web"]["used"])), "already used",
+    refusal = joins[loser].log()  # complete, because the command has ended
+    has(refusal, time.strftime("%H:%M", time.gmtime(records()["web"]["used"])), "already used",
         "UTC from 127.0.0.1", REPLACE)
     same(os.listdir(f"/home/ann/{loser}"), [])
     same(list(lab.states().values()), ["enrolled"] * 5)
