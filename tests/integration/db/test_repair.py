@@ -66,7 +66,7 @@ def leader_applies(scratch):
     cluster.are_repaired(leader)
 
 
-@test("a leader does not send a damaged snapshot, and the lagging member catches up from another")
+@test("a leader does not send a damaged snapshot, and the lagging member still catches up")
 def leader_sends(scratch):
     cluster = Filled(scratch, 3, *NO_SCRUB)
     leader, lagging = cluster.leader(), cluster.follower()
@@ -76,8 +76,9 @@ def leader_sends(scratch):
             cluster.put(leader, b"k/more%d" % i, b"v")
         cluster.same_data()
     flip_in(database(leader), MARKED)
-    lagging.spawn().logs("server.state_installed")
-    leader.logs("storage.repaired")
+    # The repaired leader may win the election and send its WAL, so no snapshot need be installed.
+    lagging.spawn().logs("peer.state_asked")
+    leader.logs("peer.state_not_sent", "storage.repaired")
     cluster.serves_all(lagging)
     cluster.are_repaired(leader)
     check("storage.damaged" not in lagging.log(), lagging.log())

@@ -94,6 +94,13 @@ class Local:
         """Invite a user and join. Return what join printed."""
         return self.sh(f"moat join {join_options} {self.invite(invite_options)}")
 
+    def lose_ca(self, to="lost"):
+        """Move the CA away. Until init's attendant reports that, it may still write to the old path."""
+        init = self.programs[0]
+        seen = len(init.log())
+        self.sh(f"mv {CA} {to}")
+        wait_for(lambda: CA in init.log()[seen:], WAIT_S, "the attendant to miss the CA")
+
     def roles(self):
         return roles(self.sh("moat ctl member list -w json"))
 

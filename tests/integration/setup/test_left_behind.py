@@ -41,7 +41,8 @@ def told(cluster, line):
 @test("a rotation waits for a machine that is kept after the clients' phase", tier="ci")
 def kept_late(scratch):
     cluster = with_admin(scratch, "")
-    said = cluster.sh(f"mv {CA} lost && moat pki recover --new-ca --recovery-key key --yes --force")
+    cluster.lose_ca()
+    said = cluster.sh("moat pki recover --new-ca --recovery-key key --yes --force")
     has(said, "each account", "--keep")
     cluster.lab.sh(re.search(r"moat join --trust \S+", said)[0], "bob")
     ids = {user: m["id"] for user, m in machines(cluster).items()}

@@ -207,7 +207,7 @@ def passphrase(scratch):
     cluster.sh("echo right >right && echo wrong >wrong")
     cluster.form(1, "--passphrase-file right --recovery-key key")
     recover = "moat pki recover --recovery-key - <key --yes --force"
-    cluster.sh(f"mv {CA} lost")
+    cluster.lose_ca()
     has(cluster.fails(recover), "--passphrase-file")
     has(cluster.fails(f"{recover} --passphrase-file wrong"), "passphrase")
     has(cluster.sh(f"{recover} --passphrase-file right"), f"moat pki attend --dir {CA}")

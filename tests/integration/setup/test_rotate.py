@@ -192,14 +192,16 @@ def killed(scratch):
 def recovered(scratch):
     cluster = formed(scratch, 1, "app")
     cluster.sh(ROTATE)
-    cluster.sh(f"mv {CA} lost && moat pki recover --recovery-key key --yes --force")
+    cluster.lose_ca()
+    cluster.sh("moat pki recover --recovery-key key --yes --force")
     same(status(cluster)["phase"], "clients")
     for again in ("", "--again"):
         cluster.sh(f"{ROTATE} {again} && moat join --renew --dir app && {ROTATE} --grace 0s")
         finishes(cluster)
         cluster.sh(put("app"))
     same(status(cluster)["signs"], "tls-3")
-    cluster.sh(f"mv {CA} stolen && moat pki recover --recovery-key key --yes --force && {ROTATE}")
+    cluster.lose_ca("stolen")
+    cluster.sh(f"moat pki recover --recovery-key key --yes --force && {ROTATE}")
     same(status(cluster)["signs"], "tls-4")
 
 
