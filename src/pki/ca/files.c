@@ -231,6 +231,10 @@ enum rc ca_update_files(const struct ca_dir *a, struct err *err)
     AUTO(mem_free_at) char *rotation = ca_path(a, "rotation");
     struct trusted trusted = {0};
     enum rc rc = RC_OK;
+    /* Another CA may be being recovered at the old path. */
+    if (access(a->record.path, F_OK) != 0 ||
+        (a->record.fd >= 0 && chain_log_was_renamed(a->record.fd, a->record.path)))
+        return err_set(err, RC_NOT_FOUND, "%s was moved or replaced while it was in use", a->dir);
     if (access(rotation, F_OK) != 0) /* a rotation saves its state without the record's lock */
         remove_partial_files(a->dir);
     remove_partial_files(ssh);

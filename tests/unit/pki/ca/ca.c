@@ -61,10 +61,25 @@ static void a_line_that_lacks_something_is_refused(void **state)
     buf_fini(&whole);
 }
 
+static void a_moved_ca_writes_nothing_to_its_old_path(void **state)
+{
+    struct ca_dir a;
+    struct err err = {0};
+    (void)state;
+    lab_create(&a);
+    assert_int_equal(rename("pki", "moved"), 0);
+    assert_int_equal(mkdir("pki", 0700), 0);
+    assert_int_equal(ca_update_files(&a, &err), RC_NOT_FOUND);
+    assert_int_equal(rmdir("pki"), 0);
+    lab_has(&err, "was moved");
+    ca_close(&a);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         LAB_TEST(what_was_issued_elsewhere_has_no_name),
+        LAB_TEST(a_moved_ca_writes_nothing_to_its_old_path),
         LAB_TEST(a_line_that_lacks_something_is_refused),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
