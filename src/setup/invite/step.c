@@ -1,4 +1,5 @@
 /* step - what every turn of an attendant needs: the CA directory, a connection, and the lock. */
+#include "core/base/fd.h"
 #include "core/base/mem.h"
 #include "core/base/secret.h"
 #include "core/base/text.h"
@@ -142,12 +143,14 @@ enum rc step_save_cluster(struct step *s)
 
 enum rc step_lock(struct step *s, bool wait)
 {
-    const char *dir = step_printf(s, "%s/invitations", s->a->opt.dir);
-    const char *path = step_printf(s, "%s/lock", dir);
+    const char *path = step_printf(s, "%s/invitations/lock", s->a->opt.dir);
     uint64_t deadline_ns = blocking_deadline(LOCK_WAIT_MS);
-    /* Unlike atomic_file_make_dir, this cannot recreate a CA directory that was just moved. */
-    bool made = mkdir(dir, 0700) == 0;
-    int fd = made || errno == EEXIST ? open(path, O_RDWR | O_CREAT | O_CLOEXEC, 0600) : -1;
+    /* If the CA was just moved, its path may be an empty directory in which a recovery begins. */
+    AUTO(fd_close_at) int dir = open(s->a->opt.dir, O_PATH | O_CLOEXEC);
+    struct stat st;
+    bool made = dir >= 0 && fstatat(dir, CA_CLUSTER_FILE, &st, 0) == 0 &&
+                (mkdirat(dir, "invitations", 0700) == 0 || errno == EEXIST);
+    int fd = made ? openat(dir, "invitations/lock", O_RDWR | O_CREAT | O_CLOEXEC, 0600) : -1;
     enum rc rc = fd < 0 ? rc_of_errno(errno) : RC_OK;
     if (fd < 0)
         return check_present(s) != RC_OK

@@ -53,6 +53,11 @@ class Members(Local):
         record = HOME / holder / "ca/record"
         wait_for(lambda: copy.exists() and copy.read_bytes().endswith(record.read_bytes()), WAIT_S, "a copy")
 
+    def move_ca(self, name, to):
+        """Move a CA away while no attendant holds its locks."""
+        self.sh(f"mkdir -p {name}/ca/invitations && "
+                f"flock {name}/ca/invitations/lock flock {name}/ca/record mv {name}/ca {to}")
+
     def lose_first(self):
         """Deleting the heartbeat saves the wait for its silence."""
         self.stop(self.running["a"])
@@ -118,7 +123,8 @@ def refusals(scratch):
     has(cluster.fails("moat pki recover --new-ca --dir a --yes"), "not lost", "seal --new-key")
     copy = "a/data/fixtures/authority"
     cluster.sh(f"cp {copy} outdated && cp o/data/fixtures/authority foreign && head -c -10 {copy} >cut")
-    cluster.sh(f"mv a/ca lost && {RECOVER} --dir a --force")
+    cluster.move_ca("a", "lost")
+    cluster.sh(f"{RECOVER} --dir a --force")
     cluster.stored("a")
     cluster.sh("moat pki seal --dir o/ca --new-key --recovery-key other.key")
     cluster.stop(cluster.running["a"])
@@ -141,7 +147,8 @@ def offline(scratch):
     cluster.sh("cp a/data/fixtures/authority before && moat pki revoke app")
     cluster.refuses("app")
     cluster.stop(cluster.running["a"])
-    cluster.sh("mv a/ca lost && cp before a/data/fixtures/authority")
+    cluster.move_ca("a", "lost")
+    cluster.sh("cp before a/data/fixtures/authority")
     has(cluster.fails(f"{RECOVER} --dir a", **clock("-2d")), "clock")
     has(cluster.sh(f"{RECOVER} --dir a"), "only this member's disk", "The CA is now")
     serial = cluster.sh("openssl x509 -noout -serial -in app/cert.pem").strip().split("=")[1]
@@ -193,7 +200,7 @@ def killed(scratch):
     calls = "rename,renameat,renameat2"
     for count in random.Random(1).sample(range(1, 50), by_tier(4, soak=49)):
         cluster.stored("a")
-        cluster.sh(f"mv a/ca lost{count}")
+        cluster.move_ca("a", f"lost{count}")
         cluster.lab.run(f"strace -o /dev/null -e {calls} -e inject={calls}:signal=KILL:when={count} "
                         f"{RECOVER} --dir a --force", "ann")
         has(cluster.sh(f"{RECOVER} --dir a --force && moat pki verify && ! ls a/ca | grep recover"),
@@ -239,7 +246,8 @@ def install_new_ca(cluster):
         has(cluster.sh(f"moat join --dir {name} --trust {result['trust']}"), "now trusts", "full access")
     cluster.sh("MOAT_CLIENT_DIR=app moat ctl put k 1 && moat pki verify --dir b/ca")
     cluster.stored("c", "b")
-    cluster.sh("mv b/ca b/lost && moat pki recover --dir b --recovery-key b/recovery.key --yes --force")
+    cluster.move_ca("b", "b/lost")
+    cluster.sh("moat pki recover --dir b --recovery-key b/recovery.key --yes --force")
     cluster.replace_first()
     cluster.refuses("gone --endpoints https://127.0.0.1:2379")  # by the new member
     has(cluster.fails("moat pki revoke --dir b/ca --serial abcd --force"), "the key of its CA is lost")
@@ -292,7 +300,8 @@ def new_key(scratch):
     (HOME / "mail").write_text(mail, "utf-16")
     for source in ("mail", "- <mail", "a/ca/trust.pem"):
         same(json.loads(cluster.sh(f"moat join -w json --dir app --trust {source}"))["changed"], False)
-    cluster.sh(f"moat join --dir a --trust {word} && mv a/ca lost")
+    cluster.sh(f"moat join --dir a --trust {word}")
+    cluster.move_ca("a", "lost")
     has(cluster.fails(f"{RECOVER} --dir a"), "not the recovery key")
     cluster.sh(f"{RECOVER} --dir a --force --recovery-key new-recovery.key --ca-dir elsewhere")
     cluster.enrol("--user later", "--dir later")
@@ -302,7 +311,7 @@ def without_attendant(scratch):
     """One member, whose CA directory is now `lost`."""
     cluster = Members(scratch, "a")
     cluster.stop(cluster.running["a"])
-    cluster.sh("mv a/ca lost")
+    cluster.move_ca("a", "lost")
     cluster.running["a"] = cluster.start("moat init --dir a").logs(RUNNING)
     return cluster
 
@@ -371,7 +380,9 @@ def step_by_step(scratch):
             cluster.sh(f"cp a/ca/servers.pem {client} && moat join --renew --dir {client}")
         step()
         has(cluster.fails("moat doctor >&2"), "ca-bundle-outdated", "still lists the retired")
-        cluster.sh(f"{seal} && mv a/ca lost{number} && {RECOVER} --dir a --force")
+        cluster.sh(seal)
+        cluster.move_ca("a", f"lost{number}")
+        cluster.sh(f"{RECOVER} --dir a --force")
         cluster.sh(f"cmp a/ca/ca.pem lost{number}/ca.pem")
         for client in clients:
             cluster.sh(f"moat join --renew --dir {client}")
@@ -385,7 +396,8 @@ def ssh_keys(scratch):
         invited = cluster.sh(f"moat invite --user {user} --ssh --address 127.0.0.1 --no-wait -w json")
         joined = json.loads(cluster.sh(f"moat join --dir {user} -w json {json.loads(invited)['token']}"))
     cluster.stored("a")
-    cluster.sh(f"mv a/ca lost && {RECOVER} --dir a --force")
+    cluster.move_ca("a", "lost")
+    cluster.sh(f"{RECOVER} --dir a --force")
     has(cluster.sh("moat pki revoke near"), "Revoked the key of near")
     cluster.sh("mv .local/state/moat-hub elsewhere")
     has(cluster.fails(f"moat pki revoke --machine {joined['machine_id']}"), "moat hub revoke far --state-dir")
