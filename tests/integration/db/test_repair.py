@@ -51,7 +51,7 @@ def follower(scratch):
     same(writer.errors, [])
     cluster.are_repaired(member)
     same(cluster.member_id(member), member_id)
-    member.logs_exactly(4, "server.state_installed")
+    member.logs_exactly(4, "storage.repairing  source=peer")  # the writer may cause further snapshots
 
 
 @test("a leader that finds damage while it applies a write is repaired, and the write succeeds")
