@@ -10,7 +10,7 @@ moat-access - test, apply and query one file of users and rights
 
 *moat access plan* _FILE_ [*--against* _OLD_] [*--no-gain*] [*--prune*] [*--strict*]
 
-*moat access apply* _FILE_ [*--prune*] [*--raise-level*] [*--strict*]
+*moat access apply* _FILE_ [*--password-dir* _DIR_] [*--prune*] [*--raise-level*] [*--strict*]
 
 *moat access export*
 
@@ -75,7 +75,7 @@ access.yaml:10: monitor can read "/service/pg/secret/", allowed by line 4 (read:
 	_refusals_. Each change has _change_ (+ or -), _right_, _what_ and _needs\_prune_. Where they apply, it also has _user_, _note_
 	and _ranges_ (etcd's _key_ and _range\_end_, in base64).
 
-*access apply* _FILE_ [*--prune*] [*--raise-level*] [*--strict*]
+*access apply* _FILE_ [*--password-dir* _DIR_] [*--prune*] [*--raise-level*] [*--strict*]
 	If the tests pass, give the cluster the file's users, rights and limits. See APPLYING A FILE.
 	*--dry-run* is refused; use *plan* instead.
 
@@ -84,7 +84,7 @@ access.yaml:10: monitor can read "/service/pg/secret/", allowed by line 4 (read:
 	or *may*, except *root*. *apply* names such lines and applies the rest, or with *--strict* refuses the file. *--strict* also
 	refuses if an *only* test fails for a remaining unlisted user.
 
-	The JSON object has the members of *plan*, and _applied_, _steps_, _steps\_done_ and the lists of lines _error_ and _remains_.
+	The JSON object has the members of *plan*, and _applied_, _steps_, _steps\_done_, _passwords\_set_ and the lists of lines _error_ and _remains_.
 
 *access export*
 	Print the cluster's users, with their effective rights and limits, as an access file. *plan* finds no change for that file.
@@ -144,7 +144,7 @@ file; the role itself is never changed. A user whose effective rights already ma
 moat-apply- and a number are reserved for temporary roles and users, which the next run removes.
 
 *Passwords.* A new user gets a random password that nobody knows. The user can log in with a certificate at once, and with a password
-after *moat ctl user passwd*.
+after *moat ctl user passwd*. With *--password-dir*, each file _DIR_/_NAME_, without its final newline, becomes that user's password if it differs.
 
 *What is always kept.* *--prune* never deletes root. On a cluster from *moat-init*(1), it also keeps moat-ca, _MEMBER_-admin for each
 current member, and the users of open invitations. Users keep any right to read their renewed certificate, /\_moat/cert/_NAME_.

@@ -7,6 +7,7 @@ lib = static_library(folder.underscorify(), files(
   'export.c',
   'guard.c',
   'limits.c',
+  'passwords.c',
   'pipeline.c',
   'proposal.c',
   'proxies.c',

@@ -2,10 +2,9 @@
 
 #include "access/cluster/enable.h"
 #include "access/cluster/limits.h"
+#include "access/cluster/passwords.h"
 #include "access/cluster/proxies.h"
 #include "access/rights/key_text.h"
-
-#define BCRYPT_BYTES_MAX 72u /* servers refuse to set a longer password */
 
 void access_disconnect(struct access_connection *c)
 {
@@ -184,7 +183,8 @@ enum rc access_proposal_make(struct access_proposal *p, struct err *err)
     access_diff_models(&p->diff, &p->target.before, &after);
     describe_unlisted(p);
     describe_auth(p);
-    return review(p, err);
+    enum rc rc = access_passwords_sync(p, false, err);
+    return rc == RC_OK ? review(p, err) : rc;
 }
 
 enum rc access_proposal_apply(struct access_proposal *p, struct access_execution *e,

@@ -24,9 +24,11 @@ void access_disconnect(struct access_connection *c);
 struct access_proposal {
     const struct access_file *file; /* not owned */
     bool prune;
-    bool strict;      /* refuse a file that would not hold completely in this cluster */
-    bool raise_level; /* the cluster's feature level may be raised */
+    bool strict;              /* refuse a file that would not hold completely in this cluster */
+    bool raise_level;         /* the cluster's feature level may be raised */
+    const char *password_dir; /* see passwords.h; may be NULL */
 
+    size_t passwords_set;
     struct access_connection connection;
     struct access_caller caller;
     bool enables_auth; /* authentication is disabled, and the caller would have root with it */
@@ -45,7 +47,7 @@ void access_proposal_fini(struct access_proposal *p);
 void access_proposal_note_failures(struct access_proposal *p, const struct access_proof *proof);
 
 /* Compare the file with the cluster, which must have been read into p->connection. Changes nothing
- * in the cluster. Fails only if a request fails; a refusal is not a failure. */
+ * in the cluster. Fails for a failed request or an invalid password file, but not for a refusal. */
 MUST_USE enum rc access_proposal_make(struct access_proposal *p, struct err *err);
 
 /* Execute the steps, and then enable authentication if the proposal says so. Set only e->progress.

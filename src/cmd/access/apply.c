@@ -1,4 +1,5 @@
 /* apply - `moat access apply`, which gives a cluster the users and rights of an access file. */
+#include "access/cluster/passwords.h"
 #include "access/cluster/remains.h"
 #include "cmd/access/access.h"
 #include "cmd/access/proposal.h"
@@ -24,6 +25,8 @@ const char access_apply_about[] =
 
 const struct flag access_apply_flags[] = {
     {"dry-run", FLAG_BOOL, NULL, NULL}, /* only to point to `plan` */
+    {"password-dir", FLAG_STRING, NULL,
+     "directory in which the file NAME has that user's password"},
     {"prune", FLAG_BOOL, NULL, "delete the users that are not in the file"},
     {"raise-level", FLAG_BOOL, NULL, "raise the cluster's feature level if the file needs that"},
     {"strict", FLAG_BOOL, NULL,
@@ -110,6 +113,8 @@ static void run(struct access_proposal *p, const struct cli *cli, struct outcome
         access_remains(p, &o->remains);
     if (rc == RC_OK && !p->connection.cluster.auth_enabled)
         explain_disabled(p, cli, o);
+    else if (rc == RC_OK)
+        rc = access_passwords_sync(p, true, &err);
     if (rc == RC_OK)
         return;
     access_remark(&o->error, "%s", err.text);
@@ -130,7 +135,7 @@ static void print_advice(struct access_proposal *p)
         if (!access_model_find(&p->target.before, u->name) && !slice_eq(u->name, p->caller.name))
             created = true;
     }
-    if (created)
+    if (created && !p->password_dir)
         printf(
             "New users can log in with a certificate. To give one a password, run: moat ctl user "
             "passwd NAME%s\n",
@@ -157,8 +162,10 @@ static void print_outcome(struct access_proposal *p, const struct outcome *o)
     char *applied = mem_printf("Applied in %zu step%s.%s", p->steps.n, p->steps.n == 1 ? "" : "s",
                                p->enables_auth ? " Authentication is now enabled." : "");
     bool changed = p->steps.n > 0 || p->enables_auth;
-    if (o->status == 0)
+    if (o->status == 0 && (changed || p->passwords_set == 0))
         access_proposal_print_summary(p, changed ? applied : NULL);
+    if (p->passwords_set > 0)
+        printf("Set %zu password%s.\n", p->passwords_set, p->passwords_set == 1 ? "" : "s");
     if (o->status == 0 && changed)
         print_advice(p);
     if (o->status == 0 && o->remains.n == 0) /* a removed `ssh` entry leaves no trace */
@@ -178,7 +185,7 @@ static void print_json(const struct access_proposal *p, const struct outcome *o)
     struct json_writer w = json_begin(&out, JSON_GO);
     access_proposal_json(p, &w);
     JSON_PUT(&w, "applied", BOOL(o->status == 0), "steps", U64(p->steps.n), "steps_done",
-             U64(o->steps_done));
+             U64(o->steps_done), "passwords_set", U64(p->passwords_set));
     if (p->connection.link.calls.client)
         JSON_PUT(&w, "auth_enabled", BOOL(p->connection.cluster.auth_enabled));
     access_put_remarks(&w, "error", &o->error);
@@ -192,6 +199,7 @@ int moat_access_apply(struct cli *cli)
     AUTO(access_input_close) struct access_input in = {0};
     AUTO(access_proposal_fini)
     struct access_proposal p = {.file = &in.file,
+                                .password_dir = flag_given(&cli->flags, "password-dir"),
                                 .prune = flag_bool(&cli->flags, "prune"),
                                 .strict = flag_bool(&cli->flags, "strict"),
                                 .raise_level = flag_bool(&cli->flags, "raise-level")};

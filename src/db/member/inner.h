@@ -85,6 +85,8 @@ struct member {
          * 0 if the member was not the only voter at startup. */
         uint64_t founding_until_ns;
     } serving;
+    struct member_proposal auth_proposal; /* of initial_auth_step; ops is NULL while idle */
+    bool auth_warned;
     struct {
         struct level_peer {
             uint64_t id;
@@ -253,7 +255,10 @@ void repair_note_message(struct member *m, uint64_t from, unsigned kind);
 
 /* serving.c */
 void serving_begin(struct member *m);
-/* Update the serving state. Returns true if the member has just reached MEMBER_SERVES_ALL. */
+/* Return the kind of entry that --initial-auth needs next, or 0. */
+uint32_t initial_auth_next(const struct member *m);
+bool initial_auth_step(struct member *m); /* true if it has proposed an entry */
+/* Update the serving state. Returns true if the member needs another turn. */
 bool serving_step(struct member *m);
 
 /* v2.c: on the leader, propose the removal of expired v2 nodes. */

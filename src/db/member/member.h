@@ -55,6 +55,7 @@ struct member_options {
     /* Interval of the compaction hash check; 0 disables it. */
     uint64_t compare_compactions_ns;
     uint64_t scrub_ns; /* interval of the scrub (scrub.h); 0 disables it */
+    bool initial_auth; /* --initial-auth */
     bool no_pre_vote;  /* --pre-vote=false */
     bool patient;      /* --initial-election-tick-advance=false */
     /* The highest feature level that this member supports; 0 means LEVEL_NEWEST. */

@@ -7,6 +7,7 @@ lib = static_library(folder.underscorify(), files(
   'corrupt_check.c',
   'delegate.c',
   'forward.c',
+  'initial_auth.c',
   'leader_rpc.c',
   'level.c',
   'lineage.c',

@@ -52,7 +52,7 @@ void serving_begin(struct member *m)
 bool serving_step(struct member *m)
 {
     if (m->serving.all)
-        return false;
+        return initial_auth_step(m);
     if (consensus_leader(m->consensus) != 0)
         m->serving.leaderless_ns = env_now_ns(m->env);
     if (m->serving.founding_until_ns != 0)
@@ -74,7 +74,7 @@ static bool finds_no_leader(const struct member *m)
 enum member_service member_service(const struct member *m)
 {
     if (storage_damage(m->storage) || (m->opt.repaired && !m->serving.all) ||
-        member_is_suspended(m))
+        member_is_suspended(m) || initial_auth_next(m))
         return MEMBER_SERVES_NOTHING;
     /* A database that was built again from etcd's files may be weeks old. */
     if (m->delegate && !m->serving.all &&

@@ -236,6 +236,7 @@ struct conf {
     bool default_client_urls;
     bool implied_cert_auth; /* client_tls.ask is implied by --pki, not set by its own flag */
     bool allow_loose_keys;
+    bool initial_auth;
     char *audit_log; /* empty if there is no audit log */
     enum conf_cert_user client_cert_user;
     struct conf_strings trusted_proxies; /* user names of the trusted proxies */

@@ -138,6 +138,23 @@ static enum rc check_identity(const struct conf *conf, struct err *err)
     return RC_OK;
 }
 
+static enum rc check_initial_auth(const struct conf *conf, struct err *err)
+{
+    const struct conf_tls *tls = &conf->client_tls;
+    bool https = false;
+    bool allowed = tls->names.n == 0;
+    for (size_t i = 0; i < tls->names.n; i++)
+        allowed = allowed || strcmp(tls->names.v[i], "root") == 0;
+    for (size_t i = 0; i < conf->listen_client_urls.n; i++)
+        https = https || conf_url_is_tls(&conf->listen_client_urls.v[i]);
+    if (!conf->initial_auth || (https && allowed && tls->ask && *tls->ca))
+        return RC_OK;
+    return err_set(err, RC_INVALID,
+                   "with --initial-auth, only a certificate named root can log in: set "
+                   "--client-cert-auth, --trusted-ca-file and an https URL in "
+                   "--listen-client-urls, and include root in any --client-cert-allowed-cn");
+}
+
 enum rc conf_check_security(const struct conf *conf, struct conf_notes *notes, struct err *err)
 {
     const struct kind client = {&conf->client_tls, "cert-file"};
@@ -158,5 +175,5 @@ enum rc conf_check_security(const struct conf *conf, struct conf_notes *notes, s
         rc = check_kind(conf, &client, &conf->listen_client_http_urls, err);
     if (rc == RC_OK)
         rc = check_kind(conf, &client, &conf->listen_metrics_urls, err);
-    return rc;
+    return rc == RC_OK ? check_initial_auth(conf, err) : rc;
 }

@@ -297,6 +297,9 @@ const struct conf_flag conf_flags[] = {
      "requests from browsers", .since = "moat"},
     {"host-whitelist", CONF_SECURITY, CONF_STRINGS, CONF_WORKS, "*", FIELD(host_whitelist),
      "host names to accept in the Host header of plain HTTP requests", .since = "3.4"},
+    {"initial-auth", CONF_SECURITY, CONF_BOOL, CONF_WORKS, "false", FIELD(initial_auth),
+     "before serving an empty or restored cluster that never had users, create a passwordless "
+     "root and enable authentication; set it on every member", .since = "moat"},
     {"key-file", CONF_SECURITY, CONF_STRING, CONF_WORKS, "", FIELD(client_tls.key),
      "private key file for --cert-file",
      .yaml = CLIENT_TLS "key-file", .since = "3.4"},

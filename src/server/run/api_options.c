@@ -52,6 +52,7 @@ void member_options_from_conf(const struct conf *c, struct member_options *out)
                                           (uint64_t)(c->max_learners > 0 ? c->max_learners : 0)};
     out->election_ms = (uint32_t)c->election_timeout_ms;
     out->heartbeat_ms = (uint32_t)c->heartbeat_interval_ms;
+    out->initial_auth = c->initial_auth;
     out->no_pre_vote = !c->pre_vote;
     out->patient = !c->initial_election_tick_advance;
     out->compare_ns = durations_positive(c->corrupt_check_ns);

@@ -1,0 +1,64 @@
+#include "access/cluster/passwords.h"
+
+#include "core/base/mem.h"
+#include "core/base/secret.h"
+#include "core/os/atomic_file.h"
+#include "core/os/disk.h"
+
+struct walk {
+    struct access_proposal *p;
+    bool write;
+    struct err *err;
+};
+
+/* Setting an equal password would invalidate the user's tokens, so try to log in first. */
+static void set_password(const struct walk *w, const char *name, struct slice password)
+{
+    struct calls *c = &w->p->connection.link.calls;
+    const struct pb_authenticate_request login = {slice_str(name), password};
+    const struct pb_auth_user_change_password_request change = {login.name, password};
+    AUTO(mem_free_at) char *action = mem_printf("set the password of %s", name);
+    enum rc rc = calls_run(c, METHOD_AUTHENTICATE, &login, NULL);
+    if (rc != RC_OK && calls_failed_with(c, ETCD_AUTH_FAILED)) {
+        rc = calls_run(c, METHOD_USER_CHANGE_PASSWORD, &change, NULL);
+        w->p->passwords_set += rc == RC_OK;
+    }
+    calls_explain(c, rc, action, w->err);
+}
+
+/* A volume of Kubernetes also has entries such as ..data. */
+static void visit(void *arg, const char *name)
+{
+    const struct walk *w = arg;
+    const struct access_caller *caller = &w->p->caller;
+    AUTO(secret_buf_fini) struct buf text = {0};
+    AUTO(mem_free_at) char *path = mem_printf("%s/%s", w->p->password_dir, name);
+    if (name[0] == '.' || w->err->rc != RC_OK || atomic_file_read(path, &text, w->err) != RC_OK)
+        return;
+    struct slice password = buf_slice(&text);
+    password.n -= slice_has_suffix(password, SLICE_LIT("\n"));
+    password.n -= slice_has_suffix(password, SLICE_LIT("\r"));
+    if (!access_model_find(&w->p->target.after, slice_str(name)))
+        err_set(w->err, RC_INVALID, "%s: no such user; add it to %s", path, w->p->file->path);
+    else if (password.n == 0 || password.n > BCRYPT_BYTES_MAX || slice_has_byte(password, 0))
+        err_set(w->err, RC_INVALID, "%s: a password must have 1 to %u bytes, and no NUL byte", path,
+                BCRYPT_BYTES_MAX);
+    else if (caller->kind == CALLER_PASSWORD && slice_is(caller->name, name) &&
+             !secret_eq(caller->password, password))
+        err_set(w->err, RC_INVALID, "%s would end your own login; log in with a certificate", path);
+    else if (w->write)
+        set_password(w, name, password);
+}
+
+enum rc access_passwords_sync(struct access_proposal *p, bool write, struct err *err)
+{
+    struct disk disk;
+    if (!p->password_dir)
+        return RC_OK;
+    struct calls *c = &p->connection.link.calls;
+    if (write && p->enables_auth && client_login(c->client, &c->status) != RC_OK)
+        return calls_explain(c, RC_INVALID, "log in", err);
+    os_disk_init(&disk);
+    enum rc rc = disk_list(&disk, p->password_dir, visit, &(struct walk){p, write, err}, err);
+    return rc == RC_OK ? err->rc : rc;
+}
