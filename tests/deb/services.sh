@@ -252,7 +252,7 @@ purge_all()
 without_package()
 {
     mkdir -p "$work/b/opt/checkout/build/src/cmd"
-    cp -r README.md SECURITY.md CHANGELOG.md CONTRIBUTING.md debian docs man tools "$work/b/opt/checkout"
+    cp -r README.md SECURITY.md CHANGELOG.md CONTRIBUTING.md charts debian docs man tools "$work/b/opt/checkout"
     cp "$work/next/usr/bin/moat" "$work/b/opt/checkout/build/src/cmd"
     on b env SERVICES=yes /opt/checkout/tools/install
     on b systemctl start moat-hub moat-gateway

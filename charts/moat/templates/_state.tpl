@@ -1,0 +1,30 @@
+{{/* Decisions that depend on the installed release. A false result is empty. */}}
+
+{{- define "moat.pods" -}}
+{{ kindIs "invalid" .Values.pods | ternary .Values.members .Values.pods | int }}
+{{- end }}
+
+{{/* The annotations that the previous revision left on the members' ConfigMap, as JSON. */}}
+{{- define "moat.previous" -}}
+{{ lookup "v1" "ConfigMap" .Release.Namespace (print (include "moat.name" .) "-members") | dig "metadata" "annotations" dict | toJson }}
+{{- end }}
+
+{{- define "moat.isServing" -}}
+{{ if lookup "apps/v1" "StatefulSet" .Release.Namespace (include "moat.name" .) | dig "status" "readyReplicas" 0 }}true{{ end }}
+{{- end }}
+
+{{- define "moat.bootstrapIsUnfinished" -}}
+{{- with get (include "moat.previous" . | fromJson) "moat/bootstrap-job" -}}
+  {{- $job := lookup "batch/v1" "Job" $.Release.Namespace . -}}
+  {{- if and $job (not (dig "status" "succeeded" 0 $job)) (not (include "moat.isServing" $)) }}true{{ end -}}
+{{- end -}}
+{{- end }}
+
+{{/* --reuse-values repeats bootstrap=true, so only a change to that value counts. */}}
+{{- define "moat.mayBootstrap" -}}
+{{- $value := toJson .Values.bootstrap -}}
+{{- $changed := ne $value (get (include "moat.previous" . | fromJson) "moat/bootstrap") -}}
+{{- if not (or (eq $value "false") .Values.restore.enabled .Values.recover.enabled) -}}
+  {{- if or .Release.IsInstall (and .Values.bootstrap $changed) (include "moat.bootstrapIsUnfinished" .) }}true{{ end -}}
+{{- end -}}
+{{- end }}
