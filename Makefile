@@ -25,7 +25,7 @@ ninja = ninja -C build -n $(1) | grep -q 'no work to do' || \
 	ninja -C build $$(test -t 1 || echo --quiet) $(1)
 
 .PHONY: build run quick test test-clients test-deb test-bare bench check fuzz soak install uninstall \
-	deb dist test-dist setup unsetup format clean help
+	deb dist test-dist test-kubernetes setup unsetup format clean help
 
 build: setup ## install missing build dependencies and build build/moat
 	@$(configure)
@@ -90,6 +90,7 @@ soak: setup ## run the long tests: every tier with many seeds, all proofs, sanit
 	@MOAT_TIER=ci tests/integration/run --slow-disk
 	@FUZZ_SECONDS=$${FUZZ_SECONDS:-1800} tools/fuzz
 	@$(MAKE) --no-print-directory test-dist TIER=ci
+	@$(MAKE) --no-print-directory test-kubernetes
 
 install: build ## install the program, man pages and shell completions: make install PREFIX=/usr DESTDIR=/tmp/x SERVICES=yes
 	@$(call ninja,$(program) $(if $(wildcard man/*.scd),man))
@@ -120,6 +121,13 @@ test-dist: ## test the release files; requires root: make test-dist ONLY='image 
 	@MOAT_TIER=$(TIER) tools/peers $(if $(filter test,$(TIER)),--debian)
 	@tools/previous-release $(if $(filter test,$(TIER)),$(last_release))
 	@MOAT_TIER=$(TIER) tests/dist/run $(ONLY)
+
+test-kubernetes: ## test the Helm chart on a real kubelet; requires root and micromamba: make test-kubernetes ONLY=Pending
+	@test "$$(id -u)" -eq 0 || { echo "These tests require root. Run: sudo make test-kubernetes"; exit 1; }
+	@tools/setup test-kubernetes
+	@$(MAKE) --no-print-directory build
+	@$(call ninja,$(program)-static)
+	@tests/kubernetes/run $(ONLY)
 
 test-bare: packages := test-deb
 test-bare: setup ## try make run and make test on a minimal Debian; requires root: make test-bare ARGS='--release trixie --user'
@@ -152,4 +160,4 @@ clean: ## remove build/
 	@rm -rf build
 
 help: ## list these targets
-	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "make %-12s %s\n", $$1, $$2 }' Makefile
+	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "make %-15s %s\n", $$1, $$2 }' Makefile
