@@ -10,10 +10,13 @@ import time
 from pathlib import Path
 
 from harness import MOAT, Client, Scratch, check, run, same
-from howto import CHECKOUT
+from howto import CHECKOUT, blocks
 from writer import SERVICE, Writer
 
 WAIT_S = 180  # several steps in a row may each wait for the DNS cache or the kubelet
+# The how-to's placeholders, and the S3 server of node/start.
+PLACEHOLDERS = {"YOUR_KEY_ID": "test-key", "YOUR_SECRET": "test-secret",
+                "https://s3.example.org": "http://192.0.2.1:9000"}
 os.environ.update(GRPC_ENABLE_FORK_SUPPORT="0", GRPC_VERBOSITY="NONE")
 
 
@@ -55,7 +58,8 @@ class Release(Scratch):
     def __init__(self):
         super().__init__()
         self.namespace = "test-" + os.urandom(4).hex()
-        self.environment = os.environ | {
+        self.environment = {
+            "HOME": self.path, "MOAT_KUBERNETES": os.environ["MOAT_KUBERNETES"],
             "KUBECONFIG": shutil.copy(os.environ["KUBECONFIG"], self.path),
             "PATH": f"{os.environ['PATH']}:{CHECKOUT}/tests/kubernetes:{os.path.dirname(MOAT)}"}
         self.tls = self.writer = None
@@ -67,8 +71,8 @@ class Release(Scratch):
         if self.writer:
             self.writer.close()
         if self.keep:
-            self.run("kubectl get all,pvc,events -o wide >objects.log; for pod in $(kubectl get pods -o name)\n"
-                     "do kubectl logs $pod >${pod#*/}.log || true; done")
+            self.run("kubectl get all,pvc,events -o wide >objects.log\n"
+                     "for p in $(kubectl get pods -o name); do kubectl logs $p >${p#*/}.log || true; done")
         self.run(f"kubectl delete namespace {self.namespace} --wait=false")
         super().__exit__()
 
@@ -86,6 +90,16 @@ class Release(Scratch):
         status, out, err = self.run(script)
         check(status, "this should have failed:", script, out)
         return err
+
+    def follow(self, heading):
+        """Run a section of the how-to. Exported variables remain set, and each release has its own backup."""
+        for block in blocks("docs/howto/kubernetes.md", heading):
+            script = block.text.replace("s3://acme/", f"s3://acme/{self.namespace}/")
+            for placeholder, value in PLACEHOLDERS.items():
+                script = script.replace(placeholder, value)
+            block.check_output(self.sh(f"exec 2>&1\n{script}env -0 >variables"))
+            variables = Path(self.sub("variables")).read_text("utf-8").split("\0")[:-1]
+            self.environment = dict(variable.split("=", 1) for variable in variables)
 
     def get(self, name):
         return json.loads(self.sh(f"kubectl get {name} --ignore-not-found -o json") or "{}")
@@ -149,7 +163,7 @@ class Release(Scratch):
 
     def starts(self):
         """Return the restart count of each server's container, by the container's ID."""
-        return {status.get("containerID"): status["restartCount"] for pod in self.get("pods")["items"]
+        return {status.get("containerID"): status["restartCount"] for pod in self.get("pods").get("items", [])
                 for status in pod["status"].get("containerStatuses", []) if status["name"] == "moat"}
 
     def logs(self, pod, text):

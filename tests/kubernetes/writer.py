@@ -10,7 +10,6 @@ from typing import NamedTuple
 import pb
 from harness import same
 
-PREFIX = b"/written/"
 EVENT = r'jsonpath={.type} {.object.metadata.name} {.object.status.podIP}{"\n"}'
 SERVICE = "db"
 
@@ -30,8 +29,9 @@ class Writer:
 
     Pods that are not ready get puts too, so that a second cluster cannot go unnoticed."""
 
-    def __init__(self, release, interval_s=0.1):
+    def __init__(self, release, interval_s=0.1, prefix=b"/written/"):
         self.release = release
+        self.prefix = prefix
         self.puts = []
         self.clients = {SERVICE: release.client(release.get("service/db")["spec"]["clusterIP"])}
         self.watch = subprocess.Popen(
@@ -59,7 +59,7 @@ class Writer:
                 self.clients[pod] = self.release.client(*address)
 
     def _write(self, interval_s):
-        keys = (PREFIX + b"%d" % n for n in itertools.count())
+        keys = (self.prefix + b"%d" % n for n in itertools.count())
         while self.watch.poll() is None:
             for (target, client), key in zip(self.clients.copy().items(), keys):
                 put = client.method("/etcdserverpb.KV/Put").future(pb.PUT.encode(key=key, value=key), 10)
@@ -78,6 +78,6 @@ class Writer:
         """Check that one cluster acknowledged all puts, and that this client's server has them all."""
         puts = self.puts.copy()
         same(len({put.cluster_id for put in puts}), 1, "the number of cluster IDs")
-        stored = {kv.key: (kv.value, kv.mod_revision) for kv in client.prefix(PREFIX).kvs}
+        stored = {kv.key: (kv.value, kv.mod_revision) for kv in client.prefix(self.prefix).kvs}
         lost = [put for put in puts if stored.get(put.key) != (put.key, put.revision)]
         same(lost[:3], [], f"{len(lost)} of {len(puts)} acknowledged puts are lost")
