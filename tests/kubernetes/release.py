@@ -34,7 +34,7 @@ def on_node(path):
 def eventually(read, wanted, what):
     """Wait until read() returns the wanted value, or a text that contains it."""
     deadline = time.monotonic() + WAIT_S
-    while not (wanted in found if isinstance(found := read(), str) else wanted == found):
+    while (found := read()) != wanted and not (isinstance(found, str) and wanted in found):
         check(time.monotonic() < deadline, f"{what}: after {WAIT_S} s, found {found!r}, wanted {wanted!r}")
         time.sleep(1)  # most conditions start kubectl
 
