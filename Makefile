@@ -109,7 +109,7 @@ test-deb: setup ## test the Debian packages on minimal Debian machines under sys
 	@tests/deb/run
 
 # These two call tools/setup themselves, because make runs the target "setup" for only one set of packages.
-dist: ## write the release files for amd64 and arm64 to build/dist: tarballs, packages and images
+dist: ## write the release files for amd64 and arm64 to build/dist: tarballs, packages, images and the chart
 	@tools/setup dist
 	@tools/dist/build
 

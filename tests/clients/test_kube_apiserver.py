@@ -1,50 +1,14 @@
 """The real kube-apiserver, across a restore from a backup and a switch from etcd."""
 
-import contextlib
-import http.client
 import json
-import os
-import ssl
 
 import backup_howto
 import buckets
-from harness import LeftOut, Server, check, same, test, wait_for
+from apiserver import FLAGS, MAKE_FILES, MAPS, PROGRAM, ApiServer, request, response_to, serving
+from harness import check, same, test
 from hosts import Site
 from invited import tokens_in
-from setting import CLIENTS
 from switching import Switching
-
-PROGRAM = os.path.join(CLIENTS, "kube-apiserver")
-if not os.access(PROGRAM, os.X_OK):
-    raise LeftOut("there is no kube-apiserver; see tools/clients")
-START_S_MAX = 90
-PORT = 6443
-TOKEN = "secret"
-MAPS = "/api/v1/namespaces/default/configmaps"
-FLAGS = (f"--cert-dir certs --secure-port {PORT} --advertise-address 10.0.0.100 --token-auth-file tokens.csv "
-         "--service-cluster-ip-range 10.96.0.0/24 --service-account-issuer test "
-         "--service-account-key-file sa.key --service-account-signing-key-file sa.key")
-MAKE_FILES = (f"echo {TOKEN},admin,1,system:masters >tokens.csv && "
-              "openssl ecparam -name prime256v1 -genkey -noout -out sa.key")
-
-
-@contextlib.contextmanager
-def response_to(method, path, body=None):
-    trusting = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
-    trusting.check_hostname, trusting.verify_mode = False, ssl.CERT_NONE
-    connection = http.client.HTTPSConnection("127.0.0.1", PORT, context=trusting, timeout=START_S_MAX)
-    try:
-        connection.request(method, path, body and json.dumps(body),
-                           {"Authorization": f"Bearer {TOKEN}", "Content-Type": "application/json"})
-        yield connection.getresponse()
-    finally:
-        connection.close()
-
-
-def request(method, path, body=None):
-    """Return the status and the first JSON object of the response, which for a watch is its first event."""
-    with response_to(method, path, body) as response:
-        return response.status, json.loads(response.readline() or "null")
 
 
 def create(name):
@@ -60,18 +24,6 @@ def start_apiserver(site):
         f"{PROGRAM} --etcd-servers {endpoints} --etcd-cafile kube/servers.pem --etcd-certfile kube/cert.pem "
         f"--etcd-keyfile kube/key.pem {FLAGS}")
     return serving(server)
-
-
-def serving(server):
-    def serves():
-        check(server.alive(), "kube-apiserver has ended:\n" + server.log()[-3000:])
-        try:
-            return all(request("GET", path)[0] == 200 for path in ("/api/v1/namespaces/default", MAPS))
-        except OSError:
-            return False
-
-    wait_for(serves, START_S_MAX, "kube-apiserver to start")
-    return server
 
 
 @test("its objects come back from a bucket by the how-to, and an older watch must list again")
@@ -105,22 +57,14 @@ def from_a_bucket(scratch):
     same(request("GET", f"{MAPS}?watch=1&resourceVersion={listed}")[1], {"type": "ADDED", "object": new})
 
 
-class ApiServer(Server):
-    """kube-apiserver with the certificates in the scratch directory."""
-
-    def command(self):
-        tls = "--etcd-cafile ca.pem --etcd-certfile client.pem --etcd-keyfile client.key"
-        script = f'cd "$0" && {MAKE_FILES} && exec {PROGRAM} {FLAGS} {tls} "$@"'
-        return ["sh", "-c", script, self.scratch.path, *self.flags]
-
-
 @test("it keeps serving, and an open watch gets every change, while etcd is switched to moat")
 def switch_from_etcd(scratch):
     scratch.not_on("etcd-3.4", "is what the switch starts from")
     scratch.not_on("etcd-3.7", "is what the switch starts from")
     # A spurious election would fail a request, which kube-apiserver does not repeat.
     cluster = Switching(scratch, "3.6", tls=True, flags=["--election-timeout=2000"]).start()
-    server = ApiServer(scratch, "--etcd-servers", ",".join(member.url for member in cluster.members))
+    server = ApiServer(scratch, "--etcd-servers", ",".join(member.url for member in cluster.members),
+                       "--etcd-cafile=ca.pem", "--etcd-certfile=client.pem", "--etcd-keyfile=client.key")
     scratch.servers.append(server)
     serving(server.spawn())
     created = []

@@ -2,7 +2,7 @@
 
 {{/* A CronJob's name has at most 52 characters, including "-drill". */}}
 {{- define "moat.name" -}}
-{{- $name := .Chart.IsRoot | ternary .Release.Name (print .Release.Name "-" (kebabcase .Chart.Name)) -}}
+{{- $name := .Chart.IsRoot | ternary .Release.Name (print .Release.Name "-" (lower .Chart.Name | replace "_" "-")) -}}
 {{- $name = .Values.fullnameOverride | default $name -}}
 {{- if not (regexMatch "^[a-z]([-a-z0-9]*[a-z0-9])?$" $name) -}}
   {{- fail (printf "%q cannot name a Service. Set fullnameOverride to lower-case letters, digits and hyphens, beginning with a letter." $name) -}}

@@ -34,7 +34,7 @@ spec:
 
 {{/* Kubernetes expands $(NAME) in arguments, unless the $ is doubled. */}}
 {{- define "moat.literal" -}}
-{{ replace "$" "$$" . | quote }}
+{{ replace "$" "$$" . | toJson }}
 {{- end }}
 
 {{/* (list $ KEY): the volume for a key of tls.existingSecret. 288 is the mode 0440. */}}

@@ -21,7 +21,7 @@ apiVersion: v1
 kind: ConfigMap
 {{ include "moat.metadata" (dict "root" $ "name" $name) }}
 data:
-  access.yaml: {{ include "moat.accessFile" . | quote }}
+  access.yaml: {{ include "moat.accessFile" . | toJson }}
 ---
 apiVersion: batch/v1
 kind: Job
@@ -74,7 +74,7 @@ spec:
               {{- range $user, $_ := $passwords }}
               - secret:
                   name: {{ quote .secret }}
-                  items: [{key: {{ .key | default "password" | quote }}, path: {{ quote $user }}}]
+                  items: [{key: {{ .key | default "password" | quote }}, path: {{ toJson $user }}}]
               {{- else }} []
               {{- end }}
 {{- end }}

@@ -1,0 +1,247 @@
+"""The chart, with Helm 3 and 4 and a kube-apiserver. No pod runs here; see tests/kubernetes for that."""
+
+import base64
+import json
+import os
+import re
+import shutil
+from pathlib import Path
+
+from apiserver import PORT, TOKEN, ApiServer, request, serving
+from harness import MOAT, LeftOut, check, has, run, same, test
+from howto import CHECKOUT
+from setting import CLIENTS, python_module
+
+yaml = python_module("yaml")
+CHART = CHECKOUT / "charts/moat"
+ALERTS = CHECKOUT / "docs/alerts.yml"
+VERSIONS = (3, 4)
+if not all(os.access(f"{CLIENTS}/helm{version}", os.X_OK) for version in VERSIONS):
+    raise LeftOut("helm is missing; see tools/clients")
+ODD_TEXTS = ["007", "yes", "1e3", "null", "app", "App", "a.b", "a-b", "-", "é日本", "a: b #c", "'\"\\",
+             "{{ fail }}", "$(HOME)", "a\n---\nkind: Pod", "<no value>", "x" * 64]
+OWN_SECRETS = ",".join(f"tls.existingSecret.{key}=own-{key}" for key in ("peer", "server", "root"))
+
+
+class Helm:
+    """One version of helm, which knows only this test's kube-apiserver."""
+
+    def __init__(self, scratch, version=4):
+        self.home = Path(scratch.path)
+        self.namespace = f"helm{version}"
+        self.program = f"{CLIENTS}/helm{version}"
+
+    def __call__(self, *words, status=0):
+        found, output, errors = run([self.program, *words], text=True, env={
+            "HOME": self.home, "HELM_NAMESPACE": self.namespace, "HELM_KUBETOKEN": TOKEN,
+            "HELM_KUBEAPISERVER": f"https://127.0.0.1:{PORT}", "HELM_KUBEINSECURE_SKIP_TLS_VERIFY": "true"})
+        same(found, status, f"{words}: {output[:1000]}{errors}")
+        return errors if status else output
+
+    def render(self, *words, name="db", chart=CHART):
+        """Return the objects by KIND/NAME."""
+        objects = list(filter(None, yaml.load_all(self("template", name, chart, *words), yaml.CSafeLoader)))
+        named = {f"{each['kind']}/{each['metadata']['name']}": each for each in objects}
+        same(len(named), len(objects), "objects with different names")
+        return named
+
+    def file(self, text):
+        (self.home / "input").write_text(text, "utf-8")
+        return self.home / "input"
+
+    def upgrade(self, values, status=0):
+        return self("upgrade", "db", CHART, "--reuse-values", "--timeout=20s", "--set", values, status=status)
+
+    def api(self, method, path, body=None):
+        group = "apis/batch" if path.startswith("jobs") else "api"
+        status, response = request(method, f"/{group}/v1/namespaces/{self.namespace}/{path}", body)
+        check(status < 300, path, response)
+        return response
+
+    def complete_jobs(self):
+        for job in self.api("GET", "jobs")["items"]:
+            self.api("PUT", f"jobs/{job['metadata']['name']}/status", job | {"status": {"succeeded": 1}})
+
+    def may_bootstrap(self):
+        has_job = any("bootstrap" in job["metadata"]["name"] for job in self.api("GET", "jobs")["items"])
+        same("bootstrap-until=" in self.api("GET", "configmaps/db-members")["data"]["members"], has_job)
+        return has_job
+
+    def secrets(self):
+        return {each["metadata"]["name"]: each["data"] for each in self.api("GET", "secrets")["items"]
+                if each["metadata"]["name"].startswith("db-")}
+
+
+def pods_in(objects):
+    """Return the pod templates by component."""
+    specs = [each["spec"].get("jobTemplate", each)["spec"] for each in objects.values() if "spec" in each]
+    pods = [spec["template"] for spec in specs if "template" in spec]
+    return {pod["metadata"]["labels"]["app.kubernetes.io/component"]: pod for pod in pods}
+
+
+@test("the packed chart is reproducible, passes the linter, and has the program's version and the alerts")
+def packed(scratch):
+    version = run([CHECKOUT / "tools/version"], text=True)[1].strip()
+    archive = Path(scratch.path, f"moat-{version}.tgz")
+
+    def pack(source, number):
+        return run(["env", f"MOAT_VERSION={number}", "SOURCE_DATE_EPOCH=1", CHECKOUT / "tools/dist/chart",
+                    source, scratch.path], text=True)
+
+    has(pack(CHART.parent, "9.9.9")[2], 'Set "version: 9.9.9"')
+    same(pack(CHART.parent, version), (0, "", ""))
+    first = archive.read_bytes()
+    shutil.copytree(CHART, scratch.sub("moat"), copy_function=shutil.copyfile)
+    same(pack(scratch.path, version), (0, "", ""))
+    check(archive.read_bytes() == first, "the archives differ")
+    for helm in (Helm(scratch, each) for each in VERSIONS):
+        helm("lint", "--strict", archive)
+        objects = helm.render("--set=monitoring.prometheusRule=true", chart=archive)
+        same(objects["PrometheusRule/db"]["spec"], yaml.safe_load(ALERTS.read_bytes()))
+        same(pods_in(objects)["server"]["spec"]["containers"][0]["image"], f"localhost/moat:{version}")
+
+
+@test("an invalid value is refused with its name")
+def invalid(scratch):
+    helm = Helm(scratch)
+    for values, text in {
+        "members=0": "members",
+        "members=three": "members",
+        "replicas=3": "replicas",
+        "pods=2": "--set pods=3",
+        "plainHTTP=no": "plainHTTP",
+        "storage.size=8GB": "storage/size",
+        "fullnameOverride=1.db": "fullnameOverride",
+        "access.users.a.wirte=x": "wirte",
+        "access.users.a.read[0]=7": "users/a/read",
+        f"access.users.{'x' * 65}.read=x": "access.users",
+        "access=text": "access is not an access file",
+        "access=users: {007: {}}": "in quotes",
+        "access=users: {a: {}},backup.enabled=true": "backup.enabled requires",
+        "access.users.a/b.read=x,plainHTTP=true": "cannot have a password",
+        "access.users.a.read=x,auth.enabled=false": "auth.enabled",
+        "auth.passwords.nobody.secret=x": "auth.passwords",
+        "restore.enabled=true": "restore.enabled requires pods=0",
+        "recover.enabled=true": "recover.enabled requires pods=0",
+        "pods=0,recover.enabled=true,restore.enabled=true": "only one of restore.enabled",
+        "pods=0,recover.enabled=true,recover.member=3": "recover.member",
+        f"{OWN_SECRETS},backup.enabled=true": "tls.existingSecret.backup",
+        f"{OWN_SECRETS},tls.certManager.enabled=true": "only one of tls.existingSecret",
+        f"{OWN_SECRETS},tls.existingSecret.peer=own-server": "tls.existingSecret.peer",
+        "tls.certManager.peerIssuer.name=a,tls.certManager.clientIssuer.name=a": "peerIssuer",
+        "extraArgs[0]=--initial-cluster-state=new": "extraArgs",
+    }.items():
+        has(helm("template", "db", CHART, "--set", values, status=1), text)
+
+
+@test("names and values stay text, and large numbers stay integers")
+def odd_values(scratch):
+    users = {text: {"read": [{"key": text}], "limits": {"bytes": 20_000_000_000}} for text in ODD_TEXTS}
+    annotations = {f"a{i}": text for i, text in enumerate(ODD_TEXTS)}
+    values = {"access": {"users": users, "tests": [{"only": ["app"], "can": "read app"}]}, "plainHTTP": True,
+              "podAnnotations": annotations, "extraArgs": [f"--cors={text}" for text in ODD_TEXTS]}
+    for helm in (Helm(scratch, each) for each in VERSIONS):
+        objects = helm.render("-f", helm.file(json.dumps(values)), "--namespace=007", name="no")
+        same({each["metadata"]["namespace"] for each in objects.values()}, {"007"})
+        check(all(re.fullmatch(r"\w+/no([-a-z0-9]*[a-z0-9])?", name) for name in objects), *objects)
+        access = objects["ConfigMap/no-access"]["data"]["access.yaml"]
+        same(json.loads(access, parse_float=str)["users"], users | {"root": {"may": "root"}})
+        status, *output = run([MOAT, "access", "test", helm.file(access)])
+        same(status, 0, output)
+        pods = pods_in(objects)
+        same(pods["server"]["metadata"]["annotations"], annotations)
+        same(pods["server"]["spec"]["containers"][0]["args"][-len(ODD_TEXTS):],
+             [flag.replace("$", "$$") for flag in values["extraArgs"]])
+        passwords = pods["access"]["spec"]["volumes"][-1]["projected"]["sources"]
+        secrets = {each["secret"]["items"][0]["path"]: each["secret"]["name"] for each in passwords}
+        for user in users:
+            secret = objects["Secret/" + secrets[user].replace("password", "user")]
+            pem = base64.b64decode(secret["data"]["tls.crt"])
+            has(base64.b64decode(pem.split(b"-----")[2]), bytes([len(user.encode())]) + user.encode())
+
+
+@test("scaling changes no pod, and with own certificates and bootstrap=false, every rendering is the same")
+def stable(scratch):
+    helm = Helm(scratch)
+    same(*(pods_in(helm.render(f"--set=backup.enabled=true,members={n}")) for n in (1, 5)))
+    for tls in (OWN_SECRETS, "tls.certManager.enabled=true"):
+        first, second = (helm.render(f"--set={tls},bootstrap=false") for _ in range(2))
+        same(first, second)
+        same(list(pods_in(first)), ["server"])
+
+
+@test("two aliases in a parent chart have their own names and no hooks, also with the longest release name")
+def subchart(scratch):
+    parent = Path(scratch.sub("app"))
+    shutil.copytree(CHART, parent / "charts/moat")
+    (parent / "Chart.yaml").write_text(json.dumps({
+        "apiVersion": "v2", "name": "app", "version": "1.0.0",
+        "dependencies": [{"name": "moat", "version": "*", "alias": alias, "condition": f"{alias}.enabled"}
+                         for alias in ("etcd", "meta_Store2")]}), "utf-8")
+    values = "--set=global.x=1,etcd.enabled=true,etcd.plainHTTP=true,meta_Store2.backup.enabled=true"
+    for helm in (Helm(scratch, each) for each in VERSIONS):
+        objects = helm.render(values, chart=parent)
+        first, second = (objects[f"Service/db-{alias}"]["spec"] for alias in ("etcd", "meta-store2"))
+        check(first["selector"] != second["selector"], "both Services select the same pods")
+        check("helm.sh/hook" not in str(objects), "a hook would wait for the parent's pods")
+        for each in helm.render(values, chart=parent, name="x" * 53).values():
+            limit = {"CronJob": 52, "StatefulSet": 52, "Secret": 253}.get(each["kind"], 63)
+            check(len(each["metadata"]["name"]) <= limit, each["metadata"])
+
+
+def admits_pods(helm):
+    pods = {}
+    for values in ("backup.enabled=true", "pods=0,restore.enabled=true", "pods=0,recover.enabled=true"):
+        pods |= pods_in(helm.render("--set", values))
+    same(sorted(pods), ["access", "backup", "bootstrap", "drill", "recover", "restore", "server"])
+    same({name for name, pod in pods.items() if "db-restore-key" in str(pod)}, {"drill", "restore"})
+    pods["server"]["spec"]["volumes"].append({"name": "data", "emptyDir": {}})
+    for name, pod in pods.items():
+        same((pod["spec"]["automountServiceAccountToken"], pod["spec"]["enableServiceLinks"]), (False, False))
+        pod["metadata"]["name"] = name
+        helm.api("POST", "pods?dryRun=All&fieldValidation=Strict", pod)
+    del pods["server"]["spec"]["securityContext"]
+    _, refusal = request("POST", f"/api/v1/namespaces/{helm.namespace}/pods", pods["server"])
+    has(refusal["message"], "PodSecurity")
+
+
+def bootstraps_once(helm):
+    has(helm("install", "db", CHART), f"https://db.{helm.namespace}.svc:2379", "db-user-root")
+    secrets = helm.secrets()
+    helm.upgrade("members=1")
+    check(helm.may_bootstrap(), "the repair of an installation has lost the permission")
+    for values, permitted in (("members=3", False), ("bootstrap=true", True), ("members=5", False)):
+        helm.complete_jobs()
+        helm.upgrade(values)
+        same(helm.may_bootstrap(), permitted, values)
+    same(helm.secrets(), secrets)
+
+
+def refuses_unsafe_steps(helm):
+    helm.upgrade("members=3,plainHTTP=true")  # an access hook would time out, because no server runs
+    secrets = helm.secrets()
+    has(helm.upgrade("members=1", status=1), "--set members=1,pods=3", "--set pods=1")
+    has(helm.upgrade("pods=0,recover.enabled=true", status=1), "data-db-0 does not exist")
+    helm.upgrade("pods=0,restore.enabled=true,tls.extraNames[0]=db.example.org")
+    same([name for name, data in helm.secrets().items() if data != secrets[name]], ["db-server"])
+    helm.complete_jobs()
+    claim = helm.api("GET", "persistentvolumeclaims/data-db-0")
+    helm.api("POST", "persistentvolumeclaims", claim | {"metadata": {"name": "data-db-2"}})
+    has(helm.upgrade("pods=3,restore.enabled=false", status=1), "delete pvc data-db-2")
+    helm("uninstall", "db")
+    same(helm.api("GET", "persistentvolumeclaims/data-db-0"), claim)
+    same(sorted(helm.secrets()), ["db-client-ca", "db-peer-ca"])
+
+
+@test("pods meet the restricted profile; upgrades keep the keys, bootstrap once, and refuse unsafe steps")
+def installed(scratch):
+    server = ApiServer(scratch, "--etcd-servers", scratch.server().url,
+                       "--disable-admission-plugins=ServiceAccount", log="apiserver.log")
+    scratch.servers.append(server)
+    serving(server.spawn())
+    helm = Helm(scratch, 3)  # tests/kubernetes uses Helm 4
+    metadata = {"name": helm.namespace, "labels": {"pod-security.kubernetes.io/enforce": "restricted"}}
+    same(request("POST", "/api/v1/namespaces", {"metadata": metadata})[0], 201)
+    admits_pods(helm)
+    bootstraps_once(helm)
+    refuses_unsafe_steps(helm)
