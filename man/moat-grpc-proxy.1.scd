@@ -66,7 +66,7 @@ The proxy combines requests, but only among clients with the same token and cert
 	and roles remain cluster-wide; see SECURITY.md.
 
 *--cert-file*, *--key-file*, *--allow-loose-key-permissions*
-	Serve TLS. A world-readable key requires *--allow-loose-key-permissions*, unless the program is named
+	Serve TLS. A world-readable key requires *--allow-loose-key-permissions*, unless it is on a read-only tmpfs or the program is named
 	etcd.
 
 *--trusted-ca-file*, *--client-crl-file*

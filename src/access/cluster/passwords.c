@@ -1,5 +1,5 @@
-#include "access/cluster/passwords.h"
-
+/* Gives users the passwords of a directory, in which each file has a user's name. */
+#include "access/cluster/proposal.h"
 #include "core/base/mem.h"
 #include "core/base/secret.h"
 #include "core/os/atomic_file.h"
@@ -56,7 +56,7 @@ enum rc access_passwords_sync(struct access_proposal *p, bool write, struct err 
     if (!p->password_dir)
         return RC_OK;
     struct calls *c = &p->connection.link.calls;
-    if (write && p->enables_auth && client_login(c->client, &c->status) != RC_OK)
+    if (write && p->caller.kind == CALLER_PASSWORD && client_login(c->client, &c->status) != RC_OK)
         return calls_explain(c, RC_INVALID, "log in", err);
     os_disk_init(&disk);
     enum rc rc = disk_list(&disk, p->password_dir, visit, &(struct walk){p, write, err}, err);

@@ -2,7 +2,6 @@
 
 #include "access/cluster/enable.h"
 #include "access/cluster/limits.h"
-#include "access/cluster/passwords.h"
 #include "access/cluster/proxies.h"
 #include "access/rights/key_text.h"
 

@@ -11,6 +11,8 @@
 #include "access/rights/proof.h"
 #include "setup/connect/connection.h"
 
+#define BCRYPT_BYTES_MAX 72u /* servers refuse to set a longer password */
+
 struct access_connection {
     struct connection link;
     struct access_cluster cluster;
@@ -26,7 +28,7 @@ struct access_proposal {
     bool prune;
     bool strict;              /* refuse a file that would not hold completely in this cluster */
     bool raise_level;         /* the cluster's feature level may be raised */
-    const char *password_dir; /* see passwords.h; may be NULL */
+    const char *password_dir; /* a file for each user; may be NULL */
 
     size_t passwords_set;
     struct access_connection connection;
@@ -54,5 +56,9 @@ MUST_USE enum rc access_proposal_make(struct access_proposal *p, struct err *err
  * A refusal to enable it is not a failure: p->connection.cluster.auth_enabled has the result. */
 MUST_USE enum rc access_proposal_apply(struct access_proposal *p, struct access_execution *e,
                                        struct err *err);
+
+/* Check the files of p->password_dir, if it is set. With `write`, also set each password that
+ * differs, and count it in p->passwords_set; authentication must be enabled for that. */
+MUST_USE enum rc access_passwords_sync(struct access_proposal *p, bool write, struct err *err);
 
 #endif

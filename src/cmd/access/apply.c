@@ -1,5 +1,4 @@
 /* apply - `moat access apply`, which gives a cluster the users and rights of an access file. */
-#include "access/cluster/passwords.h"
 #include "access/cluster/remains.h"
 #include "cmd/access/access.h"
 #include "cmd/access/proposal.h"

@@ -16,6 +16,8 @@ MUST_USE char *os_disk_parent(const char *path);
 MUST_USE enum rc os_disk_make_path(struct disk *disk, const char *path, struct err *err);
 /* Return true if both paths, which may be NULL, lead to one existing file. */
 bool os_disk_is_same_file(const char *path, const char *other);
+/* Return true if path is on a read-only tmpfs, as a Secret of Kubernetes is. */
+bool os_disk_is_secret_mount(const char *path);
 /* Count the entries besides . and .. of path, relative to dir. Negative on failure. */
 int os_disk_count_entries(int dir, const char *path);
 

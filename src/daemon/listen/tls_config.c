@@ -3,6 +3,7 @@
 #include "core/base/mem.h"
 #include "core/base/metric.h"
 #include "core/base/must.h"
+#include "core/os/disk.h"
 #include "daemon/listen/cert_warnings.h"
 #include "daemon/listen/kept_cert.h"
 #include "net/tls/layer.h"
@@ -376,7 +377,7 @@ static enum rc check_mode(const struct tls_config *s, const char *left, struct e
         struct stat st;
         if (stat(key, &st) != 0 || !(st.st_mode & S_IROTH))
             continue; /* a missing key is reported when it is loaded */
-        if (s->opt.strict)
+        if (s->opt.strict && !os_disk_is_secret_mount(key))
             rc = err_set(err, RC_PERMISSION,
                          "every user of this machine can read the private key %s: run `chmod o-rwx "
                          "%s`, or set --allow-loose-key-permissions",

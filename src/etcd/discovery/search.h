@@ -1,5 +1,4 @@
-/* search - the state of one cluster discovery: its event loop, log and signal handling. Private to
- * this folder. */
+/* search - the state of one cluster discovery: its event loop, log and signal handling. */
 #ifndef MOAT_ETCD_DISCOVERY_SEARCH_H
 #define MOAT_ETCD_DISCOVERY_SEARCH_H
 

@@ -148,8 +148,10 @@ bool file_key_is_exposed(const void *subject, struct rule_values *w)
     struct stat st;
     if (stat(s->path, &st) != 0 || !(st.st_mode & S_IROTH))
         return false;
-    w->fix =
-        o->uid == 0 || o->uid == st.st_uid ? edit_shell("chmod 600 %s", s->path) : grant_group(s);
+    bool owns = o->uid == 0 || o->uid == st.st_uid;
+    w->fix = os_disk_is_secret_mount(s->path) ? edit_shell("set defaultMode: 0440 and an fsGroup")
+             : owns                           ? edit_shell("chmod 600 %s", s->path)
+                                              : grant_group(s);
     return true;
 }
 

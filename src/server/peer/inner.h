@@ -35,7 +35,11 @@ struct peers {
     struct list receivers;
     struct announced_peer announced[PEERS_MAX];
     size_t announced_n;
-    uint64_t seen; /* value of member_peers_version when the connections were last updated */
+    struct peer_source {
+        uint64_t id;
+        char host[56];
+    } sources[PEERS_MAX]; /* as in the file */
+    uint64_t seen;        /* value of member_peers_version when the connections were last updated */
     struct list snapshot_sends;
     /* The last result of sending a snapshot, kept so that a failure is logged only once. */
     enum rc snapshot_send_rc;
@@ -52,6 +56,8 @@ struct peers {
     struct peers_refusal refusals[PEERS_REFUSALS_MAX]; /* the last one of each recent member */
 };
 
+void sources_load(struct peers *p);
+const char *sources_find(const struct peers *p, uint64_t id); /* NULL if unknown */
 /* Record the peer URLs that a member announced. */
 void peers_note_announced(struct peers *p, uint64_t id, struct slice urls);
 /* Return true if the member has accepted this member's outgoing connection. */

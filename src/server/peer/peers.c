@@ -17,6 +17,7 @@ struct peers *peers_new(const struct peers_options *opt)
     *p = (struct peers){.opt = *opt, .env = io_loop_env(opt->loop), .seen = UINT64_MAX};
     list_init(&p->receivers);
     list_init(&p->snapshot_sends);
+    sources_load(p);
     return p;
 }
 

@@ -39,7 +39,8 @@ struct peers_options {
     struct tls *tls; /* for https URLs; NULL if TLS is not configured */
     bool tls_only;   /* never connect to a URL without TLS */
     enum peers_identity identity;
-    const char *keys; /* path of the file of pinned keys (pins.h) */
+    const char *keys;    /* path of the file of pinned keys (pins.h) */
+    const char *sources; /* path of the file of source addresses; NULL: dial only peer URLs */
     /* ---- Snapshots, for a member that is too far behind to catch up from the log ---- */
 
     /* Path prefix for temporary files, on the same file system as the database. */
@@ -116,5 +117,7 @@ uint64_t peers_rtt_ns(const struct peers *p, uint64_t id);
 /* Return the reason why a member is not connected, or "" if it is connected or no attempt was made
  * yet. */
 const char *peers_last_error(const struct peers *p, uint64_t id);
+/* Report the "IP:PORT" from which a member has connected. It is dialled before a host name. */
+void peers_note_source(struct peers *p, uint64_t id, struct slice address);
 
 #endif

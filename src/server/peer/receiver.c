@@ -209,6 +209,7 @@ static enum rc take_hello(struct receiver *i, struct slice message, bool may_wai
     if (i->for_state)
         return RC_OK;
     peers_note_announced(p, h.from, h.urls);
+    peers_note_source(p, h.from, i->address);
     member_set_support(p->opt.member, h.from,
                        (struct member_support){a.version, h.level, h.founding_level});
     member_accepted(p->opt.member, h.from);

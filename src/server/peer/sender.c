@@ -6,6 +6,7 @@
 #include "core/base/rd.h"
 #include "core/base/wr.h"
 #include "core/text/url.h"
+#include "core/text/url_split.h"
 #include "db/member/conflict.h"
 #include "db/member/level.h"
 #include "net/io/address.h"
@@ -37,6 +38,7 @@ struct sender {
     enum sender_state state;
     bool gone; /* free it when the connection has ended */
     bool hello_sent;
+    bool guessing; /* the last attempt went to the source address, and has not succeeded */
     enum sender_trust trust;
     struct identity_claim claim; /* owns its certificate */
     struct io_dial *dial;
@@ -79,6 +81,8 @@ static const struct conf_url *url_of(const struct sender *o)
 /* Say what is new. The same again is no news, and members seldom start all at once. */
 static void log_failure(struct sender *o, const char *why)
 {
+    if (o->guessing)
+        return;
     bool same = strcmp(o->last_error, why) == 0;
     o->explained = true;
     removal_note_failure(o->peers, o->id, why);
@@ -105,14 +109,19 @@ static void count_disconnect(struct sender *o)
 
 static void back_off(struct sender *o, const char *why)
 {
+    o->guessing = o->guessing && o->state != SENDER_BACKOFF; /* nothing was dialled */
     if (!o->snapshot_send)
         count_disconnect(o);
     buf_fini(&o->out);
     o->state = SENDER_BACKOFF;
     o->rtt_ns = 0;
-    o->next++;
+    o->next += !o->guessing;
     if (o->gone) {
         sender_free(o);
+        return;
+    }
+    if (o->guessing) {
+        start_timer(o, 0);
         return;
     }
     if (o->quick_retries > 0) {
@@ -178,6 +187,7 @@ static void become_active(struct sender *o)
 {
     struct peers *p = o->peers;
     o->state = SENDER_ACTIVE;
+    o->guessing = false;
     backoff_reset(&o->backoff);
     o->heard_ns = env_now_ns(p->env);
     if (o->logged)
@@ -226,6 +236,8 @@ static enum rc take_answer(struct sender *o, struct slice message)
         return RC_MALFORMED;
     if (a.refusal == PEER_ACCEPTED)
         return take_welcome(o, &a);
+    if (o->guessing) /* the address may belong to another server now */
+        return RC_CLOSED;
     snprintf(why, sizeof(why), "the peer rejected this member: %.*s", (int)a.why.n,
              (const char *)a.why.p);
     /* Start scripts delete the data after this error, so only the refused member logs it. */
@@ -405,18 +417,21 @@ static void dial(struct sender *o)
     char port[8];
     bool socket = conf_url_is_socket(url);
     snprintf(port, sizeof(port), "%u", url->port);
+    const char *source = sources_find(o->peers, o->id);
+    o->guessing = !o->guessing && source && !socket && !ip_is_address(url->host);
     o->state = SENDER_CONNECTING;
     o->explained = false;
     o->trust = TRUST_PENDING;
-    o->dial =
-        io_dial(o->peers->opt.loop, &(struct io_dial_options){.path = socket ? url->path : NULL,
-                                                              .host = url->host,
-                                                              .port = port,
-                                                              .timeout_ms = SENDER_DIAL_MS,
-                                                              .stall_ms = SENDER_SILENT_MS,
-                                                              .arg = o,
-                                                              .on_connect = on_connect,
-                                                              .on_fail = on_no_connection});
+    o->dial = io_dial(
+        o->peers->opt.loop,
+        &(struct io_dial_options){.path = socket ? url->path : NULL,
+                                  .host = o->guessing ? source : url->host,
+                                  .port = port,
+                                  .timeout_ms = o->guessing ? SENDER_SOURCE_MS : SENDER_DIAL_MS,
+                                  .stall_ms = SENDER_SILENT_MS,
+                                  .arg = o,
+                                  .on_connect = on_connect,
+                                  .on_fail = on_no_connection});
 }
 
 static bool is_forbidden(const struct sender *o)
@@ -546,6 +561,20 @@ void sender_close(struct sender *o)
         sender_free(o);
     else
         hang_up(o);
+}
+
+void sender_follow(struct sender *o, bool moved)
+{
+    const char *old = sources_find(o->peers, o->id);
+    struct slice dialled = url_split_host(slice_str(o->address)).name;
+    if (o->dial && !ip_is_address(url_of(o)->host) && (moved || !o->guessing))
+        stop_dialling(o);
+    if (o->state == SENDER_BACKOFF) {
+        o->guessing = false;
+        start_timer(o, 0);
+    } else if (!o->dial && moved && old && slice_is(dialled, old)) {
+        hang_up(o); /* a machine that has vanished does not close its connections */
+    }
 }
 
 void sender_wake(struct sender *o)

@@ -18,6 +18,7 @@
 /* Timeout for connecting to a peer, including the TLS handshake and the peer's answer to the hello
  * message. */
 #define SENDER_DIAL_MS        5000u
+#define SENDER_SOURCE_MS      500u /* timeout for connecting to a source address (sources.c) */
 #define SENDER_BACKOFF_MS_MIN 50u
 #define SENDER_BACKOFF_MS_MAX 1000u
 /* A connection that has carried a ping is opened again almost at once, because a refused attempt
@@ -40,6 +41,8 @@ void sender_close(struct sender *o);
 
 /* Set the member's URLs and check the current connection again. */
 void sender_set_urls(struct sender *o, const char *urls);
+/* The member has connected; `moved` means from another address than that of sources_find. */
+void sender_follow(struct sender *o, bool moved);
 void sender_wake(struct sender *o);
 /* Send a message. It is dropped if there is no connection. */
 void sender_send(struct sender *o, struct slice message);

@@ -40,8 +40,9 @@ static enum rc ask_others(struct first_start *f, enum join_outcome *outcome, str
     rc = peer_transport_load_tls(f->peer_transport, f->peers, err);
     if (rc != RC_OK)
         return rc;
-    return joins(conf) ? join_ask(conf, f->peer_transport->tls, f->id, err)
-                       : join_check_new(conf, f->peer_transport->tls, f->id, outcome, err);
+    rc = joins(conf) ? join_ask(conf, f->peer_transport->tls, f->id, err)
+                     : join_check_new(conf, f->peer_transport->tls, f->id, outcome, err);
+    return rc == RC_OK && *outcome != JOIN_ADDED ? join_await(f, outcome, err) : rc;
 }
 
 static void join_if_added(struct first_start *f, enum join_outcome outcome)
@@ -101,7 +102,7 @@ static enum rc plan_single(struct first_start *f, struct err *err)
     if (rc == RC_OK)
         f->plan = FIRST_START_REPLACE;
     /* If it is the configured member and has no cluster to join, the others may be added later. */
-    if (rc == RC_OK || (same_member && rc != RC_FOREIGN))
+    if (rc == RC_OK || (same_member && rc != RC_FOREIGN && rc != RC_CANCELED))
         return RC_OK;
     return err_set(err, rc, "%s", why.text);
 }
@@ -114,9 +115,10 @@ static enum rc plan_isolated(struct first_start *f, struct err *err)
     struct err why = {0};
     bool founded_so = has_stored_ids(f);
     enum rc rc = ask_others(f, &outcome, &why);
-    if (rc == RC_FOREIGN && f->id->cluster_id != f->inspection.cluster && !f->inspection.empty_log)
+    bool foreign = rc == RC_FOREIGN && f->id->cluster_id != f->inspection.cluster;
+    if (rc == RC_CANCELED || (foreign && !f->inspection.empty_log))
         return err_set(err, rc, "%s", why.text);
-    if (rc == RC_OK && outcome != JOIN_UNCONFIRMED && !has_stored_ids(f)) {
+    if (rc == RC_OK && outcome > JOIN_UNCONFIRMED && !has_stored_ids(f)) {
         f->plan = FIRST_START_REPLACE;
         join_if_added(f, outcome);
     } else if (f->inspection.empty_log && !founded_so) {

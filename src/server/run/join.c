@@ -1,18 +1,23 @@
 #include "server/run/join.h"
 
+#include "core/base/mem.h"
 #include "etcd/conf/cluster.h"
 #include "etcd/conf/table.h"
+#include "etcd/discovery/search.h"
 #include "server/datadir/bootstrap.h"
 #include "server/datadir/ids.h"
 #include "server/run/remote_members.h"
 
 #include <inttypes.h>
 
-#define ASK_MS 5000u /* for the answers of one URL */
+#define ASK_MS   5000u /* for the answers of one URL */
+#define AGAIN_MS 250u
 
 struct starter {
     const struct conf *conf;
     const struct identity *id;
+    bool single;         /* this server is an unused single server, as a package starts it */
+    const char *awaited; /* the URL of the server whose cluster lacks this member */
 };
 
 static const struct pb_member *find_id(const struct remote_members *r, uint64_t id)
@@ -55,14 +60,18 @@ static enum rc take_identity(const struct conf *conf, const struct remote_member
                              struct identity *id, struct err *err)
 {
     bool matched[CONF_MEMBERS_MAX] = {0};
-    uint64_t member = 0;
-    if (r->n != conf->member_count)
+    /* Members are added one at a time, so the flags of a new cluster may list further ones. */
+    const struct pb_member *self = find_self(&(struct starter){conf, id}, r);
+    bool grows = conf->initial_cluster_state == CONF_CLUSTER_NEW && self && !has_run(self) &&
+                 self->id != id->member_id;
+    uint64_t member = grows ? self->id : 0;
+    if (!grows && r->n != conf->member_count)
         return err_set(
             err, RC_INVALID,
             "error validating peerURLs: member count is unequal: the cluster has %zu members, but "
             "--initial-cluster names %zu; use the value that `member add` prints",
             r->n, conf->member_count);
-    for (size_t i = 0; i < conf->member_count; i++) {
+    for (size_t i = 0; !grows && i < conf->member_count; i++) {
         const struct conf_member *m = &conf->members[i];
         const struct pb_member *found = remote_members_find(r, &m->peer_urls);
         if (!found || matched[found - r->v])
@@ -82,14 +91,14 @@ static enum rc take_identity(const struct conf *conf, const struct remote_member
     return RC_OK;
 }
 
-struct search {
+struct listing {
     const struct starter *starter;
     uint64_t cluster;
 };
 
 static bool lists_starter(void *arg, const struct remote_members *r)
 {
-    const struct search *s = arg;
+    const struct listing *s = arg;
     return r->cluster == s->cluster && find_self(s->starter, r);
 }
 
@@ -97,8 +106,8 @@ static bool lists_starter(void *arg, const struct remote_members *r)
  * Replace r with an answer from the same cluster that lists this member, if there is one. */
 static void ask_other_members(const struct starter *s, struct tls *tls, struct remote_members *r)
 {
-    struct search search = {s, r->cluster};
-    const struct remote_members_query query = {s->conf, tls, ASK_MS, lists_starter, &search};
+    struct listing listing = {s, r->cluster};
+    const struct remote_members_query query = {s->conf, tls, ASK_MS, lists_starter, &listing};
     struct remote_members other = {0};
     struct err unused = {0};
     if (remote_members_fetch(&query, &other, &unused) == RC_OK) {
@@ -152,6 +161,10 @@ static bool has_same_token(const struct conf *conf, const struct remote_members 
     bool same = find_id(r, ids_member(&url, 1, conf_cluster_token(conf)));
     for (size_t i = 0; i < conf->member_count; i++)
         same = same || find_id(r, configured[i].id);
+    for (size_t i = 0; i < r->n; i++) { /* the flags may list a founder under another URL */
+        url = r->v[i].peer_urls_n > 0 ? arena_string(&arena, r->v[i].peer_urls[0]) : "";
+        same = same || r->v[i].id == ids_member(&url, 1, conf_cluster_token(conf));
+    }
     arena_fini(&arena);
     return same;
 }
@@ -174,7 +187,7 @@ enum rc join_check_new(const struct conf *conf, struct tls *tls, struct identity
     struct err why = {0};
     enum rc rc = remote_members_fetch(
         &(struct remote_members_query){conf, tls, ASK_MS, concerns_founder, &s}, &r, &why);
-    *out = JOIN_UNCONFIRMED;
+    *out = r.v ? JOIN_UNCONFIRMED : JOIN_UNANSWERED;
     if (rc == RC_FOREIGN)
         return err_set(err, rc, "%s", why.text);
     if (rc != RC_OK) /* usual for the first founder */
@@ -186,6 +199,55 @@ enum rc join_check_new(const struct conf *conf, struct tls *tls, struct identity
     rc = founds ? RC_OK : take_identity(conf, &r, id, err);
     if (rc == RC_OK)
         *out = founds ? JOIN_FOUNDER : JOIN_ADDED;
+    return rc;
+}
+
+/* Only the IDs of all founders can show that a cluster has another token. Single servers that get
+ * the configuration of a cluster restart one by one, and must not wait for each other. */
+static bool prevents_founding(void *arg, const struct remote_members *r)
+{
+    const struct starter *s = arg;
+    const struct pb_member *self = find_self(s, r);
+    if (self) /* it was added */
+        return self->id != s->id->member_id && concerns_founder(arg, r);
+    return !has_only_founders(r) || (has_same_token(s->conf, r) && !(s->single && r->n == 1));
+}
+
+static bool has_become_founder(void *arg, const struct remote_members *r)
+{
+    const struct starter *s = arg;
+    return s->awaited && strcmp(r->url, s->awaited) == 0 && r->cluster == s->id->cluster_id;
+}
+
+enum rc join_await(struct first_start *f, enum join_outcome *out, struct err *err)
+{
+    const struct conf *conf = f->conf;
+    struct starter s = {conf, f->id, f->inspection.single};
+    struct remote_members_query q = {conf, f->peer_transport->tls, ASK_MS, prevents_founding, &s,
+                                     true};
+    struct remote_members_query release = {conf, q.tls, ASK_MS, has_become_founder, &s};
+    AUTO(remote_members_fini) struct remote_members first = {0};
+    if (*out == JOIN_UNANSWERED || remote_members_fetch(&q, &first, &(struct err){0}) != RC_OK)
+        return RC_OK;
+    s.awaited = first.cluster == f->id->cluster_id ? NULL : first.url;
+    AUTO(search_close) struct search waiting = {conf, f->env->log};
+    enum rc rc = search_open(&waiting, err);
+    AUTO(mem_free_at)
+    char *add = mem_printf("moat ctl member add %s --peer-urls=%s", conf->name, f->id->address);
+    log_warn(f->env->log, "server.not_a_member", "url", STR(first.url), "why",
+             STR("a listed server runs in a cluster without this server; waiting to be added"),
+             "do", STR(add));
+    /* Silence does not end the wait, because the other server may only be restarting. */
+    while (rc == RC_OK && (rc = search_sleep(&waiting, AGAIN_MS)) == RC_OK) {
+        AUTO(remote_members_fini) struct remote_members r = {0};
+        bool runs = remote_members_fetch(&q, &r, &(struct err){0}) == RC_OK;
+        if (runs && find_self(&s, &r)) {
+            *out = JOIN_ADDED;
+            return take_identity(conf, &r, f->id, err);
+        }
+        if (!runs && remote_members_fetch(&release, &r, &(struct err){0}) == RC_OK)
+            break;
+    }
     return rc;
 }
 

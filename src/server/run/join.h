@@ -8,9 +8,10 @@
 #define MOAT_SERVER_RUN_JOIN_H
 
 #include "net/tls/tls.h"
-#include "server/datadir/identity.h"
+#include "server/run/first_start.h"
 
 enum join_outcome {
+    JOIN_UNANSWERED,  /* no other server has answered */
     JOIN_UNCONFIRMED, /* no running server is in the configured cluster */
     JOIN_FOUNDER,     /* a server of the configured cluster is running and expects this member */
     JOIN_ADDED        /* a running cluster has added this member; id holds the assigned IDs */
@@ -25,6 +26,9 @@ MUST_USE enum rc join_ask(const struct conf *conf, struct tls *tls, struct ident
  * different token is ignored, on the assumption that it is being replaced. */
 MUST_USE enum rc join_check_new(const struct conf *conf, struct tls *tls, struct identity *id,
                                 enum join_outcome *out, struct err *err);
+/* After join_check_new, wait while a listed server is in a cluster that lacks this member. Returns
+ * RC_CANCELED after a signal. */
+MUST_USE enum rc join_await(struct first_start *f, enum join_outcome *out, struct err *err);
 /* Check the first start on data that was restored without peer URLs or cluster token. Returns
  * RC_FOREIGN if starting would create a second cluster next to a running one. */
 MUST_USE enum rc join_check_restored(const struct conf *conf, struct tls *tls,

@@ -88,7 +88,8 @@ static enum rc ask_one(struct asking *a, const char *url, struct remote_members 
                        "member with etcd, and replace etcd with moat when it has caught up. For a "
                        "separate cluster, use `moat import --from`",
                        url);
-    rc = get(a, url, (struct fetch_get_options){"/members"}, &page, err);
+    const char *path = a->query->complete ? "/members?complete" : "/members";
+    rc = get(a, url, (struct fetch_get_options){path}, &page, err);
     if (rc != RC_OK || remote_members_parse(buf_slice(&page), out))
         return rc;
     /* A seed may be a URL for clients. */

@@ -27,6 +27,7 @@ struct remote_members_query {
      * is accepted. */
     bool (*accept)(void *arg, const struct remote_members *r);
     void *arg;
+    bool complete; /* skip founders that have had no leader yet, and list only themselves */
 };
 
 /* Ask the servers in turn. Returns RC_OK with the accepted answer in out, or RC_FOREIGN if one of

@@ -134,7 +134,8 @@ enum rc store_examine_dir(const char *data, const char *wal, enum store_state *o
 static int is_other_file(const struct dirent *e)
 {
     static const char *const own[] = {
-        ".", "..", "db", "db-lock", "db.unused", "db.unused-lock", "peer-keys", "wal"};
+        ".",         "..", "db", "db-lock", "db.unused", "db.unused-lock", "peer-addresses",
+        "peer-keys", "wal"};
     for (size_t i = 0; i < ARRAY_LEN(own); i++)
         if (strcmp(e->d_name, own[i]) == 0)
             return false;
