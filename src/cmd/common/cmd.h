@@ -77,6 +77,7 @@ int moat_recover_take(struct cli *cli);
 int moat_relay(struct cli *cli);
 int moat_server(struct cli *cli);
 int moat_tunnel(struct cli *cli);
+int moat_bootstrap(struct cli *cli);
 int moat_verify(struct cli *cli);
 int moat_version(struct cli *cli);
 

@@ -161,6 +161,13 @@ static const char about_verify[] =
     "Compares the keys of two running moat or etcd servers at the same revision.\n\n"
     "Exit status: 0 equal, 1 different, 2 the comparison failed.";
 
+static const struct flag bootstrap_flags[] = {
+    {"members-file", FLAG_STRING, NULL, "the servers' members file", .required = true},
+    {"cacert", FLAG_STRING, NULL, "CA bundle used to verify the peer URLs"},
+    {"cert", FLAG_STRING, NULL, "peer certificate file"},
+    {"key", FLAG_STRING, NULL, "private key file for --cert"},
+};
+
 static const struct flag verify_flags[] = {
     {"against", FLAG_STRING, NULL, "URL of the server to compare against", .required = true},
     {"endpoint", FLAG_STRING, "127.0.0.1:2379", "URL of the server to verify"},
@@ -347,6 +354,8 @@ static const struct cmd commands[] = {
      .is.text = backup_run_about, COMMAND_FLAGS(backup_run_flags), .run = moat_backup_run},
     {"backup status", "[url]", "show what a backup can restore, its age, gaps and last drill",
      .is.text = backup_status_about, COMMAND_FLAGS(backup_status_flags), .run = moat_backup_status},
+    {"bootstrap", NULL, "let the servers of a members file create their cluster, once",
+     COMMAND_FLAGS(bootstrap_flags), .run = moat_bootstrap},
     {"cfssl", NULL, "generate keys and certificates (cfssl-compatible)", .is.reads = READS_NOTHING,
      .run = moat_cfssl},
     {"cfssljson", "[NAME]", "write cfssl's JSON output to files", .is.reads = READS_NOTHING,

@@ -1,4 +1,5 @@
 lib = static_library(folder.underscorify(), files(
+  'bootstrap.c',
   'gateway.c',
   'grpc_proxy.c',
   'server.c',

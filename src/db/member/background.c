@@ -94,7 +94,7 @@ static bool propose_lease_entry(void *arg, struct lessor_proposal *of, uint32_t 
                                                    .begin = lease_entry_begin};
     struct lease_entry *e = mem_zalloc(sizeof(*e));
     *e = (struct lease_entry){.proposal.ops = &ops, .of = of};
-    bool proposed = propose_now(arg, &e->proposal, field, request);
+    bool proposed = member_propose_now(arg, &e->proposal, field, request);
     if (!proposed)
         free(e);
     return proposed;

@@ -543,6 +543,11 @@ const char *member_warning(const struct member *m)
     return m->delegate ? m->delegate->suspension : m->conflict->warning.text;
 }
 
+bool member_has_lost_data(const struct member *m)
+{
+    return m->conflict && has_lost_data(m->conflict);
+}
+
 void member_prove_history(const struct member *m, uint64_t out[MEMBER_PROOF_MARKS])
 {
     const struct history *h = &m->conflict->history;

@@ -30,6 +30,8 @@ const char *member_conflict(const struct member *m);
 /* Like member_conflict, but also report a conflict that this member can tolerate because a quorum
  * shares its history. */
 const char *member_warning(const struct member *m);
+/* Return true if this member knows that it has lost data. Works after a failed member_open. */
+bool member_has_lost_data(const struct member *m);
 
 /* member_prove_history returns three random numbers from the Raft log, which only members with the
  * same history know: the number that the first leader logged, the number that the newest leader

@@ -60,7 +60,7 @@ bool initial_auth_step(struct member *m)
         wire_encode(&wire_auth_user_grant_role_request,
                     &(struct pb_auth_user_grant_role_request){ROOT, ROOT}, &body);
     m->auth_proposal = (struct member_proposal){.ops = &ops};
-    if (!propose_now(m, &m->auth_proposal, field, buf_slice(&body)))
+    if (!member_propose_now(m, &m->auth_proposal, field, buf_slice(&body)))
         m->auth_proposal.ops = NULL;
     return m->auth_proposal.ops;
 }

@@ -8,6 +8,7 @@
 #include "db/member/delegate.h"
 #include "db/member/level.h"
 #include "db/member/member.h"
+#include "db/member/serving.h"
 #include "db/member/unmarked.h"
 #include "db/state/members.h"
 #include "wire/raft_request.h"
@@ -84,6 +85,9 @@ struct member {
         /* Time at which a new cluster's member stops waiting for the automatic feature level raise;
          * 0 if the member was not the only voter at startup. */
         uint64_t founding_until_ns;
+        bool restricted; /* by member_restrict, to at most `most` */
+        enum member_service most;
+        const char *reason;
     } serving;
     struct member_proposal auth_proposal; /* of initial_auth_step; ops is NULL while idle */
     bool auth_warned;
@@ -164,10 +168,6 @@ void propose_swept(struct member *m);
 void propose_waiting(struct member *m);
 void propose_time_out(struct member *m, uint64_t now);
 void propose_refuse_all(struct member *m);
-/* Propose a request only if it does not have to wait. Otherwise return false without calling
- * done. */
-MUST_USE bool propose_now(struct member *m, struct member_proposal *p, uint32_t field,
-                          struct slice body);
 
 /* background.c: entries that no client requested */
 void background_lead(struct member *m, bool leads);

@@ -214,6 +214,11 @@ struct member_proposal_ops {
  * called. */
 bool member_propose(struct member *m, struct member_proposal *p, const struct member_request *r);
 
+/* Propose the leader's own request, which enters the log in this term or not at all. If the request
+ * would have to wait, return false without calling done. */
+MUST_USE bool member_propose_now(struct member *m, struct member_proposal *p, uint32_t field,
+                                 struct slice body);
+
 /* ---- Read ---- */
 
 /* A pending linearizable read. The caller embeds this struct and sets done. */

@@ -283,7 +283,8 @@ void propose_entry(struct member *m, struct member_proposal *p)
         fail(p, e, why);
 }
 
-bool propose_now(struct member *m, struct member_proposal *p, uint32_t field, struct slice body)
+bool member_propose_now(struct member *m, struct member_proposal *p, uint32_t field,
+                        struct slice body)
 {
     static const struct auth_who nobody = {0};
     enum member_why why;

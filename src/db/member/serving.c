@@ -71,7 +71,7 @@ static bool finds_no_leader(const struct member *m)
            waited_ns >= SERVING_LEADERLESS_MAX * election_ms * NS_PER_MS;
 }
 
-enum member_service member_service(const struct member *m)
+static enum member_service possible_service(const struct member *m)
 {
     if (storage_damage(m->storage) || (m->opt.repaired && !m->serving.all) ||
         member_is_suspended(m) || initial_auth_next(m))
@@ -86,6 +86,24 @@ enum member_service member_service(const struct member *m)
         return MEMBER_SERVES_ALL;
     return member_has_joined(m) && finds_no_leader(m) ? MEMBER_SERVES_LOCAL_READS
                                                       : MEMBER_SERVES_NOTHING;
+}
+
+enum member_service member_service(const struct member *m)
+{
+    enum member_service service = possible_service(m);
+    return m->serving.restricted && service > m->serving.most ? MEMBER_SERVES_NOTHING : service;
+}
+
+void member_restrict(struct member *m, enum member_service most, const char *reason)
+{
+    m->serving.restricted = most != MEMBER_SERVES_ALL;
+    m->serving.most = most;
+    m->serving.reason = reason;
+}
+
+const char *member_restriction(const struct member *m)
+{
+    return m->serving.restricted || consensus_leader(m->consensus) == 0 ? m->serving.reason : NULL;
 }
 
 bool member_has_joined(const struct member *m)

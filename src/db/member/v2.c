@@ -60,7 +60,7 @@ static bool propose_expiry(struct member *m, int64_t now_ns)
         v2_request_encode(&(struct v2_request){.method = V2_EXPIRE, .now_ns = now_ns}, &body);
     must(rc == RC_OK);
     m->expiry.proposal = (struct member_proposal){.ops = &ops};
-    return propose_now(m, &m->expiry.proposal, RAFT_REQUEST_V2, buf_slice(&body));
+    return member_propose_now(m, &m->expiry.proposal, RAFT_REQUEST_V2, buf_slice(&body));
 }
 
 /* The turn that follows the timer looks. */

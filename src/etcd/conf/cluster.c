@@ -156,6 +156,21 @@ static void note_all_unused(struct conf_values *values, const struct conf *conf)
                   token->where);
 }
 
+static enum rc check_members_file(const struct conf *conf, struct err *err)
+{
+    const char *conflict = NULL;
+    if (*conf->initial_cluster || conf_discovers(conf))
+        conflict = "--initial-cluster or discovery, which it replaces";
+    else if (conf->force_new_cluster)
+        conflict = "--force-new-cluster: use `moat recover`";
+    else if (*conf->wal_dir)
+        conflict = "--wal-dir, because a member's data must be kept or lost as a whole";
+    else if (conf->proxy.mode != CONF_PROXY_OFF)
+        conflict = "--proxy";
+    return conflict ? err_set(err, RC_INVALID, "--members-file cannot be used with %s", conflict)
+                    : RC_OK;
+}
+
 /* One way of finding the other members, not two. */
 enum rc conf_check_discovery(struct conf_values *values, const struct conf *conf, struct err *err)
 {
@@ -174,7 +189,7 @@ enum rc conf_check_discovery(struct conf_values *values, const struct conf *conf
             return err_set(err, RC_INVALID,
                            "--discovery-endpoints must not contain empty endpoints");
     note_all_unused(values, conf);
-    return RC_OK;
+    return *conf->members_file ? check_members_file(conf, err) : RC_OK;
 }
 
 /* The member's own URLs are always those of --initial-advertise-peer-urls. etcd leaves them out

@@ -202,6 +202,7 @@ void conf_fini(struct conf *conf)
     free(conf->tls_max_version);
     free(conf->pki);
     conf_strings_fini(&conf->seeds);
+    free(conf->members_file);
     free(conf->ssh_url);
     free(conf->ssh_hostkey);
     free(conf->ssh_id);

@@ -182,6 +182,7 @@ struct conf {
     struct conf_discovery discovery; /* see etcd/conf/cluster.h */
     int64_t max_learners;
     struct conf_strings seeds;
+    char *members_file;
     char *ssh_url; /* if empty, other members are connected to directly */
     char *ssh_hostkey;
     char *ssh_id;

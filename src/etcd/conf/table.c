@@ -219,6 +219,9 @@ const struct conf_flag conf_flags[] = {
      .since = "3.4"},
     {"max-learners", CONF_CLUSTER, CONF_INT, CONF_WORKS, "1", FIELD(max_learners),
      "maximum number of learners (non-voting members) in the cluster", .since = "3.6"},
+    {"members-file", CONF_CLUSTER, CONF_PATH, CONF_WORKS, "", FIELD(members_file),
+     "file with one NAME=PEER_URL per line, instead of --initial-cluster; the cluster adds, replaces "
+     "and removes members until it matches the file", .since = "moat"},
     {"next-cluster-version-compatible", CONF_CLUSTER, CONF_BOOL, CONF_NO_EFFECT, "false", NONE,
      "let etcd 3.4 join a 3.5 cluster", .since = "3.4", .why = "moat supports both versions"},
     {"pre-vote", CONF_CLUSTER, CONF_BOOL, CONF_WORKS, "true", FIELD(pre_vote),

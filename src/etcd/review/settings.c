@@ -145,7 +145,7 @@ static bool has_certificate(const struct subject *s)
 static bool may_have_peers(const struct conf *conf)
 {
     return conf->member_count > 1 || *conf->discovery.url || *conf->discovery.token ||
-           *conf->discovery.domain;
+           *conf->discovery.domain || *conf->members_file;
 }
 
 /* The first step towards TLS is a certificate. `then` says what to do with it. */

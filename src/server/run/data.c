@@ -27,7 +27,8 @@ void server_fail(void *arg, enum rc rc, const char *sentence)
     struct server *s = arg;
     s->fatal = rc;
     err_set(s->err, rc, "%s", sentence);
-    log_error(s->env->log, "server.stopping", "why", STR(sentence));
+    if (!membership_is_due(s))
+        log_error(s->env->log, "server.stopping", "why", STR(sentence));
     io_loop_stop(s->loop);
 }
 
@@ -99,9 +100,13 @@ static void on_snapshot(void *arg, uint64_t leader, uint64_t index)
 static void stop_removed(struct timer *t)
 {
     struct server *s = CONTAINER_OF(t, struct server, removed);
-    log_warn(s->env->log, "server.stopping", "why",
-             STR("the member has been permanently removed from the cluster, and its data cannot be "
-                 "used again: to rejoin, run `member add` and start with an empty data directory"));
+    if (reconciling_is_on(&s->reconciling))
+        s->reconciling.action = RECONCILE_LEAVE;
+    else
+        log_warn(
+            s->env->log, "server.stopping", "why",
+            STR("the member has been permanently removed from the cluster, and its data cannot be "
+                "used again: to rejoin, run `member add` and start with an empty data directory"));
     io_loop_stop(s->loop);
 }
 
@@ -250,6 +255,11 @@ static void make_api(struct server *s)
                 .random = os_random},
         .web = {.more_metrics = write_metrics, .unhealthy_reason = unhealthy_reason, .arg = s}};
     api_options_from_conf(c, &opt);
+    if (reconciling_is_on(&s->reconciling)) {
+        opt.api.members_file = c->members_file;
+        opt.web.serve_report = reconciling_serve;
+        opt.web.report_arg = &s->reconciling;
+    }
     services_open(&s->services, &opt);
 }
 
@@ -294,7 +304,9 @@ static enum rc open_data(struct server *s, struct err *err)
     resolve_identity(s);
     make_api(s);
     rc = peer_transport_load_tls(&s->peer_transport, &s->peers, err);
-    if (rc == RC_OK && !s->started)
+    if (rc == RC_OK && reconciling_is_on(&s->reconciling))
+        rc = membership_check(s, err);
+    else if (rc == RC_OK && !s->started)
         rc = conflict_check(&s->first_start, s->member, err);
     if (rc == RC_OK)
         rc = tls_config_begin(&s->clients, err);
@@ -319,6 +331,7 @@ static enum rc open_data(struct server *s, struct err *err)
 void server_disconnect(struct server *s)
 {
     repair_stop_fetching(&s->repair);
+    reconciling_disconnect(&s->reconciling);
     standalone_end(&s->first_start.standalone);
     switching_disconnect(&s->switching);
     peers_free(s->peer_transport.peers);
@@ -346,7 +359,7 @@ static void close_member(struct server *s)
 
 /* ---- A damaged or missing database ---- */
 
-static void close_data(struct server *s)
+void server_close_data(struct server *s)
 {
     close_member(s);
     storage_close(s->storage);
@@ -387,12 +400,12 @@ static void on_fetching_turn(void *arg)
 /* Rebuild the database from the WAL, or begin to fetch a peer's. Call repair_begin first. */
 static enum rc replace_damaged(struct server *s, struct err *err)
 {
-    close_data(s);
+    server_close_data(s);
     enum rc rc = datadir_has_log(&s->dir, s->env->disk) ? open_without_database(s, err) : RC_OK;
     if (rc == RC_OK)
         rc = repair_prepare(&s->repair, s->member, err);
     if (rc == RC_OK && !s->repair.fetching) {
-        close_data(s);
+        server_close_data(s);
         return open_data(s, err);
     }
     if (rc == RC_OK)
@@ -413,7 +426,7 @@ enum rc server_reopen_switching(struct server *s, struct err *err)
     s->conns.muted = damage;
     server_disconnect(s);
     member_stop(s->member);
-    close_data(s);
+    server_close_data(s);
     enum rc rc = switching_reopen(s, damage, err);
     if (rc == RC_OK && damage && !s->switching.dir) {
         repair_begin(&s->repair, s->storage, damage);

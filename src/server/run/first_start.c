@@ -146,6 +146,18 @@ static enum rc plan_stored(struct first_start *f, struct err *err)
     return s->isolated && !f->undiscovered ? plan_isolated(f, err) : RC_OK;
 }
 
+/* With --members-file, the server asks the others later, when it is running. */
+static enum rc inspect_only(struct first_start *f)
+{
+    bool has_log = datadir_has_log(f->dir, f->env->disk);
+    f->inspection = (struct inspection){0};
+    bool ownerless = !f->dir->fresh &&
+                     inspect_open(&f->inspection, f->env, f->dir, f->dir->db, NULL) == RC_OK &&
+                     f->inspection.member == 0 && !f->inspection.unowned;
+    f->empty = !has_log && (f->dir->fresh || ownerless);
+    return RC_OK;
+}
+
 enum rc first_start_inspect(struct first_start *f, struct err *err)
 {
     enum rc rc =
@@ -160,6 +172,8 @@ enum rc first_start_inspect(struct first_start *f, struct err *err)
         rc = inspect_resume_discard(f->env, f->dir, err);
     if (rc != RC_OK)
         return rc;
+    if (*f->conf->members_file)
+        return inspect_only(f);
     if (!f->dir->fresh)
         return plan_stored(f, err);
     if (datadir_has_log(f->dir, f->env->disk)) {

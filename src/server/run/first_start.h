@@ -28,6 +28,7 @@ struct first_start { /* the pointers refer to objects that the server owns */
     bool undiscovered; /* discovery must supply the members and has not run yet */
     bool split;        /* the configured cluster runs without this server (server/run/conflict.h) */
     bool beside_single; /* another configured member also runs as a single-member cluster */
+    bool empty;         /* with --members-file: the directory holds no member */
     struct standalone standalone;
     enum first_start_plan plan;
     struct inspection inspection;

@@ -12,6 +12,7 @@
 #include "server/run/first_start.h"
 #include "server/run/installing.h"
 #include "server/run/peer_transport.h"
+#include "server/run/reconciling.h"
 #include "server/run/repair.h"
 #include "server/run/revocations.h"
 #include "server/run/switching.h"
@@ -35,6 +36,7 @@ struct server {
     struct installing installing; /* answers clients while the services are closed */
     struct repair repair;
     struct switching switching;
+    struct reconciling reconciling;
     struct jwt *jwt; /* NULL: tokens are simple ones */
     struct http_budget budget;
     struct http_conns conns;
@@ -84,5 +86,17 @@ void server_announce(struct server *s);
 void server_transfer_leadership(struct server *s);
 /* Close all connections to clients and peers. */
 void server_disconnect(struct server *s);
+/* Close the member and its database, as a crash would. */
+void server_close_data(struct server *s);
+
+/* The functions below are in membership.c, for --members-file. */
+
+/* Open the stored member, or begin to wait without one. */
+MUST_USE enum rc membership_start(struct server *s, struct err *err);
+/* Pass the opened member to the reconciler. Returns RC_FOREIGN if it is not this server's. */
+MUST_USE enum rc membership_check(struct server *s, struct err *err);
+/* After the event loop has stopped: is there a step for membership_change? */
+bool membership_is_due(const struct server *s);
+MUST_USE enum rc membership_change(struct server *s, struct err *err);
 
 #endif

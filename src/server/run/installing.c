@@ -1,6 +1,8 @@
 #include "server/run/installing.h"
 
 #include "core/env/metrics.h"
+#include "core/text/json_write.h"
+#include "server/run/reconciling.h"
 
 /* ---- Answers ---- */
 
@@ -18,17 +20,21 @@ static void write_damage_metrics(const struct metrics *m, struct buf *out)
 
 static unsigned write_page(void *arg, struct slice path, struct buf *body)
 {
-    const struct metrics *m = io_loop_env(((struct installing *)arg)->loop)->metrics;
+    const struct installing *i = arg;
+    const struct metrics *m = io_loop_env(i->loop)->metrics;
     const char *reason = m->db_damaged ? REPAIRING_REASON : INSTALLING_REASON;
+    if (i->reconciling && reconciling_waits(i->reconciling))
+        reason = i->reconciling->reconciler.reason.text;
     bool lives = slice_has_prefix(path, SLICE_LIT("/livez"));
     if (m->db_damaged && slice_has_prefix(path, SLICE_LIT("/metrics"))) {
         write_damage_metrics(m, body);
         return 200;
     }
     if (slice_has_prefix(path, SLICE_LIT("/health")))
-        buf_printf(body, "{\"health\":\"false\",\"reason\":\"%s\"}\n", reason);
+        JSON_WRITE(body, JSON_PROTO, "health", STR("false"), "reason", STR(reason));
     else
-        buf_printf(body, "%s\n", lives ? "ok" : reason);
+        buf_append_str(body, lives ? "ok" : reason);
+    buf_append_u8(body, '\n');
     return lives ? 200 : 503;
 }
 

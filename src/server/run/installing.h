@@ -17,6 +17,7 @@
 struct installing {
     struct fixed_page page; /* answers the connections that arrive during the installation */
     struct io_loop *loop;
+    const struct reconciling *reconciling; /* has the reason if the server has no member */
     uint64_t next_ns;
 };
 

@@ -4,18 +4,20 @@
 
 #define REPAIR_IDLE_MS 200u
 
-/* etcd's client does not repeat a failed write, so it must not connect during a repair. */
+/* etcd's client does not repeat a failed write, so it must not connect during a repair, or while
+ * the server has no member. */
 static struct layer *serve(struct server *s, struct http_handler *handler,
                            const struct http_peer *peer)
 {
     struct http_limits limits = s->http_limits;
-    if (s->repair.active)
+    bool deters = s->repair.active || (!handler && reconciling_waits(&s->reconciling));
+    if (deters)
         limits.idle_ms = REPAIR_IDLE_MS;
     return http_conn_new(
         &(struct http_options){.env = s->env,
                                .handler = handler ? handler : &s->installing.page.handler,
                                .limits = limits,
-                               .deters_grpc = s->repair.active,
+                               .deters_grpc = deters,
                                .budget = &s->budget,
                                .conns = &s->conns,
                                .peer = *peer});
@@ -50,6 +52,8 @@ static struct layer *on_metrics(void *arg, const struct http_peer *peer)
 static struct layer *on_peer_client(void *arg, const struct http_peer *peer)
 {
     struct server *s = arg;
+    if (reconciling_waits(&s->reconciling))
+        return serve(s, rpc_server_handler(s->reconciling.rpc, RPC_PROTOCOLS_ALL), peer);
     if (s->switching.transport)
         return rafthttp_accept(s->switching.transport, web_peer_handler(&s->services.web), peer);
     return serve(s, s->services.api ? web_peer_handler(&s->services.web) : NULL, peer);

@@ -1,6 +1,7 @@
 lib = static_library(folder.underscorify(), files(
   'announce.c',
   'api_options.c',
+  'bootstrap_request.c',
   'ca_feed.c',
   'cluster_log.c',
   'conflict.c',
@@ -13,8 +14,10 @@ lib = static_library(folder.underscorify(), files(
   'jwt_load.c',
   'learner_lag.c',
   'listen.c',
+  'membership.c',
   'peer_transport.c',
   'pki_dir.c',
+  'reconciling.c',
   'remote_members.c',
   'repair.c',
   'revocations.c',

@@ -58,6 +58,10 @@ enum rc peer_transport_load_tls(struct peer_transport *o, struct tls_config *pee
 
 enum rc peer_transport_check_switch(const struct conf *conf, struct err *err)
 {
+    if (*conf->members_file)
+        return err_set(err, RC_INVALID,
+                       "cannot switch from etcd with --members-file: keep etcd's flags until all "
+                       "members have taken over");
     if (identity_kind(conf) == PEERS_IDENTITY_OFF)
         return RC_OK;
     return err_set(err, RC_INVALID,

@@ -58,12 +58,12 @@ static enum rc start(void *arg, struct err *err)
     if (rc == RC_OK) /* only a member that can listen takes a place */
         rc = first_start_prepare(&s->first_start, err);
     if (rc == RC_OK)
-        rc = server_open_data(s, err);
+        rc = *s->conf->members_file ? membership_start(s, err) : server_open_data(s, err);
     if (rc == RC_OK) /* before anybody can know that we run, and stop us */
         rc = daemon_catch_signals(&s->daemon, err);
     if (rc == RC_OK)
         rc = listeners_begin(&s->listeners, err);
-    if (rc == RC_OK)
+    if (rc == RC_OK && s->member)
         server_announce(s);
     s->started = true;
     return rc;
@@ -85,10 +85,14 @@ static enum rc run(void *arg, struct err *err)
     enum rc rc = RC_OK;
     while (rc == RC_OK && s->fatal == RC_OK && !s->daemon.stopping) {
         s->looping = true;
-        if (!member_damage(s->member))
+        if (!s->member || !member_damage(s->member))
             io_loop_run(s->loop);
         s->looping = false;
-        bool damaged = member_damage(s->member);
+        if (membership_is_due(s)) {
+            rc = membership_change(s, err);
+            continue;
+        }
+        bool damaged = s->member && member_damage(s->member);
         bool reopens = s->switching.reopens || (damaged && s->switching.dir);
         if (!(reopens || damaged || s->peer_transport.received) || s->fatal != RC_OK ||
             s->daemon.stopping)
@@ -147,6 +151,7 @@ static enum rc stop(void *arg, enum rc rc)
     tls_destroy(s->peer_transport.tls);
     switching_release_member(&s->switching);
     member_free(s->member);
+    reconciling_fini(&s->reconciling);
     audit_log_close(s->audit);
     cluster_log_fini(&s->cluster_log);
     storage_close(s->storage);

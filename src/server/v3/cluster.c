@@ -332,11 +332,24 @@ static bool is_dialable(const struct api *a, const struct pb_member *m, struct c
                                              "to peers only over TLS: use an https peer URL");
 }
 
+static bool refuse_manual_change(struct api *a, struct cluster_refusal *why)
+{
+    buf_clear(&a->missing);
+    buf_printf(&a->missing,
+               "moat: the members are managed by --members-file: change %s on every server (with "
+               "the Helm chart, set the value `members`)",
+               a->opt.members_file);
+    buf_append_u8(&a->missing, 0);
+    return refused(why, ETCD_ERROR_COUNT, (const char *)a->missing.p);
+}
+
 /* The limit of learners is a flag of this server, so it is part of the entry. */
 bool cluster_change(struct api *a, uint32_t field, struct pb_member *member, struct buf *request,
                     struct cluster_refusal *why)
 {
     AUTO(arena_fini) struct arena arena = {0};
+    if (a->opt.members_file)
+        return refuse_manual_change(a, why);
     if (field == RAFT_REQUEST_MEMBER_REMOVE && !may_remove(a, &arena, member->id, why))
         return false;
     if (field == RAFT_REQUEST_MEMBER_UPDATE && !fits(member->peer_urls, member->peer_urls_n, why))

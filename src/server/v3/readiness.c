@@ -88,6 +88,8 @@ const char *readiness_explain(struct api *a)
 {
     if (*member_conflict(a->member))
         return member_conflict(a->member);
+    if (member_restriction(a->member))
+        return member_restriction(a->member);
     const char *voters = consensus_leader(a->consensus) == 0 ? api_explain_voters(a) : NULL;
     return voters ? voters
                   : "this member has not caught up with the leader since it started; try again "

@@ -24,6 +24,8 @@ static bool is_corrupt(const struct api *a)
 /* NULL: none. */
 static const char *moat_reason(const struct web *w)
 {
+    if (member_restriction(w->api->member))
+        return member_restriction(w->api->member);
     if (member_is_unproven(w->api->member))
         return "INITIAL CORRUPT CHECK PENDING";
     return w->opt.unhealthy_reason ? w->opt.unhealthy_reason(w->opt.arg) : NULL;
@@ -116,6 +118,8 @@ static const char *check_linearizable(const struct web *w, const struct selectio
     const struct api *a = w->api;
     if (*member_conflict(a->member))
         return member_conflict(a->member);
+    if (member_restriction(a->member))
+        return member_restriction(a->member);
     const char *known = has_leader(a) ? moat_reason(w) : etcd_error_text(ETCD_NO_LEADER);
     return known || selection->read == ETCD_OK ? known : etcd_error_text(selection->read);
 }

@@ -4,6 +4,7 @@
 #include "db/snapshot/member_json.h"
 #include "db/state/members.h"
 #include "net/http/on_behalf.h"
+#include "server/reconcile/report.h"
 #include "server/v2/gate.h"
 #include "server/v2/token.h"
 #include "server/web/inner.h"
@@ -116,7 +117,18 @@ static void serve_v2(void *arg, struct rpc_http_request *req)
     v2_gate_serve(w->v2, req);
 }
 
+static void serve_report(void *arg, struct rpc_http_request *req)
+{
+    const struct web *w = arg;
+    if (w->opt.serve_report)
+        w->opt.serve_report(w->opt.report_arg, req);
+    else
+        rpc_http_answer(req, &(struct rpc_http_reply){.status = 404});
+}
+
 static const struct rpc_route peer_routes[] = {
+    {SERVER_BOOTSTRAP_PATH, serve_report, "POST"},
+    {SERVER_REPORT_PATH, serve_report, "GET"},
     {"/members", serve_members, "GET"},
     {"/raft", serve_etcd},
     {"/raft/", serve_etcd},

@@ -15,6 +15,9 @@ struct web_options {
      * itself may be NULL. */
     const char *(*unhealthy_reason)(void *arg);
     void *arg; /* first argument of both callbacks */
+    /* Answer the other servers of a members file (server/reconcile/report.h). May be NULL. */
+    void (*serve_report)(void *report_arg, struct rpc_http_request *req);
+    void *report_arg;
 };
 
 struct web {

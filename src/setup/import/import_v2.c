@@ -305,8 +305,8 @@ static enum rc write_all(struct copying *c,
 
 static enum rc prepare_server(struct copying *c)
 {
-    if (c->conf->member_count > 1 || c->conf->seeds.n > 0 || conf_discovers(c->conf) ||
-        c->conf->initial_cluster_state == CONF_CLUSTER_EXISTING)
+    if (c->conf->member_count > 1 || c->conf->seeds.n > 0 || *c->conf->members_file ||
+        conf_discovers(c->conf) || c->conf->initial_cluster_state == CONF_CLUSTER_EXISTING)
         return err_set(c->err, RC_INVALID,
                        "cannot import v2 keys into the data directory of one member of a "
                        "multi-member cluster: start the cluster, and use --to URL");

@@ -1,0 +1,182 @@
+/* With --members-file, a server outlives its members. This file opens and closes them as the
+ * reconciler decides. */
+#include "core/base/mem.h"
+#include "core/os/clock.h"
+#include "core/os/disk.h"
+#include "db/member/conflict.h"
+#include "server/audit/log.h"
+#include "server/datadir/ids.h"
+#include "server/run/inner.h"
+
+#include <errno.h>
+#include <inttypes.h>
+#include <stdlib.h>
+#include <unistd.h>
+
+/* ---- Opening ---- */
+
+/* Data that was restored without member flags also gets its identity from here. */
+static void take_identity(struct server *s, uint64_t cluster_to_join)
+{
+    const struct reconciler *r = &s->reconciling.reconciler;
+    const char *url = members_file_url(&r->file, r->name);
+    if (url)
+        identity_set_address(&s->id, url);
+    s->id.member_id = r->member_id;
+    s->id.cluster_id = cluster_to_join ? cluster_to_join : ids_cluster(&s->id.member_id, 1);
+    s->conf->initial_cluster_state = cluster_to_join ? CONF_CLUSTER_EXISTING : CONF_CLUSTER_NEW;
+}
+
+/* If a crash has left an empty log, only the cluster's founder may begin that log. */
+static enum rc open_stored(struct server *s, struct err *err)
+{
+    const struct inspection *found = &s->first_start.inspection;
+    take_identity(s, 0);
+    if (!found->unowned && !(found->single && found->empty_log))
+        s->conf->initial_cluster_state = CONF_CLUSTER_EXISTING;
+    s->reconciling.reconciler.state = SERVER_MEMBER; /* also during a repair */
+    return server_open_data(s, err);
+}
+
+static bool has_url(const struct identity *id, const char *url)
+{
+    return texts_contain((struct texts){(const char *const *)id->peer_urls, id->peer_url_count},
+                         url);
+}
+
+/* A copy of another member's volume must not vote in that member's name. A mistake in the file must
+ * not stop the right member, however, so the flags can also identify it. */
+static bool is_own_data(const struct server *s, const char *listed)
+{
+    const struct pb_member *self =
+        members_find(state_members(member_state(s->member)), s->id.member_id);
+    if (listed && has_url(&s->id, listed))
+        return true;
+    if (identity_is_chosen(s->conf))
+        return has_url(&s->id, s->conf->initial_advertise_peer_urls.v[0].text);
+    return self && self->name.n > 0 ? slice_is(self->name, s->conf->name) : !listed;
+}
+
+enum rc membership_check(struct server *s, struct err *err)
+{
+    struct reconciler *r = &s->reconciling.reconciler;
+    const char *listed = members_file_url(&r->file, r->name);
+    reconciler_set_member(r, s->member);
+    reconciling_resume(&s->reconciling);
+    if (is_own_data(s, listed))
+        return RC_OK;
+    return err_set(err, RC_FOREIGN,
+                   "%s belongs to member %" PRIx64 " of cluster %" PRIx64 ", whose peer URL is %s, "
+                   "but this server is %s at %s: use this server's own volume or an empty one, or "
+                   "correct %s",
+                   s->conf->data_dir, s->id.member_id, s->id.cluster_id, s->id.address, r->name,
+                   listed ? listed : "no listed URL", r->path);
+}
+
+/* ---- Closing ---- */
+
+static void close_member(struct server *s, enum server_state state, const char *fault)
+{
+    timer_stop(s->env->timers, &s->removed);
+    server_close_data(s);
+    free(s->peer_transport.received);
+    s->peer_transport.received = NULL;
+    audit_log_close(s->audit);
+    s->audit = NULL;
+    cluster_log_fini(&s->cluster_log);
+    s->cluster_log = (struct cluster_log){0};
+    s->services = (struct services){0};
+    s->published = s->ready = false;
+    repair_fini(&s->repair);
+    reconciler_set_state(&s->reconciling.reconciler, state, fault);
+    reconciling_resume(&s->reconciling);
+}
+
+/* Wait instead of exiting if the member's data conflicts with the cluster. */
+static enum rc absorb_conflict(struct server *s, enum rc rc, struct err *err)
+{
+    struct reconciler *r = &s->reconciling.reconciler;
+    bool lost = s->member && member_has_lost_data(s->member);
+    if (rc != RC_FOREIGN || !(lost || r->member))
+        return rc;
+    reconciler_set_member(r, s->member);
+    close_member(s, lost ? SERVER_LOST : SERVER_BLOCKED, err->text);
+    s->fatal = RC_OK;
+    *err = (struct err){0};
+    return RC_OK;
+}
+
+/* One rename moves the database and the WAL, so a crash leaves both or neither. */
+static enum rc retire(struct server *s, struct err *err)
+{
+    struct reconciler *r = &s->reconciling.reconciler;
+    AUTO(mem_free_at)
+    char *kept = mem_printf("%s.removed-%" PRIx64 "-%" PRId64, s->dir.home, r->member_id,
+                            os_clock_wall_ms() / 1000);
+    enum rc rc = disk_rename(s->env->disk, s->dir.home, kept, err);
+    if (rc == RC_OK)
+        rc = disk_sync_dir(s->env->disk, s->dir.data, err);
+    if (rc != RC_OK)
+        return rc;
+    log_warn(s->env->log, "members.data_kept", "directory", STR(kept), "do",
+             STR("delete this directory when the server has joined the cluster again"));
+    reconciler_set_state(r, SERVER_EMPTY, "");
+    reconciling_resume(&s->reconciling);
+    return RC_OK;
+}
+
+/* ---- Interface ---- */
+
+enum rc membership_start(struct server *s, struct err *err)
+{
+    enum rc rc = peer_transport_load_tls(&s->peer_transport, &s->peers, err);
+    if (rc == RC_OK)
+        rc = tls_config_begin(&s->clients, err);
+    if (rc != RC_OK)
+        return rc;
+    reconciling_start(&s->reconciling, &s->peer_transport, &s->budget);
+    s->installing.reconciling = &s->reconciling;
+    if (!s->first_start.empty)
+        return absorb_conflict(s, open_stored(s, err), err);
+    reconciling_resume(&s->reconciling);
+    /* A server that cannot store data must fail now, and not each time that it was added. */
+    rc = os_disk_make_path(s->env->disk, s->dir.data, err);
+    if (rc == RC_OK && access(s->dir.data, W_OK) != 0)
+        rc = err_set(err, rc_of_errno(errno), "cannot write to %s", s->dir.data);
+    datadir_advise(err);
+    return rc;
+}
+
+bool membership_is_due(const struct server *s)
+{
+    if (!reconciling_is_on(&s->reconciling) || s->daemon.stopping)
+        return false;
+    return s->fatal != RC_OK ? s->fatal == RC_FOREIGN : s->reconciling.action != RECONCILE_WAIT;
+}
+
+enum rc membership_change(struct server *s, struct err *err)
+{
+    enum reconcile_action action = s->reconciling.action;
+    if (s->fatal != RC_OK)
+        return absorb_conflict(s, s->fatal, err);
+    if (action == RECONCILE_RETIRE)
+        return retire(s, err);
+    if (action == RECONCILE_LEAVE) {
+        reconciler_set_member(&s->reconciling.reconciler, s->member);
+        close_member(s, SERVER_REMOVED, "");
+        return RC_OK;
+    }
+    /* Another process may have restored a backup there while this server was waiting. */
+    server_disconnect(s);
+    datadir_fini(&s->dir);
+    identity_fini(&s->id);
+    enum rc rc = first_start_inspect(&s->first_start, err);
+    if (rc == RC_OK)
+        rc = first_start_prepare(&s->first_start, err);
+    if (rc != RC_OK)
+        return rc;
+    if (!s->first_start.empty)
+        return absorb_conflict(s, open_stored(s, err), err);
+    take_identity(s, action == RECONCILE_JOIN ? s->reconciling.cluster : 0);
+    return server_open_data(s, err);
+}

@@ -1,0 +1,64 @@
+/* reconciling - runs the reconciler (server/reconcile) in a server with --members-file: reads the
+ * file, exchanges reports on the peer port, and logs why the server waits. */
+#ifndef MOAT_SERVER_RUN_RECONCILING_H
+#define MOAT_SERVER_RUN_RECONCILING_H
+
+#include "etcd/rpc/rpc.h"
+#include "net/fetch/request.h"
+#include "server/reconcile/reconciler.h"
+#include "server/run/peer_transport.h"
+
+#define RECONCILING_READ_MS   1000u  /* interval between reads of the file */
+#define RECONCILING_QUIET_MS  1000u  /* a shorter wait is not logged */
+#define RECONCILING_REMIND_MS 60000u /* interval at which an unchanged reason is logged again */
+
+struct reconciling { /* {0} without --members-file */
+    struct reconciler reconciler;
+    const struct peer_transport *transport;
+    struct rpc_server *rpc; /* serves the peer port while the server has no member */
+    /* An action on the server itself stops the event loop, and is pending until it is reset. */
+    enum reconcile_action action;
+    uint64_t cluster; /* for RECONCILE_JOIN */
+
+    struct arena arena;
+    struct list idle; /* connections for further requests */
+    struct timer step;
+    struct err logged;
+    struct err sampled;
+    uint64_t sample_ns; /* when the reason is compared with `sampled` again */
+    uint64_t remind_ns; /* the same reason is not logged before this time */
+    struct {
+        struct timer timer;
+        struct job job;
+        struct members_file file;
+        struct err error;
+        uint64_t digest; /* of the previous read */
+    } read;
+};
+
+/* Read the file. Decisions begin with reconciling_resume. */
+void reconciling_start(struct reconciling *g, const struct peer_transport *transport,
+                       struct http_budget *budget);
+/* Reset the pending action, and decide again. */
+void reconciling_resume(struct reconciling *g);
+/* Stop deciding, before the member or the connections are closed. */
+void reconciling_disconnect(struct reconciling *g);
+void reconciling_fini(struct reconciling *g);
+
+/* Answer SERVER_REPORT_PATH or SERVER_BOOTSTRAP_PATH. */
+void reconciling_serve(void *reconciling, struct rpc_http_request *req);
+/* Convert a finished request for a report to the arguments of contacts_answer. */
+enum rc reconciling_outcome(const struct fetch_request *x, struct slice *text);
+
+static inline bool reconciling_is_on(const struct reconciling *g)
+{
+    return g->transport;
+}
+
+/* Return true if the server has no member, and waits. */
+static inline bool reconciling_waits(const struct reconciling *g)
+{
+    return g->transport && g->reconciler.state != SERVER_MEMBER;
+}
+
+#endif
