@@ -42,6 +42,9 @@ A link named *etcdutl*, *etcd-ca*, *cfssl* or *cfssljson* runs the command of th
 *verify*
 	Compare two servers' keys: *moat-verify*(1).
 
+*bootstrap* *--members-file* _FILE_ [*--cacert* _FILE_ *--cert* _FILE_ *--key* _FILE_]
+	Let the listed servers create their cluster, unless one exists. Use a peer certificate.
+
 *recover*
 	Recover from quorum loss: *moat-recover*(1).
 
