@@ -56,8 +56,7 @@ struct peers {
     struct peers_refusal refusals[PEERS_REFUSALS_MAX]; /* the last one of each recent member */
 };
 
-void sources_load(struct peers *p);
-const char *sources_find(const struct peers *p, uint64_t id); /* NULL if unknown */
+const char *peers_source(const struct peers *p, uint64_t id); /* NULL if unknown */
 /* Record the peer URLs that a member announced. */
 void peers_note_announced(struct peers *p, uint64_t id, struct slice urls);
 /* Return true if the member has accepted this member's outgoing connection. */

@@ -9,5 +9,4 @@ lib = static_library(folder.underscorify(), files(
   'snapshot_recv.c',
   'snapshot_send.c',
   'sniff.c',
-  'sources.c',
 ), kwargs: folder_options)

@@ -1,14 +1,18 @@
 #include "server/peer/peers.h"
 
+#include "core/base/ip.h"
 #include "core/base/mem.h"
 #include "core/text/url.h"
+#include "core/text/url_split.h"
 #include "db/member/address.h"
 #include "db/member/level.h"
 #include "db/state/members.h"
+#include "net/io/address.h"
 #include "server/peer/inner.h"
 #include "server/peer/pins.h"
 #include "server/peer/receiver.h"
 
+#include <stdio.h>
 #include <stdlib.h>
 
 struct peers *peers_new(const struct peers_options *opt)
@@ -17,7 +21,10 @@ struct peers *peers_new(const struct peers_options *opt)
     *p = (struct peers){.opt = *opt, .env = io_loop_env(opt->loop), .seen = UINT64_MAX};
     list_init(&p->receivers);
     list_init(&p->snapshot_sends);
-    sources_load(p);
+    struct file *f = NULL;
+    if (p->opt.sources && disk_open(p->env->disk, p->opt.sources, DISK_READ, &f, NULL) == RC_OK)
+        (void)!file_pread(f, p->sources, sizeof(p->sources), 0, &(size_t){0});
+    file_close(f);
     return p;
 }
 
@@ -76,6 +83,42 @@ void peers_note_announced(struct peers *p, uint64_t id, struct slice urls)
     free(p->announced[i].urls);
     p->announced[i].urls = mem_printf("%.*s", (int)urls.n, (const char *)urls.p);
     peers_review(p);
+}
+
+/* Remember the address from which each member last connected, because DNS may be outdated. The
+ * addresses are stored: two members that restart in turn could otherwise not find each other. They
+ * are only hints, so the file is not synced, and its errors are ignored. */
+static size_t slot_of(const struct peers *p, uint64_t id)
+{
+    for (size_t i = 0; i < PEERS_MAX; i++)
+        if (p->sources[i].id == id || p->sources[i].id == 0)
+            return i;
+    return id % PEERS_MAX;
+}
+
+const char *peers_source(const struct peers *p, uint64_t id)
+{
+    const struct peer_source *s = &p->sources[slot_of(p, id)];
+    return s->id == id && !s->host[sizeof(s->host) - 1] && ip_is_address(s->host) ? s->host : NULL;
+}
+
+void peers_note_source(struct peers *p, uint64_t id, struct slice address)
+{
+    struct peer_source s = {.id = id};
+    size_t at = slot_of(p, id);
+    struct slice host = url_split_host(address).name;
+    snprintf(s.host, sizeof(s.host), "%.*s", (int)host.n, (const char *)host.p);
+    /* A connection from this machine may have come through a proxy. */
+    if (!p->opt.sources || !ip_is_address(s.host) || io_host_is_own(s.host))
+        return;
+    bool moved = memcmp(&p->sources[at], &s, sizeof(s)) != 0;
+    if (find_sender(p, id) < p->n)
+        sender_follow(p->senders[find_sender(p, id)], moved);
+    p->sources[at] = s;
+    struct file *f = NULL;
+    if (moved && disk_open(p->env->disk, p->opt.sources, DISK_CREATE, &f, NULL) == RC_OK)
+        (void)!file_pwrite(f, &s, sizeof(s), at * sizeof(s));
+    file_close(f);
 }
 
 bool peers_is_connected(const struct peers *p, uint64_t id)

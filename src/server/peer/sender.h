@@ -18,7 +18,7 @@
 /* Timeout for connecting to a peer, including the TLS handshake and the peer's answer to the hello
  * message. */
 #define SENDER_DIAL_MS        5000u
-#define SENDER_SOURCE_MS      500u /* timeout for connecting to a source address (sources.c) */
+#define SENDER_SOURCE_MS      500u /* timeout for connecting to a source address */
 #define SENDER_BACKOFF_MS_MIN 50u
 #define SENDER_BACKOFF_MS_MAX 1000u
 /* A connection that has carried a ping is opened again almost at once, because a refused attempt
@@ -41,7 +41,7 @@ void sender_close(struct sender *o);
 
 /* Set the member's URLs and check the current connection again. */
 void sender_set_urls(struct sender *o, const char *urls);
-/* The member has connected; `moved` means from another address than that of sources_find. */
+/* The member has connected; `moved` means from another address than that of peers_source. */
 void sender_follow(struct sender *o, bool moved);
 void sender_wake(struct sender *o);
 /* Send a message. It is dropped if there is no connection. */
