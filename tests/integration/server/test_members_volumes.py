@@ -1,0 +1,83 @@
+"""--members-file: volumes that are outdated, or belong to another member or cluster."""
+
+from harness import check, has, same, test
+from stateful_set import Load, StatefulSet
+
+
+@test("a member with an older copy of its volume is replaced, also if it restarts first")
+def older_copy(scratch):
+    db = StatefulSet(scratch, 3)
+    members = db.install()
+    load = Load(db.pods)
+    for pod, restarts in zip(db.pods[1:], (False, True)):
+        copy = pod.copy_volume()
+        db.settled()
+        load.writer.wrote()
+        pod.replace_volume(copy)
+        if restarts:
+            for other in db.pods[:2]:  # an invalid file delays the replacement
+                other.receive("")
+            for other in db.pods[:2]:
+                other.logs("lists no members")
+            pod.spawn().waits("outdated")
+            pod.stop()
+            pod.spawn().waits("outdated")
+            same(pod.kept(), [])
+        check(db.scale(*db.pods)[pod.name] != members[pod.name], "the member has kept its ID")
+        pod.logs("cluster.data_lost")
+        same(len(pod.kept()), 1)
+    load.verify(*db.pods)
+
+
+@test("servers with swapped or copied volumes wait, and the right volumes restore service")
+def swapped(scratch):
+    db = StatefulSet(scratch, 3)
+    members = db.install()
+    _, second, third = db.pods
+    second.stop()
+    third.stop()
+    second.data, third.data = third.data, second.data
+    db.start(second, third)
+    second.waits("belongs to member " + members["m2"])
+    third.waits("belongs to member " + members["m1"])
+    second.stop()
+    third.stop()
+    second.data, third.data = third.data, second.data
+    same(db.settled(), members)
+    third.replace_volume(second.copy_volume())
+    db.start(second, third)
+    third.waits("belongs to member " + members["m1"])
+    db.put(second, "a", "1")
+    third.replace_volume()
+    same(db.settled()["m1"], members["m1"])
+
+
+def meet_foreign_volumes(scratch, size):
+    db = StatefulSet(scratch, 3)
+    first, second, _ = db.pods
+    db.install(*db.pods[:size])
+    foreign, volume = db.cluster, first.copy_volume()
+    for pod in db.pods:
+        pod.replace_volume()
+    members = db.install()
+    load = Load(db.pods)
+    for pod in (first, second):  # with the volume's peer URL, and with another one
+        own = pod.copy_volume()
+        pod.replace_volume(volume)
+        pod.spawn().waits(foreign, db.cluster)
+        pod.logs("members.waiting", "this server's data belongs to cluster " + foreign)
+        has(pod.ctl("get", "cluster", "--consistency=s", "--command-timeout=300ms"), "Error")
+        same(pod.kept(), [])
+        pod.replace_volume(own)
+        same(db.settled(), members)
+    load.verify(*db.pods)
+
+
+@test("a server with the volume of another cluster of one member waits, and reports both IDs")
+def foreign_single(scratch):
+    meet_foreign_volumes(scratch, 1)
+
+
+@test("a server with a volume of another cluster of three members waits, and reports both IDs")
+def foreign_member(scratch):
+    meet_foreign_volumes(scratch, 3)
