@@ -1,15 +1,21 @@
 #include "cmd/ctl/ctl.h"
 
 #include "cmd/ctl/inner.h"
+#include "core/base/mem.h"
 #include "core/base/must.h"
+#include "core/base/text.h"
 #include "core/cli/environment.h"
+#include "core/text/fields.h"
 #include "core/text/gotext.h"
+#include "net/fetch/get.h"
 #include "setup/profile/renew.h"
 
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <unistd.h>
+
+#define REASON_MS 1000u /* for asking a server why it is not ready */
 
 void ctl_explain(const struct ctl *ctl, const char *fmt, ...)
 {
@@ -161,9 +167,44 @@ int ctl_setup(struct ctl *ctl)
 
 /* Clients */
 
+/* A server without a usable member closes gRPC connections, and gives its reason only over HTTP.
+ * This runs within the command's event loop, so it needs its own, which has no route over SSH. */
+static bool warn_if_waiting(const struct ctl *ctl, struct slice url, const char *trouble)
+{
+    static const struct field fields[] = {{"reason", FIELD_TEXT, 0}, {NULL}};
+    AUTO(arena_fini) struct arena arena = {0};
+    AUTO(buf_fini) struct buf page = {0};
+    AUTO(fetch_endpoint_fini) struct fetch_endpoint at;
+    struct blocking_loop loop;
+    struct err unused = {0};
+    const char *reason;
+    fetch_endpoint_parse(url, &at);
+    at.tls = at.tls || (at.bare && ctl->settings.secure);
+    AUTO(mem_free_at) char *address = fetch_endpoint_authority(&at);
+    if (!strstr(trouble, arena_printf(&arena, "%s: connection lost", address)) ||
+        ctl->settings.ssh.url.url || blocking_loop_init(&loop, &unused) != RC_OK)
+        return false;
+    const struct fetch_get_options get = {"/health",
+                                          .tls = at.tls ? ctl_page_tls(ctl, &unused) : NULL};
+    bool waits =
+        fetch_get(&loop, &at, &get, blocking_deadline(REASON_MS), &page, &unused) == RC_OK &&
+        fields_read(fields, buf_slice(&page), &arena, &reason) == RC_OK && *reason &&
+        text_check(slice_str(reason), &unused) == RC_OK;
+    blocking_loop_fini(&loop);
+    tls_destroy(get.tls);
+    if (waits)
+        fprintf(stderr, "warning: %s is not ready: %s\n", address, reason);
+    return waits;
+}
+
 static void on_trouble(void *arg, const char *sentence)
 {
-    fprintf(stderr, "warning: %s\n", sentence);
+    const struct ctl *ctl = arg;
+    bool warned = false;
+    for (size_t i = 0; i < ctl->settings.endpoints_n && !warned; i++)
+        warned = warn_if_waiting(ctl, ctl->settings.endpoints[i], sentence);
+    if (!warned)
+        fprintf(stderr, "warning: %s\n", sentence);
     explain_directory(arg, sentence);
     fprintf(stderr, "warning: trying again\n");
 }

@@ -348,7 +348,8 @@ static void print_next_steps(const struct pb_recover_report *own, bool invited, 
     static const char by_hand[] =
         "Then add the other members one at a time: delete the member's old data, run `member add`\n"
         "as shown below, and start the member with the settings that the command prints.\n"
-        "After the first `member add`, the cluster has no quorum until that member starts.\n\n";
+        "After the first `member add`, the cluster has no quorum until that member starts.\n"
+        "With --members-file, only start the other servers: they join by themselves.\n\n";
     append_member(own, own->member_id, out);
     buf_printf(
         out, " is the only member of the new cluster %" PRIx64 ". Start it with its usual flags.\n",

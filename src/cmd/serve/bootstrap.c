@@ -3,7 +3,9 @@
 #include "server/run/bootstrap_request.h"
 
 #include <inttypes.h>
+#include <signal.h>
 #include <stdio.h>
+#include <unistd.h>
 
 static void print_reason(const char *reason)
 {
@@ -22,6 +24,8 @@ int moat_bootstrap(struct cli *cli)
     uint64_t cluster;
     if (cli->args.n > 0)
         return cli_usage_error(cli, "accepts 0 arg(s), received %zu", cli->args.n);
+    (void)signal(SIGINT, _exit); /* as a container's PID 1, the process would ignore both */
+    (void)signal(SIGTERM, _exit);
     if (bootstrap_request_run(&request, &cluster, &err) != RC_OK) {
         fprintf(stderr, "moat: %s\n", err.text);
         return 1;

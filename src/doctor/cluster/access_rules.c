@@ -312,6 +312,10 @@ static bool is_dead(const void *subject, struct rule_values *w)
 static bool is_not_ready(const void *subject, struct rule_values *w)
 {
     const struct subject *s = subject;
+    WORD(w->want, "%s",
+         s->server->waits
+             ? "resolve the cause that the server reports"
+             : "start the other members, and run `moat doctor` on each of their machines");
     return s->server->reach == SURVEY_NOT_READY && !s->server->status_denied &&
            !s->server->under_repair && !s->server->suspended && is_stray(s, w);
 }
@@ -340,8 +344,7 @@ static const struct diag_rule endpoint_rules[] = {
      "every endpoint must be the client URL of a running member", "{fix}", STATE},
     {"endpoint-not-ready", is_not_ready,
      "the server accepts connections, but does not report its status: {got}",
-     "a member serves clients only after it has reached a quorum and caught up",
-     "start the other members, and run `moat doctor` on each of their machines", STATE},
+     "a member serves clients only after it has reached a quorum and caught up", "{want}", STATE},
     {"client-url-dead", has_dead_url,
      "member {who} advertises this client URL, but answers only at {want}: {got}",
      "clients that read the member list connect to the advertised client URLs",

@@ -272,6 +272,12 @@ void answers_describe_server(struct target *t, struct survey_server *out)
     if (out->under_repair && out->reach != SURVEY_ANSWERED) {
         out->reach = SURVEY_NOT_READY;
         out->cause = "it is repairing its database";
+    } else if (out->reach == SURVEY_UNREACHABLE && t->page && t->page->status == 503 &&
+               slice_has_prefix(fetch_request_header(t->page, "content-type"),
+                                SLICE_LIT("text/plain"))) {
+        out->waits = true;
+        out->reach = SURVEY_NOT_READY;
+        out->cause = join(&t->shared->arena, "", slice_before(buf_slice(&t->page->body), '\n'));
     }
     take_suspension(t, buf_slice(&t->questions[ASK_READ].status.text), out); /* needs no login */
     for (size_t i = 0; i < out->status.errors_n; i++)

@@ -174,7 +174,8 @@ static bool has_corrupt_alarm(const void *subject, struct rule_values *w)
         return false;
     WORD(w->who, "%s", m ? say(e, " for %s", say_place(e, m)) : "");
     if (m && e->r->members_n > 1)
-        w->fix = mem_printf("%s && %s alarm disarm", say_replace(e, m), say_ctl(e));
+        w->fix = mem_printf("%s%s %s alarm disarm", say_replace(e, m),
+                            exam_has_members_file(e) ? ", then run" : " &&", say_ctl(e));
     else
         w->fix = mem_printf("%s endpoint hashkv --cluster  # then see \"Members have different "
                             "data\" in docs/howto/troubleshooting.md",

@@ -3,6 +3,7 @@
 #include "core/base/text.h"
 #include "core/text/address.h"
 #include "doctor/cluster/inner.h"
+#include "doctor/cluster/metric.h"
 #include "net/io/address.h"
 
 #include <inttypes.h>
@@ -122,6 +123,11 @@ bool exam_is_etcd(const struct exam *e)
             return !e->r->servers[i].is_moat;
     const struct machine *machine = e->context->machine;
     return machine && machine->server_count > 0 && machine->servers[0].etcd;
+}
+
+bool exam_has_members_file(const struct exam *e)
+{
+    return e->r->reference && metric_find_count(e->r->reference->metrics, "moat_members_file") > 0;
 }
 
 struct slice exam_find_error(const struct survey_result *r, const char *part)

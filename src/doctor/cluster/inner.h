@@ -120,6 +120,7 @@ bool exam_has_finding(const struct exam *e, const char *id);
 /* Return true if the report says already that the server at this client URL is not running. */
 bool exam_is_stopped(const struct exam *e, const char *url);
 bool exam_is_etcd(const struct exam *e);
+bool exam_has_members_file(const struct exam *e); /* so manual membership changes are refused */
 /* Return the first error in any member's status that contains the text, or an empty slice. */
 struct slice exam_find_error(const struct survey_result *r, const char *part);
 bool exam_refuses_client(const struct exam *e, const struct survey_member *m);

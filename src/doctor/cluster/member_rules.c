@@ -266,7 +266,9 @@ static bool has_even_voters(const void *subject, struct rule_values *w)
         return false;
     WORD(w->who, "%zu", r->voters);
     WORD(w->got, "%zu", r->voters - 1);
-    if (e->context->invites)
+    if (exam_has_members_file(e))
+        w->fix = mem_strdup("list an odd number of servers in the members file, and start them");
+    else if (e->context->invites)
         w->fix = mem_strdup("moat invite --member");
     else if (r->voters > 2)
         w->fix = mem_printf("%s member remove %" PRIx64 "  # removes %s; or add another member",
@@ -306,6 +308,7 @@ static bool is_exempt(const struct exam *e, const struct survey_member *m)
     const struct machine_server *local = exam_local_server(e, m);
     bool unmarked = m->listed->is_learner && !e->r->learner_marks && m->listed->client_urls_n == 0;
     return exam_refuses_client(e, m) || unmarked ||
+           (m->listed->is_learner && exam_has_members_file(e)) ||
            (m->server && (m->server->under_repair || m->server->suspended)) ||
            (slice_is(survey_learner_mark(e->r, m->listed), "waiting") &&
             (m->answered || m->listed->client_urls_n == 0)) ||

@@ -8,6 +8,8 @@
 /* The member does not answer, and nothing shows that it runs. */
 static bool is_missing(const struct exam *e, const struct survey_member *m)
 {
+    if (m->server && m->server->waits)
+        return true;
     return !m->answered && !exam_refuses_client(e, m) && !exam_listens_for_peers(m) &&
            (!m->server || m->server->reach == SURVEY_UNREACHABLE);
 }

@@ -54,6 +54,7 @@ struct survey_server {
     bool given; /* one of the endpoints, as opposed to a URL from a member list */
     enum survey_reach reach;
     const char *cause; /* why reach is not SURVEY_ANSWERED; otherwise "" */
+    bool waits; /* it runs without a member, as with --members-file; `cause` has the reason */
     bool under_repair; /* its database is damaged or missing */
     bool suspended;    /* during a switch from etcd; `cause` has the reason */
 

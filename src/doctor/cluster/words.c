@@ -118,6 +118,8 @@ const char *say_fix_on_host(const struct exam *e, const struct survey_member *m,
 
 const char *say_replace(const struct exam *e, const struct survey_member *m)
 {
+    if (exam_has_members_file(e))
+        return say(e, "restart %s with an empty data directory", say_place(e, m));
     if (e->context->invites && m->listed->name.n > 0)
         return say(e, "moat invite --member%s --replace %s",
                    exam_stays_learner(e, m) ? " --standby" : "", say_quoted(e, m->listed->name));

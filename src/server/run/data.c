@@ -416,7 +416,8 @@ static enum rc replace_damaged(struct server *s, struct err *err)
         return rc;
     server_open_peers(s);
     io_loop_on_turn(s->loop, on_fetching_turn, s);
-    return RC_OK;
+    /* No peer connects to a member that was removed or is foreign; only reports reveal that. */
+    return reconciling_is_on(&s->reconciling) ? membership_check(s, err) : RC_OK;
 }
 
 enum rc server_reopen_switching(struct server *s, struct err *err)

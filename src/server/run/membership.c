@@ -1,11 +1,13 @@
 /* With --members-file, a server outlives its members. This file opens and closes them as the
  * reconciler decides. */
 #include "core/base/mem.h"
+#include "core/env/metrics.h"
 #include "core/os/clock.h"
 #include "core/os/disk.h"
 #include "db/member/conflict.h"
 #include "server/audit/log.h"
 #include "server/datadir/ids.h"
+#include "server/datadir/volume.h"
 #include "server/run/inner.h"
 
 #include <errno.h>
@@ -34,7 +36,6 @@ static enum rc open_stored(struct server *s, struct err *err)
     take_identity(s, 0);
     if (!found->unowned && !(found->single && found->empty_log))
         s->conf->initial_cluster_state = CONF_CLUSTER_EXISTING;
-    s->reconciling.reconciler.state = SERVER_MEMBER; /* also during a repair */
     return server_open_data(s, err);
 }
 
@@ -63,7 +64,7 @@ enum rc membership_check(struct server *s, struct err *err)
     const char *listed = members_file_url(&r->file, r->name);
     reconciler_set_member(r, s->member);
     reconciling_resume(&s->reconciling);
-    if (is_own_data(s, listed))
+    if (s->repair.fetching || is_own_data(s, listed)) /* the database has the member's URL */
         return RC_OK;
     return err_set(err, RC_FOREIGN,
                    "%s belongs to member %" PRIx64 " of cluster %" PRIx64 ", whose peer URL is %s, "
@@ -88,6 +89,8 @@ static void close_member(struct server *s, enum server_state state, const char *
     s->services = (struct services){0};
     s->published = s->ready = false;
     repair_fini(&s->repair);
+    s->repair.active = false;
+    env_gauge(s->env, db_damaged, 0);
     reconciler_set_state(&s->reconciling.reconciler, state, fault);
     reconciling_resume(&s->reconciling);
 }
@@ -143,6 +146,8 @@ enum rc membership_start(struct server *s, struct err *err)
     rc = os_disk_make_path(s->env->disk, s->dir.data, err);
     if (rc == RC_OK && access(s->dir.data, W_OK) != 0)
         rc = err_set(err, rc_of_errno(errno), "cannot write to %s", s->dir.data);
+    if (rc == RC_OK)
+        rc = volume_check(s->dir.root, s->dir.wal, err);
     datadir_advise(err);
     return rc;
 }

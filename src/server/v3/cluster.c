@@ -425,7 +425,7 @@ static void on_progress(struct leader_rpc *ask, enum rc rc, int64_t permille)
     if (rc == RC_TIMEOUT || rc == RC_CLOSED)
         refuse_promotion(p->api, p->call, rc == RC_TIMEOUT ? ETCD_TIMEOUT : ETCD_STOPPED,
                          api_explain_voters(p->api));
-    else if (rc != RC_OK || permille < READY_PERMILLE)
+    else if ((rc != RC_OK || permille < READY_PERMILLE) && !p->api->opt.members_file)
         refuse_promotion(p->api, p->call, ETCD_LEARNER_NOT_READY,
                          "the learner has not caught up with the leader: check that it is running, "
                          "and try again later");

@@ -162,6 +162,7 @@ class StatefulSet:
             "listen-client-urls": "https://0.0.0.0:2379", "listen-metrics-urls": "http://0.0.0.0:2381",
             "heartbeat-interval": 50, "election-timeout": 500, **(settings or {})}
         self.pods = [Pod(self, f"m{n}") for n in range(size)]
+        self.names_follow = True
         self.cluster = None  # its ID; a test resets this before it creates another cluster
         self.publish(*self.pods)
 
@@ -177,6 +178,8 @@ class StatefulSet:
         pod.ip = next(self.addresses)
         steps = f"address flush dev eth\naddress add {pod.ip}/24 dev eth\nlink set eth up\n"
         succeed(*pod.namespace.inside(["ip", "-b", "-"]), input=steps.encode())
+        if not self.names_follow:
+            return
         with open(self.scratch.sub("hosts"), "r+", encoding="ascii") as hosts:  # the text never shrinks
             hosts.write("".join(f"{each.ip} {each.host}\n" for each in self.pods if each.ip))
 

@@ -1,13 +1,12 @@
 """--members-file: when a cluster is created, and how a server waits."""
 
-import json
 import os
 import signal
 from pathlib import Path
 
 from diagnosis import USUAL, Doctor
 from full_disk import fill_disk
-from harness import MOAT, WAIT_S, check, has, run, same, test
+from harness import WAIT_S, check, has, run, same, test
 from stateful_set import NEW, NOT_PERMITTED, StatefulSet, lines, succeed
 
 EXPIRED = "bootstrap-until=2020-01-01T00:00:00Z\n"
@@ -111,7 +110,7 @@ def unusable_volume(scratch):
     has(second.sentence(), volume, "space")
     os.remove(filler)
     succeed("mount", "-o", "remount,ro,size=1g", volume)
-    has(second.sentence(), volume, "ead-only")
+    has(second.sentence(), volume, "cannot write")
     check("action=add" not in first.log(), first.log())
     succeed("mount", "-o", "remount,rw", volume)
     db.settled()
@@ -121,19 +120,18 @@ def unusable_volume(scratch):
 def tools(scratch):
     db = StatefulSet(scratch, 4)
     first, second, *_, last = db.pods
-    doctor = Doctor(scratch, "--endpoints", first.url, *db.root, ignored=USUAL)
+    settings = {"ca-key-readable", "clients-no-crl", "peers-skip-verify", "shared-ca"}
+    doctor = Doctor(scratch, "--endpoints", first.url, *db.root, ignored=USUAL | settings)
     db.start(*db.pods)
     first.waits(NOT_PERMITTED)
-    print(first.ctl("get", "a", "--command-timeout=1s"), doctor.run()[1])
+    db.until(lambda: NOT_PERMITTED in first.ctl("get", "a", "--command-timeout=1s"), "the reason")
+    has(doctor.finds("endpoint-not-ready")["cause"], NOT_PERMITTED)
     db.install()
-    print(doctor.run()[1])
-    print(run(first.namespace.inside([MOAT, "doctor"]))[1].decode())
+    has(doctor.finds("voters-even")["fix"], "members file")
     last.replace_volume()
-    print(doctor.run()[1])
+    has(doctor.finds("member-down")["fix"], "restart member m3 with an empty data directory")
     second.replace_volume()
     db.start(second, last)
-    last.waits("moat recover")
-    print(doctor.run()[1])
-    first.stop()
-    first.spawn().waits("moat recover")
-    print(first.ctl("get", "a", "--command-timeout=1s"), doctor.run()[1])
+    for pod in db.pods:
+        pod.waits("moat recover")
+    has(doctor.finds("no-quorum")["cause"], "2 of 4", "moat recover")

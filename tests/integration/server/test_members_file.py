@@ -1,9 +1,10 @@
 """--members-file: the cluster follows the file."""
 
+import random
 import re
 
 from backuplab import Backup
-from harness import MOAT, check, has, run, same, test
+from harness import MOAT, check, has, knob, run, same, test
 from previous_release import LATEST, PREVIOUS, require
 from stateful_set import NOT_PERMITTED, Load, StatefulSet, lines
 
@@ -11,7 +12,7 @@ UNLISTED = "does not list this server"
 
 
 def steps(pod):
-    return re.findall(r"members\.step action=(add|promote|remove|transfer) name=(\w+)", pod.log())
+    return re.findall(r"members\.step +action=(add|promote|remove|transfer) +name=(\w+)", pod.log())
 
 
 @test("no write is lost by scaling, a deleted pod or volume, an update, a full stop or a restore")
@@ -114,7 +115,7 @@ def bad_files(scratch):
     third.file.resolve().unlink()
     first.logs("lists no members")
     second.logs("line 2: expected NAME=PEER_URL")
-    third.logs("members.waiting", "No such file")
+    third.logs("members.waiting", "no such file")
     first.stop()
     same(db.settled(), members)
     db.publish(first, second)
@@ -132,13 +133,48 @@ def manual_changes(scratch):
     members = db.install()
     pod, own, url = db.pods[0], members["m0"], "https://x.db.test:2380"
     for words in (f"add x --peer-urls={url}", f"add x --learner --peer-urls={url}", f"remove {own}",
-                  f"update {own} --peer-urls={url}", f"promote {own}"):
+                  f"update {own} --peer-urls={url}"):
         has(pod.ctl("member", *words.split()), "--members-file", str(pod.file))
     for method, path in (("POST", ""), ("PUT", "/" + own), ("DELETE", "/" + own)):
         out = run(["curl", "-s", *db.root, "-X", method, f"{pod.url}/v2/members{path}",
                    "--json", f'{{"peerURLs":["{url}"]}}'])[1]
         has(out.decode(), str(pod.file))
     same(db.settled(), members)
+
+
+@test("restarted pods become ready while their names still lead to their old addresses")
+def stale_names(scratch):
+    db = StatefulSet(scratch, 3)
+    members = db.install()
+    db.names_follow = False
+    for pod in db.pods[:2]:
+        pod.stop()
+        same(db.settled(), members)
+
+
+@test("servers that are killed in the middle of random changes converge", tier="soak")
+def killed(scratch):
+    dice = random.Random(knob("MOAT_CLUSTER_FIRST", 1))
+    db = StatefulSet(scratch, 5)
+    listed = db.pods
+    db.install()
+    load = Load(db.pods)
+
+    def count():
+        return sum(pod.log().count("members.step") for pod in db.pods)
+
+    for _ in range(15):
+        before, old = count(), set(listed)
+        while set(listed) == old:
+            listed = dice.sample(db.pods, dice.randint(1, 5))
+        db.publish(*listed)
+        db.until(lambda before=before: count() > before, "a step")
+        for _ in range(3):
+            for pod in dice.sample(db.pods, 2):
+                pod.kill()
+            db.start(*db.pods)
+        db.settled(*listed)
+    load.verify(*listed)
 
 
 def adopt(scratch, program):
@@ -182,6 +218,8 @@ def silent_learner(scratch):
     # Opening this audit log fails only after the cluster has added the server.
     stuck.settings = {"audit-log": scratch.path}
     stuck.spawn().process.wait(30)
+    learner = next(member for member in db.members(first) if member.is_learner)
+    has(first.ctl("member", "promote", f"{learner.id % (1 << 64):x}"), str(first.file))
     third.spawn()
     db.until(third.is_ready, "the next server to join", 120)
     same(steps(first)[:3], [("add", "m1"), ("remove", "m1"), ("add", "m2")])

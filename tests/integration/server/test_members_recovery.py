@@ -84,7 +84,6 @@ def rejoin(db):
     """Remove the second of two members, add it again and restart it."""
     first, second = db.pods
     db.settled()
-    db.put(second, "before", "1")
     db.scale(first)
     second.waits("does not list this server")
     members = db.scale(first, second)
@@ -106,7 +105,7 @@ def as_etcd(scratch):
     rejoin(db)
     data = Path(db.pods[1].data)
     same((data / "moat/db").resolve(strict=True), data / "member/snap/db")
-    has((data / "audit.log").read_text("utf-8"), '"before"', '"after"')
+    has((data / "audit.log").read_text("utf-8"), "member-remove", "other-member")
     succeed(MOAT, "audit", "verify", data / "audit.log")
 
 
