@@ -11,7 +11,7 @@ from pki_lab import Pki
 from stateful_set import NEW, TRIMMING, StatefulSet, succeed
 
 
-@test("after two of three volumes are lost all wait, and the others join the recovered member")
+@test("after two of three volumes are lost all wait, and the others join the recovered member", tier="ci")
 def recovered(scratch):
     db = StatefulSet(scratch, 3, NEW)
     db.install()
@@ -34,7 +34,7 @@ def recovered(scratch):
     same([len(pod.kept()) for pod in db.pods], [0, 1, 1])
 
 
-@test("empty servers join a member that was restored with or without member flags")
+@test("empty servers join a member that was restored with or without member flags", tier="ci")
 def restored(scratch):
     db = StatefulSet(scratch, 3, NEW)
     first, second, third = db.pods
@@ -55,7 +55,7 @@ def restored(scratch):
         same(third.ctl("get", "cluster"), value)
 
 
-@test("servers join by snapshot, and a damaged member is repaired, or rejoins if it was removed")
+@test("servers join by snapshot, and a damaged member is repaired, or rejoins if it was removed", tier="ci")
 def repaired(scratch):
     db = StatefulSet(scratch, 3, TRIMMING)
     first, second, third = db.pods
@@ -94,7 +94,7 @@ def rejoin(db):
     second.stop()
 
 
-@test("a server rejoins under the name etcd, with automatic peer TLS and an audit log")
+@test("a server rejoins under the name etcd, with automatic peer TLS and an audit log", tier="ci")
 def as_etcd(scratch):
     manual = ("peer-cert-file", "peer-key-file", "peer-trusted-ca-file", "peer-client-cert-auth")
     db = StatefulSet(scratch, 2, {**NEW, **dict.fromkeys(manual), "peer-auto-tls": "true"})
@@ -109,7 +109,7 @@ def as_etcd(scratch):
     succeed(MOAT, "audit", "verify", data / "audit.log")
 
 
-@test("a server rejoins with --pki")
+@test("a server rejoins with --pki", tier="ci")
 def with_pki(scratch):
     db = StatefulSet(scratch, 2, NEW)
     db.settings = {flag: value for flag, value in db.settings.items() if not flag.endswith("-file")}

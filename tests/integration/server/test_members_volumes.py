@@ -4,7 +4,7 @@ from harness import check, has, same, test
 from stateful_set import Load, StatefulSet
 
 
-@test("a member with an older copy of its volume is replaced, also if it restarts first")
+@test("a member with an older copy of its volume is replaced, also if it restarts first", tier="ci")
 def older_copy(scratch):
     db = StatefulSet(scratch, 3)
     members = db.install()
@@ -29,7 +29,7 @@ def older_copy(scratch):
     load.verify(*db.pods)
 
 
-@test("servers with swapped or copied volumes wait, and the right volumes restore service")
+@test("servers with swapped or copied volumes wait, and the right volumes restore service", tier="ci")
 def swapped(scratch):
     db = StatefulSet(scratch, 3)
     members = db.install()
@@ -73,11 +73,11 @@ def meet_foreign_volumes(scratch, size):
     load.verify(*db.pods)
 
 
-@test("a server with the volume of another cluster of one member waits, and reports both IDs")
+@test("a server with the volume of another cluster of one member waits, and reports both IDs", tier="ci")
 def foreign_single(scratch):
     meet_foreign_volumes(scratch, 1)
 
 
-@test("a server with a volume of another cluster of three members waits, and reports both IDs")
+@test("a server with a volume of another cluster of three members waits, and reports both IDs", tier="ci")
 def foreign_member(scratch):
     meet_foreign_volumes(scratch, 3)
