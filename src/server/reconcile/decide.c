@@ -133,7 +133,7 @@ static void explain_no_leader(const struct reconcile_facts *f, uint64_t cluster,
         if (s->awaited || (s->report && s->report->serves))
             explain(d, "waiting for a connection to the leader of cluster %" PRIx64, cluster);
     explain(d,
-            "cluster %" PRIx64 " has no leader: start its other members. If most members have "
+            "cluster %" PRIx64 " has no leader: list and start its other members. If most have "
             "lost their data, run `moat recover` on a remaining one, or restore a backup",
             cluster);
 }

@@ -165,7 +165,7 @@ def killed(scratch):
 
     for _ in range(15):
         before, old = count(), set(listed)
-        while set(listed) == old:
+        while set(listed) == old or old.isdisjoint(listed):  # new servers ask only the listed ones
             listed = dice.sample(db.pods, dice.randint(1, 5))
         db.publish(*listed)
         db.until(lambda before=before: count() > before, "a step")
