@@ -119,7 +119,7 @@ def foreign_volume(db, size):
         db.sh(f"cp -a {db.volume(0)} own")
         replace_contents(db, db.volume(0), other.volume(0))
         db.scale(3)
-        db.waits(0, *(f"{release.writer.puts[0].cluster_id:x}" for release in (db, other)))
+        db.waits(0, *(f"{release.writer.puts[0].cluster_id % 2**64:x}" for release in (db, other)))
         db.accepts_writes(1, 2)
         db.scale(0)
         replace_contents(db, other.volume(0), db.volume(0))

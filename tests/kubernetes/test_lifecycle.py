@@ -19,7 +19,7 @@ def scale(db):
 def delete_leader(db):
     members = db.members()
     with db.client(db.address(0)) as client:
-        leader = {member: name for name, member in members.items()}[client.status().leader]
+        leader = {member: name for name, member in members.items()}[client.status().leader % 2**64]
     db.sh(f"kubectl delete pod {leader}")
     same(db.settled(3), members)
 
