@@ -58,6 +58,7 @@ def finish_backup(db):
 def restore_everything(db):
     finish_backup(db)
     earlier = db.writer
+    db.sh("kubectl delete pvc data-db-3 data-db-4")  # retained after scaling down
     db.lose_volumes(0, 1, 2)
     for pod in range(3):
         db.waits(pod, "restore a backup")
