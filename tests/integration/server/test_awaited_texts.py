@@ -112,6 +112,7 @@ def other_cluster(scratch):
     alone, foreign = cluster.members
     cluster.introduce(alone, [alone])
     alone.start()
+    foreign.flags += ["--initial-cluster-token", "other"]
     foreign.start(ready=False)
     line = events(foreign, "request sent was ignored by remote peer due to cluster ID mismatch")[0]
     same((line["level"], line["error"]), ("warn", "cluster ID mismatch"))

@@ -54,7 +54,7 @@ def closes(scratch):
     has(site.ctl(first, "root", "auth", "disable"), "Disabled")
     cluster.kill()
     for member in cluster.members:
-        os.remove(member.log_path)
+        os.truncate(member.log_path, 0)
         member.spawn()
     for member in cluster.members:
         member.logs(READY, OPEN)

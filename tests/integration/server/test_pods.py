@@ -68,7 +68,7 @@ def returned(scratch):
         Own(first.url)("member", "remove", f"{cluster.member_id(member):x}")
         member.process.wait(30)
         cluster.lose_data(member)
-        os.remove(member.log_path)
+        os.truncate(member.log_path, 0)
     scale_up(cluster, *others)
 
 
@@ -186,7 +186,7 @@ class Pods:
         """The address vanishes first, so that the others' connections stay open."""
         self.hosts[n]("ip", "address", "flush", "dev", "eth")
         self.servers[n].kill()
-        os.remove(self.servers[n].log_path)
+        os.truncate(self.servers[n].log_path, 0)
 
     def create(self, n, address):
         self.hosts[n].address = address
