@@ -160,7 +160,7 @@ class StatefulSet:
             "peer-skip-client-san-verification": "true", "initial-auth": "true",
             "initial-cluster-state": "existing", "listen-peer-urls": "https://0.0.0.0:2380",
             "listen-client-urls": "https://0.0.0.0:2379", "listen-metrics-urls": "http://0.0.0.0:2381",
-            "heartbeat-interval": 50, "election-timeout": 500, **(settings or {})}
+            "heartbeat-interval": 50, "election-timeout": 1000, **(settings or {})}
         self.pods = [Pod(self, f"m{n}") for n in range(size)]
         self.names_follow = True
         self.cluster = None  # its ID; a test resets this before it creates another cluster

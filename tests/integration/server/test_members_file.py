@@ -68,7 +68,7 @@ def retained(scratch):
     heir, other = (pod for pod in db.pods if pod is not leader)
     load = Load(db.pods)
     db.scale(heir)
-    check(("transfer", heir.name) in steps(leader) + steps(other), leader.log())
+    check(("remove", leader.name) in steps(heir) + steps(other), "the leader has removed itself")
     other.stop()
     other.spawn()
     for pod in (leader, other):
