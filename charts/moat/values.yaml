@@ -18,6 +18,8 @@ plainHTTP: false
 # An access file (moat-access.yaml(5)), as YAML or as text: --set-file access=access.yaml
 # Each user gets the Secret NAME-user-USER with tls.crt, tls.key and ca.crt. Helm converts unquoted
 # names such as 007 and yes, so quote them. Example: {users: {app: {write: ['/app/*']}}}
+# With access, passwords or a backup, every upgrade replaces the cluster's limits, tenants and audit
+# settings with those given here.
 access: null
 
 auth:

@@ -170,6 +170,14 @@ def stable(scratch):
         same(list(pods_in(first)), ["server"])
 
 
+@test("every optional value may be null")
+def nulls(scratch):
+    required = json.loads((CHART / "values.schema.json").read_bytes())["required"]
+    optional = yaml.safe_load((CHART / "values.yaml").read_bytes()).keys() - required
+    objects = Helm(scratch).render(*(f"--set={name}=null" for name in optional))
+    same(objects["StatefulSet/db"]["spec"]["replicas"], 3)
+
+
 @test("two aliases in a parent chart have their own names and no hooks, also with the longest release name")
 def subchart(scratch):
     parent = Path(scratch.sub("app"))
@@ -214,6 +222,9 @@ def bootstraps_once(helm):
         helm.complete_jobs()
         helm.upgrade(values)
         same(helm.may_bootstrap(), permitted, values)
+    helm("rollback", "db", "1")
+    helm.upgrade("members=5")
+    check(not helm.may_bootstrap(), "an upgrade has renewed the permission of an old revision")
     same(helm.secrets(), secrets)
 
 

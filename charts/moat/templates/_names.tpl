@@ -51,8 +51,8 @@
 metadata:
   name: {{ quote .name }}
   namespace: {{ quote $.Release.Namespace }}
-  labels: {{ merge $labels (.labels | default dict) $.Values.commonLabels | toJson }}
-  annotations: {{ merge dict (.annotations | default dict) $.Values.commonAnnotations | toJson }}
+  labels: {{ merge $labels (.labels | default dict) ($.Values.commonLabels | default dict) | toJson }}
+  annotations: {{ merge dict (.annotations | default dict) ($.Values.commonAnnotations | default dict) | toJson }}
 {{- end }}
 
 {{/* Jobs are immutable, so each revision needs new names. Tools that only render have no revisions. */}}

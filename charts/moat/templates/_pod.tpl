@@ -4,7 +4,7 @@
 {{- define "moat.pod" -}}
 {{- $values := (first .).Values -}}
 metadata:
-  labels: {{ merge (include "moat.selector" . | fromJson) $values.podLabels | toJson }}
+  labels: {{ merge (include "moat.selector" . | fromJson) ($values.podLabels | default dict) | toJson }}
   annotations: {{ toJson $values.podAnnotations }}
 spec:
   automountServiceAccountToken: false

@@ -13,8 +13,10 @@
 {{ if lookup "apps/v1" "StatefulSet" .Release.Namespace (include "moat.name" .) | dig "status" "readyReplicas" 0 }}true{{ end }}
 {{- end }}
 
+{{/* A Job that a rollback has recreated does not count, because a cluster may have existed since. */}}
 {{- define "moat.bootstrapIsUnfinished" -}}
-{{- with get (include "moat.previous" . | fromJson) "moat/bootstrap-job" -}}
+{{- $previous := include "moat.previous" . | fromJson -}}
+{{- with and (get $previous "moat/revision" | add1 | eq .Release.Revision) (get $previous "moat/bootstrap-job") -}}
   {{- $job := lookup "batch/v1" "Job" $.Release.Namespace . -}}
   {{- if and $job (not (dig "status" "succeeded" 0 $job)) (not (include "moat.isServing" $)) }}true{{ end -}}
 {{- end -}}

@@ -42,11 +42,11 @@ spec:
   template:
     {{- include "moat.pod" (list $ "access") | nindent 4 }}
       restartPolicy: Never
-      initContainers:
+      containers:
+        # This container ends the retries for an invalid file. Helm would not print the log of an init container.
         {{- include "moat.container" (list $ "test") | nindent 8 }}
           command: [moat, access, test, /config/access.yaml]
           volumeMounts: [{name: access, mountPath: /config}]
-      containers:
         {{- include "moat.container" (list $ "apply") | nindent 8 }}
           command: [moat, access, apply, /config/access.yaml]
           args:

@@ -82,7 +82,7 @@
 {{- end }}
 
 {{- range .Values.extraArgs }}
-  {{- if regexMatch "^--(name|data-dir|config-file|members-file|initial-cluster(-state)?|force-new-cluster|(listen|advertise)-client-urls)(=|$)" . }}
+  {{- if regexMatch "^--(name|(data|wal)-dir|config-file|members-file|initial-cluster(-state)?|force-new-cluster|(listen|advertise)-client-urls)(=|$)" . }}
     {{- fail (printf "extraArgs: remove %q, because the chart manages the members' addresses, data and membership." .) }}
   {{- end }}
 {{- end }}
