@@ -38,7 +38,7 @@ def users(release):
     with release.client(release.address(0)) as client:
         same(client.value(b"/app/a"), b"1")
         client.refused(client.put, b"/other")
-        release.upgrade("access.users.app=null")
+        release.sh("helm upgrade db charts/moat --reset-then-reuse-values --set access.users.app=null")
         client.refused(client.range, b"/app/a")
     same(release.get("secret/db-user-app"), {})
 
@@ -68,15 +68,16 @@ def subchart(release):
     plain = {"members": 1, "plainHTTP": True}
     write(release, "app/values.yaml", {"etcd": plain, "open": plain | {"auth": {"enabled": False}}})
     version = release.sh("sed -n 's/^appVersion: //p' charts/moat/Chart.yaml").strip()
+    login = "moat ctl --endpoints=app-etcd:2379 --user=root get a"
     container = {
         "name": "app", "image": f"localhost/moat:{version}",
         "env": [{"name": "ETCDCTL_PASSWORD",
                  "valueFrom": {"secretKeyRef": {"name": "app-etcd-password-root", "key": "password"}}}],
-        "readinessProbe": {"exec": {"command": "moat ctl --endpoints=app-etcd:2379 --user=root get a".split()}},
+        "readinessProbe": {"exec": {"command": login.split()}},
         "securityContext": {"allowPrivilegeEscalation": False, "capabilities": {"drop": ["ALL"]},
                             "runAsNonRoot": True, "seccompProfile": {"type": "RuntimeDefault"}}}
-    write(release, "app/templates/pod.yaml",
-          {"apiVersion": "v1", "kind": "Pod", "metadata": {"name": "app"}, "spec": {"containers": [container]}})
+    write(release, "app/templates/pod.yaml", {
+        "apiVersion": "v1", "kind": "Pod", "metadata": {"name": "app"}, "spec": {"containers": [container]}})
     release.sh("helm install app ./app --wait")
     release.sh(f"{plain_ctl(release, 'app-open')} put a 1")
 
@@ -99,11 +100,25 @@ def existing_secrets(release):
     has(release.sh(f"{CTL} auth status"), "true")
 
 
-@test("the how-to scales to five members, and then to one")
+@test("the how-to scales to five members, and then to one; a later scale-up needs only members")
 def scale(release):
     release.install(3)
     release.follow("Scale")
     release.settled(1)
+    release.scale(2)
+    release.upgrade("members=3 --force-conflicts")
+    release.settled(3)
+
+
+@test("an installation with a wrong image is repaired as Helm advises")
+def wrong_image(release):
+    release.sh("helm install db charts/moat --set image.tag=missing,image.pullPolicy=Never")
+    release.has_pods(3)
+    notes = release.sh("helm upgrade db charts/moat --reuse-values --set image.tag=")
+    advice, = (line for line in notes.splitlines() if "delete pod" in line)
+    release.sh(advice)
+    release.start_writer()
+    release.settled(3)
 
 
 @test("the how-to recovers from one surviving volume, and a rollback does not recover again")

@@ -1,7 +1,7 @@
 {{/* Decisions that depend on the installed release. A false result is empty. */}}
 
 {{- define "moat.pods" -}}
-{{ kindIs "invalid" .Values.pods | ternary .Values.members .Values.pods | int }}
+{{ eq (toJson .Values.pods) "0" | ternary 0 (max .Values.members .Values.pods) }}
 {{- end }}
 
 {{/* The annotations that the previous revision left on the members' ConfigMap, as JSON. */}}

@@ -2,13 +2,15 @@
 {{- $name := include "moat.name" . }}
 {{- $members := int .Values.members }}
 {{- $pods := include "moat.pods" . | int }}
+{{- $previous := include "moat.previous" . | fromJson }}
 
-{{- if and $pods (lt $pods $members) }}
-  {{- fail (printf "pods (%d) must be 0 or at least members (%d). Add: --set pods=%d" $pods $members $members) }}
+{{- /* A value that --reuse-values only repeats must not prevent scaling up. */}}
+{{- if and .Values.pods (lt (int .Values.pods) $members) (ne (toJson .Values.pods) (get $previous "moat/pods")) }}
+  {{- fail (printf "pods must be 0 or at least members. Lower members, or use: --set pods=%d" $members) }}
 {{- end }}
 
 {{- /* Kubernetes stops pods before the leader can remove their members. */}}
-{{- $before := get (include "moat.previous" . | fromJson) "moat/members" | int }}
+{{- $before := get $previous "moat/members" | int }}
 {{- $startsOver := or .Values.restore.enabled .Values.recover.enabled (include "moat.bootstrapIsUnfinished" .) }}
 {{- if and (lt $members $before) (le (mul 2 $pods) $before) (not $startsOver) }}
   {{- fail (printf "members: %d of %d pods are not a quorum, so scale down in two steps. First upgrade with\n  --set members=%d,pods=%d\nand when `moat ctl member list` shows only %d, with\n  --set pods=%d" $pods $before $members $before $members $pods) }}
@@ -75,7 +77,7 @@
 {{- end }}
 {{- range $user, $_ := include "moat.passwords" . | fromJson }}
   {{- if not (has $user $users) }}
-    {{- fail (printf "auth.passwords: %q is not a user. Add it to access.users." $user) }}
+    {{- fail (printf "auth.passwords: %q is not a user. Add it to access.users, or remove its password." $user) }}
   {{- else if regexMatch `^\.|/` $user }}
     {{- fail (printf "access.users: %q cannot have a password, because it begins with a dot or contains a slash." $user) }}
   {{- end }}

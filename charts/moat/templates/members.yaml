@@ -1,6 +1,9 @@
 {{- $name := include "moat.name" . }}
 {{- $job := and (include "moat.mayBootstrap" .) (print $name "-bootstrap-" (include "moat.jobSuffix" .)) }}
-{{- $state := dict "moat/members" (toJson .Values.members) "moat/bootstrap" (toJson .Values.bootstrap) "moat/bootstrap-job" $job "moat/revision" (toJson .Release.Revision) }}
+{{- $state := dict "moat/bootstrap-job" $job "moat/revision" (toJson .Release.Revision) }}
+{{- range list "members" "pods" "bootstrap" }}
+  {{- $_ := set $state (print "moat/" .) (index $.Values . | toJson) }}
+{{- end }}
 apiVersion: v1
 kind: ConfigMap
 {{ include "moat.metadata" (dict "root" $ "name" (print $name "-members") "annotations" $state) }}
