@@ -22,7 +22,7 @@ MAN_PAGES = {
     "share/man/man8/moat-hub.8",
     "share/man/man8/moat-server.8",
 }
-MAN_LINKS = {f"share/man/man1/moat-{command}.1" for command in ("cfssljson", "help", "version")}
+MAN_LINKS = {f"share/man/man1/moat-{command}.1" for command in ("bootstrap", "cfssljson", "help", "version")}
 DOCUMENTS = {
     *("README.md", "SECURITY.md", "CHANGELOG.md", "CONTRIBUTING.md"),
     *(str(path.relative_to(CHECKOUT)) for path in Path(CHECKOUT, "docs").rglob("[!.]*") if path.is_file()),
