@@ -20,7 +20,7 @@ struct datadir {
     char *repairing; /* an empty file that exists until a repaired database has caught up */
     char *wal;
     char *index;    /* checkpoint of the index (db/state/checkpointer.h) */
-    char *sources;  /* addresses of other members (server/peer/peers.h) */
+    char *sources;  /* addresses of other members (server/peer/sources.c) */
     char *keys;     /* pinned keys of other members (server/peer/identity.h) */
     char *spool;    /* path prefix of temporary files (server/v3/spool.h) */
     char *backups;  /* reports of backup writers (server/v3/backup_reports.h) */

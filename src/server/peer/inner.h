@@ -16,6 +16,7 @@
 
 #define PEERS_MAX            64u
 #define PEERS_REFUSALS_MAX   8u
+#define PEER_SOURCE_MAX      46u   /* bytes in the text of an IP address */
 #define PEER_PING            0u    /* kind of the ping message, which the receiver echoes */
 #define PEER_HELLO_BYTES_MAX 4096u /* maximum size of a hello or its answer */
 /* etcd's text that starts the error message for a member of another cluster. */
@@ -37,8 +38,8 @@ struct peers {
     size_t announced_n;
     struct peer_source {
         uint64_t id;
-        char host[56];
-    } sources[PEERS_MAX]; /* as in the file */
+        char ip[PEER_SOURCE_MAX + 1];
+    } sources[PEERS_MAX]; /* in the order of the file */
     uint64_t seen;        /* value of member_peers_version when the connections were last updated */
     struct list snapshot_sends;
     /* The last result of sending a snapshot, kept so that a failure is logged only once. */
@@ -56,7 +57,11 @@ struct peers {
     struct peers_refusal refusals[PEERS_REFUSALS_MAX]; /* the last one of each recent member */
 };
 
-const char *peers_source(const struct peers *p, uint64_t id); /* NULL if unknown */
+/* The addresses from which members have last connected (sources.c). */
+void sources_load(struct peers *p);
+const char *sources_find(const struct peers *p, uint64_t id); /* NULL if unknown */
+void sources_store(struct peers *p, const struct peer_source *s);
+
 /* Record the peer URLs that a member announced. */
 void peers_note_announced(struct peers *p, uint64_t id, struct slice urls);
 /* Return true if the member has accepted this member's outgoing connection. */

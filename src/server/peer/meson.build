@@ -9,4 +9,5 @@ lib = static_library(folder.underscorify(), files(
   'snapshot_recv.c',
   'snapshot_send.c',
   'sniff.c',
+  'sources.c',
 ), kwargs: folder_options)

@@ -21,10 +21,7 @@ struct peers *peers_new(const struct peers_options *opt)
     *p = (struct peers){.opt = *opt, .env = io_loop_env(opt->loop), .seen = UINT64_MAX};
     list_init(&p->receivers);
     list_init(&p->snapshot_sends);
-    struct file *f = NULL;
-    if (p->opt.sources && disk_open(p->env->disk, p->opt.sources, DISK_READ, &f, NULL) == RC_OK)
-        (void)!file_pread(f, p->sources, sizeof(p->sources), 0, &(size_t){0});
-    file_close(f);
+    sources_load(p);
     return p;
 }
 
@@ -85,40 +82,21 @@ void peers_note_announced(struct peers *p, uint64_t id, struct slice urls)
     peers_review(p);
 }
 
-/* Remember the address from which each member last connected, because DNS may be outdated. The
- * addresses are stored: two members that restart in turn could otherwise not find each other. They
- * are only hints, so the file is not synced, and its errors are ignored. */
-static size_t slot_of(const struct peers *p, uint64_t id)
-{
-    for (size_t i = 0; i < PEERS_MAX; i++)
-        if (p->sources[i].id == id || p->sources[i].id == 0)
-            return i;
-    return id % PEERS_MAX;
-}
-
-const char *peers_source(const struct peers *p, uint64_t id)
-{
-    const struct peer_source *s = &p->sources[slot_of(p, id)];
-    return s->id == id && !s->host[sizeof(s->host) - 1] && ip_is_address(s->host) ? s->host : NULL;
-}
-
 void peers_note_source(struct peers *p, uint64_t id, struct slice address)
 {
-    struct peer_source s = {.id = id};
-    size_t at = slot_of(p, id);
+    struct peer_source source = {.id = id};
     struct slice host = url_split_host(address).name;
-    snprintf(s.host, sizeof(s.host), "%.*s", (int)host.n, (const char *)host.p);
+    snprintf(source.ip, sizeof(source.ip), "%.*s", (int)host.n, (const char *)host.p);
     /* A connection from this machine may have come through a proxy. */
-    if (!p->opt.sources || !ip_is_address(s.host) || io_host_is_own(s.host))
+    if (!p->opt.sources || !ip_is_address(source.ip) || io_host_is_own(source.ip))
         return;
-    bool moved = memcmp(&p->sources[at], &s, sizeof(s)) != 0;
-    if (find_sender(p, id) < p->n)
-        sender_follow(p->senders[find_sender(p, id)], moved);
-    p->sources[at] = s;
-    struct file *f = NULL;
-    if (moved && disk_open(p->env->disk, p->opt.sources, DISK_CREATE, &f, NULL) == RC_OK)
-        (void)!file_pwrite(f, &s, sizeof(s), at * sizeof(s));
-    file_close(f);
+    const char *old = sources_find(p, id);
+    bool moved = !old || strcmp(old, source.ip) != 0;
+    size_t at = find_sender(p, id);
+    if (at < p->n)
+        sender_follow(p->senders[at], moved);
+    if (moved)
+        sources_store(p, &source);
 }
 
 bool peers_is_connected(const struct peers *p, uint64_t id)

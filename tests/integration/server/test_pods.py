@@ -178,7 +178,7 @@ class Pods:
         def knows(server, own):
             path = Path(server.data, "moat/peer-addresses")
             stored = path.read_bytes() if path.exists() else b""
-            return all(host is own or f"{host.address}\0".encode() in stored for host in self.hosts)
+            return all(host is own or f" {host.address} ".encode() in stored for host in self.hosts)
 
         wait_for(lambda: all(map(knows, self.servers, self.hosts)), 30, "the members to connect")
 
