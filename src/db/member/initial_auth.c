@@ -6,14 +6,12 @@
 #include "db/member/inner.h"
 #include "db/state/auth_table.h"
 #include "db/state/v2.h"
-#include "db/v2store/store.h"
 
 #define ROOT SLICE_LIT("root")
 
 static bool is_empty_or_restored(const struct member *m)
 {
-    return m->conflict->history.origin > HISTORY_FOUNDED ||
-           (kv_revision(state_kv(m->state)) == 1 && v2_index(state_v2(m->state)) == V2_FIRST_INDEX);
+    return m->conflict->history.origin > HISTORY_FOUNDED || !state_had_keys(m->state);
 }
 
 uint32_t initial_auth_next(const struct member *m)

@@ -112,3 +112,8 @@ enum rc state_v2_restore(struct state *s, struct err *err)
         return err_set(err, rc, "the stored v2 keys are damaged (%s)", rc_text(rc));
     return RC_OK;
 }
+
+bool state_had_keys(struct state *s)
+{
+    return kv_revision(state_kv(s)) > 1 || v2_index(s->v2) != V2_FIRST_INDEX;
+}

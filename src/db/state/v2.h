@@ -14,4 +14,7 @@ void state_v2_note_rights(struct state *s, struct v2_request *r);
 /* Return true if the users or roles have changed since state_v2_note_rights recorded them in r. */
 bool state_v2_is_outdated(struct state *s, const struct v2_request *r);
 
+/* Return true if a v2 or v3 key was ever written. */
+bool state_had_keys(struct state *s);
+
 #endif

@@ -16,8 +16,8 @@
 struct starter {
     const struct conf *conf;
     const struct identity *id;
-    bool single;         /* this server is an unused single server, as a package starts it */
-    const char *awaited; /* the URL of the server whose cluster lacks this member */
+    bool single; /* this server is an unused single server, as a package starts it */
+    const struct remote_members *awaited; /* the answer that has made this server wait */
 };
 
 static const struct pb_member *find_id(const struct remote_members *r, uint64_t id)
@@ -202,51 +202,71 @@ enum rc join_check_new(const struct conf *conf, struct tls *tls, struct identity
     return rc;
 }
 
-/* Only the IDs of all founders can show that a cluster has another token. Single servers that get
- * the configuration of a cluster restart one by one, and must not wait for each other. */
+/* ---- Waiting to be added ---- */
+
+static bool was_added(const struct starter *s, const struct remote_members *r)
+{
+    return find_self(s, r) && !find_id(r, s->id->member_id);
+}
+
 static bool prevents_founding(void *arg, const struct remote_members *r)
 {
     const struct starter *s = arg;
-    const struct pb_member *self = find_self(s, r);
-    if (self) /* it was added */
-        return self->id != s->id->member_id && concerns_founder(arg, r);
-    return !has_only_founders(r) || (has_same_token(s->conf, r) && !(s->single && r->n == 1));
+    if (find_self(s, r))
+        return was_added(s, r) && concerns_founder(arg, r);
+    /* Only the IDs of all founders can show that a cluster has another token. */
+    if (!has_only_founders(r))
+        return true;
+    /* Unused single servers that get the configuration of a cluster restart one by one. */
+    bool both_unused = s->single && r->n == 1 && !r->has_keys;
+    return has_same_token(s->conf, r) && !both_unused;
 }
 
-static bool has_become_founder(void *arg, const struct remote_members *r)
+/* The awaited server has begun again with the configured cluster, or now lists this founder. */
+static bool permits_founding(void *arg, const struct remote_members *r)
 {
     const struct starter *s = arg;
-    return s->awaited && strcmp(r->url, s->awaited) == 0 && r->cluster == s->id->cluster_id;
+    const struct pb_member *self = find_id(r, s->id->member_id);
+    if (strcmp(r->url, s->awaited->url) != 0 || r->cluster != s->id->cluster_id)
+        return false;
+    return self ? !has_run(self) : r->cluster != s->awaited->cluster;
+}
+
+static bool any_server(const struct remote_members_query *query, struct remote_members *out)
+{
+    struct err unused = {0};
+    return remote_members_fetch(query, out, &unused) == RC_OK;
 }
 
 enum rc join_await(struct first_start *f, enum join_outcome *out, struct err *err)
 {
     const struct conf *conf = f->conf;
-    struct starter s = {conf, f->id, f->inspection.single};
-    struct remote_members_query q = {conf, f->peer_transport->tls, ASK_MS, prevents_founding, &s,
-                                     true};
-    struct remote_members_query release = {conf, q.tls, ASK_MS, has_become_founder, &s};
-    AUTO(remote_members_fini) struct remote_members first = {0};
-    if (*out == JOIN_UNANSWERED || remote_members_fetch(&q, &first, &(struct err){0}) != RC_OK)
+    struct tls *tls = f->peer_transport->tls;
+    AUTO(remote_members_fini) struct remote_members awaited = {0};
+    struct starter s = {conf, f->id, f->inspection.single, &awaited};
+    const struct remote_members_query prevents = {conf, tls, ASK_MS, prevents_founding, &s, true};
+    const struct remote_members_query permits = {conf, tls, ASK_MS, permits_founding, &s};
+    if (*out == JOIN_UNANSWERED || !any_server(&prevents, &awaited))
         return RC_OK;
-    s.awaited = first.cluster == f->id->cluster_id ? NULL : first.url;
+
     AUTO(search_close) struct search waiting = {conf, f->env->log};
     enum rc rc = search_open(&waiting, err);
     AUTO(mem_free_at)
     char *add = mem_printf("moat ctl member add %s --peer-urls=%s", conf->name, f->id->address);
-    log_warn(f->env->log, "server.not_a_member", "url", STR(first.url), "why",
+    log_warn(f->env->log, "server.not_a_member", "url", STR(awaited.url), "why",
              STR("a listed server runs in a cluster without this server; waiting to be added"),
              "do", STR(add));
+
     /* Silence does not end the wait, because the other server may only be restarting. */
     while (rc == RC_OK && (rc = search_sleep(&waiting, AGAIN_MS)) == RC_OK) {
         AUTO(remote_members_fini) struct remote_members r = {0};
-        bool runs = remote_members_fetch(&q, &r, &(struct err){0}) == RC_OK;
-        if (runs && find_self(&s, &r)) {
+        bool prevented = any_server(&prevents, &r);
+        if (prevented && was_added(&s, &r)) {
             *out = JOIN_ADDED;
             return take_identity(conf, &r, f->id, err);
         }
-        if (!runs && remote_members_fetch(&release, &r, &(struct err){0}) == RC_OK)
-            break;
+        if (!prevented && any_server(&permits, &r))
+            return RC_OK;
     }
     return rc;
 }

@@ -69,7 +69,7 @@ enum rc membership_check(struct server *s, struct err *err)
     return err_set(err, RC_FOREIGN,
                    "%s belongs to member %" PRIx64 " of cluster %" PRIx64 ", whose peer URL is %s, "
                    "but this server is %s at %s: use this server's own volume or an empty one, or "
-                   "correct %s",
+                   "correct %s and restart the server",
                    s->conf->data_dir, s->id.member_id, s->id.cluster_id, s->id.address, r->name,
                    listed ? listed : "no listed URL", r->path);
 }

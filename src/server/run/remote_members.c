@@ -72,7 +72,8 @@ static enum rc ask_one(struct asking *a, const char *url, struct remote_members 
     AUTO(buf_fini) struct buf version = {0};
     AUTO(buf_fini) struct buf page = {0};
     a->deadline_ns = blocking_deadline(a->query->timeout_ms);
-    enum rc rc = get(a, url, (struct fetch_get_options){"/version"}, &version, err);
+    const char *path = a->query->complete ? "/version?complete" : "/version";
+    enum rc rc = get(a, url, (struct fetch_get_options){path}, &version, err);
     if (rc != RC_OK)
         return rc;
     out->cluster = cluster_in(&version);
@@ -88,7 +89,8 @@ static enum rc ask_one(struct asking *a, const char *url, struct remote_members 
                        "member with etcd, and replace etcd with moat when it has caught up. For a "
                        "separate cluster, use `moat import --from`",
                        url);
-    const char *path = a->query->complete ? "/members?complete" : "/members";
+    out->has_keys = strstr((const char *)version.p, "\"moat_has_keys\":true");
+    path = a->query->complete ? "/members?complete" : "/members";
     rc = get(a, url, (struct fetch_get_options){path}, &page, err);
     if (rc != RC_OK || remote_members_parse(buf_slice(&page), out))
         return rc;

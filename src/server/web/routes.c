@@ -3,6 +3,7 @@
 #include "core/text/json_write.h"
 #include "db/snapshot/member_json.h"
 #include "db/state/members.h"
+#include "db/state/v2.h"
 #include "net/http/on_behalf.h"
 #include "server/reconcile/report.h"
 #include "server/v2/gate.h"
@@ -28,6 +29,8 @@ static void serve_version(void *arg, struct rpc_http_request *req)
     struct json_writer w = json_begin(&out.body, JSON_PROTO);
     JSON_PUT(&w, "etcdserver", STR(v), "etcdcluster", STR(cluster), "storage", STR(cluster), "moat",
              STR(MOAT_VERSION), "moat_cluster", HEX64(a->opt.cluster_id));
+    if (slice_is(req->query, "complete")) /* for a server that is about to found a cluster */
+        JSON_PUT(&w, "moat_has_keys", BOOL(state_had_keys(a->state)));
     if (rpc_http_trusts(req))
         buf_append_str(json_next(&w, NULL), ON_BEHALF_TRUSTED);
     json_finish(&w);

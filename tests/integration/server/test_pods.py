@@ -11,6 +11,7 @@ from etcd import Own
 from harness import MOAT, READY, check, has, root_or_leave_out, run, same, test, wait_for
 from names import Names
 from network import Switch, ctl_in, started_in
+from previous_release import Installed
 
 FAST = ("--heartbeat-interval", "30", "--election-timeout", "300", "--strict-reconfig-check=false")
 WAITS = "server.not_a_member"
@@ -81,6 +82,27 @@ def emptied(scratch):
     second.spawn().logs(WAITS)
     cluster.lose_data(first)
     cluster.start_member(first)
+
+
+@test("servers that a package has started alone also wait beside a single server that has data")
+def packaged(scratch):
+    cluster = Cluster(scratch, 1, *FAST).start()
+    unused = cluster.make(), cluster.make()
+    for member in unused:
+        member.start()
+        member.stop()
+    scale_up(cluster, *unused)
+
+
+@test("a founder that waits beside founders of an earlier release starts when they have a leader")
+def earlier_founders(scratch):
+    cluster = Cluster(scratch, 3, *FAST, kind=Installed)
+    first, second, third = cluster.members
+    first.start(ready=False)
+    second.program = MOAT
+    second.spawn().logs(WAITS)
+    third.spawn()
+    second.logs(READY)
 
 
 # ---- Secrets and volumes ----
