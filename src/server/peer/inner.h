@@ -59,7 +59,6 @@ struct peers {
 
 /* The addresses from which members have last connected (sources.c). */
 void sources_load(struct peers *p);
-const char *sources_find(const struct peers *p, uint64_t id); /* NULL if unknown */
 void sources_store(struct peers *p, const struct peer_source *s);
 
 /* Record the peer URLs that a member announced. */

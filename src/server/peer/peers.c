@@ -90,7 +90,7 @@ void peers_note_source(struct peers *p, uint64_t id, struct slice address)
     /* A connection from this machine may have come through a proxy. */
     if (!p->opt.sources || !ip_is_address(source.ip) || io_host_is_own(source.ip))
         return;
-    const char *old = sources_find(p, id);
+    const char *old = peers_source(p, id);
     bool moved = !old || strcmp(old, source.ip) != 0;
     size_t at = find_sender(p, id);
     if (at < p->n)

@@ -119,5 +119,6 @@ uint64_t peers_rtt_ns(const struct peers *p, uint64_t id);
 const char *peers_last_error(const struct peers *p, uint64_t id);
 /* Report the "IP:PORT" from which a member has connected. It is dialled before a host name. */
 void peers_note_source(struct peers *p, uint64_t id, struct slice address);
+const char *peers_source(const struct peers *p, uint64_t id); /* its IP address, or NULL */
 
 #endif

@@ -417,7 +417,7 @@ static void dial(struct sender *o)
     char port[8];
     bool socket = conf_url_is_socket(url);
     snprintf(port, sizeof(port), "%u", url->port);
-    const char *source = sources_find(o->peers, o->id);
+    const char *source = peers_source(o->peers, o->id);
     o->guessing = !o->guessing && source && !socket && !ip_is_address(url->host);
     o->state = SENDER_CONNECTING;
     o->explained = false;
@@ -565,7 +565,7 @@ void sender_close(struct sender *o)
 
 void sender_follow(struct sender *o, bool moved)
 {
-    const char *old = sources_find(o->peers, o->id);
+    const char *old = peers_source(o->peers, o->id);
     struct slice dialled = url_split_host(slice_str(o->address)).name;
     if (o->dial && !ip_is_address(url_of(o)->host) && (moved || !o->guessing))
         stop_dialling(o);

@@ -39,7 +39,7 @@ void sources_load(struct peers *p)
     file_close(f);
 }
 
-const char *sources_find(const struct peers *p, uint64_t id)
+const char *peers_source(const struct peers *p, uint64_t id)
 {
     const struct peer_source *s = &p->sources[slot_of(p, id)];
     return s->id == id && ip_is_address(s->ip) ? s->ip : NULL;
