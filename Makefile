@@ -75,6 +75,7 @@ soak: setup ## run the long tests: every tier with many seeds, all proofs, sanit
 	@build/tests/sim/moat-cluster --once --seeds $${MOAT_CLUSTER_SEEDS:-5000} --resume build/soak.seed
 	@build/tests/sim/moat-switch --once --seeds 20000
 	@build/tests/sim/moat-switch --once --seeds 30 --crashes
+	@build/tests/sim/moat-reconcile --once --seeds 5000
 	@tests/integration/run --switches 200
 	@tools/isolated tests/powerloss/run prove
 	@tools/isolated tests/differential/run --programs 1000 --form json

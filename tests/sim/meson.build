@@ -14,3 +14,12 @@ moat_switch = executable('moat-switch', files(
 test('sim/switch', moat_switch, timeout: 300, suite: 'sim')
 test('sim/switch-crashes', moat_switch, args: ['--crashes', '--once', '--seeds', '1'], timeout: 300,
   suite: 'unsanitized')
+moat_reconcile = executable('moat-reconcile', files(
+  'reconcile/checks.c',
+  'reconcile/main.c',
+  'reconcile/operator.c',
+  'reconcile/pod.c',
+  'reconcile/reports.c',
+  'reconcile/run.c',
+), dependencies: [sim, folders['server/reconcile']], override_options: sim_options)
+test('sim/reconcile', moat_reconcile, timeout: 300, suite: 'sim')

@@ -548,6 +548,12 @@ bool member_has_lost_data(const struct member *m)
     return m->conflict && has_lost_data(m->conflict);
 }
 
+bool member_peer_has_lost_data(const struct member *m, uint64_t id)
+{
+    const struct contact *p = find_contact(m->conflict, id);
+    return p && p->lost && divergence_of(p) == DIVERGENCE_NONE;
+}
+
 void member_prove_history(const struct member *m, uint64_t out[MEMBER_PROOF_MARKS])
 {
     const struct history *h = &m->conflict->history;

@@ -32,6 +32,8 @@ const char *member_conflict(const struct member *m);
 const char *member_warning(const struct member *m);
 /* Return true if this member knows that it has lost data. Works after a failed member_open. */
 bool member_has_lost_data(const struct member *m);
+/* Return true if member `id` has this member's history, but has lost data. It may not know that. */
+bool member_peer_has_lost_data(const struct member *m, uint64_t id);
 
 /* member_prove_history returns three random numbers from the Raft log, which only members with the
  * same history know: the number that the first leader logged, the number that the newest leader

@@ -6,7 +6,7 @@
 #define VOTERS_ENOUGH 3u
 
 /* The first reason that is given wins. */
-#define explain(d, ...) (void)err_set(&(d)->why, RC_AGAIN, __VA_ARGS__)
+#define EXPLAIN(d, ...) (void)err_set(&(d)->why, RC_AGAIN, __VA_ARGS__)
 
 /* ---- Kinds of server ---- */
 
@@ -80,14 +80,15 @@ static bool is_successor(const struct reconcile_facts *f, const struct reconcile
     return s->listed && is_active_voter(f, s);
 }
 
-/* Only the server at a member's URL can say that the member's data is gone. */
+/* Only the server at a member's URL can say that the member's data is gone. A cached address
+ * may lead to a server of the same name in another installation, which has another list. */
 static bool has_lost_data(const struct reconcile_facts *f, const struct reconcile_server *s)
 {
     if (s->id == 0 || s->connected || !s->report || in_other_cluster(f, s))
         return false;
     if (s->report->member == s->id)
-        return s->report->state == SERVER_LOST;
-    return is_empty(s);
+        return s->lost || s->report->state == SERVER_LOST;
+    return is_empty(s) && agrees(f, s);
 }
 
 /* A recovered cluster has a new ID. Its word counts only after the peer protocol's proof. */
@@ -104,25 +105,25 @@ static void explain_server(const struct reconcile_facts *f, const struct reconci
                            struct reconcile_decision *d)
 {
     if (!s->report)
-        explain(d, "waiting for %s at %s: %s", s->name, s->url, s->trouble);
+        EXPLAIN(d, "waiting for %s at %s: %s", s->name, s->url, s->trouble);
     else if (f->own.cluster != 0 && in_other_cluster(f, s))
-        explain(d,
+        EXPLAIN(d,
                 "cluster ID mismatch: this server's data belongs to cluster %" PRIx64
                 ", but the data of %s belongs to cluster %" PRIx64
                 ". Give the server that has the wrong data its own volume, or an empty one",
                 f->own.cluster, s->name, s->report->cluster);
     else if (differs(f, s))
-        explain(d,
+        EXPLAIN(d,
                 "the members file of %s differs from %s: waiting until both list the same members "
                 "in the same order",
                 s->name, f->path);
     else if (!is_empty(s) && s->report->member != s->id)
-        explain(d,
+        EXPLAIN(d,
                 "%s has the data of member %" PRIx64 ", which is not the member at %s: correct "
                 "its line in %s, or give it its own volume or an empty one",
                 s->name, s->report->member, s->url, f->path);
     else
-        explain(d, "waiting for %s to join the cluster and catch up", s->name);
+        EXPLAIN(d, "waiting for %s to join the cluster and catch up", s->name);
 }
 
 static void explain_no_leader(const struct reconcile_facts *f, uint64_t cluster,
@@ -131,8 +132,8 @@ static void explain_no_leader(const struct reconcile_facts *f, uint64_t cluster,
     /* Do not recommend a recovery while the cluster may be working. */
     for (const struct reconcile_server *s = f->servers; s < f->servers + f->n; s++)
         if (s->awaited || (s->report && s->report->serves))
-            explain(d, "waiting for a connection to the leader of cluster %" PRIx64, cluster);
-    explain(d,
+            EXPLAIN(d, "waiting for a connection to the leader of cluster %" PRIx64, cluster);
+    EXPLAIN(d,
             "cluster %" PRIx64 " has no leader: list and start its other members. If most have "
             "lost their data, run `moat recover` on a remaining one, or restore a backup",
             cluster);
@@ -142,7 +143,7 @@ static void explain_no_leader(const struct reconcile_facts *f, uint64_t cluster,
 static bool check_listed(const struct reconcile_facts *f, struct reconcile_decision *d)
 {
     if (!f->line)
-        explain(d,
+        EXPLAIN(d,
                 "%s does not list this server (%s): add it to the file on every server (with the "
                 "Helm chart, set the value `members`), or stop this server",
                 f->path, f->own.name);
@@ -156,9 +157,9 @@ static void choose(struct reconcile_decision *d, enum reconcile_action action,
     if (!s || d->action != RECONCILE_WAIT)
         return;
     *d = (struct reconcile_decision){action, s->id, s, d->service};
-    if (action == RECONCILE_ADD || action == RECONCILE_JOIN)
-        d->id = action == RECONCILE_ADD ? s->report->member : s->report->cluster;
-    explain(d, "%s", why);
+    if (action == RECONCILE_ADD)
+        d->id = s->report->member;
+    EXPLAIN(d, "%s", why);
 }
 
 /* ---- A server without a member ---- */
@@ -174,23 +175,23 @@ static void decide_creation(const struct reconcile_facts *f, struct reconcile_de
     if (obstacle)
         explain_server(f, obstacle, d);
     else if (f->seed)
-        explain(d,
+        EXPLAIN(d,
                 "no listed server has data, but a cluster may be running at %s (--seeds): check "
                 "that %s is up to date",
                 f->seed, f->path);
     else if (f->known_cluster != 0)
-        explain(d,
+        EXPLAIN(d,
                 "no listed server has the data of cluster %" PRIx64 ": check that %s is up to "
                 "date. If the data is lost, restore a backup",
                 f->known_cluster, f->path);
     else if (f->expired || !f->may_create)
-        explain(d,
+        EXPLAIN(d,
                 "no listed server has data, and creating a cluster is not permitted. If the "
                 "volumes were lost, restore a backup. For a new, empty cluster, %srun `moat "
                 "bootstrap` (with the Helm chart, set the value `bootstrap`)",
                 f->expired ? "update bootstrap-until in the members file and " : "");
     else if (f->line != f->servers || f->listening || *f->file_error)
-        explain(d, "waiting for %s to create the cluster", f->servers[0].name);
+        EXPLAIN(d, "waiting for %s to create the cluster", f->servers[0].name);
     else
         choose(d, RECONCILE_CREATE, f->line, "every listed server reports that it has no data");
 }
@@ -203,16 +204,21 @@ static bool reports_addition(const struct reconcile_facts *f, const struct recon
 static void decide_empty(const struct reconcile_facts *f, struct reconcile_decision *d)
 {
     const struct reconcile_server *leader = find(f, is_leader);
+    const struct reconcile_server *witness = find(f, reports_addition);
     const struct reconcile_server *holder = find(f, in_other_cluster);
     const struct reconcile_server *differing = find(f, differs);
     if (!check_listed(f, d))
         return;
-    choose(d, RECONCILE_NEW_ID, find(f, reports_removal), "the cluster has removed this learner");
-    choose(d, RECONCILE_JOIN, find(f, reports_addition), "the cluster has added this server");
+    if (find(f, reports_removal) || f->notice.removed == f->own.member)
+        choose(d, RECONCILE_NEW_ID, f->line, "the cluster has removed this learner");
+    if (witness || f->notice.added == f->own.member) {
+        choose(d, RECONCILE_JOIN, f->line, "the cluster has added this server");
+        d->id = witness ? witness->report->cluster : f->notice.cluster;
+    }
     if (differing)
         explain_server(f, differing, d);
     else if (leader)
-        explain(d, "waiting for the leader %s to add this server to cluster %" PRIx64 "%s%s",
+        EXPLAIN(d, "waiting for the leader %s to add this server to cluster %" PRIx64 "%s%s",
                 leader->name, leader->report->cluster,
                 *leader->report->reason ? "; the leader reports: " : "", leader->report->reason);
     else if (holder)
@@ -234,15 +240,17 @@ static void decide_closed(const struct reconcile_facts *f, struct reconcile_deci
     const struct reconcile_server *differing = find(f, differs);
     if (!check_listed(f, d))
         return;
-    choose(d, RECONCILE_RETIRE, find(f, invites_back), "the member was removed, but is listed");
+    if (find(f, invites_back) ||
+        (f->notice.removed == f->own.member && f->notice.cluster == f->own.cluster))
+        choose(d, RECONCILE_RETIRE, f->line, "the member was removed, but is listed");
     if (other || differing)
         explain_server(f, other ? other : differing, d);
     else if (f->own.state == SERVER_BLOCKED)
-        explain(d, "%s", f->fault);
+        EXPLAIN(d, "%s", f->fault);
     else if (!find(f, is_leader))
         explain_no_leader(f, f->own.cluster, d);
     else
-        explain(d, "waiting for the leader to replace member %" PRIx64 ", whose data is outdated",
+        EXPLAIN(d, "waiting for the leader to replace member %" PRIx64 ", whose data is outdated",
                 f->own.member);
 }
 
@@ -255,7 +263,7 @@ static bool prevents_change(const struct reconcile_facts *f, const struct reconc
 {
     if (is_voter(s) && s->connected)
         return !is_active_voter(f, s);
-    return !f->admitted && s->listed && s->id == 0 && !is_empty(s);
+    return !f->admitted && s->listed && s->id == 0 && !asks_to_join(f, s);
 }
 
 static bool is_learner(const struct reconcile_facts *f, const struct reconcile_server *s)
@@ -339,7 +347,8 @@ static enum member_service decide_service(const struct reconcile_facts *f)
         return MEMBER_SERVES_NOTHING;
     if (!f->has_leader)
         return MEMBER_SERVES_LOCAL_READS;
-    bool enough = f->voters >= majority(f->listed_n) || f->voters >= VOTERS_ENOUGH;
+    bool listed = f->line || f->listed_n == 0;
+    bool enough = (listed && f->voters >= majority(f->listed_n)) || f->voters >= VOTERS_ENOUGH;
     return enough ? MEMBER_SERVES_ALL : MEMBER_SERVES_NOTHING;
 }
 
@@ -361,9 +370,11 @@ static void decide_member(const struct reconcile_facts *f, struct reconcile_deci
     if (differing)
         explain_server(f, differing, d);
     if (check_listed(f, d) && unsettled && !unsettled->listed)
-        explain(d, "%s is not listed: waiting until it can be removed safely", unsettled->name);
+        EXPLAIN(d, "%s is not listed: waiting until it can be removed safely", unsettled->name);
     else if (unsettled)
         explain_server(f, unsettled, d);
+    else if (d->service != MEMBER_SERVES_ALL)
+        EXPLAIN(d, "checking that the other listed servers belong to this cluster");
 }
 
 bool reconcile_is_settled(const struct reconcile_facts *f)
@@ -375,7 +386,7 @@ struct reconcile_decision reconcile_decide(const struct reconcile_facts *f)
 {
     struct reconcile_decision d = {RECONCILE_WAIT, .service = MEMBER_SERVES_NOTHING};
     if (*f->file_error)
-        explain(&d, "%s", f->file_error);
+        EXPLAIN(&d, "%s", f->file_error);
     if (f->own.state == SERVER_MEMBER)
         decide_member(f, &d);
     else if (f->own.state == SERVER_EMPTY)

@@ -18,6 +18,7 @@ struct reconcile_server {
     uint64_t id; /* 0 if it is not a member */
     bool learner;
     bool connected;                     /* by the peer protocol; true for this member */
+    bool lost;                          /* by the peer protocol, it has lost data */
     bool caught_up;                     /* known only to the leader */
     bool silent;                        /* it has not answered for a long time */
     bool awaited;                       /* it has only just been asked for the first time */
@@ -34,6 +35,7 @@ struct reconcile_facts {
     size_t listed_n;
     const struct reconcile_server *line; /* the listed server with this server's name, or NULL */
     const char *fault;                   /* why the server is SERVER_BLOCKED */
+    struct server_query notice;          /* a request that has named own.member, or {0} */
 
     /* For an empty server. */
     bool may_create;        /* by --initial-cluster-state=new or `moat bootstrap` */

@@ -73,6 +73,8 @@ enum rc members_file_parse(const char *path, struct slice text, bool tls_only,
     text = buf_slice(&normalized);
     *out = (struct members_file){.digest = FNV_SEED};
     enum rc rc = RC_OK;
+    if (slice_has_byte(text, 0)) /* a power failure can replace the last lines with zeros */
+        rc = err_set(err, RC_INVALID, "%s contains a NUL byte: write the file again", path);
     for (size_t number = 1; text.n > 0 && rc == RC_OK; number++) {
         struct slice line = text_trim_blanks(slice_before(slice_take_until(&text, '\n'), '#'));
         struct err why = {0};

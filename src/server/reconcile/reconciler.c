@@ -115,13 +115,17 @@ static void note_cluster(struct reconciler *r, uint64_t cluster)
     r->listening_ns = env_now_ns(r->env);
 }
 
-void reconciler_report(struct reconciler *r, uint64_t cluster, uint64_t member, struct buf *out)
+void reconciler_report(struct reconciler *r, struct server_query q, struct buf *out)
 {
     struct server_report report = own_report(r);
-    note_cluster(r, cluster);
-    if (r->member && member_has_left(r->member, member))
+    note_cluster(r, q.cluster);
+    if (q.cluster != 0 && (q.added == r->member_id || q.removed == r->member_id))
+        r->notice = q;
+    if (r->member && member_has_lost_data(r->member)) /* still connected, but it does not vote */
+        report.state = SERVER_LOST;
+    if (r->member && member_has_left(r->member, q.member))
         report.asker = ASKER_REMOVED;
-    else if (r->member && members_find(state_members(member_state(r->member)), member))
+    else if (r->member && members_find(state_members(member_state(r->member)), q.member))
         report.asker = ASKER_MEMBER;
     server_report_write(&report, out);
 }
@@ -156,7 +160,8 @@ static void add_member(const struct reconciler *r, const struct pb_member *m,
     struct reconcile_server *s = server_of(f, m, arena);
     s->id = m->id;
     s->learner = m->is_learner;
-    s->connected = member_reaches(r->member, m->id);
+    s->lost = member_peer_has_lost_data(r->member, m->id);
+    s->connected = member_reaches(r->member, m->id) && !s->lost;
     /* A member publishes its name after it has applied its own addition. */
     s->caught_up = m->name.n > 0 && consensus_match(q, m->id) >= r->probe_index;
 }
@@ -211,6 +216,21 @@ static void gather_seeds(struct reconciler *r, struct reconcile_facts *f)
     }
 }
 
+/* For the requests of the next step. */
+static void announce(struct reconciler *r, const struct reconcile_facts *f)
+{
+    r->query.added = r->query.removed = 0;
+    for (size_t i = 0; f->own.leads && i < f->listed_n; i++) {
+        const struct server_report *report = f->servers[i].report;
+        if (!report || report->state == SERVER_MEMBER || report->digest != f->own.digest)
+            continue;
+        if (member_has_left(r->member, report->member))
+            r->query.removed = report->member;
+        else if (report->state == SERVER_EMPTY && report->member == f->servers[i].id)
+            r->query.added = report->member;
+    }
+}
+
 static void gather(struct reconciler *r, struct reconcile_facts *f, struct arena *arena)
 {
     int64_t wall_ms = (int64_t)(r->env->clock->wall_ns(r->env->clock) / NS_PER_MS);
@@ -225,6 +245,7 @@ static void gather(struct reconciler *r, struct reconcile_facts *f, struct arena
                                   .may_create = r->may_create || permitted,
                                   .expired = members_file_has_expired(&r->file, wall_ms),
                                   .known_cluster = permitted && !listening ? 0 : r->known_cluster,
+                                  .notice = r->notice,
                                   .listening = listening,
                                   .has_leader = has_leader(r),
                                   .admitted = r->admitted};
@@ -235,6 +256,8 @@ static void gather(struct reconciler *r, struct reconcile_facts *f, struct arena
     }
     if (r->member)
         gather_members(r, f, arena);
+    r->query.cluster = r->cluster_id;
+    r->query.member = r->member_id;
     r->settled = reconcile_is_settled(f);
     for (struct reconcile_server *s = f->servers; s < f->servers + f->n; s++) {
         s->trouble = "";
@@ -246,6 +269,8 @@ static void gather(struct reconciler *r, struct reconcile_facts *f, struct arena
     if (r->state == SERVER_EMPTY && f->line == f->servers && f->may_create)
         gather_seeds(r, f);
     contacts_sweep(&r->contacts);
+    announce(r, f);
+    r->notice = (struct server_query){0};
 }
 
 /* ---- Actions ---- */

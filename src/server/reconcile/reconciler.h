@@ -10,13 +10,11 @@
 #include "server/reconcile/decide.h"
 #include "server/reconcile/members_file.h"
 
-#define RECONCILER_STEP_MS 50u /* interval of reconciler_step, unless `settled` is set */
-#define RECONCILER_AWAIT_MS                                                                        \
-    1000u                          /* how long a silent server delays a restarted member's clients \
-                                    */
-#define RECONCILER_LISTEN_MS 1500u /* a new server creates no cluster before this time */
-#define RECONCILER_PERMIT_MS 5000u /* how long a request of `moat bootstrap` is valid */
-#define RECONCILER_LAG_MS    1000u /* a learner is promoted when it lags less */
+#define RECONCILER_STEP_MS   50u    /* interval of reconciler_step, unless `settled` is set */
+#define RECONCILER_AWAIT_MS  1000u  /* how long a silent server delays a restarted member */
+#define RECONCILER_LISTEN_MS 1500u  /* a new server creates no cluster before this time */
+#define RECONCILER_PERMIT_MS 5000u  /* how long a request of `moat bootstrap` is valid */
+#define RECONCILER_LAG_MS    1000u  /* a learner is promoted when it lags less */
 #define RECONCILER_SILENT_MS 60000u /* a learner is removed after this long without an answer */
 
 struct reconciler {
@@ -33,7 +31,8 @@ struct reconciler {
     enum server_state state;
     uint64_t cluster_id;
     uint64_t member_id;
-    struct err reason; /* why the server waits, or "" */
+    struct server_query query; /* for this server's requests */
+    struct err reason;         /* why the server waits, or "" */
     bool settled;
 
     struct member *member;
@@ -41,8 +40,9 @@ struct reconciler {
     struct err fault;
     bool admitted;
     uint64_t known_cluster;
-    uint64_t listening_ns; /* the start of the server, or the last sign of known_cluster */
-    uint64_t permitted_ns; /* the end of the permission by `moat bootstrap` */
+    struct server_query notice; /* the last request that has named this server's ID */
+    uint64_t listening_ns;      /* the start of the server, or the last sign of known_cluster */
+    uint64_t permitted_ns;      /* the end of the permission by `moat bootstrap` */
     uint64_t probe_ns;
     uint64_t probe_index; /* the commit index at probe_ns */
     struct member_proposal proposal;
@@ -65,7 +65,7 @@ void reconciler_set_state(struct reconciler *r, enum server_state state, const c
 void reconciler_permit(struct reconciler *r);
 
 /* Append this server's report for a server that asks with these IDs. */
-void reconciler_report(struct reconciler *r, uint64_t cluster, uint64_t member, struct buf *out);
+void reconciler_report(struct reconciler *r, struct server_query q, struct buf *out);
 
 /* Decide and act. Returns RECONCILE_WAIT, or an action that the caller must carry out before the
  * next step: CREATE, JOIN, LEAVE or RETIRE. For JOIN, *cluster is set. */

@@ -22,6 +22,15 @@ enum server_state {
 /* What the reporting member's cluster knows about the member ID of the server that asks. */
 enum server_asker { ASKER_UNKNOWN, ASKER_MEMBER, ASKER_REMOVED };
 
+/* The IDs in a request for a report. Servers ask only listed servers, which may all be outside the
+ * cluster, so a member also announces what they need to know. */
+struct server_query {
+    uint64_t cluster; /* of the server that asks */
+    uint64_t member;
+    uint64_t added;   /* a learner that has not joined yet, or 0 */
+    uint64_t removed; /* a removed ID that a listed server still has, or 0 */
+};
+
 struct server_report {
     const char *name;
     unsigned state;   /* enum server_state */

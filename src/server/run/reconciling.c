@@ -66,9 +66,11 @@ static void on_response(void *contact)
 static void *ask(struct server_contact *c)
 {
     struct reconciling *g = CONTAINER_OF(c->all, struct reconciling, reconciler.contacts);
+    const struct server_query q = g->reconciler.query;
     AUTO(mem_free_at)
-    char *report = mem_printf(SERVER_REPORT_PATH "?cluster=%" PRIx64 "&member=%" PRIx64,
-                              g->reconciler.cluster_id, g->reconciler.member_id);
+    char *report = mem_printf(SERVER_REPORT_PATH "?cluster=%" PRIx64 "&member=%" PRIx64
+                                                 "&added=%" PRIx64 "&removed=%" PRIx64,
+                              q.cluster, q.member, q.added, q.removed);
     /* A connection to the wrong server must not be reused, or its name is never resolved again. */
     bool reuses = c->outcome.rc == RC_OK && members_file_url(&g->reconciler.file, c->report.name) &&
                   strcmp(members_file_url(&g->reconciler.file, c->report.name), c->url) == 0;
@@ -98,11 +100,13 @@ static uint64_t id_in(const struct rpc_http_request *req, const char *name)
 void reconciling_serve(void *reconciling, struct rpc_http_request *req)
 {
     struct reconciling *g = reconciling;
+    const struct server_query q = {id_in(req, "cluster"), id_in(req, "member"), id_in(req, "added"),
+                                   id_in(req, "removed")};
     struct rpc_http_reply out = {.content_type = "application/json"};
     if (slice_is(req->path, SERVER_BOOTSTRAP_PATH) && !req->foreign)
         reconciler_permit(&g->reconciler);
     if (g->action == RECONCILE_WAIT)
-        reconciler_report(&g->reconciler, id_in(req, "cluster"), id_in(req, "member"), &out.body);
+        reconciler_report(&g->reconciler, q, &out.body);
     else /* the report would be false in a moment */
         out.status = 503;
     rpc_http_answer(req, &out);

@@ -60,6 +60,19 @@ def life_cycle(scratch):
         pod.stop()
 
 
+@test("the cluster moves to a list without any of its members, and back")
+def disjoint(scratch):
+    db = StatefulSet(scratch, 2)
+    old, new = db.pods
+    db.install(old)
+    db.put(old, "moved", "twice")
+    db.scale(new)
+    old.waits(UNLISTED)
+    db.scale(old)
+    same(len(old.kept()), 1)
+    has(old.ctl("get", "moved"), "twice")
+
+
 @test("an unlisted leader hands over, and removed servers wait, keep their data and join again")
 def retained(scratch):
     db = StatefulSet(scratch, 3)

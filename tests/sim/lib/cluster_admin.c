@@ -192,9 +192,11 @@ void admin_applied(struct cluster *c, struct slice body, const struct state_repl
         c->errand.field = 0;
     c->out->changes += reply->error == ETCD_OK;
     hurry(c);
-    if (reply->error == ETCD_OK && r.field == RAFT_REQUEST_MEMBER_ADD)
+    if (reply->error == ETCD_OK && c->manager)
+        c->manager->changed(c, r.field, change.member);
+    else if (reply->error == ETCD_OK && r.field == RAFT_REQUEST_MEMBER_ADD)
         settle(c, id);
-    if (reply->error == ETCD_OK && gone && gone->lost)
+    else if (reply->error == ETCD_OK && gone && gone->lost)
         site_free(gone);
     arena_fini(&a);
 }

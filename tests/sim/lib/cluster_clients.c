@@ -248,4 +248,6 @@ void clients_step(struct cluster *c)
     if (there && rng_chance(&c->rng, 100000))
         watch(s);
     c->client_ns = c->now_ns + rng_below(&c->rng, 2 * NS_PER_S / WRITES_A_SECOND);
+    if (c->manager)
+        c->client_ns += c->manager->client_pause_ns;
 }

@@ -84,6 +84,7 @@ struct site {
         uint64_t
             latest_start; /* last entry applied by any member before this member's latest start */
     } admission;
+    const char *name;
     char address[32];
     struct node_links links; /* links.id is the member's ID */
     struct node node;
@@ -156,7 +157,20 @@ struct errand {
     bool busy;
 };
 
+/* Replaces the administrator and the operator, if the servers manage the membership themselves
+ * (tests/sim/reconcile). */
+struct cluster_manager {
+    /* Called after each attempt to open a member. Returns true if it has handled a failure. */
+    bool (*opened)(struct site *s, enum rc rc);
+    void (*closed)(struct site *s);
+    void (*removed)(struct site *s); /* must stop the member */
+    /* Called when a successful membership change is applied for the first time. */
+    void (*changed)(struct cluster *c, uint32_t field, const struct pb_member *m);
+    uint64_t client_pause_ns; /* added between two client requests */
+};
+
 struct cluster {
+    struct cluster_manager *manager; /* may be NULL */
     struct cluster_options opt;
     struct cluster_result *out;
     struct rng rng;
@@ -335,6 +349,8 @@ bool levels_excuse(struct site *s, enum rc rc);
 void levels_applied(struct site *s, const struct state *state, struct slice body, bool first);
 
 /* Defined in cluster_operator.c. */
+/* Return whether the others would detect and survive the loss of this member's data. */
+bool operator_may_err(struct site *s);
 void operator_err(struct site *s); /* Make the member lose its data, provided that the invariants of
                                       cluster.h can still hold. */
 /* Stop the member and replace its data. backup may be NULL. */

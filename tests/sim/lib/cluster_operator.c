@@ -95,13 +95,18 @@ static struct site *find_leader(struct cluster *c)
     return NULL;
 }
 
+bool operator_may_err(struct site *s)
+{
+    return s->up && !s->c->levels.mixed && admin_can_lose(s) && is_seen_by_all(s);
+}
+
 /* The loss is most dangerous when the leader goes down, too: the last writes may then be on no
  * member that runs. */
 void operator_err(struct site *s)
 {
     struct cluster *c = s->c;
     struct site *leader = find_leader(c);
-    if (!s->up || c->levels.mixed || !leader || !admin_can_lose(s) || !is_seen_by_all(s))
+    if (c->manager || !leader || !operator_may_err(s))
         return;
     enum loss_kind kind = (enum loss_kind)rng_below(&c->rng, LOSS_KINDS);
     struct storage *backup = kind == LOSS_TO_SNAPSHOT ? operator_back_up(leader, UINT64_MAX) : NULL;

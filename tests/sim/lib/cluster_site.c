@@ -123,6 +123,8 @@ static void end(struct site *s)
     s->schedule = (struct schedule){0};
     s->fetch_ns = s->configured = s->settled = s->damage.transfer_until_ns = 0;
     s->known = s->guests = 0;
+    if (s->c->manager)
+        s->c->manager->closed(s);
 }
 
 void site_stop(struct site *s, bool power_loss)
@@ -179,13 +181,14 @@ void site_start(struct site *s)
                                      .checkpoints = c->calm_delay_ns == 0,
                                      .observer = &s->observer,
                                      .links = &s->links,
-                                     .name = "member",
+                                     .name = s->name,
                                      .client_url = s->address};
     uint64_t applied_before = c->checker.applied;
     enum rc rc = node_start(&s->node, &place, &err);
     c->out->broken_installs += s->installs && rc != RC_OK;
+    bool handled = c->manager && c->manager->opened(s, rc);
     s->installs = false;
-    if (operator_excuse(s, rc))
+    if (handled || operator_excuse(s, rc))
         return;
     if (rc != RC_OK && (damage_excuse(s, rc) || sim_disk_dead(s->disk) || s->fails ||
                         s->full_until_ns != 0 || levels_excuse(s, rc))) {
@@ -283,7 +286,7 @@ void site_make(struct site *s, uint64_t id, const struct consensus_bootstrap *be
         c->sites[i].guests &= ~(1u << s->at);
         c->sites[i].known_seen = UINT64_MAX;
     }
-    *s = (struct site){.c = c, .at = s->at};
+    *s = (struct site){.c = c, .at = s->at, .name = "member"};
     c->existing |= 1u << s->at;
     snprintf(s->address, sizeof(s->address), "http://10.0.0.%llu:2380", (unsigned long long)id);
     s->links = (struct node_links){.id = id,
@@ -310,7 +313,10 @@ void site_leave(struct site *s)
     if (roster_has(&c->checker.roster, s->links.id))
         cluster_fail(c, "member %zu is told that it was removed, and was not", s->at);
     c->out->left++;
-    site_free(s);
+    if (c->manager)
+        c->manager->removed(s);
+    else
+        site_free(s);
 }
 
 void site_free(struct site *s)

@@ -144,7 +144,7 @@ static void estrange(struct cluster *c, struct site *s)
 
 static void disaster(struct cluster *c, struct site *s)
 {
-    if (damage_count(c) > 0)
+    if (c->manager || damage_count(c) > 0)
         return;
     if (c->changes && rng_chance(&c->rng, 400000))
         lose_majority(c, s);

@@ -42,6 +42,8 @@ static enum rc open_storage(void *arg, struct member_identity *id, struct storag
     (void)err;
     *id = (struct member_identity){.cluster = NODE_CLUSTER,
                                    .member = n->links ? n->links->id : NODE_ID};
+    if (n->links && n->links->cluster != 0)
+        id->cluster = n->links->cluster;
     *out = n->storage;
     return RC_OK;
 }

@@ -18,6 +18,7 @@
 /* The identity and the network callbacks of a node in a cluster. */
 struct node_links {
     uint64_t id;
+    uint64_t cluster; /* 0 means NODE_CLUSTER */
     const char *address;
     /* the founding members; NULL if the node starts alone or joins */
     const struct consensus_bootstrap *beginning;
