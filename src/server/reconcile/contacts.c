@@ -55,6 +55,8 @@ static void forget(struct server_contact *c)
 {
     if (c->request)
         c->all->release(c->request);
+    if (c->route)
+        c->all->free_route(c->route);
     list_remove(&c->link);
     arena_fini(&c->arena);
     free(c->url);

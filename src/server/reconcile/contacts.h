@@ -19,6 +19,7 @@ struct server_contact {
     bool seed;     /* the question is only whether a cluster answers there */
     bool used;     /* since the last contacts_sweep */
     void *request; /* the transport's request in progress, or NULL */
+    void *route;   /* what the transport keeps between requests, or NULL */
     uint64_t since_ns;
     uint64_t heard_ns; /* the last answer of any kind */
     uint64_t due_ns;   /* the next request, or the timeout of the current one */
@@ -34,6 +35,7 @@ struct contacts {
     /* Start a request, and return it. Call contacts_answer later, unless it is released first. */
     void *(*ask)(struct server_contact *c);
     void (*release)(void *request);
+    void (*free_route)(void *route);
     struct list v;
 };
 

@@ -19,6 +19,7 @@
 #include "server/run/api_options.h"
 #include "server/run/conflict.h"
 #include "server/run/inner.h"
+#include "server/run/report_exchange.h"
 
 #define REMOVED_MS 500u /* for the answer to who has removed this member */
 
@@ -257,7 +258,7 @@ static void make_api(struct server *s)
     api_options_from_conf(c, &opt);
     if (reconciling_is_on(&s->reconciling)) {
         opt.api.members_file = c->members_file;
-        opt.web.serve_report = reconciling_serve;
+        opt.web.serve_report = report_exchange_serve;
         opt.web.report_arg = &s->reconciling;
     }
     services_open(&s->services, &opt);

@@ -20,6 +20,7 @@ lib = static_library(folder.underscorify(), files(
   'reconciling.c',
   'remote_members.c',
   'repair.c',
+  'report_exchange.c',
   'revocations.c',
   'server.c',
   'services.c',

@@ -1,11 +1,8 @@
 #include "server/run/reconciling.h"
 
-#include "core/base/mem.h"
 #include "etcd/conf/peers.h"
+#include "server/run/report_exchange.h"
 #include "ssh/client/url.h"
-
-#include <inttypes.h>
-#include <stdlib.h>
 
 /* ---- The file ---- */
 
@@ -35,81 +32,6 @@ static void on_read_due(struct timer *t)
 {
     struct reconciling *g = CONTAINER_OF(t, struct reconciling, read.timer);
     worker_submit(g->reconciler.env->workers, QUEUE_FILES, &g->read.job);
-}
-
-/* ---- Reports ---- */
-
-enum rc reconciling_outcome(const struct fetch_request *x, struct slice *text)
-{
-    *text = x->rc == RC_OK ? buf_slice(&x->body) : slice_str(x->why.text);
-    if (x->rc != RC_OK)
-        return x->unreachable ? RC_CLOSED : RC_PROTOCOL;
-    if (x->status == 200)
-        return RC_OK;
-    *text =
-        slice_str(x->status == 503 ? "the server is replacing its database"
-                                   : "that is not the peer URL of a server with --members-file");
-    return RC_NOT_FOUND;
-}
-
-static void on_response(void *contact)
-{
-    struct server_contact *c = contact;
-    const struct fetch_request *x = c->request;
-    struct slice text;
-    if (x->rc == RC_AGAIN)
-        return;
-    enum rc rc = reconciling_outcome(x, &text);
-    contacts_answer(c, rc, text);
-}
-
-static void *ask(struct server_contact *c)
-{
-    struct reconciling *g = CONTAINER_OF(c->all, struct reconciling, reconciler.contacts);
-    const struct server_query q = g->reconciler.query;
-    AUTO(mem_free_at)
-    char *report = mem_printf(SERVER_REPORT_PATH "?cluster=%" PRIx64 "&member=%" PRIx64
-                                                 "&added=%" PRIx64 "&removed=%" PRIx64,
-                              q.cluster, q.member, q.added, q.removed);
-    /* A connection to the wrong server must not be reused, or its name is never resolved again. */
-    bool reuses = c->outcome.rc == RC_OK && members_file_url(&g->reconciler.file, c->report.name) &&
-                  strcmp(members_file_url(&g->reconciler.file, c->report.name), c->url) == 0;
-    const struct fetch_request_options opt = {.method = "GET",
-                                              .target = slice_str(c->seed ? "/version" : report),
-                                              .response_max = SERVER_REPORT_BYTES_MAX,
-                                              .tls = g->transport->tls,
-                                              .kept = reuses ? &g->idle : NULL,
-                                              .changed = on_response,
-                                              .arg = c};
-    AUTO(fetch_endpoint_fini) struct fetch_endpoint at;
-    fetch_endpoint_parse(slice_str(c->url), &at);
-    return fetch_request_new(g->transport->loop, &at, &opt);
-}
-
-static void release(void *request)
-{
-    fetch_request_free(request);
-}
-
-static uint64_t id_in(const struct rpc_http_request *req, const char *name)
-{
-    AUTO(arena_fini) struct arena arena = {0};
-    return strtoull(arena_string(&arena, form_value(&req->form, name)), NULL, 16);
-}
-
-void reconciling_serve(void *reconciling, struct rpc_http_request *req)
-{
-    struct reconciling *g = reconciling;
-    const struct server_query q = {id_in(req, "cluster"), id_in(req, "member"), id_in(req, "added"),
-                                   id_in(req, "removed")};
-    struct rpc_http_reply out = {.content_type = "application/json"};
-    if (slice_is(req->path, SERVER_BOOTSTRAP_PATH) && !req->foreign)
-        reconciler_permit(&g->reconciler);
-    if (g->action == RECONCILE_WAIT)
-        reconciler_report(&g->reconciler, q, &out.body);
-    else /* the report would be false in a moment */
-        out.status = 503;
-    rpc_http_answer(req, &out);
 }
 
 /* ---- Steps ---- */
@@ -143,8 +65,6 @@ static void on_step(struct timer *t)
         g->action = reconciler_step(r, &g->cluster);
     if (g->action != RECONCILE_WAIT)
         io_loop_stop(g->transport->loop);
-    if (r->settled)
-        fetch_request_close_idle(&g->idle);
     log_reason(g);
     env_after(r->env, t,
               (uint64_t)(r->settled ? CONTACTS_RETRY_MS : RECONCILER_STEP_MS) * NS_PER_MS);
@@ -155,16 +75,16 @@ static void on_step(struct timer *t)
 void reconciling_start(struct reconciling *g, const struct peer_transport *transport,
                        struct http_budget *budget)
 {
-    static const struct rpc_route routes[] = {{SERVER_BOOTSTRAP_PATH, reconciling_serve, "POST"},
-                                              {SERVER_REPORT_PATH, reconciling_serve, "GET"}};
+    static const struct rpc_route routes[] = {
+        {SERVER_BOOTSTRAP_PATH, report_exchange_serve, "POST"},
+        {SERVER_REPORT_PATH, report_exchange_serve, "GET"}};
     const struct conf *conf = transport->conf;
     struct env *env = io_loop_env(transport->loop);
     *g = (struct reconciling){
         .reconciler = {.env = env,
                        .name = conf->name,
                        .path = conf->members_file,
-                       .may_create = conf->initial_cluster_state == CONF_CLUSTER_NEW,
-                       .contacts = {.ask = ask, .release = release}},
+                       .may_create = conf->initial_cluster_state == CONF_CLUSTER_NEW},
         .transport = transport,
         .step.fire = on_step,
         .remind_ns = env_now_ns(env) + (uint64_t)RECONCILING_REMIND_MS * NS_PER_MS,
@@ -174,12 +94,12 @@ void reconciling_start(struct reconciling *g, const struct peer_transport *trans
                                                   .route_count = ARRAY_LEN(routes),
                                                   .arg = g,
                                                   .budget = budget});
-    list_init(&g->idle);
     for (size_t i = 0; i < conf->seeds.n; i++) {
         const char *url;
         if (tunnel_seed_url(conf->seeds.v[i], &g->arena, &url, NULL) == RC_OK)
             texts_add(&g->reconciler.seeds, &g->arena, url);
     }
+    report_exchange_init(g);
     reconciler_init(&g->reconciler);
     read_file(&g->read.job);
     g->read.digest = g->read.file.digest;
@@ -202,7 +122,6 @@ void reconciling_disconnect(struct reconciling *g)
         return;
     timer_stop(g->reconciler.env->timers, &g->step);
     reconciler_set_member(&g->reconciler, NULL);
-    fetch_request_close_idle(&g->idle);
 }
 
 void reconciling_fini(struct reconciling *g)

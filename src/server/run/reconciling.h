@@ -1,10 +1,9 @@
 /* reconciling - runs the reconciler (server/reconcile) in a server with --members-file: reads the
- * file, exchanges reports on the peer port, and logs why the server waits. */
+ * file, schedules the steps, and logs why the server waits. */
 #ifndef MOAT_SERVER_RUN_RECONCILING_H
 #define MOAT_SERVER_RUN_RECONCILING_H
 
 #include "etcd/rpc/rpc.h"
-#include "net/fetch/request.h"
 #include "server/reconcile/reconciler.h"
 #include "server/run/peer_transport.h"
 
@@ -21,7 +20,6 @@ struct reconciling { /* {0} without --members-file */
     uint64_t cluster; /* for RECONCILE_JOIN */
 
     struct arena arena;
-    struct list idle; /* connections for further requests */
     struct timer step;
     struct err logged;
     struct err sampled;
@@ -44,11 +42,6 @@ void reconciling_resume(struct reconciling *g);
 /* Stop deciding, before the member or the connections are closed. */
 void reconciling_disconnect(struct reconciling *g);
 void reconciling_fini(struct reconciling *g);
-
-/* Answer SERVER_REPORT_PATH or SERVER_BOOTSTRAP_PATH. */
-void reconciling_serve(void *reconciling, struct rpc_http_request *req);
-/* Convert a finished request for a report to the arguments of contacts_answer. */
-enum rc reconciling_outcome(const struct fetch_request *x, struct slice *text);
 
 static inline bool reconciling_is_on(const struct reconciling *g)
 {

@@ -165,6 +165,19 @@ def stale_names(scratch):
         same(db.settled(), members)
 
 
+@test("empty pods join while their names lead to an old address or to none")
+def stale_names_of_empty_pods(scratch):
+    db = StatefulSet(scratch, 4)
+    three = db.pods[:3]
+    members = db.install(*three)
+    db.names_follow = False
+    three[1].stop()
+    db.settled(*three)
+    three[2].replace_volume()
+    check(db.settled(*three)["m2"] != members["m2"], "m2 has kept its ID")
+    db.scale(*db.pods)
+
+
 @test("servers that are killed in the middle of random changes converge", tier="soak")
 def killed(scratch):
     dice = random.Random(knob("MOAT_CLUSTER_FIRST", 1))
