@@ -3,12 +3,13 @@
 # Replaces NAME. A change after the installation selects new, empty volumes.
 fullnameOverride: ""
 
+# The number of servers (replicas). 3 tolerate one failure, 5 tolerate two, and 2 tolerate none.
 members: 3
 # The number of pods, if it differs from members: 0 to stop the cluster, or more while scaling down.
 pods: null
 # Whether empty servers may create a cluster within the next hour. By default, only an installation
-# permits that. An upgrade permits it if it changes this value to true. With tools that only render
-# templates, set true for the first deployment, and false afterwards.
+# permits that. An upgrade permits it if it changes this value to true; to repeat that, set false first.
+# With tools that only render templates, set true for the first deployment, and false afterwards.
 bootstrap: null
 
 # Serve clients without TLS. They log in with passwords, which travel unencrypted. Members and the
@@ -27,7 +28,7 @@ auth:
   enabled: true
   # Passwords of root and other users: {root: {secret: my-secret, key: password}}
   # After changing a Secret, run helm upgrade. With plainHTTP, users that are not listed here get a
-  # random password in the Secret NAME-password-USER.
+  # random password in the Secret NAME-password-USER. Without plainHTTP, clients still need a certificate.
   passwords: {}
   # If access is set, delete the users that it does not list.
   prune: true

@@ -53,7 +53,7 @@ class Helm:
         return self("upgrade", "db", CHART, "--reuse-values", "--timeout=20s", "--set", values, status=status)
 
     def api(self, method, path, body=None):
-        group = "apis/batch" if path.startswith("jobs") else "api"
+        group = {"jobs": "apis/batch", "statefulsets": "apis/apps"}.get(path.split("/")[0], "api")
         status, response = request(method, f"/{group}/v1/namespaces/{self.namespace}/{path}", body)
         check(status < 300, path, response)
         return response
@@ -222,6 +222,9 @@ def bootstraps_once(helm):
         helm.complete_jobs()
         helm.upgrade(values)
         same(helm.may_bootstrap(), permitted, values)
+    helm("upgrade", "db", CHART, "--set=members=5,podLabels.-=x", status=1)
+    helm.upgrade("members=5")
+    check(not helm.may_bootstrap(), "a failed upgrade has renewed the permission")
     helm("rollback", "db", "1")
     helm.upgrade("members=5")
     check(not helm.may_bootstrap(), "an upgrade has renewed the permission of an old revision")
@@ -233,6 +236,10 @@ def refuses_unsafe_steps(helm):
     secrets = helm.secrets()
     has(helm.upgrade("members=1", status=1), "--set members=1,pods=3", "--set pods=1")
     has(helm.upgrade("pods=0,recover.enabled=true", status=1), "data-db-0 does not exist")
+    has(helm.upgrade("storage.size=9Gi", status=1), "--set storage.size=8Gi")
+    ready = {"status": {"replicas": 3, "readyReplicas": 3}}
+    helm.api("PUT", "statefulsets/db/status", helm.api("GET", "statefulsets/db") | ready)
+    has(helm.upgrade("auth.passwords.root.secret=missing", status=1), "auth.passwords.root: there is no")
     helm.upgrade("pods=0,restore.enabled=true,tls.extraNames[0]=db.example.org")
     same([name for name, data in helm.secrets().items() if data != secrets[name]], ["db-server"])
     helm.complete_jobs()

@@ -9,6 +9,11 @@
 {{ lookup "v1" "ConfigMap" .Release.Namespace (print (include "moat.name" .) "-members") | dig "metadata" "annotations" dict | toJson }}
 {{- end }}
 
+{{/* The StatefulSet records this text, because Kubernetes rewrites sizes such as 1024Mi. */}}
+{{- define "moat.storageValues" -}}
+storage.size={{ .Values.storage.size }},storage.className={{ .Values.storage.className | default "" }}
+{{- end }}
+
 {{- define "moat.isServing" -}}
 {{ if lookup "apps/v1" "StatefulSet" .Release.Namespace (include "moat.name" .) | dig "status" "readyReplicas" 0 }}true{{ end }}
 {{- end }}
@@ -20,6 +25,12 @@
   {{- $job := lookup "batch/v1" "Job" $.Release.Namespace . -}}
   {{- if and $job (not (dig "status" "succeeded" 0 $job)) (not (include "moat.isServing" $)) }}true{{ end -}}
 {{- end -}}
+{{- end }}
+
+{{/* An unset value keeps the previous one. Otherwise, after a failed upgrade without the value,
+--reuse-values would bring back an old true, which would count as a change. */}}
+{{- define "moat.lastBootstrap" -}}
+{{ kindIs "bool" .Values.bootstrap | ternary (toJson .Values.bootstrap) (get (include "moat.previous" . | fromJson) "moat/bootstrap") }}
 {{- end }}
 
 {{/* --reuse-values repeats bootstrap=true, so only a change to that value counts. */}}

@@ -49,6 +49,11 @@
   {{- end }}
 {{- end }}
 
+{{- $storage := lookup "apps/v1" "StatefulSet" .Release.Namespace $name | dig "metadata" "annotations" "moat/storage" "" }}
+{{- if and $storage (ne $storage (include "moat.storageValues" .)) }}
+  {{- fail (printf "storage: Kubernetes cannot change the volumes of a StatefulSet. Resize the claims instead, and keep\n  --set %s\nTo use the new values for future claims only, first run\n  kubectl -n %s delete statefulset %s --cascade=orphan" $storage .Release.Namespace $name) }}
+{{- end }}
+
 {{- with .Values.tls }}
   {{- if and .existingSecret .certManager.enabled }}
     {{- fail "Set only one of tls.existingSecret and tls.certManager.enabled." }}
@@ -80,6 +85,12 @@
     {{- fail (printf "auth.passwords: %q is not a user. Add it to access.users, or remove its password." $user) }}
   {{- else if regexMatch `^\.|/` $user }}
     {{- fail (printf "access.users: %q cannot have a password, because it begins with a dot or contains a slash." $user) }}
+  {{- else if and (not .generated) $.Chart.IsRoot $pods (include "moat.isServing" $) }}
+    {{- /* The access hook would time out without a reason. A parent chart may create the Secret itself. */}}
+    {{- $key := .key | default "password" }}
+    {{- if not (lookup "v1" "Secret" $.Release.Namespace .secret | dig "data" $key "") }}
+      {{- fail (printf "auth.passwords.%s: there is no Secret %q with the key %q. Create it, or correct secret or key." $user .secret $key) }}
+    {{- end }}
   {{- end }}
 {{- end }}
 

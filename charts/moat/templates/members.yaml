@@ -1,7 +1,8 @@
 {{- $name := include "moat.name" . }}
 {{- $job := and (include "moat.mayBootstrap" .) (print $name "-bootstrap-" (include "moat.jobSuffix" .)) }}
 {{- $state := dict "moat/bootstrap-job" $job "moat/revision" (toJson .Release.Revision) }}
-{{- range list "members" "pods" "bootstrap" }}
+{{- $_ := set $state "moat/bootstrap" (include "moat.lastBootstrap" .) }}
+{{- range list "members" "pods" }}
   {{- $_ := set $state (print "moat/" .) (index $.Values . | toJson) }}
 {{- end }}
 apiVersion: v1

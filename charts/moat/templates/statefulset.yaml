@@ -3,7 +3,7 @@
 {{- $host := print "$(POD_NAME)." (include "moat.podDomain" .) }}
 apiVersion: apps/v1
 kind: StatefulSet
-{{ include "moat.metadata" (dict "root" $ "name" $name) }}
+{{ include "moat.metadata" (dict "root" $ "name" $name "annotations" (dict "moat/storage" (include "moat.storageValues" .))) }}
 spec:
   replicas: {{ include "moat.pods" . }}
   serviceName: {{ $name }}-headless
