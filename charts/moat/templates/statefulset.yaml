@@ -42,7 +42,9 @@ spec:
             - --peer-key-file=/tls/peer/tls.key
             - --peer-trusted-ca-file=/tls/peer/ca.crt
             - --peer-client-cert-auth
+            # Reverse DNS does not know a new pod yet, so check the certificate's name instead.
             - --peer-skip-client-san-verification
+            - --peer-cert-allowed-hostname={{ $host }}
             - --cert-file=/tls/server/tls.crt
             - --key-file=/tls/server/tls.key
             - --trusted-ca-file=/tls/server/ca.crt

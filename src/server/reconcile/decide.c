@@ -341,8 +341,13 @@ static bool may_serve_another(const struct reconcile_facts *f, const struct reco
 /* A volume of another cluster can elect a leader, too, so a leader alone is not enough. */
 static enum member_service decide_service(const struct reconcile_facts *f)
 {
+    if (f->outgrown)
+        return MEMBER_SERVES_NOTHING;
     if (f->admitted)
         return MEMBER_SERVES_ALL;
+    /* Raft cannot show that a lone voter's volume is an older copy. */
+    if (f->voters == 1 && (f->just_started || f->listed_n == 0))
+        return MEMBER_SERVES_NOTHING;
     if (find(f, may_serve_another) && !find(f, serves_this_cluster))
         return MEMBER_SERVES_NOTHING;
     if (!f->has_leader)
@@ -358,6 +363,11 @@ static void decide_member(const struct reconcile_facts *f, struct reconcile_deci
     const struct reconcile_server *differing = find(f, differs);
     const struct reconcile_server *unsettled = find(f, is_unsettled);
     d->service = decide_service(f);
+    if (f->outgrown)
+        EXPLAIN(d,
+                "this server's data is from before cluster %" PRIx64 " had other members: give "
+                "it its current volume or an empty one, and update %s",
+                f->own.cluster, f->path);
     if (other)
         explain_server(f, other, d);
     if (!f->has_leader) {
@@ -365,7 +375,7 @@ static void decide_member(const struct reconcile_facts *f, struct reconcile_deci
         explain_no_leader(f, f->own.cluster, d);
         return;
     }
-    if (f->own.leads && unsettled)
+    if (f->own.leads && unsettled && !f->outgrown)
         decide_leader(f, d);
     if (differing)
         explain_server(f, differing, d);
@@ -374,7 +384,7 @@ static void decide_member(const struct reconcile_facts *f, struct reconcile_deci
     else if (unsettled)
         explain_server(f, unsettled, d);
     else if (d->service != MEMBER_SERVES_ALL)
-        EXPLAIN(d, "checking that the other listed servers belong to this cluster");
+        EXPLAIN(d, "checking that no other server has newer data or another cluster");
 }
 
 bool reconcile_is_settled(const struct reconcile_facts *f)

@@ -47,7 +47,9 @@ struct reconcile_facts {
     /* For a member. */
     size_t voters;
     bool has_leader;
-    bool admitted;   /* an earlier decision has let this member serve all requests */
+    bool just_started; /* like `listening` */
+    bool outgrown; /* it is the only voter, but an unknown member of its cluster has contacted it */
+    bool admitted; /* an earlier decision has let this member serve all requests */
     bool may_change; /* it is the leader, and all earlier changes are committed */
 };
 

@@ -22,7 +22,7 @@ void reconciler_init(struct reconciler *r)
 {
     r->contacts.env = r->env;
     list_init(&r->contacts.v);
-    r->listening_ns = env_now_ns(r->env);
+    r->started_ns = r->listening_ns = env_now_ns(r->env);
     reconciler_set_state(r, SERVER_EMPTY, "");
 }
 
@@ -67,6 +67,7 @@ void reconciler_set_state(struct reconciler *r, enum server_state state, const c
     reconciler_set_member(r, NULL);
     r->state = state;
     r->admitted = false;
+    r->outgrown_ns = 0;
     r->fault = (struct err){0};
     err_set(&r->fault, RC_FOREIGN, "%s", fault);
     if (state == SERVER_EMPTY) {
@@ -90,6 +91,13 @@ static bool has_leader(const struct reconciler *r)
 {
     return r->member && consensus_connected_leader(member_consensus(r->member)) != 0 &&
            !*member_conflict(r->member);
+}
+
+/* Such a member knows every member that was ever added. */
+static bool is_only_voter(const struct reconciler *r)
+{
+    return r->member && consensus_is_caught_up_leader(member_consensus(r->member)) &&
+           consensus_quorum(member_consensus(r->member)).voters == 1;
 }
 
 static struct server_report own_report(const struct reconciler *r)
@@ -127,6 +135,8 @@ void reconciler_report(struct reconciler *r, struct server_query q, struct buf *
         report.asker = ASKER_REMOVED;
     else if (r->member && members_find(state_members(member_state(r->member)), q.member))
         report.asker = ASKER_MEMBER;
+    else if (q.cluster == r->cluster_id && q.member != r->member_id && is_only_voter(r))
+        r->outgrown_ns = after_ms(r, RECONCILER_OUTGROWN_MS);
     server_report_write(&report, out);
 }
 
@@ -248,6 +258,8 @@ static void gather(struct reconciler *r, struct reconcile_facts *f, struct arena
                                   .notice = r->notice,
                                   .listening = listening,
                                   .has_leader = has_leader(r),
+                                  .just_started = !is_older(r, r->started_ns, RECONCILER_LISTEN_MS),
+                                  .outgrown = env_now_ns(r->env) < r->outgrown_ns,
                                   .admitted = r->admitted};
     for (size_t i = 0; i < r->file.n; i++) {
         f->servers[i] = (struct reconcile_server){r->file.v[i].name, r->file.v[i].url, true};
@@ -258,7 +270,8 @@ static void gather(struct reconciler *r, struct reconcile_facts *f, struct arena
         gather_members(r, f, arena);
     r->query.cluster = r->cluster_id;
     r->query.member = r->member_id;
-    r->settled = reconcile_is_settled(f);
+    /* A member with another history stays connected, and must keep hearing from this one. */
+    r->settled = reconcile_is_settled(f) && !*member_warning(r->member);
     for (struct reconcile_server *s = f->servers; s < f->servers + f->n; s++) {
         s->trouble = "";
         if (s == f->line || s->id == r->member_id)

@@ -16,6 +16,8 @@
 #define RECONCILER_PERMIT_MS 5000u  /* how long a request of `moat bootstrap` is valid */
 #define RECONCILER_LAG_MS    1000u  /* a learner is promoted when it lags less */
 #define RECONCILER_SILENT_MS 60000u /* a learner is removed after this long without an answer */
+/* A lone voter serves nothing for this long after a request from an unknown member. */
+#define RECONCILER_OUTGROWN_MS 60000u
 
 struct reconciler {
     /* The caller sets these fields, and the callbacks of `contacts`, before reconciler_init. */
@@ -43,6 +45,8 @@ struct reconciler {
     struct server_query notice; /* the last request that has named this server's ID */
     uint64_t listening_ns;      /* the start of the server, or the last sign of known_cluster */
     uint64_t permitted_ns;      /* the end of the permission by `moat bootstrap` */
+    uint64_t started_ns;
+    uint64_t outgrown_ns; /* reconcile_facts.outgrown holds until then */
     uint64_t probe_ns;
     uint64_t probe_index; /* the commit index at probe_ns */
     struct member_proposal proposal;

@@ -29,6 +29,25 @@ def older_copy(scratch):
     load.verify(*db.pods)
 
 
+@test("a volume from before the cluster grew is not served, even with its old file or an empty one", tier="ci")
+def outgrown_copy(scratch):
+    db = StatefulSet(scratch, 3)
+    first = db.pods[0]
+    db.install(first)
+    copy, old_file = first.copy_volume(), first.file.read_text()
+    members = db.scale(*db.pods)
+    first.stop()
+    db.put(db.pods[1], "later", "kept")
+    for text, reason in (("", "lists no members"), (old_file, "had other members")):
+        first.replace_volume(copy)
+        first.receive(text)
+        first.spawn().waits(reason)
+        check("OK" not in first.ctl("put", "lost", "1", "--command-timeout=1s"), "a put was accepted")
+    first.replace_volume()
+    check(db.scale(*db.pods)["m0"] != members["m0"], "the member has kept its ID")
+    same(first.ctl("get", "later"), "later\nkept\n")
+
+
 @test("servers with swapped or copied volumes wait, and the right volumes restore service", tier="ci")
 def swapped(scratch):
     db = StatefulSet(scratch, 3)
