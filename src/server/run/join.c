@@ -214,6 +214,8 @@ static bool prevents_founding(void *arg, const struct remote_members *r)
     const struct starter *s = arg;
     if (find_self(s, r))
         return was_added(s, r) && concerns_founder(arg, r);
+    if (r->may_be_partial && r->n == 1 && r->cluster == s->id->cluster_id) /* a fellow founder */
+        return false;
     /* Only the IDs of all founders can show that a cluster has another token. */
     if (!has_only_founders(r))
         return true;

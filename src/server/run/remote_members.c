@@ -89,6 +89,7 @@ static enum rc ask_one(struct asking *a, const char *url, struct remote_members 
                        "member with etcd, and replace etcd with moat when it has caught up. For a "
                        "separate cluster, use `moat import --from`",
                        url);
+    out->may_be_partial = strstr((const char *)version.p, "\"moat\":\"0.2.");
     out->has_keys = strstr((const char *)version.p, "\"moat_has_keys\":true");
     path = a->query->complete ? "/members?complete" : "/members";
     rc = get(a, url, (struct fetch_get_options){path}, &page, err);

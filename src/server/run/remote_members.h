@@ -15,6 +15,7 @@ struct remote_members {
     const char *url; /* URL of the server that answered */
     uint64_t cluster;
     bool has_keys;       /* a key was ever written; false unless the query is `complete` */
+    bool may_be_partial; /* moat 0.2 ignores `complete` */
     struct pb_member *v; /* IDs, names and URLs; a member without client URLs has never run */
     size_t n;
     struct arena arena;

@@ -94,15 +94,13 @@ def packaged(scratch):
     scale_up(cluster, *unused)
 
 
-@test("a founder that waits beside founders of an earlier release starts when they have a leader")
+@test("a founder does not wait for a founder of an earlier release that has no leader yet")
 def earlier_founders(scratch):
     cluster = Cluster(scratch, 3, *FAST, kind=Installed)
-    first, second, third = cluster.members
+    first, second, _ = cluster.members
     first.start(ready=False)
     second.program = MOAT
-    second.spawn().logs(WAITS)
-    third.spawn()
-    second.logs(READY)
+    second.spawn().logs(READY)
 
 
 # ---- Secrets and volumes ----
