@@ -135,7 +135,8 @@ static void explain_no_leader(const struct reconcile_facts *f, uint64_t cluster,
             EXPLAIN(d, "waiting for a connection to the leader of cluster %" PRIx64, cluster);
     EXPLAIN(d,
             "cluster %" PRIx64 " has no leader: list and start its other members. If most have "
-            "lost their data, run `moat recover` on a remaining one, or restore a backup",
+            "lost their data, run `moat recover` on a remaining one (with the Helm chart, set "
+            "the value `recover`), or restore a backup",
             cluster);
 }
 
@@ -144,7 +145,8 @@ static bool check_listed(const struct reconcile_facts *f, struct reconcile_decis
 {
     if (!f->line)
         EXPLAIN(d,
-                "%s does not list this server (%s): add it to the file on every server (with the "
+                "the file %s does not list this server (%s): "
+                "add it to the file on every server (with the "
                 "Helm chart, set the value `members`), or stop this server",
                 f->path, f->own.name);
     return f->line;
@@ -184,12 +186,15 @@ static void decide_creation(const struct reconcile_facts *f, struct reconcile_de
                 "no listed server has the data of cluster %" PRIx64 ": check that %s is up to "
                 "date. If the data is lost, restore a backup",
                 f->known_cluster, f->path);
-    else if (f->expired || !f->may_create)
-        EXPLAIN(d,
-                "no listed server has data, and creating a cluster is not permitted. If the "
-                "volumes were lost, restore a backup. For a new, empty cluster, %srun `moat "
-                "bootstrap` (with the Helm chart, set the value `bootstrap`)",
-                f->expired ? "update bootstrap-until in the members file and " : "");
+    else if (f->expired)
+        EXPLAIN(d, "no listed server has data, and creating a cluster is not permitted after "
+                   "bootstrap-until. If the volumes were lost, restore a backup. For a new, empty "
+                   "cluster, update that time and run `moat bootstrap` (with the Helm chart, set "
+                   "the value `bootstrap`)");
+    else if (!f->may_create)
+        EXPLAIN(d, "no listed server has data, and creating a cluster is not permitted until `moat "
+                   "bootstrap` runs (the Helm chart runs it once, or with the value `bootstrap`). "
+                   "If the volumes were lost, restore a backup instead");
     else if (f->line != f->servers || f->listening || *f->file_error)
         EXPLAIN(d, "waiting for %s to create the cluster", f->servers[0].name);
     else

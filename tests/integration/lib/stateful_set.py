@@ -158,7 +158,6 @@ class StatefulSet:
         self.settings = {
             **tls, **{"peer-" + flag: value for flag, value in tls.items()},
             "peer-skip-client-san-verification": "true", "initial-auth": "true",
-            "peer-cert-allowed-hostname": "any.db.test",
             "initial-cluster-state": "existing", "listen-peer-urls": "https://0.0.0.0:2380",
             "listen-client-urls": "https://0.0.0.0:2379", "listen-metrics-urls": "http://0.0.0.0:2381",
             "heartbeat-interval": 50, "election-timeout": 1000, **(settings or {})}
