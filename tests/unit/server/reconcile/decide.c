@@ -137,7 +137,7 @@ static void servers_wait_after_the_loss_of_most_volumes(void **state)
         {{LEADER, "voter empty", "voter empty"}, "waiting for s1"},
         {{"self voter", "voter cut serves", "voter down"}, "connection to the leader"},
         {{"self empty", "empty", "empty"}, "restore a backup"},
-        {{FOUNDER " expired"}, "update bootstrap-until"},
+        {{FOUNDER " expired"}, "not permitted after bootstrap-until"},
     };
     check(rows, ARRAY_LEN(rows));
 }
