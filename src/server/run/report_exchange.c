@@ -86,6 +86,10 @@ static void note_source(struct server_contact *c, uint64_t member, struct slice 
     struct route *route = c->route;
     const char *source = arena_string(&arena, url_split_host(address).name);
     uint64_t now_ns = env_now_ns(c->all->env);
+    /* A server closes its connections when it joins, and the next attempt would use DNS. */
+    const char *known = t->peers ? peers_source(t->peers, member) : NULL;
+    if (known && strcmp(known, source) == 0 && !member_reaches(t->member, member))
+        peers_note_source(t->peers, member, address);
     if (has_reached(c) && c->report.member == member) {
         /* A new learner knows no member that it could dial. */
         if (t->peers && !peers_source(t->peers, member) &&
