@@ -134,10 +134,19 @@ class Release(Scratch):
     def has_pods(self, count):
         eventually(lambda: self.get("statefulset/db")["status"]["replicas"], count, "the number of pods")
 
+    def delete(self, *objects):
+        """kubectl can wait for ever if an object is recreated at once, so compare the UIDs instead."""
+
+        def uids():
+            return {found["metadata"]["uid"] for found in map(self.get, objects) if found}
+
+        old = uids()
+        self.sh("kubectl delete --wait=false " + " ".join(objects))
+        eventually(lambda: uids() & old, set(), f"what is left of {objects}")
+
     def lose_volumes(self, *pods):
         """Kubernetes deletes a claim when its pod has ended, and then creates both again."""
-        claims = " ".join(f"pvc/data-db-{pod}" for pod in pods)
-        self.sh(f"kubectl delete {claims} " + " ".join(f"pod/db-{pod}" for pod in pods))
+        self.delete(*(f"{kind}-{pod}" for kind in ("pvc/data-db", "pod/db") for pod in pods))
 
     def members(self):
         """Return the IDs by name, as the first pod knows them. Learners have another name."""

@@ -36,7 +36,7 @@ def invalid_file(db):
         set_members_file(db, text)
         for pod in range(3):
             db.logs(pod, reason)
-        db.sh("kubectl delete pod db-1")
+        db.delete("pod/db-1")
         db.accepts_writes(0, 1, 2)
         db.lose_volumes(2)
         db.waits(2, reason)
@@ -73,7 +73,7 @@ def scaled_up(db):
     members = db.install(1)
     db.scale(3)
     db.logs(2, "does not list this server")
-    db.sh("kubectl delete pod db-0")
+    db.delete("pod/db-0")
     for pod in (1, 2):
         db.waits(pod, "does not list this server")
     same(db.settled(1), members)

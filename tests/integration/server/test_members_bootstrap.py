@@ -41,7 +41,7 @@ def single(scratch):
     pod.replace_volume()
     pod.settings = NEW
     pod.spawn().waits(NOT_PERMITTED, "bootstrap-until")
-    pod.logs("update bootstrap-until")
+    pod.logs("not permitted after bootstrap-until")
     status, _, err = run(db.bootstrap_command(pod))
     same(status, 1)
     has(err.decode(), "has passed")
