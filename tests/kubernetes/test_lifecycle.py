@@ -20,7 +20,7 @@ def delete_leader(db):
     members = db.members()
     with db.client(db.address(0)) as client:
         leader = {member: name for name, member in members.items()}[client.status().leader % 2**64]
-    db.sh(f"kubectl delete pod {leader}")
+    db.delete(f"pod/{leader}")
     same(db.settled(3), members)
 
 

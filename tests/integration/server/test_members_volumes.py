@@ -29,7 +29,7 @@ def older_copy(scratch):
     load.verify(*db.pods)
 
 
-@test("a volume from before the cluster grew is not served, even with its old file or an empty one", tier="ci")
+@test("a volume from before the cluster grew is not served with its old file or an empty one", tier="ci")
 def outgrown_copy(scratch):
     db = StatefulSet(scratch, 3)
     first = db.pods[0]
