@@ -135,7 +135,8 @@ void reconciler_report(struct reconciler *r, struct server_query q, struct buf *
         report.asker = ASKER_REMOVED;
     else if (r->member && members_find(state_members(member_state(r->member)), q.member))
         report.asker = ASKER_MEMBER;
-    else if (q.cluster == r->cluster_id && q.member != r->member_id && is_only_voter(r))
+    else if (q.cluster == r->cluster_id && q.member != r->member_id && is_only_voter(r) &&
+             !consensus_has_server(member_consensus(r->member), q.member)) /* not being removed */
         r->outgrown_ns = after_ms(r, RECONCILER_OUTGROWN_MS);
     server_report_write(&report, out);
 }
