@@ -187,7 +187,7 @@ static void on_trouble(void *arg, const char *sentence)
 }
 
 static enum rc open_client(struct step *s, const struct texts *urls, struct slice cert,
-                           struct slice servers)
+                           struct slice servers, struct err *err)
 {
     struct attendant *a = s->a;
     AUTO(secret_buf_fini) struct buf key = {0};
@@ -199,15 +199,15 @@ static enum rc open_client(struct step *s, const struct texts *urls, struct slic
     a->connect_error = (struct err){0};
     identity_close(&a->identity);
     enum rc rc = atomic_file_read(
-        step_printf(s, "%s/issued/" AUTHORITY_USER "/key.pem", a->opt.dir), &key, s->err);
+        step_printf(s, "%s/issued/" AUTHORITY_USER "/key.pem", a->opt.dir), &key, err);
     if (rc == RC_OK)
-        rc = identity_open(&a->identity, (struct slice[]){cert, buf_slice(&key), servers}, s->err);
+        rc = identity_open(&a->identity, (struct slice[]){cert, buf_slice(&key), servers}, err);
     if (rc != RC_OK)
         return rc;
     const struct tls_options files = identity_options(&a->identity);
     const struct client_options opt = {.endpoints = endpoints,
                                        .endpoints_n = urls->n,
-                                       .tls = client_tls_new(&files, s->err),
+                                       .tls = client_tls_new(&files, err),
                                        .dial_timeout_ms = DIAL_MS,
                                        .trouble = on_trouble,
                                        .arg = a};
@@ -217,25 +217,60 @@ static enum rc open_client(struct step *s, const struct texts *urls, struct slic
 }
 
 /* The client is made again when the certificate, the trusted CAs or the endpoints have changed. */
-static enum rc update_client(struct step *s, const struct texts *urls)
+static enum rc load_client(struct step *s, const struct texts *urls, struct err *err)
 {
     struct attendant *a = s->a;
     AUTO(buf_fini) struct buf basis = {0};
     enum rc rc = atomic_file_read(
-        step_printf(s, "%s/issued/" AUTHORITY_USER "/cert.pem", a->opt.dir), &basis, s->err);
+        step_printf(s, "%s/issued/" AUTHORITY_USER "/cert.pem", a->opt.dir), &basis, err);
     size_t cert_n = basis.n;
     if (rc == RC_OK)
-        rc = atomic_file_read(step_printf(s, "%s/servers.pem", a->opt.dir), &basis, s->err);
+        rc = atomic_file_read(step_printf(s, "%s/servers.pem", a->opt.dir), &basis, err);
     size_t servers_n = basis.n - cert_n;
     for (size_t i = 0; i < urls->n; i++)
         buf_append_str(&basis, urls->v[i]);
     if (rc == RC_OK && (!a->client || !slice_eq(buf_slice(&basis), buf_slice(&a->client_basis)))) {
-        rc = open_client(s, urls, slice_of(basis.p, cert_n), slice_of(basis.p + cert_n, servers_n));
+        rc = open_client(s, urls, slice_of(basis.p, cert_n), slice_of(basis.p + cert_n, servers_n),
+                         err);
         buf_clear(&a->client_basis);
         buf_append_slice(&a->client_basis, buf_slice(&basis));
     }
     s->calls.client = a->client;
     return rc;
+}
+
+static bool has_own_key(const struct ca_dir *ca)
+{
+    AUTO(secret_buf_fini) struct buf pem = {0};
+    struct pki_key *key = NULL;
+    bool usable = ca_read_issued_key(ca, AUTHORITY_USER, &pem, NULL) == RC_OK &&
+                  pki_key_read(buf_slice(&pem), NULL, &key, NULL) == RC_OK;
+    pki_key_free(key);
+    return usable;
+}
+
+/* A renewal replaces the key and the certificate one after the other. Opening the CA for writing
+ * waits for a renewal in another process, and completes one that was interrupted. */
+static enum rc update_client(struct step *s, const struct texts *urls)
+{
+    const char *dir = s->a->opt.dir;
+    bool renewing = access(step_printf(s, "%s/" CA_NEXT_KEY_PATH, dir, AUTHORITY_USER), F_OK) == 0;
+    if (!renewing && load_client(s, urls, &(struct err){0}) == RC_OK)
+        return RC_OK;
+    AUTO(ca_close) struct ca_dir ca;
+    struct err why = {0};
+    enum rc rc = open_ca(s, &ca, CHAIN_LOG_WRITE, s->now_s);
+    if (rc != RC_OK || (rc = load_client(s, urls, &why)) == RC_OK)
+        return rc;
+    enum rc updated = ca_update_files(&ca, s->err); /* ca_open does not report a full disk */
+    if (updated != RC_OK)
+        return updated;
+    if (!has_own_key(&ca))
+        return err_set(s->err, rc,
+                       "%s/issued/" AUTHORITY_USER "/key.pem is unreadable, or does not match the "
+                       "attendant's certificate: delete that file to get a new key",
+                       dir);
+    return err_set(s->err, rc, "%s", why.text);
 }
 
 static enum rc explain_unreachable(struct step *s)

@@ -16,6 +16,8 @@ from status_page import Web
 
 PREFIX = "/_moat/authority/"
 KEY = f"--recovery-key {STATE}/*/recovery.key"
+OWN = f"{MOVED}/issued/moat-ca"
+INVITE = f"moat invite --ca-dir {MOVED} --no-wait --user app --read /app"
 
 
 def stored(cluster):
@@ -145,6 +147,41 @@ def revoked(scratch):
     attendant.logs("refuses its certificate as revoked", "moat pki recover")
     same(cluster.sh("cat copy/record"), record)
     cluster.stop(own)
+
+
+@test("an attendant that is killed while it replaces its own key can be started again", tier="ci")
+def killed_in_renewal(scratch):
+    cluster = Unattended(scratch)
+    cluster.lab.needs("strace")
+    for count in itertools.count(1):
+        status = cluster.start(f"strace -o /dev/null -e inject=/^rename:signal=KILL:when={count} "
+                               "moat pki revoke moat-ca --dir ca").ends()
+        cluster.sh(f"{INVITE} && moat pki verify --dir ca")
+        if status != -9:
+            same(status, 0)
+            check(count > 3, "the command was not killed")
+            return
+
+
+@test("an attendant connects although another process replaces its key while it reads the files", tier="ci")
+def concurrent_renewal(scratch):
+    cluster = Unattended(scratch)
+    cluster.lab.needs("strace")
+    trace = Path("/home/ann/trace")
+    reader = cluster.start(f"strace -f -o {trace} -P {OWN}/cert.pem -e inject=close:signal=STOP:when=1 "
+                           + INVITE)
+    wait_for(lambda: trace.exists() and "stopped by" in trace.read_text("ascii"), WAIT_S, "the first read")
+    cluster.sh(f"rm {OWN}/key.pem && {INVITE} && kill -CONT {trace.read_text('ascii').split()[0]}")
+    same(reader.ends(), 0, reader.log())
+
+
+@test("an attendant restores its deleted certificate, and names a key that it cannot use")
+def damaged_identity(scratch):
+    cluster = Unattended(scratch)
+    cluster.sh(f"rm {OWN}/cert.pem ca/servers.pem && {INVITE}")
+    for damage in ("cat .config/moat/key.pem", "echo junk"):
+        has(cluster.fails(f"{damage} >{OWN}/key.pem && {INVITE}"), f"{OWN}/key.pem", "delete")
+    cluster.sh(f"rm {OWN}/key.pem && {INVITE}")
 
 
 @test("one command seals a cluster of 0.3.0, whose clients and attendant keep working", tier="ci")
