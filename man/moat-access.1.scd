@@ -144,7 +144,7 @@ file; the role itself is never changed. A user whose effective rights already ma
 moat-apply- and a number are reserved for temporary roles and users, which the next run removes.
 
 *Passwords.* A new user gets a random password that nobody knows. The user can log in with a certificate at once, and with a password
-after *moat ctl user passwd*. With *--password-dir*, each file _DIR_/_NAME_, without its final newline, becomes that user's password if it differs.
+after *moat ctl user passwd*. With *--password-dir*, the single line of each file _DIR_/_NAME_ becomes that user's password if it differs.
 
 *What is always kept.* *--prune* never deletes root. On a cluster from *moat-init*(1), it also keeps moat-ca, _MEMBER_-admin for each
 current member, and the users of open invitations. Users keep any right to read their renewed certificate, /\_moat/cert/_NAME_.

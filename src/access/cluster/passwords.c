@@ -4,6 +4,7 @@
 #include "core/base/secret.h"
 #include "core/os/atomic_file.h"
 #include "core/os/disk.h"
+#include "core/text/encoding.h"
 
 struct walk {
     struct access_proposal *p;
@@ -31,18 +32,22 @@ static void visit(void *arg, const char *name)
 {
     const struct walk *w = arg;
     const struct access_caller *caller = &w->p->caller;
+    AUTO(secret_buf_fini) struct buf file = {0};
     AUTO(secret_buf_fini) struct buf text = {0};
     AUTO(mem_free_at) char *path = mem_printf("%s/%s", w->p->password_dir, name);
-    if (name[0] == '.' || w->err->rc != RC_OK || atomic_file_read(path, &text, w->err) != RC_OK)
+    if (name[0] == '.' || w->err->rc != RC_OK || atomic_file_read(path, &file, w->err) != RC_OK)
         return;
+    encoding_normalize(buf_slice(&file), &text);
     struct slice password = buf_slice(&text);
     password.n -= slice_has_suffix(password, SLICE_LIT("\n"));
-    password.n -= slice_has_suffix(password, SLICE_LIT("\r"));
     if (!access_model_find(&w->p->target.after, slice_str(name)))
         err_set(w->err, RC_INVALID, "%s: no such user; add it to %s", path, w->p->file->path);
     else if (password.n == 0 || password.n > BCRYPT_BYTES_MAX || slice_has_byte(password, 0))
         err_set(w->err, RC_INVALID, "%s: a password must have 1 to %u bytes, and no NUL byte", path,
                 BCRYPT_BYTES_MAX);
+    else if (slice_has_byte(password, '\n'))
+        err_set(w->err, RC_INVALID, "%s: a password must be one line; remove the other lines",
+                path);
     else if (caller->kind == CALLER_PASSWORD && slice_is(caller->name, name) &&
              !secret_eq(caller->password, password))
         err_set(w->err, RC_INVALID, "%s would end your own login; log in with a certificate", path);

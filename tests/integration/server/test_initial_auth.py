@@ -125,6 +125,9 @@ def passwords(scratch):
         same(site.ctl(server, "root", "auth", "status") != before, changed > 0)
         for user in ("root:" + password, "app:a b"):
             same(site.ctl(server, "client", "--user", user, "put", "/app/a", "1"), "OK\n")
+    for encoding in ("utf-8", "utf-8-sig", "utf-16"):
+        (folder / "app").write_bytes("a b\r\n".encode(encoding))
+        same(json.loads(access(*words, "-w", "json"))["passwords_set"], 0, encoding)
 
 
 @test("--password-dir checks all files before the first change, and works with etcd")
@@ -135,7 +138,9 @@ def invalid_passwords(scratch):
         words = ["apply", write(scratch, USERS), f"--password-dir={folder}", "--endpoints", store.url, *ROOT]
         has(access(*words, status=2), str(folder))
         folder.mkdir()
-        for name, text, why in (("app", "\n", "1 to 72"), ("app", "x" * 73, "1 to 72"), ("app", "a\0", "NUL"),
+        for name, text, why in (("app", "\n", "1 to 72"), ("app", "x" * 73, "1 to 72"),
+                                ("app", "ab\0", "NUL"),
+                                ("app", "a\n\n", "one line"), ("app", "a\rb", "one line"),
                                 ("ap", "x", "no such user"), ("root", "other", "your own login")):
             (folder / name).write_text(text)
             has(access(*words, status=2), str(folder / name), why)
