@@ -8,6 +8,8 @@
 #include "core/text/url.h"
 #include "core/text/utf8.h"
 
+#include <sys/stat.h>
+
 static enum rc check_url(struct slice text, bool tls_only, struct err *why)
 {
     AUTO(conf_url_fini) struct conf_url url = {0};
@@ -93,7 +95,14 @@ enum rc members_file_read(const char *path, bool tls_only, struct members_file *
                           struct err *err)
 {
     AUTO(buf_fini) struct buf text = {0};
+    struct stat st;
     *out = (struct members_file){0};
+    /* A pipe or standard input could block for ever. */
+    if (strcmp(path, "-") == 0 || (stat(path, &st) == 0 && !S_ISREG(st.st_mode)))
+        return err_set(err, RC_INVALID,
+                       "%s is not a regular file: save the list of members in a file, because the "
+                       "server reads it repeatedly",
+                       path);
     enum rc rc = atomic_file_read_large(path, MEMBERS_FILE_BYTES_MAX, &text, err);
     return rc == RC_OK ? members_file_parse(path, buf_slice(&text), tls_only, out, err) : rc;
 }

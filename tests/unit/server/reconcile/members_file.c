@@ -150,6 +150,18 @@ static void a_missing_file_is_named(void **state)
     assert_int_equal(f.n, 0);
 }
 
+static void only_a_regular_file_is_read(void **state)
+{
+    (void)state;
+    static const char *const paths[] = {"/dev/null", "/", "-"};
+    for (size_t i = 0; i < ARRAY_LEN(paths); i++) {
+        struct members_file f;
+        struct err err = {0};
+        assert_int_equal(members_file_read(paths[i], false, &f, &err), RC_INVALID);
+        assert_non_null(strstr(err.text, "not a regular file"));
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -160,6 +172,7 @@ int main(void)
         cmocka_unit_test(names_and_lists_are_limited),
         cmocka_unit_test(a_truncated_file_never_has_the_digest_of_the_whole),
         cmocka_unit_test(a_missing_file_is_named),
+        cmocka_unit_test(only_a_regular_file_is_read),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
