@@ -5,6 +5,9 @@
 #include "core/os/atomic_file.h"
 #include "core/os/disk.h"
 #include "core/text/encoding.h"
+#include "core/text/utf8.h"
+
+#include <sys/stat.h>
 
 struct walk {
     struct access_proposal *p;
@@ -27,6 +30,15 @@ static void set_password(const struct walk *w, const char *name, struct slice pa
     calls_explain(c, rc, action, w->err);
 }
 
+/* Each file is read twice, which a pipe does not allow. */
+static enum rc read_file(const char *path, struct buf *out, struct err *err)
+{
+    struct stat st;
+    if (stat(path, &st) == 0 && !S_ISREG(st.st_mode))
+        return err_set(err, RC_INVALID, "%s is not a regular file; replace or remove it", path);
+    return atomic_file_read(path, out, err);
+}
+
 /* A volume of Kubernetes also has entries such as ..data. */
 static void visit(void *arg, const char *name)
 {
@@ -35,19 +47,22 @@ static void visit(void *arg, const char *name)
     AUTO(secret_buf_fini) struct buf file = {0};
     AUTO(secret_buf_fini) struct buf text = {0};
     AUTO(mem_free_at) char *path = mem_printf("%s/%s", w->p->password_dir, name);
-    if (name[0] == '.' || w->err->rc != RC_OK || atomic_file_read(path, &file, w->err) != RC_OK)
+    if (name[0] == '.' || w->err->rc != RC_OK || read_file(path, &file, w->err) != RC_OK)
         return;
     encoding_normalize(buf_slice(&file), &text);
     struct slice password = buf_slice(&text);
     password.n -= slice_has_suffix(password, SLICE_LIT("\n"));
     if (!access_model_find(&w->p->target.after, slice_str(name)))
-        err_set(w->err, RC_INVALID, "%s: no such user; add it to %s", path, w->p->file->path);
+        err_set(w->err, RC_INVALID, "%s: no such user; add it to %s, or remove this file", path,
+                w->p->file->path);
     else if (password.n == 0 || password.n > BCRYPT_BYTES_MAX || slice_has_byte(password, 0))
         err_set(w->err, RC_INVALID, "%s: a password must have 1 to %u bytes, and no NUL byte", path,
                 BCRYPT_BYTES_MAX);
     else if (slice_has_byte(password, '\n'))
         err_set(w->err, RC_INVALID, "%s: a password must be one line; remove the other lines",
                 path);
+    else if (!utf8_valid(password))
+        err_set(w->err, RC_INVALID, "%s is not valid UTF-8; save the file as UTF-8", path);
     else if (caller->kind == CALLER_PASSWORD && slice_is(caller->name, name) &&
              !secret_eq(caller->password, password))
         err_set(w->err, RC_INVALID, "%s would end your own login; log in with a certificate", path);

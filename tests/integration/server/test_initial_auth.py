@@ -139,12 +139,15 @@ def invalid_passwords(scratch):
         has(access(*words, status=2), str(folder))
         folder.mkdir()
         for name, text, why in (("app", "\n", "1 to 72"), ("app", "x" * 73, "1 to 72"),
-                                ("app", "ab\0", "NUL"),
+                                ("app", "ab\0", "NUL"), ("app", "p\xe4ss", "UTF-8"),
                                 ("app", "a\n\n", "one line"), ("app", "a\rb", "one line"),
                                 ("ap", "x", "no such user"), ("root", "other", "your own login")):
-            (folder / name).write_text(text)
+            (folder / name).write_text(text, "latin-1")
             has(access(*words, status=2), str(folder / name), why)
             (folder / name).unlink()
+        os.mkfifo(folder / "app")
+        has(access(*words, status=2), "not a regular file")
+        (folder / "app").unlink()
         same(store.call("UserList").names, [])
         (folder / "app").write_text("secret")
         (folder / "root").write_text("pw")
