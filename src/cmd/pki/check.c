@@ -1,5 +1,6 @@
 /* check - the commands `moat pki verify` and `moat pki lint`. */
 #include "cmd/pki/pki.h"
+#include "core/base/fd.h"
 #include "core/base/mem.h"
 #include "core/text/json_write.h"
 #include "pki/ca/verify.h"
@@ -40,9 +41,12 @@ int moat_pki_verify(struct cli *cli)
     int status = 0;
     if (!pki_begin(&p, cli, 0, 0, &status))
         return status;
+    int lock = ca_lock_shared(p.dir);
     enum rc rc = pki_open(&p, CHAIN_LOG_READ);
-    if (rc == RC_OK) {
+    if (rc == RC_OK)
         ca_verify(&p.a, &faults);
+    fd_close_at(&lock); /* printing may block */
+    if (rc == RC_OK) {
         if (noted && !ca_had_hash(&p.a, noted)) {
             AUTO(mem_free_at)
             char *text =
@@ -81,6 +85,7 @@ int moat_pki_lint(struct cli *cli)
     int status = 0;
     if (!pki_begin(&p, cli, 0, 1, &status))
         return status;
+    int lock = ca_lock_shared(p.dir);
     enum rc rc = pki_open(&p, CHAIN_LOG_READ);
     const struct doctor_lint lint = {&p.a, flag_changed(&cli->flags, "dir") ? p.dir : NULL,
                                      p.now_s};
@@ -95,6 +100,7 @@ int moat_pki_lint(struct cli *cli)
     }
     if (rc == RC_OK && (named || !what))
         doctor_lint_issued(&lint, what, &report);
+    fd_close_at(&lock);
     if (rc == RC_OK)
         print_findings(&p, &report);
     status = report.n > 0;

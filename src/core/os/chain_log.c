@@ -45,9 +45,9 @@ static void finish_hash(struct digest *d, char out[CHAIN_LOG_HASH_LEN + 1])
 }
 
 /* Several processes may have work; each has it done within moments. */
-static enum rc lock(const struct chain_log *r, struct err *err)
+static enum rc lock(const struct chain_log *r, int kind, struct err *err)
 {
-    for (int waited_ms = 0; flock(r->fd, LOCK_EX | LOCK_NB) != 0; waited_ms += TRY_AGAIN_MS) {
+    for (int waited_ms = 0; flock(r->fd, kind | LOCK_NB) != 0; waited_ms += TRY_AGAIN_MS) {
         if (errno != EWOULDBLOCK && errno != EINTR)
             return failed(r, "lock", err);
         if (waited_ms >= CHAIN_LOG_WAIT_MS)
@@ -128,7 +128,7 @@ enum rc chain_log_open(struct chain_log *r, const char *path, enum chain_log_mod
     enum rc rc = RC_OK;
     if (mode != CHAIN_LOG_READ) {
         r->fd = fd;
-        rc = lock(r, err);
+        rc = lock(r, LOCK_EX, err);
     }
     if (rc == RC_OK)
         rc = read_all(r, fd, &text, err);
@@ -137,6 +137,16 @@ enum rc chain_log_open(struct chain_log *r, const char *path, enum chain_log_mod
     if (mode == CHAIN_LOG_READ)
         close(fd);
     return rc;
+}
+
+int chain_log_lock_shared(const char *path)
+{
+    AUTO(mem_free_at) char *name = mem_strdup(path);
+    const struct chain_log r = {.path = name, .fd = open(path, O_RDONLY | O_NONBLOCK | O_CLOEXEC)};
+    if (r.fd >= 0 && lock(&r, LOCK_SH, NULL) == RC_OK)
+        return r.fd;
+    fd_close_at(&r.fd);
+    return -1;
 }
 
 enum rc chain_log_append(struct chain_log *r, struct slice json, struct err *err)

@@ -37,6 +37,9 @@ typedef enum rc chain_log_line_fn(void *arg, struct slice json, struct err *err)
  * lock for too long. */
 MUST_USE enum rc chain_log_open(struct chain_log *r, const char *path, enum chain_log_mode mode,
                                 chain_log_line_fn *line, void *arg, struct err *err);
+/* Wait for the log's writer, and keep writers out until the returned descriptor is closed. Returns
+ * -1 if the log cannot be locked. */
+MUST_USE int chain_log_lock_shared(const char *path);
 /* Append a line and sync it. On failure, the log is unchanged. */
 MUST_USE enum rc chain_log_append(struct chain_log *r, struct slice json, struct err *err);
 void chain_log_close(struct chain_log *r); /* accepts a zeroed struct */

@@ -1,5 +1,6 @@
 /* Examines what `moat init` and `moat join` leave besides a server: the client directory, and the
  * CA directory. */
+#include "core/base/fd.h"
 #include "core/base/mem.h"
 #include "core/diag/cert_text.h"
 #include "core/diag/pem_file.h"
@@ -225,23 +226,14 @@ static void examine_client(struct scan *s)
     rule_report_checked(s->report, "the client directory %s", dir);
 }
 
-/* An attendant appends to the record before it updates the other files, so only a fault that is
- * still there a moment later counts. */
 static void verify(struct ca_dir *ca, const char *dir, int64_t now_s, struct pki_list *faults)
 {
-    enum { TRIES = 3, PAUSE_US = 100000 };
-    for (int left = TRIES; left-- > 0;) {
-        struct err why = {0};
-        if (ca_open(ca, dir, CHAIN_LOG_READ, now_s, &why) == RC_OK)
-            ca_verify(ca, faults);
-        else
-            pki_list_add(faults, 0, slice_str(why.text));
-        if (faults->n == 0 || left == 0)
-            return;
-        pki_list_fini(faults);
-        ca_close(ca);
-        usleep(PAUSE_US);
-    }
+    AUTO(fd_close_at) int lock = ca_lock_shared(dir);
+    struct err why = {0};
+    if (ca_open(ca, dir, CHAIN_LOG_READ, now_s, &why) == RC_OK)
+        ca_verify(ca, faults);
+    else
+        pki_list_add(faults, 0, slice_str(why.text));
 }
 
 static void examine_ca(struct scan *s)

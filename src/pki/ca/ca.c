@@ -309,6 +309,12 @@ enum rc ca_open(struct ca_dir *a, const char *dir, enum chain_log_mode mode, int
     return rc;
 }
 
+int ca_lock_shared(const char *dir)
+{
+    AUTO(mem_free_at) char *path = mem_printf("%s/record", dir);
+    return chain_log_lock_shared(path);
+}
+
 void ca_close(struct ca_dir *a)
 {
     for (size_t i = 0; i < a->cas_n; i++) {

@@ -110,6 +110,10 @@ MUST_USE enum rc ca_open(struct ca_dir *a, const char *dir, enum chain_log_mode 
                          struct err *err);
 void ca_close(struct ca_dir *a);
 
+/* Keep writers out until the returned descriptor is closed. A reader that compares several files
+ * calls this before ca_open. Returns -1 if locking fails; reading is still possible. */
+MUST_USE int ca_lock_shared(const char *dir);
+
 /* Read the private key of the CA with the given ID. Returns RC_PERMISSION if the passphrase is
  * missing or wrong. */
 MUST_USE enum rc ca_read_key(const struct ca_dir *a, const char *ca, const char *passphrase,

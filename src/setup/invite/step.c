@@ -17,6 +17,7 @@
 
 #define DIAL_MS      1000u /* before the next endpoint is tried */
 #define LOCAL_URL    "https://127.0.0.1:2379"
+#define REVOKED      "tls: revoked certificate"
 #define LOCK_WAIT_MS 60000u
 #define LOCK_POLL_MS 10u
 #define HISTORY_MAX  64u /* sentences that an invitation keeps */
@@ -262,6 +263,7 @@ static enum rc update_client(struct step *s, const struct texts *urls)
     enum rc rc = open_ca(s, &ca, CHAIN_LOG_WRITE, s->now_s);
     if (rc != RC_OK || (rc = load_client(s, urls, &why)) == RC_OK)
         return rc;
+    s->a->renewed_bytes = 0;                        /* the next turn replaces a deleted key */
     enum rc updated = ca_update_files(&ca, s->err); /* ca_open does not report a full disk */
     if (updated != RC_OK)
         return updated;
@@ -339,7 +341,7 @@ enum rc step_list_members(struct step *s)
 static bool is_refused(struct step *s)
 {
     struct ca_dir ca;
-    if (!strstr(s->a->connect_error.text, "tls: revoked certificate"))
+    if (!strstr(s->a->connect_error.text, REVOKED))
         return false;
     const struct issued *own = step_read_ca(s, &ca) == RC_OK ? ca_find(&ca, AUTHORITY_USER) : NULL;
     bool refused = ca_is_valid(&ca, own) &&
@@ -353,7 +355,9 @@ static bool is_refused(struct step *s)
  * the directory may be on a member that it does not know of. */
 static enum rc try_each_alone(struct step *s)
 {
-    struct texts urls = s->cluster.endpoints.n > 1 ? s->cluster.endpoints : (struct texts){0};
+    /* Another process may have just revoked and replaced the certificate. */
+    bool again = s->cluster.endpoints.n > 1 || strstr(s->a->connect_error.text, REVOKED);
+    struct texts urls = again ? s->cluster.endpoints : (struct texts){0};
     enum rc rc = RC_TIMEOUT;
     if (!texts_contain(s->cluster.endpoints, LOCAL_URL))
         texts_add(&urls, &s->calls.arena, LOCAL_URL);

@@ -163,16 +163,34 @@ def killed_in_renewal(scratch):
             return
 
 
+def stopped_after_reading(cluster, path, line):
+    """Start a command, and stop it when it first closes the file. Return it and its process ID."""
+    trace = Path("/home/ann/trace")
+    trace.unlink(missing_ok=True)
+    command = cluster.start(f"strace -f -o {trace} -P {path} -e inject=close:signal=STOP:when=1 {line}")
+    wait_for(lambda: trace.exists() and "stopped by" in trace.read_text("ascii"), WAIT_S, f"{line} to stop")
+    return command, trace.read_text("ascii").split()[0]
+
+
 @test("an attendant connects although another process replaces its key while it reads the files", tier="ci")
 def concurrent_renewal(scratch):
     cluster = Unattended(scratch)
     cluster.lab.needs("strace")
-    trace = Path("/home/ann/trace")
-    reader = cluster.start(f"strace -f -o {trace} -P {OWN}/cert.pem -e inject=close:signal=STOP:when=1 "
-                           + INVITE)
-    wait_for(lambda: trace.exists() and "stopped by" in trace.read_text("ascii"), WAIT_S, "the first read")
-    cluster.sh(f"rm {OWN}/key.pem && {INVITE} && kill -CONT {trace.read_text('ascii').split()[0]}")
-    same(reader.ends(), 0, reader.log())
+    for name in ("cert.pem", "key.pem"):
+        reader, pid = stopped_after_reading(cluster, f"{OWN}/{name}", INVITE)
+        cluster.sh(f"moat pki revoke moat-ca --dir ca && kill -CONT {pid}")
+        same(reader.ends(), 0, reader.log())
+
+
+@test("commands that compare a key with its certificate keep the CA's writers out", tier="ci")
+def consistent_reads(scratch):
+    cluster = Unattended(scratch)
+    cluster.lab.needs("strace")
+    for words in ("verify", "lint", "export moat-ca --format pem --out both"):
+        reader, pid = stopped_after_reading(cluster, f"{OWN}/key.pem", f"moat pki {words} --dir {MOVED}")
+        cluster.fails("flock --nonblock ca/record true")
+        cluster.sh(f"kill -CONT {pid}")
+        same(reader.ends(), 0, reader.log())
 
 
 @test("an attendant restores its deleted certificate, and names a key that it cannot use")
@@ -181,7 +199,9 @@ def damaged_identity(scratch):
     cluster.sh(f"rm {OWN}/cert.pem ca/servers.pem && {INVITE}")
     for damage in ("cat .config/moat/key.pem", "echo junk"):
         has(cluster.fails(f"{damage} >{OWN}/key.pem && {INVITE}"), f"{OWN}/key.pem", "delete")
-    cluster.sh(f"rm {OWN}/key.pem && {INVITE}")
+    attendant = cluster.start("moat pki attend --dir ca").logs("delete")
+    cluster.sh(f"rm {OWN}/key.pem")
+    attendant.logs("Renewed the attendant's own certificate")
 
 
 @test("one command seals a cluster of 0.3.0, whose clients and attendant keep working", tier="ci")
