@@ -322,7 +322,9 @@ def authority(scratch):
     wait_for(lambda: 'phase "clients"' in site.sh("etcd-1", rotate), 2 * WAIT_S, "the grace period")
     has(site.sh("etcd-1", "moat pki rotate-ca --status"), "To continue, repeat the command")
     site.on(MEMBERS, "moat join --renew && moat join --renew")
-    site.sh("etcd-1", """sed -i 's/"grace": *[0-9]*/"grace":0/' /var/lib/moat-ca/rotation""")  # a week later
+    # A week passes. Without the lock, the attendant could write the old value back.
+    site.sh("etcd-1", "cd /var/lib/moat-ca && flock invitations/lock "
+            """sed -i 's/"grace": *[0-9]*/"grace":0/' rotation""")
     wait_for(lambda: "cannot use SSH: repeat `moat pki rotate-ca" in doctor(), WAIT_S, "doctor's advice")
     wait_for(lambda: "no longer trusted" in site.sh("etcd-1", rotate), 2 * WAIT_S, "the end of the rotation")
     site.on(MEMBERS, f"{CTL} endpoint health --cluster")

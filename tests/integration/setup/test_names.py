@@ -58,6 +58,6 @@ def refused(scratch):
 @test("pki names that was interrupted after it stored the name finishes when it is repeated")
 def repeated(scratch):
     cluster = Named(scratch).form(1)
-    cluster.sh("""sed -i 's/^{/{"names":["lb.test"],/' a/ca/cluster""")
+    cluster.sh("""flock a/ca/record sed -i 's/^{/{"names":["lb.test"],/' a/ca/cluster""")
     has(cluster.pki("names --san lb.test"), "new certificates")
     cluster.members[0].awaits_name("lb.test")
