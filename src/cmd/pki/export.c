@@ -9,9 +9,12 @@
 
 static enum rc read_key(struct pki *p, const char *name, struct buf *key)
 {
-    AUTO(fd_close_at) int lock = ca_lock_shared(p->dir);
+    int lock = ca_lock_shared(p->dir);
     enum rc rc = pki_open(p, CHAIN_LOG_READ);
-    return rc == RC_OK ? ca_read_issued_key(&p->a, name, key, &p->err) : rc;
+    if (rc == RC_OK)
+        rc = ca_read_issued_key(&p->a, name, key, &p->err);
+    fd_close_at(&lock);
+    return rc;
 }
 
 static enum rc build_export(struct pki *p, const char *name, bool store, struct buf *out)

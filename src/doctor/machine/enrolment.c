@@ -228,12 +228,13 @@ static void examine_client(struct scan *s)
 
 static void verify(struct ca_dir *ca, const char *dir, int64_t now_s, struct pki_list *faults)
 {
-    AUTO(fd_close_at) int lock = ca_lock_shared(dir);
+    int lock = ca_lock_shared(dir);
     struct err why = {0};
     if (ca_open(ca, dir, CHAIN_LOG_READ, now_s, &why) == RC_OK)
         ca_verify(ca, faults);
     else
         pki_list_add(faults, 0, slice_str(why.text));
+    fd_close_at(&lock);
 }
 
 static void examine_ca(struct scan *s)
