@@ -26,11 +26,11 @@ class Named(Protocol):
 Subject = TypeVar("Subject", bound=Named)
 
 
-def parser(description: Optional[str], seconds: float = 3) -> argparse.ArgumentParser:
+def parser(description: Optional[str], seconds: float = 3, rounds: int = 3) -> argparse.ArgumentParser:
     """Return a parser with the common options."""
     p = argparse.ArgumentParser(description=description, allow_abbrev=False,
                                 formatter_class=argparse.RawDescriptionHelpFormatter)
-    p.add_argument("--rounds", type=positive, default=3, help="rounds of each row (3)")
+    p.add_argument("--rounds", type=positive, default=rounds, help=f"rounds of each row ({rounds})")
     p.add_argument("--seconds", type=float, default=seconds, help=f"length of a load ({seconds})")
     p.add_argument("--rows", default="", help="only rows with one of these comma-separated words")
     p.add_argument("--skip", default="", help="no rows with one of these comma-separated words")

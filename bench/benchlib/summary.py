@@ -7,7 +7,7 @@ from .load import Failed
 from .table import FAILED, FLOOR, Table, markdown
 
 SERVERS = ("moat", "3.4", "3.7")
-UNITS = {"cpu_us": "µs", "VmRSS": "MB"}  # the other figures of the summary are in ms
+UNITS = {"cpu_us": "µs", "cpu_s": "s", "VmRSS": "MB", "written_mb": "MB"}  # the others are in ms
 
 
 class Line(NamedTuple):
@@ -26,6 +26,7 @@ SILENT = "writes resume after the leader goes silent"
 STOPPED = "cold start after a clean stop with (.*)"
 COLD, WARM = (f"a hot key beside 64 gets of {kind} keys in .*" for kind in ("cold", "warm"))
 EXPIRY = " during the expiry of a lease with (.*) keys"
+KUBERNETES = "update (.*) nodes and .* pods"
 LINES = [
     Line("Writes resume after kill -9 of the leader", "cluster", KILL, "ms", "readme chart"),
     Line("Writes resume after kill -9 of the leader, worst", "cluster", KILL, "worst_ms"),
@@ -48,6 +49,10 @@ LINES = [
          "watch .* a connection each", "cpu_us", "chart"),
     Line("Memory when idle", "run", "memory when idle", "VmRSS"),
     Line("Memory with {} keys", "run", "memory after loading (.*) keys", "VmRSS", "readme chart"),
+    Line("Kubernetes with {} nodes: CPU time", "apiserver", KUBERNETES, "cpu_s", "readme"),
+    Line("Kubernetes: memory", "apiserver", KUBERNETES, "VmRSS", "readme"),
+    Line("Kubernetes: written to disk", "apiserver", KUBERNETES, "written_mb", "readme", "payload_mb"),
+    Line("Kubernetes: put, p99", "apiserver", KUBERNETES, "probe_ms", "readme"),
 ]
 
 
@@ -72,9 +77,14 @@ def figure(results: Any, line: Line) -> Panel:
     return Panel(line.title.format(*found.groups()), bars)
 
 
+def lines_of(results: Any) -> List[Line]:
+    """Return the lines to report: all, unless the results are limited to some parts."""
+    return [line for line in LINES if line.part in results.get("only", [line.part])]
+
+
 def panels(results: Any, place: str) -> List[Panel]:
     """Return the figures for a place, without their floors."""
-    found = (figure(results, line) for line in LINES if place in line.places)
+    found = (figure(results, line) for line in lines_of(results) if place in line.places)
     return [Panel(panel.title, panel.bars[:-1]) for panel in found]
 
 
@@ -97,6 +107,6 @@ def headline(results: Any) -> str:
 def overview(results: Any) -> str:
     """Return the table of all main figures."""
     lines = [[panel.title, *(entry.text for entry in panel.bars), ratio(panel.bars)]
-             for panel in (figure(results, line) for line in LINES)]
+             for panel in (figure(results, line) for line in lines_of(results))]
     head = ["measurement", *(column(results, s) for s in SERVERS), "floor", "better etcd ÷ moat"]
     return markdown(head, lines)

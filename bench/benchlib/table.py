@@ -14,8 +14,12 @@ LABELS = {
     "before_ms": "p99 ms before", "during_ms": "p99 ms during", "longest_ms": "longest wait ms",
     "took_ms": "duration ms", "unfinished_ms": "still running after ms",
     "disk_ms": "ms for the disk alone", "elections": "elections",
+    "written_kb": "kB written/operation", "directory_mb": "directory MB",
     "quiet_ms": "p99 ms without", "ratio": "ratio", "join_ms": "ms for a new member",
     "read_mb": "MB read", "lost_mb": "MB that left the page cache", "added_mb": "MB that entered it",
+    "writes": "writes", "cpu_s": "CPU s", "written_mb": "MB written", "payload_mb": "MB of payload (floor)",
+    "probe_ms": "probe's put, p99 ms", "store_ms": "store's update, mean ms",
+    "api_ms": "API request, p99 ms", "compactions": "compactions",
 }
 # One bad round must show in these figures, so a cell is their maximum instead of their median.
 MAXIMA = ("worst_ms", "longest_ms", "elections")

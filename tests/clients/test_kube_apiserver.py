@@ -5,8 +5,9 @@ import json
 import backup_howto
 import buckets
 from apiserver import FLAGS, MAKE_FILES, MAPS, PROGRAM, ApiServer, request, response_to, serving
-from harness import check, same, test
+from harness import MOAT, check, has, run, same, test
 from hosts import Site
+from howto import CHECKOUT
 from invited import tokens_in
 from switching import Switching
 
@@ -87,3 +88,13 @@ def switch_from_etcd(scratch):
         works()
     with response_to("GET", "/readyz/etcd") as ready:
         same(ready.read(), b"ok")
+
+
+@test("bench/apiserver sends its load through two compactions without a failed request")
+def benchmark(scratch):
+    scratch.not_on("etcd-3.4", "is not started by this test")
+    scratch.not_on("etcd-3.7", "is not started by this test")
+    status, out, err = run([CHECKOUT / "bench/apiserver", f"--moat={MOAT}", "--no-37", "--nodes=20",
+                            "--pods=20", "--seconds=2"], text=True, timeout=600)
+    same(status, 0, out + err)
+    has(out, "update 20 nodes and 20 pods", "compactions")

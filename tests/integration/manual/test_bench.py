@@ -174,3 +174,13 @@ def report(scratch):
     has(manual, "| 2 MB | 30 MB | 10 MB | – | 5.0 |", "| 2 µs | 30 µs | FAILED | – | – |")
     has("".join(ElementTree.parse(root / "docs/reference/performance.svg").getroot().itertext()),
         "etcd 3.4.0", "30 MB", "FAILED")
+
+    for key in ("cpu_s", "VmRSS", "written_mb", "probe_ms"):
+        parts["apiserver"].add("update 7 nodes and 7 pods", "moat", {key: 4})
+    (root / "results").write_text(json.dumps({"machine": machine, "parts": {
+        "apiserver": {"table": parts["apiserver"].data}}}), "utf-8")
+    same(bench("report", root / "results", f"--root={root}")[0], 1)
+    same(bench("report", root / "results", f"--root={root}", "--only=apiserver"), (0, "", ""))
+    new_readme, _, new_full = (re.sub(" +", " ", page.read_text("utf-8")) for page in pages.values())
+    has(new_readme, "| Kubernetes: memory | 3 MB |")
+    same((new_readme.replace("| 3 ", "| 2 "), new_full), (readme, full))
