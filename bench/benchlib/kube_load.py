@@ -6,7 +6,7 @@ import random
 import threading
 import time
 from concurrent.futures import ThreadPoolExecutor
-from typing import Callable, Iterator, List, Tuple
+from typing import Callable, Iterable, Iterator, List, Tuple
 
 from .kube_api import ApiServer, Request
 from .kube_objects import NAMESPACES, Node, Pod
@@ -79,7 +79,7 @@ class Workload:
                                (self._add_pod, self.pods)):
                 list(pool.map(lambda job: all(map(api.send, job)), map(add, range(count))))
 
-    def _schedule(self) -> Iterator[Tuple[float, Job]]:
+    def _schedule(self) -> Iterable[Tuple[float, Job]]:
         def repeat(job: Callable[[int], Job], rate: float) -> Iterator[Tuple[float, Job]]:
             chance = random.Random(job.__name__)
             return (((n + chance.random()) / rate, job(n)) for n in itertools.count())

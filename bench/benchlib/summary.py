@@ -50,7 +50,7 @@ LINES = [
     Line("Memory when idle", "run", "memory when idle", "VmRSS"),
     Line("Memory with {} keys", "run", "memory after loading (.*) keys", "VmRSS", "readme chart"),
     Line("Kubernetes with {} nodes: CPU time", "apiserver", KUBERNETES, "cpu_s", "readme"),
-    Line("Kubernetes: memory", "apiserver", KUBERNETES, "VmRSS", "readme"),
+    Line("Kubernetes: peak memory", "apiserver", KUBERNETES, "VmRSS", "readme"),
     Line("Kubernetes: written to disk", "apiserver", KUBERNETES, "written_mb", "readme", "payload_mb"),
     Line("Kubernetes: put, p99", "apiserver", KUBERNETES, "probe_ms", "readme"),
 ]

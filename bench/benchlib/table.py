@@ -19,7 +19,7 @@ LABELS = {
     "read_mb": "MB read", "lost_mb": "MB that left the page cache", "added_mb": "MB that entered it",
     "writes": "writes", "cpu_s": "CPU s", "written_mb": "MB written", "payload_mb": "MB of payload (floor)",
     "probe_ms": "probe's put, p99 ms", "store_ms": "store's update, mean ms",
-    "api_ms": "API request, p99 ms", "compactions": "compactions",
+    "api_ms": "API request, p99 ms", "compactions": "compactions", "mean_mb": "mean VmRSS MB",
 }
 # One bad round must show in these figures, so a cell is their maximum instead of their median.
 MAXIMA = ("worst_ms", "longest_ms", "elections")

@@ -182,5 +182,5 @@ def report(scratch):
     same(bench("report", root / "results", f"--root={root}")[0], 1)
     same(bench("report", root / "results", f"--root={root}", "--only=apiserver"), (0, "", ""))
     new_readme, _, new_full = (re.sub(" +", " ", page.read_text("utf-8")) for page in pages.values())
-    has(new_readme, "| Kubernetes: memory | 3 MB |")
+    has(new_readme, "| Kubernetes: peak memory | 3 MB |")
     same((new_readme.replace("| 3 ", "| 2 "), new_full), (readme, full))
