@@ -1,7 +1,9 @@
 #include "core/base/compare.h"
+#include "core/base/mem.h"
 #include "core/base/must.h"
 #include "core/base/wr.h"
 #include "db/lmdb/impl.h"
+#include "db/lmdb/pack.h"
 
 /* LMDB's overhead for each pair: a header, and an entry in the page's table */
 #define NODE_BYTES   10
@@ -40,12 +42,19 @@ static uint64_t digest_of(const struct btree *t, struct slice key, const MDB_val
     return t->has_digest ? btree_digest(t, key, slice_of(stored->mv_data, n)) : 0;
 }
 
+static void copy_value(const struct storage_op *op, uint8_t *to)
+{
+    const struct slice *part = op->parts ? op->parts : &op->value;
+    for (size_t at = 0; at < op->value.n; at += part->n, part++)
+        memcpy(to + at, part->p, part->n);
+}
+
 static void fill(struct btree *t, const struct storage_op *op, const MDB_val *v)
 {
     if (op->table != TABLE_KEY)
         row_seal(store_tables[op->table], op->key, op->value, v->mv_data);
-    else if (op->value.n > 0)
-        memcpy(v->mv_data, op->value.p, op->value.n);
+    else
+        copy_value(op, v->mv_data);
     t->digest += digest_of(t, op->key, v);
 }
 
@@ -62,7 +71,9 @@ static enum rc same_as_there(struct store *s, MDB_txn *txn, const struct storage
     if (rc == RC_OK && op->table != TABLE_KEY &&
         !row_unseal(store_tables[op->table], op->key, there, &there))
         return RC_CORRUPT;
-    if (rc == RC_OK && slice_eq(there, op->value))
+    AUTO(mem_free_at) uint8_t *value = mem_alloc(op->value.n);
+    copy_value(op, value);
+    if (rc == RC_OK && slice_eq(there, slice_of(value, op->value.n)))
         return RC_OK;
     return rc == RC_OK || rc == RC_NOT_FOUND ? RC_CORRUPT : rc;
 }
@@ -116,7 +127,7 @@ static uint32_t format_needed(const struct storage_op *op)
     if (op->table == TABLE_META && op->change != STORAGE_DELETE &&
         slice_eq(op->key, SLICE_LIT(STORE_KEY_LEVEL)) && op->value.n >= sizeof(uint32_t))
         return load_u32(op->value.p);
-    return store_table_formats[op->table];
+    return op->parts ? STORE_FORMAT_PACKS : store_table_formats[op->table];
 }
 
 static bool add_to_digest(void *arg, struct slice key, struct slice value)

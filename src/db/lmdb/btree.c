@@ -25,7 +25,7 @@ static enum rc read_pages(const struct btree *t, unsigned slot, uint64_t first, 
     if (first >= t->pages || bytes > (t->pages - first) * t->page_bytes)
         return btree_damage(t, first, "the data is outside the file");
     if (t->reader)
-        return page_reader_get(t->reader, slot, first * t->page_bytes, bytes, out);
+        return page_reader_get(t->reader, t->first_slot + slot, first * t->page_bytes, bytes, out);
     *out = slice_of(t->map.base + first * t->page_bytes, bytes);
     return RC_OK;
 }
@@ -258,8 +258,6 @@ enum rc btree_scan(const struct btree *t, struct slice from,
         all = c.path[level].at == 0;
     for (; rc == RC_OK; rc = btree_next(&c)) {
         rc = btree_row(&c, &row);
-        if (rc == RC_OK && t->residency && !residency_has(t->residency, &t->map, row.value))
-            rc = RC_AGAIN;
         if (rc != RC_OK || !fn(arg, row.key, row.value))
             return rc;
         rows++;

@@ -16,6 +16,7 @@ struct btree {
     struct storage *storage; /* receives reports of damage */
     struct map map;
     struct page_reader *reader;  /* if set, it replaces the map; seek only the first row then */
+    unsigned first_slot;         /* in the reader; PAGE_READER_CURSOR_SLOTS for a second cursor */
     struct residency *residency; /* NULL: pages are read even if that blocks */
     uint64_t *checked;           /* NULL, or a cache of the numbers of pages with a valid layout */
     uint32_t page_bytes;

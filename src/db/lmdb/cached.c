@@ -2,6 +2,7 @@
  * scan_cached). */
 #include "core/base/cc.h"
 #include "db/lmdb/impl.h"
+#include "db/lmdb/pack.h"
 
 void cached_begin(struct storage *base, uint64_t now_ns)
 {
@@ -15,7 +16,7 @@ enum rc cached_get(struct storage *base, struct slice key, struct slice *value)
     if (s->view_rc != RC_OK)
         return s->view_rc;
     if (!value_cache_find(&s->cache, key, &found)) {
-        enum rc rc = btree_get(&s->keys, key, &found);
+        enum rc rc = pack_get(&s->keys, key, &found);
         if (rc != RC_OK)
             return rc;
         value_cache_keep(&s->cache, key, found);
@@ -30,5 +31,5 @@ enum rc cached_scan(struct storage *base, struct slice from,
                     bool (*fn)(void *arg, struct slice key, struct slice value), void *arg)
 {
     struct store *s = CONTAINER_OF(base, struct store, storage);
-    return s->view_rc == RC_OK ? btree_scan(&s->keys, from, fn, arg) : s->view_rc;
+    return s->view_rc == RC_OK ? pack_scan(&s->keys, from, fn, arg) : s->view_rc;
 }

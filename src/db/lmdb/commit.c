@@ -115,12 +115,10 @@ static enum rc check_op(const struct btree *t, const struct storage_op *op, uint
     return btree_check_siblings(&c);
 }
 
-enum rc commit_check(struct store *s, const struct storage_op *ops, size_t n)
+enum rc commit_check(struct store *s)
 {
-    uint64_t checked[BTREE_CHECKED_SLOTS] = {0};
     struct commit now = s->base;
     uint32_t crc = 0;
-    uint64_t leaf = 0;
     enum rc rc =
         storage_damage(&s->storage) ? RC_CORRUPT : load(s, s->base.tables.header.txn, &now);
     if (rc == RC_OK)
@@ -128,6 +126,15 @@ enum rc commit_check(struct store *s, const struct storage_op *ops, size_t n)
     if (rc == RC_OK &&
         (crc != s->free_list_crc || memcmp(&now.tables, &s->base.tables, sizeof(now.tables)) != 0))
         rc = commit_report_change(s);
+    return rc;
+}
+
+enum rc commit_check_ops(struct store *s, const struct storage_op *ops, size_t n)
+{
+    uint64_t checked[BTREE_CHECKED_SLOTS] = {0};
+    struct commit now = s->base;
+    uint64_t leaf = 0;
+    enum rc rc = RC_OK;
     now.file.checked = checked;
     for (size_t i = 0; i < n && rc == RC_OK; i++) {
         bool appends = ops[i].change == STORAGE_APPEND;

@@ -35,7 +35,7 @@ static enum rc hold_commit(struct image *image)
     struct store *s = image->store;
     store_lock(&s->commit_lock);
     image->view = store_ops.view_open(&s->storage);
-    enum rc rc = image->view ? commit_check(s, NULL, 0) : RC_LIMIT;
+    enum rc rc = image->view ? commit_check(s) : RC_LIMIT;
     if (rc == RC_OK)
         rc = read_file(s, image->headers, s->page_bytes,
                        mdb_txn_id(image->view->txn) % HEADER_PAGES * s->page_bytes);

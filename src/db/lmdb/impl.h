@@ -88,6 +88,7 @@ struct store {
     unsigned views; /* number of views open in workers; protected by `lock` */
     _Atomic(bool) room_tight;
     _Atomic(bool) room_low;
+    _Atomic(unsigned) reserve_shift;
     _Atomic(uint64_t) room_bytes;
     _Atomic(uint64_t)
         rewrite_txn;        /* The last commit that changed table `key` other than by appending. */
@@ -146,8 +147,10 @@ static inline struct btree commit_tree(const struct commit *c, unsigned tree)
 
 /* Renew the read transaction *txn, or begin one if it is NULL, and get its commit (commit.c). */
 MUST_USE enum rc commit_hold(struct store *s, MDB_txn **txn, struct commit *out);
-/* Validate the pages that LMDB reads to commit ops. Fails if any damage is known. */
-MUST_USE enum rc commit_check(struct store *s, const struct storage_op *ops, size_t n);
+/* Validate the pages that LMDB reads for every commit. Fails if any damage is known. */
+MUST_USE enum rc commit_check(struct store *s);
+/* After commit_check, validate the pages that LMDB reads for these operations. */
+MUST_USE enum rc commit_check_ops(struct store *s, const struct storage_op *ops, size_t n);
 /* Validate the part of the free list that the next commit uses, and compute its checksum. */
 MUST_USE enum rc commit_sum_free_list(const struct commit *last, uint32_t *crc);
 /* Report that the file no longer has the commit that the store remembers. */

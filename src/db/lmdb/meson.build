@@ -8,6 +8,8 @@ lib = static_library(folder.underscorify(), files(
   'image.c',
   'map.c',
   'open.c',
+  'pack.c',
+  'pack_plan.c',
   'page.c',
   'page_reader.c',
   'punch_holes.c',

@@ -367,6 +367,9 @@ static enum rc open_room(struct store *s, const struct store_options *opt, struc
                                   .max = s->map.n,
                                   .ahead = opt->room_bytes ? opt->room_bytes : STORE_ROOM_BYTES,
                                   .faults = s->faults};
+    uint64_t least = max_u64(STORE_ROOM_FIRST_BYTES, STORE_ROOM_REQUESTS * opt->request_bytes);
+    while (s->reserve.ahead >> (s->reserve.shift + 1) >= least)
+        s->reserve.shift++;
     enum rc rc = reserve_ensure(&s->reserve, s->end, s->free_bytes, s->page_bytes);
     store_note_room(s); /* a full disk can still be read */
     if (rc == RC_OK)

@@ -7,7 +7,8 @@
 #include "db/lmdb/page.h"
 #include "db/mvcc/storage.h"
 
-#define PAGE_READER_WINDOWS 8
+#define PAGE_READER_WINDOWS      12
+#define PAGE_READER_CURSOR_SLOTS (DEPTH_MAX + 1) /* a path of pages, and a value */
 
 /* Set fd and storage, and leave the other fields zero. */
 struct page_reader {
@@ -20,7 +21,7 @@ struct page_reader {
         struct slice data;
         uint64_t at;
     } windows[PAGE_READER_WINDOWS];
-    struct buf slots[DEPTH_MAX + 1];
+    struct buf slots[2 * PAGE_READER_CURSOR_SLOTS];
 };
 
 /* Free the buffers. The reader can be used again. */

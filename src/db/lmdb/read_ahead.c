@@ -1,4 +1,5 @@
 #include "db/lmdb/read_ahead.h"
+#include "db/lmdb/pack.h"
 
 #include <fcntl.h>
 
@@ -68,7 +69,7 @@ size_t read_ahead_scan(const struct btree *t, int fd, struct slice from, size_t 
         const struct btree_level *leaf = &c.path[c.depth - 1];
         if (btree_row(&c, &row) != RC_OK)
             break;
-        rows++;
+        rows += !pack_is_key(row.key);
         if (values && row.run) {
             add(&e, row.value);
             bytes += row.value.n;
@@ -99,10 +100,10 @@ void read_ahead_keys(const struct btree *t, int fd, const struct slice *keys, si
             add(&e, s);
     request(&e);
     for (size_t i = 0; i < n; i++)
-        if (btree_get(t, keys[i], &s) == RC_OK && s.n >= t->page_bytes / (n > 1 ? 4 : 1))
+        if (pack_get(t, keys[i], &s) == RC_OK && s.n >= t->page_bytes / (n > 1 ? 4 : 1))
             add(&e, s);
     request(&e);
     for (size_t i = 0; i < n; i++)
-        if (btree_get(t, keys[i], &s) == RC_OK)
+        if (pack_get(t, keys[i], &s) == RC_OK)
             touch(s);
 }

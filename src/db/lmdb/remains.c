@@ -4,6 +4,7 @@
 #include "core/base/fd.h"
 #include "core/base/mem.h"
 #include "db/lmdb/impl.h"
+#include "db/lmdb/pack.h"
 #include "db/lmdb/verify.h"
 #include "db/mvcc/stored_row.h"
 
@@ -22,6 +23,7 @@ struct search {
     uint8_t *free; /* a bit for each free page; NULL if they are unknown */
     enum table table;
     struct buf rows;
+    struct buf packs;
 };
 
 /* Unreadable blocks become zeros. In a map of the original, they would raise SIGBUS. */
@@ -86,8 +88,7 @@ static bool add_row(void *arg, struct slice key, struct slice value)
 {
     struct search *s = arg;
     struct remaining_row row = {key, value, false};
-    row.damaged = s->table == TABLE_KEY && stored_row(key, value, &row.value) != RC_OK;
-    buf_append(&s->rows, &row, sizeof(row));
+    buf_append(s->table == TABLE_KEY && pack_is_key(key) ? &s->packs : &s->rows, &row, sizeof(row));
     return true;
 }
 
@@ -104,7 +105,8 @@ static size_t add_node(struct search *s, struct slice page, size_t at)
     else if (row.run)
         row.value.p = file->map.base + row.run * page.n + PAGE_HEAD;
     if (s->table == TABLE_KEY
-            ? revision_key_parse(row.key, &(struct revision){0}, &(bool){0}) != RC_OK
+            ? !pack_is_key(row.key) &&
+                  revision_key_parse(row.key, &(struct revision){0}, &(bool){0}) != RC_OK
             : !row_unseal(store_tables[s->table], row.key, row.value, &row.value))
         return 0;
     add_row(s, row.key, row.value);
@@ -163,6 +165,41 @@ static int compare_rows(const void *a, const void *b)
     return order ? order : x->damaged - y->damaged;
 }
 
+/* Sort rows, and keep the best one of each key. Returns their number. */
+static size_t sort_rows(struct buf *list)
+{
+    struct remaining_row *rows = (void *)list->p;
+    size_t n = list->n / sizeof(*rows);
+    size_t kept = 0;
+    if (n > 0)
+        qsort(rows, n, sizeof(*rows), compare_rows);
+    for (size_t i = 0; i < n; i++)
+        if (kept == 0 || !slice_eq(rows[i].key, rows[kept - 1].key))
+            rows[kept++] = rows[i];
+    return kept;
+}
+
+/* Resolve the references to the packs that were found, and verify all revisions. */
+static void check_revisions(struct search *s, struct remaining_table *t)
+{
+    struct remaining_row *rows = (void *)s->rows.p;
+    size_t packs = sort_rows(&s->packs);
+    for (size_t i = 0; i < s->rows.n / sizeof(*rows); i++) {
+        struct remaining_row *row = &rows[i];
+        struct pack_ref ref;
+        if (packs > 0 && pack_ref_parse(row->key, row->value, &ref)) {
+            const struct remaining_row *pack =
+                bsearch(&(struct remaining_row){.key = ref.pack}, s->packs.p, packs, sizeof(*pack),
+                        compare_rows);
+            if (pack)
+                (void)pack_value(pack->value, &ref, &row->value);
+        }
+        row->damaged = stored_row(row->key, row->value, &row->value) != RC_OK;
+    }
+    t->expected -= min_u64(t->expected, packs);
+    buf_fini(&s->packs);
+}
+
 static void find_rows(struct search *s, struct remaining_table *t)
 {
     struct btree tree = commit_tree(&s->commit, s->table);
@@ -174,18 +211,17 @@ static void find_rows(struct search *s, struct remaining_table *t)
         t->damaged = format == 0 || format >= store_table_formats[s->table];
     else
         t->damaged = btree_scan(&tree, (struct slice){0}, add_row, s) != RC_OK;
-    if (t->damaged && s->free)
+    if (t->damaged && s->free) {
         buf_clear(&s->rows);
+        buf_clear(&s->packs);
+    }
     /* Free pages of the other tables could bring back a removed user or permission. */
     if (t->damaged && (s->free || s->table == TABLE_KEY))
         search_pages(s);
-    size_t n = s->rows.n / sizeof(*t->rows);
+    if (s->table == TABLE_KEY)
+        check_revisions(s, t);
+    t->n = sort_rows(&s->rows);
     t->rows = (void *)s->rows.p;
-    if (n > 0)
-        qsort(t->rows, n, sizeof(*t->rows), compare_rows);
-    for (size_t i = 0; i < n; i++)
-        if (t->n == 0 || !slice_eq(t->rows[i].key, t->rows[t->n - 1].key))
-            t->rows[t->n++] = t->rows[i];
 }
 
 static enum rc read_open_file(int fd, const char *path, const char *scratch, struct remains *r,

@@ -42,9 +42,15 @@ enum rc reserve_ensure(struct reserve *r, uint64_t used, uint64_t free, uint64_t
     must(r->max > 0 && r->ahead > 0);
     if (r->end < used)
         r->end = used;
-    uint64_t wanted = min_u64(used + need + r->ahead, r->max);
-    /* Allocate a quarter more than needed, so that not every commit has to. */
-    uint64_t to = r->end < wanted ? min_u64(wanted + r->ahead / 4, r->max) : 0;
+    /* Deleting all keys can take as much space again as they have. The next commit may be as large
+     * as this one, and must fit too. */
+    unsigned shift = r->shift;
+    while (shift > 0 && r->ahead >> shift < 2 * (used - min_u64(used, free) + need))
+        shift--;
+    uint64_t ahead = r->ahead >> shift;
+    uint64_t wanted = min_u64(used + need + ahead, r->max);
+    /* Allocate a little more than needed, so that not every commit has to. */
+    uint64_t to = r->end < wanted ? min_u64(wanted + ahead / 16, r->max) : 0;
     enum rc rc = fault_hit(r->faults, "store.room") ? RC_NO_SPACE
                  : r->off                           ? RC_OK
                                                     : reserve_grow(r, to);
@@ -53,8 +59,15 @@ enum rc reserve_ensure(struct reserve *r, uint64_t used, uint64_t free, uint64_t
     /* Free pages help, too, but not always: a large value needs adjacent ones. */
     uint64_t hand = r->end - used;
     r->tight = rc == RC_NO_SPACE && r->end < wanted;
-    r->low = r->tight && (hand < r->ahead / 4 || hand + free < need + r->ahead);
+    r->low = r->tight && (hand < ahead / 4 || hand + free < need + ahead);
+    if (!r->tight)
+        r->shift = shift;
     return RC_OK;
+}
+
+bool reserve_covers(const struct reserve *r, uint64_t used, uint64_t need)
+{
+    return !r->tight || r->end >= used + need + (r->ahead >> r->shift) / 4;
 }
 
 uint64_t reserve_left(const struct reserve *r, uint64_t used)

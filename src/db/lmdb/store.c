@@ -4,6 +4,7 @@
 #include "core/base/mem.h"
 #include "core/base/must.h"
 #include "db/lmdb/impl.h"
+#include "db/lmdb/pack_plan.h"
 #include "db/lmdb/read_ahead.h"
 #include "db/lmdb/verify.h"
 
@@ -74,7 +75,7 @@ static enum rc commit_batch(struct store *s, const struct storage_op *ops, size_
     /* Until it is opened anew. */
     if (atomic_load(&s->ended))
         return RC_NO_SPACE;
-    enum rc rc = commit_check(s, ops, n);
+    enum rc rc = commit_check_ops(s, ops, n);
     if (rc != RC_OK)
         return rc;
     int code = fault_hit(s->faults, "store.begin") ? EIO : mdb_txn_begin(s->env, NULL, 0, &txn);
@@ -94,10 +95,34 @@ static enum rc commit_batch(struct store *s, const struct storage_op *ops, size_
     return rc;
 }
 
+/* With may_pack, return RC_AGAIN if the batch should be tried without packing. A pack needs
+ * adjacent pages, and moving values must not use up the space of later commits. */
+static enum rc plan_and_commit(struct store *s, const struct storage_op *ops, size_t n,
+                               bool may_pack)
+{
+    AUTO(pack_plan_fini) struct pack_plan plan = {0};
+    struct btree keys = commit_tree(&s->base, TABLE_KEY);
+    bool unwritten = false;
+    enum rc rc = atomic_load(&s->ended) ? RC_NO_SPACE : commit_check(s);
+    if (rc == RC_OK)
+        rc = pack_plan(&keys, ops, n, may_pack, &plan);
+    if (rc != RC_OK)
+        return rc;
+    uint64_t need = batch_need(s, plan.ops, plan.n);
+    rc = reserve_ensure(&s->reserve, s->end, s->free_bytes, need);
+    if (rc != RC_OK)
+        return rc;
+    if (plan.packs && batch_rewrites(ops, n) && !reserve_covers(&s->reserve, s->end, need))
+        return RC_AGAIN;
+    rc = commit_batch(s, plan.ops, plan.n, &unwritten);
+    if (unwritten && reserve_release(&s->reserve))
+        rc = commit_batch(s, plan.ops, plan.n, &unwritten);
+    return rc == RC_NO_SPACE && plan.packs ? RC_AGAIN : rc;
+}
+
 static enum rc store_commit(struct storage *base, const struct storage_op *ops, size_t n)
 {
     struct store *s = store_of(base);
-    bool unwritten = false;
     if (storage_damage(base))
         return RC_CORRUPT;
     if (atomic_load(&s->dead))
@@ -105,12 +130,12 @@ static enum rc store_commit(struct storage *base, const struct storage_op *ops, 
     if (n == 0)
         return RC_OK;
     store_lock(&s->commit_lock);
-    /* NOLINTNEXTLINE(clang-analyzer-core.NullDereference): it assumes that an array is NULL */
-    enum rc rc = reserve_ensure(&s->reserve, s->end, s->free_bytes, batch_need(s, ops, n));
-    if (rc == RC_OK)
-        rc = commit_batch(s, ops, n, &unwritten);
-    if (unwritten && reserve_release(&s->reserve))
-        rc = commit_batch(s, ops, n, &unwritten);
+    /* An import packs at any feature level. Otherwise, the data of a packed database could exceed
+     * the quota when it is restored. */
+    bool may_pack = s->base.tables.format >= STORE_FORMAT_PACKS || s->bulk_load;
+    enum rc rc = plan_and_commit(s, ops, n, may_pack);
+    if (rc == RC_AGAIN)
+        rc = plan_and_commit(s, ops, n, false);
     if (rc == RC_OK)
         rc = store_count(s);
     /* The disk writes this batch while the next one is prepared. The sync reports any failure. */
@@ -137,7 +162,7 @@ static enum rc store_sync(struct storage *base)
 static bool store_shrink(struct storage *base)
 {
     struct store *s = store_of(base);
-    if (atomic_load(&s->dead) || atomic_load(&s->ended) || commit_check(s, NULL, 0) != RC_OK)
+    if (atomic_load(&s->dead) || atomic_load(&s->ended) || commit_check(s) != RC_OK)
         return false;
     bool more = holes_punch(s);
     store_lock(&s->commit_lock);
@@ -180,6 +205,7 @@ void store_note_room(struct store *s)
 {
     atomic_store(&s->room_tight, s->reserve.tight);
     atomic_store(&s->room_low, s->reserve.low);
+    atomic_store(&s->reserve_shift, s->reserve.shift);
     atomic_store(&s->room_bytes, s->free_bytes + reserve_left(&s->reserve, s->end));
 }
 
@@ -191,6 +217,7 @@ static void store_stats(struct storage *base, struct storage_stats *out)
         .used_bytes = atomic_load(&s->used_bytes),
         .map_bytes = s->map.n,
         .room_bytes = atomic_load(&s->room_bytes),
+        .reserve_shift = atomic_load(&s->reserve_shift),
         .room_tight = atomic_load(&s->room_tight),
         .room_low = atomic_load(&s->room_low),
     };
@@ -202,7 +229,7 @@ static enum rc get_in(const struct commit *c, enum table t, struct slice key, st
 {
     must(t < TABLE_COUNT);
     struct btree tree = commit_tree(c, t);
-    return btree_get(&tree, key, value);
+    return t == TABLE_KEY ? pack_get(&tree, key, value) : btree_get(&tree, key, value);
 }
 
 enum rc store_renew_view(struct store *s)
@@ -291,7 +318,9 @@ static enum rc store_scan(struct storage *base, enum table t, struct slice from,
     if (s->view_rc != RC_OK)
         return s->view_rc;
     struct btree tree = commit_tree(&s->view_commit, t);
-    return btree_scan(&tree, from, scan_hooked_row, &(struct scan_hooked){s, fn, arg});
+    struct scan_hooked hooked = {s, fn, arg};
+    return t == TABLE_KEY ? pack_scan(&tree, from, scan_hooked_row, &hooked)
+                          : btree_scan(&tree, from, scan_hooked_row, &hooked);
 }
 
 static struct storage_view *store_view_open(struct storage *base)
@@ -341,7 +370,7 @@ static enum rc store_view_scan(struct storage_view *v, enum table t, struct slic
     struct scan_ahead ahead = {.view = v, .tree = commit_tree(&v->commit, t), .fn = fn, .arg = arg};
     if (t != TABLE_KEY)
         return btree_scan(&ahead.tree, from, fn, arg);
-    return btree_scan(&ahead.tree, from, scan_ahead_row, &ahead);
+    return pack_scan(&ahead.tree, from, scan_ahead_row, &ahead);
 }
 
 static void store_view_skip_values(struct storage_view *v)

@@ -26,7 +26,10 @@ struct log;
 
 /* Disk space reserved beyond the end of the file. When the disk is full, this leaves space for the
  * entries that are already committed, for the NOSPACE alarm and for a compaction. */
-#define STORE_ROOM_BYTES (64u << 20)
+#define STORE_ROOM_BYTES       (64u << 20)
+#define STORE_ROOM_FIRST_BYTES (16u << 20) /* the same for a small database */
+#define STORE_ROOM_REQUESTS                                                                        \
+    8u /* the reserve of a small database holds this many of the largest requests */
 
 /* Maximum number of open views (LMDB read transactions), including the event loop's view. */
 #define STORE_VIEWS_MAX 510
@@ -38,8 +41,9 @@ struct store_options {
      * the system refuses, the size is halved repeatedly, down to twice the quota. storage_stats
      * reports the result. */
     uint64_t map_bytes;
-    uint64_t quota_bytes; /* 0 if unknown; the map is then at least STORE_MAP_FLOOR */
-    uint64_t room_bytes;  /* disk space to reserve; 0 means STORE_ROOM_BYTES */
+    uint64_t quota_bytes;   /* 0 if unknown; the map is then at least STORE_MAP_FLOOR */
+    uint64_t room_bytes;    /* disk space to reserve at most; 0 means STORE_ROOM_BYTES */
+    uint64_t request_bytes; /* size of the largest request; may be 0 */
     /* The cluster ID to record in a new database file, or in a restored file that no server has
      * used yet. Any other file keeps the cluster ID that it has. */
     uint64_t cluster_id;

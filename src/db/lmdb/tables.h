@@ -14,6 +14,7 @@
 #define KEY_DIGESTS "digests"
 
 #define STORE_FORMAT_DIGESTS 5u /* the first format with the row KEY_DIGESTS */
+#define STORE_FORMAT_PACKS   5u /* the first format with packs (pack.h) */
 
 /* The trees of a file are numbered as in enum table, followed by these. */
 enum { OWN_TREE = TABLE_COUNT, TABLES_TREE, FREE_TREE, TREE_COUNT };

@@ -2,6 +2,7 @@
 
 #include "core/base/mem.h"
 #include "db/lmdb/impl.h"
+#include "db/lmdb/pack.h"
 #include "db/mvcc/stored_row.h"
 
 #include <errno.h>
@@ -28,6 +29,8 @@ struct storage_check {
     bool in_tree;
     struct btree tree;
     struct btree_cursor cursor;
+    struct btree pack_tree; /* the same tree, for searches that leave the cursor's pages alone */
+    struct pack_reader packs;
     struct tree_record found;
     uint64_t digest;
     uint64_t freed_by; /* the last key of the free list */
@@ -62,9 +65,12 @@ static enum rc claim_pages(struct storage_check *c, const struct page_row *row)
 
 static enum rc check_revision(struct storage_check *c, const struct page_row *row)
 {
-    struct slice encoded;
-    if (stored_row(row->key, row->value, &encoded) == RC_OK)
-        return RC_OK;
+    struct slice value = row->value;
+    if (pack_is_key(row->key))
+        return pack_header_parse(row->key, value, &value) ? RC_OK : pack_report(&c->tree, row->key);
+    enum rc rc = pack_resolve(&c->packs, row->key, &value);
+    if (rc != RC_OK || stored_row(row->key, value, &value) == RC_OK)
+        return rc;
     AUTO(mem_free_at)
     char *fault = mem_printf("revision %" PRIu64 " is damaged (checksum mismatch)",
                              row->key.n >= sizeof(uint64_t) ? load_u64_big(row->key.p) : 0);
@@ -132,6 +138,9 @@ static enum rc advance(struct storage_check *c)
     unsigned tree = c->trees_left - 1;
     if (!c->in_tree) {
         c->tree = tables_tree(&c->tables, &c->file, tree);
+        c->pack_tree = c->tree;
+        c->pack_tree.first_slot = PAGE_READER_CURSOR_SLOTS;
+        c->packs = (struct pack_reader){.tree = &c->pack_tree};
         c->found = (struct tree_record){0};
         c->digest = 0;
     }

@@ -19,6 +19,11 @@
 #define GENTLE_LEAD         4u       /* rows that a gentle sweep must visit for each row written */
 #define GENTLE_PAUSE_FACTOR 2u /* a pause lasts this many times as long as the load before it */
 
+/* When the database deletes a large value, it may move the large values that remain next to it.
+ * Such a delete therefore counts as several, which keeps commits short. */
+#define LARGE_ROW_BYTES 1024u
+#define MOVE_WEIGHT     8u
+
 void kv_sweep_note_writes(struct kv *kv, size_t rows)
 {
     if (rows > 0)
@@ -122,6 +127,10 @@ static bool sweep_one(void *arg, struct slice key, struct slice stored)
         row_hash_add(&kv->sweep.hash, key, row.encoded, !drop);
     if (drop)
         note_delete(kv, key);
+    if (stored.n > LARGE_ROW_BYTES) {
+        kv->sweep.delete_n += drop && kv->sweep.kept_large ? MOVE_WEIGHT : 0;
+        kv->sweep.kept_large = !drop;
+    }
     p->visited++;
     p->more = kv->sweep.delete_n >= KV_SWEEP_DELETES_MAX ||
               (p->visited % SWEEP_CLOCK_EVERY == 0 && env_now_ns(kv->env) >= p->until_ns);

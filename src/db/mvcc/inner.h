@@ -103,8 +103,9 @@ struct kv {
         uint64_t begun_ns;
         struct revision next; /* the scan continues at this revision */
         enum sweep_state state;
-        struct buf deletes; /* storage keys to delete, each preceded by a length byte */
-        size_t delete_n;
+        struct buf deletes;   /* storage keys to delete, each preceded by a length byte */
+        size_t delete_n;      /* their number, in which some count several times */
+        bool kept_large;      /* the last large row was not deleted */
         struct buf out;       /* the deletes that are being flushed */
         struct row_hash hash; /* running hash over the rows that the sweep scans */
         /* True if `hash` is valid: the scan began at the first row, and the previous compaction was

@@ -41,6 +41,9 @@ struct storage_op {
     enum storage_change change;
     struct slice key;
     struct slice value;
+    /* Used only inside db/lmdb. If set, the value is these parts, which have value.n bytes in all.
+     */
+    const struct slice *parts;
 };
 
 /* What a storage should read from the disk before it is asked for it. */
@@ -60,6 +63,9 @@ struct storage_stats {
     uint64_t used_bytes;
     uint64_t map_bytes;  /* maximum size of the file */
     uint64_t room_bytes; /* bytes that can still be written, given the free disk space */
+    /* A small database reserves only 1/2^n of the full amount of disk space. Limit the writes in
+     * flight by the same factor. */
+    unsigned reserve_shift;
     /* The disk is full and only the reserved space is left. Keep few writes in flight. */
     bool room_tight;
     /* The reserved disk space is almost used up. Reject new writes and raise the NOSPACE alarm now.

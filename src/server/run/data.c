@@ -128,6 +128,7 @@ static enum rc open_store(struct server *s, struct err *err)
                                               .cluster_id = s->id.cluster_id,
                                               .member_id = s->id.member_id,
                                               .quota_bytes = quota > 0 ? (uint64_t)quota : 0,
+                                              .request_bytes = s->conf->max_request_bytes,
                                               .defers_read_ahead = !s->peer_transport.received,
                                               .log = s->env->log,
                                               .faults = s->env->faults},

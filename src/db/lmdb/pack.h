@@ -1,0 +1,63 @@
+/* pack - reads revisions whose values share pages (docs/internals/formats/store.md, Packs).
+ *
+ * LMDB gives a large value whole pages of its own, which can double its size. Such values are
+ * therefore concatenated into a pack, which is an additional row of table `key`. Each revision
+ * keeps its row, which holds a reference to its part of the pack. Packs and references are not
+ * visible outside this folder. pack_plan.h writes them. */
+#ifndef MOAT_DB_LMDB_PACK_H
+#define MOAT_DB_LMDB_PACK_H
+
+#include "db/lmdb/btree.h"
+#include "db/mvcc/stored_row.h"
+
+/* A pack's key is the key of its first member, followed by this byte. */
+#define PACK_KEY_SUFFIX '+'
+#define PACK_KEY_LEN    (REVISION_KEY_LEN + 1)
+#define PACK_REF_LEN    31
+
+/* Where a revision's value is. */
+struct pack_ref {
+    struct slice pack; /* the pack's key */
+    uint32_t at;
+    uint32_t n;
+};
+
+static inline bool pack_is_key(struct slice key)
+{
+    return key.n == PACK_KEY_LEN && key.p[REVISION_KEY_LEN] == PACK_KEY_SUFFIX;
+}
+
+void pack_ref_store(struct slice key, const struct pack_ref *ref, uint8_t out[PACK_REF_LEN]);
+/* Returns false unless the row is an intact reference. A damaged reference therefore counts as a
+ * value, whose reader finds that the checksum is wrong. */
+bool pack_ref_parse(struct slice key, struct slice stored, struct pack_ref *out);
+/* Get a member's value. Returns false if the pack is too short. */
+bool pack_value(struct slice pack, const struct pack_ref *ref, struct slice *value);
+
+/* A pack begins with a header that lists its members, so that they can be moved. `keys` is their
+ * concatenated keys. pack_header_parse returns false if the header is damaged. */
+size_t pack_header_len(size_t members);
+void pack_header_store(struct slice key, struct slice keys, uint8_t *out);
+bool pack_header_parse(struct slice key, struct slice pack, struct slice *keys);
+
+/* Resolves references. Neighboring rows usually share a pack, so the last pack is remembered. Set
+ * `tree`, and leave the other fields zero. */
+struct pack_reader {
+    const struct btree *tree;
+    uint8_t key[PACK_KEY_LEN];
+    struct slice pack;
+};
+
+/* If *value is a reference, replace it with the value that it refers to. */
+MUST_USE enum rc pack_resolve(struct pack_reader *r, struct slice key, struct slice *value);
+
+/* Like btree_get and btree_scan, for table `key`: references are resolved, and packs are skipped.
+ */
+MUST_USE enum rc pack_get(const struct btree *t, struct slice key, struct slice *value);
+MUST_USE enum rc pack_scan(const struct btree *t, struct slice from,
+                           bool (*fn)(void *arg, struct slice key, struct slice value), void *arg);
+
+/* Report that the pack of this revision, or with this key, is damaged. Returns RC_CORRUPT. */
+enum rc pack_report(const struct btree *t, struct slice key);
+
+#endif

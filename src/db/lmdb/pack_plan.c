@@ -1,0 +1,228 @@
+#include "db/lmdb/pack_plan.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#define ROW_OVERHEAD (NODE_HEAD + 2 + REVISION_KEY_LEN) /* in a leaf, with its offset */
+#define MEMBERS_MAX  (3 * PACK_PAGES_MAX)
+
+/* ---- Choosing values ---- */
+
+/* Return the space that LMDB uses for a value of more than a third of a page. */
+static size_t space_of(size_t page, size_t bytes)
+{
+    if (2 * (ROW_OVERHEAD + bytes) <= page - PAGE_HEAD)
+        return page / 2;
+    return (PAGE_HEAD + bytes + page - 1) / page * page;
+}
+
+static bool is_wasteful(size_t page, size_t bytes)
+{
+    return (space_of(page, bytes) - bytes) * PACK_WASTE_DIVISOR > space_of(page, bytes);
+}
+
+static bool is_candidate(size_t page, const struct storage_op *op)
+{
+    return op->value.n > page / 3 && op->table == TABLE_KEY && op->key.n == REVISION_KEY_LEN &&
+           is_wasteful(page, op->value.n);
+}
+
+/* Find the members of a pack that begins with ops[0], and return their number. The pack ends when
+ * it wastes little, or else where it saves the most. Returns 0 if no pack saves anything. */
+static size_t choose_members(size_t page, struct storage_op *ops, size_t n,
+                             struct storage_op *members[MEMBERS_MAX])
+{
+    size_t count = 0;
+    size_t bytes = 0;
+    size_t unpacked = 0;
+    size_t best_count = 0;
+    size_t best_saving = 0;
+    for (size_t i = 0; i < n && count < MEMBERS_MAX; i++) {
+        if (ops[i].change != ops[0].change || !is_candidate(page, &ops[i]))
+            continue;
+        members[count++] = &ops[i];
+        bytes += ops[i].value.n;
+        unpacked += space_of(page, ops[i].value.n);
+        size_t size = pack_header_len(count) + bytes;
+        size_t packed = space_of(page, size);
+        if (packed > PACK_PAGES_MAX * page)
+            break;
+        if (unpacked <= packed + best_saving)
+            continue;
+        best_count = count;
+        best_saving = unpacked - packed;
+        if (!is_wasteful(page, size))
+            break;
+    }
+    return best_count;
+}
+
+/* ---- Packing ---- */
+
+static void add(struct buf *list, struct storage_op op)
+{
+    buf_append(list, &op, sizeof(op));
+}
+
+/* Replace the members' values with references, and return the operation that writes their pack. */
+static struct storage_op make_pack(struct arena *arena, struct storage_op **members, size_t n)
+{
+    uint8_t keys[MEMBERS_MAX][REVISION_KEY_LEN];
+    uint8_t *key = arena_alloc(arena, PACK_KEY_LEN);
+    uint8_t *header = arena_alloc(arena, pack_header_len(n));
+    struct slice *parts = arena_alloc(arena, (1 + n) * sizeof(*parts));
+    memcpy(key, members[0]->key.p, REVISION_KEY_LEN);
+    key[REVISION_KEY_LEN] = PACK_KEY_SUFFIX;
+    parts[0] = slice_of(header, pack_header_len(n));
+
+    struct pack_ref ref = {.pack = slice_of(key, PACK_KEY_LEN), .at = (uint32_t)parts[0].n};
+    for (size_t i = 0; i < n; i++) {
+        uint8_t *stored = arena_alloc(arena, PACK_REF_LEN);
+        memcpy(keys[i], members[i]->key.p, REVISION_KEY_LEN);
+        parts[1 + i] = members[i]->value;
+        ref.n = (uint32_t)members[i]->value.n;
+        pack_ref_store(members[i]->key, &ref, stored);
+        members[i]->value = slice_of(stored, PACK_REF_LEN);
+        ref.at += ref.n;
+    }
+    pack_header_store(ref.pack, slice_of(keys, n * REVISION_KEY_LEN), header);
+    return (struct storage_op){.table = TABLE_KEY,
+                               .change = members[0]->change,
+                               .key = ref.pack,
+                               .value.n = ref.at,
+                               .parts = parts};
+}
+
+/* Add a list of operations to the plan, and pack the values of those with this kind of change. */
+static void add_packed(struct pack_plan *p, size_t page, struct buf *list, enum storage_change kind)
+{
+    struct storage_op *ops = (void *)list->p;
+    size_t n = list->n / sizeof(*ops);
+    for (size_t i = 0; i < n; i++) {
+        struct storage_op *members[MEMBERS_MAX];
+        bool begins = ops[i].change == kind && is_candidate(page, &ops[i]);
+        size_t count = begins ? choose_members(page, ops + i, n - i, members) : 0;
+        if (count == 0) {
+            add(&p->list, ops[i]);
+            continue;
+        }
+        struct storage_op pack = make_pack(&p->arena, members, count);
+        add(&p->list, ops[i]);
+        add(&p->list, pack);
+        p->packs = true;
+    }
+}
+
+/* ---- Deleting members ---- */
+
+/* A member that the batch deletes or replaces. */
+struct removal {
+    struct slice pack;
+    struct slice key;
+};
+
+static int compare_removals(const void *a, const void *b)
+{
+    const struct removal *x = a;
+    const struct removal *y = b;
+    int order = slice_cmp(x->pack, y->pack);
+    return order ? order : slice_cmp(x->key, y->key);
+}
+
+static enum rc find_removals(const struct btree *t, const struct storage_op *ops, size_t n,
+                             struct buf *removals)
+{
+    for (size_t i = 0; i < n && t->record.run_pages > 0; i++) {
+        struct slice stored;
+        struct pack_ref ref;
+        if (ops[i].table != TABLE_KEY || ops[i].change == STORAGE_APPEND)
+            continue;
+        enum rc rc = btree_get(t, ops[i].key, &stored);
+        if (rc == RC_OK && pack_ref_parse(ops[i].key, stored, &ref))
+            buf_append(removals, &(struct removal){ref.pack, ops[i].key}, sizeof(struct removal));
+        else if (rc != RC_OK && rc != RC_NOT_FOUND)
+            return rc;
+    }
+    return RC_OK;
+}
+
+/* Add a put to `moves` for each member of a pack that remains after the sorted removals. The values
+ * keep their checksums, so moving a damaged one does not hide the damage. */
+static enum rc find_remaining(const struct btree *t, struct slice pack_key,
+                              const struct removal *removals, size_t n, struct buf *moves)
+{
+    struct slice pack;
+    struct slice keys;
+    if (btree_get(t, pack_key, &pack) != RC_OK || !pack_header_parse(pack_key, pack, &keys))
+        return pack_report(t, pack_key);
+    for (; keys.n > 0; keys = slice_skip(keys, REVISION_KEY_LEN)) {
+        struct storage_op put = {
+            .table = TABLE_KEY, .change = STORAGE_PUT, .key = slice_of(keys.p, REVISION_KEY_LEN)};
+        const struct removal member = {pack_key, put.key};
+        if (bsearch(&member, removals, n, sizeof(member), compare_removals))
+            continue;
+        enum rc rc = pack_get(t, put.key, &put.value);
+        if (rc == RC_OK)
+            add(moves, put);
+        else if (rc != RC_NOT_FOUND)
+            return rc;
+    }
+    return RC_OK;
+}
+
+/* Delete the packs that lose members, and move their other members. */
+static enum rc plan_removals(struct pack_plan *p, const struct btree *t, struct buf *list,
+                             bool may_move)
+{
+    AUTO(buf_fini) struct buf moves = {0};
+    struct removal *removals = (void *)list->p;
+    size_t n = list->n / sizeof(*removals);
+    qsort(removals, n, sizeof(*removals), compare_removals);
+    for (size_t i = 0; i < n; i++) {
+        struct slice pack = removals[i].pack;
+        if (i > 0 && slice_eq(pack, removals[i - 1].pack))
+            continue;
+        enum rc rc = find_remaining(t, pack, removals, n, &moves);
+        if (rc != RC_OK)
+            return rc;
+        if (may_move || moves.n == 0)
+            add(&p->list,
+                (struct storage_op){.table = TABLE_KEY, .change = STORAGE_DELETE, .key = pack});
+        else
+            buf_clear(&moves);
+    }
+    p->packs = p->packs || moves.n > 0;
+    add_packed(p, t->page_bytes, &moves, STORAGE_PUT);
+    return RC_OK;
+}
+
+/* ---- The plan ---- */
+
+enum rc pack_plan(const struct btree *keys, const struct storage_op *ops, size_t n, bool may_pack,
+                  struct pack_plan *out)
+{
+    AUTO(buf_fini) struct buf removals = {0};
+    AUTO(buf_fini) struct buf copy = {0};
+    bool has_candidates = false;
+    for (size_t i = 0; i < n && may_pack && !has_candidates; i++)
+        has_candidates = is_candidate(keys->page_bytes, &ops[i]);
+    pack_plan_fini(out);
+    *out = (struct pack_plan){.ops = ops, .n = n};
+    enum rc rc = find_removals(keys, ops, n, &removals);
+    if (rc != RC_OK || (!has_candidates && removals.n == 0))
+        return rc;
+
+    buf_append(has_candidates ? &copy : &out->list, ops, n * sizeof(*ops));
+    add_packed(out, keys->page_bytes, &copy, STORAGE_APPEND);
+    if (removals.n > 0)
+        rc = plan_removals(out, keys, &removals, may_pack);
+    out->ops = (const void *)out->list.p;
+    out->n = out->list.n / sizeof(*ops);
+    return rc;
+}
+
+void pack_plan_fini(struct pack_plan *p)
+{
+    buf_fini(&p->list);
+    arena_fini(&p->arena);
+}
