@@ -13,7 +13,8 @@
 #include "core/base/err.h"
 #include "core/base/slice.h"
 
-#define DISK_NAME_MAX 255 /* maximum length of a file name, in bytes */
+#define DISK_NAME_MAX     255 /* maximum length of a file name, in bytes */
+#define DISK_DIRECT_ALIGN 4096u
 
 struct disk;
 struct file;
@@ -23,6 +24,9 @@ enum disk_open {
     DISK_CREATE = 2,    /* create if absent, mode 0600 */
     DISK_EXCLUSIVE = 4, /* with DISK_CREATE: fail with RC_EXISTS if the file exists */
     DISK_UNCACHED = 8,  /* read from the device if possible, and leave nothing in the page cache */
+    /* Only for writing: bypass the page cache as long as addresses, offsets and sizes are multiples
+     * of DISK_DIRECT_ALIGN. Writes still need a sync. */
+    DISK_DIRECT = 16,
 };
 
 struct disk_ops {

@@ -95,12 +95,20 @@ static enum rc posix_pread(struct file *f, void *p, size_t n, uint64_t at, size_
     return RC_OK;
 }
 
+/* Turn O_DIRECT off, for a file system that needs another alignment. Returns false if it was off.
+ */
+static bool leave_direct(int fd)
+{
+    int flags = fcntl(fd, F_GETFL);
+    return flags >= 0 && (flags & O_DIRECT) && fcntl(fd, F_SETFL, flags & ~O_DIRECT) == 0;
+}
+
 static enum rc posix_pwrite(struct file *f, const void *p, size_t n, uint64_t at)
 {
     const uint8_t *from = p;
     while (n > 0) {
         ssize_t r = pwrite(fd_of(f), from, n, (off_t)at);
-        if (r < 0 && errno == EINTR)
+        if (r < 0 && (errno == EINTR || (errno == EINVAL && leave_direct(fd_of(f)))))
             continue;
         if (r < 0)
             return disk_rc(errno);
@@ -210,6 +218,7 @@ static enum rc posix_open(struct disk *d, const char *path, unsigned flags, stru
     int how = O_CLOEXEC | (flags & DISK_READ ? O_RDONLY | O_NONBLOCK : O_RDWR);
     how |= flags & DISK_CREATE ? O_CREAT : 0;
     how |= flags & DISK_EXCLUSIVE ? O_EXCL : 0;
+    how |= flags & DISK_DIRECT ? O_DIRECT : 0;
     int fd;
     do {
         fd = open(path, how, FILE_MODE);

@@ -1,5 +1,6 @@
 #include "db/member/corrupt_check.h"
 
+#include "core/base/compare.h"
 #include "core/base/mem.h"
 #include "core/env/metrics.h"
 #include "db/member/address.h"
@@ -159,6 +160,16 @@ static void count_snapshot(struct env *env, uint64_t trim_ns)
     env_observe_ns(env, snap_save, env->metrics->last_commit_ns + trim_ns);
 }
 
+/* With large entries, trim_step alone would let the log take gigabytes. */
+static void limit_log_bytes(struct member *m, uint64_t safe_index)
+{
+    uint64_t index = min_u64(wal_index_beyond(m->wal, MEMBER_LOG_BYTES), safe_index);
+    uint64_t promised = state_members(m->state)->n > 1 ? m->opt.trailing : 0;
+    uint64_t kept = max_u64(safe_index - index, promised);
+    if (kept < safe_index && env_now_ns(m->env) >= m->log_kept_ns)
+        consensus_trim(m->consensus, safe_index, kept);
+}
+
 static void trim_log(struct member *m, uint64_t safe_index)
 {
     bool tight = wal_is_tight(m->wal) || state_is_tight(m->state); /* keep but what is lacking */
@@ -173,6 +184,7 @@ static void trim_log(struct member *m, uint64_t safe_index)
         if (due)
             count_snapshot(m->env, env_now_ns(m->env) - begun_ns);
     }
+    limit_log_bytes(m, safe_index);
 }
 
 static void on_flushed(void *arg, uint64_t safe_index)
@@ -344,6 +356,15 @@ static uint64_t first_trim_index(const struct member *m, uint64_t stored)
     return stored >= m->opt.trim_step && stored > m->opt.trailing ? stored - m->opt.trailing : 0;
 }
 
+/* Every segment has room for the largest request. */
+static uint64_t smallest_segment(const struct member *m)
+{
+    uint64_t entry = min_u64(m->opt.entry_bytes_max, WAL_ENTRY_BYTES_MAX);
+    if (m->opt.segment_bytes)
+        return m->opt.segment_bytes / 2;
+    return (entry + entry / 8) / WAL_FIRST_BYTES * WAL_FIRST_BYTES + WAL_FIRST_BYTES;
+}
+
 static enum rc open_wal(struct member *m, const struct state_restored *restored,
                         struct wal_recovered *found, struct err *err)
 {
@@ -353,7 +374,10 @@ static enum rc open_wal(struct member *m, const struct state_restored *restored,
                                                 .dir = m->opt.log_dir,
                                                 .cluster_id = m->id.cluster,
                                                 .member_id = m->id.member,
-                                                .segment_bytes = m->opt.segment_bytes,
+                                                .segment_bytes = smallest_segment(m),
+                                                .segment_bytes_max = m->opt.segment_bytes
+                                                                         ? m->opt.segment_bytes
+                                                                         : WAL_SEGMENT_BYTES,
                                                 .skip_index = first_trim_index(m, from - 1),
                                                 .stored_index = from - 1,
                                                 .beside_etcd = m->opt.delegate,
@@ -510,7 +534,7 @@ void member_observe(struct member *m, struct member_observer *o)
 static void leave_lead_if_storage_hangs(struct member *m)
 {
     uint64_t now = env_now_ns(m->env);
-    if (state_unflushed_bytes(m->state) == 0)
+    if (!state_is_flushing(m->state))
         m->stored_ns = now;
     if (!waiting_empty(&m->waiting) && now - m->stored_ns >= STORAGE_HANGS_NS) {
         enum rc rc = consensus_transfer(m->consensus, 0); /* tried again in the next turn */

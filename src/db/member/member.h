@@ -23,6 +23,10 @@ struct member;
 struct member_delegate;
 struct member_observer;
 
+/* The log is also trimmed when it exceeds this size, but not below `trailing` entries in a cluster.
+ */
+#define MEMBER_LOG_BYTES (32u << 20)
+
 struct member_identity {
     uint64_t cluster;
     uint64_t member;
@@ -33,7 +37,7 @@ struct member_options {
     struct env *env;
     const char *address; /* peer URLs, used unless the stored data has others */
     const char *log_dir;
-    size_t segment_bytes; /* WAL segment size; 0 means WAL_SEGMENT_BYTES */
+    size_t segment_bytes; /* largest WAL segment; 0 means WAL_SEGMENT_BYTES */
     /* Trim the log each time the database has advanced by this many entries. */
     uint64_t trim_step;
     uint64_t trailing;                    /* number of entries that trimming keeps */

@@ -183,8 +183,10 @@ static enum etcd_error refusal(struct member *m, const struct member_proposal *p
 static struct waiting_load load_of(const struct member *m)
 {
     size_t withheld = state_is_tight(m->state) ? m->waiting.limits->withheld : 0;
-    return (struct waiting_load){consensus_pending_bytes(m->consensus) + m->forwarded_bytes,
-                                 state_unflushed_bytes(m->state) + withheld};
+    unsigned shift = state_reserve_shift(m->state); /* what is accepted must fit into the reserve */
+    return (struct waiting_load){(consensus_pending_bytes(m->consensus) + m->forwarded_bytes)
+                                     << shift,
+                                 (state_unflushed_bytes(m->state) << shift) + withheld};
 }
 
 /* May an entry be proposed now, here or by the leader? Without one it waits, as in etcd. */

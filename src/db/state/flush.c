@@ -1,4 +1,5 @@
 /* Writes applied changes to the database in batches, one batch at a time. */
+#include "core/base/compare.h"
 #include "core/base/must.h"
 #include "core/env/metrics.h"
 #include "db/mvcc/hash.h"
@@ -134,6 +135,7 @@ static void committed(struct state *s)
     storage_stats(s->opt.storage, &stats);
     s->used_bytes = stats.used_bytes;
     s->room_bytes = stats.room_bytes;
+    s->reserve_shift = stats.reserve_shift;
     s->flush.safe = s->flush.syncing ? s->flush.index : s->flush.kept;
     s->flush.kept = s->flush.index;
     s->flush.retry = false;
@@ -207,6 +209,24 @@ static bool has_all_rows(const struct state *s)
     return v2_is_tidy(s->v2) && !kv_is_deferring(s->kv);
 }
 
+/* Only changes of keys and leases may wait, because they are the frequent ones. A member that
+ * restarts without a quorum serves what its database has, including members and permissions. */
+static bool should_delay(struct state *s)
+{
+    const uint64_t delay_ns = (uint64_t)STATE_DELAY_MS * NS_PER_MS;
+    uint64_t now = env_now_ns(s->env);
+    bool busy = s->flush.busy;
+    s->flush.busy = false;
+    if (!s->flush.dirty || now >= s->flush.latest_ns || s->flush.sync_wanted || s->pending.urgent ||
+        state_unflushed_bytes(s) >= STATE_DELAY_BYTES || state_is_tight(s) ||
+        state_is_shrinking(s) || is_sweeping(s))
+        return false;
+    if (busy || s->flush.paused_ns > now + (STATE_PAUSE_COMMITS - 1) * delay_ns)
+        return true;
+    s->flush.paused_ns = max_u64(s->flush.paused_ns, now) + delay_ns;
+    return false;
+}
+
 static void due(struct timer *t)
 {
     struct state *s = CONTAINER_OF(t, struct state, flush.timer);
@@ -218,6 +238,8 @@ static void due(struct timer *t)
         report_synced(s);
     else if (!has_all_rows(s))
         env_after(s->env, t, NS_PER_MS);
+    else if (should_delay(s))
+        env_after(s->env, t, (uint64_t)STATE_FLUSH_MS * NS_PER_MS);
     else
         begin(s);
 }
@@ -241,9 +263,13 @@ void flush_note(struct state *s)
 {
     bool first = !s->flush.dirty;
     s->flush.dirty = true;
-    if (first)
-        s->flush.applied_ns = s->env->clock->wall_ns(s->env->clock);
-    if (first && !s->flush.out && !s->flush.retry)
+    s->flush.busy = !first;
+    if (!first)
+        return;
+    s->flush.applied_ns = s->env->clock->wall_ns(s->env->clock);
+    s->flush.latest_ns =
+        env_now_ns(s->env) + (uint64_t)(STATE_DELAY_MS - STATE_FLUSH_MS) * NS_PER_MS;
+    if (!s->flush.out && !s->flush.retry)
         env_after(s->env, &s->flush.timer, next_ms(s) * NS_PER_MS);
 }
 
@@ -259,6 +285,16 @@ void state_request_sync(struct state *s)
     s->flush.sync_wanted = true;
     if (!s->flush.out && !timer_active(&s->flush.timer))
         env_after(s->env, &s->flush.timer, 0);
+}
+
+void state_request_flush(struct state *s)
+{
+    s->flush.latest_ns = 0;
+}
+
+bool state_is_flushing(const struct state *s)
+{
+    return s->flush.out || s->flush.retry;
 }
 
 void state_shrink(struct state *s)

@@ -61,6 +61,7 @@ struct state {
         bool low;         /* the database has nearly used up its reserved space */
         bool full;        /* on_storage has reported that the database is full */
         bool dirty;       /* something was applied since the last batch began */
+        bool busy;        /* more entries were applied since the timer started */
         bool broken;      /* the database has failed permanently */
         bool sync_wanted; /* fully sync the next batch, so that it survives a power loss */
         bool syncing;     /* the current batch is being fully synced */
@@ -79,6 +80,8 @@ struct state {
         struct kv_flush batch;
         struct buf meta;     /* the values of the batch's meta operations */
         uint64_t applied_ns; /* wall clock time when the oldest unflushed entry was applied */
+        uint64_t latest_ns;  /* the next batch is not delayed beyond this time */
+        uint64_t paused_ns;  /* advances by STATE_DELAY_MS with each batch that a pause causes */
         uint64_t index;      /* applied index when the batch began */
         uint64_t kept;       /* applied index of the previous batch */
         uint64_t safe;       /* entries up to this index survive a power loss */
@@ -88,6 +91,7 @@ struct state {
     struct deferred deferred;
     uint64_t used_bytes; /* database size as of the last batch, for the quota */
     uint64_t room_bytes; /* space available to the database as of the last batch */
+    unsigned reserve_shift;
 };
 
 /* Append the protobuf tag and length of an embedded message field. */
@@ -145,7 +149,7 @@ bool state_v2_turn(struct state *s); /* the v2 store's part of state_turn */
 void state_v2_save(struct state *s);
 MUST_USE enum rc state_v2_restore(struct state *s, struct err *err);
 
-/* Record that an entry was applied, so that a batch is written within STATE_FLUSH_MS. */
+/* Record that an entry was applied, so that a batch is written within STATE_DELAY_MS. */
 void flush_note(struct state *s);
 /* Write and fully sync the applied changes as soon as possible, so that they survive a power
  * loss. */

@@ -34,6 +34,8 @@ static void add(struct pending *p, enum table table, enum storage_change kind, s
     buf_append_slice(&half->bytes, key);
     buf_append_slice(&half->bytes, value);
     buf_append(&half->changes, &c, sizeof(c));
+    if (table != TABLE_LEASE && table != TABLE_V2 && !slice_has_prefix(key, SLICE_LIT("token")))
+        p->urgent = true;
 }
 
 void pending_put(struct pending *p, enum table table, struct slice key, struct slice value)
@@ -52,6 +54,7 @@ void pending_take(struct pending *p, struct kv_flush *batch)
     struct pending_half empty = p->out;
     p->out = p->gathering;
     p->gathering = empty;
+    p->urgent = false;
     p->reserved_at = batch->n;
     batch->n += count(&p->out);
     if (batch->n > batch->cap) {

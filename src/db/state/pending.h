@@ -15,6 +15,7 @@ struct pending {
         struct buf bytes; /* the keys and values, concatenated */
         struct buf changes;
     } gathering, out;
+    bool urgent;        /* `gathering` changes more than leases, login tokens and the v2 store */
     size_t reserved_at; /* position of the first operation of `out` in its batch */
 };
 

@@ -1,4 +1,5 @@
 /* Read-only queries on the state machine, used in this folder and by higher layers. */
+#include "core/base/compare.h"
 #include "db/state/inner.h"
 #include "db/v2store/rows.h"
 
@@ -29,7 +30,20 @@ bool state_can_delete(const struct state *s, uint64_t keys)
 
 bool state_congested(const struct state *s)
 {
-    return s->flush.broken || state_unflushed_bytes(s) >= STATE_UNFLUSHED_MAX;
+    return s->flush.broken || state_unflushed_bytes(s) >= STATE_UNFLUSHED_MAX >> s->reserve_shift;
+}
+
+unsigned state_reserve_shift(const struct state *s)
+{
+    return s->reserve_shift;
+}
+
+void state_sizes(const struct state *s, struct storage_stats *out)
+{
+    const size_t page = 4096; /* etcd's sizes are multiples of a page */
+    storage_stats(s->opt.storage, out);
+    out->used_bytes = s->used_bytes + state_unflushed_bytes(s) / page * page;
+    out->file_bytes = max_u64(out->file_bytes, out->used_bytes);
 }
 
 bool state_swept(const struct state *s, int64_t revision)

@@ -92,6 +92,7 @@ enum rc state_restore(struct state *s, struct state_restored *out, struct err *e
     storage_stats(s->opt.storage, &stats);
     s->used_bytes = stats.used_bytes;
     s->room_bytes = stats.room_bytes;
+    s->reserve_shift = stats.reserve_shift;
     *out = (struct state_restored){
         .index = meta.applied_index, .term = meta.applied_term, .conf_index = meta.conf_index};
     out->restored = meta.applied_index == 0 && storage_get(s->opt.storage, TABLE_META,

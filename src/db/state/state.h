@@ -18,12 +18,19 @@
 #include "db/state/limits.h"
 #include "db/v2store/error.h"
 
-/* maximum time before an applied change is written to the database */
+/* Applied changes are written to the database after this time, unless the commit can wait. */
 #define STATE_FLUSH_MS 100u
+/* A commit writes about ten pages besides the data, so it waits for this many bytes of changes, but
+ * not longer than STATE_DELAY_MS. The WAL has made the changes durable already. */
+#define STATE_DELAY_BYTES (1u << 20)
+#define STATE_DELAY_MS    5000u
+/* A commit does not wait when the writes pause. After this many such commits in quick succession,
+ * that happens only once per STATE_DELAY_MS. */
+#define STATE_PAUSE_COMMITS 10u
 /* A database write starts early when this many operations are pending (OpenLDAP ITS#9155). */
 #define STATE_FLUSH_OPS 20000u
 /* A database write starts early when this many bytes are pending. */
-#define STATE_FLUSH_BYTES (16u << 20)
+#define STATE_FLUSH_BYTES (4u << 20)
 /* Nothing is proposed while more than this many bytes are unflushed. */
 #define STATE_UNFLUSHED_MAX (64u << 20)
 #define STATE_RETRY_MS      1000u /* retry delay after the database ran out of space */
@@ -160,6 +167,15 @@ bool state_turn(struct state *s);
 /* Flush and fully sync soon, so that on_flushed reports the last applied entry. Call this when the
  * WAL needs space and must be trimmed. */
 void state_request_sync(struct state *s);
+/* Write the changes so far within STATE_FLUSH_MS, for a caller that will read the database itself.
+ */
+void state_request_flush(struct state *s);
+/* Return true while a database commit is running, or waits for disk space. */
+bool state_is_flushing(const struct state *s);
+/* Return storage_stats.reserve_shift as of the last commit. */
+unsigned state_reserve_shift(const struct state *s);
+/* Get the database's sizes as they are reported, which include the changes that await a commit. */
+void state_sizes(const struct state *s, struct storage_stats *out);
 /* Release the database's free pages to the file system, in steps. When this has finished,
  * on_flushed is called and state_is_shrinking returns false. */
 void state_shrink(struct state *s);

@@ -2,6 +2,7 @@
 #ifndef MOAT_DB_WAL_ACCESS_H
 #define MOAT_DB_WAL_ACCESS_H
 
+#include "core/base/buf.h"
 #include "core/env/env.h"
 
 static inline enum rc wal_file_pwrite(struct env *env, struct file *f, struct slice s, uint64_t at)

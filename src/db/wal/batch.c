@@ -1,10 +1,6 @@
 #include "db/wal/batch.h"
 
 #include "core/base/must.h"
-#include "db/wal/access.h"
-
-/* Bytes that batch_write may need after the items: the last record's padding, and an empty head. */
-#define TAIL_ROOM (WAL_ALIGN + WAL_HEAD_BYTES)
 
 void batch_begin(struct batch *b, uint64_t next_index, uint64_t prev_term,
                  struct wal_hard_state hard)
@@ -12,7 +8,6 @@ void batch_begin(struct batch *b, uint64_t next_index, uint64_t prev_term,
     if (b->b.cap > BATCH_KEEP_BYTES)
         buf_fini(&b->b);
     buf_clear(&b->b);
-    memset(buf_extend(&b->b, WAL_HEAD_BYTES), 0, WAL_HEAD_BYTES);
     b->entries = b->hard_changed = false;
     b->first_index = next_index;
     b->prev_term = prev_term;
@@ -48,39 +43,10 @@ void batch_put_hard_state(struct batch *b, struct wal_hard_state hs)
     b->hard_changed = true;
 }
 
-enum rc batch_write(struct batch *b, struct env *env, struct file *f, const struct wal_header *h,
-                    uint64_t number, uint64_t at)
-{
-    size_t n = batch_body_bytes(b);
-    must(n > 0 && at + wal_batch_span(n) <= h->size);
-    buf_reserve(&b->b, TAIL_ROOM);
-    memset(b->b.p + b->b.n, 0, TAIL_ROOM);
-    enum rc rc = RC_OK;
-    for (size_t pos = 0; pos < n && rc == RC_OK; pos += WAL_RECORD_BODY_MAX) {
-        struct wal_head head = {
-            .batch = number,
-            .part = (uint32_t)(pos / WAL_RECORD_BODY_MAX),
-            .last = n - pos <= WAL_RECORD_BODY_MAX,
-        };
-        head.len = head.last ? (uint32_t)(n - pos) : WAL_RECORD_BODY_MAX;
-        uint8_t *p = b->b.p + pos;
-        uint8_t kept[WAL_HEAD_BYTES];
-        memcpy(kept, p, WAL_HEAD_BYTES);
-        wal_head_encode(wal_seed(h, at), &head, p);
-        size_t bytes = WAL_HEAD_BYTES + (size_t)wal_align(head.len);
-        bool room = at + bytes + WAL_HEAD_BYTES <= h->size;
-        size_t tail = head.last && room ? WAL_HEAD_BYTES : 0;
-        rc = wal_file_pwrite(env, f, slice_of(p, bytes + tail), at);
-        memcpy(p, kept, WAL_HEAD_BYTES);
-        at += bytes;
-    }
-    return rc;
-}
-
 void batch_record_positions(const struct batch *b, struct offset_index *m, uint64_t seq,
                             uint64_t at)
 {
-    const uint8_t *items = b->b.p + WAL_HEAD_BYTES;
+    const uint8_t *items = b->b.p;
     size_t n = batch_body_bytes(b);
     for (size_t pos = 0; pos < n;) {
         struct wal_item item;

@@ -6,6 +6,7 @@
 #ifndef MOAT_DB_WAL_BATCH_H
 #define MOAT_DB_WAL_BATCH_H
 
+#include "core/base/list.h"
 #include "db/wal/format.h"
 #include "db/wal/offset_index.h"
 
@@ -13,8 +14,9 @@
 #define BATCH_KEEP_BYTES (1u << 20)
 
 struct batch {
-    struct buf b; /* space for a record header, followed by the items */
-    bool entries; /* the batch contains entries */
+    struct buf b;     /* the items */
+    struct list link; /* in the WAL's list of batches that wait to be written */
+    bool entries;     /* the batch contains entries */
     bool hard_changed;
     uint64_t first_index; /* first entry, or the log's next index if there is none */
     uint64_t prev_term;   /* term of the entry before first_index */
@@ -30,24 +32,18 @@ void batch_fini(struct batch *b);
 
 static inline bool batch_empty(const struct batch *b)
 {
-    return b->b.n <= WAL_HEAD_BYTES;
+    return b->b.n == 0;
 }
 
 static inline size_t batch_body_bytes(const struct batch *b)
 {
-    return b->b.n - WAL_HEAD_BYTES;
+    return b->b.n;
 }
 
 /* Add an entry. prev_term is the term of the entry before e; it is used if e has the lowest index
  * in the batch so far. */
 void batch_put_entry(struct batch *b, const struct wal_entry *e, uint64_t prev_term);
 void batch_put_hard_state(struct batch *b, struct wal_hard_state hs);
-
-/* Write the batch's records to the segment at offset `at`, followed by zeros if there is room. To
- * avoid a copy, record headers temporarily overwrite bytes of the buffer that were already written;
- * the batch is unchanged on return. */
-MUST_USE enum rc batch_write(struct batch *b, struct env *env, struct file *f,
-                             const struct wal_header *h, uint64_t number, uint64_t at);
 
 /* Add the positions of the batch's entries to the offset index. The batch was written at offset
  * `at` of segment seq. */

@@ -1,4 +1,5 @@
 lib = static_library(folder.underscorify(), files(
+  'append.c',
   'batch.c',
   'cursor.c',
   'damage.c',
@@ -8,6 +9,7 @@ lib = static_library(folder.underscorify(), files(
   'read.c',
   'recover.c',
   'segment.c',
+  'spares.c',
   'tail.c',
   'terms.c',
   'wal.c',

@@ -126,8 +126,10 @@ static enum rc adopt_spares(struct segments *s, const struct listing *l, struct 
         if (rc != RC_OK)
             return rc;
         rc = file_size(f, &size);
-        if (rc == RC_OK && segments_adopt_spare(s, i, f, size))
+        if (rc == RC_OK && segments_want_spare(s, size)) {
+            segments_set_spare(s, (int)i, (struct spare){f, size});
             continue;
+        }
         file_close(f);
         if (rc == RC_OK)
             rc = wal_unlink(s->env, path, err);
@@ -375,7 +377,8 @@ enum rc segments_recover(struct segments *s, uint64_t skip, struct recovered *ou
     if (rc != RC_OK)
         return rc;
     if (l.n > 0) {
-        segments_skip(s, skip);
+        uint64_t old = min_u64(segments_index_beyond(s, WAL_START_BYTES), s->stored_index);
+        segments_skip(s, max_u64(skip, old));
         rc = replay_needed(s, out, err);
         return rc == RC_OK && !s->read_only ? remove_void(s, &l, err) : rc;
     }

@@ -12,10 +12,11 @@ void segments_init(struct segments *s, struct env *env, const char *dir, uint64_
     *s = (struct segments){
         .env = env,
         .dir = mem_strdup(dir),
-        .segment_bytes = segment_bytes ? wal_align(segment_bytes) : WAL_SEGMENT_BYTES,
+        .segment_bytes = segment_bytes ? wal_align(segment_bytes) : WAL_FIRST_BYTES,
         .next_batch = 1,
     };
     must(s->segment_bytes > WAL_HEADER_BYTES + WAL_HEAD_BYTES);
+    s->next_bytes = s->segment_bytes_max = s->segment_bytes;
     rng_seed(&s->rng, rng_u64(env->rng));
     s->lock = mem_alloc(sizeof(*s->lock));
     must(mtx_init(s->lock, mtx_plain) == thrd_success);
@@ -35,19 +36,14 @@ void segments_fini(struct segments *s)
         segment_free(s->v[i]);
     for (size_t i = 0; i < SPARES_MAX; i++)
         file_close(s->spares[i].file);
+    appender_fini(&s->appender);
+    file_close(s->direct);
     file_close(s->lock_file);
     offset_index_fini(&s->offset_index);
     free(s->v);
     free(s->dir);
     mtx_destroy(s->lock);
     free(s->lock);
-}
-
-const char *segments_spare_name(size_t slot)
-{
-    static const char *const names[SPARES_MAX] = {"spare.0", "spare.1"};
-    must(slot < SPARES_MAX);
-    return names[slot];
 }
 
 char *segments_path(const struct segments *s, const char *name)
@@ -90,109 +86,6 @@ void segments_push(struct segments *s, struct segment *seg)
     unlock(s);
 }
 
-static void add_bytes(struct segments *s, uint64_t plus, uint64_t minus)
-{
-    lock(s);
-    must(s->disk_bytes + plus >= minus);
-    s->disk_bytes = s->disk_bytes + plus - minus;
-    unlock(s);
-}
-
-bool segments_adopt_spare(struct segments *s, size_t slot, struct file *f, uint64_t size)
-{
-    must(slot < SPARES_MAX && !s->spares[slot].file);
-    if (size != s->segment_bytes)
-        return false;
-    s->spares[slot] = (struct spare){.file = f, .size = size};
-    add_bytes(s, size, 0);
-    return true;
-}
-
-static int spare_slot(const struct segments *s, bool filled)
-{
-    for (int i = 0; i < SPARES_MAX; i++)
-        if ((s->spares[i].file != NULL) == filled)
-            return i;
-    return -1;
-}
-
-void segments_set_lean(struct segments *s, bool lean)
-{
-    lock(s);
-    s->lean = lean;
-    unlock(s);
-}
-
-/* Would the log have more segments than the two that it needs, while disk space is short? */
-static bool exceeds_lean_limit(const struct segments *s, size_t more)
-{
-    lock(s);
-    size_t full = more;
-    bool lean = s->lean;
-    for (size_t i = 0; i < s->n; i++)
-        full += s->v[i]->header.size >= s->segment_bytes;
-    unlock(s);
-    for (size_t i = 0; i < SPARES_MAX; i++)
-        full += s->spares[i].file != NULL;
-    return lean && full > 2;
-}
-
-/* Let the spare in this slot have at least size bytes, and create it if there is none. */
-static enum rc spare_make(struct segments *s, int slot, uint64_t size, struct err *err)
-{
-    struct spare *spare = &s->spares[slot];
-    if (spare->file && spare->size >= size)
-        return RC_OK;
-    if (!spare->file && exceeds_lean_limit(s, 1)) {
-        err_set(
-            err, RC_NO_SPACE,
-            "cannot extend the WAL in %s: the remaining disk space is reserved for the database",
-            s->dir);
-        return RC_NO_SPACE;
-    }
-    AUTO(mem_free_at) char *path = segments_path(s, segments_spare_name((size_t)slot));
-    struct file *f = spare->file;
-    enum rc rc = f ? RC_OK : wal_open_file(s->env, path, DISK_CREATE, &f, err);
-    if (rc != RC_OK)
-        return rc;
-    rc = wal_file_allocate(s->env, f, size);
-    if (rc == RC_OK)
-        rc = wal_file_sync(s->env, f);
-    if (rc != RC_OK) {
-        err_set(err, rc, "cannot allocate %llu bytes for %s: %s", (unsigned long long)size, path,
-                rc_text(rc));
-        if (!spare->file) {
-            /* Undo a partial allocation: it is useless, and space may be short. */
-            file_close(f);
-            enum rc gone = wal_unlink(s->env, path, NULL);
-            rc = rc == RC_NO_SPACE && gone != RC_OK ? gone : rc;
-        }
-        return rc;
-    }
-    add_bytes(s, size, spare->file ? spare->size : 0);
-    *spare = (struct spare){.file = f, .size = size};
-    return RC_OK;
-}
-
-bool segments_has_spare(const struct segments *s)
-{
-    return spare_slot(s, true) >= 0;
-}
-
-enum rc segments_prepare(struct segments *s, struct err *err)
-{
-    const struct segment *last = segments_last(s);
-    enum rc rc = segments_has_spare(s) ? RC_OK : spare_make(s, 0, s->segment_bytes, err);
-    int slot = spare_slot(s, false);
-    if (rc != RC_OK || slot < 0 || !last || last->header.size >= s->segment_bytes)
-        return rc;
-    struct err lacking = {0};
-    rc = spare_make(s, slot, s->segment_bytes, &lacking);
-    if (rc == RC_OK || rc == RC_NO_SPACE)
-        return RC_OK;
-    return err_set(err, rc, "%s", lacking.text);
-}
-
 /* Fill in a new segment's header. The size is larger than usual if the batch needs it. */
 static struct wal_header next_header(struct segments *s)
 {
@@ -216,16 +109,37 @@ static enum rc sync_batch(struct segments *s, struct file *f)
     return wal_file_sync(s->env, f);
 }
 
-static enum rc fill(struct segments *s, const struct segment *seg, struct batch *b)
+/* Make the appender write to this segment, from offset `end` on. */
+static enum rc open_appender(struct segments *s, const struct segment *seg, const char *path,
+                             uint64_t end)
 {
-    uint8_t block[WAL_HEADER_BYTES + WAL_HEAD_BYTES] = {0}; /* an empty head behind the header */
-    wal_header_encode(&seg->header, block);
-    enum rc rc = wal_file_pwrite(s->env, seg->file, slice_of(block, sizeof(block)), 0);
+    file_close(s->direct);
+    if (disk_open(s->env->disk, path, DISK_DIRECT, &s->direct, NULL) != RC_OK)
+        s->direct = NULL; /* not every file system allows it */
+    struct file *f = s->direct ? s->direct : seg->file;
+    return appender_open(&s->appender, s->env, f, seg->file, &seg->header, end);
+}
+
+static enum rc fill(struct segments *s, struct segment *seg, const char *path,
+                    const struct batch *b)
+{
+    enum rc rc = open_appender(s, seg, path, 0);
     if (rc == RC_OK && b)
-        rc = batch_write(b, s->env, seg->file, &seg->header, seg->header.batch, WAL_HEADER_BYTES);
+        rc = appender_write(&s->appender, b, seg->header.batch);
     if (rc == RC_OK)
-        rc = sync_batch(s, seg->file);
+        rc = sync_batch(s, s->appender.file);
+    seg->end = s->appender.end;
     return rc;
+}
+
+/* A new segment costs additional syncs and a descriptor, so a busy or long log gets larger ones. */
+static void choose_next_bytes(struct segments *s)
+{
+    uint64_t now = env_now_ns(s->env);
+    bool busy = s->created_ns > 0 && now - s->created_ns < (uint64_t)WAL_GROWTH_MS * NS_PER_MS;
+    bool grows = busy || s->n > WAL_GROWTH_SEGMENTS;
+    s->next_bytes = grows ? min_u64(2 * s->next_bytes, s->segment_bytes_max) : s->segment_bytes;
+    s->created_ns = now;
 }
 
 /* Write header and batch into a spare, and give it the segment's name, each step durably. */
@@ -234,23 +148,19 @@ static enum rc create(struct segments *s, struct wal_header header, struct batch
 {
     uint64_t body = b ? batch_body_bytes(b) : 0;
     uint64_t need = WAL_HEADER_BYTES + wal_batch_span(body);
-    int slot = spare_slot(s, true);
+    int slot = segments_spare_slot(s, true);
     if (slot < 0)
         slot = 0;
-    enum rc rc = spare_make(s, slot, need > header.size ? need : header.size, err);
+    enum rc rc = segments_make_spare(s, slot, need > header.size ? need : header.size, err);
     if (rc != RC_OK)
         return rc;
     struct spare *spare = &s->spares[slot];
     header.size = spare->size;
     struct segment *seg = mem_zalloc(sizeof(*seg));
-    *seg = (struct segment){
-        .header = header,
-        .file = spare->file,
-        .end = WAL_HEADER_BYTES + wal_batch_span(body),
-    };
+    *seg = (struct segment){.header = header, .file = spare->file};
     AUTO(mem_free_at) char *from = segments_path(s, segments_spare_name((size_t)slot));
     AUTO(mem_free_at) char *to = segments_path_seq(s, header.seq);
-    rc = fill(s, seg, b);
+    rc = fill(s, seg, from, b);
     if (rc != RC_OK) {
         free(seg);
         return err_set(err, rc, "write %s: %s", from, rc_text(rc));
@@ -260,9 +170,9 @@ static enum rc create(struct segments *s, struct wal_header header, struct batch
         free(seg);
         return rc;
     }
-    add_bytes(s, 0, spare->size);
-    *spare = (struct spare){0};
+    segments_set_spare(s, slot, (struct spare){0});
     segments_push(s, seg);
+    choose_next_bytes(s);
     return wal_dir_sync(s->env, s->dir, err);
 }
 
@@ -271,8 +181,6 @@ enum rc segments_begin(struct segments *s, uint64_t first_index, uint64_t prev_t
 {
     struct wal_header header = next_header(s);
     header.flags = flags;
-    if (header.seq == 1 && header.size > WAL_FIRST_BYTES)
-        header.size = WAL_FIRST_BYTES;
     header.first_index = first_index;
     header.prev_term = prev_term;
     header.prev_end = 0;
@@ -287,32 +195,17 @@ enum rc segments_begin(struct segments *s, uint64_t first_index, uint64_t prev_t
     return RC_OK;
 }
 
-/* A lost page can take several small batches with it, and would look like one torn write. A record
- * of this batch in a later page proves to recovery that the batch before it was complete. One such
- * witness is enough for all batches that begin in the same page. */
-static enum rc write_witness(struct segments *s, struct segment *seg, const struct batch *b)
-{
-    uint8_t record[WAL_HEAD_BYTES + WAL_ALIGN] = {0};
-    uint64_t after = seg->end + wal_batch_span(batch_body_bytes(b)) + WAL_HEAD_BYTES;
-    uint64_t at = max_u64(after, (seg->end / WAL_PAGE_BYTES + 1) * WAL_PAGE_BYTES);
-    bool begins_page = seg->end % WAL_PAGE_BYTES == 0;
-    if (begins_page || seg->witness_at >= at || at + sizeof(record) > seg->header.size)
-        return RC_OK;
-    struct wal_head head = {.batch = s->next_batch, .len = WAL_ALIGN, .part = INT32_MAX};
-    wal_head_encode(wal_seed(&seg->header, at), &head, record);
-    enum rc rc = wal_file_pwrite(s->env, seg->file, slice_of(record, sizeof(record)), at);
-    if (rc == RC_OK)
-        seg->witness_at = at;
-    return rc;
-}
-
 static enum rc append(struct segments *s, struct segment *seg, struct batch *b, struct err *err)
 {
-    enum rc rc = batch_write(b, s->env, seg->file, &seg->header, s->next_batch, seg->end);
+    enum rc rc = RC_OK;
+    if (s->appender.header.seq != seg->header.seq) {
+        AUTO(mem_free_at) char *path = segments_path_seq(s, seg->header.seq);
+        rc = open_appender(s, seg, path, seg->end);
+    }
     if (rc == RC_OK)
-        rc = write_witness(s, seg, b);
+        rc = appender_write(&s->appender, b, s->next_batch);
     if (rc == RC_OK)
-        rc = sync_batch(s, seg->file);
+        rc = sync_batch(s, s->appender.file);
     if (rc == RC_OK)
         return RC_OK;
     AUTO(mem_free_at) char *path = segments_path_seq(s, seg->header.seq);
@@ -344,7 +237,7 @@ enum rc segments_write(struct segments *s, struct batch *b, struct err *err)
     s->hard = b->hard;
     last = segments_last(s);
     lock(s);
-    last->end = at + span;
+    last->end = s->appender.end;
     batch_record_positions(b, &s->offset_index, last->header.seq, at);
     unlock(s);
     return RC_OK;
@@ -415,13 +308,15 @@ static struct segment *take_void(struct segments *s)
 static enum rc remove_one(struct segments *s, struct segment *seg, struct err *err)
 {
     AUTO(mem_free_at) char *path = segments_path_seq(s, seg->header.seq);
-    int slot = spare_slot(s, false);
+    int slot = segments_spare_slot(s, false);
     enum rc rc;
-    if (slot >= 0 && seg->header.size == s->segment_bytes && !seg->damaged) {
+    if (segments_want_spare(s, seg->header.size) && !seg->damaged) {
         AUTO(mem_free_at) char *to = segments_path(s, segments_spare_name((size_t)slot));
         rc = wal_rename(s->env, path, to, err);
-        if (rc == RC_OK && segments_adopt_spare(s, (size_t)slot, seg->file, seg->header.size))
+        if (rc == RC_OK) {
+            segments_set_spare(s, slot, (struct spare){seg->file, seg->header.size});
             seg->file = NULL;
+        }
     } else {
         rc = wal_unlink(s->env, path, err);
         if (rc == RC_NOT_FOUND && seg->damaged)
@@ -433,26 +328,13 @@ static enum rc remove_one(struct segments *s, struct segment *seg, struct err *e
     return wal_dir_sync(s->env, s->dir, err);
 }
 
-static enum rc drop_spare(struct segments *s, int slot, struct err *err)
-{
-    struct spare *spare = &s->spares[slot];
-    AUTO(mem_free_at) char *path = segments_path(s, segments_spare_name((size_t)slot));
-    file_close(spare->file);
-    add_bytes(s, 0, spare->size);
-    *spare = (struct spare){0};
-    return wal_unlink(s->env, path, err);
-}
-
 enum rc segments_remove(struct segments *s, size_t max, struct err *err)
 {
     enum rc rc = RC_OK;
     struct segment *seg;
-    int slot;
     for (size_t i = 0; i < max && rc == RC_OK && (seg = take_void(s)) != NULL; i++)
         rc = remove_one(s, seg, err);
-    while (rc == RC_OK && exceeds_lean_limit(s, 0) && (slot = spare_slot(s, true)) >= 0)
-        rc = drop_spare(s, slot, err);
-    return rc;
+    return rc == RC_OK ? segments_drop_spares(s, err) : rc;
 }
 
 enum rc segments_find(struct segments *s, uint64_t index, struct segments_found *out)
@@ -529,6 +411,17 @@ struct wal_damage segments_damage(const struct segments *s)
     return d;
 }
 
+uint64_t segments_index_beyond(const struct segments *s, uint64_t bytes)
+{
+    lock(s);
+    size_t i = s->n - 1;
+    for (uint64_t kept = 0; i > s->trimmed && kept < bytes; i--)
+        kept += s->v[i - 1]->header.size;
+    uint64_t index = i > s->trimmed ? s->v[i]->header.first_index - 1 : 0;
+    unlock(s);
+    return index;
+}
+
 uint64_t segments_first_index(const struct segments *s)
 {
     lock(s);
@@ -555,7 +448,7 @@ void segments_set_readable(struct segments *s, uint64_t next_index)
 uint64_t segments_disk_bytes(const struct segments *s)
 {
     lock(s);
-    uint64_t bytes = s->disk_bytes;
+    uint64_t bytes = s->disk_bytes + s->spare_bytes;
     unlock(s);
     return bytes;
 }

@@ -8,20 +8,19 @@
 #define MOAT_DB_WAL_SEGMENT_H
 
 #include "core/env/env.h"
+#include "db/wal/append.h"
 #include "db/wal/batch.h"
 #include "db/wal/damage.h"
 #include "db/wal/format.h"
 #include "db/wal/offset_index.h"
+#include "db/wal/spares.h"
 
 #include <threads.h>
-
-#define SPARES_MAX 2 /* maximum number of unused segment files that are kept for reuse */
 
 struct segment {
     struct wal_header header;
     struct file *file;
-    uint64_t end;        /* end offset of the records, where the next batch is written */
-    uint64_t witness_at; /* offset of the last witness record; 0 if none was written in this run */
+    uint64_t end; /* end offset of the records, where the next batch is written */
     /* Number of readers that pin the segment and prevent its removal. Protected by the lock. */
     unsigned readers;
     bool damaged; /* protected by the lock, as is damaged_at */
@@ -30,15 +29,13 @@ struct segment {
 
 void segment_free(struct segment *seg);
 
-struct spare {
-    struct file *file; /* NULL if the slot is empty */
-    uint64_t size;
-};
-
 struct segments {
     struct env *env;
     char *dir;
-    uint64_t segment_bytes;
+    uint64_t segment_bytes; /* of the smallest segment */
+    uint64_t segment_bytes_max;
+    uint64_t next_bytes; /* the size that the next segment should have */
+    uint64_t created_ns; /* when the newest segment was created; 0 if in an earlier run */
     uint64_t cluster_id;
     uint64_t member_id;
     uint64_t stored_index; /* see wal_options */
@@ -53,6 +50,10 @@ struct segments {
     enum rc failed;             /* the first permanent failure */
     uint64_t sync_begun_ns;     /* when the sync of the last batch began */
     struct spare spares[SPARES_MAX];
+    _Atomic(uint64_t) spare_bytes;
+    _Atomic(bool) lean; /* disk space is short, so the WAL alternates between two segments */
+    struct appender appender;
+    struct file *direct; /* the appender's file, opened with DISK_DIRECT; may be NULL */
 
     mtx_t *lock;        /* protects the fields below */
     struct segment **v; /* sorted by sequence number */
@@ -64,8 +65,7 @@ struct segments {
     size_t trimmed;
     struct offset_index offset_index;
     uint64_t readable;   /* entries below this index are durable */
-    uint64_t disk_bytes; /* total size of all files */
-    bool lean;           /* disk space is short (segments_set_lean) */
+    uint64_t disk_bytes; /* total size of all segments */
 };
 
 struct segments *wal_segments(struct wal *w);
@@ -73,7 +73,6 @@ struct segments *wal_segments(struct wal *w);
 void segments_init(struct segments *s, struct env *env, const char *dir, uint64_t segment_bytes);
 void segments_fini(struct segments *s);
 
-const char *segments_spare_name(size_t slot);
 /* Return the path of a file in the WAL directory. The caller frees it. */
 char *segments_path(const struct segments *s, const char *name);
 char *segments_path_seq(const struct segments *s, uint64_t seq);
@@ -83,21 +82,6 @@ struct segment *segments_last(const struct segments *s);
 
 /* Add an open segment as the newest one, and take ownership of it. */
 void segments_push(struct segments *s, struct segment *seg);
-
-/* Keep an open segment file for later reuse. Returns false if enough such spare files are already
- * kept. */
-bool segments_adopt_spare(struct segments *s, size_t slot, struct file *f, uint64_t size);
-
-/* Set whether disk space is short. While it is, the WAL alternates between at most two full-size
- * segments. May be called from any thread. */
-void segments_set_lean(struct segments *s, bool lean);
-
-bool segments_has_spare(const struct segments *s);
-
-/* Ensure that a preallocated spare file exists for the next segment. On RC_NO_SPACE, nothing has
- * changed. While the newest segment is smaller than full size, two spare files are kept if the disk
- * has room, so that the WAL always has two full-size segments to alternate between. */
-MUST_USE enum rc segments_prepare(struct segments *s, struct err *err);
 
 /* Write and sync a batch, starting a new segment if necessary. On RC_NO_SPACE the batch was not
  * written, and the call may be repeated. Any other failure is permanent. */
@@ -137,6 +121,8 @@ uint64_t segments_pin_from(struct segments *s, uint64_t seq, struct segments_fou
 void segments_mark_damaged(struct segments *s, struct segment *seg, uint64_t at);
 struct wal_damage segments_damage(const struct segments *s);
 
+/* Implement wal_index_beyond (see wal.h). */
+uint64_t segments_index_beyond(const struct segments *s, uint64_t bytes);
 uint64_t segments_first_index(const struct segments *s);
 uint64_t segments_readable(const struct segments *s);
 void segments_set_readable(struct segments *s, uint64_t next_index);

@@ -50,14 +50,14 @@ static enum rc search(struct cursor *c, uint64_t at, uint64_t batch, struct rema
     return rc;
 }
 
-/* Is there anything but zeros where the next head would be? */
+/* Are there only zeros where the next head would be? No zeros are written to a new page. */
 static enum rc head_is_clear(struct cursor *c, uint64_t at, bool *clear)
 {
     static const uint8_t zeros[WAL_HEAD_BYTES];
     struct slice in = {0};
     enum rc rc = RC_OK;
     *clear = true;
-    if (c->end - at >= WAL_HEAD_BYTES)
+    if (c->end - at >= WAL_HEAD_BYTES && at % WAL_PAGE_BYTES != 0)
         rc = cursor_fetch(c, at, WAL_HEAD_BYTES, &in);
     if (rc == RC_OK)
         *clear = in.n == 0 || memcmp(in.p, zeros, in.n) == 0;

@@ -1,5 +1,6 @@
 #include "db/wal/wal.h"
 
+#include "core/base/compare.h"
 #include "core/base/mem.h"
 #include "core/base/must.h"
 #include "core/env/metrics.h"
@@ -50,9 +51,12 @@ struct wal {
     uint64_t next_index;
     uint64_t durable_index;
 
-    struct batch batches[2];
     struct batch *filling;
-    struct batch *flying; /* being written, or waiting for room (then write is not busy) */
+    struct list sealed; /* the batches before `filling` that are not durable, oldest first */
+    /* The first sealed batch while it is being written, or waits for room (then write is not busy).
+     */
+    struct batch *flying;
+    struct batch *unused; /* kept for its memory; may be NULL */
     uint64_t flying_since_ns;
 
     struct task write;                       /* flying */
@@ -95,18 +99,54 @@ static void wal_check(const struct wal *w)
     must(w->filling->first_index <= w->next_index);
 }
 
+static void free_batch(struct batch *b)
+{
+    if (b)
+        batch_fini(b);
+    free(b);
+}
+
+static void drop_sealed(struct wal *w)
+{
+    while (!list_empty(&w->sealed))
+        free_batch(CONTAINER_OF(list_pop(&w->sealed), struct batch, link));
+    w->flying = NULL;
+}
+
 static void wal_free(struct wal *w)
 {
     segments_fini(&w->segments);
     terms_fini(&w->terms);
-    batch_fini(&w->batches[0]);
-    batch_fini(&w->batches[1]);
+    drop_sealed(w);
+    free_batch(w->filling);
+    free_batch(w->unused);
     free(w);
 }
 
 static void begin_filling(struct wal *w)
 {
     batch_begin(w->filling, w->next_index, terms_at(&w->terms, w->next_index - 1), w->hard);
+}
+
+static void seal(struct wal *w)
+{
+    list_add_tail(&w->sealed, &w->filling->link);
+    w->filling = w->unused ? w->unused : mem_zalloc(sizeof(*w->filling));
+    w->unused = NULL;
+    begin_filling(w);
+}
+
+/* A batch must fit into any segment, because a full disk has no room for a larger one. */
+static void make_room(struct wal *w, size_t data_bytes)
+{
+    uint64_t span = wal_batch_span(batch_body_bytes(w->filling) + WAL_ITEM_BYTES + data_bytes);
+    if (!batch_empty(w->filling) && WAL_HEADER_BYTES + span > w->segments.segment_bytes)
+        seal(w);
+}
+
+static bool has_batches(const struct wal *w)
+{
+    return !list_empty(&w->sealed) || !batch_empty(w->filling);
 }
 
 struct visitor {
@@ -186,7 +226,9 @@ enum rc wal_open(const struct wal_options *opt, uint64_t from,
     w->retry.fire = retry_fire;
     w->removal.fire = removal_fire;
     segments_init(&w->segments, opt->env, opt->dir, opt->segment_bytes);
+    w->segments.segment_bytes_max = max_u64(w->segments.segment_bytes, opt->segment_bytes_max);
     w->segments.beside_etcd = opt->beside_etcd;
+    list_init(&w->sealed);
     struct recovered rec = {0};
     enum rc rc = recover(&w->segments, opt, &rec, found, err);
     w->terms = rec.terms;
@@ -199,7 +241,7 @@ enum rc wal_open(const struct wal_options *opt, uint64_t from,
     w->hard = rec.hard;
     w->next_index = rec.next_index;
     w->durable_index = rec.next_index - 1;
-    w->filling = &w->batches[0];
+    w->filling = mem_zalloc(sizeof(*w->filling));
     begin_filling(w);
     submit_chore(w); /* a spare, for when this segment is full */
     *out = w;
@@ -226,8 +268,10 @@ void wal_close(struct wal *w)
 /* Entries from index on are about to be replaced. */
 static void truncate_durable(struct wal *w, uint64_t index)
 {
-    if (w->flying && w->flying->last_index >= index)
-        w->flying->last_index = index - 1;
+    list_each (item, &w->sealed) {
+        struct batch *b = CONTAINER_OF(item, struct batch, link);
+        b->last_index = min_u64(b->last_index, index - 1);
+    }
     if (w->durable_index < index)
         return;
     w->durable_index = index - 1;
@@ -243,6 +287,7 @@ void wal_append(struct wal *w, const struct wal_entry *entries, size_t n)
         const struct wal_entry *e = &entries[i];
         must(i == 0 || e->index == entries[i - 1].index + 1);
         must(e->index > 0 && e->index <= w->next_index);
+        make_room(w, e->body.n);
         if (e->index < w->next_index) {
             must(e->index >= wal_first_index(w));
             truncate_durable(w, e->index);
@@ -258,6 +303,7 @@ void wal_set_hard_state(struct wal *w, struct wal_hard_state hs)
 {
     if (w->state == WAL_DEAD)
         return;
+    make_room(w, 0);
     w->hard = hs;
     batch_put_hard_state(w->filling, hs);
 }
@@ -269,17 +315,20 @@ void wal_repeat_hard_state(struct wal *w)
 
 bool wal_hard_is_durable(const struct wal *w)
 {
-    return !w->filling->hard_changed && !(w->flying && w->flying->hard_changed);
+    list_each (item, &w->sealed)
+        if (CONTAINER_OF(item, struct batch, link)->hard_changed)
+            return false;
+    return !w->filling->hard_changed;
 }
 
 void wal_submit(struct wal *w)
 {
     CHECKED(wal_check(w));
-    if (w->state == WAL_DEAD || w->flying || batch_empty(w->filling))
+    if (w->state == WAL_DEAD || w->flying || !has_batches(w))
         return;
-    w->flying = w->filling;
-    w->filling = w->flying == &w->batches[0] ? &w->batches[1] : &w->batches[0];
-    begin_filling(w);
+    if (list_empty(&w->sealed))
+        seal(w);
+    w->flying = CONTAINER_OF(w->sealed.next, struct batch, link);
     w->flying_since_ns = env_now_ns(w->env);
     submit_task(w, &w->write);
 }
@@ -287,7 +336,7 @@ void wal_submit(struct wal *w)
 enum rc wal_sync(struct wal *w)
 {
     bool tried = false;
-    while (w->state != WAL_DEAD && (w->flying || !batch_empty(w->filling))) {
+    while (w->state != WAL_DEAD && has_batches(w)) {
         bool waits = w->flying && !w->write.busy;
         if (waits && tried)
             return RC_NO_SPACE;
@@ -312,12 +361,17 @@ void wal_trim(struct wal *w, uint64_t index)
         submit_chore(w);
 }
 
+uint64_t wal_index_beyond(const struct wal *w, uint64_t bytes)
+{
+    return segments_index_beyond(&w->segments, bytes);
+}
+
 void wal_set_lean(struct wal *w, bool lean)
 {
     if (w->lean == lean || w->state == WAL_DEAD)
         return;
     w->lean = lean;
-    segments_set_lean(&w->segments, lean);
+    w->segments.lean = lean;
     submit_chore(w);
 }
 
@@ -336,7 +390,7 @@ enum rc wal_reset(struct wal *w, uint64_t index, uint64_t term)
         fail(w, &w->reset);
         return rc;
     }
-    w->flying = NULL;
+    drop_sealed(w);
     terms_init(&w->terms, index, term);
     w->durable_index = index;
     w->next_index = index + 1;
@@ -514,6 +568,9 @@ static void write_done(struct job *job)
         w->durable_index = w->flying->last_index;
     uint64_t durable = w->durable_index;
     segments_set_readable(&w->segments, durable + 1);
+    list_remove(&w->flying->link);
+    free_batch(w->unused);
+    w->unused = w->flying;
     w->flying = NULL;
     if (w->closing)
         return;

@@ -6,8 +6,8 @@
  * written immediately. This gives group commit without a timer. The hard state (term and vote) is
  * part of the same stream. Invariant: first_index <= durable_index + 1 <= next_index.
  *
- * docs/internals/formats/wal.md describes the format and recovery, with the reasons. Segments of 64
- * MB are preallocated and reused. A record's CRC32C is seeded with the cluster, member, segment
+ * docs/internals/formats/wal.md describes the format and recovery, with the reasons. Segments
+ * are preallocated and reused. A record's CRC32C is seeded with the cluster, member, segment
  * sequence number and offset. Batch n+1 is written only after batch n is durable. A bad record that
  * is followed by a valid record of a later batch therefore means corruption, and the WAL is
  * rejected. Any other bad record is a torn tail, which is zeroed and synced. Any I/O error other
@@ -19,14 +19,17 @@
 #include "core/env/env.h"
 
 #ifndef WAL_SEGMENT_BYTES /* tests/powerloss builds a server with small segments */
-#    define WAL_SEGMENT_BYTES (64u << 20)
+#    define WAL_SEGMENT_BYTES (16u << 20)
 #endif
-/* Size of the first segment. It is small because recovery reads the whole newest segment, so a new
- * log starts faster. */
-#define WAL_FIRST_BYTES (4u << 20)
-/* The minimum disk space for a WAL: the small first segment, and two full-size segments that are
- * reused in turn. */
-#define WAL_DISK_BYTES (WAL_FIRST_BYTES + 2ull * WAL_SEGMENT_BYTES)
+/* Segments begin with this size. The size doubles, up to WAL_SEGMENT_BYTES, while a segment lasts
+ * less than WAL_GROWTH_MS or the log has more than WAL_GROWTH_SEGMENTS. */
+#define WAL_FIRST_BYTES     (WAL_SEGMENT_BYTES / 4)
+#define WAL_GROWTH_MS       2000u
+#define WAL_GROWTH_SEGMENTS 16u
+/* The minimum disk space for a WAL: two segments that are reused in turn. */
+#define WAL_DISK_BYTES (2ull * WAL_FIRST_BYTES)
+/* A start skips entries that the database has if this many bytes of the log follow them. */
+#define WAL_START_BYTES (64u << 20)
 /* Maximum size of one entry. Larger ones are rejected with RC_LIMIT. */
 #define WAL_ENTRY_BYTES_MAX (64u << 20)
 
@@ -62,7 +65,10 @@ struct wal_options {
     /* A WAL of another cluster or member is rejected with RC_FOREIGN. */
     uint64_t cluster_id;
     uint64_t member_id;
-    uint64_t segment_bytes; /* 0 means WAL_SEGMENT_BYTES. The simulator uses small segments. */
+    /* Size of the smallest segment; 0 means WAL_FIRST_BYTES. On a full disk, an entry can be
+     * written only if it fits into such a segment. */
+    uint64_t segment_bytes;
+    uint64_t segment_bytes_max; /* segments grow up to this size, if it is larger */
     /* The entries up to this index are not needed. Segments that hold no others are not read, and
      * are not part of the log. Their files remain until wal_trim allows their removal. */
     uint64_t skip_index;
@@ -156,6 +162,9 @@ MUST_USE enum rc wal_sync(struct wal *w);
  * with pauses unless disk space is short. */
 void wal_trim(struct wal *w, uint64_t index);
 
+/* Return the index for wal_trim that keeps `bytes` bytes of segments besides the newest one, or 0
+ * if the log is not longer than that. */
+uint64_t wal_index_beyond(const struct wal *w, uint64_t bytes);
 /* Set whether disk space is short. While it is, the WAL uses only two segments and frees any
  * others. */
 void wal_set_lean(struct wal *w, bool lean);

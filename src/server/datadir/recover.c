@@ -308,7 +308,7 @@ static enum rc go_alone(struct site *s, const struct pb_recover_report *r, struc
                                                       .address = address ? address : "",
                                                       .log_dir = s->dir.wal,
                                                       .trim_step = UINT64_MAX / 2,
-                                                      .entry_bytes_max = WAL_ENTRY_BYTES_MAX,
+                                                      .entry_bytes_max = WAL_FIRST_BYTES / 2,
                                                       .alone = true,
                                                       .storage_name = s->dir.db,
                                                       .name = "",

@@ -1,5 +1,6 @@
 #include "server/datadir/volume.h"
 
+#include "core/base/compare.h"
 #include "core/base/mem.h"
 #include "db/lmdb/store.h"
 #include "db/wal/wal.h"
@@ -9,7 +10,7 @@
 #include <sys/statvfs.h>
 
 /* The reserve of storage, and room for the first data. */
-#define DB_BYTES (STORE_ROOM_BYTES + (8u << 20))
+#define DB_BYTES (STORE_ROOM_FIRST_BYTES + (8u << 20))
 
 /* The part of the path that exists already. */
 static char *nearest(const char *path)
@@ -54,7 +55,9 @@ enum rc volume_check(const char *db, const char *log, struct err *err)
 
 enum rc volume_check_database(const char *dir, uint64_t bytes, struct err *err)
 {
-    return check(dir, dir, DB_BYTES + bytes, err);
+    uint64_t growth =
+        min_u64(4 * bytes, STORE_ROOM_BYTES - STORE_ROOM_FIRST_BYTES); /* of the reserve */
+    return check(dir, dir, DB_BYTES + growth + bytes, err);
 }
 
 enum rc volume_check_log(const char *dir, struct err *err)

@@ -173,7 +173,7 @@ static void count_all(struct api *a, struct pb_top_response *out)
 {
     const struct metrics *m = a->opt.env->metrics;
     struct storage_stats sizes;
-    storage_stats(a->opt.storage, &sizes);
+    state_sizes(a->state, &sizes);
     out->reads = m ? (int64_t)m->mvcc_ranges : 0;
     out->connections = m ? (int64_t)m->connections : 0;
     out->db_size = (int64_t)sizes.file_bytes;

@@ -60,7 +60,7 @@ void serve_status(void *arg, struct rpc_call *call, struct slice message)
     if (!api_decode(call, &wire_status_request, message, &r))
         return;
     struct storage_stats sizes;
-    storage_stats(a->opt.storage, &sizes);
+    state_sizes(a->state, &sizes);
     struct pb_response_header header = api_header(a);
     const char *target = state_downgrade(a->state);
     struct pb_downgrade_info downgrade = {.enabled = target[0] != '\0',

@@ -353,6 +353,7 @@ static struct view_call *new_view(struct api *a, struct rpc_call *call, enum vie
     v->stall.fire = stalled;
     v->overdue.fire = overdue;
     v->index = state_applied(a->state);
+    state_request_flush(a->state);
     v->begun_ns = env_now_ns(a->opt.env);
     v->used_at_begin = bytes_used(a);
     /* etcd 3.6 refuses a database with a storage version before 3.5. */

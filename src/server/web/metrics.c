@@ -17,7 +17,7 @@ static void set_storage(const struct api *a, struct metrics *m)
     struct storage_stats sizes;
     struct kv_stats stats;
     struct kv *kv = state_kv(a->state);
-    storage_stats(a->opt.storage, &sizes);
+    state_sizes(a->state, &sizes);
     kv_stats(kv, &stats);
     m->db_bytes = m->db_bytes_3_4 = sizes.file_bytes;
     m->puts_3_4 = m->mvcc_puts;

@@ -1,0 +1,167 @@
+#include "db/wal/append.h"
+
+#include "core/base/compare.h"
+#include "core/base/must.h"
+#include "db/wal/access.h"
+
+#include <string.h>
+
+#define WRITE_BYTES   (1u << 20) /* a larger batch takes several writes */
+#define WITNESS_BYTES (WAL_HEAD_BYTES + WAL_ALIGN)
+#define BYTE_RECORD   (WAL_HEAD_BYTES + WAL_ALIGN) /* the space of a record with one byte */
+/* Every gap of at least this size can be filled with records. */
+#define GAP_MIN (2 * BYTE_RECORD + WAL_HEAD_BYTES + WAL_ITEM_BYTES)
+
+_Static_assert(WAL_PAGE_BYTES % DISK_DIRECT_ALIGN == 0, "pages can be written directly");
+
+/* Bytes that wait to be written. */
+struct output {
+    struct appender *to;
+    uint8_t *p;
+    size_t n;
+    uint64_t at;          /* the offset of p[0], at a page boundary */
+    struct wal_head next; /* has the numbers of the next record */
+};
+
+static uint64_t round_up(uint64_t at)
+{
+    return (at + WAL_PAGE_BYTES - 1) / WAL_PAGE_BYTES * WAL_PAGE_BYTES;
+}
+
+/* The memory also has room for the shared page, the padding, a witness and the alignment. */
+static struct output output_begin(struct appender *a, uint64_t span)
+{
+    size_t shared = a->end % WAL_PAGE_BYTES;
+    buf_reserve(&a->memory,
+                min_u64(span, WRITE_BYTES + WAL_RECORD_BODY_MAX) + (size_t)5 * WAL_PAGE_BYTES);
+    uint8_t *p = a->memory.p + -(uintptr_t)a->memory.p % WAL_PAGE_BYTES;
+    memcpy(p, a->page, shared);
+    return (struct output){.to = a, .p = p, .n = shared, .at = a->end - shared};
+}
+
+static void put_zeros(struct output *o, uint64_t until)
+{
+    memset(o->p + o->n, 0, until - o->at - o->n);
+    o->n = until - o->at;
+}
+
+static void put_record(struct output *o, struct slice body, bool last)
+{
+    uint64_t at = o->at + o->n;
+    o->next.len = (uint32_t)body.n;
+    o->next.last = last;
+    memcpy(o->p + o->n + WAL_HEAD_BYTES, body.p, body.n);
+    wal_head_encode(wal_seed(&o->to->header, at), &o->next, o->p + o->n);
+    o->next.part++;
+    o->n += WAL_HEAD_BYTES + body.n;
+    put_zeros(o, o->at + wal_align(o->n));
+}
+
+/* Write the complete pages, and keep the rest. */
+static enum rc write_pages(struct output *o)
+{
+    size_t n = o->n - o->n % WAL_PAGE_BYTES;
+    struct slice pages = slice_of(o->p, min_u64(n, o->to->header.size - o->at));
+    enum rc rc = wal_file_pwrite(o->to->env, o->to->file, pages, o->at);
+    o->n -= n;
+    o->at += n;
+    memmove(o->p, o->p + n, o->n);
+    return rc;
+}
+
+/* Return the size of a batch's padding. A small batch is padded if another would not fit. */
+static size_t padding_of(const struct appender *a, uint64_t span)
+{
+    uint64_t end = a->end + span;
+    uint64_t gap = round_up(end) - end;
+    bool wanted = span >= APPEND_PAD_BYTES || gap < span + GAP_MIN;
+    return wanted && gap >= GAP_MIN && end + gap <= a->header.size ? gap : 0;
+}
+
+/* The format has no padding item, so the hard state is repeated instead. That fills multiples of 24
+ * bytes. Each of its bytes that gets a record of its own adds 32 more. */
+static void put_padding(struct output *o, size_t gap, struct wal_hard_state hard)
+{
+    AUTO(buf_fini) struct buf items = {0};
+    size_t singles = gap % WAL_ITEM_BYTES / WAL_ALIGN;
+    buf_reserve(&items, gap);
+    while (singles * BYTE_RECORD + WAL_HEAD_BYTES + items.n < gap)
+        wal_item_put_hard_state(&items, hard);
+    for (size_t i = 0; i < singles; i++)
+        put_record(o, slice_of(items.p + i, 1), false);
+    put_record(o, slice_skip(buf_slice(&items), singles), true);
+    must(o->n % WAL_PAGE_BYTES == 0);
+}
+
+/* A lost page can take several small batches with it, and would look like one torn write. A record
+ * of this batch in a later page proves to recovery that the batch before it was complete. One such
+ * witness is enough for all batches that begin in the same page. Returns the witness's offset. */
+static uint64_t put_witness(struct output *o, bool padded)
+{
+    static const uint8_t body[WAL_ALIGN];
+    const struct appender *a = o->to;
+    uint64_t next_page = round_up(a->end);
+    uint64_t at = max_u64(o->at + o->n, next_page);
+    bool is_proven = a->witness_at >= at || (padded && at > next_page);
+    if (next_page == a->end || is_proven || at + WITNESS_BYTES > a->header.size)
+        return a->witness_at;
+    put_zeros(o, at);
+    o->next.part = INT32_MAX;
+    put_record(o, slice_of(body, sizeof(body)), false);
+    return at;
+}
+
+enum rc appender_write(struct appender *a, const struct batch *b, uint64_t number)
+{
+    struct slice items = buf_slice(&b->b);
+    uint64_t span = wal_batch_span(items.n);
+    must(items.n > 0 && a->end + span <= a->header.size);
+    size_t padding = padding_of(a, span);
+    uint64_t end = a->end + span + padding;
+    struct output o = output_begin(a, span);
+    o.next.batch = number;
+    for (; items.n > WAL_RECORD_BODY_MAX; items = slice_skip(items, WAL_RECORD_BODY_MAX)) {
+        put_record(&o, slice_of(items.p, WAL_RECORD_BODY_MAX), false);
+        enum rc rc = o.n >= WRITE_BYTES ? write_pages(&o) : RC_OK;
+        if (rc != RC_OK)
+            return rc;
+    }
+    put_record(&o, items, padding == 0);
+    if (padding > 0)
+        put_padding(&o, padding, b->hard);
+
+    size_t shared = end % WAL_PAGE_BYTES;
+    const uint8_t *last_page = o.p + o.n - shared;
+    if (shared > 0)
+        put_zeros(&o, end + WAL_HEAD_BYTES);
+    uint64_t witness_at = put_witness(&o, padding > 0);
+    put_zeros(&o, round_up(o.at + o.n));
+    enum rc rc = write_pages(&o);
+    if (rc != RC_OK)
+        return rc;
+    memcpy(a->page, last_page, shared);
+    a->end = end;
+    a->witness_at = witness_at;
+    return RC_OK;
+}
+
+enum rc appender_open(struct appender *a, struct env *env, struct file *f, struct file *readable,
+                      const struct wal_header *h, uint64_t end)
+{
+    *a = (struct appender){.env = env, .file = f, .header = *h, .end = end, .memory = a->memory};
+    if (end > 0) {
+        size_t shared = end % WAL_PAGE_BYTES;
+        size_t got = 0;
+        enum rc rc = file_pread(readable, a->page, shared, end - shared, &got);
+        return rc == RC_OK && got < shared ? RC_IO : rc;
+    }
+    struct output o = output_begin(a, 0);
+    wal_header_encode(h, o.p);
+    a->end = o.n = WAL_HEADER_BYTES;
+    return write_pages(&o);
+}
+
+void appender_fini(struct appender *a)
+{
+    buf_fini(&a->memory);
+}
