@@ -1,9 +1,9 @@
-/* What batch_write writes, a cursor reads: items of any size, in records of any number, from any
+/* What an appender writes, a cursor reads: items of any size, in records of any number, from any
  * mark; and it stops at the first byte that is wrong. */
 #include "db/wal/cursor.h"
 
 #include "core/base/cc.h"
-#include "db/wal/batch.h"
+#include "db/wal/append.h"
 #include "rig.h"
 
 #include <setjmp.h>
@@ -41,6 +41,8 @@ static int setup(void **state)
     b.end = WAL_HEADER_BYTES;
     b.next = 1;
     struct batch batch = {0};
+    AUTO(appender_fini) struct appender a = {0};
+    assert_int_equal(appender_open(&a, &b.rig.env, b.file, b.file, &b.header, b.end), RC_OK);
     for (uint64_t n = 1; n <= BATCHES; n++) {
         batch_begin(&batch, b.next, 1, (struct wal_hard_state){0});
         for (uint64_t k = 0; k < n; k++, b.next++) {
@@ -51,11 +53,11 @@ static int setup(void **state)
             if (k % 2)
                 batch_put_hard_state(&batch, (struct wal_hard_state){.term = n, .vote = k});
         }
-        assert_int_equal(batch_write(&batch, &b.rig.env, b.file, &b.header, n, b.end), RC_OK);
-        /* Unchanged, and so written the same again: as when there was no room at first. */
-        assert_int_equal(batch_write(&batch, &b.rig.env, b.file, &b.header, n, b.end), RC_OK);
+        b.rig.fault_point = "wal.pwrite"; /* a failed write can be repeated */
+        assert_int_equal(appender_write(&a, &batch, n), RC_IO);
+        assert_int_equal(appender_write(&a, &batch, n), RC_OK);
         batch_record_positions(&batch, &b.offset_index, b.header.seq, b.end);
-        b.end += wal_batch_span(batch_body_bytes(&batch));
+        b.end = a.end;
     }
     batch_fini(&batch);
     *state = &b;
