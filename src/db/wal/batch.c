@@ -5,7 +5,7 @@
 void batch_begin(struct batch *b, uint64_t next_index, uint64_t prev_term,
                  struct wal_hard_state hard)
 {
-    if (b->b.cap > BATCH_KEEP_BYTES)
+    if (b->b.cap > BATCH_KEEP_BYTES && b->b.n < BATCH_KEEP_BYTES / 4)
         buf_fini(&b->b);
     buf_clear(&b->b);
     b->entries = b->hard_changed = false;

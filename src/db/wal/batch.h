@@ -10,7 +10,7 @@
 #include "db/wal/format.h"
 #include "db/wal/offset_index.h"
 
-/* A batch buffer that grew beyond this size during a burst is freed instead of reused. */
+/* A batch buffer that grew beyond this size is freed when the batches are small again. */
 #define BATCH_KEEP_BYTES (1u << 20)
 
 struct batch {

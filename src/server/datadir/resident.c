@@ -55,6 +55,17 @@ void resident_turn(struct resident *r, uint64_t stored)
         env_after(r->env, &r->quiet, RESIDENT_QUIET_NS);
 }
 
+void resident_compacting(struct resident *r)
+{
+    struct storage_stats stats;
+    if (!r->env || env_now_ns(r->env) - r->checked_ns < RESIDENT_COMPACTION_NS)
+        return;
+    r->checked_ns = env_now_ns(r->env);
+    storage_stats(r->storage, &stats);
+    if (process_resident_file_bytes() > r->max_bytes / 2 + stats.file_bytes / 16)
+        release(r);
+}
+
 void resident_end(struct resident *r)
 {
     if (!r->env)

@@ -17,14 +17,19 @@
 #define RESIDENT_BURST    100000u
 #define RESIDENT_QUIET_NS ((uint64_t)NS_PER_S)
 
+/* A compaction reads every page once. Meanwhile the check is this frequent, and its limit is half
+ * of the usual one plus a sixteenth of the database, because each release walks the whole map. */
+#define RESIDENT_COMPACTION_NS ((uint64_t)5 * NS_PER_MS)
+
 struct resident { /* zeroed until resident_begin starts the periodic check */
     struct env *env;
     struct storage *storage;
     size_t max_bytes;
     struct timer timer;
     struct timer quiet;
-    uint64_t stored;   /* index of the last entry in the database */
-    uint64_t released; /* the same, at the last release after a burst */
+    uint64_t stored;     /* index of the last entry in the database */
+    uint64_t released;   /* the same, at the last release after a burst */
+    uint64_t checked_ns; /* when resident_compacting last checked */
     struct job job;
     bool busy; /* the job that releases pages has been submitted and has not finished */
 };
@@ -33,6 +38,8 @@ struct resident { /* zeroed until resident_begin starts the periodic check */
 void resident_begin(struct resident *r, struct env *env, struct storage *storage, size_t max_bytes);
 /* Report the index of the last entry in the database, in each event loop iteration. */
 void resident_turn(struct resident *r, uint64_t stored);
+/* Call this in each event loop iteration while a compaction is running. */
+void resident_compacting(struct resident *r);
 /* Stop the periodic check of resident memory. A job that was already submitted still uses the
  * storage, so wait for the worker pool (QUEUE_POOL) before closing the storage. */
 void resident_end(struct resident *r);

@@ -78,6 +78,9 @@ static void on_turn(void *arg)
     ca_feed_turn(&s->ca_feed);
     repair_turn(&s->repair, s->member);
     resident_turn(&s->resident, state_flushed(member_state(s->member)));
+    const struct kv *kv = state_kv(member_state(s->member));
+    if (!kv_swept(kv, kv_compacted(kv)) && !kv_sweep_waits(kv))
+        resident_compacting(&s->resident);
     server_announce(s);
 }
 

@@ -108,6 +108,29 @@ static void pages_are_released_once_when_a_burst_of_writes_ends(void **state)
     end(&w);
 }
 
+static void report_empty(struct storage *s, struct storage_stats *out)
+{
+    (void)s;
+    *out = (struct storage_stats){0};
+}
+
+static void a_compaction_does_not_wait_for_the_periodic_check(void **state)
+{
+    static const struct storage_ops ops = {.stats = report_empty};
+    struct storage storage = {.ops = &ops};
+    struct world w;
+    (void)state;
+    begin(&w, 0);
+    w.resident.storage = &storage;
+    w.now_ns += RESIDENT_COMPACTION_NS;
+    resident_compacting(&w.resident);
+    assert_int_equal(w.jobs, 1);
+    w.job->done(w.job);
+    resident_compacting(&w.resident);
+    assert_int_equal(w.jobs, 1);
+    end(&w);
+}
+
 static void what_was_not_begun_ends_too(void **state)
 {
     struct resident r = {0};
@@ -121,6 +144,7 @@ int main(void)
         cmocka_unit_test(too_many_are_given_back),
         cmocka_unit_test(few_are_left_alone),
         cmocka_unit_test(pages_are_released_once_when_a_burst_of_writes_ends),
+        cmocka_unit_test(a_compaction_does_not_wait_for_the_periodic_check),
         cmocka_unit_test(what_was_not_begun_ends_too),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
