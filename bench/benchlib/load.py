@@ -13,10 +13,12 @@ BUILD = ROOT / "build" / "bench"
 PEERS = Path(os.environ.get("MOAT_PEERS", ROOT / "build" / "peers")).absolute()
 MOAT = os.path.abspath(os.environ.get("MOAT", ROOT / "build" / "moat"))
 KVLOAD, HTTPLOAD, ECHO = (str(BUILD / name) for name in ("kvload", "httpload", "echo"))
+REPLICATE = str(BUILD / "replicate")
 SOURCES = {
     KVLOAD: "kvload.c client.c request.c watch.c histogram.c usage.c",
     HTTPLOAD: "httpload.c histogram.c usage.c",
     ECHO: "echo.c usage.c",
+    REPLICATE: "replicate.c usage.c",
 }
 # The preferences in /etc/ssl/openssl.cnf differ between machines.
 ENVIRONMENT = {**os.environ, "OPENSSL_CONF": os.devnull}

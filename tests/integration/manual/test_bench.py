@@ -57,6 +57,18 @@ def refused(scratch):
         has(out, " FAILED |", "requests failed", "database space exceeded")
 
 
+@test("bench/costs measures a member and the floor, and fails if puts are refused", tier="ci")
+def costs(scratch):
+    peer("etcd-3.7/benchmark")
+    words = ["--no-37", "--rounds=1", "--scale=0.01", "--rows=4.2 kB"]
+    status, out, err = bench("costs", *words)
+    same(status, 0, out + err)
+    has(out, "floor", "kB written/operation")
+    status, out, err = bench("costs", *words, f"--moat={moat_with(scratch, '--max-request-bytes=2000')}")
+    same(status, 1, out + err)
+    has(out, "0 of 300 puts succeeded")
+
+
 @test("bench/rotation has no failed request", tier="ci")
 def rotation(_):
     status, out, err = bench("../tools/isolated", BENCH / "rotation", f"--moat={MOAT}",
