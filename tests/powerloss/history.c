@@ -10,10 +10,12 @@
 
 #define VALUE_MIN   16u
 #define VALUE_MAX   600u
+#define PACKED_MIN  1500u /* the database stores values of these sizes in packs */
+#define PACKED_MAX  15000u
 #define LARGE_MIN   100000u
 #define LARGE_MAX   400000u
 #define LARGE_EVERY 200u  /* operations */
-#define BURST_EVERY 2500u /* at each such number: large values at once, a batch above a segment */
+#define BURST_EVERY 2500u /* at each such number: large values at once, more than a batch holds */
 #define BURST       6u
 
 /* splitmix64: one number from another. */
@@ -45,6 +47,8 @@ struct op op_of(uint64_t number)
     } else if ((r >> 40) % 100 < 9) {
         op.kind = OP_PAIR;
         op.keys[1] = (op.keys[0] + 1) % small;
+    } else if ((r >> 40) % 100 < 24) {
+        op.value_n = PACKED_MIN + (size_t)((r >> 16) % ((PACKED_MAX - PACKED_MIN) >> number % 4));
     }
     return op;
 }

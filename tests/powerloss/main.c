@@ -6,7 +6,7 @@
  *                                                   take out each sync in turn: must be noticed
  *
  * Every start is of one program, which differs from the one that is installed in nothing but the
- * size of a log segment, so that segments fill and are used again within seconds. It runs twice:
+ * sizes in small_wal.h, so that segments fill and are used again within seconds. It runs twice:
  * with the log inside the data directory, and with the log beside it, where other directories need
  * a sync, and where the server also keeps an audit log. DIR is kept from record to run; SERVER and
  * SHIM in the environment name program and library. */
@@ -57,9 +57,9 @@ static const struct spare_sync {
      "the log is kept back to the commit before the last, and the next commit syncs the same file"},
     {"mdb_env_sync < store_sync", "an end in peace: the log has it all, and is applied again"},
     {"mdb_env_sync < store_close", "the same, once more"},
-    {"spare_make < segments_prepare",
+    {"segments_make_spare < segments_prepare",
      "fill syncs the same file; done here, that one finds the allocation on disk already"},
-    {"spare_make < create", "fill syncs the same file before it gets its name"},
+    {"segments_make_spare < create", "fill syncs the same file before it gets its name"},
 };
 
 static const char *const layouts[] = {"inside", "beside"};

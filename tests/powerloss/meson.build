@@ -1,8 +1,8 @@
 # The server as it is, but for segments so small that they fill and are used again within seconds:
-# the log's objects are compiled anew, and so the linker leaves those of its library alone.
+# the files that use the sizes are compiled again, so the linker ignores them in the libraries.
 powerloss_moat = executable('moat-powerloss',
-  cmd_main, files('../../src/db/wal/segment.c'),
-  c_args: '-DWAL_SEGMENT_BYTES=(1u<<20)', include_directories: src,
+  cmd_main, files('../../src/db/member/member.c', '../../src/db/wal/recover.c'),
+  c_args: ['-include', meson.current_source_dir() / 'small_wal.h'], include_directories: src,
   dependencies: all_folders)
 powerloss_shim = shared_library('powerloss-shim', files('shim.c'), name_prefix: '',
   c_args: ['-U_FILE_OFFSET_BITS', '-U_FORTIFY_SOURCE'], # each name is a function of its own here

@@ -49,8 +49,8 @@ static void run(const struct server *s, const struct server_options *opt)
     char *audit = mem_printf(AUDIT_PATH, opt->dir);
     execl(opt->program, opt->program, "server", "--data-dir", data, "--listen-client-urls", clients,
           "--advertise-client-urls", "http://localhost:2379", "--listen-peer-urls", peers,
-          "--snapshot-count", "300", "--log-level", "warn", opt->separate_log ? "--wal-dir" : NULL,
-          log, "--audit-log", audit, (char *)NULL);
+          "--snapshot-count", "300", "--max-request-bytes", "720000", "--log-level", "warn",
+          opt->separate_log ? "--wal-dir" : NULL, log, "--audit-log", audit, (char *)NULL);
     _exit(127);
 }
 

@@ -95,8 +95,7 @@ static enum rc posix_pread(struct file *f, void *p, size_t n, uint64_t at, size_
     return RC_OK;
 }
 
-/* Turn O_DIRECT off, for a file system that needs another alignment. Returns false if it was off.
- */
+/* Turn O_DIRECT off when the alignment is refused. Returns false if it was off. */
 static bool leave_direct(int fd)
 {
     int flags = fcntl(fd, F_GETFL);

@@ -103,7 +103,7 @@ static uint64_t put_witness(struct output *o, bool padded)
     uint64_t next_page = round_up(a->end);
     uint64_t at = max_u64(o->at + o->n, next_page);
     bool is_proven = a->witness_at >= at || (padded && at > next_page);
-    if (next_page == a->end || is_proven || at + WITNESS_BYTES > a->header.size)
+    if (next_page == a->end || is_proven)
         return a->witness_at;
     put_zeros(o, at);
     o->next.part = INT32_MAX;
@@ -111,11 +111,18 @@ static uint64_t put_witness(struct output *o, bool padded)
     return at;
 }
 
+bool append_fits(const struct wal_header *h, uint64_t at, uint64_t span)
+{
+    if (at % WAL_PAGE_BYTES == 0)
+        return at + span <= h->size;
+    return max_u64(at + span + WAL_HEAD_BYTES, round_up(at)) + WITNESS_BYTES <= h->size;
+}
+
 enum rc appender_write(struct appender *a, const struct batch *b, uint64_t number)
 {
     struct slice items = buf_slice(&b->b);
     uint64_t span = wal_batch_span(items.n);
-    must(items.n > 0 && a->end + span <= a->header.size);
+    must(items.n > 0 && append_fits(&a->header, a->end, span));
     size_t padding = padding_of(a, span);
     uint64_t end = a->end + span + padding;
     struct output o = output_begin(a, span);

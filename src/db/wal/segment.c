@@ -219,7 +219,7 @@ enum rc segments_write(struct segments *s, struct batch *b, struct err *err)
     must(last != NULL);
     uint64_t span = wal_batch_span(batch_body_bytes(b));
     uint64_t at = last->end;
-    bool fits = at + span <= last->header.size && b->first_index >= last->header.first_index;
+    bool fits = append_fits(&last->header, at, span) && b->first_index >= last->header.first_index;
     bool leaves = segments_damage(s).seq == last->header.seq && segments_has_spare(s);
     enum rc rc;
     if (fits && !leaves) {

@@ -44,7 +44,9 @@ void segments_set_spare(struct segments *s, int slot, struct spare spare)
 /* Would the log have more segments than the two that it needs, while disk space is short? */
 static bool exceeds_lean_limit(const struct segments *s, size_t more)
 {
-    size_t files = s->n + more;
+    size_t files = more;
+    for (size_t i = 0; i < s->n; i++)
+        files += s->v[i]->header.size >= s->segment_bytes;
     for (size_t i = 0; i < SPARES_MAX; i++)
         files += s->spares[i].file != NULL;
     return s->lean && files > 2;
@@ -73,19 +75,18 @@ enum rc segments_make_spare(struct segments *s, int slot, uint64_t size, struct 
     if (rc != RC_OK) {
         err_set(err, rc, "cannot allocate %llu bytes for %s: %s", (unsigned long long)size, path,
                 rc_text(rc));
-        if (!spare->file) {
-            /* Undo a partial allocation: it is useless, and space may be short. */
+        /* Undo a partial allocation: it is useless, and space may be short. */
+        if (!spare->file)
             file_close(f);
-            enum rc gone = wal_unlink(s->env, path, NULL);
-            rc = rc == RC_NO_SPACE && gone != RC_OK ? gone : rc;
-        }
-        return rc;
+        enum rc undone =
+            spare->file ? file_truncate(f, spare->size) : wal_unlink(s->env, path, NULL);
+        return rc == RC_NO_SPACE && undone != RC_OK ? undone : rc;
     }
     segments_set_spare(s, slot, (struct spare){f, size});
     return RC_OK;
 }
 
-enum rc segments_prepare(struct segments *s, struct err *err)
+static enum rc prepare_next(struct segments *s, struct err *err)
 {
     struct err why = {0};
     int slot = segments_has_spare(s) ? segments_spare_slot(s, true) : 0;
@@ -93,6 +94,18 @@ enum rc segments_prepare(struct segments *s, struct err *err)
     if (rc == RC_NO_SPACE && (s->lean || s->next_bytes > s->segment_bytes))
         return segments_make_spare(s, slot, s->segment_bytes, err);
     return rc == RC_OK ? rc : err_set(err, rc, "%s", why.text);
+}
+
+enum rc segments_prepare(struct segments *s, struct err *err)
+{
+    enum rc rc = prepare_next(s, err);
+    if (rc != RC_OK || segments_last(s)->header.size >= s->segment_bytes ||
+        s->spare_bytes > s->spares[segments_spare_slot(s, true)].size)
+        return rc;
+    /* The newest segment is too small for reuse, so a full disk would leave only one file. */
+    struct err why = {0};
+    rc = segments_make_spare(s, segments_spare_slot(s, false), s->segment_bytes, &why);
+    return rc == RC_OK || rc == RC_NO_SPACE ? RC_OK : err_set(err, rc, "%s", why.text);
 }
 
 enum rc segments_drop_spares(struct segments *s, struct err *err)

@@ -106,7 +106,13 @@ static enum rc sim_allocate(struct file *file, uint64_t size)
 {
     struct sim_file *f = file_of(file);
     enum rc rc = file_effect(f);
-    return rc == RC_OK ? grow(f, size) : rc;
+    if (rc != RC_OK)
+        return rc;
+    rc = grow(f, size);
+    uint64_t used = sim_disk_used(f->disk);
+    if (rc == RC_NO_SPACE && used < f->disk->capacity) /* ext4 keeps what it could allocate */
+        node_resize(f->node, f->node->seen.n + (size_t)(f->disk->capacity - used) / 1024 * 1024);
+    return rc;
 }
 
 static enum rc sim_sync(struct file *file)

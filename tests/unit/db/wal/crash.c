@@ -3,6 +3,7 @@
 #include "rig.h"
 
 #include "core/base/mem.h"
+#include "db/wal/format.h"
 #include "unit/seeds.h"
 
 #include <setjmp.h>
@@ -44,9 +45,7 @@ struct model {
     struct state base;
     struct op ops[OPS_MAX];
     size_t n;
-    size_t flying;
     size_t durable;
-    size_t resetting; /* 1 while a reset, which is not in any batch, is the last op */
     uint64_t trimmed;
     uint64_t term;
     struct rng rng; /* of the workload */
@@ -76,12 +75,16 @@ static void model_op(struct model *m, struct op op)
     m->ops[m->n++] = op;
 }
 
-/* A batch is durable; the next one, with all that was appended, is already on its way. */
+/* The newest entry with the reported index is durable, and so are all operations before it. */
 static void model_durable(struct rig *r)
 {
     struct model *m = r->user;
-    m->durable = m->flying;
-    m->flying = m->n - m->resetting;
+    for (size_t i = m->durable; i < m->n; i++) {
+        const struct op *op = &m->ops[i];
+        if ((op->kind == OP_APPEND && op->index == r->durable) ||
+            (op->kind == OP_HARD && wal_hard_is_durable(r->wal)))
+            m->durable = i + 1;
+    }
 }
 
 static uint64_t next_index(const struct model *m)
@@ -125,7 +128,7 @@ static void do_append(struct model *m)
 static void do_sync(struct model *m)
 {
     if (wal_sync(m->rig.wal) == RC_OK)
-        m->durable = m->flying = m->n;
+        m->durable = m->n;
 }
 
 static void do_hard_state(struct model *m)
@@ -133,7 +136,8 @@ static void do_hard_state(struct model *m)
     struct op op = {.kind = OP_HARD, .term = ++m->term, .vote = rng_below(&m->rng, 3)};
     wal_set_hard_state(m->rig.wal, (struct wal_hard_state){.term = op.term, .vote = op.vote});
     model_op(m, op);
-    do_sync(m);
+    if (rng_chance(&m->rng, 500000))
+        do_sync(m);
 }
 
 static void do_trim(struct model *m)
@@ -152,20 +156,11 @@ static void do_reset(struct model *m)
     if (op.index + 1 >= INDEX_MAX)
         return;
     model_op(m, op);
-    m->resetting = 1;
     enum rc rc = wal_reset(m->rig.wal, op.index, op.term);
-    m->resetting = 0;
     if (rc != RC_OK)
         return;
-    m->durable = m->flying = m->n;
+    m->durable = m->n;
     m->trimmed = op.index;
-}
-
-static void do_submit(struct model *m)
-{
-    if (m->flying == m->durable)
-        m->flying = m->n;
-    wal_submit(m->rig.wal);
 }
 
 static void do_read(struct model *m)
@@ -223,7 +218,7 @@ static void step(struct model *m)
     case 15:
     case 16:
     case 17:
-        do_submit(m);
+        wal_submit(m->rig.wal);
         break;
     default:
         do_append(m);
@@ -272,7 +267,7 @@ static void model_recovered(struct model *m)
     if (m->rig.opt.skip_index == 0) /* skipped segments remain, so a later open can find them */
         s->first = m->rig.found.first_index;
     m->base = *s;
-    m->n = m->flying = m->durable = 0;
+    m->n = m->durable = 0;
     if (m->trimmed < s->first - 1)
         m->trimmed = s->first - 1;
     free(s);
@@ -324,6 +319,9 @@ static void model_init(struct model *m, uint64_t seed)
     rng_seed(&m->rng, seed + 1);
     m->rig.on_durable = model_durable;
     m->rig.user = m;
+    m->rig.opt.segment_bytes = 4 * WAL_PAGE_BYTES;
+    m->rig.opt.segment_bytes_max = m->rig.opt.segment_bytes << seed % 3;
+    m->rig.now_ns = NS_PER_S;
 }
 
 /* Lose power after so many effects of each life. Returns the effects of the first life. */

@@ -18,6 +18,7 @@ static struct rig *filled(void)
 {
     struct rig *r = &rig;
     rig_init(r, 1);
+    r->opt.segment_bytes = WAL_HEADER_BYTES + 11 * WAL_PAGE_BYTES;
     assert_int_equal(rig_open(r), RC_OK);
     wal_set_hard_state(r->wal, (struct wal_hard_state){.term = 1, .vote = 7});
     for (uint64_t i = 1; i <= ENTRIES; i++) {
@@ -72,7 +73,7 @@ static void test_a_flipped_bit_is_found_and_trimmed_in_every_segment(void **stat
             flip(r, seq, at);
             struct wal_damage d = checked(r);
             assert_int_equal(d.seq, seq);
-            assert_in_range(at - d.at, 0, at < WAL_HEADER_BYTES ? at : ENTRY_BYTES + 72);
+            assert_in_range(at - d.at, 0, at < WAL_HEADER_BYTES ? at : WAL_PAGE_BYTES);
             assert_int_equal(d.trim_index, seq == NEWEST ? UINT64_MAX : seq * 11);
             trim_and_reopen(r);
         }

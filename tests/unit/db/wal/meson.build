@@ -1,4 +1,5 @@
 foreach name : [
+  'append',
   'crash',
   'cursor',
   'damage',
@@ -7,12 +8,13 @@ foreach name : [
   'read',
   'recover',
   'segment',
+  'spares',
   'tail',
   'terms',
   'wal',
 ]
   test(folder / name,
     executable('test_' + name, name + '.c',
-      dependencies: [fixtures['db/wal'], folders['db/wal'], sim_disk, cmocka]),
+      dependencies: [fixtures['db/wal'], folders['db/wal'], folders['core/os'], sim_disk, cmocka]),
     timeout: 120, kwargs: tap)
 endforeach

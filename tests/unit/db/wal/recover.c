@@ -225,9 +225,9 @@ static void damage_in_an_older_segment_is_refused(void **state)
     rig_fill(r, 1, 12, 1, 1500);
     assert_int_equal(rig_count(r, ".seg"), 2);
     struct slice all = sim_disk_peek(r->disk, rig_segment(1));
-    uint8_t bad = all.p[4096 + 6 * 1552 + 100] ^ 1; /* in its last batch but one */
-    assert_true(sim_disk_poke(r->disk, rig_segment(1), 4096 + 6 * 1552 + 100, slice_of(&bad, 1)));
-    refused(r, RC_CORRUPT, "0000000000000001.seg is damaged at offset 13408");
+    uint8_t bad = all.p[4096 + 5 * 4096 + 100] ^ 1; /* in its last batch but one */
+    assert_true(sim_disk_poke(r->disk, rig_segment(1), 4096 + 5 * 4096 + 100, slice_of(&bad, 1)));
+    refused(r, RC_CORRUPT, "0000000000000001.seg is damaged at offset 24576");
     assert_non_null(strstr(r->err.text, "restore this member from a snapshot"));
 }
 

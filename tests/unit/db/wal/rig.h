@@ -10,7 +10,7 @@
 #define RIG_DIR           "/data/wal"
 #define RIG_CLUSTER       0xc1u
 #define RIG_MEMBER        0x3eu
-#define RIG_SEGMENT_BYTES (16u << 10)
+#define RIG_SEGMENT_BYTES (32u << 10)
 #define RIG_SEEN_MAX      4096
 
 struct rig_entry {

@@ -10,7 +10,7 @@
 
 #include <cmocka.h>
 
-#define BODY_BYTES 1500 /* seven or eight to a segment */
+#define BODY_BYTES 1500 /* padded to a page, so seven fit into a segment */
 
 static int setup(void **state)
 {
@@ -51,8 +51,7 @@ static void a_young_log_is_small(void **state)
     for (uint64_t i = 1; i <= 5; i++)
         rig_append(&rig, i, 1, 1u << 20);
     rig_run(&rig);
-    assert_int_equal(wal_disk_bytes(rig.wal), (4u << 20) + 2 * WAL_SEGMENT_BYTES);
-    wal_trim(rig.wal, 5);
+    assert_int_equal(wal_disk_bytes(rig.wal), 3 * (4u << 20));
     rig_reopen(&rig);
     assert_int_equal(rig.seen_n, 5);
     rig_fini(&rig);
@@ -118,6 +117,35 @@ static void skipping_keeps_the_entries_after_a_truncation(void **state)
         rig_reopen(r);
         rig_expect(r, skip + 1, 10, 2, RIG_SEGMENT_BYTES / 2);
     }
+}
+
+static void a_start_skips_old_entries_only_if_they_are_stored(void **state)
+{
+    struct rig *r = *state;
+    rig_fill(r, 1, 21, 1, BODY_BYTES);
+    r->opt.stored_index = 21;
+    rig_reopen(r);
+    assert_int_equal(r->found.first_index, 1);
+    rig_fill(r, 22, 22, 1, WAL_START_BYTES);
+    rig_fill(r, 23, 23, 1, BODY_BYTES);
+    static const uint64_t stored_and_first[][2] = {{23, 22}, {13, 8}, {0, 1}};
+    for (size_t i = 0; i < ARRAY_LEN(stored_and_first); i++) {
+        rig_close(r);
+        r->opt.stored_index = stored_and_first[i][0];
+        assert_int_equal(rig_open_from(r, 23), RC_OK);
+        assert_int_equal(r->found.first_index, stored_and_first[i][1]);
+    }
+}
+
+static void trimming_by_size_keeps_at_least_that_size(void **state)
+{
+    struct rig *r = *state;
+    rig_fill(r, 1, 30, 1, BODY_BYTES);
+    assert_int_equal(wal_index_beyond(r->wal, 4 * RIG_SEGMENT_BYTES), 0);
+    assert_int_equal(wal_index_beyond(r->wal, 2 * RIG_SEGMENT_BYTES + 1), 7);
+    assert_int_equal(wal_index_beyond(r->wal, 2 * RIG_SEGMENT_BYTES), 14);
+    wal_trim(r->wal, 14);
+    assert_int_equal(wal_index_beyond(r->wal, 2 * RIG_SEGMENT_BYTES), 0);
 }
 
 static void trim_keeps_what_it_must(void **state)
@@ -426,6 +454,8 @@ int main(void)
         WITH_RIG(trimmed_segments_are_reused),
         WITH_RIG(skipped_segments_are_kept_until_they_are_trimmed),
         WITH_RIG(skipping_keeps_the_entries_after_a_truncation),
+        WITH_RIG(a_start_skips_old_entries_only_if_they_are_stored),
+        WITH_RIG(trimming_by_size_keeps_at_least_that_size),
         WITH_RIG(trim_keeps_what_it_must),
         WITH_RIG(writes_continue_between_removals),
         WITH_RIG(the_pause_after_a_stalled_removal_is_limited),

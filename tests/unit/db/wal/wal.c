@@ -170,6 +170,56 @@ static void a_cut_reaches_the_batch_in_flight(void **state)
     assert_int_equal(r->durable, 3);
 }
 
+/* Append entries of which no two fit into one batch. */
+static void append_large(struct rig *r, uint64_t from, uint64_t to, uint64_t term)
+{
+    for (uint64_t i = from; i <= to; i++)
+        rig_append(r, i, term, RIG_SEGMENT_BYTES / 2);
+    wal_submit(r->wal);
+}
+
+static void a_cut_reaches_every_waiting_batch(void **state)
+{
+    struct rig *r = *state;
+    append_large(r, 1, 6, 1);
+    append_large(r, 3, 4, 2);
+    while (sim_workers_run_one(&r->workers, QUEUE_WAL))
+        assert_true(r->durable <= 2 || r->durables > 6);
+    assert_int_equal(r->durable, 4);
+    rig_close(r);
+    assert_int_equal(rig_open_from(r, 3), RC_OK);
+    rig_expect(r, 3, 4, 2, RIG_SEGMENT_BYTES / 2);
+}
+
+static void a_vote_in_a_waiting_batch_is_not_durable(void **state)
+{
+    struct rig *r = *state;
+    append_large(r, 1, 3, 1);
+    wal_set_hard_state(r->wal, (struct wal_hard_state){.term = 2, .vote = 7});
+    append_large(r, 4, 6, 2);
+    while (sim_workers_run_one(&r->workers, QUEUE_WAL))
+        assert_int_equal(wal_hard_is_durable(r->wal), r->durable >= 3);
+    rig_reopen(r);
+    assert_int_equal(r->found.hard.vote, 7);
+}
+
+static void a_reset_drops_waiting_batches_but_keeps_their_vote(void **state)
+{
+    struct rig *r = *state;
+    sim_disk_set_capacity(r->disk, sim_disk_used(r->disk));
+    append_large(r, 1, 4, 1);
+    wal_set_hard_state(r->wal, (struct wal_hard_state){.term = 2, .vote = 7});
+    append_large(r, 5, 6, 2);
+    assert_int_equal(wal_sync(r->wal), RC_NO_SPACE);
+    sim_disk_set_capacity(r->disk, UINT64_MAX);
+    assert_int_equal(wal_reset(r->wal, 100, 2), RC_OK);
+    assert_true(wal_hard_is_durable(r->wal));
+    rig_fill(r, 101, 102, 2, 1500);
+    rig_reopen(r);
+    rig_expect(r, 101, 102, 2, 1500);
+    assert_int_equal(r->found.hard.vote, 7);
+}
+
 static void a_cut_within_a_batch(void **state)
 {
     struct rig *r = *state;
@@ -350,6 +400,9 @@ int main(void)
         WITH_RIG(nothing_is_durable_before_it_is_reported),
         WITH_RIG(a_lower_index_cuts),
         WITH_RIG(a_cut_reaches_the_batch_in_flight),
+        WITH_RIG(a_cut_reaches_every_waiting_batch),
+        WITH_RIG(a_vote_in_a_waiting_batch_is_not_durable),
+        WITH_RIG(a_reset_drops_waiting_batches_but_keeps_their_vote),
         WITH_RIG(a_cut_within_a_batch),
         WITH_RIG(a_cut_into_an_earlier_segment),
         WITH_RIG(reset_begins_anew),
