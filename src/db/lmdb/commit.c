@@ -10,6 +10,7 @@
 
 /* LMDB reuses the oldest free pages first, so only the start of a long free list is checked. */
 #define FREE_LIST_BYTES (256u << 10)
+#define RETIRE_PAGES    16u /* one call of map_retire is enough for this many adjacent pages */
 
 /* Replace *out, which is the same or an earlier commit. */
 static enum rc load(struct store *s, uint64_t txn, struct commit *out)
@@ -97,21 +98,39 @@ enum rc commit_sum_free_list(const struct commit *last, uint32_t *crc)
     return rc == RC_END ? RC_OK : rc;
 }
 
-/* *leaf is the last page whose siblings were checked. */
-static enum rc check_op(const struct btree *t, const struct storage_op *op, uint64_t *leaf)
+/* The last pages that were visited, because consecutive operations mostly share them. */
+struct visited {
+    uint64_t leaf;         /* its siblings are checked */
+    uint64_t retired_leaf; /* in units of RETIRE_PAGES, as is retired_value */
+    uint64_t retired_value;
+};
+
+static void retire(const struct btree *t, uint64_t page, uint64_t *stretch)
+{
+    if (page / RETIRE_PAGES != *stretch)
+        map_retire(&t->map, page * t->page_bytes);
+    *stretch = page / RETIRE_PAGES;
+}
+
+static enum rc check_op(const struct btree *t, const struct storage_op *op, struct visited *last)
 {
     struct btree_cursor c;
     struct page_row row;
     enum rc rc = btree_seek(&c, t, op->key);
     if (rc == RC_OK)
         rc = btree_row(&c, &row);
-    if (rc == RC_OK && slice_eq(row.key, op->key))
+    if (rc == RC_OK && row.run && slice_eq(row.key, op->key)) {
         rc = check_run(t, &row);
+        retire(t, row.run, &last->retired_value);
+    }
     rc = rc == RC_END ? RC_OK : rc;
-    if (rc != RC_OK || op->change != STORAGE_DELETE || c.depth == 0 ||
-        *leaf == c.path[c.depth - 1].number)
+    if (rc != RC_OK || c.depth == 0)
         return rc;
-    *leaf = c.path[c.depth - 1].number;
+    uint64_t leaf = c.path[c.depth - 1].number;
+    retire(t, leaf, &last->retired_leaf);
+    if (op->change != STORAGE_DELETE || last->leaf == leaf)
+        return RC_OK;
+    last->leaf = leaf;
     return btree_check_siblings(&c);
 }
 
@@ -133,7 +152,7 @@ enum rc commit_check_ops(struct store *s, const struct storage_op *ops, size_t n
 {
     uint64_t checked[BTREE_CHECKED_SLOTS] = {0};
     struct commit now = s->base;
-    uint64_t leaf = 0;
+    struct visited last = {0};
     enum rc rc = RC_OK;
     now.file.checked = checked;
     for (size_t i = 0; i < n && rc == RC_OK; i++) {
@@ -142,7 +161,7 @@ enum rc commit_check_ops(struct store *s, const struct storage_op *ops, size_t n
             ops[i - 1].table == ops[i].table)
             continue;
         struct btree t = commit_tree(&now, ops[i].table);
-        rc = check_op(&t, &ops[i], &leaf);
+        rc = check_op(&t, &ops[i], &last);
     }
     return rc;
 }

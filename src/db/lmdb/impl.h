@@ -149,7 +149,8 @@ static inline struct btree commit_tree(const struct commit *c, unsigned tree)
 MUST_USE enum rc commit_hold(struct store *s, MDB_txn **txn, struct commit *out);
 /* Validate the pages that LMDB reads for every commit. Fails if any damage is known. */
 MUST_USE enum rc commit_check(struct store *s);
-/* After commit_check, validate the pages that LMDB reads for these operations. */
+/* After commit_check, validate the pages that LMDB reads for these operations, and call map_retire
+ * for those that it will free. */
 MUST_USE enum rc commit_check_ops(struct store *s, const struct storage_op *ops, size_t n);
 /* Validate the part of the free list that the next commit uses, and compute its checksum. */
 MUST_USE enum rc commit_sum_free_list(const struct commit *last, uint32_t *crc);

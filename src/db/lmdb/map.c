@@ -116,6 +116,11 @@ uint64_t map_present(const struct map *m, uint64_t first, unsigned pages)
     return bits;
 }
 
+void map_retire(const struct map *m, uint64_t at)
+{
+    (void)madvise(m->base + at, 1, MADV_COLD);
+}
+
 void map_trim(const struct map *m, uint64_t n)
 {
     /* For a shared mapping this only drops our page table entries; the data stay in the page cache.

@@ -25,6 +25,9 @@ void map_catch_sigbus(void);
 /* Ask the kernel about at most MAP_GROUP_PAGES pages of the machine's size. Returns one bit for
  * each page, which is set if the page is in memory or if the kernel does not answer. */
 uint64_t map_present(const struct map *m, uint64_t first, unsigned pages);
+/* Tell the kernel that the mapped page at this offset is about to become free. That splits the
+ * large folio around it. Reusing the page would otherwise mark up to 2 MiB as dirty and written. */
+void map_retire(const struct map *m, uint64_t at);
 /* Remove the first n bytes of the mapping from the process's resident set. */
 void map_trim(const struct map *m, uint64_t n);
 

@@ -1,5 +1,8 @@
 #include "db/lmdb/pack_plan.h"
 
+#include "core/base/mem.h"
+#include "core/base/rd.h"
+
 #include <stdlib.h>
 #include <string.h>
 
@@ -27,9 +30,43 @@ static bool is_candidate(size_t page, const struct storage_op *op)
            is_wasteful(page, op->value.n);
 }
 
-/* Find the members of a pack that begins with ops[0], and return their number. The pack ends when
+struct candidate {
+    struct storage_op *op;
+    struct slice user_key;
+    bool superseded; /* the batch has a later revision of the same key */
+};
+
+static int compare_positions(const void *a, const void *b)
+{
+    const struct candidate *x = a;
+    const struct candidate *y = b;
+    return (x->op > y->op) - (x->op < y->op);
+}
+
+static int compare_user_keys(const void *a, const void *b)
+{
+    const struct candidate *x = a;
+    const struct candidate *y = b;
+    int order = slice_cmp(x->user_key, y->user_key);
+    return order ? order : compare_positions(a, b);
+}
+
+/* The next compaction deletes the superseded values. In packs of their own, they cause no moves. */
+static void mark_superseded(struct candidate *v, size_t n)
+{
+    for (size_t i = 0; i < n; i++) {
+        struct rd r = {.in = slice_skip(v[i].op->value, 1)}; /* a KeyValue begins with its key */
+        v[i].user_key = rd_bytes(&r, rd_varint(&r));
+    }
+    qsort(v, n, sizeof(*v), compare_user_keys);
+    for (size_t i = 0; i + 1 < n; i++)
+        v[i].superseded = slice_eq(v[i].user_key, v[i + 1].user_key);
+    qsort(v, n, sizeof(*v), compare_positions);
+}
+
+/* Find the members of a pack that begins with v[0], and return their number. The pack ends when
  * it wastes little, or else where it saves the most. Returns 0 if no pack saves anything. */
-static size_t choose_members(size_t page, struct storage_op *ops, size_t n,
+static size_t choose_members(size_t page, const struct candidate *v, size_t n,
                              struct storage_op *members[MEMBERS_MAX])
 {
     size_t count = 0;
@@ -38,11 +75,11 @@ static size_t choose_members(size_t page, struct storage_op *ops, size_t n,
     size_t best_count = 0;
     size_t best_saving = 0;
     for (size_t i = 0; i < n && count < MEMBERS_MAX; i++) {
-        if (ops[i].change != ops[0].change || !is_candidate(page, &ops[i]))
+        if (v[i].superseded != v[0].superseded)
             continue;
-        members[count++] = &ops[i];
-        bytes += ops[i].value.n;
-        unpacked += space_of(page, ops[i].value.n);
+        members[count++] = v[i].op;
+        bytes += v[i].op->value.n;
+        unpacked += space_of(page, v[i].op->value.n);
         size_t size = pack_header_len(count) + bytes;
         size_t packed = space_of(page, size);
         if (packed > PACK_PAGES_MAX * page)
@@ -98,10 +135,23 @@ static void add_packed(struct pack_plan *p, size_t page, struct buf *list, enum 
 {
     struct storage_op *ops = (void *)list->p;
     size_t n = list->n / sizeof(*ops);
+    AUTO(mem_free_at) struct candidate *candidates = mem_calloc(n + 1, sizeof(*candidates));
+    size_t left = 0;
+    for (size_t i = 0; i < n; i++)
+        if (ops[i].change == kind && is_candidate(page, &ops[i]))
+            candidates[left++].op = &ops[i];
+    mark_superseded(candidates, left);
+
+    const struct candidate *next = candidates;
     for (size_t i = 0; i < n; i++) {
         struct storage_op *members[MEMBERS_MAX];
-        bool begins = ops[i].change == kind && is_candidate(page, &ops[i]);
-        size_t count = begins ? choose_members(page, ops + i, n - i, members) : 0;
+        size_t count = 0;
+        if (next->op == &ops[i]) {
+            /* A value that is in an earlier pack has become a reference. */
+            count = is_candidate(page, next->op) ? choose_members(page, next, left, members) : 0;
+            next++;
+            left--;
+        }
         if (count == 0) {
             add(&p->list, ops[i]);
             continue;
