@@ -229,7 +229,7 @@ static bool is_only_match(const struct btree *t, const struct btree_level *l, st
 }
 
 /* A row that is found has a checksum, so only a failed search must validate whole pages. */
-enum rc btree_get(const struct btree *t, struct slice key, struct slice *value)
+enum rc btree_find(const struct btree *t, struct slice key, struct page_row *out)
 {
     struct btree_cursor c;
     struct page_row row;
@@ -240,6 +240,15 @@ enum rc btree_get(const struct btree *t, struct slice key, struct slice *value)
         rc = btree_row(&c, &row);
     if (rc == RC_END || (rc == RC_OK && !slice_eq(row.key, key)))
         return RC_NOT_FOUND;
+    if (rc == RC_OK)
+        *out = row;
+    return rc;
+}
+
+enum rc btree_get(const struct btree *t, struct slice key, struct slice *value)
+{
+    struct page_row row;
+    enum rc rc = btree_find(t, key, &row);
     if (rc == RC_OK)
         *value = row.value;
     return rc;

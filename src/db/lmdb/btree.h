@@ -57,7 +57,8 @@ MUST_USE enum rc btree_next(struct btree_cursor *c);
 MUST_USE enum rc btree_row(const struct btree_cursor *c, struct page_row *row);
 /* Validate the header of a row's overflow pages, and get their number (0 for a small value). */
 MUST_USE enum rc btree_run_pages(const struct btree *t, const struct page_row *row, uint64_t *n);
-/* Find a value as btree_row does. Returns RC_NOT_FOUND if the key is missing. */
+/* Find a row, or its value, as btree_row does. Returns RC_NOT_FOUND if the key is missing. */
+MUST_USE enum rc btree_find(const struct btree *t, struct slice key, struct page_row *out);
 MUST_USE enum rc btree_get(const struct btree *t, struct slice key, struct slice *value);
 /* Call fn for each row whose key is not below `from`, until it returns false. A scan of all rows
  * ends with btree_check_totals. */

@@ -20,7 +20,7 @@
  * versions of moat, which would ignore that table, then reject the file. */
 #define STORE_FORMAT_V2 3u
 /* The key of the TABLE_META row whose first u32 is the cluster's feature level. From format 4 on,
- * the file format equals that level. */
+ * the file format is at least that level. */
 #define STORE_KEY_LEVEL     "level"
 #define STORE_FORMAT_NEWEST 5u
 

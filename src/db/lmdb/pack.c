@@ -71,15 +71,17 @@ enum rc pack_report(const struct btree *t, struct slice key)
 enum rc pack_resolve(struct pack_reader *r, struct slice key, struct slice *value)
 {
     struct pack_ref ref;
+    r->page = 0;
     if (!pack_ref_parse(key, *value, &ref))
         return RC_OK;
     if (memcmp(r->key, ref.pack.p, PACK_KEY_LEN) != 0) {
-        enum rc rc = btree_get(r->tree, ref.pack, &r->pack);
+        enum rc rc = btree_find(r->tree, ref.pack, &r->pack);
         if (rc != RC_OK)
             return rc == RC_NOT_FOUND ? pack_report(r->tree, key) : rc;
         memcpy(r->key, ref.pack.p, PACK_KEY_LEN);
     }
-    return pack_value(r->pack, &ref, value) ? RC_OK : pack_report(r->tree, key);
+    r->page = r->pack.run + (PAGE_HEAD + ref.at) / r->tree->page_bytes;
+    return pack_value(r->pack.value, &ref, value) ? RC_OK : pack_report(r->tree, key);
 }
 
 enum rc pack_get(const struct btree *t, struct slice key, struct slice *value)

@@ -10,10 +10,11 @@
 #include "db/lmdb/btree.h"
 #include "db/mvcc/stored_row.h"
 
-/* A pack's key is the key of its first member, followed by this byte. */
+/* A pack's key is the key of its first member, this byte, and the CRC32C of all members' keys. The
+ * CRC keeps an outdated reference from leading to the pack that replaced its own. */
 #define PACK_KEY_SUFFIX '+'
-#define PACK_KEY_LEN    (REVISION_KEY_LEN + 1)
-#define PACK_REF_LEN    31
+#define PACK_KEY_LEN    (REVISION_KEY_LEN + 1 + 4)
+#define PACK_REF_LEN    35
 
 /* Where a revision's value is. */
 struct pack_ref {
@@ -45,7 +46,8 @@ bool pack_header_parse(struct slice key, struct slice pack, struct slice *keys);
 struct pack_reader {
     const struct btree *tree;
     uint8_t key[PACK_KEY_LEN];
-    struct slice pack;
+    struct page_row pack;
+    uint64_t page; /* where the last value begins; 0 if that value was not packed */
 };
 
 /* If *value is a reference, replace it with the value that it refers to. */

@@ -132,8 +132,10 @@ static void search_leaf(struct search *s, struct slice page)
 {
     size_t upper = load_u16(page.p + PAGE_UPPER_AT);
     size_t before = s->rows.n;
+    size_t packs_before = s->packs.n;
     if (!add_listed(s, page, 0)) { /* the list may lead to deleted rows in the unused space */
         s->rows.n = before;
+        s->packs.n = packs_before;
         add_listed(s, page, upper);
     }
     for (size_t at = upper, bytes = 1; bytes > 0; at += bytes)

@@ -65,9 +65,9 @@ enum rc reserve_ensure(struct reserve *r, uint64_t used, uint64_t free, uint64_t
     return RC_OK;
 }
 
-bool reserve_covers(const struct reserve *r, uint64_t used, uint64_t need)
+bool reserve_covers(const struct reserve *r, uint64_t used, uint64_t need, unsigned divisor)
 {
-    return !r->tight || r->end >= used + need + (r->ahead >> r->shift) / 4;
+    return !r->tight || r->end >= used + need + (r->ahead >> r->shift) / divisor;
 }
 
 uint64_t reserve_left(const struct reserve *r, uint64_t used)

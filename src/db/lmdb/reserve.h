@@ -32,8 +32,8 @@ struct reserve {
  * allocated and set r->tight, and possibly r->low. */
 MUST_USE enum rc reserve_ensure(struct reserve *r, uint64_t used, uint64_t free, uint64_t need);
 
-/* After reserve_ensure, return true if `need` more bytes leave enough space for further commits. */
-bool reserve_covers(const struct reserve *r, uint64_t used, uint64_t need);
+/* After reserve_ensure, return true if `need` more bytes leave 1/divisor of the reserve. */
+bool reserve_covers(const struct reserve *r, uint64_t used, uint64_t need, unsigned divisor);
 /* Return how many bytes the file can grow beyond `used`. This is the reserve plus the free disk
  * space, or only the reserve if the last allocation failed. */
 uint64_t reserve_left(const struct reserve *r, uint64_t used);

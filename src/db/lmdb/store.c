@@ -95,8 +95,15 @@ static enum rc commit_batch(struct store *s, const struct storage_op *ops, size_
     return rc;
 }
 
-/* With may_pack, return RC_AGAIN if the batch should be tried without packing. A pack needs
- * adjacent pages, and moving values must not use up the space of later commits. */
+/* A pack needs adjacent pages, so it may take from the reserve although other pages are free. Moves
+ * may take more than new values, because moves free space after the reserve has become low. */
+static bool has_room_to_pack(const struct store *s, bool moves, uint64_t need)
+{
+    return (!moves && s->free_bytes < need) ||
+           reserve_covers(&s->reserve, s->end, need, moves ? 8 : 2);
+}
+
+/* With may_pack, return RC_AGAIN if the batch should be tried without packing. */
 static enum rc plan_and_commit(struct store *s, const struct storage_op *ops, size_t n,
                                bool may_pack)
 {
@@ -112,7 +119,7 @@ static enum rc plan_and_commit(struct store *s, const struct storage_op *ops, si
     rc = reserve_ensure(&s->reserve, s->end, s->free_bytes, need);
     if (rc != RC_OK)
         return rc;
-    if (plan.packs && batch_rewrites(ops, n) && !reserve_covers(&s->reserve, s->end, need))
+    if (plan.packs && !has_room_to_pack(s, batch_rewrites(ops, n), need))
         return RC_AGAIN;
     rc = commit_batch(s, plan.ops, plan.n, &unwritten);
     if (unwritten && reserve_release(&s->reserve))

@@ -118,6 +118,9 @@ static enum rc check_format(const struct tables *t, const struct btree *file, co
     uint32_t implied = t->records[TABLE_V2].rows > 0 ? STORE_FORMAT_V2 : STORE_FORMAT;
     meta.has_digest = false;
     enum rc rc = btree_scan(&meta, (struct slice){0}, note_level, &implied);
+    /* An import with packs has their format at any level, and therefore has digests. */
+    if (implied < STORE_FORMAT_DIGESTS && (t->digests.of[TABLE_KEY] || t->digests.of[TABLE_META]))
+        implied = STORE_FORMAT_DIGESTS;
     bool supported = t->format >= STORE_FORMAT && t->format <= STORE_FORMAT_NEWEST;
     bool flipped =
         rc == RC_OK && t->sealed_rows > 0 && __builtin_popcount(t->format ^ implied) == 1;

@@ -66,16 +66,18 @@ static enum rc claim_pages(struct storage_check *c, const struct page_row *row)
 static enum rc check_revision(struct storage_check *c, const struct page_row *row)
 {
     struct slice value = row->value;
+    uint64_t page = row->run ? row->run : c->cursor.path[c->cursor.depth - 1].number;
     if (pack_is_key(row->key))
-        return pack_header_parse(row->key, value, &value) ? RC_OK : pack_report(&c->tree, row->key);
+        return pack_header_parse(row->key, value, &value)
+                   ? RC_OK
+                   : btree_damage(&c->tree, page, "the header of a pack is damaged");
     enum rc rc = pack_resolve(&c->packs, row->key, &value);
     if (rc != RC_OK || stored_row(row->key, value, &value) == RC_OK)
         return rc;
     AUTO(mem_free_at)
     char *fault = mem_printf("revision %" PRIu64 " is damaged (checksum mismatch)",
                              row->key.n >= sizeof(uint64_t) ? load_u64_big(row->key.p) : 0);
-    uint64_t leaf = c->cursor.path[c->cursor.depth - 1].number;
-    return btree_damage(&c->tree, row->run ? row->run : leaf, fault);
+    return btree_damage(&c->tree, c->packs.page ? c->packs.page : page, fault);
 }
 
 static enum rc check_row(struct storage_check *c, unsigned tree)

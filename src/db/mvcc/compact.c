@@ -7,6 +7,7 @@
  * disk: the slices are shorter, the deletes go into the regular flushes, and rows that are not in
  * memory are read in small parts with pauses. The sweep runs at full speed again if it would
  * otherwise fall behind the writes. */
+#include "core/base/compare.h"
 #include "core/base/must.h"
 #include "core/env/metrics.h"
 #include "db/mvcc/inner.h"
@@ -20,9 +21,10 @@
 #define GENTLE_PAUSE_FACTOR 2u /* a pause lasts this many times as long as the load before it */
 
 /* When the database deletes a large value, it may move the large values that remain next to it.
- * Such a delete therefore counts as several, which keeps commits short. */
-#define LARGE_ROW_BYTES 1024u
-#define MOVE_WEIGHT     8u
+ * Their bytes therefore count as additional deletes, which keeps commits short. */
+#define LARGE_ROW_BYTES  1024u
+#define MOVED_BYTES_MAX  (32u << 10) /* the estimate for an isolated delete */
+#define BYTES_PER_DELETE 4096u
 
 void kv_sweep_note_writes(struct kv *kv, size_t rows)
 {
@@ -128,8 +130,9 @@ static bool sweep_one(void *arg, struct slice key, struct slice stored)
     if (drop)
         note_delete(kv, key);
     if (stored.n > LARGE_ROW_BYTES) {
-        kv->sweep.delete_n += drop && kv->sweep.kept_large ? MOVE_WEIGHT : 0;
-        kv->sweep.kept_large = !drop;
+        size_t kept = kv->sweep.kept_bytes;
+        kv->sweep.delete_n += drop ? (kept + BYTES_PER_DELETE / 2) / BYTES_PER_DELETE : 0;
+        kv->sweep.kept_bytes = drop ? 0 : min_u64(kept + stored.n, MOVED_BYTES_MAX);
     }
     p->visited++;
     p->more = kv->sweep.delete_n >= KV_SWEEP_DELETES_MAX ||

@@ -105,7 +105,7 @@ struct kv {
         enum sweep_state state;
         struct buf deletes;   /* storage keys to delete, each preceded by a length byte */
         size_t delete_n;      /* their number, in which some count several times */
-        bool kept_large;      /* the last large row was not deleted */
+        size_t kept_bytes;    /* in large rows, since the last large row that was deleted */
         struct buf out;       /* the deletes that are being flushed */
         struct row_hash hash; /* running hash over the rows that the sweep scans */
         /* True if `hash` is valid: the scan began at the first row, and the previous compaction was

@@ -119,6 +119,31 @@ static void test_an_evicted_row_is_refused_until_a_view_loads_it(void **state)
     assert_int_equal(major_faults(), before);
 }
 
+static void test_a_packed_value_is_refused_until_a_view_loads_it(void **state)
+{
+    struct place *p = *state;
+    struct slice value;
+    uint8_t key[17];
+    assert_int_equal(place_open(p), RC_OK);
+    raise_level(p);
+    assert_int_equal(fill(p, 0, 3000, scaled(2100)), RC_OK);
+    assert_true(store_in(p)->keys.record.rows > 3000);
+    evict(p);
+    for (unsigned i = 0; i < 2500; i += 23) {
+        struct rows rows = {0};
+        const struct slice wanted = filled_key(i, key);
+        assert_int_equal(get_cached(p, i, &value), RC_AGAIN);
+        struct storage_view *v = p->s->ops->view_open(p->s);
+        p->s->ops->view_load(v, &wanted, 1);
+        p->s->ops->view_close(v);
+        long before = major_faults();
+        assert_int_equal(get_cached(p, i, &value), RC_OK);
+        assert_int_equal(p->s->ops->scan_cached(p->s, wanted, add_row, &rows), RC_AGAIN);
+        assert_true(rows.n > 0);
+        assert_int_equal(major_faults(), before);
+    }
+}
+
 static void test_the_kernel_is_asked_again_only_when_its_answers_expire(void **state)
 {
     struct place *p = *state;
@@ -252,6 +277,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         TEST(test_cached_reads_find_what_lmdb_finds),
         TEST(test_an_evicted_row_is_refused_until_a_view_loads_it),
+        TEST(test_a_packed_value_is_refused_until_a_view_loads_it),
         TEST(test_the_kernel_is_asked_again_only_when_its_answers_expire),
         TEST(test_a_view_scan_reads_ahead),
         TEST(test_a_damaged_leaf_never_leads_outside_the_file),

@@ -160,7 +160,9 @@ enum rc unfill(struct place *p, unsigned first, unsigned n)
 
 void revision_row(unsigned i, size_t size, struct buf *out)
 {
-    buf_append_str(out, "\x0a\x01k\x10\x01\x18"); /* key, create_revision, mod_revision */
+    buf_append_str(out, "\x0a\x01");
+    buf_append_u8(out, (uint8_t)('a' + i * i % 23)); /* keys repeat at uneven distances */
+    buf_append_str(out, "\x10\x01\x18");             /* create_revision, mod_revision */
     buf_append_varint(out, i);
     buf_append_str(out, "\x20\x01\x2a"); /* version, value */
     buf_append_varint(out, size);
@@ -185,6 +187,13 @@ void fill_revisions(struct place *p, unsigned first, unsigned n, size_t size)
     free(rows);
     free(keys);
     free(ops);
+}
+
+void raise_level(struct place *p)
+{
+    const struct storage_op op = {TABLE_META, STORAGE_PUT, SLICE_LIT("level"),
+                                  SLICE_LIT("\5\0\0\0")};
+    assert_int_equal(storage_commit(p->s, &op, 1), RC_OK);
 }
 
 static bool set_own(const char *path, const char *text)

@@ -54,6 +54,8 @@ struct slice filled_key(unsigned i, uint8_t key[17]);
 void revision_row(unsigned i, size_t size, struct buf *out);
 /* Like fill, with valid rows. `first` is at least 1. */
 void fill_revisions(struct place *p, unsigned first, unsigned n, size_t size);
+/* Raise the feature level to 5, which enables digests and packs. */
+void raise_level(struct place *p);
 
 /* Enter a private mount namespace. Returns false if this user may not. */
 bool enter_mount_namespace(void);

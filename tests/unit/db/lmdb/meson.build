@@ -7,6 +7,7 @@ foreach name : [
   'image',
   'map',
   'open',
+  'pack',
   'pages',
   'punch_holes',
   'rc',

@@ -153,11 +153,30 @@ static void it_asks_rarely_and_never_beyond_the_map(void **state)
     assert_int_equal(reserve_ensure(&r, 0, 0, 4096), RC_OK);
     uint64_t first = r.end;
     assert_in_range(first, 68u << 10, 1u << 20);
-    assert_int_equal(reserve_ensure(&r, 8192, 0, 4096), RC_OK);
+    assert_int_equal(reserve_ensure(&r, 4096, 0, 4096), RC_OK);
     assert_int_equal(r.end, first);
     assert_int_equal(reserve_ensure(&r, 1000u << 10, 0, 1u << 20), RC_OK);
     assert_int_equal(r.end, 1u << 20);
     assert_int_equal(size_of_file(p->path), 0); /* the file's size is LMDB's business */
+    close(fd);
+}
+
+static void the_reserve_grows_with_the_data_and_never_shrinks(void **state)
+{
+    struct place *p = *state;
+    write_file(p->path, "", 0);
+    int fd = open(p->path, O_RDWR | O_CLOEXEC);
+    struct reserve r = {.fd = fd, .max = 1u << 30, .ahead = 1u << 20, .shift = 2};
+    static const struct {
+        uint64_t used_kb, free_kb, reserved_kb;
+    } steps[] = {{0, 0, 256}, {200, 150, 256}, {200, 0, 512}, {2000, 0, 1024}, {3000, 3000, 1024}};
+    for (size_t i = 0; i < ARRAY_LEN(steps); i++) {
+        assert_int_equal(reserve_ensure(&r, steps[i].used_kb << 10, steps[i].free_kb << 10, 1),
+                         RC_OK);
+        assert_in_range((r.end >> 10) - steps[i].used_kb, steps[i].reserved_kb,
+                        steps[i].reserved_kb * 9 / 8);
+        assert_int_equal(r.ahead >> r.shift, steps[i].reserved_kb << 10);
+    }
     close(fd);
 }
 
@@ -171,6 +190,7 @@ int main(void)
         TEST(what_is_reserved_suffices),
         TEST(a_bad_descriptor_is_not_taken_for_a_full_disk),
         TEST(without_support_nothing_is_promised),
+        TEST(the_reserve_grows_with_the_data_and_never_shrinks),
         TEST(it_asks_rarely_and_never_beyond_the_map),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

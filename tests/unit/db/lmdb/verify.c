@@ -6,6 +6,7 @@
 #include "core/base/rng.h"
 #include "db/lmdb/image.h"
 #include "db/lmdb/impl.h"
+#include "db/lmdb/pack.h"
 #include "db/lmdb/remains.h"
 #include "db/mvcc/stored_row.h"
 #include "unit/seeds.h"
@@ -13,13 +14,15 @@
 #include <fcntl.h>
 #include <unistd.h>
 
-#define ROWS      4000u
-#define LEASES    60u
-#define BATCH_MAX 40u
+#define ROWS                4000u
+#define LEASES              60u
+#define BATCH_MAX           40u
+#define VALUES_PER_PAGE_MAX 4u /* that overlap one page of a pack */
 
 /* The size of each row's value, or 0 if the row does not exist. */
 struct model {
     unsigned revision;
+    unsigned packed; /* 1 if many values have a size that is packed */
     unsigned sizes[2][ROWS];
 };
 static const enum table tables[] = {TABLE_KEY, TABLE_LEASE};
@@ -34,11 +37,13 @@ static enum rc change(struct place *p, struct model *m, struct rng *rng)
     unsigned swept = (unsigned)rng_below(rng, m->revision + 1);
     for (size_t i = 0; i < n; i++) {
         bool lease = rng_below(rng, 4) == 0;
-        bool deletes = rng_below(rng, 2) == 0;
+        bool deletes = rng_below(rng, 2) == 0 && (lease || swept <= m->revision);
         unsigned row = lease     ? (unsigned)rng_below(rng, LEASES)
                        : deletes ? swept++
                                  : ++next.revision;
         unsigned size = 40 + (unsigned)rng_below(rng, rng_below(rng, 30) ? 400 : 12000);
+        if (m->packed && !lease && rng_below(rng, 2) == 0)
+            size += (unsigned)scaled(2100);
         assert_true(row < ROWS);
         next.sizes[lease][row] = deletes ? 0 : size;
         revision_row(row, size, &values[i]);
@@ -55,13 +60,6 @@ static enum rc change(struct place *p, struct model *m, struct rng *rng)
     if (rc == RC_OK)
         *m = next;
     return rc;
-}
-
-static void raise_level(struct place *p)
-{
-    const struct storage_op op = {TABLE_META, STORAGE_PUT, SLICE_LIT("level"),
-                                  SLICE_LIT("\5\0\0\0")};
-    assert_int_equal(storage_commit(p->s, &op, 1), RC_OK);
 }
 
 static enum rc check(struct storage *s)
@@ -146,7 +144,7 @@ struct sample {
 
 static void make_sample(struct place *p, struct sample *s, struct rng *rng, bool digests)
 {
-    s->model = (struct model){0};
+    s->model = (struct model){.packed = digests && rng_below(rng, 2) == 0};
     s->page = lmdb_page_bytes();
     (void)unlink(p->path);
     place_reopen(p);
@@ -211,7 +209,6 @@ static void run_trials(struct place *p, enum damage kind, uint64_t trials)
 {
     struct sample s = {0};
     uint64_t reported = 0;
-    p->opt.bulk_load = true;
     for (uint64_t seed = 0; seed < trials; seed++) {
         struct rng rng;
         bool running = seed % 2;
@@ -277,6 +274,25 @@ static unsigned lost_rows(const struct remains *r, const struct model *m)
     return lost;
 }
 
+/* Count the rows that depend on this leaf: on all of its nodes, or else on one node at most. */
+static unsigned rows_at_risk(const struct sample *s, size_t number, enum damage kind)
+{
+    struct slice page = slice_of(s->files[0].p + number * s->page, s->page);
+    unsigned nodes = page_nodes(page, number, PAGE_LEAF);
+    unsigned all = 0;
+    unsigned most = 1;
+    for (unsigned i = 0; i < nodes; i++) {
+        struct page_row row;
+        bool pack = page_row(page, page_offset(page, i), &row) && pack_is_key(row.key);
+        unsigned rows = pack ? s->files[0].p[row.run * s->page + PAGE_HEAD] : 1;
+        all += rows;
+        most = rows > most ? rows : most;
+    }
+    if (kind != ZERO)
+        return most;
+    return nodes > 0 ? all : VALUES_PER_PAGE_MAX;
+}
+
 static void a_salvage_loses_only_the_damaged_rows(void **state)
 {
     struct place *p = *state;
@@ -291,11 +307,9 @@ static void a_salvage_loses_only_the_damaged_rows(void **state)
             make_sample(p, &s, &rng, seed % 100);
         write_file(p->path, s.files[0].p, s.files[0].n);
         size_t page = damage(p, &s, &rng, kind);
-        unsigned rows = page_nodes(slice_of(s.files[0].p + page * s.page, s.page), page, PAGE_LEAF);
         assert_int_equal(remains_read(p->path, scratch, &r, &p->err), RC_OK);
         unsigned lost = lost_rows(&r, &s.model);
-        if (lost > (kind == ZERO && rows > 0 ? rows : 1) &&
-            !(r.outdated && lost_rows(&r, &s.previous) == 0))
+        if (lost > rows_at_risk(&s, page, kind) && !(r.outdated && lost_rows(&r, &s.previous) == 0))
             fail_msg("seed %u, page %zu: %u rows are lost", (unsigned)seed, page, lost);
     }
     for (size_t i = 0; i < ARRAY_LEN(s.files); i++)
@@ -307,7 +321,7 @@ static void a_healthy_store_passes_while_it_changes(void **state)
     struct place *p = *state;
     p->opt.bulk_load = p->opt.verifies_all = true;
     for (uint64_t seed = 0; seed < seed_count(3); seed++) {
-        struct model m = {0};
+        struct model m = {.packed = seed % 2 == 0};
         struct rng rng;
         rng_seed(&rng, seed);
         (void)unlink(p->path);

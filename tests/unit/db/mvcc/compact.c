@@ -210,6 +210,28 @@ static void a_batch_takes_so_many_deletes(void **state)
     lab_close(&l);
 }
 
+static void large_rows_that_may_move_shorten_a_batch(void **state)
+{
+    (void)state;
+    struct lab l;
+    char value[4000] = {0};
+    memset(value, 'v', sizeof(value) - 1);
+    lab_open(&l);
+    for (unsigned i = 0; i < 600; i++) {
+        AUTO(mem_free_at) char *key = mem_printf("kept%u", i);
+        lab_put(&l, key, value);
+        lab_put(&l, "replaced", value);
+    }
+    assert_int_equal(kv_compact(l.kv, kv_revision(l.kv)), ETCD_OK);
+    lab_flush(&l);
+    assert_true(kv_sweep(l.kv));
+    lab_flush(&l);
+    assert_int_equal(lab_stored(&l), 1200 - KV_SWEEP_DELETES_MAX / 2);
+    lab_sweep(&l);
+    assert_int_equal(lab_stored(&l), 601);
+    lab_close(&l);
+}
+
 static void writes_go_on_meanwhile(void **state)
 {
     (void)state;
@@ -431,6 +453,7 @@ int main(void)
         cmocka_unit_test(a_tombstone_at_the_revision_itself_stays),
         cmocka_unit_test(a_slice_ends_when_its_time_is_over),
         cmocka_unit_test(a_batch_takes_so_many_deletes),
+        cmocka_unit_test(large_rows_that_may_move_shorten_a_batch),
         cmocka_unit_test(writes_go_on_meanwhile),
         cmocka_unit_test(an_interrupted_sweep_is_taken_up_again),
         cmocka_unit_test(a_second_compaction_waits_for_the_pass),
