@@ -135,7 +135,7 @@ enum rc node_open(struct node *n, const struct node_place *place, struct err *er
                                  .on_snapshot = on_snapshot,
                                  .on_removed = on_removed,
                                  .log_dir = "/wal",
-                                 .segment_bytes = NODE_SEGMENT,
+                                 .segment_bytes = place->usual_segments ? 0 : NODE_SEGMENT,
                                  .trim_step = NODE_TRIM_STEP,
                                  .trailing = place->usual_limits || place->long_log ? USUAL_TRAILING
                                                                                     : NODE_TRAILING,

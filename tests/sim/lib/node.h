@@ -63,7 +63,8 @@ struct node_place {
     bool long_log; /* trim so little that the WAL can usually rebuild the database */
     /* use the normal limits on pending writes and log length instead of tiny ones */
     bool usual_limits;
-    bool checkpoints;                 /* write checkpoints of the index, often and in tiny steps */
+    bool usual_segments; /* the WAL's segments, and so its batches, have a real server's sizes */
+    bool checkpoints;    /* write checkpoints of the index, often and in tiny steps */
     struct member_observer *observer; /* may be NULL */
     struct member_delegate *delegate; /* may be NULL */
     const struct node_links *links;   /* NULL for a standalone node */

@@ -26,7 +26,8 @@ static void one_seed_is_one_history(void **state)
 
 static bool has_rare_events(const struct cluster_result *sum)
 {
-    return sum->forced > 0 && sum->broken_installs > 5 && sum->restores > 0 && sum->stranded > 10;
+    return sum->forced > 0 && sum->broken_installs > 5 && sum->restores > 0 && sum->stranded > 10 &&
+           sum->pauses > 5;
 }
 
 /* Every change to the protocol changes what a seed does, so rare events get further seeds. */
@@ -55,7 +56,7 @@ static void much_happens(void **state)
         sum.v2_expired += r.v2_expired;
         sum.watched += r.watched;
     }
-    assert_true(sum.crashes > 30 && sum.cuts > 10 && sum.pauses > 5);
+    assert_true(sum.crashes > 30 && sum.cuts > 10);
     assert_true(sum.disk_errors > 5 && sum.full_disks > 5 && sum.snapshots > 20);
     assert_true(sum.changes > 20 && sum.left > 5);
     assert_true(has_rare_events(&sum));

@@ -68,6 +68,7 @@ static void a_gap_between_data_and_log_is_refused(void **state)
     }
     lab_snapshot(l);
     consensus_trim(l->consensus, l->snap.index, 0);
+    wal_set_lean(l->wal, true); /* remove the segments without pauses */
     lab_run(l);
     assert_true(wal_first_index(l->wal) > 20);
     lab_stop(l);
