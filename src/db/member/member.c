@@ -170,11 +170,16 @@ static void limit_log_bytes(struct member *m, uint64_t safe_index)
         consensus_trim(m->consensus, safe_index, kept);
 }
 
+static bool is_trim_due(const struct member *m, uint64_t index)
+{
+    return index >= m->trimmed + m->opt.trim_step && env_now_ns(m->env) >= m->log_kept_ns;
+}
+
 static void trim_log(struct member *m, uint64_t safe_index)
 {
     bool tight = wal_is_tight(m->wal) || state_is_tight(m->state); /* keep but what is lacking */
     wal_set_lean(m->wal, state_is_tight(m->state));
-    bool due = safe_index >= m->trimmed + m->opt.trim_step && env_now_ns(m->env) >= m->log_kept_ns;
+    bool due = is_trim_due(m, safe_index);
     if (due)
         log_info(m->env->log, "saved snapshot", "snapshot-index", U64(safe_index));
     if (tight || due) {
@@ -564,6 +569,8 @@ bool member_turn(struct member *m)
     propose_waiting(m);
     consensus_flush(m->consensus);
     leave_lead_if_storage_hangs(m);
+    if (m->wal && is_trim_due(m, state_applied(m->state)))
+        state_request_flush(m->state); /* --snapshot-count also holds for short bursts */
     bool began_serving = serving_step(m);
     return state_turn(m->state) || began_serving || storage_damage(m->storage);
 }

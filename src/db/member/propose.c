@@ -183,7 +183,10 @@ static enum etcd_error refusal(struct member *m, const struct member_proposal *p
 static struct waiting_load load_of(const struct member *m)
 {
     size_t withheld = state_is_tight(m->state) ? m->waiting.limits->withheld : 0;
-    unsigned shift = state_reserve_shift(m->state); /* what is accepted must fit into the reserve */
+    /* What is accepted must fit into the reserve. One burst can reach the limits for a small
+     * reserve, so they leave half of it for the requests that cross them, and for deletes. */
+    unsigned shift = state_reserve_shift(m->state);
+    shift += shift > 0;
     return (struct waiting_load){(consensus_pending_bytes(m->consensus) + m->forwarded_bytes)
                                      << shift,
                                  (state_unflushed_bytes(m->state) << shift) + withheld};

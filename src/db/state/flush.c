@@ -93,7 +93,8 @@ static void plan_shrink(struct state *s, const struct storage_stats *stats)
         s->flush.shrink = SHRINK_ON;
     }
     s->flush.free_bytes = free_bytes < s->flush.free_bytes ? free_bytes : s->flush.free_bytes;
-    uint64_t kept = s->flush.full ? STATE_FREE_BYTES / 2 : STATE_FREE_BYTES + stats->used_bytes / 2;
+    uint64_t kept = s->flush.full ? STATE_FREE_BYTES / 2 >> s->reserve_shift
+                                  : STATE_FREE_BYTES + stats->used_bytes / 2;
     if (s->flush.shrink == SHRINK_IDLE && (!stats->room_tight || s->flush.full) &&
         free_bytes > s->flush.free_bytes + kept) {
         s->flush.shrink = SHRINK_WANTED;
@@ -217,6 +218,8 @@ static bool should_delay(struct state *s)
     uint64_t now = env_now_ns(s->env);
     bool busy = s->flush.busy;
     s->flush.busy = false;
+    if (busy)
+        s->flush.applied_ns = s->env->clock->wall_ns(s->env->clock);
     if (!s->flush.dirty || now >= s->flush.latest_ns || s->flush.sync_wanted || s->pending.urgent ||
         state_unflushed_bytes(s) >= STATE_DELAY_BYTES || state_is_tight(s) ||
         state_is_shrinking(s) || is_sweeping(s))

@@ -79,7 +79,7 @@ struct state {
         uint64_t free_bytes; /* free space that the last shrink could not release */
         struct kv_flush batch;
         struct buf meta;     /* the values of the batch's meta operations */
-        uint64_t applied_ns; /* wall clock time when the oldest unflushed entry was applied */
+        uint64_t applied_ns; /* approximate wall clock time when the last entry was applied */
         uint64_t latest_ns;  /* the next batch is not delayed beyond this time */
         uint64_t paused_ns;  /* advances by STATE_DELAY_MS with each batch that a pause causes */
         uint64_t index;      /* applied index when the batch began */

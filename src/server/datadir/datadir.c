@@ -130,7 +130,9 @@ enum rc datadir_check_log(const struct datadir *d, struct disk *disk, uint64_t i
 enum rc datadir_make(const struct datadir *d, struct disk *disk, struct err *err)
 {
     AUTO(mem_free_at) char *parent = os_disk_parent(d->wal);
-    enum rc rc = d->fresh && !datadir_has_log(d, disk) ? volume_check(d->root, d->wal, err) : RC_OK;
+    enum rc rc = d->fresh && !datadir_has_log(d, disk)
+                     ? volume_check(d->root, d->wal, d->request_bytes, err)
+                     : RC_OK;
     if (rc == RC_OK)
         rc = os_disk_make_path(disk, d->home, err);
     if (rc == RC_OK && d->layout == LAYOUT_ETCD)

@@ -27,6 +27,7 @@ struct datadir {
     bool wal_apart; /* --wal-dir was given */
     /* The database is missing or empty. If a WAL exists, the database needs a repair. */
     bool fresh;
+    uint64_t request_bytes; /* for the check of free space in datadir_make; may be 0 */
 };
 
 /* Determine the layout and the paths of a data directory without changing it. Returns RC_FOREIGN if

@@ -42,15 +42,23 @@ static enum rc check(const char *path, const char *dir, uint64_t need, struct er
         (unsigned long long)need >> 20, (unsigned long long)free_bytes >> 20);
 }
 
-enum rc volume_check(const char *db, const char *log, struct err *err)
+enum rc volume_check(const char *db, const char *log, uint64_t request_bytes, struct err *err)
 {
     AUTO(mem_free_at) char *db_dir = nearest(db);
     AUTO(mem_free_at) char *log_dir = nearest(log);
     struct stat one;
     struct stat other;
     bool same = stat(db_dir, &one) == 0 && stat(log_dir, &other) == 0 && one.st_dev == other.st_dev;
-    enum rc rc = check(db, db_dir, DB_BYTES + (same ? WAL_DISK_BYTES : 0), err);
-    return rc == RC_OK && !same ? check(log, log_dir, WAL_DISK_BYTES, err) : rc;
+    uint64_t db_bytes = DB_BYTES;
+    uint64_t log_bytes = WAL_DISK_BYTES;
+    /* Large requests enlarge the reserve and both segments from the beginning. */
+    if (request_bytes > STORE_ROOM_FIRST_BYTES / STORE_ROOM_REQUESTS) {
+        uint64_t entry = min_u64(request_bytes, WAL_ENTRY_BYTES_MAX);
+        db_bytes += STORE_ROOM_BYTES - STORE_ROOM_FIRST_BYTES;
+        log_bytes += 2 * (entry + entry / 8);
+    }
+    enum rc rc = check(db, db_dir, db_bytes + (same ? log_bytes : 0), err);
+    return rc == RC_OK && !same ? check(log, log_dir, log_bytes, err) : rc;
 }
 
 enum rc volume_check_database(const char *dir, uint64_t bytes, struct err *err)

@@ -291,6 +291,7 @@ void server_open_peers(struct server *s)
 
 static enum rc open_data(struct server *s, struct err *err)
 {
+    s->dir.request_bytes = s->conf->max_request_bytes;
     enum rc rc = s->switching.dir ? RC_OK : datadir_make(&s->dir, s->env->disk, err);
     /* After the data directory exists, because the audit log may be in it. */
     if (rc == RC_OK && !s->audit && s->conf->audit_log[0] &&

@@ -147,7 +147,7 @@ enum rc membership_start(struct server *s, struct err *err)
     if (rc == RC_OK && access(s->dir.data, W_OK) != 0)
         rc = err_set(err, rc_of_errno(errno), "cannot write to %s", s->dir.data);
     if (rc == RC_OK)
-        rc = volume_check(s->dir.root, s->dir.wal, err);
+        rc = volume_check(s->dir.root, s->dir.wal, s->conf->max_request_bytes, err);
     datadir_advise(err);
     return rc;
 }

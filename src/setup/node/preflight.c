@@ -315,7 +315,7 @@ enum rc preflight_commit(struct node *n)
     const char *data = n->places.data;
     if (check_ssh(n) != RC_OK)
         return s->err.rc;
-    if (!store_exists(n) && volume_check(data, data, &s->err) != RC_OK) {
+    if (!store_exists(n) && volume_check(data, data, 0, &s->err) != RC_OK) {
         setup_advise(s, "Free some space and repeat the command, or use --dir on another disk.");
         return RC_NO_SPACE;
     }

@@ -10,7 +10,7 @@ from harness import MOAT, by_tier, check, has, knob, run, same, test, wait_for
 
 FULL_S_MAX = 120
 TXN_BYTES = 1 << 20
-RESERVE_BYTES = 84 << 20  # 64 MiB, a quarter more, and what a batch may need
+RESERVE_BYTES = 72 << 20  # 64 MiB, a sixteenth more, and what a batch may need
 SAID = re.compile(rb"NOSPACE|\nmoat_no_space 1\n")
 
 
@@ -216,11 +216,12 @@ def quota(scratch):
 
 @test("a volume too small to begin on is refused with what it takes; one that became full is not")
 def too_small(scratch):
-    root = scratch.tmpfs("disk", "size=205m")
+    root = scratch.tmpfs("disk", "size=33m")
     server = scratch.server(data=root + "/data")
     filler = fill_disk(root)
-    has(server.sentence(), root, "no space left", "it needs 204 MiB", "0 MiB are free")
+    has(server.sentence(), root, "no space left", "it needs 32 MiB", "0 MiB are free")
     os.remove(filler)
+    has(scratch.server("--max-request-bytes=8388608", data=server.data).sentence(), "it needs 98 MiB")
     server.start()
     with server.client() as c:
         for n in range(20):

@@ -30,6 +30,26 @@ int fdatasync(int fd)
 }
 """
 
+DATABASE_SOURCE = b"""
+#include <string.h>
+#include <sys/prctl.h>
+#include <sys/syscall.h>
+#include <unistd.h>
+
+int fdatasync(int fd)
+{
+    char thread[16];
+    if (prctl(PR_GET_NAME, thread) == 0 && strcmp(thread, "moat-store") == 0)
+        usleep(150000);
+    return (int)syscall(SYS_fdatasync, fd);
+}
+"""
+
+
+def database_environment(directory):
+    """Like environment, but delay every sync of the database, and none of the WAL."""
+    return preload.environment(directory + "/slow-database.so", DATABASE_SOURCE)
+
 
 def environment(directory):
     """Build the library in that directory, and return the variables that load it."""

@@ -11,6 +11,7 @@ from pathlib import Path
 
 import preload
 from etcd import ENVIRONMENT
+from full_disk import fill_disk
 from harness import MOAT, WAIT_S, by_tier, check, has, peer, root_or_leave_out, run, same, test, wait_for
 from member_dir import contents, etcd, fill, has_layout, shell, snapshot, succeeds
 from switching import MAINTENANCE, VERSIONS, Switching, single, switches
@@ -187,6 +188,7 @@ def bad_place(scratch):
     refused(cluster, "user 1234")
     shell(member, member.sentence().rsplit(": ", 1)[1])
     member.data = shutil.move(member.data, scratch.tmpfs("small", "size=150m"))
+    fill_disk(scratch.sub("small"))
     refused(cluster, "MiB of free disk space")
     cluster.swap_back(0)
 

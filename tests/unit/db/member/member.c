@@ -96,6 +96,22 @@ static void the_log_is_kept_while_somebody_needs_it(void **state)
     lab_close(&l);
 }
 
+static void steady_writes_do_not_delay_a_trim(void **state)
+{
+    (void)state;
+    struct lab l;
+    struct asker a;
+    lab_open(&l);
+    const struct member *m = l.node.member;
+    for (unsigned ms = 0; ms < STATE_DELAY_MS / 2; ms += 10) {
+        assert_true(lab_put(&l, &a, "k", 1));
+        lab_run(&l);
+        lab_pass_ms(&l, 10);
+        assert_true(state_applied(m->state) < m->trimmed + m->opt.trim_step + 30);
+    }
+    lab_close(&l);
+}
+
 static void a_start_skips_what_the_first_trim_removes(void **state)
 {
     (void)state;
@@ -170,6 +186,7 @@ int main(void)
         cmocka_unit_test(observers_see_each_entry_and_who_leads),
         cmocka_unit_test(after_a_clean_stop_nothing_is_replayed),
         cmocka_unit_test(the_log_is_kept_while_somebody_needs_it),
+        cmocka_unit_test(steady_writes_do_not_delay_a_trim),
         cmocka_unit_test(a_start_skips_what_the_first_trim_removes),
         cmocka_unit_test(the_data_say_who_it_is),
     };

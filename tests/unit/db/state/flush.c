@@ -4,6 +4,7 @@
 #include "lab.h"
 
 #include "core/base/mem.h"
+#include "db/state/meta.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -34,6 +35,117 @@ static void a_change_waits_no_longer_than_it_may(void **state)
     assert_int_equal(l.restored.term, LAB_TERM);
     assert_int_equal(l.restored.conf_index, 1);
     assert_true(slice_eq(buf_slice(&l.restored.conf), SLICE_LIT("members")));
+    lab_close(&l);
+}
+
+/* Put a key every 10 ms. */
+static void write_steadily(struct lab *l, unsigned ms)
+{
+    for (unsigned i = 0; i < ms; i += 10) {
+        lab_put(l, "k", "v");
+        lab_pass_ms(l, 10);
+        lab_store(l);
+    }
+}
+
+static void pause_writes(struct lab *l)
+{
+    lab_pass_ms(l, STATE_FLUSH_MS);
+    lab_pass_ms(l, STATE_FLUSH_MS);
+    lab_store(l);
+}
+
+static void steady_writes_share_a_commit_until_the_delay_ends(void **state)
+{
+    (void)state;
+    struct lab l = {0};
+    struct meta meta;
+    lab_open(&l);
+    write_steadily(&l, STATE_DELAY_MS - 2 * STATE_FLUSH_MS);
+    assert_int_equal(l.flushes, 0);
+    assert_false(state_is_flushing(l.state)); /* a delay is not a hanging disk */
+    uint64_t late_ns = l.clock.wall_ns(&l.clock);
+    write_steadily(&l, 2 * STATE_FLUSH_MS);
+    assert_int_equal(l.flushes, 1);
+    assert_int_equal(meta_load(l.storage, &meta, NULL), RC_OK);
+    assert_true(meta.applied_ns > late_ns); /* `moat recover` reports this time */
+    pause_writes(&l);
+    assert_int_equal(state_flushed(l.state), l.index);
+    lab_close(&l);
+}
+
+static void frequent_pauses_cause_few_commits(void **state)
+{
+    (void)state;
+    const unsigned periods = 20;
+    struct lab l = {0};
+    lab_open(&l);
+    for (unsigned i = 1; i <= periods * STATE_DELAY_MS / (2 * STATE_FLUSH_MS); i++) {
+        lab_put(&l, "k", "v");
+        pause_writes(&l);
+        assert_true(i > STATE_PAUSE_COMMITS || l.flushes == i);
+        assert_true((l.index - state_flushed(l.state)) * 2 * STATE_FLUSH_MS < STATE_DELAY_MS);
+    }
+    assert_in_range(l.flushes, periods, STATE_PAUSE_COMMITS + 2 * periods);
+    lab_close(&l);
+}
+
+/* Check that the commit is not delayed although writes continue, and that later commits are. */
+static void commits_soon(struct lab *l)
+{
+    uint64_t index = l->index;
+    write_steadily(l, STATE_FLUSH_MS);
+    assert_true(state_flushed(l->state) >= index);
+    write_steadily(l, 5 * STATE_FLUSH_MS);
+    unsigned flushes = l->flushes;
+    write_steadily(l, 5 * STATE_FLUSH_MS);
+    assert_int_equal(l->flushes, flushes);
+}
+
+static void a_commit_that_is_needed_is_not_delayed(void **state)
+{
+    (void)state;
+    struct lab l = {0};
+    lab_open(&l);
+    write_steadily(&l, STATE_FLUSH_MS);
+    state_request_flush(l.state);
+    commits_soon(&l);
+    state_request_sync(l.state);
+    commits_soon(&l);
+    state_shrink(l.state);
+    commits_soon(&l);
+    const struct pb_auth_role_add_request role = {.name = SLICE_LIT("r")};
+    lab_apply(&l, RAFT_REQUEST_AUTH_ROLE_ADD, &wire_auth_role_add_request, &role);
+    commits_soon(&l);
+    AUTO(mem_free_at) char *large = mem_printf("%*s", (int)STATE_DELAY_BYTES, "");
+    lab_put(&l, "k", large);
+    commits_soon(&l);
+    lab_close(&l);
+}
+
+static void a_full_disk_ends_the_delays(void **state)
+{
+    (void)state;
+    struct lab l = {0};
+    lab_open(&l);
+    map_storage_set_low(l.storage, true);
+    write_steadily(&l, STATE_DELAY_MS + STATE_FLUSH_MS);
+    assert_int_equal(l.storage_rc, RC_NO_SPACE);
+    lab_close(&l);
+}
+
+static void sizes_include_delayed_changes(void **state)
+{
+    (void)state;
+    struct lab l = {.quota = 10000};
+    struct storage_stats sizes;
+    lab_open(&l);
+    assert_false(state_over_quota(l.state, 0));
+    write_steadily(&l, STATE_DELAY_MS - 2 * STATE_FLUSH_MS);
+    state_sizes(l.state, &sizes);
+    assert_int_equal(l.flushes, 0);
+    assert_in_range(sizes.used_bytes, 4096, sizes.file_bytes);
+    assert_true(state_over_quota(l.state, 6000));
     lab_close(&l);
 }
 
@@ -117,8 +229,7 @@ static void only_the_batch_before_is_safe(void **state)
     assert_int_equal(l.safe, 0);
     lab_put(&l, "a", "2");
     lab_put(&l, "a", "3");
-    lab_pass_ms(&l, STATE_FLUSH_MS);
-    lab_store(&l);
+    pause_writes(&l);
     assert_int_equal(l.safe, 1);
     lab_put(&l, "a", "4");
     lab_pass_ms(&l, STATE_FLUSH_MS);
@@ -295,6 +406,11 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_change_waits_no_longer_than_it_may),
+        cmocka_unit_test(steady_writes_share_a_commit_until_the_delay_ends),
+        cmocka_unit_test(frequent_pauses_cause_few_commits),
+        cmocka_unit_test(a_commit_that_is_needed_is_not_delayed),
+        cmocka_unit_test(a_full_disk_ends_the_delays),
+        cmocka_unit_test(sizes_include_delayed_changes),
         cmocka_unit_test(many_operations_go_at_once),
         cmocka_unit_test(many_bytes_go_at_once),
         cmocka_unit_test(a_batch_holds_whole_entries),

@@ -121,8 +121,7 @@ static void test_revoking_deletes_the_keys_in_order_at_one_revision(void **state
         struct pb_key_value pair;
         struct arena a = {0};
         const char name = (char)('a' + sub);
-        lab_pass_ms(&l, 200);
-        lab_store(&l);
+        assert_int_equal(state_sync(l.state), RC_OK);
         uint8_t key[18] = {[7] = 6, [8] = '_', [16] = (uint8_t)sub, [17] = 't'};
         assert_int_equal(storage_get(l.storage, TABLE_KEY, slice_of(key, 18), &encoded), RC_OK);
         encoded.n -= 4; /* its checksum */

@@ -26,19 +26,22 @@ static void what_is_missing_is_named(void **state)
     if ((unshare(CLONE_NEWNS) && unshare(CLONE_NEWUSER | CLONE_NEWNS)) ||
         mount("none", "/", NULL, MS_REC | MS_PRIVATE, NULL))
         skip(); /* needs the right to mount */
-    mounted(p->dir, "size=203m", 0);
+    mounted(p->dir, "size=31m", 0);
     (void)snprintf(db, sizeof(db), "%s/not/there/yet", p->dir);
-    assert_int_equal(volume_check(db, db, &err), RC_NO_SPACE);
+    assert_int_equal(volume_check(db, db, 0, &err), RC_NO_SPACE);
     assert_non_null(strstr(err.text, db));
-    assert_non_null(strstr(err.text, "it needs 204 MiB, but only 203 MiB are free"));
-    assert_int_equal(volume_check(db, "/dev/shm/log", &err), RC_OK); /* two volumes share it */
-    mounted(p->dir, "size=100m", MS_REMOUNT);
+    assert_non_null(strstr(err.text, "it needs 32 MiB, but only 31 MiB are free"));
+    assert_int_equal(volume_check(db, "/dev/shm/log", 0, &err), RC_OK); /* two volumes share it */
+    mounted(p->dir, "size=7m", MS_REMOUNT);
     err = (struct err){0};
-    assert_int_equal(volume_check("/tmp/db", db, &err), RC_NO_SPACE);
-    assert_non_null(strstr(err.text, "it needs 132 MiB"));
-    mounted(p->dir, "size=204m", MS_REMOUNT);
-    assert_int_equal(volume_check(db, db, &err), RC_OK);
-    assert_int_equal(volume_check("/proc/db", "relative", &err), RC_OK); /* knows no size */
+    assert_int_equal(volume_check("/tmp/db", db, 0, &err), RC_NO_SPACE);
+    assert_non_null(strstr(err.text, "it needs 8 MiB"));
+    mounted(p->dir, "size=32m", MS_REMOUNT);
+    assert_int_equal(volume_check(db, db, 0, &err), RC_OK);
+    assert_int_equal(volume_check("/proc/db", "relative", 0, &err), RC_OK); /* knows no size */
+    err = (struct err){0};
+    assert_int_equal(volume_check(db, db, 8 << 20, &err), RC_NO_SPACE);
+    assert_non_null(strstr(err.text, "it needs 98 MiB"));
     assert_int_equal(umount(p->dir), 0);
 }
 
