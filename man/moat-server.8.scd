@@ -41,7 +41,7 @@ _DATA-DIR_/moat/db
 	The database, in LMDB format. The lock file db-lock needs no backup.
 
 _DATA-DIR_/moat/wal/
-	The write-ahead log (WAL), in segments of up to 64 MiB. The server cannot start without its WAL, and can
+	The write-ahead log (WAL), in segments of usually 4 to 16 MiB. The server cannot start without its WAL, and can
 	rebuild a lost database from it only if the WAL still has all entries. Otherwise the server copies a
 	healthy member's database.
 
