@@ -104,6 +104,14 @@ def read_ms(directory: str) -> float:
         return (time.monotonic() - began) * 1e3
 
 
+def write_synced(fd: int, size: int) -> None:
+    """Write this many bytes to a file, and sync after each MiB."""
+    piece = os.urandom(1 << 20)
+    for _ in range(size >> 20):
+        os.write(fd, piece)
+        os.fdatasync(fd)
+
+
 def write_ms(directory: str, size: int) -> float:
     """Return the time to write and sync a file of this size."""
     path = Path(directory, "plain")

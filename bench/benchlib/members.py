@@ -136,10 +136,19 @@ def measure_new_member(session: Session, cluster: Cluster) -> None:
         with tempfile.TemporaryDirectory(dir=session.args.other_disk) as home:
             return join(session, home, cluster)
 
+    def join_and_copy(*_: object) -> Figures:
+        figures = join(session, cluster.home, cluster)
+        os.sync()
+        time.sleep(session.args.rest)
+        with tempfile.TemporaryFile(dir=cluster.home, buffering=0) as file:
+            floor = beside(cluster.settled()[0], PUTS, session.args.seconds,
+                           lambda: disk.write_synced(file.fileno(), size))
+        return {**figures, "copying_ms": floor["during_ms"],
+                "disk_ms": disk.write_ms(cluster.home, size)}
+
     session.prepare([row, apart], [cluster], fill)
     session.measure(apart, [cluster], join_apart, 1)
-    session.measure(row, [cluster], lambda c, _: {
-        **join(session, c.home, c), "disk_ms": disk.write_ms(c.home, size)}, 1)
+    session.measure(row, [cluster], join_and_copy, 1)
     cluster.erase()
 
 

@@ -12,6 +12,7 @@ LABELS = {
     "ms": "ms", "worst_ms": "worst ms", "cpu_ms": "CPU ms",
     "VmRSS": "VmRSS MB", "RssAnon": "RssAnon MB", "size_mb": "size MB",
     "before_ms": "p99 ms before", "during_ms": "p99 ms during", "longest_ms": "longest wait ms",
+    "copying_ms": "p99 ms during a plain write",
     "took_ms": "duration ms", "unfinished_ms": "still running after ms",
     "disk_ms": "ms for the disk alone", "elections": "elections",
     "written_kb": "kB written/operation", "directory_mb": "directory MB",

@@ -57,6 +57,8 @@ uint32_t crc32c_portable(uint32_t crc, struct slice s)
 #    define SHORT_ONE   0x9e4addf8u
 #    define SHORT_TWO   0x0d3b6092u
 
+#    define CACHE_LINE_BYTES 64
+
 #    define ON_X86 __attribute__((target("sse4.2,pclmul"))) static inline
 
 /* The product of two polynomials; the crc instruction then makes its remainder, times x^32. */
@@ -83,11 +85,21 @@ ON_X86 uint64_t three_lanes(uint64_t crc, const uint8_t *p, size_t words, uint32
     return _mm_crc32_u64(0, product(crc, two) ^ product(second, one)) ^ third;
 }
 
+/* The CPU's own prefetching does not follow three short lanes. Prefetching beyond the slice cannot
+ * fault, and usually finds the next value of a scan. */
+ON_X86 void prefetch_next_page(const uint8_t *p)
+{
+    for (size_t at = 0; at < WORD * 3 * LONG_WORDS; at += CACHE_LINE_BYTES)
+        __asm__("prefetcht0 4096(%0)" : : "r"(p + at));
+}
+
 ON_X86 uint32_t crc32c_x86(uint32_t crc, struct slice s)
 {
     uint64_t c = ~crc;
-    for (; s.n >= WORD * 3 * LONG_WORDS; s = slice_skip(s, WORD * 3 * LONG_WORDS))
+    for (; s.n >= WORD * 3 * LONG_WORDS; s = slice_skip(s, WORD * 3 * LONG_WORDS)) {
+        prefetch_next_page(s.p);
         c = three_lanes(c, s.p, LONG_WORDS, LONG_ONE, LONG_TWO);
+    }
     for (; s.n >= WORD * 3 * SHORT_WORDS; s = slice_skip(s, WORD * 3 * SHORT_WORDS))
         c = three_lanes(c, s.p, SHORT_WORDS, SHORT_ONE, SHORT_TWO);
     for (; s.n >= WORD; s = slice_skip(s, WORD))

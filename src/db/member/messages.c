@@ -5,6 +5,10 @@
 #include "db/member/corrupt_check.h"
 #include "db/state/members.h"
 
+/* Above this size, a new member receives a snapshot. Replaying the log would write all data twice,
+ * in large batches that delay other syncs. */
+#define REPLAY_WAL_BYTES_MAX (64u << 20)
+
 enum rc member_receive(struct member *m, uint64_t from, struct slice message, struct err *err)
 {
     struct rd r = {.in = message};
@@ -37,6 +41,8 @@ enum rc member_receive(struct member *m, uint64_t from, struct slice message, st
 
 void member_connected(struct member *m, uint64_t to, bool up)
 {
+    if (up && m->wal && wal_disk_bytes(m->wal) > REPLAY_WAL_BYTES_MAX)
+        consensus_prefer_snapshot(m->consensus, state_flushed(m->state));
     leader_rpc_repeat(m, to);
     consensus_connected(m->consensus, to, up);
     conflict_connected(m->conflict, to, up);

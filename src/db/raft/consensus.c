@@ -379,6 +379,15 @@ void consensus_trim(struct consensus *q, uint64_t index, uint64_t trailing)
     wal_trim(q->wal, index > trailing ? index - trailing : 0);
 }
 
+void consensus_prefer_snapshot(struct consensus *q, uint64_t stored)
+{
+    /* The core forgets only entry 1, so it still sends entries to every other member. */
+    const struct raft_trail *t = &q->raft.trail;
+    uint64_t index = t->snapshot.index > 2 ? t->snapshot.index : 2;
+    if (q->phase == CONSENSUS_RUNNING && t->offset == 0 && index <= stored)
+        core_trim(q, index, index - 1);
+}
+
 void consensus_send(struct consensus *q, uint64_t to, struct slice message)
 {
     progress_send(q, to, message);

@@ -209,6 +209,9 @@ void consensus_read_cancel(struct read_waiter *w);
  * index must be durable in the database. The database's second-latest commit is always durable
  * (docs/internals/architecture.md, Storage). */
 void consensus_trim(struct consensus *q, uint64_t index, uint64_t trailing);
+/* From now on, offer a snapshot to a member with an empty log, even if the WAL is complete. The
+ * database has the entries up to `stored`. The WAL is unchanged. */
+void consensus_prefer_snapshot(struct consensus *q, uint64_t stored);
 
 /* Return the last committed configuration and its index, which the database stores together with
  * the applied index. */

@@ -1,5 +1,6 @@
 #include "server/peer/snapshot_recv.h"
 
+#include "core/base/compare.h"
 #include "core/base/crc32c.h"
 #include "core/base/mem.h"
 #include "core/base/rd.h"
@@ -243,9 +244,9 @@ static void time_sync(struct snapshot_recv *f)
 static size_t portion_bytes(const struct snapshot_recv *f)
 {
     uint64_t bytes = f->quickest_ns / NS_PER_MS * SNAPSHOT_RECV_PORTION_BYTES;
-    if (f->syncs_timed < SNAPSHOT_RECV_SYNCS_TIMED || bytes == 0)
+    if (f->syncs_timed < SNAPSHOT_RECV_SYNCS_TIMED)
         return SNAPSHOT_RECV_PORTION_BYTES;
-    return bytes < PORTION_BYTES_MAX ? (size_t)bytes : PORTION_BYTES_MAX;
+    return (size_t)min_u64(max_u64(bytes, SNAPSHOT_RECV_SYNC_BYTES_MIN), PORTION_BYTES_MAX);
 }
 
 static void on_synced(struct job *job)
@@ -378,9 +379,9 @@ void snapshot_recv_begin(struct peers *p, uint64_t from, uint64_t index)
     env_after(p->env, &f->poll, SNAPSHOT_RECV_POLL_MS * (uint64_t)NS_PER_MS);
     log_info(p->env->log, "peer.state_asked", "remote-peer-id", HEX64(from), "index", U64(index),
              "why",
-             STR(p->opt.repairs
-                     ? "the database of this member is damaged or missing"
-                     : "the leader has already discarded the log entries that this member needs"));
+             STR(p->opt.repairs ? "the database of this member is damaged or missing"
+                                : "the leader has already discarded the log entries that this "
+                                  "member needs, or they are too large to replay"));
 }
 
 void snapshot_recv_close(struct snapshot_recv *f)

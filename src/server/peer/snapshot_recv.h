@@ -22,9 +22,11 @@
 /* Initial number of snapshot bytes that are written to the file between two syncs. The value is
  * small because other syncs on the same disk must wait. On a disk with slow syncs, small writes
  * would take too long overall, so the first SNAPSHOT_RECV_SYNCS_TIMED syncs are timed. Later writes
- * have this many bytes for each millisecond that the fastest sync took. */
-#define SNAPSHOT_RECV_PORTION_BYTES (256u << 10)
-#define SNAPSHOT_RECV_SYNCS_TIMED   8u
+ * have this many bytes for each millisecond that the fastest sync took, but at least
+ * SNAPSHOT_RECV_SYNC_BYTES_MIN. */
+#define SNAPSHOT_RECV_PORTION_BYTES  (256u << 10)
+#define SNAPSHOT_RECV_SYNCS_TIMED    8u
+#define SNAPSHOT_RECV_SYNC_BYTES_MIN (1u << 20)
 
 struct snapshot_recv;
 struct receiver;

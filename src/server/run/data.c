@@ -200,13 +200,14 @@ static void resolve_identity(struct server *s)
     const struct consensus *q = member_consensus(s->member);
     struct member_identity id = member_identity(s->member);
     struct consensus_server voters[MEMBERS_MAX];
-    size_t noted = state_members(member_state(s->member))->n;
+    const struct members *members = state_members(member_state(s->member));
+    size_t count = members->n ? members->n : consensus_servers(q, voters, MEMBERS_MAX);
+    if (members->n && !members_find(members, id.member))
+        count = 0; /* unknown, because the data is older than this member */
     s->id.cluster_id = id.cluster;
     s->id.member_id = id.member;
     identity_set_address(&s->id, id.address);
-    identity_compare(&s->id, consensus_address(q, id.member),
-                     noted ? noted : consensus_servers(q, voters, MEMBERS_MAX), s->conf,
-                     s->env->log);
+    identity_compare(&s->id, consensus_address(q, id.member), count, s->conf, s->env->log);
 }
 
 static void write_metrics(void *arg, struct buf *out)

@@ -10,7 +10,7 @@ import threading
 import time
 
 from catchup import KEYS, VALUE_BYTES, Grown
-from cluster import LEAD_S_MAX
+from cluster import LEAD_S_MAX, Cluster
 from harness import MOAT, check, free_port, has, run, same, test, wait_for
 
 
@@ -59,6 +59,25 @@ def limited(scratch):
     cluster.catches_up(member)
     member.logs("server.state_installed")
     check(time.monotonic() - begun > 1.5, "two seconds' worth came sooner")  # no machine is too slow for this
+
+
+@test("a new member replays a small log, and receives a snapshot instead of a large one")
+def large_log(scratch):
+    cluster = Cluster(scratch, 1, "--strict-reconfig-check=false")
+    first = cluster.start().leader()
+    lagging = cluster.add(cluster.ctl(first), "--learner")
+    lagging.stop()
+    value = os.urandom(1 << 20)
+    for n in range(65):
+        cluster.client(first).put(b"k%d" % n, value)
+    voter = cluster.add(cluster.ctl(first))
+    voter.logs("server.state_installed")
+    cluster.client(voter).put(b"k", value)
+    same(cluster.client(voter).value(b"k64"), value)
+    check("flag=--initial-cluster " not in voter.log(), "the new member warns about a correct flag")
+    lagging.start(ready=False)
+    cluster.caught_up(lagging)
+    check("peer.state_asked" not in lagging.log(), "a member with a log has asked for a snapshot")
 
 
 @test("reads and writes that wait for a lagging member end when it installs the state, and it lives")
