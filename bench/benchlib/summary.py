@@ -19,6 +19,7 @@ class Line(NamedTuple):
     key: str
     places: str = ""  # "readme", "chart" or both
     floor_key: str = ""  # of moat's cell; by default, the floor is the echo server's figure
+    floor_column: str = FLOOR
 
 
 KILL = "writes resume after kill -9 of the leader"
@@ -49,7 +50,8 @@ LINES = [
          "watch .* a connection each", "cpu_us", "chart"),
     Line("Memory when idle", "run", "memory when idle", "VmRSS"),
     Line("Memory with {} keys", "run", "memory after loading (.*) keys", "VmRSS", "readme chart"),
-    Line("Kubernetes with {} nodes: CPU time", "apiserver", KUBERNETES, "cpu_s", "readme"),
+    Line("Kubernetes with {} nodes: CPU time", "apiserver", KUBERNETES, "cpu_s", "readme",
+         floor_column="floor"),
     Line("Kubernetes: peak memory", "apiserver", KUBERNETES, "VmRSS", "readme"),
     Line("Kubernetes: written to disk", "apiserver", KUBERNETES, "written_mb", "readme", "payload_mb"),
     Line("Kubernetes: put, p99", "apiserver", KUBERNETES, "probe_ms", "readme"),
@@ -67,7 +69,7 @@ def figure(results: Any, line: Line) -> Panel:
     found = next(filter(None, (re.fullmatch(line.row, row) for row in table.data["rows"])), None)
     if not found:
         raise Failed(f'the results lack the row "{line.row}"; run bench/all {line.part}')
-    floor = ("moat", line.floor_key) if line.floor_key else (FLOOR, line.key)
+    floor = ("moat", line.floor_key) if line.floor_key else (line.floor_column, line.key)
     bars: List[Bar] = []
     for server, key in (*((server, line.key) for server in SERVERS), floor):
         value, text = table.value(found[0], server, key), table.text(found[0], server, key)
