@@ -261,6 +261,10 @@ bool initial_auth_step(struct member *m); /* true if it has proposed an entry */
 /* Update the serving state. Returns true if the member needs another turn. */
 bool serving_step(struct member *m);
 
+/* trim.c: call trim_log after each commit, with the last entry that is durable in the database. */
+void trim_log(struct member *m, uint64_t safe_index);
+void trim_turn(struct member *m);
+
 /* v2.c: on the leader, propose the removal of expired v2 nodes. */
 void expiry_step(struct member *m);
 

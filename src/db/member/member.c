@@ -154,44 +154,6 @@ static void configuration(void *arg, uint64_t *index, struct buf *out)
     consensus_configuration(m->consensus, index, out);
 }
 
-static void count_snapshot(struct env *env, uint64_t trim_ns)
-{
-    env_observe_ns(env, snap_fsync, env->metrics->last_commit_ns);
-    env_observe_ns(env, snap_save, env->metrics->last_commit_ns + trim_ns);
-}
-
-/* With large entries, trim_step alone would let the log take gigabytes. */
-static void limit_log_bytes(struct member *m, uint64_t safe_index)
-{
-    uint64_t index = min_u64(wal_index_beyond(m->wal, MEMBER_LOG_BYTES), safe_index);
-    uint64_t promised = state_members(m->state)->n > 1 ? m->opt.trailing : 0;
-    uint64_t kept = max_u64(safe_index - index, promised);
-    if (kept < safe_index && env_now_ns(m->env) >= m->log_kept_ns)
-        consensus_trim(m->consensus, safe_index, kept);
-}
-
-static bool is_trim_due(const struct member *m, uint64_t index)
-{
-    return index >= m->trimmed + m->opt.trim_step && env_now_ns(m->env) >= m->log_kept_ns;
-}
-
-static void trim_log(struct member *m, uint64_t safe_index)
-{
-    bool tight = wal_is_tight(m->wal) || state_is_tight(m->state); /* keep but what is lacking */
-    wal_set_lean(m->wal, state_is_tight(m->state));
-    bool due = is_trim_due(m, safe_index);
-    if (due)
-        log_info(m->env->log, "saved snapshot", "snapshot-index", U64(safe_index));
-    if (tight || due) {
-        uint64_t begun_ns = env_now_ns(m->env);
-        consensus_trim(m->consensus, safe_index, tight ? 0 : m->opt.trailing);
-        m->trimmed = safe_index;
-        if (due)
-            count_snapshot(m->env, env_now_ns(m->env) - begun_ns);
-    }
-    limit_log_bytes(m, safe_index);
-}
-
 static void on_flushed(void *arg, uint64_t safe_index)
 {
     struct member *m = arg;
@@ -569,8 +531,7 @@ bool member_turn(struct member *m)
     propose_waiting(m);
     consensus_flush(m->consensus);
     leave_lead_if_storage_hangs(m);
-    if (m->wal && is_trim_due(m, state_applied(m->state)))
-        state_request_flush(m->state); /* --snapshot-count also holds for short bursts */
+    trim_turn(m);
     bool began_serving = serving_step(m);
     return state_turn(m->state) || began_serving || storage_damage(m->storage);
 }

@@ -24,6 +24,7 @@ lib = static_library(folder.underscorify(), files(
   'size.c',
   'status.c',
   'support.c',
+  'trim.c',
   'unmarked.c',
   'v2.c',
   'voters.c',

@@ -3,6 +3,7 @@
 import os
 import shutil
 import struct
+from pathlib import Path
 
 from harness import MOAT, LeftOut, Server, check, run, same, test, wait_for
 from previous_release import PREVIOUS, require
@@ -11,6 +12,7 @@ from watching import RESPONSE, Stream
 SAVED, LOADED, IGNORED = (f"index.checkpoint_{what}" for what in ("saved", "loaded", "ignored"))
 VALUE = b"v" * 4000  # one page, which a full scan must read
 TXNS = 170  # of 100 values: just over the 64 MiB from which a checkpoint is written
+WHOLE_WAL = f"--max-request-bytes={64 << 20}"  # all entries fit into one segment, so none is trimmed
 
 
 class PreviousServer(Server):
@@ -52,6 +54,8 @@ def cold_start_bytes(server, *events):
             with open(path(server, name), "rb") as f:
                 os.fsync(f.fileno())
                 os.posix_fadvise(f.fileno(), 0, 0, os.POSIX_FADV_DONTNEED)
+    for segment in Path(path(server, "wal")).glob("*.seg"):
+        segment.read_bytes()  # the WAL is written past the page cache, and must not count
     start(server, *events)
     try:
         with open(f"/proc/{server.process.pid}/io", encoding="ascii") as f:
@@ -88,7 +92,7 @@ def reads_little(scratch):
 @test("the checkpoint survives defragmentation, and is ignored if damaged or beside an older database",
       tier="ci")
 def wrong_files(scratch):
-    server = scratch.server()
+    server = scratch.server(WHOLE_WAL)
     server.start()
     server.stop()
     shutil.copy(path(server, "db"), scratch.sub("old-db"))
@@ -113,7 +117,7 @@ def wrong_files(scratch):
 
 def with_damaged_revision(scratch, main, sub):
     """A server that started from its checkpoint, and whose row of revision 10.99 has another number."""
-    server = scratch.server("--scrub-interval", "0")
+    server = scratch.server(WHOLE_WAL, "--scrub-interval", "0")
     server.start()
     fill(server)
     server.stop()
