@@ -11,7 +11,6 @@ from pathlib import Path
 
 import preload
 from etcd import ENVIRONMENT
-from full_disk import fill_disk
 from harness import MOAT, WAIT_S, by_tier, check, has, peer, root_or_leave_out, run, same, test, wait_for
 from member_dir import contents, etcd, fill, has_layout, shell, snapshot, succeeds
 from switching import MAINTENANCE, VERSIONS, Switching, single, switches
@@ -187,8 +186,7 @@ def bad_place(scratch):
     shell(member, "chown -R 1234 .")
     refused(cluster, "user 1234")
     shell(member, member.sentence().rsplit(": ", 1)[1])
-    member.data = shutil.move(member.data, scratch.tmpfs("small", "size=150m"))
-    fill_disk(scratch.sub("small"))
+    member.data = shutil.move(member.data, scratch.tmpfs("small", "size=100m"))
     refused(cluster, "MiB of free disk space")
     cluster.swap_back(0)
 

@@ -116,8 +116,8 @@ static void report_empty(struct storage *s, struct storage_stats *out)
 
 static void a_compaction_does_not_wait_for_the_periodic_check(void **state)
 {
-    static const struct storage_ops ops = {.stats = report_empty};
-    struct storage storage = {.ops = &ops};
+    static const struct storage_ops empty = {.stats = report_empty};
+    struct storage storage = {.ops = &empty};
     struct world w;
     (void)state;
     begin(&w, 0);
