@@ -130,6 +130,16 @@ static uint32_t format_needed(const struct storage_op *op)
     return op->parts ? STORE_FORMAT_PACKS : store_table_formats[op->table];
 }
 
+uint32_t batch_format(const struct store *s, const struct storage_op *ops, size_t n)
+{
+    uint32_t format = s->base.tables.format;
+    for (size_t i = 0; i < n; i++) {
+        must(ops[i].table < TABLE_COUNT);
+        format = (uint32_t)max_u64(format, format_needed(&ops[i]));
+    }
+    return format;
+}
+
 static bool add_to_digest(void *arg, struct slice key, struct slice value)
 {
     struct btree *t = arg;
@@ -163,12 +173,10 @@ static enum rc put_digests(struct store *s, MDB_txn *txn, const struct run *run)
 enum rc batch_apply(struct store *s, MDB_txn *txn, const struct storage_op *ops, size_t n)
 {
     struct run run = {0};
-    uint32_t format = s->base.tables.format;
+    uint32_t format = batch_format(s, ops, n);
     for (size_t i = 0; i < n; i++) {
-        must(ops[i].table < TABLE_COUNT);
         must(ops[i].key.n > 0 && ops[i].key.n <= STORAGE_KEY_MAX);
         must(ops[i].value.n <= UINT32_MAX);
-        format = (uint32_t)max_u64(format, format_needed(&ops[i]));
     }
     enum rc rc = format > s->base.tables.format ? store_put_format(s, txn, format) : RC_OK;
     for (unsigned t = 0; t < TABLE_COUNT && rc == RC_OK; t++) {

@@ -160,6 +160,8 @@ enum rc commit_report_change(struct store *s);
 /* Apply ops in an open transaction (batch.c). batch_need estimates how many bytes that may add to
  * the file. */
 enum rc batch_apply(struct store *s, MDB_txn *txn, const struct storage_op *ops, size_t n);
+/* Return the file's format after these operations. */
+uint32_t batch_format(const struct store *s, const struct storage_op *ops, size_t n);
 /* Return true if ops change table `key` other than by appending. */
 bool batch_rewrites(const struct storage_op *ops, size_t n);
 uint64_t batch_need(const struct store *s, const struct storage_op *ops, size_t n);

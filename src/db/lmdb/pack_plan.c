@@ -8,7 +8,7 @@
 #include <string.h>
 
 #define ROW_OVERHEAD (NODE_HEAD + 2 + REVISION_KEY_LEN) /* in a leaf, with its offset */
-#define MEMBERS_MAX  (3 * PACK_PAGES_MAX)
+#define MEMBERS_MAX  ((size_t)3 * PACK_PAGES_MAX)
 
 /* ---- Choosing values ---- */
 

@@ -139,7 +139,7 @@ static enum rc store_commit(struct storage *base, const struct storage_op *ops, 
     store_lock(&s->commit_lock);
     /* An import packs at any feature level. Otherwise, the data of a packed database could exceed
      * the quota when it is restored. */
-    bool may_pack = s->base.tables.format >= STORE_FORMAT_PACKS || s->bulk_load;
+    bool may_pack = batch_format(s, ops, n) >= STORE_FORMAT_PACKS || s->bulk_load;
     enum rc rc = plan_and_commit(s, ops, n, may_pack);
     if (rc == RC_AGAIN)
         rc = plan_and_commit(s, ops, n, false);

@@ -22,8 +22,8 @@ def key(i):
 
 
 def value(i, version):
-    """Values inside the leaf pages and on pages of their own."""
-    return b"%05d.%d " % (i, version) * (1000 if i % 2 else 200)
+    """Values inside the leaf pages, on pages of their own, and in packs."""
+    return b"%05d.%d " % (i, version) * (150, 1000, 280, 530)[i % 4]
 
 
 def number_in(path, name):

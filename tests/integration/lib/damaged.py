@@ -56,7 +56,7 @@ def leaves(data, table):
 
 
 class Filled(Cluster):
-    """Started members with 120 keys. With trimmed=True, no WAL can rebuild its database."""
+    """Started members with about 120 keys. With trimmed=True, no WAL can rebuild its database."""
 
     def __init__(self, scratch, size, *flags, trimmed=True, **options):
         super().__init__(scratch, size, *(TRIMMING if trimmed else []), *flags, **options)
@@ -68,6 +68,7 @@ class Filled(Cluster):
         self.put(first, b"k/marked", MARKED)
         for i in range(120):
             self.put(first, b"k/%03d" % i, b"%03d" % i * (2000 if i % 40 == 1 else 30))
+        self.put_together(first, {b"k/packed%d" % i: b"p%d." % i * 700 for i in range(8)})
         for i in range(0, 120, 10):
             self.delete(first, b"k/%03d" % i)
         self.same_data()  # a hash also waits for the database commit
@@ -88,6 +89,14 @@ class Filled(Cluster):
         revision = self.client(member).put(key, value).header.revision
         self.values[key] = value, revision
         self.events.append((key, value, revision))
+
+    def put_together(self, member, values):
+        """Large values of one transaction share a pack."""
+        puts = [{"put": {"key": key, "value": value}} for key, value in values.items()]
+        revision = self.client(member).txn(success=puts).header.revision
+        for key, value in values.items():
+            self.values[key] = value, revision
+            self.events.append((key, value, revision))
 
     def delete(self, member, key):
         self.events.append((key, None, self.client(member).delete(key).header.revision))
