@@ -57,7 +57,7 @@ static const struct spare_sync {
      "the log is kept back to the commit before the last, and the next commit syncs the same file"},
     {"mdb_env_sync < store_sync", "an end in peace: the log has it all, and is applied again"},
     {"mdb_env_sync < store_close", "the same, once more"},
-    {"segments_make_spare < segments_prepare",
+    {"segments_make_spare < prepare_next",
      "fill syncs the same file; done here, that one finds the allocation on disk already"},
     {"segments_make_spare < create", "fill syncs the same file before it gets its name"},
 };

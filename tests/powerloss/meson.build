@@ -1,7 +1,8 @@
 # The server as it is, but for segments so small that they fill and are used again within seconds:
 # the files that use the sizes are compiled again, so the linker ignores them in the libraries.
 powerloss_moat = executable('moat-powerloss',
-  cmd_main, files('../../src/db/member/member.c', '../../src/db/wal/recover.c'),
+  cmd_main, files('../../src/db/member/member.c', '../../src/db/member/trim.c',
+                  '../../src/db/wal/recover.c'),
   c_args: ['-include', meson.current_source_dir() / 'small_wal.h'], include_directories: src,
   dependencies: all_folders)
 powerloss_shim = shared_library('powerloss-shim', files('shim.c'), name_prefix: '',

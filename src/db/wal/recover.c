@@ -5,6 +5,7 @@
 #include "core/base/must.h"
 #include "db/wal/access.h"
 #include "db/wal/cursor.h"
+#include "db/wal/read.h"
 #include "db/wal/tail.h"
 
 #include <inttypes.h>
@@ -360,7 +361,8 @@ static enum rc replay_needed(struct segments *s, struct recovered *out, struct e
     return replay_all(s, out, err);
 }
 
-enum rc segments_recover(struct segments *s, uint64_t skip, struct recovered *out, struct err *err)
+static enum rc segments_recover(struct segments *s, uint64_t skip, struct recovered *out,
+                                struct err *err)
 {
     AUTO(listing_fini) struct listing l = {0};
     enum rc rc = enter_dir(s, &l, err);
@@ -389,4 +391,66 @@ enum rc segments_recover(struct segments *s, uint64_t skip, struct recovered *ou
     terms_init(&out->terms, 0, 0);
     rc = sync_parent(s, err);
     return rc == RC_OK ? segments_begin(s, 1, 0, 0, err) : rc;
+}
+
+struct visitor {
+    void (*visit)(void *arg, const struct wal_entry *e);
+    void *arg;
+};
+
+static bool visit_one(void *arg, const struct wal_entry *e)
+{
+    const struct visitor *v = arg;
+    v->visit(v->arg, e);
+    return true;
+}
+
+enum rc wal_recover(struct segments *s, const struct wal_options *opt, struct recovered *rec,
+                    struct wal_recovered *found, struct err *err)
+{
+    s->cluster_id = opt->cluster_id;
+    s->member_id = opt->member_id;
+    s->stored_index = opt->stored_index;
+    enum rc rc = segments_recover(s, opt->skip_index, rec, err);
+    if (rc != RC_OK)
+        return rc;
+    uint64_t first = segments_first_index(s);
+    *found = (struct wal_recovered){
+        .hard = rec->hard,
+        .first_index = first,
+        .next_index = rec->next_index,
+        .prev_term = terms_at(&rec->terms, first - 1),
+        .last_term = terms_at(&rec->terms, rec->next_index - 1),
+        .created = rec->created,
+        .torn = rec->torn,
+    };
+    return RC_OK;
+}
+
+enum rc wal_visit_recovered(struct segments *s, const struct wal_options *opt, uint64_t from,
+                            void (*visit)(void *arg, const struct wal_entry *e), struct err *err)
+{
+    uint64_t first = segments_first_index(s);
+    struct visitor v = {.visit = visit, .arg = opt->arg};
+    enum rc rc = segments_visit(s, from > first ? from : first, visit_one, &v);
+    if (rc == RC_END)
+        return RC_OK;
+    return err_set(err, rc, "cannot reread the WAL in %s: %s", opt->dir, rc_text(rc));
+}
+
+enum rc wal_inspect(const struct wal_options *opt, uint64_t from,
+                    void (*visit)(void *arg, const struct wal_entry *e),
+                    struct wal_recovered *found, struct err *err)
+{
+    struct segments s;
+    struct recovered rec = {0};
+    segments_init(&s, opt->env, opt->dir, 0);
+    s.read_only = true;
+    s.unlocked = opt->unlocked;
+    enum rc rc = wal_recover(&s, opt, &rec, found, err);
+    if (rc == RC_OK)
+        rc = wal_visit_recovered(&s, opt, from, visit, err);
+    terms_fini(&rec.terms);
+    segments_fini(&s);
+    return rc;
 }

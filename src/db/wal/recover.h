@@ -13,9 +13,13 @@ struct recovered {
     bool torn;
 };
 
-/* Load the segments from their directory. The directory is created if it does not exist. skip
- * is wal_options.skip_index. */
-MUST_USE enum rc segments_recover(struct segments *s, uint64_t skip, struct recovered *out,
-                                  struct err *err);
+/* Load the segments from their directory. The directory is created if it does not exist. */
+MUST_USE enum rc wal_recover(struct segments *s, const struct wal_options *opt,
+                             struct recovered *rec, struct wal_recovered *found, struct err *err);
+/* Call `visit` for each recovered entry from index `from` on. */
+MUST_USE enum rc wal_visit_recovered(struct segments *s, const struct wal_options *opt,
+                                     uint64_t from,
+                                     void (*visit)(void *arg, const struct wal_entry *e),
+                                     struct err *err);
 
 #endif

@@ -149,70 +149,6 @@ static bool has_batches(const struct wal *w)
     return !list_empty(&w->sealed) || !batch_empty(w->filling);
 }
 
-struct visitor {
-    void (*visit)(void *arg, const struct wal_entry *e);
-    void *arg;
-};
-
-static bool visit_one(void *arg, const struct wal_entry *e)
-{
-    const struct visitor *v = arg;
-    v->visit(v->arg, e);
-    return true;
-}
-
-/* Recover the segments, and say what was found. rec->terms is the caller's, also on failure. */
-static enum rc recover(struct segments *s, const struct wal_options *opt, struct recovered *rec,
-                       struct wal_recovered *found, struct err *err)
-{
-    s->cluster_id = opt->cluster_id;
-    s->member_id = opt->member_id;
-    s->stored_index = opt->stored_index;
-    enum rc rc = segments_recover(s, opt->skip_index, rec, err);
-    if (rc != RC_OK)
-        return rc;
-    uint64_t first = segments_first_index(s);
-    *found = (struct wal_recovered){
-        .hard = rec->hard,
-        .first_index = first,
-        .next_index = rec->next_index,
-        .prev_term = terms_at(&rec->terms, first - 1),
-        .last_term = terms_at(&rec->terms, rec->next_index - 1),
-        .created = rec->created,
-        .torn = rec->torn,
-    };
-    return RC_OK;
-}
-
-/* Give the owner what was recovered. */
-static enum rc visit_all(struct segments *s, const struct wal_options *opt, uint64_t from,
-                         void (*visit)(void *arg, const struct wal_entry *e), struct err *err)
-{
-    uint64_t first = segments_first_index(s);
-    struct visitor v = {.visit = visit, .arg = opt->arg};
-    enum rc rc = segments_visit(s, from > first ? from : first, visit_one, &v);
-    if (rc == RC_END)
-        return RC_OK;
-    return err_set(err, rc, "cannot reread the WAL in %s: %s", opt->dir, rc_text(rc));
-}
-
-enum rc wal_inspect(const struct wal_options *opt, uint64_t from,
-                    void (*visit)(void *arg, const struct wal_entry *e),
-                    struct wal_recovered *found, struct err *err)
-{
-    struct segments s;
-    struct recovered rec = {0};
-    segments_init(&s, opt->env, opt->dir, 0);
-    s.read_only = true;
-    s.unlocked = opt->unlocked;
-    enum rc rc = recover(&s, opt, &rec, found, err);
-    if (rc == RC_OK)
-        rc = visit_all(&s, opt, from, visit, err);
-    terms_fini(&rec.terms);
-    segments_fini(&s);
-    return rc;
-}
-
 enum rc wal_open(const struct wal_options *opt, uint64_t from,
                  void (*visit)(void *arg, const struct wal_entry *e), struct wal **out,
                  struct wal_recovered *found, struct err *err)
@@ -230,10 +166,10 @@ enum rc wal_open(const struct wal_options *opt, uint64_t from,
     w->segments.beside_etcd = opt->beside_etcd;
     list_init(&w->sealed);
     struct recovered rec = {0};
-    enum rc rc = recover(&w->segments, opt, &rec, found, err);
+    enum rc rc = wal_recover(&w->segments, opt, &rec, found, err);
     w->terms = rec.terms;
     if (rc == RC_OK && visit)
-        rc = visit_all(&w->segments, opt, from, visit, err);
+        rc = wal_visit_recovered(&w->segments, opt, from, visit, err);
     if (rc != RC_OK) {
         wal_free(w);
         return rc;
