@@ -153,7 +153,7 @@ def newest_segment(server):
     used = []
     for path in segments:
         with open(path, "rb") as f:
-            data = f.read(1 << 20)
+            data = f.read()
         # Follow the records: a witness record may lie beyond the end of the log.
         end = 4096
         while any(data[end:end + 24]):
