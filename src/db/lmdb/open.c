@@ -366,6 +366,7 @@ static enum rc open_room(struct store *s, const struct store_options *opt, struc
     s->reserve = (struct reserve){.fd = s->fd,
                                   .max = s->map.n,
                                   .ahead = opt->room_bytes ? opt->room_bytes : STORE_ROOM_BYTES,
+                                  .holes = s->reserve.holes,
                                   .faults = s->faults};
     uint64_t least = max_u64(STORE_ROOM_FIRST_BYTES, STORE_ROOM_REQUESTS * opt->request_bytes);
     while (s->reserve.ahead >> (s->reserve.shift + 1) >= least)

@@ -45,7 +45,7 @@ enum rc reserve_ensure(struct reserve *r, uint64_t used, uint64_t free, uint64_t
     /* Deleting all keys can take as much space again as they have. The next commit may be as large
      * as this one, and must fit too. */
     unsigned shift = r->shift;
-    while (shift > 0 && r->ahead >> shift < 2 * (used - min_u64(used, free) + need))
+    while (shift > 0 && r->ahead >> shift < 2 * (used - min_u64(used, free + r->holes) + need))
         shift--;
     uint64_t ahead = r->ahead >> shift;
     uint64_t wanted = min_u64(used + need + ahead, r->max);
@@ -59,7 +59,10 @@ enum rc reserve_ensure(struct reserve *r, uint64_t used, uint64_t free, uint64_t
     /* Free pages help, too, but not always: a large value needs adjacent ones. */
     uint64_t hand = r->end - used;
     r->tight = rc == RC_NO_SPACE && r->end < wanted;
-    r->low = r->tight && (hand < ahead / 4 || hand + free < need + ahead);
+    /* A compaction keeps the tombstones of the last delete. They must not keep a small database
+     * full, because only a further write lets them be removed. */
+    uint64_t least = shift > 0 ? ahead - ahead / 4 : ahead;
+    r->low = r->tight && (hand < ahead / 4 || hand + free < need + least);
     if (!r->tight)
         r->shift = shift;
     return RC_OK;

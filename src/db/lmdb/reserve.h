@@ -24,6 +24,7 @@ struct reserve {
     uint64_t max;   /* maximum size of the file */
     uint64_t ahead; /* bytes to reserve in addition to what the next commit needs */
     unsigned shift; /* only ahead >> shift is reserved; this counts down as the file grows */
+    uint64_t holes; /* bytes of free pages that were returned to the file system */
     struct faults *faults;
 };
 

@@ -202,6 +202,7 @@ enum rc store_count(struct store *s)
     used *= s->page_bytes;
     taken = taken < used ? used : taken < s->end ? taken : s->end;
     s->free_bytes = taken - used;
+    s->reserve.holes = s->end > taken ? s->end - taken : 0;
     atomic_store(&s->used_bytes, used);
     atomic_store(&s->file_bytes, taken);
     atomic_store(&s->size, (uint64_t)st.st_size);

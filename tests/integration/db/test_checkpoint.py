@@ -12,7 +12,7 @@ from watching import RESPONSE, Stream
 SAVED, LOADED, IGNORED = (f"index.checkpoint_{what}" for what in ("saved", "loaded", "ignored"))
 VALUE = b"v" * 4000  # one page, which a full scan must read
 TXNS = 170  # of 100 values: just over the 64 MiB from which a checkpoint is written
-WHOLE_WAL = f"--max-request-bytes={64 << 20}"  # all entries fit into one segment, so none is trimmed
+WHOLE_WAL = f"--max-request-bytes={32 << 20}"  # all entries fit into the two segments that are kept
 
 
 class PreviousServer(Server):

@@ -66,6 +66,36 @@ register(2100, "ci")
 register(15000, "soak")
 
 
+@test("free pages that defrag returned do not count as data for the reserve", tier="ci")
+def holes(scratch):
+    server = scratch.server(data=scratch.tmpfs("disk", "size=40m") + "/data")
+    server.start()
+    with server.client() as client:
+        for size in (MIB, 1500000):
+            burst_until_full(client, bytes(size))
+            client.compact(client.delete(b"k/", range_end=b"k0").header.revision, physical=True)
+            client.call("/etcdserverpb.Maintenance/Defragment", timeout=60)
+            wait_for(lambda: can_put(client), 15, "puts to work again")
+    server.stop()
+    run(["truncate", "--reference", server.data + "/moat/db", server.data + "/moat/db"])  # frees the reserve
+    server.start()
+    check(disk_usage(server.data + "/moat/db") < 20 * MIB, "the reserve is too large for an empty database")
+
+
+@test("the tombstones of many small keys do not keep a disk full", tier="soak")
+def tombstones(scratch):
+    root = scratch.tmpfs("disk", "size=40m")
+    server = scratch.server("--max-txn-ops=1000", data=root + "/data")
+    server.start()
+    with server.client() as client:
+        fill_disk(root)
+        for n in range(40):
+            client.txn(success=[{"put": {"key": b"k/%d/%d" % (n, i)}} for i in range(1000)])
+        burst_until_full(client, bytes(MIB))
+        client.compact(client.delete(b"k/", range_end=b"k0").header.revision, physical=True)
+        wait_for(lambda: can_put(client), 15, "puts to work again")
+
+
 @test("a data directory with one key stays below 30 MB, also after a restart")
 def one_key(scratch):
     server = scratch.server()

@@ -165,6 +165,10 @@ def newest_segment(server):
 @test("a log damaged in its middle is refused with file and offset, an unfinished end is cut")
 def damaged_log(scratch):
     server = filled(scratch, keys=300)
+    # Old bytes in a new page are normal, so the log must end within a page.
+    while newest_segment(server)[0] % 4096 == 0:
+        server.start()
+        server.kill()
     end, segment = newest_segment(server)
     with open(segment, "rb") as f:
         f.seek(end // 2)

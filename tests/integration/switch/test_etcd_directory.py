@@ -186,8 +186,11 @@ def bad_place(scratch):
     shell(member, "chown -R 1234 .")
     refused(cluster, "user 1234")
     shell(member, member.sentence().rsplit(": ", 1)[1])
-    member.data = shutil.move(member.data, scratch.tmpfs("small", "size=100m"))
+    member.data = shutil.move(member.data, scratch.tmpfs("small", "size=150m"))
+    with open(scratch.sub("small/filler"), "wb") as filler:
+        os.posix_fallocate(filler.fileno(), 0, 50 << 20)
     refused(cluster, "MiB of free disk space")
+    os.remove(filler.name)
     cluster.swap_back(0)
 
 
