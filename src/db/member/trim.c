@@ -44,6 +44,10 @@ void trim_log(struct member *m, uint64_t safe_index)
 
 void trim_turn(struct member *m)
 {
-    if (m->wal && is_trim_due(m, state_applied(m->state)))
+    if (!m->wal)
+        return;
+    /* On a full disk, a commit may release the reserve. One segment must not take all of it. */
+    wal_set_small(m->wal, state_reserve_shift(m->state) > 0);
+    if (is_trim_due(m, state_applied(m->state)))
         state_request_flush(m->state); /* --snapshot-count also holds for short bursts */
 }

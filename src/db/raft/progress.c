@@ -94,6 +94,9 @@ void progress_queue(struct consensus *q, const struct raft_message *m)
         return;
     }
     if (m->type == RAFT_APPEND_ENTRIES && a->n_entries > 0) {
+        /* Repeated entries are the core's heartbeat, which must not wait for the window. */
+        if (l->append_n > 0 && a->prev_log_index <= l->appends[0].prev)
+            l->heartbeat_due = true;
         queue_append(l, a);
         if (l->term != a->term)
             note_sent(l, a->term, a->prev_log_index, a->prev_log_term);

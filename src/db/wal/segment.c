@@ -137,7 +137,7 @@ static void choose_next_bytes(struct segments *s)
 {
     uint64_t now = env_now_ns(s->env);
     bool busy = s->created_ns > 0 && now - s->created_ns < (uint64_t)WAL_GROWTH_MS * NS_PER_MS;
-    bool grows = busy || s->n > WAL_GROWTH_SEGMENTS;
+    bool grows = (busy && !s->small) || s->n > WAL_GROWTH_SEGMENTS;
     s->next_bytes = grows ? min_u64(2 * s->next_bytes, s->segment_bytes_max) : s->segment_bytes;
     s->created_ns = now;
 }

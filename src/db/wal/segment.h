@@ -51,7 +51,8 @@ struct segments {
     uint64_t sync_begun_ns;     /* when the sync of the last batch began */
     struct spare spares[SPARES_MAX];
     _Atomic(uint64_t) spare_bytes;
-    _Atomic(bool) lean; /* disk space is short, so the WAL alternates between two segments */
+    _Atomic(bool) lean;  /* disk space is short, so the WAL alternates between two segments */
+    _Atomic(bool) small; /* see wal_set_small */
     struct appender appender;
     struct file *direct; /* the appender's file, opened with DISK_DIRECT; may be NULL */
 

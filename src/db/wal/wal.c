@@ -302,6 +302,11 @@ uint64_t wal_index_beyond(const struct wal *w, uint64_t bytes)
     return segments_index_beyond(&w->segments, bytes);
 }
 
+void wal_set_small(struct wal *w, bool small)
+{
+    w->segments.small = small;
+}
+
 void wal_set_lean(struct wal *w, bool lean)
 {
     if (w->lean == lean || w->state == WAL_DEAD)

@@ -168,6 +168,8 @@ uint64_t wal_index_beyond(const struct wal *w, uint64_t bytes);
 /* Set whether disk space is short. While it is, the WAL uses only two segments and frees any
  * others. */
 void wal_set_lean(struct wal *w, bool lean);
+/* Set whether segments stay small even if they fill quickly. */
+void wal_set_small(struct wal *w, bool small);
 
 /* Discard all entries after a snapshot was installed. The log continues after the entry (index,
  * term) and keeps its hard state. Blocks. On RC_NO_SPACE the WAL is unchanged; any other failure is
