@@ -26,6 +26,7 @@ struct member_observer;
 /* The log is also trimmed when it exceeds this size, but not below `trailing` entries in a cluster.
  */
 #define MEMBER_LOG_BYTES (32u << 20)
+#define MEMBER_LOG_STEP  10000u /* a multiple of this trim_step multiplies MEMBER_LOG_BYTES too */
 
 struct member_identity {
     uint64_t cluster;

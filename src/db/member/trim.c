@@ -13,7 +13,8 @@ static void count_snapshot(struct env *env, uint64_t trim_ns)
 /* With large entries, trim_step alone would let the log take gigabytes. */
 static void limit_log_bytes(struct member *m, uint64_t safe_index)
 {
-    uint64_t index = min_u64(wal_index_beyond(m->wal, MEMBER_LOG_BYTES), safe_index);
+    uint64_t steps = min_u64(max_u64(m->opt.trim_step / MEMBER_LOG_STEP, 1), UINT32_MAX);
+    uint64_t index = min_u64(wal_index_beyond(m->wal, steps * MEMBER_LOG_BYTES), safe_index);
     uint64_t promised = state_members(m->state)->n > 1 ? m->opt.trailing : 0;
     uint64_t kept = max_u64(safe_index - index, promised);
     if (kept < safe_index && env_now_ns(m->env) >= m->log_kept_ns)
