@@ -86,9 +86,9 @@ for VERSION in VERSIONS:
 def near_quota(scratch):
     cluster, member = single(scratch, flags=["--unsafe-no-fsync"])
     for i in range(200):
-        cluster.client(0).put(b"%d" % i, bytes(4200))
+        cluster.client(0).put(b"%d" % i, bytes(33000))  # two of these do not fit into one pack
     cluster.client(0).call(MAINTENANCE + "Defragment")
-    member.flags.append(f"--quota-backend-bytes={cluster.client(0).status().db_size * 5 // 4}")
+    member.flags.append(f"--quota-backend-bytes={cluster.client(0).status().db_size * 21 // 20}")
     cluster.stop(0)
     before = contents(member.data)
     fix = member.use_moat().sentence().split()[-1]
