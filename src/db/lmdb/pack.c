@@ -1,5 +1,6 @@
 #include "db/lmdb/pack.h"
 
+#include "core/base/crc32c.h"
 #include "core/base/must.h"
 #include "db/lmdb/row.h"
 
@@ -43,6 +44,13 @@ bool pack_value(struct slice pack, const struct pack_ref *ref, struct slice *val
     return true;
 }
 
+void pack_key_store(struct slice keys, uint8_t out[PACK_KEY_LEN])
+{
+    memcpy(out, keys.p, REVISION_KEY_LEN);
+    out[REVISION_KEY_LEN] = PACK_KEY_SUFFIX;
+    store_u32(out + REVISION_KEY_LEN + 1, crc32c(0, keys));
+}
+
 size_t pack_header_len(size_t members)
 {
     return 1 + members * REVISION_KEY_LEN + ROW_CRC_LEN;
@@ -59,6 +67,15 @@ bool pack_header_parse(struct slice key, struct slice pack, struct slice *keys)
 {
     return pack.n > 0 && pack.n >= pack_header_len(pack.p[0]) &&
            row_unseal(SEAL, key, slice_of(pack.p + 1, pack_header_len(pack.p[0]) - 1), keys);
+}
+
+bool pack_recognize(struct slice bytes, uint8_t key[PACK_KEY_LEN])
+{
+    if (bytes.n == 0 || bytes.p[0] == 0 || bytes.n < pack_header_len(bytes.p[0]))
+        return false;
+    struct slice keys = slice_of(bytes.p + 1, (size_t)bytes.p[0] * REVISION_KEY_LEN);
+    pack_key_store(keys, key);
+    return pack_header_parse(slice_of(key, PACK_KEY_LEN), bytes, &keys);
 }
 
 enum rc pack_report(const struct btree *t, struct slice key)

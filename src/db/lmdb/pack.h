@@ -37,9 +37,12 @@ bool pack_value(struct slice pack, const struct pack_ref *ref, struct slice *val
 
 /* A pack begins with a header that lists its members, so that they can be moved. `keys` is their
  * concatenated keys. pack_header_parse returns false if the header is damaged. */
+void pack_key_store(struct slice keys, uint8_t out[PACK_KEY_LEN]);
 size_t pack_header_len(size_t members);
 void pack_header_store(struct slice key, struct slice keys, uint8_t *out);
 bool pack_header_parse(struct slice key, struct slice pack, struct slice *keys);
+/* If the bytes begin with an intact header, derive the pack's key from it and return true. */
+bool pack_recognize(struct slice bytes, uint8_t key[PACK_KEY_LEN]);
 
 /* Resolves references. Neighboring rows usually share a pack, so the last pack is remembered. Set
  * `tree`, and leave the other fields zero. */

@@ -1,6 +1,5 @@
 #include "db/lmdb/pack_plan.h"
 
-#include "core/base/crc32c.h"
 #include "core/base/mem.h"
 #include "core/base/rd.h"
 
@@ -111,9 +110,7 @@ static struct storage_op make_pack(struct arena *arena, struct storage_op **memb
     struct slice *parts = arena_alloc(arena, (1 + n) * sizeof(*parts));
     for (size_t i = 0; i < n; i++)
         memcpy(keys[i], members[i]->key.p, REVISION_KEY_LEN);
-    memcpy(key, members[0]->key.p, REVISION_KEY_LEN);
-    key[REVISION_KEY_LEN] = PACK_KEY_SUFFIX;
-    store_u32(key + REVISION_KEY_LEN + 1, crc32c(0, slice_of(keys, n * REVISION_KEY_LEN)));
+    pack_key_store(slice_of(keys, n * REVISION_KEY_LEN), key);
     parts[0] = slice_of(header, pack_header_len(n));
 
     struct pack_ref ref = {.pack = slice_of(key, PACK_KEY_LEN), .at = (uint32_t)parts[0].n};

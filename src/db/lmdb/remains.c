@@ -1,5 +1,6 @@
 #include "db/lmdb/remains.h"
 
+#include "core/base/arena.h"
 #include "core/base/compare.h"
 #include "core/base/fd.h"
 #include "core/base/mem.h"
@@ -142,11 +143,16 @@ static void search_leaf(struct search *s, struct slice page)
         bytes = add_node(s, page, at);
 }
 
+static uint64_t pages_to_search(const struct search *s)
+{
+    uint64_t used = s->free ? s->commit.tables.header.last_page + 1 : UINT64_MAX;
+    return min_u64(s->commit.file.pages, used);
+}
+
 static void search_pages(struct search *s)
 {
     const struct dbfile_header *h = &s->commit.tables.header;
-    uint64_t pages = min_u64(s->commit.file.pages, s->free ? h->last_page + 1 : UINT64_MAX);
-    for (uint64_t i = HEADER_PAGES; i < pages; i++) {
+    for (uint64_t i = HEADER_PAGES; i < pages_to_search(s); i++) {
         struct slice page = slice_of(s->commit.file.map.base + i * h->page_bytes, h->page_bytes);
         unsigned flags = load_u16(page.p + PAGE_FLAGS_AT);
         int wrong_bits = __builtin_popcountll(load_u64(page.p) ^ i);
@@ -178,27 +184,63 @@ static size_t sort_rows(struct buf *list)
     for (size_t i = 0; i < n; i++)
         if (kept == 0 || !slice_eq(rows[i].key, rows[kept - 1].key))
             rows[kept++] = rows[i];
+    list->n = kept * sizeof(*rows);
     return kept;
 }
 
-/* Resolve the references to the packs that were found, and verify all revisions. */
+/* Find packs by their headers, so that one damaged node does not lose all members of its pack. The
+ * sizes are unknown, but each member has a checksum. */
+static void search_packs(const struct search *s, struct arena *arena, struct buf *packs)
+{
+    const struct btree *file = &s->commit.file;
+    const struct dbfile_header *h = &s->commit.tables.header;
+    for (uint64_t i = HEADER_PAGES; i < pages_to_search(s); i++) {
+        struct slice page = slice_skip(slice_of(file->map.base, file->map.n), i * h->page_bytes);
+        struct remaining_row pack = {.value = slice_skip(page, PAGE_HEAD)};
+        uint8_t key[PACK_KEY_LEN];
+        if ((s->free && page_is_marked(s->free, i)) || load_u64(page.p) != i ||
+            load_u16(page.p + PAGE_FLAGS_AT) != PAGE_RUN)
+            continue;
+        if (s->free) /* a value can resemble a page */
+            i += max_u64(load_u32(page.p + PAGE_LOWER_AT), 1) - 1;
+        if (!pack_recognize(pack.value, key))
+            continue;
+        pack.key = arena_copy(arena, slice_of(key, sizeof(key)));
+        buf_append(packs, &pack, sizeof(pack));
+    }
+}
+
+/* Get a member's value from a sorted list of packs. Returns false if it is missing or damaged. */
+static bool find_member(const struct buf *packs, const struct pack_ref *ref,
+                        struct remaining_row *row)
+{
+    const struct remaining_row wanted = {.key = ref->pack};
+    if (packs->n == 0)
+        return false;
+    const struct remaining_row *pack =
+        bsearch(&wanted, packs->p, packs->n / sizeof(wanted), sizeof(wanted), compare_rows);
+    return pack && pack_value(pack->value, ref, &row->value) &&
+           stored_row(row->key, row->value, &row->value) == RC_OK;
+}
+
+/* Resolve the references to packs, and verify all revisions. */
 static void check_revisions(struct search *s, struct remaining_table *t)
 {
+    AUTO(arena_fini) struct arena arena = {0};
+    AUTO(buf_fini) struct buf recognized = {0};
     struct remaining_row *rows = (void *)s->rows.p;
-    size_t packs = sort_rows(&s->packs);
+    search_packs(s, &arena, &recognized);
+    (void)sort_rows(&recognized);
+    t->expected -= min_u64(t->expected, sort_rows(&s->packs));
     for (size_t i = 0; i < s->rows.n / sizeof(*rows); i++) {
         struct remaining_row *row = &rows[i];
         struct pack_ref ref;
-        if (packs > 0 && pack_ref_parse(row->key, row->value, &ref)) {
-            const struct remaining_row *pack =
-                bsearch(&(struct remaining_row){.key = ref.pack}, s->packs.p, packs, sizeof(*pack),
-                        compare_rows);
-            if (pack)
-                (void)pack_value(pack->value, &ref, &row->value);
-        }
-        row->damaged = stored_row(row->key, row->value, &row->value) != RC_OK;
+        if (pack_ref_parse(row->key, row->value, &ref))
+            row->damaged =
+                !find_member(&s->packs, &ref, row) && !find_member(&recognized, &ref, row);
+        else
+            row->damaged = stored_row(row->key, row->value, &row->value) != RC_OK;
     }
-    t->expected -= min_u64(t->expected, packs);
     buf_fini(&s->packs);
 }
 

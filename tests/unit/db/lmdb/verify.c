@@ -6,7 +6,6 @@
 #include "core/base/rng.h"
 #include "db/lmdb/image.h"
 #include "db/lmdb/impl.h"
-#include "db/lmdb/pack.h"
 #include "db/lmdb/remains.h"
 #include "db/mvcc/stored_row.h"
 #include "unit/seeds.h"
@@ -274,23 +273,14 @@ static unsigned lost_rows(const struct remains *r, const struct model *m)
     return lost;
 }
 
-/* Count the rows that depend on this leaf: on all of its nodes, or else on one node at most. */
+/* Count the rows that may have bytes in the damaged part of a page. */
 static unsigned rows_at_risk(const struct sample *s, size_t number, enum damage kind)
 {
     struct slice page = slice_of(s->files[0].p + number * s->page, s->page);
     unsigned nodes = page_nodes(page, number, PAGE_LEAF);
-    unsigned all = 0;
-    unsigned most = 1;
-    for (unsigned i = 0; i < nodes; i++) {
-        struct page_row row;
-        bool pack = page_row(page, page_offset(page, i), &row) && pack_is_key(row.key);
-        unsigned rows = pack ? s->files[0].p[row.run * s->page + PAGE_HEAD] : 1;
-        all += rows;
-        most = rows > most ? rows : most;
-    }
     if (kind != ZERO)
-        return most;
-    return nodes > 0 ? all : VALUES_PER_PAGE_MAX;
+        return 1;
+    return nodes > 0 ? nodes : VALUES_PER_PAGE_MAX;
 }
 
 static void a_salvage_loses_only_the_damaged_rows(void **state)
