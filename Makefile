@@ -22,7 +22,7 @@ configure = mkdir -p build; \
 
 # Say nothing when nothing is to be done, and show progress only to a terminal.
 ninja = ninja -C build -n $(1) | grep -q 'no work to do' || \
-	ninja -C build $$(test -t 1 || echo --quiet) $(1)
+	{ echo "Compiling $(1) ..." >&2; ninja -C build $$(test -t 1 || echo --quiet) $(1); }
 
 .PHONY: build run quick test test-clients test-deb test-bare bench check fuzz soak install uninstall \
 	deb dist test-dist test-kubernetes setup unsetup format clean help

@@ -124,7 +124,9 @@ END
 readme_tenant()
 {
     readme "A tenant"
-    web_is device
+    leads laptop 8001 device
+    types laptop 'moat tunnel remove visitor'
+    types hub 'moat hub revoke visitor'
 }
 
 readme_share()

@@ -252,6 +252,9 @@ static void report(void *arg)
               d->config);
     if (j->to) {
         setup_say("Port %d of the hub now leads to %s.", (int)t->listen, j->to);
+        setup_say("Unless it was published, only invited machines can reach that port. To invite "
+                  "one, run on the hub: moat hub invite NAME --reach %s",
+                  setup_word(j->s, t->name));
         tunnel_warn_if_unserved(j->to);
     }
     for (size_t i = 0; i < j->listen.n; i++) {

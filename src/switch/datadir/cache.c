@@ -90,7 +90,7 @@ static enum rc store_position(const struct switch_dir *d, struct storage *storag
     return rc == RC_OK ? storage_sync(storage) : rc;
 }
 
-/* Values of a few KiB need more pages than in bbolt, and one full member stops the cluster's
+/* Values of some sizes need more pages than in bbolt, and one full member stops the cluster's
  * writes. A swap may therefore use only half of the quota that etcd had left. */
 static enum rc check_quota(const struct switch_dir *d, uint64_t used, struct err *err)
 {
