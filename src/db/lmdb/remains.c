@@ -198,11 +198,10 @@ static void search_packs(const struct search *s, struct arena *arena, struct buf
         struct slice page = slice_skip(slice_of(file->map.base, file->map.n), i * h->page_bytes);
         struct remaining_row pack = {.value = slice_skip(page, PAGE_HEAD)};
         uint8_t key[PACK_KEY_LEN];
-        if ((s->free && page_is_marked(s->free, i)) || load_u64(page.p) != i ||
+        if (page_is_marked(s->free, i) || load_u64(page.p) != i ||
             load_u16(page.p + PAGE_FLAGS_AT) != PAGE_RUN)
             continue;
-        if (s->free) /* a value can resemble a page */
-            i += max_u64(load_u32(page.p + PAGE_LOWER_AT), 1) - 1;
+        i += max_u64(load_u32(page.p + PAGE_LOWER_AT), 1) - 1; /* a value can resemble a page */
         if (!pack_recognize(pack.value, key))
             continue;
         pack.key = arena_copy(arena, slice_of(key, sizeof(key)));
@@ -228,10 +227,11 @@ static void check_revisions(struct search *s, struct remaining_table *t)
 {
     AUTO(arena_fini) struct arena arena = {0};
     AUTO(buf_fini) struct buf recognized = {0};
+    if (s->free) /* otherwise outdated packs would be found too */
+        search_packs(s, &arena, &recognized);
+    size_t packs = max_u64(sort_rows(&s->packs), sort_rows(&recognized));
+    t->expected -= min_u64(t->expected, packs);
     struct remaining_row *rows = (void *)s->rows.p;
-    search_packs(s, &arena, &recognized);
-    (void)sort_rows(&recognized);
-    t->expected -= min_u64(t->expected, sort_rows(&s->packs));
     for (size_t i = 0; i < s->rows.n / sizeof(*rows); i++) {
         struct remaining_row *row = &rows[i];
         struct pack_ref ref;
