@@ -7,6 +7,13 @@
 #define NORETURN         __attribute__((noreturn))
 #define NOINLINE         __attribute__((noinline))
 
+/* The compiler zeroes local variables. This exempts a large buffer on a hot path. */
+#if __has_attribute(uninitialized)
+#    define NOT_ZEROED __attribute__((uninitialized))
+#else
+#    define NOT_ZEROED
+#endif
+
 /* Call fini(&x) when the variable x goes out of scope. Use it in short functions; long functions
  * clean up with goto. */
 #define AUTO(fini) __attribute__((cleanup(fini)))

@@ -1,13 +1,15 @@
 #include "db/lmdb/pack_plan.h"
 
+#include "core/base/crc32c.h"
 #include "core/base/mem.h"
 #include "core/base/rd.h"
 
 #include <stdlib.h>
 #include <string.h>
 
-#define ROW_OVERHEAD (NODE_HEAD + 2 + REVISION_KEY_LEN) /* in a leaf, with its offset */
-#define MEMBERS_MAX  ((size_t)3 * PACK_PAGES_MAX)
+#define ROW_OVERHEAD  (NODE_HEAD + 2 + REVISION_KEY_LEN) /* in a leaf, with its offset */
+#define MEMBERS_MAX   ((size_t)3 * PACK_PAGES_MAX)
+#define SLOTS_PER_KEY 32u
 
 /* ---- Choosing values ---- */
 
@@ -32,36 +34,21 @@ static bool is_candidate(size_t page, const struct storage_op *op)
 
 struct candidate {
     struct storage_op *op;
-    struct slice user_key;
     bool superseded; /* the batch has a later revision of the same key */
 };
 
-static int compare_positions(const void *a, const void *b)
-{
-    const struct candidate *x = a;
-    const struct candidate *y = b;
-    return (x->op > y->op) - (x->op < y->op);
-}
-
-static int compare_user_keys(const void *a, const void *b)
-{
-    const struct candidate *x = a;
-    const struct candidate *y = b;
-    int order = slice_cmp(x->user_key, y->user_key);
-    return order ? order : compare_positions(a, b);
-}
-
-/* The next compaction deletes the superseded values. In packs of their own, they cause no moves. */
+/* The next compaction deletes the superseded values. In packs of their own, they cause no moves.
+ * This is only a hint, so a key that collides with another one just replaces it in the table. */
 static void mark_superseded(struct candidate *v, size_t n)
 {
-    for (size_t i = 0; i < n; i++) {
+    size_t slots = SLOTS_PER_KEY * n + 1;
+    AUTO(mem_free_at) uint32_t *later = mem_calloc(slots, sizeof(*later));
+    for (size_t i = n; i-- > 0;) {
         struct rd r = {.in = slice_skip(v[i].op->value, 1)}; /* a KeyValue begins with its key */
-        v[i].user_key = rd_bytes(&r, rd_varint(&r));
+        uint32_t hash = crc32c(1, rd_bytes(&r, rd_varint(&r)));
+        v[i].superseded = later[hash % slots] == hash;
+        later[hash % slots] = hash;
     }
-    qsort(v, n, sizeof(*v), compare_user_keys);
-    for (size_t i = 0; i + 1 < n; i++)
-        v[i].superseded = slice_eq(v[i].user_key, v[i + 1].user_key);
-    qsort(v, n, sizeof(*v), compare_positions);
 }
 
 /* Find the members of a pack that begins with v[0], and return their number. The pack ends when

@@ -319,7 +319,8 @@ static void on_readable(struct io_conn *c)
         enum rc rc = c->layer->ops->feed(c->layer, slice_of(c->loop->in, (size_t)n));
         if (rc != RC_OK)
             conn_finish(c, rc);
-        if ((size_t)n < IO_READ_MAX)
+        /* Most pauses end in this turn, so they need no change of the polling. */
+        if ((size_t)n < IO_READ_MAX || (c->paused && c->state == CONN_OPEN))
             return;
     }
 }

@@ -294,10 +294,17 @@ static void below_end(struct layer_below *b)
 
 /* ---- the layer ---- */
 
+/* Other code on this thread may have left errors. Looking costs much less than clearing. */
+static void clear_errors(void)
+{
+    if (ERR_peek_error() != 0)
+        ERR_clear_error();
+}
+
 /* One record, if it is there as a whole. */
 static enum rc read_record(struct tls_layer *t)
 {
-    uint8_t plain[SSL3_RT_MAX_PLAIN_LENGTH];
+    NOT_ZEROED uint8_t plain[SSL3_RT_MAX_PLAIN_LENGTH];
     int n = SSL_read(t->ssl, plain, sizeof(plain));
     if (t->key_updates > TLS_KEY_UPDATES_MAX) {
         t->below.why = "the remote side sent too many TLS key updates without any data";
@@ -305,7 +312,10 @@ static enum rc read_record(struct tls_layer *t)
     }
     if (n > 0) {
         t->key_updates = 0;
-        return t->above->ops->feed(t->above, slice_of(plain, (size_t)n));
+        enum rc rc = t->above->ops->feed(t->above, slice_of(plain, (size_t)n));
+        secret_wipe(plain, (size_t)n);
+        /* A read that finds nothing would still allocate and free OpenSSL's buffer. */
+        return rc == RC_OK && t->in.n == 0 && !SSL_has_pending(t->ssl) ? RC_AGAIN : rc;
     }
     switch (SSL_get_error(t->ssl, n)) {
     case SSL_ERROR_WANT_READ:
@@ -327,7 +337,7 @@ static enum rc read_record(struct tls_layer *t)
 static enum rc read_on(struct tls_layer *t, enum rc rc)
 {
     while (rc == RC_OK && !t->in_over) {
-        ERR_clear_error(); /* others of this thread may have left some */
+        clear_errors();
         rc = t->above ? read_record(t) : run_handshake(t);
     }
     t->in = (struct slice){0};
@@ -440,7 +450,7 @@ static enum rc seal(struct tls_layer *t, struct slice plain)
 {
     if (plain.n == 0 || t->out_over)
         return RC_OK;
-    ERR_clear_error();
+    clear_errors();
     t->out_over = SSL_write(t->ssl, plain.p, (int)plain.n) != (int)plain.n;
     return t->out_over ? RC_CLOSED : RC_OK;
 }
