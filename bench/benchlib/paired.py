@@ -60,6 +60,8 @@ def verdicts(passes: List[Table]) -> Iterator[Verdict]:
                for key in table.keys(row) if row not in failed and key not in UNRELATED}
     for row, key in figures:
         pairs = pairs_of(passes, row, key)
+        if not pairs:  # only the floor has this figure
+            continue
         losses = [loss(old, new, key) for old, new in pairs]
         old, new = (statistics.median(side) for side in zip(*pairs))
         yield Verdict(row, LABELS[key], old, new, sum(x > 0 for x in losses), len(pairs),

@@ -136,6 +136,7 @@ def verdicts(_):
         for table, new in zip(passes, news):
             table.add("row", paired.OLD, {key: 100})
             table.add("row", paired.NEW, {key: new})
+            table.add("row of the floor", "floor", {key: 1})
         return [found.word for found in paired.verdicts(passes)]
 
     same(verdict("cpu_us", [110] * 8), ["worse"])
