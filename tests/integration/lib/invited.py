@@ -68,6 +68,11 @@ class Local:
     def sh(self, line, **options):
         return self.lab.sh(line, "ann", **options)
 
+    def copy_ca(self, directory, to):
+        """Copy a CA under its locks, because a running attendant replaces files."""
+        self.sh(f"mkdir -p {directory}/invitations && "
+                f"flock {directory}/invitations/lock flock {directory}/record cp -r {directory} {to}")
+
     def fails(self, line, **options):
         """Run a command that must exit with 1. Return its standard error."""
         status, out, err = self.lab.run(line, "ann", **options)

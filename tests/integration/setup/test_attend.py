@@ -84,7 +84,7 @@ def renewal(scratch):
 def revocation(scratch):
     cluster = Local(scratch)
     init = cluster.init(3)
-    cluster.sh(f"cp -r {CA} copy")
+    cluster.copy_ca(CA, "copy")
     for program in [*(cluster.start(f"moat join {token}") for token in cluster.tokens), init]:
         program.logs("The server runs until")
     for name in ("one", "two", "three"):

@@ -131,7 +131,7 @@ def forced(scratch):
 @test("a rotation renews a machine that a copy of the CA has enrolled only with --keep")
 def adopted(scratch):
     cluster = formed(scratch, 1)
-    cluster.sh(f"cp -r {CA} copy")
+    cluster.copy_ca(CA, "copy")
     for user in ("friend", "thief"):  # as the copy's attendant would publish them
         cluster.sh(f"moat pki issue {user} --profile client --dir copy && "
                    f"moat ctl user add {user} --no-password && "
@@ -311,7 +311,8 @@ def overwrite(member, stop):
 @test("with --force, writes, issuers and learners from a copy of the old CA block no rotation", tier="ci")
 def stolen(scratch):
     cluster = Named(scratch).form(1, "--recovery-key key")
-    cluster.sh(f"cp -r a/ca copy && rm copy/cluster && sleep 1 && {ROTATE}")  # CAs are ordered by seconds
+    cluster.copy_ca("a/ca", "copy")
+    cluster.sh(f"rm copy/cluster && sleep 1 && {ROTATE}")  # CAs are ordered by seconds
     # The member takes this issuer, whose notBefore is later than that of the new CA's issuer.
     cluster.lab.needs("faketime")
     cluster.restart_unattended()

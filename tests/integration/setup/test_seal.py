@@ -137,7 +137,8 @@ def older_copy(scratch):
 def revoked(scratch):
     cluster = Unattended(scratch)
     own = cluster.attend()
-    cluster.sh("cp -r ca copy; moat pki revoke moat-ca --dir ca")
+    cluster.copy_ca("ca", "copy")
+    cluster.sh("moat pki revoke moat-ca --dir ca")
     files = "--cacert copy/servers.pem --cert copy/issued/moat-ca/cert.pem --key copy/issued/moat-ca/key.pem"
     wait_for(lambda: cluster.lab.run(f"curl -sf {files} https://127.0.0.1:2379/version", "ann")[0],
              WAIT_S, "the revocation")
