@@ -298,6 +298,10 @@ static bool emit_append(struct progress *l, struct buf *out)
     }
     skip_sent(l, a);
     if (a->n == 0) {
+        /* The follower confirms only up to the entry that a heartbeat names. Its first confirmation
+         * may have been lost, and an earlier heartbeat may have moved `sent` back. */
+        if (a->prev > l->sent)
+            note_sent(l, a->term, a->prev, a->prev_term);
         drop_first(l);
         put_empty(l, MESSAGE_APPEND, out); /* it was a heartbeat, too */
         return true;

@@ -213,6 +213,30 @@ static void what_is_on_its_way_is_not_sent_again(void **state)
     lab_fini(l);
 }
 
+/* While the core offers a snapshot, its heartbeats name the snapshot's last entry. */
+static void a_lost_confirmation_is_requested_again(void **state)
+{
+    (void)state;
+    struct lab *l = leader();
+    struct lab_talk t;
+    propose_large(l, 3, 1000);
+    lab_hear(l, 2, ALL, &t);
+    lab_forget(&t);
+    struct raft_message heartbeat = {.type = RAFT_APPEND_ENTRIES, .server_id = LAB_MEMBER + 2};
+    heartbeat.append_entries = (struct raft_append_entries){.term = consensus_term(l->consensus),
+                                                            .prev_log_index = 11,
+                                                            .prev_log_term = wal_term(l->wal, 11)};
+    progress_queue(l->consensus, &heartbeat);
+    heartbeat.append_entries.n_entries = 3;
+    progress_queue(l->consensus, &heartbeat);
+    lab_hear(l, 2, ALL, &t);
+    assert_int_equal(t.n, 2);
+    assert_int_equal(t.entries, 0);
+    assert_int_equal(t.v[1].m.append_entries.prev_log_index, 14);
+    lab_forget(&t);
+    lab_fini(l);
+}
+
 /* Questions of readers, and whether the connection is alive, concern others than the follower. */
 static void small_messages_pass_entries_that_must_wait(void **state)
 {
@@ -503,6 +527,7 @@ int main(void)
         cmocka_unit_test(a_slow_follower_is_sent_a_window),
         cmocka_unit_test(a_heartbeat_passes_what_must_wait),
         cmocka_unit_test(what_is_on_its_way_is_not_sent_again),
+        cmocka_unit_test(a_lost_confirmation_is_requested_again),
         cmocka_unit_test(small_messages_pass_entries_that_must_wait),
         cmocka_unit_test(old_entries_are_read_from_the_log),
         cmocka_unit_test(what_was_read_may_be_trimmed_before_it_is_sent),
