@@ -109,7 +109,10 @@ void progress_queue(struct consensus *q, const struct raft_message *m)
         return;
     }
     if (m->type == RAFT_APPEND_ENTRIES) {
-        note_sent(l, a->term, a->prev_log_index, a->prev_log_term);
+        /* Entries in flight are not repeated. If their confirmation is lost, only a heartbeat that
+         * names the last of them gets another, so `sent` must not fall behind them. */
+        if (l->term != a->term || a->prev_log_index >= l->sent_index)
+            note_sent(l, a->term, a->prev_log_index, a->prev_log_term);
         l->sent_commit = a->leader_commit;
     }
     size_t begun = frame_begin(&l->plain);
@@ -298,10 +301,6 @@ static bool emit_append(struct progress *l, struct buf *out)
     }
     skip_sent(l, a);
     if (a->n == 0) {
-        /* The follower confirms only up to the entry that a heartbeat names. Its first confirmation
-         * may have been lost, and an earlier heartbeat may have moved `sent` back. */
-        if (a->prev > l->sent)
-            note_sent(l, a->term, a->prev, a->prev_term);
         drop_first(l);
         put_empty(l, MESSAGE_APPEND, out); /* it was a heartbeat, too */
         return true;

@@ -213,28 +213,48 @@ static void what_is_on_its_way_is_not_sent_again(void **state)
     lab_fini(l);
 }
 
-/* While the core offers a snapshot, its heartbeats name the snapshot's last entry. */
-static void a_lost_confirmation_is_requested_again(void **state)
+/* While the core offers a snapshot, its heartbeats name the snapshot's last entry. Afterwards it
+ * repeats the `sent` entries, followed by `waiting` new ones. */
+static void lose_confirmation(unsigned sent, unsigned waiting)
 {
-    (void)state;
     struct lab *l = leader();
     struct lab_talk t;
-    propose_large(l, 3, 1000);
+    propose_large(l, sent, LARGE);
     lab_hear(l, 2, ALL, &t);
+    assert_int_equal(t.entries, sent);
     lab_forget(&t);
     struct raft_message heartbeat = {.type = RAFT_APPEND_ENTRIES, .server_id = LAB_MEMBER + 2};
     heartbeat.append_entries = (struct raft_append_entries){.term = consensus_term(l->consensus),
                                                             .prev_log_index = 11,
                                                             .prev_log_term = wal_term(l->wal, 11)};
     progress_queue(l->consensus, &heartbeat);
-    heartbeat.append_entries.n_entries = 3;
+    propose_large(l, waiting, LARGE);
+    heartbeat.append_entries.n_entries = sent + waiting;
     progress_queue(l->consensus, &heartbeat);
     lab_hear(l, 2, ALL, &t);
     assert_int_equal(t.n, 2);
     assert_int_equal(t.entries, 0);
-    assert_int_equal(t.v[1].m.append_entries.prev_log_index, 14);
+    const struct raft_append_entries *asked = &t.v[1].m.append_entries;
+    assert_int_equal(asked->prev_log_term, consensus_term(l->consensus));
+    lab_confirm(l, 2, asked->prev_log_index);
+    lab_forget(&t);
+    assert_int_equal(consensus_applied(l->consensus), 11 + sent);
+    lab_hear(l, 2, ALL, &t);
+    assert_int_equal(t.entries, waiting);
     lab_forget(&t);
     lab_fini(l);
+}
+
+static void a_lost_confirmation_is_requested_again(void **state)
+{
+    (void)state;
+    lose_confirmation(3, 0);
+}
+
+static void a_lost_confirmation_does_not_keep_the_window_full(void **state)
+{
+    (void)state;
+    lose_confirmation(PROGRESS_WINDOW_BYTES / LARGE, 1);
 }
 
 /* Questions of readers, and whether the connection is alive, concern others than the follower. */
@@ -528,6 +548,7 @@ int main(void)
         cmocka_unit_test(a_heartbeat_passes_what_must_wait),
         cmocka_unit_test(what_is_on_its_way_is_not_sent_again),
         cmocka_unit_test(a_lost_confirmation_is_requested_again),
+        cmocka_unit_test(a_lost_confirmation_does_not_keep_the_window_full),
         cmocka_unit_test(small_messages_pass_entries_that_must_wait),
         cmocka_unit_test(old_entries_are_read_from_the_log),
         cmocka_unit_test(what_was_read_may_be_trimmed_before_it_is_sent),
