@@ -10,6 +10,8 @@ from sshlab import WAIT_S
 MEMBERS = ("etcd-1", "etcd-2", "etcd-3")
 SECURE, REPLACE, BACKUP = (f"docs/howto/{name}.md"
                            for name in ("secure-cluster", "replace-a-member", "backup-and-restore"))
+# `moat pki recover` waits 20 s for the lost CA, and then 8 s for three lost members.
+BLOCK_S = 30 + WAIT_S
 
 
 class Reader:
@@ -28,7 +30,7 @@ class Reader:
             self.tokens = tokens_of(program, 2 if command[1] == "init" else 1)
             self.waiting.append(program)
         else:
-            same(program.ends(), 0, text + program.log())
+            same(program.ends(BLOCK_S), 0, text + program.log())
         block.check_output(program.log())
 
     def follow(self, steps):

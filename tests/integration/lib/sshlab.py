@@ -157,9 +157,9 @@ class Program(Logged):
         """Does it still run?"""
         return self.process.poll() is None
 
-    def ends(self):
+    def ends(self, seconds=WAIT_S):
         """Wait for its exit status."""
-        return self.process.wait(WAIT_S)
+        return self.process.wait(seconds)
 
     def rss_kb(self):
         """Its memory."""
