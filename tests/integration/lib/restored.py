@@ -3,10 +3,9 @@
 Each member has its own --dir in ann's home: "old" before the loss, and "new" after it.
 """
 
-from harness import has, same, wait_for
+from harness import has, same
 from init_site import RUNNING
 from invited import Local, tokens_in, tokens_of
-from sshlab import WAIT_S
 
 KEYS = "--key restore.key --recovery-key recovery.key"
 RESTORE = f"moat init --dir new --name m1 --restore bucket {KEYS}"
@@ -34,11 +33,6 @@ class Lost(Local):
     def add_client(self, user, moat="moat"):
         token, = tokens_in(self.sh(f"{moat} invite --no-wait --user {user} --write '/app/*'"))
         self.sh(f"{moat} join --dir {user} {token}")
-
-    def copy_ca(self, directory):
-        """Copy the CA's directory with tar, which fails while the attendant changes it."""
-        wait_for(lambda: self.lab.run("tar -C old/ca -cf ca.tar .", "ann")[0] == 0, WAIT_S, "a copy")
-        self.sh(f"mkdir {directory} && tar -C {directory} -xf ca.tar")
 
     def lose(self):
         """Bring the backup up to date, and stop all members."""

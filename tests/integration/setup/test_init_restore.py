@@ -129,7 +129,7 @@ def existing_directory(scratch):
     cluster = Lost(scratch).found()
     for user in ("early", "late"):
         cluster.add_client(user)
-    cluster.copy_ca("diverged")
+    cluster.copy_ca("old/ca", "diverged")
     cluster.sh("moat pki revoke early && moat backup run --once && moat pki revoke late")
     cluster.stop_all()
     cluster.sh("mv diverged/cluster . && moat pki revoke late --dir diverged && mv cluster diverged")
@@ -149,7 +149,7 @@ def rotation(scratch):
     rotate = "moat pki rotate-ca --recovery-key recovery.key --yes --grace"
     cluster.add_client("slow")
     before = revision(cluster)
-    cluster.copy_ca("outdated")
+    cluster.copy_ca("old/ca", "outdated")
     cluster.sh(f"cp -a app retired && {rotate} 1d && moat join --renew --dir app")
     cluster.lose()
     cluster.restore(f"--revision {before}", members=2)
@@ -185,7 +185,7 @@ def unsealed(scratch):
         with open(old, "wb") as copy:
             shutil.copyfileobj(program, copy)
     cluster.found(options="", moat=old)
-    cluster.copy_ca("copy")
+    cluster.copy_ca("old/ca", "copy")
     cluster.add_client("thief", old)
     cluster.sh(old + " pki revoke thief")
     cluster.start(f"{old} join --dir old2 --name m2 {cluster.invite('--member --standby')}").logs(RUNNING)
