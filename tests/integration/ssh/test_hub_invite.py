@@ -23,7 +23,7 @@ def web_and_ops(lab):
     web = lab.join(lab.invite("web --listen 8001"), "--to 80")
     ops = lab.join(lab.invite("ops --reach web"), "--listen 9000")
     same(ask(9000), b"a")
-    web.logs("ready for invited visitors")
+    web.logs("moat hub invite NAME --reach web").logs("ready for invited visitors")
     ops.logs("localhost:9000 now leads to port 8001 of the hub.")
     return web, ops
 
