@@ -312,9 +312,11 @@ static void conclude_review(struct check *c)
         return;
     }
     client_conn_denied(cc, "A session's key is no longer authorized.", NULL, c->refusal.why.text);
+    /* The hub may see the changed records before `moat hub revoke` has notified it. */
+    const char *absent = cc->login.is_enrolled ? "it was revoked" : "it was removed";
     client_conn_disconnect(cc, SSH_REASON_NOT_ALLOWED, "this key is no longer authorized: %s",
                            hub_now_s(cc->hub) >= cc->login.until_s ? "it has expired"
-                           : rc == RC_NOT_FOUND                    ? "it was removed"
+                           : rc == RC_NOT_FOUND                    ? absent
                                                 : "see the hub's log for the reason");
 }
 

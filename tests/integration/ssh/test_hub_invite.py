@@ -177,6 +177,15 @@ def revoke(scratch):
     lab.fails("moat hub revoke typo", "typo", "--list", user="root")
 
 
+@test("a device is told of its revocation also if the hub reads the records before it is notified")
+def revoked_without_notice(scratch):
+    lab = Fleet(scratch).open()
+    web, _ = web_and_ops(lab)
+    with connection_that_ends(9000):
+        lab.write(RECORDS, "moat hub enrolments 1\n")
+    web.logs("it was revoked")
+
+
 @test("--replace revokes the key at once and keeps the visitors, who never reach a real port instead")
 def replace(scratch):
     lab = Fleet(scratch).open()
