@@ -6,7 +6,7 @@
 
 #include <string.h>
 
-#define WRITE_BYTES   (1u << 20) /* a larger batch takes several writes */
+#define WRITE_BYTES   (1u << 20) /* a larger batch that must be copied takes several writes */
 #define WITNESS_BYTES (WAL_HEAD_BYTES + WAL_ALIGN)
 #define BYTE_RECORD   (WAL_HEAD_BYTES + WAL_ALIGN) /* the space of a record with one byte */
 /* Every gap of at least this size can be filled with records. */
@@ -50,7 +50,9 @@ static void put_record(struct output *o, struct slice body, bool last)
     uint64_t at = o->at + o->n;
     o->next.len = (uint32_t)body.n;
     o->next.last = last;
-    memcpy(o->p + o->n + WAL_HEAD_BYTES, body.p, body.n);
+    uint8_t *to = o->p + o->n + WAL_HEAD_BYTES;
+    if (to != body.p)
+        memcpy(to, body.p, body.n);
     wal_head_encode(wal_seed(&o->to->header, at), &o->next, o->p + o->n);
     o->next.part++;
     o->n += WAL_HEAD_BYTES + body.n;
@@ -86,7 +88,7 @@ static void put_padding(struct output *o, size_t gap, struct wal_hard_state hard
     size_t singles = gap % WAL_ITEM_BYTES / WAL_ALIGN;
     buf_reserve(&items, gap);
     while (singles * BYTE_RECORD + WAL_HEAD_BYTES + items.n < gap)
-        wal_item_put_hard_state(&items, hard);
+        wal_item_encode_hard_state(hard, buf_extend(&items, WAL_ITEM_BYTES));
     for (size_t i = 0; i < singles; i++)
         put_record(o, slice_of(items.p + i, 1), false);
     put_record(o, slice_skip(buf_slice(&items), singles), true);
@@ -120,20 +122,24 @@ bool append_fits(const struct wal_header *h, uint64_t at, uint64_t span)
 
 enum rc appender_write(struct appender *a, const struct batch *b, uint64_t number)
 {
-    struct slice items = buf_slice(&b->b);
-    uint64_t span = wal_batch_span(items.n);
-    must(items.n > 0 && append_fits(&a->header, a->end, span));
+    uint64_t span = wal_batch_span(batch_body_bytes(b));
+    must(!batch_empty(b) && append_fits(&a->header, a->end, span));
     size_t padding = padding_of(a, span);
     uint64_t end = a->end + span + padding;
-    struct output o = output_begin(a, span);
+    /* A batch that begins a page is written from its own memory, in one piece, because write_pages
+     * would move the rest. It needs no witness. */
+    bool in_place = a->end % WAL_PAGE_BYTES == 0;
+    struct output o =
+        in_place ? (struct output){.to = a, .p = b->records, .at = a->end} : output_begin(a, span);
     o.next.batch = number;
-    for (; items.n > WAL_RECORD_BODY_MAX; items = slice_skip(items, WAL_RECORD_BODY_MAX)) {
-        put_record(&o, slice_of(items.p, WAL_RECORD_BODY_MAX), false);
-        enum rc rc = o.n >= WRITE_BYTES ? write_pages(&o) : RC_OK;
+    size_t pos = 0;
+    for (; batch_body_bytes(b) - pos > WAL_RECORD_BODY_MAX; pos += WAL_RECORD_BODY_MAX) {
+        put_record(&o, batch_body_from(b, pos), false);
+        enum rc rc = !in_place && o.n >= WRITE_BYTES ? write_pages(&o) : RC_OK;
         if (rc != RC_OK)
             return rc;
     }
-    put_record(&o, items, padding == 0);
+    put_record(&o, batch_body_from(b, pos), padding == 0);
     if (padding > 0)
         put_padding(&o, padding, b->hard);
 

@@ -30,7 +30,8 @@ void appender_fini(struct appender *a);
 /* Return true if the segment has room at offset `at` for `span` bytes and their witness. */
 bool append_fits(const struct wal_header *h, uint64_t at, uint64_t span);
 /* Write a batch, which must fit, and advance a->end. The caller must sync the file. After a
- * failure, the call may be repeated. */
+ * failure, the call may be repeated: it may change the batch's record headers and spare bytes, but
+ * never its items. */
 MUST_USE enum rc appender_write(struct appender *a, const struct batch *b, uint64_t number);
 
 #endif

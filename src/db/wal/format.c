@@ -108,29 +108,21 @@ bool wal_body_ok(uint32_t seed, const struct wal_head *head, struct slice body)
     return body.n == head->len && crc32c(seed, body) == head->body_crc;
 }
 
-static uint8_t *put_item(struct buf *b, uint32_t kind, size_t n)
-{
-    uint8_t *p = buf_extend(b, WAL_ITEM_BYTES + n);
-    store_u32(p, kind);
-    store_u32(p + 4, (uint32_t)n);
-    return p;
-}
-
-void wal_item_put_entry(struct buf *b, const struct wal_entry *e)
+void wal_item_encode_entry(const struct wal_entry *e, uint8_t out[WAL_ITEM_BYTES])
 {
     must(e->body.n <= WAL_ENTRY_BYTES_MAX);
-    uint8_t *p = put_item(b, e->kind, e->body.n);
-    store_u64(p + 8, e->index);
-    store_u64(p + 16, e->term);
-    if (e->body.n)
-        memcpy(p + WAL_ITEM_BYTES, e->body.p, e->body.n);
+    store_u32(out, e->kind);
+    store_u32(out + 4, (uint32_t)e->body.n);
+    store_u64(out + 8, e->index);
+    store_u64(out + 16, e->term);
 }
 
-void wal_item_put_hard_state(struct buf *b, struct wal_hard_state hs)
+void wal_item_encode_hard_state(struct wal_hard_state hs, uint8_t out[WAL_ITEM_BYTES])
 {
-    uint8_t *p = put_item(b, WAL_ITEM_HARD_STATE, 0);
-    store_u64(p + 8, hs.term);
-    store_u64(p + 16, hs.vote);
+    store_u32(out, WAL_ITEM_HARD_STATE);
+    store_u32(out + 4, 0);
+    store_u64(out + 8, hs.term);
+    store_u64(out + 16, hs.vote);
 }
 
 enum rc wal_item_parse(const uint8_t in[WAL_ITEM_BYTES], struct wal_item *out)

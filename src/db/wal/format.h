@@ -81,8 +81,9 @@ bool wal_head_parse(uint32_t seed, const uint8_t in[WAL_HEAD_BYTES], struct wal_
 
 bool wal_body_ok(uint32_t seed, const struct wal_head *head, struct slice body);
 
-void wal_item_put_entry(struct buf *b, const struct wal_entry *e);
-void wal_item_put_hard_state(struct buf *b, struct wal_hard_state hs);
+/* Encode the fixed-size part of an item. An entry's body must follow it. */
+void wal_item_encode_entry(const struct wal_entry *e, uint8_t out[WAL_ITEM_BYTES]);
+void wal_item_encode_hard_state(struct wal_hard_state hs, uint8_t out[WAL_ITEM_BYTES]);
 
 /* Parse the fixed-size part of an item. For an entry, this sets body.n but not body.p. Returns
  * RC_CORRUPT for invalid input. */

@@ -161,6 +161,46 @@ static void records_must_follow_one_another(void **state)
     cursor_fini(&c);
 }
 
+static void write_and_read(struct bench *b, const struct batch *batch, uint64_t at, size_t n)
+{
+    AUTO(appender_fini) struct appender a = {0};
+    AUTO(offset_index_fini) struct offset_index positions = {0};
+    assert_int_equal(appender_open(&a, &b->rig.env, b->file, b->file, &b->header, at), RC_OK);
+    assert_int_equal(appender_write(&a, batch, 1), RC_OK);
+    batch_record_positions(batch, &positions, b->header.seq, at);
+    struct cursor c;
+    cursor_init(&c, &b->rig.env, b->file, &b->header);
+    c.end = a.end;
+    assert_int_equal(cursor_seek(&c, &positions.v[0]), RC_OK);
+    for (uint64_t index = 1; index <= 2; index++) {
+        struct wal_item item;
+        AUTO(buf_fini) struct buf want = rig_body(index, 1, n);
+        assert_int_equal(cursor_item(&c, &item, NULL), RC_OK);
+        assert_int_equal(item.entry.index, index);
+        assert_true(slice_eq(item.entry.body, buf_slice(&want)));
+    }
+    assert_int_equal(positions.v[positions.n - 1].index, 2);
+    cursor_fini(&c);
+}
+
+/* The second item is split between two records at each of its bytes. The first write uses the
+ * batch's own memory, and the second must find the items unchanged. */
+static void a_batch_can_be_written_again_at_another_offset(void **state)
+{
+    for (size_t split = 0; split <= WAL_ITEM_BYTES; split++) {
+        size_t n = WAL_RECORD_BODY_MAX - WAL_ITEM_BYTES - split;
+        AUTO(batch_fini) struct batch batch = {0};
+        batch_begin(&batch, 1, 1, (struct wal_hard_state){0});
+        for (uint64_t index = 1; index <= 2; index++) {
+            AUTO(buf_fini) struct buf body = rig_body(index, 1, n);
+            batch_put_entry(&batch, &(struct wal_entry){index, 1, WAL_COMMAND, buf_slice(&body)},
+                            1);
+        }
+        write_and_read(*state, &batch, WAL_HEADER_BYTES, n);
+        write_and_read(*state, &batch, WAL_HEADER_BYTES + WAL_ALIGN, n);
+    }
+}
+
 int main(void)
 {
 #define WITH_BENCH(f) cmocka_unit_test_setup_teardown(f, setup, teardown)
@@ -169,6 +209,7 @@ int main(void)
         WITH_BENCH(each_mark_leads_to_its_entry),
         WITH_BENCH(a_wrong_mark_is_seen),
         WITH_BENCH(records_must_follow_one_another),
+        WITH_BENCH(a_batch_can_be_written_again_at_another_offset),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
