@@ -177,7 +177,7 @@ def revoke(scratch):
     lab.fails("moat hub revoke typo", "typo", "--list", user="root")
 
 
-@test("a device is told of its revocation also if the hub reads the records before it is notified")
+@test("the hub reports a revocation to the device even if it reads the records before it is notified")
 def revoked_without_notice(scratch):
     lab = Fleet(scratch).open()
     web, _ = web_and_ops(lab)
