@@ -13,13 +13,15 @@ BUILD = ROOT / "build" / "bench"
 PEERS = Path(os.environ.get("MOAT_PEERS", ROOT / "build" / "peers")).absolute()
 MOAT = os.path.abspath(os.environ.get("MOAT", ROOT / "build" / "moat"))
 KVLOAD, HTTPLOAD, ECHO = (str(BUILD / name) for name in ("kvload", "httpload", "echo"))
-REPLICATE = str(BUILD / "replicate")
+REPLICATE, BARE_STORE = str(BUILD / "replicate"), str(BUILD / "bare_store")
 SOURCES = {
     KVLOAD: "kvload.c client.c request.c watch.c histogram.c usage.c",
     HTTPLOAD: "httpload.c histogram.c usage.c",
     ECHO: "echo.c usage.c",
     REPLICATE: "replicate.c usage.c",
+    BARE_STORE: "bare_store.c ../src/core/base/crc32c.c",
 }
+LIBRARIES = {KVLOAD: "-lnghttp2 -lssl -lcrypto", BARE_STORE: "-lnghttp2 -llmdb"}
 # The preferences in /etc/ssl/openssl.cnf differ between machines.
 ENVIRONMENT = {**os.environ, "OPENSSL_CONF": os.devnull}
 PATIENCE_S = 300  # a load that takes longer is taken to hang
@@ -44,9 +46,9 @@ def build(program: str) -> str:
     if not os.path.exists(program) or os.path.getmtime(program) <= newest:
         BUILD.mkdir(parents=True, exist_ok=True)
         flags = "-std=gnu17 -D_GNU_SOURCE -O2 -g -Wall -Wextra".split()
-        libraries = "-lnghttp2 -lssl -lcrypto".split() if program == KVLOAD else []
+        libraries = LIBRARIES.get(program, "").split()
         partial = f"{program}.{os.getpid()}"
-        subprocess.run(["cc", *flags, "-o", partial, *sources, *libraries], check=True)
+        subprocess.run(["cc", *flags, f"-I{ROOT}/src", "-o", partial, *sources, *libraries], check=True)
         os.rename(partial, program)
     return program
 

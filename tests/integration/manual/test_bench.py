@@ -60,7 +60,7 @@ def refused(scratch):
 @test("bench/costs measures a member and the floor, and fails if puts are refused", tier="ci")
 def costs(scratch):
     peer("etcd-3.7/benchmark")
-    words = ["--no-37", "--rounds=1", "--scale=0.01", "--rows=4.2 kB"]
+    words = ["--no-37", "--rounds=1", "--scale=0.01", "--pause=0", "--rows=4.2 kB"]
     status, out, err = bench("costs", *words)
     same(status, 0, out + err)
     has(out, "floor", "kB written/operation")
