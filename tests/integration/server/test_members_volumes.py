@@ -24,7 +24,9 @@ def older_copy(scratch):
             pod.spawn().waits("outdated")
             same(pod.kept(), [])
         check(db.scale(*db.pods)[pod.name] != members[pod.name], "the member has kept its ID")
-        pod.logs("cluster.data_lost")
+        # The others may remove the member before they have connected to it and reported the loss.
+        witnesses = [pod] if restarts else db.pods
+        has("".join(p.log() for p in witnesses), f"cluster.data_lost  member-id={members[pod.name]}")
         same(len(pod.kept()), 1)
     load.verify(*db.pods)
 
