@@ -368,8 +368,8 @@ static void used_bytes_are_exact(void **state)
     assert_int_equal(again.used_bytes, st.used_bytes); /* at open as after a commit */
 }
 
-/* Forever: append a key, and note its number in the same batch. */
-static void write_until_killed(struct place *p, unsigned first)
+/* Forever: append a key, note its number in the same batch, and write a byte to acks. */
+static void write_until_killed(struct place *p, unsigned first, int acks)
 {
     if (place_open(p) != RC_OK)
         _exit(1);
@@ -381,9 +381,35 @@ static void write_until_killed(struct place *p, unsigned first)
             {TABLE_KEY, STORAGE_APPEND, filled_key(i, key), slice_str(number)},
             op_put(TABLE_META, "last", number),
         };
-        if (storage_commit(p->s, ops, ARRAY_LEN(ops)) != RC_OK)
+        if (storage_commit(p->s, ops, ARRAY_LEN(ops)) != RC_OK || write(acks, "", 1) != 1)
             _exit(1);
     }
+}
+
+/* Kill a writer after at least that many commits, and return how many it has acknowledged. The
+ * pause only varies the point of the kill; no result depends on how far the writer gets in it. */
+static unsigned kill_writer(struct place *p, unsigned first, unsigned commits, unsigned pause_us)
+{
+    int acks[2];
+    assert_int_equal(pipe(acks), 0);
+    pid_t child = fork();
+    assert_true(child >= 0);
+    if (child == 0)
+        write_until_killed(p, first, acks[1]);
+    close(acks[1]);
+    unsigned acked = 0;
+    char ack;
+    for (; acked < commits; acked++)
+        assert_int_equal(read(acks[0], &ack, 1), 1);
+    (void)usleep(pause_us);
+    assert_int_equal(kill(child, SIGKILL), 0);
+    int status;
+    assert_int_equal(waitpid(child, &status, 0), child);
+    assert_true(WIFSIGNALED(status) && WTERMSIG(status) == SIGKILL);
+    while (read(acks[0], &ack, 1) == 1)
+        acked++;
+    close(acks[0]);
+    return acked;
 }
 
 static void killed_at_any_time_it_is_whole(void **state)
@@ -391,27 +417,19 @@ static void killed_at_any_time_it_is_whole(void **state)
     struct place *p = *state;
     unsigned last = 0;
     for (unsigned kills = 0; kills < 8; kills++) {
-        pid_t child = fork();
-        assert_true(child >= 0);
-        if (child == 0)
-            write_until_killed(p, last + 1);
-        (void)usleep(20000 + kills * 7001);
-        assert_int_equal(kill(child, SIGKILL), 0);
-        int status;
-        assert_int_equal(waitpid(child, &status, 0), child);
-        assert_true(WIFSIGNALED(status)); /* it had no trouble of its own */
+        unsigned acked = last + kill_writer(p, last + 1, kills, 2000 + kills * 701);
         assert_int_equal(place_open(p), RC_OK);
         struct slice got;
         char text[16] = {0};
         if (storage_get(p->s, TABLE_META, slice_str("last"), &got) == RC_OK)
             memcpy(text, got.p, got.n);
         last = (unsigned)strtoul(text, NULL, 10);
+        assert_in_range(last, acked, acked + 1);
         struct seen seen = {.count_only = true};
         assert_int_equal(storage_scan(p->s, TABLE_KEY, (struct slice){0}, note, &seen), RC_OK);
         assert_int_equal(seen.n, last);
         place_close(p);
     }
-    assert_true(last > 8);
 }
 
 static void a_view_that_cannot_move_says_so(void **state)
