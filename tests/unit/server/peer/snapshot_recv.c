@@ -242,7 +242,8 @@ static void who_cannot_write_it_does_not_ask_at_once(void **state)
     l->logged[0] = '\0';
     peers_fetch(s->peers, LAB_FIRST, LACKS);
     lab_turns(l, 20);
-    assert_string_equal(l->logged, "");
+    /* The log may also say that the third member, which never starts, is unreachable. */
+    assert_null(strstr(l->logged, "peer.state_"));
     lab_skip_ms(l, SNAPSHOT_RECV_BACKOFF_MS);
     peers_fetch(s->peers, LAB_FIRST, LACKS);
     lab_until(l, is_here);
