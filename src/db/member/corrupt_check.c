@@ -197,12 +197,21 @@ static void check_own_hash(struct corrupt_check *c)
     c->unproven = false;
 }
 
-static bool has_answered(const struct corrupt_check *c, uint64_t id)
+/* Returns c->n if that member has not answered. */
+static size_t find_answer(const struct corrupt_check *c, uint64_t id)
 {
-    for (size_t i = 0; i < c->n; i++)
-        if (c->answers[i].id == id)
-            return true;
-    return false;
+    size_t i = 0;
+    while (i < c->n && c->answers[i].id != id)
+        i++;
+    return i;
+}
+
+/* A member that is still compacting answers with the hash of another span of history. Each
+ * compaction is checked only once, so that member must be asked again. */
+static bool needs_answer(const struct corrupt_check *c, uint64_t id)
+{
+    size_t i = find_answer(c, id);
+    return i == c->n || (c->at_compaction && !are_comparable(&c->answers[0], &c->answers[i]));
 }
 
 /* Returns whether there are any. */
@@ -218,7 +227,7 @@ static bool request_missing_hashes(struct corrupt_check *c)
     buf_append_u64(&message, (uint64_t)c->ours.value.revision);
     buf_append_u64(&message, c->v2_index);
     for (size_t i = 0; i < c->members; i++)
-        if (!has_answered(c, all[i].id)) {
+        if (needs_answer(c, all[i].id)) {
             consensus_send(m->consensus, all[i].id, buf_slice(&message));
             any = true;
         }
@@ -315,8 +324,13 @@ static enum rc receive_hash(struct corrupt_check *c, uint64_t from, struct rd *r
     a.v2 = rd_u64(r);
     if (rd_done(r) != RC_OK)
         return RC_MALFORMED;
-    if (number == c->number && number != 0 && c->n < MEMBERS_MAX && !has_answered(c, from))
+    size_t i = find_answer(c, from);
+    if (number != c->number || number == 0 || i == MEMBERS_MAX || !needs_answer(c, from))
+        return RC_OK;
+    if (i == c->n)
         c->answers[c->n++] = a;
+    else /* keep the first v2 digest: the member may no longer have the history for it */
+        c->answers[i].hash = a.hash;
     return RC_OK;
 }
 

@@ -3,6 +3,7 @@
 
 #include "core/base/crc32c.h"
 #include "core/base/wr.h"
+#include "db/mvcc/hash.h"
 #include "db/state/alarm.h"
 #include "db/v2store/store.h"
 
@@ -148,6 +149,31 @@ static void also_by_compactions(void **state)
     group_close(g);
 }
 
+/* The slow member is either the corrupt one, or the one that the leader needs for a quorum. */
+static void a_member_that_is_still_compacting_is_asked_again(void **state)
+{
+    (void)state;
+    for (size_t slow = 1; slow < GROUP_N; slow++) {
+        struct group *g = opened();
+        struct asker a;
+        struct member_options *opt = &g->m[0].node.member->opt;
+        opt->compare_ns = 0;
+        opt->compare_compactions_ns = NS_PER_S;
+        compare_again(g, 0, NULL);
+        falsify(&g->m[2]);
+        g->stalled[slow] = true;
+        struct kv *kv = state_kv(g->m[slow].node.state);
+        const struct pb_compaction_request r = {.revision = kv_revision(kv)};
+        assert_true(lab_ask(&g->m[0], &a, RAFT_REQUEST_COMPACTION, &wire_compaction_request, &r));
+        group_pass_ms(g, 2500);
+        assert_int_equal(kv_hashed_compaction(kv), 0);
+        g->stalled[slow] = false;
+        group_pass_ms(g, 20000);
+        expect_accused(g, 2);
+        group_close(g);
+    }
+}
+
 static char said[ERR_TEXT_MAX];
 
 static void say(void *member, const char *sentence)
@@ -187,6 +213,7 @@ int main(void)
         cmocka_unit_test(who_has_other_v2_nodes_is_named),
         cmocka_unit_test(without_a_majority_nobody_is_named),
         cmocka_unit_test(also_by_compactions),
+        cmocka_unit_test(a_member_that_is_still_compacting_is_asked_again),
         cmocka_unit_test(a_member_judges_itself_at_its_start),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

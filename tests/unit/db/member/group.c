@@ -80,7 +80,8 @@ void group_run(struct group *g)
         for (size_t i = 0; i < GROUP_N; i++) {
             lab_turn(&g->m[i]);
             worker_drain(g->m[i].node.env.workers, QUEUE_POOL);
-            worker_drain(g->m[i].node.env.workers, QUEUE_STORE);
+            if (!g->stalled[i])
+                worker_drain(g->m[i].node.env.workers, QUEUE_STORE);
         }
         for (size_t i = 0; i < GROUP_N; i++)
             for (size_t k = 0; k < GROUP_N; k++)

@@ -16,6 +16,7 @@ struct group {
     struct buf command;
     bool up[GROUP_N][GROUP_N];     /* connections, from and to */
     bool silent[GROUP_N][GROUP_N]; /* … on which nothing arrives for now */
+    bool stalled[GROUP_N];         /* the member's database commits nothing for now */
     unsigned carried;              /* messages */
 };
 
