@@ -71,6 +71,8 @@ def passed_over(scratch):
     busy = strangers.proxy(503, b"text/html", page(b"503 Service Unavailable"))
     with contextlib.ExitStack() as stack:
         others = [stack.enter_context(s) for s in (busy, strangers.curt(), strangers.silent())]
+        silent = others[-1]
+        late = f"warning: {server.address}: no answer\nwarning: trying again\n".encode()
         for stranger in [f"127.0.0.1:{free_port()}", *others]:
             endpoints = [stranger, server.address]
             for words, text in (
@@ -84,8 +86,10 @@ def passed_over(scratch):
                 (["user", "add", "u:p"], ""),
                 (["user", "delete", "u"], ""),
             ):
-                options = ["--dial-timeout", "200ms"]
+                options = ["--dial-timeout", "200ms"] if stranger == silent else []
                 status, _, err = ctl(endpoints, *options, *words, input=text.encode())
+                if options:  # on a busy machine, the real server can miss that timeout, too
+                    err = err.replace(late, b"")
                 same((status, err), (0, b""), f"{words} with {stranger} first")
             check(b"w\n1\n" in watched([*endpoints, "--dial-timeout=200ms"], server.address))
 

@@ -627,7 +627,8 @@ def follows(scratch, version):
     with Client(etcd.url.removeprefix("http://")) as c:
         c.txn(success=[{"put": {"key": b"t%d" % n, "value": b"v"}} for n in range(20)])
         c.delete(b"t1", range_end=b"t2")
-    wait_for(lambda: os.path.exists(server.data + "/moat/db"), 20, "the snapshot to be imported")
+    # Until the import follows changes, SIGTERM aborts it.
+    check(any(b" behind" in report for report in process.stderr), "the import reported no progress")
     origin("put", "the", "last")
     process.send_signal(signal.SIGTERM)
     out, err = process.communicate(timeout=30)

@@ -149,7 +149,8 @@ class Program(Logged):
         def said():
             return all(part in self.log() for part in parts)
 
-        wait_for(lambda: not self.alive() or said(), WAIT_S, f"{parts} from {self.line}")
+        # `moat init` with a passphrase runs scrypt many times, which is slow on a busy machine.
+        wait_for(lambda: not self.alive() or said(), 2 * WAIT_S, f"{parts} from {self.line}")
         check(said(), self.line, "has ended without saying", parts)
         return self
 

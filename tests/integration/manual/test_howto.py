@@ -259,7 +259,8 @@ def migrate(scratch):
     reader = Shell(site.lab, command="ssh root@new bash")
     start, finish, copy_v2, mask, compare = blocks(MIGRATE, "Import instead")
     reader.run(start)
-    reader.sh("until test -e /var/lib/moat/moat/db; do kill -0 $IMPORT; sleep 0.1; done")
+    # The database exists before the import follows changes, and until then SIGTERM aborts the import.
+    reader.sh("until [[ $(ls -l /proc/$IMPORT/fd) == *signalfd* ]]; do kill -0 $IMPORT; sleep 0.1; done")
     third.sh("moat ctl put last write")
     reader.run(finish)
     reader.run(copy_v2)

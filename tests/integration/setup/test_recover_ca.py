@@ -79,7 +79,7 @@ class Members(Local):
                 self.lab.run(f"moat join --renew --dir {client}", "ann")
             return not rotation.alive() and not (HOME / holder / "ca/rotation").exists()
 
-        wait_for(finished, WAIT_S, "the end of the rotation")
+        wait_for(finished, 3 * WAIT_S, "the end of the rotation")  # it has several phases
         same(rotation.ends(), 0, rotation.log())
         for name in members:
             trusted = (HOME / name / "pki/servers.pem").read_text()
