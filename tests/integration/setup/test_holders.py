@@ -60,7 +60,8 @@ class Owner(Named):
     def has_ca_key(self, path):
         """Whether a file below the path has a CA's private key in clear text."""
         keys = f"awk 'FNR == 3' {HOME}/a/ca/ca/*/key.pem"
-        return self.lab.sh(f"{keys} | grep -rlFf - {path} || test $? = 1") != ""
+        # With -q, a match counts even if a running server renames another file during the search.
+        return self.lab.sh(f"{keys} | grep -rqFf - {path} && echo found || test $? = 1") != ""
 
 
 @test("a member's disk is root until its removal, and a server until a rotation, but not the CA", tier="ci")
@@ -75,7 +76,7 @@ def member_disk(scratch):
     cluster.stop(server)
     cluster.give("b")
     check(cluster.has_ca_key(HOME / "a") and not cluster.has_ca_key(HOME / "b"), "only a has the CA")
-    same(cluster.sh("grep -rl AGE-SECRET-KEY a b"), "a/recovery.key\n")
+    same(cluster.sh("grep -rl AGE-SECRET-KEY a b || true"), "a/recovery.key\n")  # files may vanish
     cluster.holder(f"grep -r '{SECRET}' b/data")
     cluster.holder("moat ctl user add x --no-password", MOAT_CLIENT_DIR="b/client")
     for words in ("invite --member", "invite --user x", "pki revoke root", "pki list", "pki names --san x"):
@@ -165,7 +166,8 @@ def ca_directory(scratch):
     token = cluster.invite("--user invited --root")
     cluster.pki("ssh init")
     ssh_keys = cluster.sh("cat a/ca/ca/ssh-*/key.pem")
-    cluster.give("a/ca")
+    cluster.copy_ca("a/ca", "ca")
+    cluster.give("ca")
     cluster.holder(f"grep -rF {token} ca && moat join --dir invited {token}")
     same(cluster.holder("ls ca/issued/*/key.pem"), "ca/issued/moat-ca/key.pem\n")
 

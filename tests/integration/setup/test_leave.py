@@ -116,7 +116,8 @@ def recovery_key(scratch):
     cluster.sh("test ! -e a")
     init, result = foreground(cluster, line)
     same((result["changed"], result["recovery_key_file"]), (True, "/home/ann/a/recovery.key"))
-    same(cluster.sh("stat -c %a a/recovery.key && grep -rl AGE-SECRET ."), "600\n./a/recovery.key\n")
+    same(cluster.sh("stat -c %a a/recovery.key"), "600\n")
+    same(cluster.sh("grep -rl AGE-SECRET . || true"), "./a/recovery.key\n")  # files may vanish
     check("AGE-SECRET" not in init.log(), init.log())
     cluster.sh("for d in a/pki a/client .config/moat; do cmp a/ca/trust.pem $d/trust.pem || exit; done")
     cluster.stop(init)
