@@ -10,7 +10,7 @@ export CCACHE_DEPEND := 1
 
 program := src/cmd/moat
 packages := run
-last_release := 890d0f97
+last_release := 7746ec72
 TIER := test
 $(if $(filter test ci soak,$(TIER)),,$(error Unknown TIER "$(TIER)"; use test, ci or soak))
 
