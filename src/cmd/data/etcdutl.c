@@ -279,7 +279,7 @@ static int run_migrate(struct cli *cli)
     if (rc == RC_OK && access(db, R_OK) < 0)
         rc = err_set(&err, RC_NOT_FOUND, "stat %s: %s", db, rc_text(rc_of_errno(errno)));
     if (rc == RC_OK)
-        rc = store_open(&(struct store_options){.path = db}, &storage, &err);
+        rc = store_open(&(struct store_options){.path = db, .read_only = true}, &storage, &err);
     storage_close(storage);
     if (rc != RC_OK)
         return fail(&err, rc);

@@ -43,6 +43,7 @@ struct store {
     char *former_path; /* before store_renamed; a check on another thread may still use it */
     bool read_ahead_deferred;
     bool bulk_load;
+    bool read_only;
     /* A descriptor separate from LMDB's, used to lock the file, reserve space and read the size. */
     int fd;
     MDB_env *env;

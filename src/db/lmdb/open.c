@@ -32,21 +32,22 @@ static enum rc fail(struct store *s, int code, struct err *err, const char *doin
 /* --- the file --- */
 
 /* Open the file and lock it. LMDB's own lock allows several processes, but only one may use the
- * state. */
+ * state. Readers share the lock, and go on without one if the file system has no locks. */
 static enum rc open_locked(struct store *s, const char *path, int flags, struct err *err)
 {
-    s->fd = open(path, O_RDWR | O_CLOEXEC | flags, FILE_MODE);
+    s->fd = open(path, (s->read_only ? O_RDONLY : O_RDWR) | O_CLOEXEC | flags, FILE_MODE);
     if (s->fd < 0)
         return fail(s, errno, err, "open the database");
+    int lock = s->read_only ? LOCK_SH : LOCK_EX;
     int code = fault_hit(s->faults, "store.lock") ? ENOLCK
-               : flock(s->fd, LOCK_EX | LOCK_NB)  ? errno
+               : flock(s->fd, lock | LOCK_NB)     ? errno
                                                   : 0;
     if (code == EWOULDBLOCK)
         return err_set(
             err, RC_LOCKED,
             "%s is in use by another process: stop that process, or use another data directory",
             s->path);
-    if (code)
+    if (code && !s->read_only)
         return err_set(err, RC_UNSUPPORTED,
                        "%s: cannot lock the database: %s. Without a lock, two servers could write "
                        "to the same database: mount the file system with locking enabled, or use a "
@@ -70,6 +71,8 @@ static enum rc open_file(struct store *s, const struct store_options *opt, struc
     AUTO(mem_free_at) char *suspect = mem_printf("%s" MAP_SUSPECT_SUFFIX, s->path);
     bool is_suspect = access(suspect, F_OK) == 0;
     rc = verify_file(s->fd, s->path, opt->verifies_all || is_suspect, err);
+    if (s->read_only)
+        return rc;
     if (rc == RC_OK && is_suspect)
         (void)unlink(suspect);
     if (rc == RC_OK && ftruncate(s->fd, st.st_size))
@@ -117,9 +120,12 @@ static int try_map(struct store *s, const char *path, uint64_t bytes)
     if (!code)
         code = mdb_env_set_maxreaders(s->env, STORE_VIEWS_MAX + 1);
     unsigned sync = s->bulk_load ? MDB_NOSYNC : MDB_NOMETASYNC;
-    if (!code)
-        code =
-            readers_open(s->env, path, MDB_NOSUBDIR | sync | MDB_NOTLS | MDB_NORDAHEAD, &s->guard);
+    unsigned flags = MDB_NOSUBDIR | MDB_NOTLS | MDB_NORDAHEAD;
+    /* The file's lock keeps writers out, so a reader needs no reader table. */
+    if (!code && s->read_only)
+        code = mdb_env_open(s->env, path, flags | MDB_RDONLY | MDB_NOLOCK, FILE_MODE);
+    else if (!code)
+        code = readers_open(s->env, path, flags | sync, &s->guard);
     /* After a failed open it is good for nothing else. */
     if (code)
         store_close_env(s);
@@ -280,6 +286,20 @@ static enum rc open_tables(struct store *s, const struct store_options *opt, str
     if (!code)
         code = mdb_env_sync(s->env, 1);
     return code ? fail(s, code, err, "commit the database tables") : RC_OK;
+}
+
+/* Only commits need the handles of the other tables, which a file of an older release may lack. */
+static enum rc open_own_table(struct store *s, struct err *err)
+{
+    MDB_txn *txn;
+    int code = mdb_txn_begin(s->env, NULL, MDB_RDONLY, &txn);
+    if (code)
+        return fail(s, code, err, "begin a transaction");
+    code = mdb_dbi_open(txn, TABLE_OWN, 0, &s->identity);
+    enum rc rc = code ? fail(s, MDB_CORRUPTED, err, "open the database tables")
+                      : find_owner(s, txn, &(struct store_options){0}, err);
+    code = mdb_txn_commit(txn); /* this keeps the handle open */
+    return code ? fail(s, code, err, "open the database tables") : rc;
 }
 
 /* --- a new file --- */
@@ -471,6 +491,8 @@ enum rc store_open(const struct store_options *opt, struct storage **out, struct
     s->log = opt->log;
     s->faults = opt->faults;
     s->bulk_load = opt->bulk_load;
+    s->read_only = opt->read_only;
+    s->dead = opt->read_only;
     s->read_ahead_deferred = opt->defers_read_ahead;
     s->path = mem_strdup(opt->path);
     s->fd = s->guard = -1;
@@ -478,17 +500,17 @@ enum rc store_open(const struct store_options *opt, struct storage **out, struct
     must(mtx_init(&s->commit_lock, mtx_plain) == thrd_success);
     must(mtx_init(&s->last_lock, mtx_plain) == thrd_success);
     enum rc rc = check_library(s, err);
-    if (rc == RC_OK && !is_made(s->path))
+    if (rc == RC_OK && !s->read_only && !is_made(s->path))
         rc = make_file(s, opt, err);
     if (rc == RC_OK)
         rc = open_file(s, opt, err);
     if (rc == RC_OK)
         rc = open_map(s, s->path, opt, err);
     if (rc == RC_OK)
-        rc = open_tables(s, opt, err);
+        rc = s->read_only ? open_own_table(s, err) : open_tables(s, opt, err);
     if (rc == RC_OK)
         rc = open_views(s, err);
-    if (rc == RC_OK)
+    if (rc == RC_OK && !s->read_only)
         rc = open_room(s, opt, err);
     if (rc == RC_OK && !opt->defers_read_ahead)
         read_ahead(s);

@@ -55,6 +55,9 @@ struct store_options {
     bool bulk_load;
     /* Leave it to storage_read_ahead to read the file, because the caller may not scan it. */
     bool defers_read_ahead;
+    /* Change and create no file, so that the file system may be read-only. Several processes can
+     * read at once. Commits and syncs return RC_IO. */
+    bool read_only;
     bool verifies_all;     /* verify all of table `key` too, which reads the whole file */
     bool adopts;           /* record these IDs even if the file belonged to another member */
     struct log *log;       /* may be NULL */

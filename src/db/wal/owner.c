@@ -25,7 +25,7 @@ enum rc wal_owner(struct env *env, const char *dir, uint64_t *cluster_id, uint64
         return rc == RC_OK ? RC_NOT_FOUND : rc;
     AUTO(mem_free_at) char *path = mem_printf("%s/%s", dir, name);
     AUTO(buf_fini) struct buf block = {0};
-    rc = wal_open_file(env, path, 0, &f, NULL);
+    rc = wal_open_file(env, path, DISK_READ, &f, NULL);
     if (rc != RC_OK)
         return rc;
     rc = wal_file_pread(env, f, &block, WAL_HEADER_BYTES, 0);

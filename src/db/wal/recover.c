@@ -89,7 +89,8 @@ static enum rc enter_dir(struct segments *s, struct listing *l, struct err *err)
 static enum rc take_lock(struct segments *s, struct err *err)
 {
     AUTO(mem_free_at) char *path = segments_path(s, "lock");
-    enum rc rc = wal_open_file(s->env, path, s->read_only ? 0 : DISK_CREATE, &s->lock_file, err);
+    enum rc rc =
+        wal_open_file(s->env, path, s->read_only ? DISK_READ : DISK_CREATE, &s->lock_file, err);
     if (rc != RC_OK)
         return rc;
     rc = file_lock(s->lock_file);
@@ -98,7 +99,8 @@ static enum rc take_lock(struct segments *s, struct err *err)
             err, rc,
             "another process is using %s: stop that process, or use another data directory",
             s->dir);
-    return rc == RC_OK ? RC_OK : err_set(err, rc, "lock %s: %s", path, rc_text(rc));
+    /* NFS refuses the lock on a read-only descriptor. */
+    return rc == RC_OK || s->read_only ? RC_OK : err_set(err, rc, "lock %s: %s", path, rc_text(rc));
 }
 
 static enum rc sync_parent(struct segments *s, struct err *err)
@@ -188,7 +190,7 @@ static enum rc open_segment(struct segments *s, uint64_t seq, struct segment **o
 {
     AUTO(mem_free_at) char *path = segments_path_seq(s, seq);
     struct segment *seg = mem_zalloc(sizeof(*seg));
-    enum rc rc = wal_open_file(s->env, path, 0, &seg->file, err);
+    enum rc rc = wal_open_file(s->env, path, s->read_only ? DISK_READ : 0, &seg->file, err);
     if (rc == RC_OK)
         rc = read_header(s, seg, path, seq, err);
     if (rc == RC_OK) {

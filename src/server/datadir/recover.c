@@ -230,7 +230,8 @@ enum rc recover_report(const struct recover_place *at, struct arena *arena,
     *out = (struct pb_recover_report){0};
     enum rc rc = enter(at, &s, err);
     if (rc == RC_OK)
-        rc = open_store(&s, err);
+        rc = store_open(&(struct store_options){.path = s.dir.db, .read_only = true}, &s.storage,
+                        err);
     if (rc == RC_OK)
         rc = read_store(&s, &r, err);
     if (rc == RC_OK)

@@ -198,7 +198,8 @@ static enum rc open_store_as_snapshot(struct filling *f, struct err *err)
 {
     struct storage *from = NULL;
     struct slice mark;
-    const struct store_options options = {.path = f->opt->path, .verifies_all = true};
+    const struct store_options options = {
+        .path = f->opt->path, .read_only = true, .verifies_all = true};
     const char *path = f->dir.part;
     enum rc rc = f->opt->salvage ? open_salvaged(f, &from, err) : store_open(&options, &from, err);
     if (rc != RC_OK)
@@ -411,7 +412,7 @@ static enum etcd_error hash_store(const char *path, int64_t revision, struct kv_
     enum etcd_error e = ETCD_CORRUPT;
     enum rc rc = io_loop_new(&(struct io_loop_options){.log = &quiet}, &loop, err);
     if (rc == RC_OK)
-        rc = store_open(&(struct store_options){.path = path}, &storage, err);
+        rc = store_open(&(struct store_options){.path = path, .read_only = true}, &storage, err);
     if (rc == RC_OK)
         e = hash_storage(io_loop_env(loop), storage, revision, out, err);
     storage_close(storage);
