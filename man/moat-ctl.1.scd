@@ -222,7 +222,9 @@ Commands accept a unique member name instead of an ID, unless the program is nam
 *snapshot save* <filename>
 	Saves a snapshot of a member's database to a file.
 	With the client directory's endpoints, *snapshot save* uses the first member that responds.
-	Without *--command-timeout*, it keeps trying to connect to a server that is down.
+	With the file name *-*, the snapshot is written to standard output; check the exit status, because a failed command leaves a partial snapshot there.
+	The command fails if it cannot connect within 5 s, or within *--dial-timeout* if that is longer; *--dial-timeout 0* waits forever.
+	The download has no time limit, unless *--command-timeout* is given.
 
 *snapshot status* <filename>
 	Prints the hash, revision, key count and size of a snapshot file.

@@ -5,6 +5,7 @@
 #include "cmd/ctl/progress.h"
 
 #include <stdio.h>
+#include <unistd.h>
 
 static void show_progress(void *bar, uint64_t received, uint64_t remaining)
 {
@@ -22,6 +23,8 @@ static int save(struct ctl *ctl, const char *path)
                                 .deadline_ns = limited ? ctl_deadline(ctl) : BLOCKING_FOREVER,
                                 .progress = show_progress,
                                 .arg = &bar};
+    if (client_snapshot_connect(&s) != RC_OK)
+        return ctl_call_failed(ctl, EXIT_INTERRUPTED, NULL);
     bool is_current = client_snapshot_await_current(&s);
     progress_begin(&bar, "snapshot", 0);
     enum rc rc = client_snapshot_save(&s, path);
@@ -35,6 +38,8 @@ static int save(struct ctl *ctl, const char *path)
         fputs("warning: the snapshot may lack recent writes, because the member has no leader, "
               "lags or is a learner; if possible, save a snapshot from the leader\n",
               stderr);
+    if (client_snapshot_is_stdout(path))
+        return EXIT_OK;
     printf("Snapshot saved at %s\n", path);
     if (s.version.n > 0)
         printf("Server version %.*s\n", (int)s.version.n, (const char *)s.version.p);
@@ -45,6 +50,9 @@ int cmd_snapshot_save(struct ctl *ctl)
 {
     if (ctl->args.n != 1)
         return cli_fail(EXIT_BAD_ARGS, "snapshot save expects one argument <filename>");
+    if (client_snapshot_is_stdout(ctl->args.v[0]) && isatty(STDOUT_FILENO))
+        return cli_fail(EXIT_BAD_ARGS, "cannot write a snapshot to a terminal: redirect standard "
+                                       "output to a file, and run kubectl exec without -t");
     int code = ctl_setup(ctl);
     if (code != EXIT_OK)
         return code;

@@ -89,7 +89,7 @@ struct blocking_loop *client_loop_of(struct client *c)
 
 /* Connecting */
 
-static uint64_t dial_deadline(const struct client *c)
+uint64_t client_dial_deadline(const struct client *c)
 {
     return c->opt.dial_timeout_ms ? blocking_deadline(c->opt.dial_timeout_ms) : BLOCKING_FOREVER;
 }
@@ -154,15 +154,20 @@ enum rc client_ready(struct client *c, enum wire_method_id m)
     return connector_ready(&c->connector, !wire_methods[m].repeatable);
 }
 
-struct client_call *client_open(struct client *c, enum wire_method_id m, uint64_t deadline_ns,
-                                bool require_leader, struct client_status *status)
+enum rc client_connect(struct client *c, enum wire_method_id m, uint64_t deadline_ns,
+                       struct client_status *status)
 {
     enum rc rc;
     while ((rc = ready_until(c, m, deadline_ns, status)) == RC_AGAIN)
-        if (blocking_loop_wait(c->loop, deadline_ns, c->loop->stop_fd)) {
-            (void)stopped(status);
-            return NULL;
-        }
+        if (blocking_loop_wait(c->loop, deadline_ns, c->loop->stop_fd))
+            return stopped(status);
+    return rc;
+}
+
+struct client_call *client_open(struct client *c, enum wire_method_id m, uint64_t deadline_ns,
+                                bool require_leader, struct client_status *status)
+{
+    enum rc rc = client_connect(c, m, deadline_ns, status);
     return rc == RC_OK ? begin(c, m, deadline_ns, require_leader) : NULL;
 }
 
@@ -435,7 +440,7 @@ enum rc client_login_next(struct client *c, struct client_status *status)
         return RC_OK;
     if (!c->login)
         c->login = client_unary_begin(
-            c, &(struct client_request){METHOD_AUTHENTICATE, &request, dial_deadline(c)});
+            c, &(struct client_request){METHOD_AUTHENTICATE, &request, client_dial_deadline(c)});
     enum rc rc = client_unary_next(c->login, &arena, &response, status);
     if (rc == RC_OK) {
         buf_clear(&c->token);

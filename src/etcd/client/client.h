@@ -106,6 +106,11 @@ void client_unary_free(struct client_unary *u);
 /* Return RC_OK if there is a connection for calls of method m; client_open and client_start then do
  * not block. After RC_AGAIN, call again when opt.changed has been called. */
 MUST_USE enum rc client_ready(struct client *c, enum wire_method_id m);
+/* Like client_ready, but wait until the deadline. On failure, *status has the reason. */
+MUST_USE enum rc client_connect(struct client *c, enum wire_method_id m, uint64_t deadline_ns,
+                                struct client_status *status);
+/* Return the time at which opt.dial_timeout_ms ends if it begins now. */
+uint64_t client_dial_deadline(const struct client *c);
 
 /* Begin a streaming call. Returns NULL and sets *status on failure. */
 struct client_call *client_open(struct client *c, enum wire_method_id m, uint64_t deadline_ns,

@@ -1,5 +1,6 @@
 #include "etcd/client/snapshot.h"
 
+#include "core/base/compare.h"
 #include "core/base/fd.h"
 #include "core/base/mem.h"
 #include "core/os/atomic_file.h"
@@ -7,6 +8,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #define SECTOR      512 /* a database is a multiple of this; the rest is the digest */
@@ -17,6 +19,17 @@ void client_snapshot_fini(struct client_snapshot *s)
 {
     buf_fini(&s->version);
     buf_fini(&s->why);
+}
+
+enum rc client_snapshot_connect(struct client_snapshot *s)
+{
+    struct calls *c = s->calls;
+    uint64_t end = max_u64(blocking_deadline(c->timeout_ms ? c->timeout_ms : CALLS_TIMEOUT_MS),
+                           client_dial_deadline(c->client));
+    enum rc rc =
+        client_connect(c->client, METHOD_SNAPSHOT, min_u64(end, s->deadline_ns), &c->status);
+    s->call_failed = rc != RC_OK;
+    return s->call_failed ? RC_PROTOCOL : RC_OK;
 }
 
 bool client_snapshot_await_current(struct client_snapshot *s)
@@ -73,6 +86,8 @@ enum rc client_snapshot_receive(struct client_snapshot *s, int fd)
     const struct pb_snapshot_request request = {0};
     AUTO(buf_fini) struct buf message = {0};
     struct calls *c = s->calls;
+    if (client_snapshot_connect(s) != RC_OK)
+        return RC_PROTOCOL;
     struct client_call *call = client_start(
         c->client, &(struct client_request){METHOD_SNAPSHOT, &request, s->deadline_ns}, &c->status);
     s->started = call != NULL;
@@ -98,21 +113,56 @@ enum rc client_snapshot_receive(struct client_snapshot *s, int fd)
     return rc;
 }
 
-enum rc client_snapshot_save(struct client_snapshot *s, const char *path)
+static enum rc cannot_open(struct client_snapshot *s, const char *path)
 {
-    AUTO(mem_free_at) char *part = mem_printf("%s.part", path);
-    int fd = atomic_file_begin(AT_FDCWD, part);
-    if (fd < 0) {
-        AUTO(mem_free_at) char *head = mem_printf("could not open %s (open %s: ", part, part);
-        return fail_with_errno(s, head, ")");
-    }
+    AUTO(mem_free_at) char *head = mem_printf("could not open %s (open %s: ", path, path);
+    return fail_with_errno(s, head, ")");
+}
+
+static enum rc receive_whole(struct client_snapshot *s, int fd)
+{
     enum rc rc = client_snapshot_receive(s, fd);
     if (rc == RC_OK && s->size % SECTOR != SHA256_SIZE) {
         buf_printf(&s->why, "sha256 checksum not found [bytes: %llu]", (unsigned long long)s->size);
         rc = RC_CORRUPT;
     }
-    if (rc == RC_OK && fsync(fd) < 0)
+    if (rc == RC_OK && fsync(fd) < 0 && errno != EINVAL) /* EINVAL: a pipe or a device */
         rc = fail_with_errno(s, "could not fsync snapshot: ", "");
+    return rc;
+}
+
+bool client_snapshot_is_stdout(const char *path)
+{
+    static const char *const names[] = {"-", "/dev/stdout", "/dev/fd/1", "/proc/self/fd/1"};
+    for (size_t i = 0; i < ARRAY_LEN(names); i++)
+        if (strcmp(path, names[i]) == 0)
+            return true;
+    return false;
+}
+
+static enum rc save_in_place(struct client_snapshot *s, const char *path)
+{
+    int fd = open(path, O_WRONLY | O_CLOEXEC | O_NOCTTY);
+    if (fd < 0)
+        return cannot_open(s, path);
+    enum rc rc = receive_whole(s, fd);
+    close(fd);
+    return rc;
+}
+
+enum rc client_snapshot_save(struct client_snapshot *s, const char *path)
+{
+    struct stat st;
+    if (client_snapshot_is_stdout(path))
+        return receive_whole(s, STDOUT_FILENO);
+    /* Renaming a file to this path would replace the pipe or the device, even /dev/null. */
+    if (stat(path, &st) == 0 && (S_ISFIFO(st.st_mode) || S_ISCHR(st.st_mode)))
+        return save_in_place(s, path);
+    AUTO(mem_free_at) char *part = mem_printf("%s.part", path);
+    int fd = atomic_file_begin(AT_FDCWD, part);
+    if (fd < 0)
+        return cannot_open(s, part);
+    enum rc rc = receive_whole(s, fd);
     if (close(fd) < 0 && rc == RC_OK)
         rc = fail_with_errno(s, "could not close file descriptor: ", "");
     if (rc == RC_OK && !atomic_file_commit(AT_FDCWD, part, path)) {
