@@ -4,6 +4,7 @@
 #include "core/base/text.h"
 #include "etcd/client/discover.h"
 #include "etcd/conf/durations.h"
+#include "etcd/conf/maximum.h"
 #include "etcd/conf/options.h"
 #include "etcd/conf/security.h"
 #include "etcd/conf/source.h"
@@ -220,7 +221,9 @@ static enum rc read_tls(const struct flag_values *flags, struct arena *arena,
         has(flags, "tls-min-version") ? trimmed(flags, "tls-min-version", arena) : "TLS1.2";
     const char *max = trimmed(flags, "tls-max-version", arena);
     const char *dir = has(flags, "data-dir") ? flag_string(flags, "data-dir") : "default.etcd";
-    uint64_t years = flag_uint(flags, "self-signed-cert-validity");
+    uint64_t years =
+        conf_at_most(&setup->notes, "--self-signed-cert-validity",
+                     flag_uint(flags, "self-signed-cert-validity"), CONF_SELF_SIGNED_YEARS_MAX);
     const struct conf_tls tls = {.cert = trimmed(flags, "cert-file", arena),
                                  .key = trimmed(flags, "key-file", arena),
                                  .ca = trimmed(flags, "trusted-ca-file", arena),

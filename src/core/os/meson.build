@@ -8,5 +8,6 @@ lib = static_library(folder.underscorify(), files(
   'nss.c',
   'process.c',
   'random.c',
+  'route.c',
   'time_zone.c',
 ), kwargs: folder_options)

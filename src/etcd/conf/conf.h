@@ -170,6 +170,7 @@ struct conf {
     struct conf_urls listen_metrics_urls; /* may be empty */
     struct conf_urls advertise_client_urls;
     struct conf_urls initial_advertise_peer_urls;
+    bool peer_url_from_route; /* nobody chose that URL; see etcd/conf/advertise.h */
 
     char *initial_cluster; /* NAME=URL,NAME=URL, as given or derived */
     char *initial_cluster_token;

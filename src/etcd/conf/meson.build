@@ -1,4 +1,5 @@
 lib = static_library(folder.underscorify(), files(
+  'advertise.c',
   'args.c',
   'auth_token.c',
   'cluster.c',
@@ -7,6 +8,7 @@ lib = static_library(folder.underscorify(), files(
   'gates.c',
   'help.c',
   'hold.c',
+  'maximum.c',
   'names.c',
   'options.c',
   'peers.c',

@@ -5,9 +5,11 @@
 #include "core/base/text.h"
 #include "core/base/value.h"
 #include "daemon/log/logger.h"
+#include "etcd/conf/advertise.h"
 #include "etcd/conf/auth_token.h"
 #include "etcd/conf/cluster.h"
 #include "etcd/conf/gates.h"
+#include "etcd/conf/maximum.h"
 #include "etcd/conf/proxy.h"
 #include "etcd/conf/rotation.h"
 #include "etcd/conf/security.h"
@@ -29,8 +31,6 @@
 #define BCRYPT_COST_MAX         31
 #define BCRYPT_COST_DEFAULT     10
 #define TOKEN_TTL_S_DEFAULT     300
-#define TOKEN_TTL_S_MAX         (10ull * 365 * 86400) /* in nanoseconds it is below 2^63 */
-#define TXN_OPS_MAX             UINT32_MAX
 #define HOUR_NS                 (3600LL * 1000000000LL)
 /* A larger number was probably not meant as hours. */
 #define RETENTION_HOURS_WARN   (10LL * 365 * 24)
@@ -300,7 +300,7 @@ static enum rc check_ticks(const struct conf *conf, struct err *err)
 }
 
 /* On the command line etcd requires both; in a file it silently keeps the default, so we log it. */
-static enum rc check_advertise(struct conf_values *values, struct err *err)
+static enum rc check_advertise(struct conf_values *values, const struct conf *conf, struct err *err)
 {
     const struct conf_value *listen = conf_values_given(values, "listen-client-urls");
     if (!listen || conf_values_given(values, "advertise-client-urls"))
@@ -311,7 +311,7 @@ static enum rc check_advertise(struct conf_values *values, struct err *err)
                        "explicitly");
     conf_note(&values->notes, LOG_WARN,
               "%s is set but advertise-client-urls is not: this member advertises %s to clients",
-              listen->where, conf_values_text(values, "advertise-client-urls"));
+              listen->where, conf->advertise_client_urls.v[0].text);
     return RC_OK;
 }
 
@@ -345,8 +345,9 @@ static void note_tiny_sizes(struct conf_values *values, const struct conf *conf)
                   (unsigned long long)conf->max_request_bytes);
 }
 
-static enum rc check_limits(struct conf_values *values, struct conf *conf, struct err *err)
+static void resolve_limits(struct conf_values *values, struct conf *conf)
 {
+    conf_apply_maximums(&values->notes, conf);
     note_tiny_sizes(values, conf);
     if (conf->quota_backend_bytes == 0)
         conf->quota_backend_bytes = CONF_QUOTA_BYTES;
@@ -357,17 +358,10 @@ static enum rc check_limits(struct conf_values *values, struct conf *conf, struc
                   "--quota-backend-bytes=%lld exceeds the recommended maximum of %lld (8 GiB): "
                   "sending a snapshot to another member will take a long time",
                   (long long)conf->quota_backend_bytes, CONF_QUOTA_BYTES_WARN);
-    if (conf->max_request_bytes > CONF_REQUEST_BYTES_MAX)
-        return err_set(err, RC_LIMIT,
-                       "--max-request-bytes=%llu is too large: the maximum is %d (32 MiB)",
-                       (unsigned long long)conf->max_request_bytes, CONF_REQUEST_BYTES_MAX);
     if (conf->max_request_bytes > REQUEST_BYTES_WARN)
         conf_note(&values->notes, LOG_WARN,
                   "--max-request-bytes=%llu exceeds the recommended maximum of %d (10 MiB)",
                   (unsigned long long)conf->max_request_bytes, REQUEST_BYTES_WARN);
-    if (conf->max_txn_ops > TXN_OPS_MAX)
-        return err_set(err, RC_LIMIT, "--max-txn-ops=%llu is too large: the maximum is %llu",
-                       (unsigned long long)conf->max_txn_ops, (unsigned long long)TXN_OPS_MAX);
     if (conf->snapshot_count == 0)
         conf->snapshot_count = SNAPSHOT_COUNT_DEFAULT;
     if (conf->watch_progress_ns <= 0) {
@@ -377,7 +371,6 @@ static enum rc check_limits(struct conf_values *values, struct conf *conf, struc
         conf_note(&values->notes, LOG_WARN,
                   "adjusting watch progress notify interval to minimum period (100ms)");
     }
-    return RC_OK;
 }
 
 /* etcd takes its defaults for what makes no sense here. */
@@ -392,8 +385,6 @@ static enum rc resolve_auth(struct conf_values *values, struct conf *conf, struc
     }
     if (conf->auth_token_ttl_s == 0)
         conf->auth_token_ttl_s = TOKEN_TTL_S_DEFAULT;
-    if (conf->auth_token_ttl_s > TOKEN_TTL_S_MAX)
-        conf->auth_token_ttl_s = TOKEN_TTL_S_MAX;
     enum rc rc = conf_auth_token_parse(conf->auth_token, &values->notes, &conf->jwt, err);
     const struct conf_value *ttl = conf_values_given(values, "auth-token-ttl");
     if (rc == RC_OK && ttl && conf->jwt.sign_method)
@@ -527,10 +518,12 @@ enum rc conf_resolve(struct conf_values *values, struct conf *out, struct err *e
         rc = check_outgoing(values, err);
     if (rc == RC_OK)
         rc = check_ticks(out, err);
+    if (rc == RC_OK && out->proxy.mode == CONF_PROXY_OFF)
+        conf_resolve_advertised(values, out);
     if (rc == RC_OK && !conf_may_be_proxy(out))
-        rc = check_advertise(values, err);
+        rc = check_advertise(values, out, err);
     if (rc == RC_OK)
-        rc = check_limits(values, out, err);
+        resolve_limits(values, out);
     if (rc == RC_OK)
         rc = resolve_compaction(values, out, err);
     if (rc == RC_OK)

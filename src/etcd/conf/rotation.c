@@ -2,6 +2,7 @@
 
 #include "core/base/value.h"
 #include "core/text/yaml.h"
+#include "etcd/conf/maximum.h"
 #include "etcd/conf/source.h"
 
 #include <strings.h>
@@ -73,15 +74,16 @@ static enum rc read_document(const struct yml_node *root, struct conf_rotation *
         if (rc != RC_OK)
             return rc;
     }
-    if (max_mb < 0 || max_mb > MEGABYTES_MAX || max_days < 0 || max_days > INT32_MAX ||
-        backups < 0 || backups > INT32_MAX)
+    if (max_mb < 0 || max_days < 0 || backups < 0)
         return err_set(err, RC_INVALID,
-                       "invalid log rotation config: maxsize (megabytes, at most %d), maxage "
-                       "(days) and maxbackups (files) must be non-negative numbers",
-                       MEGABYTES_MAX);
-    out->bytes_max = (uint64_t)(max_mb ? max_mb : MEGABYTES_DEFAULT) << 20;
-    out->days_max = (uint32_t)max_days;
-    out->backups_max = (uint32_t)backups;
+                       "invalid log rotation config: maxsize (megabytes), maxage "
+                       "(days) and maxbackups (files) must be non-negative numbers");
+    out->bytes_max = conf_at_most(notes, FLAG "maxsize",
+                                  max_mb ? (uint64_t)max_mb : MEGABYTES_DEFAULT, MEGABYTES_MAX)
+                     << 20;
+    out->days_max = (uint32_t)conf_at_most(notes, FLAG "maxage", (uint64_t)max_days, INT32_MAX);
+    out->backups_max =
+        (uint32_t)conf_at_most(notes, FLAG "maxbackups", (uint64_t)backups, INT32_MAX);
     return RC_OK;
 }
 

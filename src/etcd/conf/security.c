@@ -4,8 +4,6 @@
 
 #include <string.h>
 
-#define YEARS_MAX 1000u /* certificates have years of four digits */
-
 /* The flags of one kind of URLs. */
 struct kind {
     const struct conf_tls *tls;
@@ -28,11 +26,10 @@ enum rc conf_check_auto_tls(const struct conf_tls *tls, const char *kind, uint64
 {
     if (tls->automatic && !is_empty(tls))
         conf_note(notes, LOG_WARN, "ignoring %s auto TLS since certs given", kind);
-    else if (tls->automatic && (years == 0 || years > YEARS_MAX))
+    else if (tls->automatic && years == 0)
         return err_set(err, RC_INVALID,
                        "selfSignedCertValidity is invalid,it should be greater than 0 "
-                       "(--self-signed-cert-validity, in years, at most %u)",
-                       YEARS_MAX);
+                       "(--self-signed-cert-validity, in years)");
     return RC_OK;
 }
 

@@ -88,7 +88,7 @@ const struct conf_flag conf_flags[] = {
      FIELD(max_concurrent_streams), "maximum number of concurrent streams on one client connection",
      .since = "3.4"},
     {"max-request-bytes", CONF_MEMBER, CONF_UINT, CONF_WORKS, "1572864", FIELD(max_request_bytes),
-     "maximum size of a client request in bytes, at most 33554432", .since = "3.4",
+     "maximum size of a client request in bytes; a value above 33554432 is reduced to that", .since = "3.4",
      .unit = VALUE_BYTES},
     {"max-snapshots", CONF_MEMBER, CONF_UINT, CONF_NO_EFFECT, "5", NONE,
      "number of snapshot files to keep", .why = own_store, .since = "3.4"},
@@ -205,7 +205,7 @@ const struct conf_flag conf_flags[] = {
      .verbatim = true},
     {"initial-advertise-peer-urls", CONF_CLUSTER, CONF_URLS, CONF_WORKS, "http://localhost:2380",
      FIELD(initial_advertise_peer_urls),
-     "peer URLs that this member advertises to the other members", .since = "3.4"},
+     "peer URLs that this member advertises to the other members; with the listen address 0.0.0.0, the default route's address replaces localhost in the default", .since = "3.4"},
     {"initial-cluster", CONF_CLUSTER, CONF_MEMBERS, CONF_WORKS, "", FIELD(initial_cluster),
      "initial members of the cluster, as comma-separated NAME=URL pairs; if empty, only this "
      "member", .since = "3.4"},

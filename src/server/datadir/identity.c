@@ -62,10 +62,15 @@ static bool is_default(const char *flag, const char *value)
     return strcmp(value, conf_flag_find(slice_str(flag))->initial) == 0;
 }
 
-bool identity_is_chosen(const struct conf *conf)
+static bool has_chosen_urls(const struct conf *conf)
 {
     AUTO(mem_free_at) char *address = flags_address(conf);
-    return !is_default(URLS, address) || !is_default(TOKEN, conf->initial_cluster_token);
+    return !conf->peer_url_from_route && !is_default(URLS, address);
+}
+
+bool identity_is_chosen(const struct conf *conf)
+{
+    return has_chosen_urls(conf) || !is_default(TOKEN, conf->initial_cluster_token);
 }
 
 void identity_set_address(struct identity *id, const char *address)
@@ -117,7 +122,7 @@ void identity_compare(const struct identity *id, const char *first, size_t membe
     AUTO(mem_free_at) char *why = NULL;
     const char *token = conf->initial_cluster_token;
     /* With SRV records a member has its record's URL, and may advertise its address. */
-    if (!*conf->discovery.domain && !is_default(URLS, given) && strcmp(given, id->address) != 0) {
+    if (!*conf->discovery.domain && has_chosen_urls(conf) && strcmp(given, id->address) != 0) {
         why = mem_printf(
             ONCE "; this member keeps its stored peer URLs (%s) until `member update` changes them",
             id->address);

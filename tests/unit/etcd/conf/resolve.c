@@ -320,10 +320,13 @@ static void test_limits(void **state)
     check_ok(&check);
     assert_int_equal(check.conf.notes.n, 0);
     check_fini(&check);
-    check_refused("--max-request-bytes 33554433", RC_LIMIT,
-                  "--max-request-bytes=33554433 is too large: the maximum is 33554432 (32 MiB)");
-    check_refused("--max-txn-ops 4294967296", RC_LIMIT,
-                  "--max-txn-ops=4294967296 is too large: the maximum is 4294967295");
+    check_load(&check, "--max-request-bytes 33554433 --max-txn-ops 4294967296", NULL);
+    check_ok(&check);
+    assert_int_equal(check.conf.max_request_bytes, 33554432);
+    assert_int_equal(check.conf.max_txn_ops, 4294967295);
+    assert_string_equal(check.conf.notes.v[0].text,
+                        "--max-request-bytes=33554433 is above moat's maximum: using 33554432");
+    check_fini(&check);
 }
 
 /* Each alone is right; together, or for what they count, they can hardly be meant. */

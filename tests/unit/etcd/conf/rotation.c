@@ -67,7 +67,7 @@ static void what_is_no_configuration_is_refused(void **state)
     expect_refusal("{\"localtime\":\"maybe\"}", "localtime is maybe: expected true or false");
     expect_refusal("{\"maxage\":{}}", "maxage is a list or an object, and must be a single value");
     expect_refusal("{\"maxage\":-1}", "must be non-negative");
-    expect_refusal("{\"maxsize\":99999999}", "maxsize (megabytes, at most");
+    expect_refusal("{\"maxsize\":-1}", "must be non-negative");
 }
 
 static void it_takes_one_file(void **state)

@@ -76,7 +76,7 @@ static void what_nobody_named_is_https_with_auto_tls(void **state)
     check_fini(&check);
     check_refused("--auto-tls --self-signed-cert-validity 0", RC_INVALID,
                   "selfSignedCertValidity is invalid,it should be greater than 0 "
-                  "(--self-signed-cert-validity, in years, at most 1000)");
+                  "(--self-signed-cert-validity, in years)");
 }
 
 static void a_peer_is_known_by_name_or_host(void **state)
