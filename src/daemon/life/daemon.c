@@ -71,6 +71,7 @@ static void on_signal(void *arg, int signum)
     snprintf(name, sizeof(name), "SIG%s", sigabbrev_np(signum));
     if (signum != SIGHUP || d->has_terminal) {
         log_info(&d->logger.log, "received signal; shutting down", "signal", STR(name));
+        log_info(&d->logger.log, "server.signal", "number", I64(signum)); /* as in release 0.1 */
         daemon_stop(d);
         return;
     }

@@ -73,6 +73,13 @@ static void note_space(struct member *m, bool *full, const char *sentence)
                  STR(m->delegate ? "free disk space" : "delete keys"));
     else
         log_info(m->env->log, "server.room_again");
+    /* Monitoring that was written for release 0.1 expects these names. */
+    bool is_wal = full == &m->log_full;
+    if (sentence)
+        log_warn(m->env->log, is_wal ? "wal.no_space" : "store.no_space", is_wal ? "what" : "file",
+                 STR(sentence), "effect", STR("writes are refused until there is room"));
+    else
+        log_info(m->env->log, is_wal ? "wal.room_again" : "store.room_again");
 }
 
 static void on_log_tight(void *arg)

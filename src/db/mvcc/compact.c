@@ -107,6 +107,12 @@ static bool is_misplaced(const struct kv *kv, const struct scanned_row *row)
            hit.mod.main == row->rev.main && hit.version == row->pair.version;
 }
 
+static void stop_at_damage(struct kv *kv)
+{
+    log_debug(kv->env->log, "kv.sweep_stopped_at_damage", "revision", I64(kv->sweep.next.main));
+    kv->sweep.state = SWEEP_DAMAGED;
+}
+
 static bool sweep_one(void *arg, struct slice key, struct slice stored)
 {
     struct pass *p = arg;
@@ -187,12 +193,12 @@ bool kv_sweep(struct kv *kv)
     }
     if (rc != RC_OK) { /* storage is broken, which reads will report */
         if (rc == RC_CORRUPT)
-            kv->sweep.state = SWEEP_DAMAGED;
+            stop_at_damage(kv);
         return rc == RC_CORRUPT;
     }
     env_observe_ns(kv->env, sweep_slice, env_now_ns(kv->env) - begun_ns);
     if (p.damaged)
-        kv->sweep.state = SWEEP_DAMAGED;
+        stop_at_damage(kv);
     else if (!p.more)
         kv->sweep.state = SWEEP_SCANNED;
     return p.more || p.damaged; /* those who wait for the sweep are told in the next turn */

@@ -18,6 +18,7 @@ static void on_keepalive_timer(struct timer *t)
     if (c->is_client && c->stream_count == 0)
         return;
     if (a->asked_ns > a->heard_ns) { /* nothing came since */
+        log_debug(c->env->log, "http.peer_silent", "peer", BYTES(c->peer.address));
         a->silent(a->h2);
     } else if (due > now) {
         timer_start(c->env->timers, t, due);
@@ -57,6 +58,7 @@ static void end_with(struct h2 *h)
 {
     static const char why[] = "too_many_pings"; /* the text that grpc-go's clients look for */
     struct http_conn *c = h->conn;
+    log_debug(c->env->log, "http.too_many_pings", "peer", BYTES(c->peer.address));
     http_conn_limited(c, "--grpc-keepalive-min-time");
     h->failed = true;
     nghttp2_submit_goaway(h->session, 0, nghttp2_session_get_last_proc_stream_id(h->session),

@@ -24,6 +24,8 @@ static void lose(struct range_cursor *a, const char *limit, const char *explain)
 {
     log_info(env_of(a->all)->log, "api.slow_reader_ended", "limit", STR(limit), "revision",
              I64(a->revision), "why", STR(explain));
+    log_debug(env_of(a->all)->log, "api.slow_range", "revision",
+              I64(a->revision)); /* release 0.1 */
     if (a->end == RC_OK)
         finish_reading(a, RC_CANCELED);
     a->end = RC_CANCELED;

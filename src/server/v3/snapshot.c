@@ -142,6 +142,7 @@ static void cut_off(struct view_call *v, const char *limit, const char *explain)
 {
     log_info(v->api->opt.env->log, "api.slow_snapshot_ended", "limit", STR(limit), "sent",
              U64(v->sent), "why", STR(explain));
+    log_debug(v->api->opt.env->log, "api.slow_snapshot", "sent", U64(v->sent)); /* release 0.1 */
     rpc_fail_etcd(v->call, ETCD_TIMEOUT, explain);
     v->call = NULL;
     if (!v->busy)
