@@ -29,6 +29,8 @@ the suggested commands run as that user. *moat doctor* sends no password or toke
 settings. System services, and the accounts moat and etcd, are trusted.
 
 The section _Switch from etcd_ says whether moat accepts an etcd's settings, TLS files and data, and what would differ.
+A cluster without a quorum, or whose members have different data, is refused. The verdict is "unchecked" unless a data directory
+was read, and all voting members have reported the same hash; a stopped single member needs only its directory.
 During a switch, it lists each member's program, what blocks the takeover, and whether going back is possible.
 
 # OPTIONS

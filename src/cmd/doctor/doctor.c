@@ -248,7 +248,7 @@ static void examine(struct doctor *d)
     else
         r = examine_cluster(d);
     examine_backups(d, r);
-    switch_summarize(r, &d->machine, &d->summary);
+    switch_summarize(r, &d->machine, &d->report, &d->summary);
     if (d->data_dir)
         report_refused_switch(d);
 }

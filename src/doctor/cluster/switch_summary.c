@@ -4,6 +4,7 @@
 #include "core/base/text.h"
 #include "doctor/cluster/inner.h"
 #include "etcd/conf/hold.h"
+#include "switch/entries/release.h"
 
 #include <inttypes.h>
 
@@ -14,7 +15,7 @@ static const struct {
     const char *sentence;
 } verdicts[] = {
     [SWITCH_IS_FINISHED] = {"finished", "finished; going back requires restoring a snapshot"},
-    [SWITCH_IS_UNCHECKED] = {"unchecked", "no obstacle found, but etcd's files were not checked"},
+    [SWITCH_IS_UNCHECKED] = {"unchecked", "no obstacle found, but the check is incomplete"},
     [SWITCH_IS_POSSIBLE] = {"possible", "this cluster can be switched to moat"},
     [SWITCH_IS_REFUSED] = {"refused", "this cluster cannot be switched to moat yet"},
     [SWITCH_IS_REVERSIBLE] = {"reversible", "in progress; going back to etcd is possible"},
@@ -66,7 +67,20 @@ static const char *find_obstacle(const struct survey_server *s, const struct sur
     return "";
 }
 
-static void add_etcd_members(const struct survey_result *r, struct switch_summary *out)
+/* A swap takes one member away, and compares the data of the others with the swapped member's. */
+static void add_findings(const struct rule_report *report, struct switch_summary *out)
+{
+    static const char *const ids[] = {"data-differs", "history-conflict", "endpoints-split",
+                                      "no-quorum",    "no-leader",        "member-isolated",
+                                      "peer-refused"};
+    for (size_t i = 0; i < report->n; i++)
+        for (size_t k = 0; k < ARRAY_LEN(ids); k++)
+            if (strcmp(report->v[i].rule->id, ids[k]) == 0)
+                add_obstacle(out, report->v[i].where, report->v[i].cause);
+}
+
+static void add_etcd_members(const struct survey_result *r, const struct rule_report *report,
+                             struct switch_summary *out)
 {
     const struct survey_server *first = NULL;
     for (size_t i = 0; i < r->members_n; i++) {
@@ -77,13 +91,13 @@ static void add_etcd_members(const struct survey_result *r, struct switch_summar
         conclude(out, SWITCH_IS_UNCHECKED);
         add_obstacle(out, s->url, find_obstacle(s, first));
     }
+    if (first && r->reference)
+        add_findings(report, out);
     if (first && r->voters_answering < r->voters)
         add_line(out, "warning: a member does not answer; if it is down, %s",
                  r->voters_answering <= r->voters / 2 + 1
                      ? "start it first, or the cluster has no quorum during each swap"
                      : "the takeover will wait for it");
-    if (first && r->auth == SURVEY_YES)
-        add_line(out, "would differ: clients with simple tokens log in again after each swap");
 }
 
 static void add_etcd_dir(const struct machine_switch *d, struct switch_summary *out)
@@ -109,17 +123,98 @@ static bool is_swapped(const struct survey_result *r, uint64_t id)
     return false;
 }
 
+/* etcd's learners do not report a hash. */
+static bool voters_have_equal_hashes(const struct survey_result *r)
+{
+    const struct pb_hash_kv_response *first = NULL;
+    for (size_t i = 0; r->voters > 1 && i < r->members_n; i++) {
+        const struct survey_member *m = &r->members[i];
+        if (m->listed->is_learner)
+            continue;
+        const struct pb_hash_kv_response *hash = m->answered ? m->server->hash : NULL;
+        first = first ? first : hash;
+        if (!hash || hash->hash != first->hash || hash->compact_revision != first->compact_revision)
+            return false;
+    }
+    return true;
+}
+
+/* Return what remains unknown after a data directory has been checked, or NULL. */
+static const char *find_unchecked(const struct survey_result *r, size_t members)
+{
+    if (r ? !r->reference : members > 1)
+        return "the cluster's members and data; start etcd, and give `moat doctor` the endpoints "
+               "and credentials that you use with etcdctl";
+    if (r && !voters_have_equal_hashes(r))
+        return "that all members have the same data; if all are running and you have the role "
+               "root, compare the output of `moat ctl endpoint hashkv --cluster`";
+    return NULL;
+}
+
+/* src/switch/README.md lists the entries with which a client without a login suspends a member. */
+static void add_auth_warnings(const struct survey_result *r, struct switch_summary *out)
+{
+    bool unknown = !r || !r->reference;
+    bool ignores_logins = unknown;
+    bool skips_auth = unknown;
+    bool serves_v2 = false;
+    for (size_t i = 0; !unknown && i < r->members_n; i++) {
+        const struct survey_server *s = r->members[i].answered ? r->members[i].server : NULL;
+        if (s && s->is_moat)
+            continue;
+        const struct release release = release_parse(s ? s->status.version : (struct slice){0});
+        ignores_logins |= !release_checks_logins(release);
+        skips_auth |= release.minor < 6;
+        serves_v2 |= s && s->serves_v2;
+    }
+    add_line(out,
+             "would differ: with authentication, clients with simple tokens log in again after "
+             "each swap. Unlike older etcd releases, moat requires the role moat:compact or "
+             "root for `compact`, the role root for `alarm disarm` and `move-leader`, and a "
+             "login for `endpoint status`, `alarm list`, `lease grant` and other lease calls");
+    if (ignores_logins)
+        add_line(out, "warning: a client without a login can suspend all swapped members, because "
+                      "etcd before " RELEASE_CHECKS_LOGINS " executes its alarms and nested "
+                      "transactions; upgrade etcd first, or block untrusted clients until the "
+                      "takeover");
+    if (skips_auth)
+        add_line(out, "warning: during an alarm, a client without a login can suspend all swapped "
+                      "members, because etcd 3.4 and 3.5 then skip permission checks; keep the "
+                      "database below its quota until the takeover");
+    if (serves_v2)
+        add_line(out, "warning: a client without a login can suspend all swapped members with a v2 "
+                      "write; restart etcd with --enable-v2=false first");
+}
+
 /* ---- The summary ---- */
 
+static void add_advice(const struct survey_result *r, size_t members, size_t checked,
+                       struct switch_summary *out)
+{
+    const char *unchecked = find_unchecked(r, members);
+    if (out->verdict == SWITCH_IS_UNCHECKED)
+        add_line(out, "not checked: etcd's files");
+    if (unchecked && out->verdict != SWITCH_IS_REFUSED) {
+        out->verdict = SWITCH_IS_UNCHECKED;
+        add_line(out, "not checked: %s", unchecked);
+    }
+    if (!r || r->auth != SURVEY_NO)
+        add_auth_warnings(r, out);
+    if (checked < members)
+        add_line(out, "run `sudo moat doctor` on each member's host; for a container with its own "
+                      "network, run `sudo nsenter -n -t PID moat doctor`");
+    add_line(out, "see docs/howto/migrate-from-etcd.md and docs/reference/differences.md");
+}
+
 void switch_summarize(const struct survey_result *r, const struct machine *machine,
-                      struct switch_summary *out)
+                      const struct rule_report *report, struct switch_summary *out)
 {
     size_t members = r ? r->members_n : 0;
     size_t checked = 0;
     if (r && r->switching)
         switch_summarize_level(r->switching, out);
     else if (r)
-        add_etcd_members(r, out);
+        add_etcd_members(r, report, out);
     for (size_t i = 0; i < machine->switch_count; i++) {
         const struct machine_switch *d = &machine->switches[i];
         if (r && r->cluster_id && d->cluster_id && r->cluster_id != d->cluster_id)
@@ -138,12 +233,16 @@ void switch_summarize(const struct survey_result *r, const struct machine *machi
             add_etcd_dir(d, out);
         }
     }
-    if (out->verdict < SWITCH_IS_UNCHECKED || out->verdict > SWITCH_IS_REFUSED)
+    if (out->verdict < SWITCH_IS_UNCHECKED || out->verdict > SWITCH_IS_REVERSIBLE)
         return;
-    if (checked < members)
-        add_line(out, "run `sudo moat doctor` on each member's host; for a container with its own "
-                      "network, run `sudo nsenter -n -t PID moat doctor`");
-    add_line(out, "see docs/howto/migrate-from-etcd.md and docs/reference/differences.md");
+    add_line(out, "warning: a swapped member does not update member/snap/db; jobs that read the "
+                  "data directory, such as copies of that file or `etcdctl backup`, must change to "
+                  "`etcdctl snapshot save` before the swap");
+    if (out->verdict != SWITCH_IS_REVERSIBLE)
+        add_advice(r, members, checked, out);
+    else if (members > 1 && !(r && r->switching))
+        add_line(out, "not checked: whether another member has locked etcd out; run `moat ctl "
+                      "level` on a swapped member");
 }
 
 void switch_summarize_level(const struct pb_level_response *level, struct switch_summary *out)

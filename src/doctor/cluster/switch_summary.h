@@ -24,9 +24,11 @@ struct switch_summary {
     struct buf details; /* escaped lines */
 };
 
-/* Summarize a survey, which may be NULL, and the data directories of this machine. */
+/* Summarize a survey, which may be NULL, the findings about it, and the data directories of this
+ * machine. The verdict is SWITCH_IS_POSSIBLE only if a data directory was checked, and all voters
+ * have reported the same hash. A stopped single member needs no survey. */
 void switch_summarize(const struct survey_result *r, const struct machine *machine,
-                      struct switch_summary *out);
+                      const struct rule_report *report, struct switch_summary *out);
 /* Summarize a response in which `switching` is set. */
 void switch_summarize_level(const struct pb_level_response *level, struct switch_summary *out);
 void switch_summary_fini(struct switch_summary *s);

@@ -3,6 +3,7 @@ lib = static_library(folder.underscorify(), files(
   'doubt.c',
   'envelope.c',
   'from_etcd.c',
+  'release.c',
   'to_etcd.c',
   'v2.c',
 ), kwargs: folder_options)

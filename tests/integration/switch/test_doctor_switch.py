@@ -1,13 +1,14 @@
 """`moat doctor` and `moat ctl level` show whether etcd can be switched, and how far a switch has come."""
 
 import json
+import shutil
 import subprocess
 
 from diagnosis import USUAL, Doctor, moat
 from examined import Machine
 from harness import MOAT, WAIT_S, Failure, check, has, peer, run, same, test, wait_for
 from status_page import Web
-from switching import AUTH, Switching
+from switching import AUTH, Switching, single
 
 ETCD = "/run/lab/peers/etcd-3.4/etcd --heartbeat-interval=10 --election-timeout=100"
 FINGERPRINT = "find /var/lib/etcd -printf '%p %s %T@\\n'"
@@ -95,13 +96,14 @@ def wal_files(scratch):
 def container(scratch):
     machine = etcd_host(scratch)
     inside = f"ip link set lo up && mount -t tmpfs none /var/lib/etcd && exec {ETCD} --data-dir /var/lib/etcd"
-    machine.serve(f"unshare -mn sh -c 'echo $$ > /run/ca/pid && {inside} --max-wals 9'", "root")
+    machine.serve(f"unshare -mn sh -c 'echo $$ > /run/ca/pid && {inside} --max-wals 9'",
+                  "root").logs("enabled capabilities")
     said = machine.lab.run("nsenter -n -t $(cat /run/ca/pid) moat doctor", "root")[1]
     has(said, "can be switched", "/root/var/lib/etcd", "--max-wals has no effect")
 
 
 @test("the hold applies with a configuration file, a stale --discovery is ignored, and etcd-backup is named")
-def single(scratch):
+def single_member(scratch):
     machine = etcd_host(scratch)
     machine.lab.write("/home/ann/etcd.yml", "data-dir: data\nheartbeat-interval: 10\nelection-timeout: 100\n")
     machine.serve(f"{ETCD} --config-file etcd.yml").logs("enabled capabilities").kill()
@@ -163,3 +165,83 @@ def suspended(scratch):
         has(doctor.finds("switch-suspended")["fix"], "run etcd on this member")
         says(doctor, reason, "m0  runs moat, is suspended")
     Web(scratch, *cluster.ctl_flags(1)).shows("members", "Suspended")
+
+
+def state_and_details(doctor):
+    doctor.findings()
+    return doctor.report["switch"]["state"], "\n".join(doctor.report["switch"]["details"])
+
+
+def unchecked(doctor, part):
+    state, details = state_and_details(doctor)
+    same(state, "unchecked", details)
+    has(details, "not checked: " + part)
+
+
+@test("members with different data are an obstacle, although etcd has no alarm", tier="ci")
+def different_data(scratch):
+    cluster = Switching(scratch).start()
+    old, new = scratch.sub("old.db"), scratch.sub("new.db")
+    cluster.ctl(0)("snapshot", "save", old)
+    cluster.client(0).put(b"lost", b"write")
+    cluster.ctl(0)("snapshot", "save", new)
+    cluster.kill(0, 1, 2)
+    for member, snapshot in zip(cluster.members, (new, new, old)):
+        shutil.rmtree(member.data)
+        cluster.ctl(0)("snapshot", "restore", snapshot, "--data-dir", member.data, *member.flags[:6])
+    cluster.start()
+    cluster.client(0).put(b"k", b"v")
+    doctor = Doctor(scratch, *cluster.ctl_flags())
+    says(doctor, "cannot be switched", "member m2 has different data")
+    state, details = state_and_details(doctor)
+    same(state, "refused")
+    has(details, "obstacle: ", "member m2 has different data")
+
+
+@test("a cluster that was not seen completely is unchecked, although a data directory is readable")
+def incomplete(scratch):
+    cluster = Switching(scratch, auth=True).start()
+    directory = ("--data-dir", cluster.members[0].data)
+    root = Doctor(scratch, *cluster.ctl_flags(), *directory)
+    says(root, "can be switched")
+    unchecked(Doctor(scratch, "--endpoints", cluster.members[0].url, *directory), "that all members have")
+    cluster.kill(2)
+    unchecked(root, "that all members have the same data")
+    cluster.kill(0, 1)
+    unchecked(root, "the cluster's members and data")
+    unchecked(Doctor(scratch, *directory), "the cluster's members and data")
+
+
+@test("the doctor names the calls that a swapped member denies, and the role that it names allows compaction")
+def lost_rights(scratch):
+    cluster, member = single(scratch, auth=True)
+    root = ("ctl", *cluster.ctl_flags())
+    anyone = ("ctl", "--endpoints", member.url)
+    app = (*anyone, "--user", "app:app")
+    calls = ("endpoint status", "alarm list", "lease grant 9", "lease list")
+    moat(*root, "user", "add", "app:app")
+    moat(*app, "compact", "1")
+    for call in calls:
+        moat(*anyone, *call.split())
+    says(Doctor(scratch, *cluster.ctl_flags()), "`compact`", "moat:compact", "`endpoint status`",
+         "`alarm list`", "`lease grant`", "member/snap/db", "`etcdctl snapshot save`")
+    cluster.swap(0, hold=True)
+    for call in calls:
+        has(run([MOAT, *anyone, *call.split()])[2].decode(), "user name is empty")
+    has(moat(*app, "compact", "2", status=1), "permission denied")
+    moat(*root, "role", "add", "moat:compact")
+    moat(*root, "user", "grant-role", "app", "moat:compact")
+    moat(*app, "compact", "2")
+    says(Doctor(scratch, *cluster.ctl_flags()), "in progress", "member/snap/db", "`etcdctl snapshot save`")
+
+
+@test("the doctor says when etcd lets a client without a login suspend swapped members", tier="ci")
+def anonymous_warnings(scratch):
+    reasons = ("nested transactions", "during an alarm", "with a v2 write")
+    for version, flags, auth, wanted in (("3.4", ["--enable-v2"], True, reasons), ("3.4", [], False, ()),
+                                         ("3.5", [], True, reasons[1:2]), ("3.6", [], True, ())):
+        cluster, _ = single(scratch, version, flags, auth)
+        doctor = Doctor(scratch, *cluster.ctl_flags(), "--command-timeout=20s")
+        details = state_and_details(doctor)[1]
+        same(tuple(reason for reason in reasons if reason in details), wanted, details)
+        cluster.kill(0)
