@@ -109,8 +109,8 @@ def methods(text):
 
 
 def events(_metrics):
-    """The names of log events at level info and above, as the sources have them."""
-    call = r'\blog_(?:info|warn|error)\([^,;]+,((?:[^,"]|"[^"]*")*)[,)]'
+    """The names of log events at all levels, as the sources have them."""
+    call = r'\blog_(?:debug|info|warn|error)\([^,;]+,((?:[^,"]|"[^"]*")*)[,)]'
     for path in glob.glob(SOURCES + "/**/*.c", recursive=True):
         with open(path, encoding="utf-8") as f:
             for argument in re.findall(call, f.read()):

@@ -41,6 +41,9 @@ CHANGES = [
     ("pki crl", "--dir pki"),
     ("pki list", "--dir pki"),
     ("pki verify", f"--dir {CA}"),
+    ("pki names", f"--dir {CA} --san etcd.test"),
+    ("pki seal", f"--dir {CA} --new-key --recovery-key new.key --yes"),
+    ("pki rotate-ca --status", f"--dir {CA}"),
     ("backup init", "objects"),
 ]
 # These also run with "-w fields".
@@ -82,6 +85,7 @@ QUERIES = [
     ("doctor ssh", "authorized_keys"),
     ("tunnel status", ""),
 ]
+HUB_CHANGES = [("hub invite", "web --listen 8005"), ("hub invite --list", ""), ("hub revoke", "web")]
 PAGES = {
     "member": "--cacert .config/moat/servers.pem --cert .config/moat/cert.pem --key .config/moat/key.pem "
               "https://127.0.0.1:2379",
@@ -101,7 +105,8 @@ PATHS = {
 }
 # These appear only after recent activity, or on some machines, so they are not recorded.
 OCCASIONAL = re.compile(r"ctl top\t\.(prefixes|reads|watchers|slow)|doctor\t\.(findings|not_checked)\[\]"
-                        r"|_p99_seconds|round_trip_ms")
+                        r"|_p99_seconds|round_trip_ms"
+                        r"|ctl top\t\.(biggest|leased_keys)|doctor\t\.note|backup log\t\.lease")
 TYPES = {str: "string", int: "number", float: "number", bool: "boolean", list: "array", dict: "object"}
 
 
@@ -184,6 +189,8 @@ def outputs(scratch):
         text = cluster.sh(f"moat {command} -w fields {arguments}")
         yield f"{command} -w fields", re.findall(r'^"(\w+)" :', text, re.M)
     yield "hub status", shapes(cluster.lab.sh("moat hub status -w json"))
+    for command, arguments in HUB_CHANGES:
+        yield command, shapes(cluster.lab.sh(f"moat {command} -w json {arguments}"))
     for command in ("hub -T", "tunnel -G server"):
         yield command, re.findall(r"^\w+", cluster.lab.sh(f"moat {command}"), re.M)
 
@@ -192,7 +199,7 @@ def outputs(scratch):
     yield from pages(cluster)
     cluster.stop(server)
     yield from json_outputs(cluster, [("recover report", "--data-dir plain | tee report"),
-                                      ("recover compare", "report")])
+                                      ("recover compare", "report"), ("leave", "--dir nowhere")])
 
 
 def facts(scratch):

@@ -38,7 +38,7 @@ def advertised(scratch, network, program, *flags, data="data"):
 
 
 @test("a default advertised URL becomes the default route's address, as in etcd")
-def default_route(scratch):
+def routed_address(scratch):
     network, as_etcd = pod_network(scratch), [named(scratch, "etcd")]
     routed = f"http://{ADDRESS}:2380", f"http://{ADDRESS}:2379"
     same(advertised(scratch, network, as_etcd, *PEERS, *CLIENTS)[:2], routed)

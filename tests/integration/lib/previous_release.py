@@ -25,7 +25,7 @@ class Installed(Server):
     program = PREVIOUS
 
     def __init__(self, *args, **options):
-        require(PREVIOUS)
+        require(self.program)
         super().__init__(*args, **options)
 
     def command(self):

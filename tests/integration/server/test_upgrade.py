@@ -1,4 +1,4 @@
-"""From releases 0.2.0 and 0.3.0 to this one and back, as in docs/howto/upgrade.md.
+"""From releases 0.2.0, 0.3.0 and 0.4.0 to this one and back, as in docs/howto/upgrade.md.
 
 tools/previous-release builds their programs; MOAT_PREVIOUS names another 0.2.0."""
 
@@ -7,7 +7,8 @@ from cluster import Cluster
 from cluster_restore import DIFFERENT, is_unhealthy, says
 from cluster_writer import Writer, written_once
 from harness import MOAT, Client, check, has, run, same, test, wait_for
-from previous_release import LATEST, PREVIOUS, Installed, ctl, install, level, require, wait_until_connected
+from previous_release import (LATEST, PREVIOUS, RELEASE_0_4, Installed, ctl, install, level, require,
+                              wait_until_connected)
 
 ELECTION_S = 30
 PAUSE_S_MAX = 1
@@ -19,9 +20,24 @@ def refused_raise(member, wanted="4"):
     return said.decode()
 
 
+class LastRelease(Installed):
+    """A member that starts with release 0.4.0."""
+
+    program = RELEASE_0_4
+
+
 @test("members are upgraded one by one, and go back so, while clients write without an error or a pause")
 def rolling(scratch):
-    cluster = Cluster(scratch, kind=Installed).start()
+    return roll(scratch, Installed, 3)
+
+
+@test("members of 0.4 are upgraded one by one and go back, while clients write without an error or a pause")
+def rolling_from_last(scratch):
+    return roll(scratch, LastRelease, 5)
+
+
+def roll(scratch, kind, old_level):
+    cluster = Cluster(scratch, kind=kind).start()
     # From its next start on, a member would need this long to replace a leader that did not hand over.
     for member in cluster.members:
         member.flags += ["--election-timeout", str(ELECTION_S * 1000)]
@@ -30,12 +46,12 @@ def rolling(scratch):
     undisturbed.start()
     control = Writer(undisturbed.client(), "w", wait_for_ready=True)
     writer = Writer(Client("ipv4:" + ",".join(m.address for m in cluster.members)), "w", wait_for_ready=True)
-    ctl(PREVIOUS, "--endpoints", cluster.leader().url, "snapshot", "save", scratch.sub("before.db"))
+    ctl(kind.program, "--endpoints", cluster.leader().url, "snapshot", "save", scratch.sub("before.db"))
     leader = cluster.leader()
     followers = [member for member in cluster.members if member is not leader]
     # While 0.2 stops, it may carry out a request and yet tell the client to send it again.
     maybe_twice = set()
-    for program in (MOAT, PREVIOUS):
+    for program in (MOAT, kind.program):
         for member in [*followers, leader]:
             if member.program == PREVIOUS:
                 first = len(writer.done)
@@ -46,7 +62,7 @@ def rolling(scratch):
                 cluster.ctl()("move-leader", f"{cluster.member_id(successor):x}")
                 writer.wrote()
         if program == MOAT:
-            same(level(leader), 3, "an upgrade alone does not raise the level")
+            same(level(leader), old_level, "an upgrade alone does not raise the level")
     writer.end()
     control.end()
     same(writer.errors, [])
