@@ -64,6 +64,9 @@ static const char *find_obstacle(const struct survey_server *s, const struct sur
     for (size_t i = 0; i < s->alarms_n; i++)
         if (s->alarms[i].alarm == PB_ALARM_TYPE_CORRUPT)
             return "the CORRUPT alarm is active: replace the damaged member, and disarm the alarm";
+    for (size_t i = 0; i < s->alarms_n; i++)
+        if (s->alarms[i].alarm == PB_ALARM_TYPE_NOSPACE)
+            return "the NOSPACE alarm is active: compact, defragment all members, and disarm it";
     return "";
 }
 

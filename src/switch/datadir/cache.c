@@ -15,6 +15,13 @@
 
 #include <inttypes.h>
 
+static bool has_stamp(const struct switch_dir *d, struct storage *storage)
+{
+    struct slice row;
+    return storage_get(storage, TABLE_META, SLICE_LIT(META_ETCD_STAMP), &row) == RC_OK &&
+           slice_eq(row, slice_of(d->stamp, sizeof(d->stamp)));
+}
+
 static bool is_current(const struct switch_dir *d, struct storage *storage)
 {
     const struct etcd_wal *wal = d->source.wal;
@@ -24,9 +31,7 @@ static bool is_current(const struct switch_dir *d, struct storage *storage)
     /* After the takeover, the database has writes that etcd's files lack. */
     if (storage_get(storage, TABLE_META, SLICE_LIT(META_ETCD_VERSION), &row) != RC_OK)
         return d->locked;
-    if (!d->locked &&
-        (storage_get(storage, TABLE_META, SLICE_LIT(META_ETCD_STAMP), &row) != RC_OK ||
-         !slice_eq(row, slice_of(d->stamp, sizeof(d->stamp)))))
+    if (!d->locked && !has_stamp(d, storage))
         return false;
     store_owner(storage, &owner.cluster, &owner.member);
     return owner.cluster == etcd_wal_owner(wal).cluster &&
@@ -56,14 +61,21 @@ enum rc switch_cache_check(struct switch_dir *d, struct err *err)
     if (storage ||
         (switch_path_exists(options.path) && store_open(&options, &storage, NULL) == RC_OK))
         d->current = is_current(d, storage);
+    /* A work directory without a readable database is that of a swapped member. */
+    bool etcd_ran_last =
+        !d->locked && (storage ? !has_stamp(d, storage) : !switch_path_exists(s->paths.work));
     storage_close(storage);
+    /* moat 0.4.0 has swapped members without comparing the voters. */
     if (d->current)
-        return RC_OK;
+        return !d->locked && etcd_source_read_if_disputed(s) == RC_OK ? switch_check_voters(s, err)
+                                                                      : RC_OK;
     if (d->locked)
         rc = etcd_database_open(&s->db, s->paths.kept_db, &s->arena, err);
     if (rc == RC_OK)
         rc = etcd_source_read(s, false, err);
-    return rc == RC_OK ? switch_check_source(s, d->opt.holds, err) : rc;
+    if (rc == RC_OK)
+        rc = switch_check_source(s, d->opt.holds, err);
+    return rc == RC_OK && etcd_ran_last ? switch_check_space_alarm(s, err) : rc;
 }
 
 static void on_progress(void *arg, uint64_t done, uint64_t bytes)

@@ -157,8 +157,26 @@ static bool is_due(const struct switch_checkpoints *c)
            bytes >= c->size / AMPLIFICATION_MAX;
 }
 
+/* The etcd members may list such a learner as a voter. A checkpoint would hide that from the engine
+ * and from the next swap, which find the update in the entries after the newest snapshot. */
+static bool has_updated_learner(const struct switch_checkpoints *c)
+{
+    const struct members *ms = state_members(c->state);
+    for (size_t i = 0; i < ms->n; i++)
+        if (ms->v[i]->m.is_learner &&
+            etcd_wal_updates_member(c->opt.wal, ms->v[i]->m.id, state_applied(c->state)))
+            return true;
+    return false;
+}
+
 static void begin(struct switch_checkpoints *c)
 {
+    if (has_updated_learner(c)) {
+        err_set(&c->err, RC_UNSUPPORTED,
+                "etcd's WAL cannot be shortened after `member update` on a learner; remove the "
+                "learner from the cluster, and add it again");
+        return;
+    }
     c->previous = etcd_wal_snapshot_index(c->opt.wal);
     c->member_changes = state_members(c->state)->changes;
     c->minor = state_etcd_version(c->state);

@@ -19,6 +19,33 @@ struct reading {
     enum rc rc;
 };
 
+static void read_ids(struct json_lex *l, uint64_t ids[RAFTPB_MEMBERS_MAX], size_t *n)
+{
+    bool negative;
+    for (bool first = true; json_each(l, "[]", &first);) {
+        struct slice id = json_number(l);
+        if (*n == RAFTPB_MEMBERS_MAX || id.n == 0 ||
+            !json_number_whole(id, &negative, &ids[(*n)++]))
+            l->failed = RC_CORRUPT;
+    }
+}
+
+static enum rc read_conf(struct slice json, struct raftpb_conf_state *conf)
+{
+    AUTO(buf_fini) struct buf scratch = {0};
+    struct json_lex l = {.all = json};
+    for (bool first = true; json_each(&l, "{}", &first);) {
+        struct slice name = json_name(&l, &scratch);
+        if (slice_is(name, "voters"))
+            read_ids(&l, conf->voters, &conf->voter_n);
+        else if (slice_is(name, "learners"))
+            read_ids(&l, conf->learners, &conf->learner_n);
+        else
+            json_skip(&l, &scratch);
+    }
+    return l.failed == RC_OK ? RC_OK : RC_CORRUPT;
+}
+
 static enum rc read_row(const struct reading *r, struct slice key, struct slice value)
 {
     static const char enabled[] = "\"enabled\":true";
@@ -39,6 +66,10 @@ static enum rc read_row(const struct reading *r, struct slice key, struct slice 
         if (wire_decode(&wire_alarm_member, key, r->arena, &alarm) != RC_OK)
             return RC_CORRUPT;
         db->corrupt |= alarm.alarm == PB_ALARM_TYPE_CORRUPT;
+        if (alarm.alarm == PB_ALARM_TYPE_NOSPACE)
+            etcd_alarms_set(&db->no_space, alarm.member_id, true);
+    } else if (slice_is(key, "confState")) {
+        return read_conf(value, &db->conf);
     } else if (slice_is(key, "consistent_index") || slice_is(key, "term")) {
         if (value.n != sizeof(uint64_t))
             return RC_CORRUPT;
@@ -119,4 +150,13 @@ void etcd_database_close(struct etcd_database *db)
         munmap(db->map, db->map_bytes);
     buf_fini(&db->members.removed);
     *db = (struct etcd_database){0};
+}
+
+void etcd_alarms_set(struct etcd_alarms *alarms, uint64_t id, bool active)
+{
+    for (size_t i = alarms->n; i-- > 0;)
+        if (alarms->ids[i] == id)
+            alarms->ids[i] = alarms->ids[--alarms->n];
+    if (active && alarms->n < ARRAY_LEN(alarms->ids))
+        alarms->ids[alarms->n++] = id;
 }

@@ -26,6 +26,12 @@ struct etcd_members {
     struct buf removed; /* IDs, as u64 */
 };
 
+/* The members that have a NOSPACE alarm. */
+struct etcd_alarms {
+    uint64_t ids[MEMBERS_MAX];
+    size_t n;
+};
+
 /* The v2 keys, users and roles that exist. */
 struct etcd_v2_paths {
     struct slice v[V2_PATHS_MAX];
@@ -44,7 +50,9 @@ struct etcd_database {
     int version;   /* the minor cluster version; 0 if unset, and -1 if it is not 3.N */
     bool downgrades;
     bool corrupt;
-    struct etcd_members members; /* only from etcd 3.6 on; before that, the rows may be stale */
+    struct etcd_alarms no_space;
+    struct etcd_members members;   /* only from etcd 3.6 on; before that, the rows may be stale */
+    struct raftpb_conf_state conf; /* as of the last change that etcd 3.5 or later has applied */
 };
 
 /* What etcd's files contain. All strings are in the arena. */
@@ -58,10 +66,12 @@ struct etcd_source {
     uint64_t index;                /* the WAL continues the database after this entry */
     struct etcd_members members;   /* at `index` */
     struct etcd_members committed; /* at the commit index */
-    bool has_stale_members;
+    struct buf disputed;           /* IDs, as u64, on which the member list and Raft disagree */
+    uint64_t updated_learner;      /* a learner whose peer URLs the replayed entries change, or 0 */
     /* The fields below include uncommitted entries, which a single member will commit. */
     int version;
     bool raises_corrupt;
+    struct etcd_alarms no_space;
     bool has_later_v2_write;
     uint64_t later_writes;
     struct etcd_v2_paths v2;
@@ -92,6 +102,7 @@ MUST_USE enum rc etcd_database_open(struct etcd_database *db, const char *path, 
 MUST_USE enum rc etcd_database_parse(struct etcd_database *db, struct slice in,
                                      struct arena *arena);
 void etcd_database_close(struct etcd_database *db);
+void etcd_alarms_set(struct etcd_alarms *alarms, uint64_t id, bool active);
 
 /* snap_read.c */
 /* Set s->snapshot_conf from a .snap file. Before etcd 3.6, also add to s->members and s->v2. */
@@ -103,12 +114,23 @@ void etcd_v2_delete(struct etcd_source *s, struct slice path, bool recursive);
 /* source.c */
 /* Fill s from the open WAL and database. A running etcd's database may be ahead of the WAL. */
 MUST_USE enum rc etcd_source_read(struct etcd_source *s, bool running, struct err *err);
+/* Like etcd_source_read, but read the entries only if s->disputed is not empty. */
+MUST_USE enum rc etcd_source_read_if_disputed(struct etcd_source *s);
 /* Commit the rows for s->members and the cluster version. */
 MUST_USE enum rc etcd_source_store(const struct etcd_source *s, struct storage *to);
 void etcd_source_fini(struct etcd_source *s);
+bool etcd_members_has_removed(const struct etcd_members *ms, uint64_t id);
+
+/* voters.c */
+/* Fill s->disputed. s->members must be the list from which the replay begins. */
+void switch_compare_voters(struct etcd_source *s);
+/* Refuse unless moat would count the same voters as etcd's Raft. Call this after the replay. */
+MUST_USE enum rc switch_check_voters(const struct etcd_source *s, struct err *err);
 
 /* inspect.c */
 MUST_USE enum rc switch_check_source(const struct etcd_source *s, bool holds, struct err *err);
+/* Call this only if etcd has run last. A member that is already swapped must always start. */
+MUST_USE enum rc switch_check_space_alarm(const struct etcd_source *s, struct err *err);
 MUST_USE enum rc switch_check_backup(const struct switch_paths *p, struct err *err);
 
 /* cache.c */

@@ -1,6 +1,5 @@
 #include "switch/datadir/inspect.h"
 
-#include "core/base/wr.h"
 #include "core/os/disk.h"
 #include "db/lmdb/store.h"
 #include "db/snapshot/rows.h"
@@ -60,17 +59,14 @@ static enum rc check_version(const struct etcd_source *s, bool holds, struct err
 static enum rc check_contents(const struct etcd_source *s, struct err *err)
 {
     uint64_t self = etcd_wal_owner(s->wal).member;
-    for (size_t at = 0; at < s->committed.removed.n; at += sizeof(self))
-        if (load_u64(s->committed.removed.p + at) == self)
-            return err_set(err, RC_INVALID,
-                           "member %" PRIx64 " has been permanently removed from the cluster; to "
-                           "rejoin, run `member add` and start with an empty data directory",
-                           self);
-    if (s->has_stale_members)
-        return err_set(err, RC_CORRUPT,
-                       "the members in %s differ from etcd's Raft configuration; start etcd, "
-                       "and correct what `etcdctl member list` shows; " RESTORE_FIX,
-                       s->db.path);
+    if (etcd_members_has_removed(&s->committed, self))
+        return err_set(err, RC_INVALID,
+                       "member %" PRIx64 " has been permanently removed from the cluster; to "
+                       "rejoin, run `member add` and start with an empty data directory",
+                       self);
+    enum rc rc = switch_check_voters(s, err);
+    if (rc != RC_OK)
+        return rc;
     if (s->db.corrupt || s->raises_corrupt)
         return err_set(err, RC_CORRUPT,
                        "the cluster has a CORRUPT alarm; start etcd, replace the member that "
@@ -110,6 +106,18 @@ enum rc switch_check_source(const struct etcd_source *s, bool holds, struct err 
     return rc == RC_OK ? check_room(s, err) : rc;
 }
 
+/* A defragmentation on a swapped member does not shrink etcd's file. If etcd were put back, it
+ * would raise the alarm again, which stops the writes of the whole cluster. */
+enum rc switch_check_space_alarm(const struct etcd_source *s, struct err *err)
+{
+    if (s->no_space.n == 0)
+        return RC_OK;
+    return err_set(err, RC_LIMIT,
+                   "the cluster has a NOSPACE alarm, which could return if etcd were put back; "
+                   "start etcd, and run `etcdctl compact REVISION` and `etcdctl defrag --cluster`, "
+                   "or raise --quota-backend-bytes; then run `etcdctl alarm disarm`");
+}
+
 enum rc switch_check_backup(const struct switch_paths *p, struct err *err)
 {
     const char *backup = switch_path_exists(p->backup) ? p->backup : p->backup_wal;
@@ -143,7 +151,9 @@ static void describe(struct etcd_source *s, struct switch_inspection *out)
                                       .later_writes = s->later_writes,
                                       .has_v2_keys = has_v2(s, "/1"),
                                       .has_v2_users = has_v2(s, "/2/")};
-    if (switch_check_source(s, false, &out->refusal) == RC_OK)
+    /* With a work directory, only the server can tell whether etcd or moat has run last. */
+    if (switch_check_source(s, false, &out->refusal) == RC_OK &&
+        (switch_path_exists(s->paths.work) || switch_check_space_alarm(s, &out->refusal) == RC_OK))
         out->refusal.rc = switch_check_backup(&s->paths, &out->refusal);
     out->arena = s->arena;
     s->arena = (struct arena){0};

@@ -9,4 +9,5 @@ lib = static_library(folder.underscorify(), files(
   'snap_read.c',
   'snap_write.c',
   'source.c',
+  'voters.c',
 ), kwargs: folder_options)

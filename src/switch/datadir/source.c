@@ -54,6 +54,25 @@ static void note_v2_write(struct etcd_source *s, const struct entries_v2 *v2)
         etcd_v2_add(s, v2->path);
 }
 
+static void note_alarm(struct etcd_source *s, const struct pb_alarm_request *alarm)
+{
+    bool active = alarm->action == PB_ALARM_ACTION_ACTIVATE;
+    if (alarm->alarm == PB_ALARM_TYPE_CORRUPT)
+        s->raises_corrupt = active;
+    else if (alarm->alarm == PB_ALARM_TYPE_NOSPACE)
+        etcd_alarms_set(&s->no_space, alarm->member_id, active);
+}
+
+static void note_conf_change(struct replay *r, struct slice data)
+{
+    struct raftpb_conf_change c;
+    if (raftpb_conf_change_decode(data, &c) != RC_OK || c.type != RAFTPB_UPDATE_NODE)
+        return;
+    const struct pb_member *m = members_find(state_members(r->state), c.node_id);
+    if (m && m->is_learner)
+        r->source->updated_learner = m->id;
+}
+
 static bool may_write(uint32_t field)
 {
     if (field >= RAFT_REQUEST_AUTH_ENABLE && field < RAFT_REQUEST_CLUSTER_VERSION_SET)
@@ -72,8 +91,8 @@ static void note_later_request(struct replay *r, const struct raft_request *q, b
         note_version(s, version.ver);
     if (q->field == RAFT_REQUEST_ALARM &&
         wire_decode(&wire_alarm_request, q->body, &r->arena, &alarm) == RC_OK &&
-        alarm.alarm == PB_ALARM_TYPE_CORRUPT && alarm.action != PB_ALARM_ACTION_GET)
-        s->raises_corrupt = alarm.action == PB_ALARM_ACTION_ACTIVATE;
+        alarm.action != PB_ALARM_ACTION_GET)
+        note_alarm(s, &alarm);
     /* After a clean stop, etcd 3.4's index lags behind the entries that have changed no key. */
     bool is_saved = r->stopped_cleanly && committed && q->field != RAFT_REQUEST_PUT;
     s->later_writes += may_write(q->field) && !is_saved;
@@ -107,6 +126,8 @@ static enum rc replay_entry(struct replay *r, const struct raftpb_entry *e)
         !normal || kind == ENTRIES_V2_ATTRIBUTES || q.field == RAFT_REQUEST_CLUSTER_MEMBER_ATTR_SET;
     if (!committed || !changes_members)
         return RC_OK;
+    if (!normal)
+        note_conf_change(r, e->data);
     enum rc rc = entries_from_etcd(r->state, e, &r->arena, &command, &r->why);
     if (rc == RC_OK)
         state_apply(r->state, state_applied(r->state) + 1, e->term, command, NULL);
@@ -164,35 +185,8 @@ static bool database_is_ahead(const struct etcd_source *s)
             s->db.term > etcd_wal_term(s->wal, s->index));
 }
 
-static bool has_members(const struct etcd_members *ms, const uint64_t *ids, size_t n, bool learners)
-{
-    size_t found = 0;
-    for (size_t i = 0; i < ms->n; i++)
-        for (size_t k = 0; k < n; k++)
-            found += ms->v[i].id == ids[k] && ms->v[i].is_learner == learners;
-    return found == n;
-}
-
-/* Older releases and their restore tools leave outdated member rows, which would give moat another
- * quorum than etcd. The snapshot shows that, unless the members have changed since. */
-static bool has_stale_members(struct etcd_source *s, uint64_t snapshot)
-{
-    const struct raftpb_conf_state *c = &s->snapshot_conf;
-    if (etcd_snap_read(s, snapshot, NULL) != RC_OK ||
-        (s->members.n == c->voter_n + c->learner_n &&
-         has_members(&s->members, c->voters, c->voter_n, false) &&
-         has_members(&s->members, c->learners, c->learner_n, true)))
-        return false;
-    for (uint64_t i = snapshot + 1; i <= s->db.index; i++) {
-        AUTO(arena_fini) struct arena arena = {0};
-        struct raftpb_entry e;
-        if (etcd_wal_entry(s->wal, i, &arena, &e) != RC_OK || e.type != RAFTPB_ENTRY_NORMAL)
-            return false;
-    }
-    return true;
-}
-
-enum rc etcd_source_read(struct etcd_source *s, bool running, struct err *err)
+/* Choose the database, and read the member list that is valid at the entry *from. */
+static enum rc read_start(struct etcd_source *s, bool running, uint64_t *from, struct err *err)
 {
     uint64_t snapshot = etcd_wal_snapshot_index(s->wal);
     const char *received =
@@ -214,14 +208,31 @@ enum rc etcd_source_read(struct etcd_source *s, bool running, struct err *err)
                        "etcd's database %s contains entry %" PRIu64 ", which the WAL in %s lacks; "
                        "check --wal-dir, or run etcd until it has caught up and stop it cleanly",
                        s->db.path, s->index, s->paths.wal);
+    s->no_space = s->db.no_space;
+    *from = s->version >= 6 ? s->index : snapshot;
     if (s->version >= 6) {
         s->members = s->db.members;
         s->db.members.removed = (struct buf){0};
-        s->has_stale_members = has_stale_members(s, snapshot);
-        return replay(s, s->index, err);
+    } else if (snapshot > 0) {
+        rc = etcd_snap_read(s, snapshot, err);
     }
-    rc = snapshot > 0 ? etcd_snap_read(s, snapshot, err) : RC_OK;
-    return rc == RC_OK ? replay(s, snapshot, err) : rc;
+    if (rc == RC_OK)
+        switch_compare_voters(s);
+    return rc;
+}
+
+enum rc etcd_source_read(struct etcd_source *s, bool running, struct err *err)
+{
+    uint64_t from = 0;
+    enum rc rc = read_start(s, running, &from, err);
+    return rc == RC_OK ? replay(s, from, err) : rc;
+}
+
+enum rc etcd_source_read_if_disputed(struct etcd_source *s)
+{
+    uint64_t from = 0;
+    enum rc rc = read_start(s, false, &from, NULL);
+    return rc == RC_OK && s->disputed.n > 0 ? replay(s, from, NULL) : rc;
 }
 
 enum rc etcd_source_store(const struct etcd_source *s, struct storage *to)
@@ -249,5 +260,14 @@ void etcd_source_fini(struct etcd_source *s)
     etcd_database_close(&s->db);
     buf_fini(&s->members.removed);
     buf_fini(&s->committed.removed);
+    buf_fini(&s->disputed);
     arena_fini(&s->arena);
+}
+
+bool etcd_members_has_removed(const struct etcd_members *ms, uint64_t id)
+{
+    for (size_t at = 0; at < ms->removed.n; at += sizeof(id))
+        if (load_u64(ms->removed.p + at) == id)
+            return true;
+    return false;
 }

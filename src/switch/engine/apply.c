@@ -53,6 +53,29 @@ static enum rc check_takeover(const struct switch_engine *e, struct slice comman
     return entry_check(command, e->own.level, why);
 }
 
+/* An etcd release that lists an updated learner as a voter rejects its promotion, and accepts one
+ * more learner. Other releases do the opposite. */
+static enum rc check_conf_change(const struct switch_engine *e, const struct raftpb_entry *entry,
+                                 struct err *why)
+{
+    const struct members *ms = state_members(e->state);
+    struct raftpb_conf_change c;
+    if (entry->type != RAFTPB_ENTRY_CONF_CHANGE ||
+        raftpb_conf_change_decode(entry->data, &c) != RC_OK)
+        return RC_OK;
+    for (size_t i = 0; i < ms->n; i++) {
+        const struct pb_member *m = &ms->v[i]->m;
+        bool promotes = c.type == RAFTPB_ADD_NODE && c.node_id == m->id;
+        if (m->is_learner && (promotes || c.type == RAFTPB_ADD_LEARNER) &&
+            etcd_wal_updates_member(e->opt.wal, m->id, entry->index))
+            return err_set(why, RC_UNSUPPORTED,
+                           "adds or promotes a learner after `member update` on learner %" PRIx64
+                           ", and etcd's releases disagree on the resulting voters",
+                           m->id);
+    }
+    return RC_OK;
+}
+
 static struct slice translate(struct switch_engine *e, const struct raftpb_entry *entry)
 {
     struct slice command = {0};
@@ -61,8 +84,9 @@ static struct slice translate(struct switch_engine *e, const struct raftpb_entry
     bool essential = ends || entry->type != RAFTPB_ENTRY_NORMAL;
     if (e->own.suspended && !essential)
         return command;
-    enum rc rc = ends ? check_takeover(e, entry->data, &why)
-                      : entries_from_etcd(e->state, entry, &e->arena, &command, &why);
+    enum rc rc = ends ? check_takeover(e, entry->data, &why) : check_conf_change(e, entry, &why);
+    if (rc == RC_OK && !ends)
+        rc = entries_from_etcd(e->state, entry, &e->arena, &command, &why);
     if (rc == RC_OK)
         return ends ? entry->data : command;
     const char *sentence = arena_printf(&e->arena, "entry %" PRIu64 " %s", entry->index, why.text);

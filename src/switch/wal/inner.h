@@ -52,6 +52,7 @@ struct etcd_wal {
 
     uint64_t base, base_term; /* the index and term before the first entry */
     struct buf slots;         /* a struct etcd_slot for each entry */
+    struct buf conf_changes;  /* their indexes, as u64, in order; may include forgotten entries */
     struct terms terms;
     uint64_t durable_index;
 

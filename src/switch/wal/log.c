@@ -4,6 +4,7 @@
 #include "core/base/compare.h"
 #include "core/base/mem.h"
 #include "core/base/must.h"
+#include "core/base/wr.h"
 
 #include <inttypes.h>
 
@@ -19,11 +20,17 @@ void etcd_log_put(struct etcd_wal *w, const struct raftpb_entry *e, struct etcd_
     w->slots.n = (e->index - w->base - 1) * sizeof(slot);
     buf_append(&w->slots, &slot, sizeof(slot));
     terms_put(&w->terms, e->index, e->term);
+    struct buf *changes = &w->conf_changes;
+    while (changes->n > 0 && load_u64(changes->p + changes->n - sizeof(e->index)) >= e->index)
+        changes->n -= sizeof(e->index);
+    if (e->type == RAFTPB_ENTRY_CONF_CHANGE)
+        buf_append_u64(changes, e->index);
 }
 
 void etcd_log_reset(struct etcd_wal *w, uint64_t index, uint64_t term)
 {
     buf_clear(&w->slots);
+    buf_clear(&w->conf_changes);
     terms_init(&w->terms, index, term);
     w->base = index;
     w->base_term = term;
@@ -113,4 +120,29 @@ enum rc etcd_wal_entry(struct etcd_wal *w, uint64_t index, struct arena *arena,
         w->writer.on_error(w->writer.arg, rc, err.text);
     }
     return rc;
+}
+
+uint64_t etcd_wal_next_conf_change(const struct etcd_wal *w, uint64_t after, uint64_t last)
+{
+    for (size_t at = 0; at < w->conf_changes.n; at += sizeof(uint64_t)) {
+        uint64_t index = load_u64(w->conf_changes.p + at);
+        if (index > max_u64(after, w->base))
+            return index <= last ? index : 0;
+    }
+    return 0;
+}
+
+bool etcd_wal_updates_member(struct etcd_wal *w, uint64_t id, uint64_t last)
+{
+    uint64_t i = etcd_wal_snapshot_index(w);
+    while ((i = etcd_wal_next_conf_change(w, i, last)) != 0) {
+        AUTO(arena_fini) struct arena arena = {0};
+        struct raftpb_entry e;
+        struct raftpb_conf_change c;
+        if (etcd_wal_entry(w, i, &arena, &e) != RC_OK ||
+            raftpb_conf_change_decode(e.data, &c) != RC_OK ||
+            (c.type == RAFTPB_UPDATE_NODE && c.node_id == id))
+            return true;
+    }
+    return false;
 }

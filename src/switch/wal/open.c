@@ -182,6 +182,7 @@ void etcd_wal_close(struct etcd_wal *w)
     buf_fini(&w->window);
     buf_fini(&w->tail);
     buf_fini(&w->slots);
+    buf_fini(&w->conf_changes);
     buf_fini(&w->metadata);
     terms_fini(&w->terms);
     free(w->snapshots);

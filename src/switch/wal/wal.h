@@ -40,6 +40,12 @@ uint64_t etcd_wal_term(const struct etcd_wal *w, uint64_t index);
  * also reported to on_error. */
 MUST_USE enum rc etcd_wal_entry(struct etcd_wal *w, uint64_t index, struct arena *arena,
                                 struct raftpb_entry *out);
+/* Return the index of the first configuration change above `after` and up to `last`, or 0. */
+uint64_t etcd_wal_next_conf_change(const struct etcd_wal *w, uint64_t after, uint64_t last);
+/* Return true if an entry between the newest snapshot and `last` updates this member's peer URLs,
+ * or cannot be read. Older etcd releases then list a learner as a voter, although it remains a
+ * learner in Raft (etcd-io/etcd#21694). */
+bool etcd_wal_updates_member(struct etcd_wal *w, uint64_t id, uint64_t last);
 
 /* ---- Writing ---- */
 

@@ -77,6 +77,7 @@ class Member(Server):
         self.name = name
         self.id = None
         self.is_moat = False
+        self.release = None  # the path of an earlier moat that runs instead of this one
         self.is_learner = False
         self.runs = 0
         self.is_stopping = False
@@ -99,7 +100,8 @@ class Member(Server):
 
     def command(self):
         group = ["setpriv", "--keep-groups", f"--regid={self.peer_port}"] if self.cluster.cuttable else []
-        return [*group, self.cluster.moat if self.is_moat else self.cluster.etcd, *super().command()[2:]]
+        moat = [self.release, "server", "--switch-from-etcd"] if self.release else [self.cluster.moat]
+        return [*group, *(moat if self.is_moat else [self.cluster.etcd]), *super().command()[2:]]
 
     def spawn(self):
         self.runs += 1

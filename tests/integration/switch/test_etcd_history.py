@@ -70,6 +70,13 @@ def full(scratch, version):
     has(str(client.refused(client.put, b"big", bytes(1100000))), "space exceeded")
     has(str(client.refused(client.put, b"k", b"refused")), "space exceeded")
     has(str(client.refused(client.call, LEASE + "LeaseGrant", id=4, ttl=600)), "space exceeded")
+    cluster.stop(0)
+    before = contents(member.data)
+    has(member.use_moat().sentence(), "NOSPACE", "alarm disarm")
+    same(contents(member.data), before)
+    said = run([MOAT, "doctor", "--data-dir", member.data, "--endpoints", member.url])[1].decode()
+    has(said, "cannot be switched", "obstacle: the data: the cluster has a NOSPACE alarm")
+    os.mkdir(f"{member.data}/member/moat-switch")  # a swapped member that has lost its cache
     switches(cluster)
     client = cluster.client(0)
     same(sorted(lease.id for lease in client.call(LEASE + "LeaseLeases").leases), [1, 3])
@@ -78,8 +85,25 @@ def full(scratch, version):
 
 
 for VERSION in VERSIONS:
-    test(f"etcd {VERSION}'s NOSPACE alarm and last leases are kept, and refused writes stay refused",
+    test(f"etcd {VERSION}'s NOSPACE alarm prevents a first swap, and a swapped member imports it with leases",
          "ci" if VERSION == "3.4" else "soak")(lambda scratch, v=VERSION: full(scratch, v))
+
+
+@test("after the fix for a NOSPACE alarm a member is swapped, and then restarts during a new alarm", "ci")
+def disarmed(scratch):
+    cluster, member = single(scratch)
+    alarm = {"member": member.id, "alarm": 1}
+    for _ in ("the first swap", "a swap after going back"):
+        cluster.client(0).call(MAINTENANCE + "Alarm", action=1, **alarm)
+        has(run([MOAT, "doctor", *cluster.ctl_flags(0)])[1].decode(), f"obstacle: {member.url}: the NOSPACE")
+        cluster.stop(0)
+        has(member.use_moat(hold=True).sentence(), "NOSPACE")
+        cluster.swap_back(0)
+        cluster.ctl()("alarm", "disarm")
+        cluster.swap(0, hold=True)
+        cluster.client(0).call(MAINTENANCE + "Alarm", action=1, **alarm)
+        cluster.swap(0, hold=True)
+        cluster.swap_back(0)
 
 
 @test("data that would exceed the quota only in moat's format is refused until the quota is raised", "ci")

@@ -41,6 +41,9 @@ static struct {
     struct sim_disk *names; /* follows the real disk's names, to show what a power loss leaves */
     long budget;            /* operations until the crash; negative if there is none */
     bool has_links;
+    struct raftpb_conf_state conf; /* of the next snapshot */
+    const char *member_row;        /* of the next database, or NULL */
+    const char *conf_row;
     struct switch_dir *dir;
     struct storage *storage;
     struct err err;
@@ -146,7 +149,13 @@ static void write_database(const char *path, const char *version, uint64_t index
         bbolt_bucket_end(w);
         bbolt_bucket_begin(w, SLICE_LIT("key"));
         bbolt_bucket_end(w);
+        bbolt_bucket_begin(w, SLICE_LIT("members"));
+        if (t.member_row)
+            bbolt_put(w, SLICE_LIT("7"), slice_str(t.member_row));
+        bbolt_bucket_end(w);
         bbolt_bucket_begin(w, SLICE_LIT("meta"));
+        if (t.conf_row)
+            bbolt_put(w, SLICE_LIT("confState"), slice_str(t.conf_row));
         bbolt_put(w, SLICE_LIT("consistent_index"), slice_of(numbers, 8));
         bbolt_put(w, SLICE_LIT("term"), slice_of(numbers + 8, 8));
         bbolt_bucket_end(w);
@@ -193,7 +202,8 @@ static void change(enum raftpb_change_type type, uint64_t id, bool commits)
 static void snapshot(unsigned index)
 {
     AUTO(mem_free_at) char *path = mem_printf("d/member/snap/%016x.snap.db", index);
-    const struct raftpb_snapshot s = {.index = index, .term = 2, .data = SLICE_INIT(STORE)};
+    const struct raftpb_snapshot s = {
+        .index = index, .term = 2, .conf = t.conf, .data = SLICE_INIT(STORE)};
     struct etcd_wal *wal = open_wal(WAL);
     write_database(path, "3.5.0", index, 2);
     OK(switch_store_snapshot(&t.env, "d/member/snap", wal, &s, NULL));
@@ -219,6 +229,8 @@ static void create(void)
     t.names = sim_disk_new(t.env.rng);
     t.budget = -1;
     t.has_links = true;
+    t.conf = (struct raftpb_conf_state){.voters = {MEMBER}, .voter_n = 1};
+    t.member_row = t.conf_row = NULL;
     OK(mkdir("inodes", 0700));
     OK(os_disk_make_path(t.env.disk, "d/member/snap", NULL));
     sim_etcd_wal_create(&t.env, WAL, (struct etcd_wal_owner){.cluster = 9, .member = MEMBER});
@@ -330,6 +342,61 @@ static void test_entries_after_the_database_can_cause_a_refusal(void **state)
     change(RAFTPB_ADD_NODE, 8, true);
     change(RAFTPB_REMOVE_NODE, MEMBER, true);
     refuses("permanently removed");
+}
+
+static void test_the_list_of_a_snapshot_must_have_the_roles_of_raft(void **state)
+{
+    static const struct {
+        struct raftpb_conf_state conf;
+        const char *refusal;
+    } cases[] = {
+        {{.learners = {MEMBER}, .learner_n = 1}, "whether member 7 votes"},
+        {{.voters = {8}, .voter_n = 1}, "whether member 7 votes"},
+        {{.voters = {MEMBER, 8}, .voter_n = 2}, "has member 8"},
+        {{.voters = {MEMBER}, .voter_n = 1, .learners = {8}, .learner_n = 1}, "has member 8"}};
+    (void)state;
+    for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
+        create();
+        t.conf = cases[i].conf;
+        snapshot(3);
+        change(RAFTPB_ADD_NODE, 9, true); /* a later change does not hide the difference */
+        refuses(cases[i].refusal);
+    }
+}
+
+static void test_from_3_6_on_the_list_is_compared_even_after_a_change(void **state)
+{
+    (void)state;
+    create();
+    t.member_row = "{\"id\":7}";
+    t.conf_row = "{\"voters\":[],\"learners\":[7],\"auto_leave\":false}";
+    write_database(DB, "3.6.0", 3, 2);
+    refuses("whether member 7 votes");
+    t.conf_row = "{\"voters\":[7],\"auto_leave\":false}";
+    write_database(DB, "3.6.0", 3, 2);
+    starts_at(3);
+}
+
+static void test_nospace_is_refused_only_if_etcd_has_run_last(void **state)
+{
+    (void)state;
+    create();
+    request(RAFT_REQUEST_ALARM, SLICE_LIT("\x08\1\x10\7\x18\1"), true);
+    request(RAFT_REQUEST_ALARM, SLICE_LIT("\x08\1\x10\x08\x18\1"), true);
+    request(RAFT_REQUEST_ALARM, SLICE_LIT("\x08\2\x10\7\x18\1"), true);
+    refuses("NOSPACE");
+    request(RAFT_REQUEST_ALARM, SLICE_LIT("\x08\2\x10\x08\x18\1"), true);
+    starts_at(2);
+    request(RAFT_REQUEST_ALARM, SLICE_LIT("\x08\1\x10\7\x18\1"), true);
+    starts_at(2);
+    OK(switch_dir_discard(t.dir, NULL));
+    starts_at(2);
+    snapshot(10);
+    request(RAFT_REQUEST_ALARM, SLICE_LIT("\x08\1\x10\7\x18\1"), true);
+    starts_at(10);
+    write_database(DB, "3.5.0", 10, 2);
+    assert_int_equal(start(), RC_LIMIT);
+    assert_non_null(strstr(t.err.text, "NOSPACE"));
 }
 
 static void test_a_file_system_without_hard_links_is_refused(void **state)
@@ -472,6 +539,9 @@ int main(void)
         cmocka_unit_test(test_a_database_may_be_ahead_of_the_commit_index_but_not_of_the_log),
         cmocka_unit_test(test_the_cluster_version_must_be_supported_and_stable),
         cmocka_unit_test(test_entries_after_the_database_can_cause_a_refusal),
+        cmocka_unit_test(test_the_list_of_a_snapshot_must_have_the_roles_of_raft),
+        cmocka_unit_test(test_from_3_6_on_the_list_is_compared_even_after_a_change),
+        cmocka_unit_test(test_nospace_is_refused_only_if_etcd_has_run_last),
         cmocka_unit_test(test_a_file_system_without_hard_links_is_refused),
         cmocka_unit_test(test_a_leaders_snapshot_or_damage_rebuilds_the_cache_but_no_checkpoint),
         cmocka_unit_test(test_a_snapshot_with_a_truncated_or_missing_file_is_refused),
