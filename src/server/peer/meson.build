@@ -3,6 +3,7 @@ lib = static_library(folder.underscorify(), files(
   'identity.c',
   'peers.c',
   'pins.c',
+  'probe.c',
   'receiver.c',
   'removal.c',
   'sender.c',

@@ -1,5 +1,6 @@
 /* Gives each accepted connection its protocol layer and request handler. */
 #include "etcd/conf/options.h"
+#include "server/peer/probe.h"
 #include "server/run/inner.h"
 
 #define REPAIR_IDLE_MS 200u
@@ -59,6 +60,12 @@ static struct layer *on_peer_client(void *arg, const struct http_peer *peer)
     return serve(s, s->services.api ? web_peer_handler(&s->services.web) : NULL, peer);
 }
 
+static struct layer *on_probe(void *arg)
+{
+    const struct server *s = arg;
+    return s->switching.probes ? probes_accept(s->switching.probes) : NULL;
+}
+
 static struct layer *on_peer(void *arg, const struct http_peer *peer)
 {
     return peer_transport_accept(&((struct server *)arg)->peer_transport, peer);
@@ -76,5 +83,6 @@ enum rc server_listen(struct server *s, struct err *err)
     opt.roles[LISTENERS_CLIENT].serve = apart ? on_grpc_client : on_client;
     s->peer_transport.arg = s;
     s->peer_transport.serve = on_peer_client;
+    s->peer_transport.serve_probe = on_probe;
     return listeners_open(&s->listeners, &opt, err);
 }

@@ -84,7 +84,7 @@ static struct layer *on_known(void *arg, bool member)
     const struct caller *c = arg;
     struct peer_transport *o = c->peer_transport;
     if (member && !o->peers) /* between two states; it will come again */
-        return NULL;
+        return o->serve_probe ? o->serve_probe(o->arg) : NULL;
     return member ? peers_accept(o->peers, c->peer.address, c->certificate)
                   : o->serve(o->arg, &c->peer);
 }

@@ -24,6 +24,8 @@ struct peer_transport {
     void *arg;
     /* Return the protocol layer that serves an HTTP client on a peer URL. */
     struct layer *(*serve)(void *arg, const struct http_peer *peer);
+    /* Return the layer for moat's protocol while `peers` is NULL, or NULL to close. */
+    struct layer *(*serve_probe)(void *arg);
     /* on_removed, on_stop and on_foreign are described in struct peers_options. */
     void (*on_removed)(void *arg);
     void (*on_stop)(void *arg, enum rc rc, const char *sentence);

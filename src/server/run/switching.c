@@ -1,11 +1,13 @@
 #include "server/run/switching.h"
 
 #include "core/base/mem.h"
+#include "db/member/address.h"
 #include "db/member/conflict.h"
 #include "db/member/delegate.h"
 #include "db/member/serving.h"
 #include "etcd/conf/peers.h"
 #include "server/datadir/volume.h"
+#include "server/peer/probe.h"
 #include "server/run/inner.h"
 #include "switch/datadir/checkpoint.h"
 #include "switch/datadir/datadir.h"
@@ -160,6 +162,27 @@ static void send_takeover(void *s, uint64_t to, struct slice message)
         rafthttp_send_takeover(transport_of(s), to, message);
 }
 
+static void probe(void *arg, const struct pb_member *to)
+{
+    const struct server *s = arg;
+    AUTO(mem_free_at) char *urls = address_join(to->peer_urls, to->peer_urls_n);
+    if (s->switching.probes)
+        probes_start(s->switching.probes, to->id, urls);
+}
+
+static void on_probed(void *arg, uint64_t id, enum probe_result result, const char *why)
+{
+    static const enum switch_probe results[] = {[PROBE_FAILED] = SWITCH_PROBE_FAILED,
+                                                [PROBE_FOREIGN] = SWITCH_PROBE_FOREIGN,
+                                                [PROBE_CLOSED] = SWITCH_PROBE_CLOSED,
+                                                [PROBE_ANSWERED] = SWITCH_PROBE_ANSWERED};
+    const struct server *s = arg;
+    /* A TCP proxy also closes the connection if the member is not behind it. */
+    if (result == PROBE_CLOSED && !rafthttp_reaches(transport_of(s), id))
+        result = PROBE_FAILED;
+    switch_probed(s->switching.engine, id, results[result], why);
+}
+
 static void ask_leader(void *s, uint64_t leader, enum leader_rpc_kind kind, int64_t lease,
                        uint64_t number)
 {
@@ -218,6 +241,7 @@ struct member_delegate *switching_new_delegate(struct server *s)
                                                     .arg = s,
                                                     .send = send_message,
                                                     .send_takeover = send_takeover,
+                                                    .probe = probe,
                                                     .ask_leader = ask_leader,
                                                     .lock_out = lock_out,
                                                     .on_snapshot = on_snapshot});
@@ -244,6 +268,14 @@ enum rc switching_start(struct server *s, struct err *err)
                                                 .snap_dir = s->dir.root,
                                                 .arg = s,
                                                 .on_removed = server_on_removed});
+    w->probes =
+        probes_new(&(struct probes_options){.loop = s->loop,
+                                            .tls = s->peer_transport.tls,
+                                            .tls_only = conf_peers_need_certificates(s->conf),
+                                            .cluster = s->id.cluster_id,
+                                            .self = s->id.member_id,
+                                            .arg = s,
+                                            .done = on_probed});
     if (!switch_dir_is_locked(w->dir))
         w->checkpoints = switch_checkpoints_new(
             &(struct switch_checkpoints_options){s->env, s->dir.root, switch_dir_wal(w->dir),
@@ -307,6 +339,8 @@ void switching_disconnect(struct switching *w)
     struct rafthttp *transport = w->transport;
     w->transport = NULL;
     rafthttp_free(transport);
+    probes_free(w->probes);
+    w->probes = NULL;
     end_checkpoints(w);
 }
 

@@ -14,6 +14,7 @@ struct switching {
     struct switch_engine *engine;
     struct rafthttp *transport;
     struct rafthttp_port port;
+    struct probes *probes; /* exists together with the transport */
     struct switch_checkpoints *checkpoints;
     bool reopens;   /* the member must be closed and opened again */
     bool suspended; /* its clients have been disconnected for that reason */

@@ -51,8 +51,9 @@ const char *api_explain_refusal(struct api *a, struct rpc_call *call, enum membe
                "the operator to compact";
     case MEMBER_WHY_SWITCH:
         return "the cluster is switching from etcd to moat, and this request must wait for the "
-               "takeover (see `moat ctl level`); to add, update or promote a member now, use a "
-               "member that runs etcd";
+               "takeover (see `moat ctl level`); to add or promote a member or update a learner "
+               "now, "
+               "use a member that runs etcd";
     }
     return NULL;
 }

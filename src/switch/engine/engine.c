@@ -203,12 +203,14 @@ static uint64_t first_request_id(const struct switch_engine *e)
 struct switch_engine *switch_new(const struct switch_options *opt)
 {
     struct switch_engine *e = mem_alloc(sizeof(*e));
-    *e = (struct switch_engine){.opt = *opt,
-                                .env = opt->env,
-                                .self = etcd_wal_owner(opt->wal).member,
-                                .wake.fire = on_wake,
-                                .tick.fire = on_tick,
-                                .own = {.holds = opt->holds, .locked = opt->locked}};
+    *e = (struct switch_engine){
+        .opt = *opt,
+        .env = opt->env,
+        .self = etcd_wal_owner(opt->wal).member,
+        .wake.fire = on_wake,
+        .tick.fire = on_tick,
+        .own = {
+            .holds = opt->holds, .locked = opt->locked, .probes = true, .link = LINK_UNCHECKED}};
     e->delegate = (struct member_delegate){
         .consensus = {view, is_connected, match, transfer, ask_read_index, flush, finish},
         .first_request_id = first_request_id(e),
@@ -302,6 +304,7 @@ void switch_turn(struct switch_engine *e)
         return;
     e->turn_ns = env_now_ns(e->env);
     if (e->raft) {
+        switch_check_links(e);
         takeover_step(e);
     } else if (e->phase == SWITCH_ETCD_PROTOCOL && state_level(e->state) > LEVEL_BASE) {
         struct err err = {0};

@@ -19,6 +19,14 @@ struct switch_engine;
 
 enum switch_program { SWITCH_UNREACHABLE, SWITCH_ETCD, SWITCH_MOAT };
 
+/* The result of a probe, which sends moat's hello to a member's peer URLs. */
+enum switch_probe {
+    SWITCH_PROBE_FAILED,  /* no connection, or the URL leads to another server */
+    SWITCH_PROBE_FOREIGN, /* a program other than moat has accepted the connection */
+    SWITCH_PROBE_CLOSED,  /* the URL leads to the member, which has closed without an answer */
+    SWITCH_PROBE_ANSWERED
+};
+
 struct switch_options {
     struct env *env;
     struct etcd_wal *wal; /* not yet open for writing; close it after switch_free */
@@ -29,6 +37,9 @@ struct switch_options {
     /* Send a Raft message, or a takeover message for switch_receive_takeover. Both may be lost. */
     void (*send)(void *arg, const struct raftpb_message *m);
     void (*send_takeover)(void *arg, uint64_t to, struct slice message);
+    /* Probe a member, which may be this one, and cancel an earlier probe of it. Call switch_probed
+     * later, outside this call. */
+    void (*probe)(void *arg, const struct pb_member *to);
     /* Send a lease request to the leader. The answer goes to member_leader_answer. */
     void (*ask_leader)(void *arg, uint64_t leader, enum leader_rpc_kind kind, int64_t lease,
                        uint64_t number);
@@ -56,6 +67,8 @@ enum switch_phase switch_phase(const struct switch_engine *e);
 
 /* Report which program a peer runs, whenever its connections are opened or lost. */
 void switch_connected(struct switch_engine *e, uint64_t id, enum switch_program program);
+/* `why` is the reason for a failure, or "". */
+void switch_probed(struct switch_engine *e, uint64_t id, enum switch_probe result, const char *why);
 void switch_receive(struct switch_engine *e, const struct raftpb_message *m);
 MUST_USE enum rc switch_receive_takeover(struct switch_engine *e, uint64_t from,
                                          struct slice message);

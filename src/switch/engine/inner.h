@@ -14,6 +14,15 @@ struct switch_peer {
     enum switch_program program;
     struct takeover_report report;
     uint64_t report_expires_ns;
+    uint64_t
+        unheard_ns; /* from this time on, its connection does not explain the lack of reports */
+    struct switch_link {
+        uint64_t urls;   /* a hash of the peer URLs that the other fields describe, or 0 */
+        uint64_t due_ns; /* of the next probe; UINT64_MAX during one */
+        enum takeover_link state;
+        bool has_failed; /* the last probe */
+        char why[128];
+    } link;
     bool taken_over; /* it has connected in moat's protocol */
 };
 
@@ -83,10 +92,15 @@ void switch_apply(struct switch_engine *e);
 /* peers.c */
 /* Return the peer, or one that is unreachable and has sent no report. */
 const struct switch_peer *switch_peer(const struct switch_engine *e, uint64_t id);
+struct switch_peer *switch_add_peer(struct switch_engine *e, uint64_t id);
 /* Return this member's report or a peer's recent one, or NULL. */
 const struct takeover_report *switch_report_of(const struct switch_engine *e, uint64_t id);
 void switch_send_reports(struct switch_engine *e);
 bool switch_all_have_taken_over(struct switch_engine *e);
+
+/* links.c */
+/* Start the probes that are due, and update the link in this member's report. */
+void switch_check_links(struct switch_engine *e);
 
 /* status.c */
 /* Return true if the takeover must not proceed, and give the reason unless `why` is NULL. */

@@ -2,6 +2,7 @@ lib = static_library(folder.underscorify(), files(
   'apply.c',
   'ending.c',
   'engine.c',
+  'links.c',
   'peers.c',
   'report.c',
   'status.c',

@@ -3,6 +3,7 @@
 #include "switch/engine/inner.h"
 
 #define REPORT_LIFE_NS (3ull * NS_PER_S)
+#define UNHEARD_NS     (7ull * NS_PER_S) /* longer than the connections to a frozen peer last */
 
 const struct switch_peer *switch_peer(const struct switch_engine *e, uint64_t id)
 {
@@ -14,7 +15,7 @@ const struct switch_peer *switch_peer(const struct switch_engine *e, uint64_t id
 }
 
 /* The table is larger than a cluster can be, so it has a slot that is not a member's. */
-static struct switch_peer *add_peer(struct switch_engine *e, uint64_t id)
+struct switch_peer *switch_add_peer(struct switch_engine *e, uint64_t id)
 {
     for (size_t i = 0; i < ARRAY_LEN(e->peers); i++)
         if (e->peers[i].id == id || e->peers[i].id == 0) {
@@ -30,7 +31,11 @@ static struct switch_peer *add_peer(struct switch_engine *e, uint64_t id)
 
 void switch_connected(struct switch_engine *e, uint64_t id, enum switch_program program)
 {
-    struct switch_peer *p = add_peer(e, id);
+    struct switch_peer *p = switch_add_peer(e, id);
+    if (program != p->program) {
+        p->link = (struct switch_link){0};
+        p->unheard_ns = env_now_ns(e->env) + REPORT_LIFE_NS;
+    }
     p->program = program;
     if (program == SWITCH_MOAT)
         e->report_due = true;
@@ -57,7 +62,11 @@ void switch_send_reports(struct switch_engine *e)
         return;
     e->report_due = false;
     e->own.applied = state_applied(e->state);
-    takeover_report_encode(&e->own, &message);
+    /* A leader that runs moat 0.4.0 ignores the link, but waits for the digest. */
+    struct takeover_report report = e->own;
+    if (report.link != LINK_WORKS)
+        report.digest = 0;
+    takeover_report_encode(&report, &message);
     for (size_t i = 0; i < ms->n; i++) {
         uint64_t id = ms->v[i]->m.id;
         const struct switch_peer *p = switch_peer(e, id);
@@ -77,9 +86,10 @@ enum rc switch_receive_takeover(struct switch_engine *e, uint64_t from, struct s
         return ending_receive_entries(e, r.in);
     if (kind != TAKEOVER_REPORT || takeover_report_decode(r.in, &report) != RC_OK)
         return RC_MALFORMED;
-    struct switch_peer *p = add_peer(e, from);
+    struct switch_peer *p = switch_add_peer(e, from);
     p->report = report;
     p->report_expires_ns = env_now_ns(e->env) + REPORT_LIFE_NS;
+    p->unheard_ns = env_now_ns(e->env) + UNHEARD_NS;
     /* The log cannot have ended without this member's lock-out. */
     if (e->raft && e->own.locked && report.end > state_applied(e->state))
         ending_learn(e, report.end, report.end_term);
@@ -93,7 +103,7 @@ bool switch_all_have_taken_over(struct switch_engine *e)
     const struct members *ms = state_members(e->state);
     bool all = true;
     for (size_t i = 0; i < ms->n; i++) {
-        struct switch_peer *p = add_peer(e, ms->v[i]->m.id);
+        struct switch_peer *p = switch_add_peer(e, ms->v[i]->m.id);
         p->taken_over = p->taken_over || member_reaches(e->member, p->id);
         all = all && p->taken_over;
     }

@@ -4,13 +4,13 @@
 #include "core/base/wr.h"
 #include "db/state/level.h"
 
-enum { FLAG_HOLDS = 1, FLAG_SUSPENDED = 2, FLAG_LOCKED = 4 };
+enum { FLAG_HOLDS = 1, FLAG_SUSPENDED = 2, FLAG_LOCKED = 4, FLAG_PROBES = 8 };
 
 void takeover_report_encode(const struct takeover_report *r, struct buf *out)
 {
     buf_append_u8(out, TAKEOVER_REPORT);
     buf_append_u8(out, (uint8_t)((r->holds ? FLAG_HOLDS : 0) | (r->suspended ? FLAG_SUSPENDED : 0) |
-                                 (r->locked ? FLAG_LOCKED : 0)));
+                                 (r->locked ? FLAG_LOCKED : 0) | (r->probes ? FLAG_PROBES : 0)));
     buf_append_u32(out, r->level);
     buf_append_u64(out, r->applied);
     buf_append_u64(out, r->marker);
@@ -20,6 +20,10 @@ void takeover_report_encode(const struct takeover_report *r, struct buf *out)
     buf_append_u64(out, r->end);
     buf_append_u64(out, r->end_term);
     buf_append_u64(out, r->wanted);
+    if (r->probes) {
+        buf_append_u8(out, r->link);
+        buf_append_u64(out, r->link_to);
+    }
 }
 
 enum rc takeover_report_decode(struct slice in, struct takeover_report *out)
@@ -28,7 +32,8 @@ enum rc takeover_report_decode(struct slice in, struct takeover_report *out)
     unsigned flags = rd_u8(&rd);
     struct takeover_report r = {.holds = flags & FLAG_HOLDS,
                                 .suspended = flags & FLAG_SUSPENDED,
-                                .locked = flags & FLAG_LOCKED};
+                                .locked = flags & FLAG_LOCKED,
+                                .probes = flags & FLAG_PROBES};
     r.level = rd_u32(&rd);
     r.applied = rd_u64(&rd);
     r.marker = rd_u64(&rd);
@@ -38,6 +43,10 @@ enum rc takeover_report_decode(struct slice in, struct takeover_report *out)
     r.end = rd_u64(&rd);
     r.end_term = rd_u64(&rd);
     r.wanted = rd_u64(&rd);
+    if (r.probes) {
+        r.link = rd_u8(&rd);
+        r.link_to = rd_u64(&rd);
+    }
     if (rd.failed || r.level <= LEVEL_BASE || (r.end == 0) != (r.end_term == 0))
         return RC_MALFORMED;
     *out = r;

@@ -16,6 +16,16 @@ enum takeover_message {
     TAKEOVER_ENTRIES /* committed entries, in a raftpb message */
 };
 
+/* Whether moat's protocol works from one member to another. A higher value is worse. */
+enum takeover_link {
+    LINK_WORKS,
+    LINK_UNCHECKED,
+    LINK_DISCONNECTED, /* not even etcd's protocol connects the two */
+    LINK_UNHEARD,      /* the other member does not reach this member's peer URLs */
+    LINK_FAILS,        /* this member does not reach the other member's peer URLs */
+    LINK_PROXIED       /* another program than moat answers there */
+};
+
 struct takeover_report {
     bool holds;
     bool suspended;
@@ -28,7 +38,10 @@ struct takeover_report {
     uint64_t differing; /* from the leader: a member whose digest differs, or 0 */
     uint64_t end;       /* the index of the takeover entry, if it is known to be committed */
     uint64_t end_term;
-    uint64_t wanted; /* the first entry up to `end` that the sender lacks, or 0 */
+    uint64_t wanted;  /* the first entry up to `end` that the sender lacks, or 0 */
+    bool probes;      /* the sender sends and answers probes, and has the fields below (moat 0.5) */
+    uint8_t link;     /* its worst link: enum takeover_link, or a value of a later release */
+    uint64_t link_to; /* the member at the other end of that link */
 };
 
 void takeover_report_encode(const struct takeover_report *r, struct buf *out);

@@ -1,4 +1,7 @@
 /* Decides whether the takeover may proceed, and tells the operator what it waits for. */
+#include "core/base/mem.h"
+#include "core/text/shell_quote.h"
+#include "db/member/address.h"
 #include "db/state/alarm.h"
 #include "switch/engine/inner.h"
 
@@ -6,17 +9,25 @@
 #include <stdio.h>
 
 #define NAME_BYTES_SHOWN 64
+#define URL_BYTES_SHOWN  128
 
 /* Ordered by how early the operator must deal with them. */
 enum obstacle {
     OBSTACLE_NONE,
+    OBSTACLE_UNCHECKED,
     OBSTACLE_HOLDS,
     OBSTACLE_ETCD,
+    OBSTACLE_DISCONNECTED,
     OBSTACLE_UNREACHABLE,
+    OBSTACLE_UNHEARD,
+    OBSTACLE_LINK_FAILS,
+    OBSTACLE_PROXIED,
     OBSTACLE_SUSPENDED
 };
 
+/* describe_link has the texts of the other obstacles, which concern two members. */
 static const char *const obstacle_texts[] = {
+    [OBSTACLE_UNCHECKED] = "is checking its connections to the other members",
     [OBSTACLE_HOLDS] =
         ("holds the takeover; to continue, restart it without " SWITCH_HOLD_VARIABLE),
     [OBSTACLE_ETCD] = "still runs etcd",
@@ -30,24 +41,90 @@ static enum switch_program program_of(const struct switch_engine *e, uint64_t id
     return program == SWITCH_MOAT && !switch_report_of(e, id) ? SWITCH_UNREACHABLE : program;
 }
 
+static enum obstacle obstacle_of_link(unsigned link)
+{
+    return link == LINK_WORKS          ? OBSTACLE_NONE
+           : link == LINK_UNCHECKED    ? OBSTACLE_UNCHECKED
+           : link == LINK_DISCONNECTED ? OBSTACLE_DISCONNECTED
+           : link == LINK_UNHEARD      ? OBSTACLE_UNHEARD
+           : link == LINK_PROXIED      ? OBSTACLE_PROXIED
+                                       : OBSTACLE_LINK_FAILS;
+}
+
 static enum obstacle obstacle_of(const struct switch_engine *e, uint64_t id)
 {
     enum switch_program program = program_of(e, id);
     if (program != SWITCH_MOAT)
         return program == SWITCH_ETCD ? OBSTACLE_ETCD : OBSTACLE_UNREACHABLE;
     const struct takeover_report *r = switch_report_of(e, id);
-    return r->suspended ? OBSTACLE_SUSPENDED : r->holds ? OBSTACLE_HOLDS : OBSTACLE_NONE;
+    enum obstacle own = r->suspended ? OBSTACLE_SUSPENDED
+                        : r->holds   ? OBSTACLE_HOLDS
+                                     : OBSTACLE_NONE;
+    enum obstacle link = obstacle_of_link(r->link);
+    return link > own ? link : own;
+}
+
+static const char *name_of(const struct switch_engine *e, uint64_t id, struct arena *arena)
+{
+    const struct pb_member *m = members_find(state_members(e->state), id);
+    if (!m || m->name.n == 0)
+        return arena_printf(arena, "member %" PRIx64, id);
+    return arena_printf(arena, "member %.*s (%" PRIx64 ")",
+                        m->name.n < NAME_BYTES_SHOWN ? (int)m->name.n : NAME_BYTES_SHOWN,
+                        (const char *)m->name.p, id);
 }
 
 static void describe(const struct switch_engine *e, uint64_t id, const char *text, struct err *out)
 {
-    const struct pb_member *m = members_find(state_members(e->state), id);
-    if (m && m->name.n > 0)
-        err_set(out, RC_AGAIN, "member %.*s (%" PRIx64 ") %s",
-                m->name.n < NAME_BYTES_SHOWN ? (int)m->name.n : NAME_BYTES_SHOWN,
-                (const char *)m->name.p, id, text);
+    AUTO(arena_fini) struct arena arena = {0};
+    err_set(out, RC_AGAIN, "%s %s", name_of(e, id, &arena), text);
+}
+
+/* A swapped member cannot update a learner (switch/entries/to_etcd.c), and moat 0.4.0 cannot update
+ * any member. The command therefore names this member's endpoint. */
+static const char *advise_update(const struct switch_engine *e, const struct pb_member *m,
+                                 struct arena *arena)
+{
+    const struct pb_member *self = members_find(state_members(e->state), e->self);
+    if (m->is_learner)
+        return "remove this learner, and add it again after the takeover";
+    const char *command =
+        arena_printf(arena, "run: moat ctl member update %" PRIx64 " --peer-urls=URL", m->id);
+    if (!self || self->is_learner || self->client_urls_n == 0)
+        return command;
+    AUTO(mem_free_at) char *endpoint = shell_word(arena_string(arena, self->client_urls[0]));
+    return arena_printf(arena, "%s --endpoints=%s", command, endpoint);
+}
+
+/* Describe the link that member `id` has reported. */
+static void describe_link(const struct switch_engine *e, uint64_t id, enum obstacle obstacle,
+                          struct err *out)
+{
+    AUTO(arena_fini) struct arena arena = {0};
+    uint64_t other = switch_report_of(e, id)->link_to;
+    uint64_t from = obstacle == OBSTACLE_UNHEARD ? other : id;
+    uint64_t to = obstacle == OBSTACLE_UNHEARD ? id : other;
+    const struct pb_member *m = members_find(state_members(e->state), to);
+    const char *caller = name_of(e, from, &arena);
+    const char *callee = name_of(e, to, &arena);
+    if (obstacle == OBSTACLE_DISCONNECTED || !m) {
+        err_set(out, RC_AGAIN, "%s is not connected to %s; check the network between them", caller,
+                callee);
+        return;
+    }
+    AUTO(mem_free_at) char *urls = address_join(m->peer_urls, m->peer_urls_n);
+    const char *why = from == e->self ? switch_peer(e, to)->link.why : "";
+    if (obstacle == OBSTACLE_PROXIED)
+        err_set(out, RC_AGAIN,
+                "the peer URL %.*s of %s leads to a program that does not pass on moat's protocol, "
+                "such as an HTTP proxy; make the proxy forward TCP, or to bypass it, %s",
+                URL_BYTES_SHOWN, urls, callee, advise_update(e, m, &arena));
     else
-        err_set(out, RC_AGAIN, "member %" PRIx64 " %s", id, text);
+        err_set(out, RC_AGAIN,
+                "%s cannot connect to the peer URL %.*s of %s%s%s; check the firewall, or if the "
+                "URL is outdated, %s",
+                caller, URL_BYTES_SHOWN, urls, callee, *why ? ": " : "", why,
+                advise_update(e, m, &arena));
 }
 
 bool switch_is_blocked(const struct switch_engine *e, struct err *why)
@@ -68,8 +145,10 @@ bool switch_is_blocked(const struct switch_engine *e, struct err *why)
             id = ms->v[i]->m.id;
         }
     }
-    if (worst != OBSTACLE_NONE && why)
+    if (worst != OBSTACLE_NONE && why && obstacle_texts[worst])
         describe(e, id, obstacle_texts[worst], why);
+    else if (worst != OBSTACLE_NONE && why)
+        describe_link(e, id, worst, why);
     return worst != OBSTACLE_NONE;
 }
 

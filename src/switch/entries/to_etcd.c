@@ -2,8 +2,10 @@
  *
  * Every request is encoded again. etcd panics on an entry that it cannot decode, and its decoders
  * before 3.7 reject wrong wire types and merge repeated fields differently. */
+#include "core/text/url.h"
 #include "core/text/utf8.h"
 #include "db/bbolt/format.h"
+#include "db/snapshot/member_json.h"
 #include "db/state/auth_table.h"
 #include "db/state/members.h"
 #include "switch/entries/inner.h"
@@ -54,6 +56,25 @@ static enum etcd_error check_removal(const struct state *s,
     uint64_t voters[MEMBERS_MAX];
     bool last = members_voters(state_members(s), voters) == 1 && voters[0] == r->member->id;
     return last ? ETCD_MEMBER_NOT_ENOUGH_STARTED : ETCD_OK;
+}
+
+/* Older etcd releases would list an updated learner as a voter. etcd panics on an invalid URL. */
+static enum etcd_error check_update(const struct state *s, const struct pb_member *m)
+{
+    const struct pb_member *known = members_find(state_members(s), m->id);
+    if (!known || known->is_learner)
+        return known ? ETCD_NOT_CAPABLE : ETCD_MEMBER_NOT_FOUND;
+    for (size_t i = 0; i < m->peer_urls_n; i++) {
+        struct conf_url url;
+        if (!utf8_valid(m->peer_urls[i]) ||
+            conf_url_parse(m->peer_urls[i], &url, &(struct err){0}) != RC_OK)
+            return ETCD_MEMBER_BAD_URLS;
+        bool is_socket = conf_url_is_socket(&url); /* etcd's releases accept different forms */
+        conf_url_fini(&url);
+        if (is_socket)
+            return ETCD_NOT_CAPABLE;
+    }
+    return m->peer_urls_n > 0 ? ETCD_OK : ETCD_MEMBER_BAD_URLS;
 }
 
 static enum etcd_error check_request(struct state *s, const struct raft_request *r,
@@ -108,6 +129,8 @@ static enum etcd_error check_request(struct state *s, const struct raft_request 
     }
     case RAFT_REQUEST_MEMBER_REMOVE:
         return check_removal(s, message);
+    case RAFT_REQUEST_MEMBER_UPDATE:
+        return check_update(s, ((const struct pb_member_change_request *)message)->member);
     default:
         return ETCD_NOT_CAPABLE;
     }
@@ -144,6 +167,20 @@ static struct slice to_request(struct state *s, struct raft_request r, void *mes
     return request_encode(&r, message, arena);
 }
 
+static void to_conf_change(const struct raft_request *r, const struct pb_member *m, struct buf *out)
+{
+    AUTO(buf_fini) struct buf json = {0};
+    struct raftpb_conf_change c = {r->id, RAFTPB_REMOVE_NODE, m->id};
+    if (r->field == RAFT_REQUEST_MEMBER_UPDATE) {
+        member_json(&json, &(struct pb_member){.id = m->id,
+                                               .peer_urls = m->peer_urls,
+                                               .peer_urls_n = m->peer_urls_n});
+        c.type = RAFTPB_UPDATE_NODE;
+        c.context = buf_slice(&json);
+    }
+    raftpb_conf_change_encode(&c, out);
+}
+
 struct raftpb_entry entries_to_etcd(struct state *s, struct slice command, struct arena *arena)
 {
     AUTO(buf_fini) struct buf out = {0};
@@ -152,11 +189,9 @@ struct raftpb_entry entries_to_etcd(struct state *s, struct slice command, struc
     enum rc rc = raft_request_parse(command, &r);
     must(rc == RC_OK);
     void *message = request_decode(&r, arena);
-    if (r.field == RAFT_REQUEST_MEMBER_REMOVE) {
-        const struct pb_member_change_request *change = message;
-        const struct raftpb_conf_change c = {r.id, RAFTPB_REMOVE_NODE, change->member->id};
+    if (r.field == RAFT_REQUEST_MEMBER_REMOVE || r.field == RAFT_REQUEST_MEMBER_UPDATE) {
         e.type = RAFTPB_ENTRY_CONF_CHANGE;
-        raftpb_conf_change_encode(&c, &out);
+        to_conf_change(&r, ((const struct pb_member_change_request *)message)->member, &out);
     } else if (r.field == RAFT_REQUEST_CLUSTER_MEMBER_ATTR_SET && state_etcd_version(s) < 6) {
         entries_v2_publish(r.id, message, &out);
     }

@@ -71,7 +71,8 @@ struct peer {
     struct list calls;
     struct peer_stats *stats;
     bool connected;
-    bool runs_moat;            /* when it was last connected */
+    bool reached;   /* it has acknowledged the last takeover message, at its current URLs */
+    bool runs_moat; /* when it was last connected */
     char logged[ERR_TEXT_MAX]; /* the last failure in the log */
     struct reader {
         struct call call;

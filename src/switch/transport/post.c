@@ -15,6 +15,8 @@ static void on_posted(struct call *c, const char *failure, struct slice response
 {
     struct peer *p = c->peer;
     (void)response;
+    if (c == &p->takeover)
+        p->reached = !failure && c->status == 204 && c->from_cluster && c->attempt == p->attempt;
     if (!failure) {
         post_waiting(p);
         return;

@@ -46,8 +46,10 @@ static void set_urls(struct peer *p, const struct slice *urls, size_t n)
 {
     AUTO(mem_free_at) char *old = p->urls;
     p->urls = address_join(urls, n);
-    if (old && strcmp(old, p->urls) != 0)
-        call_next_url(p);
+    if (!old || strcmp(old, p->urls) == 0)
+        return;
+    p->reached = false;
+    call_next_url(p);
 }
 
 /* A stranger may be a leader that was added while this member was down. */
@@ -169,6 +171,12 @@ bool rafthttp_is_flushed(const struct rafthttp *t)
             return false;
     }
     return true;
+}
+
+bool rafthttp_reaches(const struct rafthttp *t, uint64_t id)
+{
+    const struct peer *p = peer_find(t, id);
+    return p && p->reached;
 }
 
 void rafthttp_metrics(const struct rafthttp *t, struct buf *out)

@@ -62,6 +62,8 @@ void rafthttp_ask_leader(struct rafthttp *t, uint64_t leader, enum leader_rpc_ki
 uint64_t rafthttp_verified(const struct rafthttp *t);
 /* Begin the next comparison now, unless this index is verified or a comparison is under way. */
 void rafthttp_verify(struct rafthttp *t, uint64_t index);
+/* Return true if the member has acknowledged the last takeover message at its peer URLs. */
+bool rafthttp_reaches(const struct rafthttp *t, uint64_t id);
 /* Append etcd's metrics of the connections to peers. Appends nothing after the takeover. */
 void rafthttp_metrics(const struct rafthttp *t, struct buf *out);
 

@@ -185,6 +185,8 @@ def refusals(scratch):
                            ("RoleAdd", {"name": "x" * 32769}),
                            ("Txn", {"success": crash})):
         has(method + cluster.error(cluster.new, method, **fields), "not capable", "switching from etcd")
+    for urls in ([], ["no URL"], [url + "/path"]):
+        has(cluster.error(cluster.new, "MemberUpdate", id=cluster.members[0].id, peer_urls=urls), "URLs")
     has(cluster.error(cluster.new, "RoleGrantPermission", name="app"), "permission not given")
     has(cluster.error(cluster.old, "Authenticate", name="alice", password=""), "authentication failed")
     cluster.login(cluster.old)

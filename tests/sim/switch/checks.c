@@ -110,8 +110,22 @@ void check_turn(struct host *h)
         check_own_entries(h);
 }
 
+static void check_links(const struct host *h)
+{
+    const struct roster *roster = &h->sim->checker.roster;
+    EACH_HOST (a, h->sim)
+        EACH_HOST (b, h->sim)
+            if (a->to[b->id - 1].only_http && roster_has(roster, a->id) &&
+                roster_has(roster, b->id))
+                host_fail(h,
+                          "locks etcd out, although moat's protocol has never worked from member "
+                          "%" PRIu64 " to member %" PRIu64,
+                          a->id, b->id);
+}
+
 void check_lock_out(const struct host *h)
 {
+    check_links(h);
     if (h->program != RUNS_MOAT || host_is_suspended(h))
         host_fail(h, "locks etcd out, although it must be able to go back");
     EACH_HOST (o, h->sim)

@@ -161,6 +161,7 @@ static enum rc start(struct host *h, struct err *err)
                                                     .arg = h,
                                                     .send = net_send_raft,
                                                     .send_takeover = net_send_takeover,
+                                                    .probe = net_probe,
                                                     .lock_out = lock_out});
     place.delegate = switch_delegate(h->engine);
     rc = node_open(&h->node, &place, err);

@@ -155,6 +155,12 @@ void net_send_takeover(void *host, uint64_t to, struct slice message)
         post_unreliably(h, to, PACKET_TAKEOVER, message, true);
 }
 
+void net_probe(void *host, const struct pb_member *to)
+{
+    struct host *h = host;
+    h->to[to->id - 1].probe_ns = sim_within(h->sim, 5 * MS);
+}
+
 void net_send_streams(struct host *h)
 {
     AUTO(buf_fini) struct buf bytes = {0};
@@ -191,6 +197,7 @@ void net_disconnect(struct host *h)
         close_stream(h, o);
         close_stream(o, h);
         link_of(h, o)->reported = SWITCH_UNREACHABLE;
+        link_of(h, o)->probe_ns = 0;
     }
 }
 
@@ -209,6 +216,20 @@ static void introduce(const struct host *h, struct host *to)
     member_set_support(to->node.member, h->id, support);
 }
 
+static void end_probe(struct host *from, struct host *to)
+{
+    struct link *l = link_of(from, to);
+    if (l->probe_ns == 0 || l->probe_ns > from->sim->now_ns || !from->engine || !host_wake(from))
+        return;
+    l->probe_ns = 0;
+    enum switch_probe result = SWITCH_PROBE_ANSWERED;
+    if (!to->up || is_cut(from, to) || host_uses_libraft(to))
+        result = SWITCH_PROBE_FAILED;
+    else if (l->only_http) /* any result but an answer */
+        result = (enum switch_probe)rng_below(&from->sim->rng, SWITCH_PROBE_ANSWERED);
+    switch_probed(from->engine, to->id, result, "");
+}
+
 static void update_link(struct host *from, struct host *to)
 {
     struct link *l = link_of(from, to);
@@ -217,6 +238,7 @@ static void update_link(struct host *from, struct host *to)
         l->reported = seen;
         switch_connected(from->engine, to->id, seen);
     }
+    end_probe(from, to);
     if (!to->up || is_cut(from, to)) {
         close_stream(from, to);
     } else if (member_has_left(to->node.member, from->id)) {

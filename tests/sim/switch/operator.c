@@ -176,6 +176,8 @@ void operator_on_timer(struct timer *t)
         }
         if (s->calm)
             swap(h, RUNS_MOAT);
+        for (size_t i = 0; s->calm && i < HOSTS_MAX; i++)
+            h->to[i].only_http = false;
     }
     if (!s->calm)
         act(sim_pick(s));

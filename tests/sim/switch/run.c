@@ -74,6 +74,11 @@ static void create_cluster(struct sim *s)
         s->to_remove->differs = true;
         host_say(s->to_remove, "has different data");
     }
+    if (!s->calm && s->host_n > 1 && sim_chance(s, 15)) {
+        struct host *from = sim_pick(s);
+        from->to[from->id % s->host_n].only_http = true;
+        host_say(from, "reaches the next member only with etcd's protocol");
+    }
     EACH_HOST (h, s)
         host_import(h);
     s->loss_percent = sim_chance(s, 30) ? 0 : (unsigned)rng_below(&s->rng, 15);

@@ -89,6 +89,8 @@ struct host {
 
     struct link {
         uint64_t cut_until_ns;
+        bool only_http;    /* since the beginning, only etcd's protocol passes */
+        uint64_t probe_ns; /* when the probe that is in progress ends, or 0 */
         enum switch_program reported;
         bool streams; /* moat's protocol is connected */
         uint64_t stream;
@@ -157,6 +159,7 @@ bool host_is_suspended(const struct host *h);
 /* net.c */
 void net_send_raft(void *host, const struct raftpb_message *m);
 void net_send_takeover(void *host, uint64_t to, struct slice message);
+void net_probe(void *host, const struct pb_member *to);
 void net_send_streams(struct host *h);
 void net_disconnect(struct host *h);
 void net_on_connect(struct timer *t);

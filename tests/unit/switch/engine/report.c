@@ -39,6 +39,24 @@ static void test_a_report_has_a_fixed_layout_and_may_grow(void **state)
     assert_is_sample(&r);
 }
 
+static void test_the_link_follows_the_fields_of_0_4_and_is_announced_by_a_flag(void **state)
+{
+    AUTO(buf_fini) struct buf out = {0};
+    struct takeover_report r = sample;
+    (void)state;
+    r.probes = true;
+    r.link = LINK_PROXIED;
+    r.link_to = 1;
+    takeover_report_encode(&r, &out);
+    assert_int_equal(out.p[1], 13);
+    assert_true(slice_eq(slice_skip(buf_slice(&out), 2),
+                         slice_skip(SLICE_LIT(SAMPLE "\5" U64_OF("\1")), 2)));
+    assert_int_equal(takeover_report_decode(slice_of(out.p + 1, out.n - 2), &r), RC_MALFORMED);
+    r = (struct takeover_report){0};
+    assert_int_equal(takeover_report_decode(slice_skip(buf_slice(&out), 1), &r), RC_OK);
+    assert_true(r.probes && r.link == LINK_PROXIED && r.link_to == 1);
+}
+
 static void test_a_truncated_report_is_rejected(void **state)
 {
     struct slice body = slice_skip(SLICE_LIT(SAMPLE), 1);
@@ -64,6 +82,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_a_report_has_a_fixed_layout_and_may_grow),
+        cmocka_unit_test(test_the_link_follows_the_fields_of_0_4_and_is_announced_by_a_flag),
         cmocka_unit_test(test_a_truncated_report_is_rejected),
         cmocka_unit_test(test_a_low_level_and_an_end_without_a_term_are_rejected),
     };
