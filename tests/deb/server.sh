@@ -71,7 +71,7 @@ restore_without_log()
     on a systemctl stop moat
     on a rm -r /var/lib/moat/moat.old /var/lib/moat/moat/wal
     not on a systemctl start moat
-    bring_back /var/lib/moat/moat.old/db --skip-hash-check
+    bring_back /var/lib/moat/moat.old/db --salvage
 }
 
 bring_back()

@@ -185,7 +185,6 @@ static int run_restore(struct cli *cli)
 {
     struct restore_options opt = {0};
     struct import_result r;
-    AUTO(buf_fini) struct buf losses = {0};
     struct err err = {0};
     char *words[ARRAY_LEN(server_flags) + 1] = {0};
     int n = 0;
@@ -194,8 +193,12 @@ static int run_restore(struct cli *cli)
     opt.as_etcd = strcmp(cli->name, "etcdutl") == 0 || strcmp(cli->name, "etcdctl") == 0;
     opt.path = cli->args.v[0];
     opt.skip_hash_check = flag_bool(&cli->flags, "skip-hash-check");
-    opt.salvage = flag_bool(&cli->flags, "salvage") ? &losses : NULL;
+    opt.salvage = flag_bool(&cli->flags, "salvage");
+    if (flag_changed(&cli->flags, "from-wal-dir"))
+        opt.from_wal_dir = flag_string(&cli->flags, "from-wal-dir");
     enum rc rc = import_bump(&cli->flags, &opt, &err);
+    if (opt.salvage && !flag_changed(&cli->flags, "bump-revision"))
+        opt.import.bump_revision = RESTORE_BUMP;
     for (size_t i = 0; i < ARRAY_LEN(server_flags); i++)
         if (flag_changed(&cli->flags, server_flags[i]))
             words[n++] =
@@ -209,8 +212,6 @@ static int run_restore(struct cli *cli)
     if (rc != RC_OK)
         return fail(&err, rc);
     fprintf(stderr, "restored %s: revision %" PRId64 "\n", opt.path, r.revision);
-    if (losses.n > 0)
-        fwrite(losses.p, 1, losses.n, stderr);
     return 0;
 }
 
@@ -338,6 +339,7 @@ static const struct flag restore_flags[] = {
      "List of this member's peer URLs to advertise to the rest of the cluster"},
     {"name", FLAG_STRING, "default", "Human-readable name for this member"},
     {"salvage", FLAG_BOOL, NULL, NULL}, /* hidden, so that the help equals etcdutl's */
+    {"from-wal-dir", FLAG_STRING, NULL, NULL},
     {"skip-hash-check", FLAG_BOOL, NULL,
      "Ignore snapshot integrity hash value (required if copied from data directory)"},
     {"bump-revision", FLAG_UINT, NULL, "How much to increase the latest revision after restore"},

@@ -268,6 +268,24 @@ static void find_rows(struct search *s, struct remaining_table *t)
     t->rows = (void *)s->rows.p;
 }
 
+static uint64_t find_id(const struct commit *c, const char *key)
+{
+    struct btree own = commit_tree(c, OWN_TREE);
+    struct slice value;
+    bool intact = btree_get(&own, slice_str(key), &value) == RC_OK &&
+                  row_unseal(TABLE_OWN, slice_str(key), value, &value) &&
+                  value.n == sizeof(uint64_t);
+    return intact ? load_u64(value.p) : 0;
+}
+
+static void find_owner(const struct commit *c, struct remains *r)
+{
+    r->member_id = find_id(c, KEY_MEMBER);
+    r->cluster_id = r->member_id ? find_id(c, KEY_CLUSTER) : 0;
+    if (r->cluster_id == 0)
+        r->member_id = 0;
+}
+
 static enum rc read_open_file(int fd, const char *path, const char *scratch, struct remains *r,
                               struct err *err)
 {
@@ -298,6 +316,7 @@ static enum rc read_open_file(int fd, const char *path, const char *scratch, str
                                        .map = {r->copy, r->copy_bytes},
                                        .pages = r->copy_bytes / page_bytes}};
     find_commit(&s, r, page_bytes);
+    find_owner(&s.commit, r);
     for (s.table = 0; s.table < TABLE_COUNT; s.table++) {
         uint64_t root = s.commit.tables.records[s.table].root;
         find_rows(&s, &r->tables[s.table]);

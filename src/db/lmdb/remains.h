@@ -23,6 +23,8 @@ struct remains {
         uint64_t expected; /* the recorded number of rows, or 0 if it is unknown */
         bool damaged;      /* rows may be missing or outdated */
     } tables[TABLE_COUNT];
+    uint64_t cluster_id; /* the owner of the file; 0 if either ID is unreadable */
+    uint64_t member_id;
     bool outdated; /* the rows of any table may be those of an earlier commit */
 };
 

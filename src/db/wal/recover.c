@@ -16,7 +16,7 @@
 
 #define WHAT_TO_DO                                                                                 \
     "; restore this member from a snapshot, or from its own database: moat etcdutl snapshot "      \
-    "restore DIR/moat/db --skip-hash-check --data-dir NEW"
+    "restore DIR/moat/db --salvage --data-dir NEW"
 
 /* What the directory holds. */
 struct listing {

@@ -123,7 +123,7 @@ enum rc datadir_check_log(const struct datadir *d, struct disk *disk, uint64_t i
         err, RC_NOT_FOUND,
         "%s contains no write-ahead log (WAL), but the data in %s needs it. Check --wal-dir, mount "
         "the WAL's volume, or put the WAL back. If the WAL is lost, recover all but the latest "
-        "writes from %s: moat etcdutl snapshot restore %s --skip-hash-check --data-dir NEW",
+        "writes from %s: moat etcdutl snapshot restore %s --salvage --data-dir NEW",
         d->wal, d->root, d->db, db);
 }
 

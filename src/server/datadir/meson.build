@@ -13,8 +13,10 @@ lib = static_library(folder.underscorify(), files(
   'peer_urls.c',
   'recover.c',
   'recover_reports.c',
+  'replay.c',
   'resident.c',
   'restore.c',
   'salvage.c',
   'volume.c',
+  'wal_remains.c',
 ), kwargs: folder_options)

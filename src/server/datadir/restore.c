@@ -19,6 +19,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/mman.h>
@@ -141,8 +142,6 @@ enum rc restore_storage(const struct conf *conf, struct env *env, struct storage
 struct filling {
     const struct conf *conf;
     const struct restore_options *opt;
-    struct import_options import;
-    struct remains remains;
     struct restore_file file;
     struct datadir dir;
     struct env *env;
@@ -150,13 +149,11 @@ struct filling {
 
 /* ---- From moat's own file ---- */
 
-static enum rc write_snapshot(struct storage *from, bool omit_keys, int fd, struct err *err)
+static enum rc write_snapshot(struct storage *from, int fd, struct err *err)
 {
     struct buf piece = {0};
     const struct snapshot_source source = {.member.name = "", .storage_version = ""};
     struct snapshot_stream *stream = snapshot_stream_new(from, &source, &piece);
-    if (omit_keys)
-        snapshot_stream_omit_keys(stream);
     enum rc rc = RC_OK;
     while (rc == RC_OK) {
         rc = snapshot_stream_step(stream, err);
@@ -170,38 +167,45 @@ static enum rc write_snapshot(struct storage *from, bool omit_keys, int fd, stru
     return rc == RC_END ? RC_OK : rc;
 }
 
-/* The temporary files have no name while they are used. */
-static enum rc open_salvaged(struct filling *f, struct storage **out, struct err *err)
+/* Under another name, the file is a copy that was made earlier, so the WAL beside it is ignored. */
+static bool may_have_wal(const struct restore_options *opt)
 {
-    const char *path = f->dir.part;
-    AUTO(mem_free_at) char *lock = mem_printf("%s-lock", path);
-    if (os_disk_is_same_file(path, f->opt->path))
-        return err_set(err, RC_EXISTS, "the restore would overwrite %s: use another --data-dir",
-                       path);
-    unlink(path);
-    enum rc rc = remains_read(f->opt->path, path, &f->remains, err);
-    if (rc == RC_OK)
-        rc = store_open(&(struct store_options){.path = path, .bulk_load = true}, out, err);
-    unlink(path);
-    unlink(lock);
-    if (rc == RC_OK)
-        rc = salvage_rows(&f->remains, f->env->rng, *out, &f->import.keys, f->opt->salvage);
-    if (rc == RC_OK)
-        return RC_OK;
-    storage_close(*out);
-    return err_set(err, rc, "cannot write %s: %s", path, rc_text(rc));
+    const char *slash = strrchr(opt->path, '/');
+    return opt->from_wal_dir || strcmp(slash ? slash + 1 : opt->path, "db") == 0;
 }
 
-/* The log is lost, with the entries that storage did not have yet. Everything else is converted to
- * a temporary snapshot, and restored from that. */
-static enum rc open_store_as_snapshot(struct filling *f, struct err *err)
+/* Open the database itself if it is intact and complete, and otherwise a temporary one. */
+static enum rc open_source(const struct filling *f, struct buf *report, struct storage **out,
+                           struct err *err)
+{
+    const struct restore_options *opt = f->opt;
+    const struct store_options options = {
+        .path = opt->path, .read_only = true, .verifies_all = true};
+    const struct salvage_source source = {f->env, opt->path, opt->from_wal_dir, f->dir.part,
+                                          report};
+    bool ahead = false;
+    if (os_disk_is_same_file(f->dir.part, opt->path))
+        return err_set(err, RC_EXISTS, "the restore would overwrite %s: use another --data-dir",
+                       opt->path);
+    if (opt->salvage)
+        return salvage_open(&source, out, err);
+    enum rc rc = store_open(&options, out, err);
+    if (rc != RC_OK || !may_have_wal(opt))
+        return rc;
+    rc = salvage_check_wal(&source, *out, &ahead, err);
+    if (rc == RC_OK && !ahead)
+        return RC_OK;
+    storage_close(*out);
+    return rc == RC_OK ? salvage_open(&source, out, err) : rc;
+}
+
+/* The data is converted to a temporary snapshot, and restored from that. */
+static enum rc open_store_as_snapshot(struct filling *f, struct buf *report, struct err *err)
 {
     struct storage *from = NULL;
     struct slice mark;
-    const struct store_options options = {
-        .path = f->opt->path, .read_only = true, .verifies_all = true};
     const char *path = f->dir.part;
-    enum rc rc = f->opt->salvage ? open_salvaged(f, &from, err) : store_open(&options, &from, err);
+    enum rc rc = open_source(f, report, &from, err);
     if (rc != RC_OK)
         return rc;
     int fd = open(path, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
@@ -213,7 +217,7 @@ static enum rc open_store_as_snapshot(struct filling *f, struct err *err)
         rc = err_set(err, rc_of_errno(errno), "cannot write %s: %s", path,
                      rc_text(rc_of_errno(errno)));
     else
-        rc = write_snapshot(from, f->opt->salvage, fd, err);
+        rc = write_snapshot(from, fd, err);
     if (fd >= 0)
         close(fd);
     storage_close(from);
@@ -223,10 +227,28 @@ static enum rc open_store_as_snapshot(struct filling *f, struct err *err)
     return rc;
 }
 
+static void report_revision(const struct restore_options *opt, struct buf *report)
+{
+    if (opt->import.bump_revision > 0)
+        buf_printf(report,
+                   "The revision was raised by %" PRIu64 " and the history was compacted, so that "
+                   "no client sees a revision twice.\n",
+                   opt->import.bump_revision);
+    else
+        buf_printf(report,
+                   "If clients have seen later revisions, they will see these again with other "
+                   "data. To prevent that, restore with `moat etcdutl snapshot restore "
+                   "--bump-revision %" PRIu64 " --mark-compacted`.\n",
+                   RESTORE_BUMP);
+}
+
 static enum rc read_store(struct filling *f, struct err *err)
 {
+    AUTO(buf_fini) struct buf unused = {0};
+    struct buf *report = f->opt->warnings ? f->opt->warnings : &unused;
     struct err why = {0};
-    enum rc rc = open_store_as_snapshot(f, &why);
+    enum rc rc = open_store_as_snapshot(f, report, &why);
+    report_revision(f->opt, report);
     if (rc == RC_CORRUPT && !f->opt->salvage)
         return err_set(err, rc, "%s; restore a backup, or add --salvage to keep the intact data",
                        why.text);
@@ -242,7 +264,7 @@ static enum rc fill(const struct filling *f, const char *path, struct import_res
     struct storage *storage = NULL;
     enum rc rc = open_store(f->conf, path, true, f->env, &storage, err);
     if (rc == RC_OK)
-        rc = snapshot_import(&f->file.bbolt, &f->import, f->env, storage, out, err);
+        rc = snapshot_import(&f->file.bbolt, &f->opt->import, f->env, storage, out, err);
     /* Members that the flags name stay the same, whatever flags the servers get later. */
     if (rc == RC_OK && identity_is_chosen(f->conf))
         rc = bootstrap_store_members(f->conf, storage, err);
@@ -328,11 +350,14 @@ enum rc restore_snapshot(const struct conf *conf, const struct restore_options *
                          struct import_result *out, struct err *err)
 {
     struct log quiet = {.level = LOG_FATAL};
-    struct filling f = {.conf = conf, .opt = opt, .import = opt->import};
+    struct filling f = {.conf = conf, .opt = opt};
     struct io_loop *loop = NULL;
     AUTO(fd_close_at) int lock = -1;
     enum rc rc = check_members(conf, err);
     bool own = opt->salvage || (!opt->snapshot && is_store(opt->path));
+    if (rc == RC_OK && opt->from_wal_dir && !own)
+        rc = err_set(err, RC_INVALID, "--from-wal-dir needs a moat database, but %s is none",
+                     opt->path);
     if (opt->snapshot)
         f.file = (struct restore_file){.bbolt = *opt->snapshot, .has_hash = true};
     else if (rc == RC_OK && !own)
@@ -360,7 +385,6 @@ enum rc restore_snapshot(const struct conf *conf, const struct restore_options *
     io_loop_free(loop);
     datadir_fini(&f.dir);
     restore_close(&f.file);
-    remains_fini(&f.remains);
     return rc;
 }
 

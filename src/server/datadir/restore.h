@@ -10,6 +10,10 @@
 #include "db/snapshot/status.h"
 #include "etcd/conf/conf.h"
 
+/* A recovery that may lose writes raises the revision by this amount, which etcd's documentation
+ * suggests. */
+#define RESTORE_BUMP UINT64_C(1000000000)
+
 struct restore_options {
     const char *path;             /* a snapshot file, or the database of a stopped moat server */
     const struct bbolt *snapshot; /* if set, a verified snapshot that is used instead of path */
@@ -18,9 +22,10 @@ struct restore_options {
     /* Allow path to be etcd's database inside the data directory, which is then converted
      * (server/datadir/convert.h). */
     bool may_convert;
-    /* If set, path may be a damaged moat database. Lines that list the losses are appended. */
-    struct buf *salvage;
-    struct buf *warnings;     /* if set, lines about data that the file may lack are appended */
+    bool salvage; /* path may be a damaged moat database */
+    /* The WAL of the moat database at path; NULL if it is in its usual place. */
+    const char *from_wal_dir;
+    struct buf *warnings;     /* if set, lines about lost or doubtful data are appended */
     const char *etcd_wal_dir; /* etcd's --wal-dir in a conversion, and otherwise NULL */
     struct import_options import;
 };

@@ -1,14 +1,22 @@
 #include "server/datadir/salvage.h"
 
+#include "core/base/crc32c.h"
+#include "core/base/mem.h"
 #include "core/base/rd.h"
 #include "core/base/wr.h"
 #include "core/text/gotext.h"
+#include "db/lmdb/remains.h"
+#include "db/lmdb/store.h"
+#include "db/snapshot/import.h"
 #include "db/snapshot/live_rows.h"
 #include "db/state/meta.h"
 #include "db/v2store/rows.h"
+#include "server/datadir/replay.h"
 #include "wire/kv_codec.h"
 
 #include <inttypes.h>
+#include <stdlib.h>
+#include <unistd.h>
 
 struct salvage {
     struct remains *remains;
@@ -16,6 +24,19 @@ struct salvage {
     struct buf *report;
     struct arena arena;
     struct kv_flush batch;
+    struct replay_losses losses;
+    int64_t revision; /* the highest one that the database has reached */
+    int64_t compacted;
+};
+
+/* The place of a database in its member's log. */
+struct position {
+    bool known;
+    uint64_t index;
+    uint64_t term;
+    uint64_t cluster_id;     /* 0 if it is unknown */
+    uint64_t member_id;      /* likewise */
+    uint64_t old_cluster_id; /* which owns the WAL after an interrupted `moat recover take` */
 };
 
 static void put(struct salvage *s, enum table t, struct slice key, struct slice value)
@@ -31,13 +52,28 @@ static void put_number(struct salvage *s, const char *key, int64_t number)
     put(s, TABLE_META, slice_str(key), slice_of(value, sizeof(value)));
 }
 
-static int64_t get_number(const struct salvage *s, const char *key, int64_t absent)
+static struct slice get_meta(const struct salvage *s, const char *key)
 {
     const struct remaining_table *t = &s->remains->tables[TABLE_META];
     for (size_t i = 0; i < t->n; i++)
-        if (slice_is(t->rows[i].key, key) && t->rows[i].value.n == sizeof(int64_t))
-            return (int64_t)load_u64(t->rows[i].value.p);
-    return absent;
+        if (slice_is(t->rows[i].key, key))
+            return t->rows[i].value;
+    return (struct slice){0};
+}
+
+static int64_t get_number(const struct salvage *s, const char *key, int64_t absent)
+{
+    struct slice value = get_meta(s, key);
+    return value.n == sizeof(int64_t) ? (int64_t)load_u64(value.p) : absent;
+}
+
+static enum rc commit(struct salvage *s, struct storage *to)
+{
+    enum rc rc = storage_commit(to, s->batch.ops, s->batch.n);
+    storage_refresh(to);
+    s->batch.n = 0;
+    arena_fini(&s->arena);
+    return rc;
 }
 
 /* ---- Revisions ---- */
@@ -88,6 +124,11 @@ static void check_versions(struct salvage *s, struct remaining_table *t)
             report_row(s, row,
                        "the row is damaged, possibly in the key's name; the key may be missing, "
                        "outdated or no longer deleted");
+            /* Only the next version of a key confirms the name in a damaged row. */
+            s->losses.any |=
+                !next || row->key.n == REVISION_TOMBSTONE_LEN || !can_precede(row, next->value);
+            if (!next && key_of(row).n > 0)
+                range_set_add(&s->losses.keys, key_of(row), (struct slice){0});
         } else if (next && !can_precede(row, next->value)) {
             report_row(s, row, "it precedes a lost revision; the key has a later value");
             row->damaged = true;
@@ -107,6 +148,7 @@ static void report_gaps(struct salvage *s, const struct remaining_table *t, int6
         int64_t next = i < t->n ? revision_of(&t->rows[i]) : last + 1;
         if (next <= seen || next > last + 1)
             continue;
+        s->losses.any |= next > seen + 1;
         if (next > seen + 1)
             buf_printf(s->report, "lost: revisions %" PRId64 " to %" PRId64 " of unknown keys\n",
                        seen + 1, next - 1);
@@ -134,19 +176,49 @@ static void salvage_revisions(struct salvage *s)
                    "lost: the compaction revision; the history before revision %" PRId64
                    " is compacted now\n",
                    last);
+    s->revision = last > compacted ? last : compacted;
+    s->compacted = compacted;
+    put_number(s, META_REVISION, s->revision);
     put_number(s, META_COMPACTED, compacted);
     put_number(s, META_SWEPT, -1);
     report_gaps(s, t, compacted, last);
     check_versions(s, t);
 }
 
-static void each_revision(const void *source,
-                          bool (*fn)(void *arg, struct slice key, struct slice value), void *arg)
+static void append_revision(struct salvage *s, struct slice key, struct slice encoded)
 {
-    const struct remaining_table *t = source;
-    for (size_t i = 0; i < t->n; i++)
-        if (!t->rows[i].damaged && !fn(arg, t->rows[i].key, t->rows[i].value))
-            return;
+    uint8_t *stored = arena_alloc(&s->arena, encoded.n + STORED_CRC_LEN);
+    memcpy(stored, encoded.p, encoded.n);
+    store_u32(stored + encoded.n, crc32c(0, encoded));
+    kv_flush_add(&s->batch,
+                 (struct storage_op){TABLE_KEY, STORAGE_APPEND, arena_copy(&s->arena, key),
+                                     slice_of(stored, encoded.n + STORED_CRC_LEN)});
+}
+
+/* The rows get the checksums of imported rows, between which revisions may be missing. The newest
+ * revision must have a row even then. */
+static enum rc write_revisions(struct salvage *s, struct storage *to)
+{
+    const struct remaining_table *t = &s->remains->tables[TABLE_KEY];
+    int64_t last = s->compacted > 1 ? s->compacted : 1;
+    enum rc rc = RC_OK;
+    for (size_t i = 0; i < t->n && rc == RC_OK; i++) {
+        if (t->rows[i].damaged)
+            continue;
+        append_revision(s, t->rows[i].key, t->rows[i].value);
+        last = revision_of(&t->rows[i]) > last ? revision_of(&t->rows[i]) : last;
+        if (s->batch.n >= IMPORT_BATCH_OPS || s->arena.total >= IMPORT_BATCH_BYTES)
+            rc = commit(s, to);
+    }
+    if (last < s->revision) {
+        AUTO(buf_fini) struct buf filler = {0};
+        uint8_t key[REVISION_TOMBSTONE_LEN];
+        revision_key_store(key, (struct revision){s->revision, 0}, true);
+        wire_encode(&wire_key_value, &(struct pb_key_value){.key = SLICE_LIT(REPLAY_FILLER_KEY)},
+                    &filler);
+        append_revision(s, slice_of(key, sizeof(key)), buf_slice(&filler));
+    }
+    return rc == RC_OK ? commit(s, to) : rc;
 }
 
 /* ---- The other tables ---- */
@@ -178,6 +250,7 @@ static void salvage_table(struct salvage *s, enum table table)
         [TABLE_V2] = "v2 keys may be missing, and v2 authentication may be DISABLED",
     };
     const struct remaining_table *t = &s->remains->tables[table];
+    s->losses.any |= t->damaged;
     if (t->damaged) {
         buf_printf(s->report, "doubtful: table %s, with %zu", t->name, t->n);
         if (t->expected > 0)
@@ -225,24 +298,168 @@ static void salvage_auth(struct salvage *s)
             "clients can connect.\n");
 }
 
-enum rc salvage_rows(struct remains *r, struct rng *rng, struct storage *to,
-                     struct import_keys *keys, struct buf *report)
+static enum rc write_rows(struct salvage *s, struct storage *to)
 {
-    struct salvage s = {.remains = r, .rng = rng, .report = report};
-    if (r->outdated)
+    s->losses.any = s->remains->outdated;
+    if (s->remains->outdated)
         buf_append_str(
-            report,
+            s->report,
             "doubtful: the latest writes may be missing, including deletions and revocations\n");
     for (enum table t = 0; t < TABLE_COUNT; t++)
         if (t != TABLE_MEMBER) /* a restore begins a new cluster */
-            salvage_table(&s, t);
-    salvage_revisions(&s);
-    buf_append_str(report, "Writes that are only in the write-ahead log (WAL) are not included.\n");
-    salvage_auth(&s);
-    *keys = (struct import_keys){each_revision, &r->tables[TABLE_KEY], r->copy_bytes};
-    enum rc rc = storage_commit(to, s.batch.ops, s.batch.n);
-    storage_refresh(to);
+            salvage_table(s, t);
+    put(s, TABLE_META, SLICE_LIT(META_CONF), (struct slice){0});
+    salvage_revisions(s);
+    salvage_auth(s);
+    enum rc rc = commit(s, to);
+    return rc == RC_OK ? write_revisions(s, to) : rc;
+}
+
+/* ---- The WAL ---- */
+
+static struct position position_of(const struct salvage *s)
+{
+    const struct remains *r = s->remains;
+    struct rd applied = {.in = get_meta(s, META_APPLIED)};
+    struct position at = {.cluster_id = r->cluster_id,
+                          .member_id = r->member_id,
+                          .old_cluster_id = (uint64_t)get_number(s, META_RECOVERED, 0)};
+    /* Only a database that was never committed to has no position. Rows of a later commit than the
+     * position's would be written twice. */
+    at.known = applied.in.n > 0 ? get_number(s, META_REVISION, 0) == s->revision
+                                : !r->tables[TABLE_META].damaged && s->revision == 1;
+    at.index = rd_u64(&applied);
+    at.term = rd_u64(&applied);
+    return at;
+}
+
+/* DIR/moat/db has its WAL in DIR/moat/wal, and DIR/member/snap/db in DIR/member/wal. */
+static char *find_wal_dir(const struct salvage_source *from)
+{
+    if (from->wal_dir)
+        return mem_strdup(from->wal_dir);
+    AUTO(mem_free_at) char *real = realpath(from->path, NULL);
+    char *slash = real ? strrchr(real, '/') : NULL;
+    if (!slash)
+        return mem_strdup("wal");
+    *slash = 0;
+    slash = strrchr(real, '/');
+    if (slash && strcmp(slash, "/snap") == 0)
+        *slash = 0;
+    return mem_printf("%s/wal", real);
+}
+
+/* Return why the WAL does not continue the database, or NULL. */
+static const char *find_mismatch(const struct wal_remains *wal, const struct position *at)
+{
+    if (!wal->exists)
+        return "is missing";
+    if (wal->member_id == 0)
+        return "is unreadable";
+    if (at->member_id != 0 &&
+        (wal->member_id != at->member_id ||
+         (wal->cluster_id != at->cluster_id && wal->cluster_id != at->old_cluster_id)))
+        return "belongs to another member";
+    if (wal->term != 0 && wal->term != at->term)
+        return "does not continue the database's log";
+    return NULL;
+}
+
+/* Get the entries that can be replayed, and report the others. */
+static enum rc read_wal(const struct salvage_source *from, const struct position *at,
+                        struct wal_remains *wal, struct err *err)
+{
+    AUTO(mem_free_at) char *dir = find_wal_dir(from);
+    if (!at->known) {
+        buf_append_str(from->report,
+                       "lost: all writes that are only in the write-ahead log (WAL), because the "
+                       "database's position in the WAL is damaged\n");
+        return RC_OK;
+    }
+    wal_remains_read(from->env, dir, at->index, wal);
+    const char *mismatch = find_mismatch(wal, at);
+    if (mismatch && from->wal_dir)
+        return err_set(err, RC_INVALID,
+                       "the write-ahead log (WAL) in %s %s: set --from-wal-dir to the directory "
+                       "that the server used with %s, or omit the flag",
+                       dir, mismatch, from->path);
+    if (mismatch) {
+        buf_printf(
+            from->report,
+            "warning: any writes that were only in the write-ahead log (WAL) are lost, because "
+            "the WAL in %s %s. If the server used --wal-dir, restore again with `moat etcdutl "
+            "snapshot restore --from-wal-dir DIR`\n",
+            dir, mismatch);
+        wal->n = 0;
+        return RC_OK;
+    }
+    if (!wal->reaches_back) {
+        buf_printf(from->report,
+                   "lost: all writes after entry %" PRIu64 ", because the write-ahead log (WAL) "
+                   "in %s lacks the entries that follow the database\n",
+                   at->index, dir);
+        replay_report_lost(wal, from->report);
+        wal->n = 0;
+    }
+    if (wal->damaged_end)
+        buf_printf(from->report,
+                   "doubtful: the end of the write-ahead log (WAL) in %s is unreadable; unless a "
+                   "crash has interrupted that write, the latest writes are lost\n",
+                   dir);
+    return RC_OK;
+}
+
+enum rc salvage_open(const struct salvage_source *from, struct storage **out, struct err *err)
+{
+    AUTO(mem_free_at) char *lock = mem_printf("%s-lock", from->scratch);
+    AUTO(wal_remains_fini) struct wal_remains wal = {0};
+    struct remains remains = {0};
+    struct salvage s = {.remains = &remains, .rng = from->env->rng, .report = from->report};
+    struct storage *to = NULL;
+    unlink(from->scratch);
+    enum rc rc = remains_read(from->path, from->scratch, &remains, err);
+    if (rc == RC_OK)
+        rc =
+            store_open(&(struct store_options){.path = from->scratch, .bulk_load = true}, &to, err);
+    unlink(from->scratch);
+    unlink(lock);
+    if (rc == RC_OK && (rc = write_rows(&s, to)) != RC_OK)
+        err_set(err, rc, "cannot write %s: %s", from->scratch, rc_text(rc));
+    const struct position at = position_of(&s);
+    remains_fini(&remains);
+    if (rc == RC_OK)
+        rc = read_wal(from, &at, &wal, err);
+    if (rc == RC_OK && wal.n > 0)
+        rc = replay_entries(from->env, to, &wal, &s.losses, from->report, err);
     kv_flush_fini(&s.batch);
     arena_fini(&s.arena);
+    range_set_fini(&s.losses.keys);
+    if (rc == RC_OK)
+        *out = to;
+    else
+        storage_close(to);
+    return rc;
+}
+
+enum rc salvage_check_wal(const struct salvage_source *from, struct storage *storage, bool *ahead,
+                          struct err *err)
+{
+    AUTO(wal_remains_fini) struct wal_remains wal = {0};
+    struct position at = {.known = true};
+    struct meta meta;
+    struct rd old = {0};
+    size_t reported = from->report->n;
+    enum rc rc = meta_load(storage, &meta, err);
+    if (rc != RC_OK)
+        return rc;
+    at.index = meta.applied_index;
+    at.term = meta.applied_term;
+    store_owner(storage, &at.cluster_id, &at.member_id);
+    if (storage_get(storage, TABLE_META, SLICE_LIT(META_RECOVERED), &old.in) == RC_OK)
+        at.old_cluster_id = rd_u64(&old);
+    rc = read_wal(from, &at, &wal, err);
+    *ahead = wal.n > 0;
+    if (*ahead)
+        from->report->n = reported; /* salvage_open reports the same */
     return rc;
 }

@@ -117,9 +117,11 @@ static void log_restore_commands(const struct repair *r, const char *why)
     char *backup = mem_printf("moat backup restore --key RESTORE_KEY --data-dir %s", to);
     AUTO(mem_free_at)
     char *snapshot = mem_printf("moat etcdutl snapshot restore SNAPSHOT --data-dir %s", to);
+    AUTO(mem_free_at) char *wal = shell_word(d->wal);
+    bool names_wal = d->wal_apart && datadir_has_log(d, r->env->disk);
     AUTO(mem_free_at)
-    char *salvage =
-        mem_printf("moat etcdutl snapshot restore %s --salvage --data-dir %s", file, to);
+    char *salvage = mem_printf("moat etcdutl snapshot restore %s --salvage%s%s --data-dir %s", file,
+                               names_wal ? " --from-wal-dir " : "", names_wal ? wal : "", to);
     log_error(r->env->log, "storage.no_intact_copy", "why", STR(why), "restore-backup", STR(backup),
               "restore-snapshot", STR(snapshot), "salvage",
               STR(data_bytes(damaged_path(d)) > 0 ? salvage : "there is no file to salvage"));

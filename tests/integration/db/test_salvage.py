@@ -55,11 +55,11 @@ def restore(scratch, path, *flags, tool="etcdutl"):
     return status, text.decode()
 
 
-def salvage(scratch, data, tool="etcdutl"):
+def salvage(scratch, data, *flags, tool="etcdutl"):
     """Return the report, and a server that runs on the result."""
     path = Path(scratch.sub("damaged"))
     path.write_bytes(data)
-    status, report = restore(scratch, path, "--salvage", tool=tool)
+    status, report = restore(scratch, path, "--salvage", *flags, tool=tool)
     same(status, 0, report)
     check(path.read_bytes() == data, "the input has changed")
     has(report, "only in the write-ahead log")
@@ -88,7 +88,7 @@ def damaged_rows(scratch):
     same(status, 1)
     has(text, "checksum mismatch", "--salvage")
     has(run([MOAT, "ctl", "snapshot", "restore", "--help"])[1].decode(), "--salvage")
-    report, server = salvage(scratch, data, "ctl")
+    report, server = salvage(scratch, data, tool="ctl")
     same(re.findall(r'lost: revision (\d+) of key "(\w+)"', report),
          [("63", "often"), ("62", "often"), ("9", "key007")])
     has(report, "doubtful: table v2", "v2 authentication")
@@ -130,7 +130,8 @@ def authentication(scratch):
 
 @test("a salvage omits an imported tombstone whose revision is damaged")
 def moved_tombstone(scratch):
-    _, server = salvage(scratch, database(scratch, "put a 1", "put a 2", "put a 3", "del a", "put b 1"))
+    data = database(scratch, "put a 1", "put a 2", "put a 3", "del a", "put b 1")
+    _, server = salvage(scratch, data, "--bump-revision=0")
     server.stop()
     data = Path(server.data, "moat/db").read_bytes()
     shutil.rmtree(server.data)
@@ -138,7 +139,7 @@ def moved_tombstone(scratch):
         moved = main.to_bytes(8, "big") + b"_" + sub.to_bytes(8, "big")
         report, server = salvage(scratch, data.replace(bytes(7) + b"\x41_" + bytes(8), moved))
         has(report, f'lost: revision {main} of key "a"')
-        same(server.client().status().header.revision, 66)
+        same(server.client().status().header.revision, 1_000_000_066)
         discard(server)
 
 

@@ -77,7 +77,7 @@ def lost_wal(scratch):
     site, shell = single_server(scratch)
     shell.sh(f"systemctl stop moat; rm -r {DATA}/wal")
     shell.fails("systemctl start moat")
-    has(site.log("etcd-1"), "--skip-hash-check")
+    has(site.log("etcd-1"), "--salvage")
     shell.follow(PAGE, "The write-ahead log is lost or damaged")
     same(shell.sh("moat ctl get a"), "a\n1\n")
 

@@ -50,7 +50,7 @@ def log_lost(scratch):
     server.stop()
     has(run(restore)[2].decode(), "snapshot missing hash but --skip-hash-check=false")
     shutil.rmtree(server.data + "/moat/wal")
-    same(recover(server, new)[0], 0)
+    same(recover(server, new, "--bump-revision=0")[0], 0)
     same(sorted(os.listdir(new + "/moat")), ["db"])
     server.data = new
     server.start()
