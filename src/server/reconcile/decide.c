@@ -94,9 +94,10 @@ static bool has_lost_data(const struct reconcile_facts *f, const struct reconcil
 /* A recovered cluster has a new ID. Its word counts only after the peer protocol's proof. */
 static bool reports_removal(const struct reconcile_facts *f, const struct reconcile_server *s)
 {
+    /* A member that has lost data cannot connect to get that proof, and will never vote again. */
     return s->report && s->report->asker == ASKER_REMOVED &&
            (!in_other_cluster(f, s) || f->own.state == SERVER_REMOVED ||
-            f->own.state == SERVER_EMPTY);
+            f->own.state == SERVER_EMPTY || f->own.state == SERVER_LOST);
 }
 
 /* ---- Reasons ---- */
@@ -133,11 +134,12 @@ static void explain_no_leader(const struct reconcile_facts *f, uint64_t cluster,
     for (const struct reconcile_server *s = f->servers; s < f->servers + f->n; s++)
         if (s->awaited || (s->report && s->report->serves))
             EXPLAIN(d, "waiting for a connection to the leader of cluster %" PRIx64, cluster);
-    EXPLAIN(d,
-            "cluster %" PRIx64 " has no leader: list and start its other members. If most have "
-            "lost their data, run `moat recover` on a remaining one (with the Helm chart, set "
-            "the value `recover`), or restore a backup",
-            cluster);
+    EXPLAIN(
+        d,
+        "cluster %" PRIx64 " has no leader: list and start its other members. If most have "
+        "lost their data, keep the newest of the rest with `moat recover` (with the Helm chart, "
+        "set the value `recover`), or restore a backup",
+        cluster);
 }
 
 /* Returns false, with the reason, unless the members file lists this server. */

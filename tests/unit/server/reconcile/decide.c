@@ -223,6 +223,8 @@ static void data_is_set_aside_only_for_a_working_cluster_that_has_removed_it(voi
         {{"self voter", "voter cut saw-removal"}, "removed", RECONCILE_LEAVE},
         {{"self removed", "leads saw-removal"}, "is listed", RECONCILE_RETIRE},
         {{"self lost", "serves saw-removal"}, "is listed", RECONCILE_RETIRE},
+        {{"self lost foreign", "leads saw-removal"}, "is listed", RECONCILE_RETIRE},
+        {{"self lost foreign", "leads"}, "cluster ID mismatch"},
         {{"self lost", "leads"}, "to replace member a0"},
         {{"self removed", "saw-removal"}, "no leader"},
         {{"self removed dismissed"}, "is listed", RECONCILE_RETIRE},
