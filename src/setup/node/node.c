@@ -323,14 +323,25 @@ static enum rc copy_profile(const struct profile *own, const char *to, struct er
     return rc == RC_OK ? profile_write(to, &contents, err) : rc;
 }
 
+/* After all members have moved, only the new member's own endpoints lead to the cluster. */
+static bool is_rejected(struct profile *p, const struct profile *own)
+{
+    struct err unused = {0};
+    enum rc rc = renew_dir(p->dir, RENEW_TIMEOUT_MS, &(struct renew_result){0}, &unused);
+    if (rc != RC_OK && rc != RC_PERMISSION &&
+        profile_set_endpoints(p, own->settings.endpoints, own->settings.endpoints_n, &unused) ==
+            RC_OK)
+        rc = renew_dir(p->dir, RENEW_TIMEOUT_MS, &(struct renew_result){0}, &(struct err){0});
+    return rc == RC_PERMISSION;
+}
+
 /* Has the replacement of a member revoked this user's certificate? */
-static bool is_replaced(const struct profile *p, const char *member)
+static bool is_replaced(struct profile *p, const struct profile *own, const char *member)
 {
     struct slice user = slice_str(p->settings.user);
     /* The first member's user is root, but an administrator's own key can also belong to root. */
     if (*member && slice_is(user, "root"))
-        return renew_dir(p->dir, RENEW_TIMEOUT_MS, &(struct renew_result){0}, &(struct err){0}) ==
-               RC_PERMISSION;
+        return is_rejected(p, own);
     return *member && slice_has_prefix(user, slice_str(member)) &&
            slice_is(slice_skip(user, strlen(member)), "-admin");
 }
@@ -349,7 +360,7 @@ void node_share_client_dir(struct node *n, const char *replaced)
     bool exists = shared && profile_read(&old, shared, NULL) == RC_OK;
     bool same_cluster = exists && strcmp(old.settings.cluster, own.settings.cluster) == 0;
     bool same_user = same_cluster && strcmp(old.settings.user, own.settings.user) == 0;
-    bool outdated = replaced && same_cluster && (same_user || is_replaced(&old, replaced));
+    bool outdated = replaced && same_cluster && (same_user || is_replaced(&old, &own, replaced));
     bool usable =
         exists && !outdated ? same_cluster : shared && copy_profile(&own, shared, &why) == RC_OK;
     if (!usable) {
