@@ -92,6 +92,7 @@ Fixes never contain the password.
 *doctor etcd*
 	Exit with status 1 if moat.service would serve an empty store on port 2379, although this machine has etcd's data or
 	another server uses that port. The service then cancels its start. To start anyway, create /etc/moat/ignore-etcd.
+	If moat has replaced that etcd, the message names the service that runs the member.
 
 # RULES
 

@@ -10,25 +10,31 @@ moat-recover - recover a cluster that has permanently lost its quorum
 
 # DESCRIPTION
 
-Stop all surviving members, run *report* on each, and *compare* the reports. Run *take* on the member with
+Run *report --stop* on every member that still has its disk, and *compare* the reports. Run *take* on the member with
 the newest data, and add the others as new members.
+
+*report* and *take* find this machine's member as *moat-doctor*(1) does, including one that runs as etcd.service. They need
+*--data-dir* only if no service or usual configuration names the directory, or if the machine has several members. If root
+runs them, they switch to the account that owns the data.
 
 # COMMANDS
 
-*recover report* *--data-dir* _DIR_ [*--wal-dir* _DIR_] [*-w* json]
+*recover report* [*--data-dir* _DIR_] [*--wal-dir* _DIR_] [*--stop*] [*-w* json]
 	Print a stopped member's identity, member list, log position and last change time, without modifying
-	data.
+	data. *--stop* first stops the member's systemd service.
 
-*recover compare* _FILE_ ... [*--write-out* json]
+*recover compare* _FILE_ ... [*--moved*] [*--write-out* json]
 	Print which member's JSON report shows the newest data, what the others lack, when the quorum was
-	lost, and whether the survivors still form a quorum.
+	lost, and whether the survivors still form a quorum. If they do not, or if *--moved* says that their addresses have
+	changed, print the *take* command.
 
-*recover take* *--data-dir* _DIR_ [*--wal-dir* _DIR_] [*--yes*] [*--anyway*] [_FILE_ ...]
+*recover take* [*--data-dir* _DIR_] [*--wal-dir* _DIR_] [*--yes*] [*--moved*] [*--anyway*] [_FILE_ ...]
 	Turn this member into a new single-member cluster, keeping its data. Members of the old cluster shut down
 	when they contact the recovered member. Without *--anyway*, *take* fails if the reports show newer data
-	elsewhere or a surviving quorum. *--yes* skips the confirmation. If *take* is interrupted, run it again.
+	elsewhere or a surviving quorum. *--moved* permits only the latter. *--yes* skips the confirmation.
+	If *take* is interrupted, run it again.
 
-	*take* prints a command for each other member: *moat invite --replace* if *moat init* or *moat join* has set up this
+	*take* prints the command that starts the member, and one for each other member: *moat invite --replace* if *moat init* or *moat join* has set up this
 	member, and otherwise *moat ctl member add*.
 
 # SEE ALSO

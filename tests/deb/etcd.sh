@@ -1,4 +1,5 @@
 #!/bin/sh
+# shellcheck disable=SC2154 # the caller sets $work
 # The job "etcd": the packages on a machine with Debian's etcd. tests/dist/packages also runs it for rpm.
 format=deb
 howto=docs/howto/migrate-from-etcd.md
@@ -21,6 +22,8 @@ job()
     check "$format: upgrades of etcd's and moat's packages keep moat in etcd's place" still_swapped
     check "$format: while the takeover is held, etcd comes back with moat's writes" swapped_back
     check "$format: without the hold, moat takes over, and serves after a reboot" taken_over
+    check "$format: an upgrade of a switched member asks only for a restart of etcd.service" upgraded
+    check "$format: moat recover finds the switched member's service, account and data" recovered
     check "$format: after the takeover, etcd does not start, and moat starts again" locked_out
     [ $format != deb ] || check "deb: moat-etcd upgrades from, and downgrades to, a version without diversions" earlier
 }
@@ -52,6 +55,7 @@ beside()
     says "$refusal" echo "$said"
     says "moat is installed, but moat.service is disabled" echo "$said"
     not says Error echo "$said"
+    not says '\n' printf %s "$said"
     on a test -f "$(echo "$said" | grep -o '/usr/[^ ]*etcd.md')"
     says disabled on a systemctl is-enabled moat
     is_down
@@ -217,6 +221,41 @@ taken_over()
     has_greeting
     is_down
     not says error: on a moat doctor
+}
+
+upgraded()
+{
+    case $format in
+    deb) said=$(on a dpkg --install /opt/moat.deb 2>&1) ;;
+    rpm) said=$(on a rpm --upgrade --replacepkgs /opt/moat.rpm 2>&1) ;;
+    esac
+    not says refusing echo "$said"
+    not says "enable --now" echo "$said"
+    before=$(pid a etcd)
+    echo "$said" | sed -n 's/.* at a time: //p' | on a sh -e
+    restarted a etcd "$before"
+    runs_moat
+    is_down
+}
+
+# printed TEXT FILE - run the command that begins with this text, and confirm it.
+printed()
+{
+    echo yes | on a env -C /root sh -c "$(grep "^    $1" "$2")"
+}
+
+recovered()
+{
+    on a moat ctl member add other --peer-urls http://localhost:12380
+    not on a moat ctl --command-timeout 1s put lost quorum
+    for step in 1 2; do
+        on a env -C /root sh -ec "$(block replace-a-member "Recover from the loss of a quorum" $step)"
+    done >"$work/compared"
+    not on a systemctl is-active etcd
+    printed "moat recover take" "$work/compared" >"$work/taken"
+    printed systemctl "$work/taken"
+    has_greeting
+    [ -z "$(on a find /var/lib/etcd ! -user etcd)" ]
 }
 
 locked_out()

@@ -9,23 +9,70 @@
 #include "core/cli/table.h"
 #include "core/os/atomic_file.h"
 #include "core/text/shell_quote.h"
+#include "doctor/machine/local_member.h"
 #include "server/datadir/recover_reports.h"
+#include "setup/node/systemd.h"
 #include "setup/profile/places.h"
 
+#include <grp.h>
 #include <inttypes.h>
+#include <pwd.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+
+#define GROUPS_MAX 64
 
 static int fail(const struct err *err, enum rc rc)
 {
     return cli_fail(1, "%s", err->text[0] ? err->text : rc_text(rc));
 }
 
-static struct recover_place location_of(const struct cli *cli)
+/* ---- This machine's member ---- */
+
+static enum rc stop_service(const char *unit, struct err *err)
 {
-    return (struct recover_place){.data_dir = flag_string(&cli->flags, "data-dir"),
-                                  .wal_dir = flag_string(&cli->flags, "wal-dir")};
+    struct setup s = {0};
+    enum rc rc = systemd_run(&s, setup_text(&s, "stop %s", unit));
+    arena_fini(&s.arena);
+    return rc == RC_OK ? rc : err_set(err, rc, "%s", s.err.text);
+}
+
+/* The server must be able to open the new files, and root must not trust another account's. */
+static enum rc become_owner(const char *path, struct err *err)
+{
+    struct account owner = account_owning(path);
+    gid_t groups[GROUPS_MAX];
+    int n = GROUPS_MAX;
+    const struct passwd *entry =
+        getpwuid(owner.uid); /* NOLINT(concurrency-mt-unsafe): one thread */
+    if (!entry || getgrouplist(entry->pw_name, entry->pw_gid, groups, &n) < 0)
+        n = 0;
+    if (account_become(&owner, groups, (size_t)n))
+        return RC_OK;
+    return err_set(err, RC_PERMISSION,
+                   "cannot switch to the owner of %s: run this command as user %u", path,
+                   (unsigned)owner.uid);
+}
+
+/* Afterwards, the process has only the rights of the member's account. */
+static enum rc report_local(const struct cli *cli, bool stop, struct local_member *m,
+                            struct arena *arena, struct pb_recover_report *out, struct err *err)
+{
+    struct err why = {0};
+    enum rc rc = local_member_find(flag_string(&cli->flags, "data-dir"),
+                                   flag_string(&cli->flags, "wal-dir"), m, err);
+    if (rc == RC_OK && stop && *m->unit)
+        rc = stop_service(m->unit, err);
+    if (rc == RC_OK)
+        rc = become_owner(m->home, err);
+    if (rc != RC_OK)
+        return rc;
+    rc = recover_report(&(struct recover_place){m->data_dir, m->wal_dir}, arena, out, &why);
+    if (rc == RC_LOCKED && *m->unit && !stop)
+        return err_set(err, rc, "%s. To stop the member, run: systemctl stop %s", why.text,
+                       m->unit);
+    return rc == RC_OK ? rc : err_set(err, rc, "%s", why.text);
 }
 
 /* ---- Members in words ---- */
@@ -109,7 +156,7 @@ static void describe(const struct pb_recover_report *r, struct buf *out)
 
 int moat_recover_report(struct cli *cli)
 {
-    const struct recover_place at = location_of(cli);
+    AUTO(local_member_fini) struct local_member local = {0};
     struct pb_recover_report r;
     struct arena arena = {0};
     struct buf out = {0};
@@ -119,7 +166,7 @@ int moat_recover_report(struct cli *cli)
         return cli_usage_error(cli, "accepts 0 arg(s), received %zu", cli->args.n);
     if (!cmd_wants_json(cli, &json))
         return 2;
-    enum rc rc = recover_report(&at, &arena, &r, &err);
+    enum rc rc = report_local(cli, flag_bool(&cli->flags, "stop"), &local, &arena, &r, &err);
     if (rc == RC_OK && json)
         recover_reports_write(&r, &out);
     else if (rc == RC_OK)
@@ -150,19 +197,22 @@ struct reports {
     struct pb_recover_comparison found;
 };
 
-/* Read the files that the command line names, and compare them with what is there already. A file
- * of that member's own is an older one. */
-static enum rc compare_reports(const struct cli *cli, struct reports *r, struct err *err)
+/* Append the reports that the command line names. */
+static enum rc read_files(const struct cli *cli, struct reports *r, struct err *err)
 {
-    uint64_t own = r->n > 0 ? r->v[0].member_id : 0;
     enum rc rc = RC_OK;
     for (size_t i = 0; i < cli->args.n && rc == RC_OK; i++) {
         if (r->n == REPORTS_MAX)
             return err_set(err, RC_LIMIT, "too many reports: the limit is %u", REPORTS_MAX);
         rc = read_file(cli->args.v[i], &r->arena, &r->v[r->n], err);
-        r->n += rc == RC_OK && r->v[r->n].member_id != own;
+        r->n += rc == RC_OK;
     }
-    return rc == RC_OK ? recover_reports_compare(r->v, r->n, &r->arena, &r->found, err) : rc;
+    return rc;
+}
+
+static enum rc compare_reports(struct reports *r, struct err *err)
+{
+    return recover_reports_compare(r->v, r->n, &r->arena, &r->found, err);
 }
 
 static const struct pb_recover_report *report_of(const struct reports *r, uint64_t id)
@@ -209,37 +259,72 @@ static void append_table(const struct reports *r, struct buf *out)
     table_fini(&b);
 }
 
-static void append_verdict(const struct reports *r, struct buf *out)
+/* If the members are copies, a quorum of older ones could elect a leader without the newest. In a
+ * group that is just a quorum, every vote is needed, so the newest member wins. */
+static void append_start_order(const struct reports *r, struct buf *out)
+{
+    const struct pb_recover_comparison *c = &r->found;
+    const struct pb_recover_report *newest = report_of(r, c->newest);
+    const struct pb_recover_report *first = NULL;
+    bool differ = false;
+    for (const struct pb_recover_report *one = r->v; one < r->v + r->n; one++) {
+        if (!votes(newest, one->member_id) || recover_reports_has_lost_data(one, r->v, r->n))
+            continue;
+        differ = differ || (first && recover_reports_order(one, first) != 0);
+        first = !first || recover_reports_order(one, first) > 0 ? one : first;
+    }
+    if (!differ || c->reported == c->needed)
+        return;
+    buf_append_str(out, "If their data directories are copies, first start only ");
+    append_member(newest, first->member_id, out);
+    buf_printf(out, " and %" PRIu64 " of the others.\nStart the rest when those have a leader.\n",
+               c->needed - 1);
+}
+
+static void append_take_command(const struct cli *cli, struct buf *out)
+{
+    buf_printf(out, "    moat recover take%s", flag_bool(&cli->flags, "moved") ? " --moved" : "");
+    for (size_t i = 0; i < cli->args.n; i++) {
+        const char *slash = strrchr(cli->args.v[i], '/');
+        const char *name = slash ? slash + 1 : cli->args.v[i];
+        AUTO(mem_free_at) char *word = shell_word(name);
+        buf_printf(out, " %s%s", *name == '-' ? "./" : "", word);
+    }
+    buf_append_u8(out, '\n');
+}
+
+static void append_verdict(const struct cli *cli, const struct reports *r, struct buf *out)
 {
     const struct pb_recover_comparison *c = &r->found;
     const struct pb_recover_report *newest = report_of(r, c->newest);
     buf_printf(out,
                "\n"
-               "%" PRIu64 " of %" PRIu64 " voting members reported, and a quorum is %" PRIu64,
+               "%" PRIu64 " of %" PRIu64 " voting members reported, and a quorum is %" PRIu64 ".\n",
                c->reported, c->voters, c->needed);
-    if (c->majority) {
+    if (c->majority && !flag_bool(&cli->flags, "moved")) {
         buf_append_str(
-            out, ".\n"
-                 "The cluster has not lost quorum: start these members; no recovery is needed.\n");
+            out, "The cluster has not lost quorum: start these members; no recovery is needed.\n");
+        append_start_order(r, out);
+        buf_append_str(out,
+                       "If most of their addresses have changed, add --moved to this command.\n");
         return;
     }
-    buf_append_str(out, ". Members that have no report or have lost data: ");
     for (size_t i = 0; i < c->missing_n; i++) {
-        buf_append_str(out, i ? ", " : "");
+        buf_append_str(out, i ? ", " : "Members that have no report or have lost data: ");
         append_member(newest, c->missing[i], out);
     }
-    buf_append_str(out,
-                   ".\n"
-                   "If a member has run since its recovery report was written, write a new report");
-    buf_append_str(out, ".\n"
-                        "Last change committed by a quorum: ");
+    if (c->missing_n > 0)
+        buf_append_str(out, ".\nA member without a report may have newer data. If its disk exists, "
+                            "add its report.\n");
+    buf_append_str(
+        out, "If a member has run since its recovery report was written, write a new report.\n"
+             "Last change committed by a quorum: ");
     append_time(c->agreed_at, out);
     buf_append_str(out, ".\n"
                         "The most up-to-date member is ");
     append_member(newest, c->newest, out);
-    buf_append_str(out,
-                   ". If the missing members are permanently lost, run this on that member:\n\n"
-                   "    moat recover take --data-dir DIR\n");
+    buf_append_str(out, ". Copy the reports to that member, and run this there:\n\n");
+    append_take_command(cli, out);
 }
 
 int moat_recover_compare(struct cli *cli)
@@ -254,12 +339,14 @@ int moat_recover_compare(struct cli *cli)
         status = cli_usage_error(
             cli, "specify the report files written by `moat recover report -w json`");
     } else if (cmd_wants_json(cli, &json)) {
-        rc = compare_reports(cli, r, &err);
+        rc = read_files(cli, r, &err);
+        if (rc == RC_OK)
+            rc = compare_reports(r, &err);
         if (rc == RC_OK && json) {
             recover_reports_write_comparison(&r->found, &out);
         } else if (rc == RC_OK) {
             append_table(r, &out);
-            append_verdict(r, &out);
+            append_verdict(cli, r, &out);
         }
         if (rc == RC_OK)
             cli_print(&out, stdout);
@@ -273,13 +360,13 @@ int moat_recover_compare(struct cli *cli)
 /* ---- take ---- */
 
 /* Why it should not be done; "" if nothing speaks against it. */
-static void append_objection(const struct reports *r, struct buf *out)
+static void append_objection(const struct reports *r, bool moved, struct buf *out)
 {
     const struct pb_recover_comparison *c = &r->found;
     const struct pb_recover_report *newest = report_of(r, c->newest);
     if (c->majority && c->voters == 1)
         buf_append_str(out, "this member is already the only voting member, so start it normally");
-    else if (c->majority)
+    else if (c->majority && !moved)
         buf_printf(out,
                    "%" PRIu64 " of %" PRIu64
                    " voting members survive and form a quorum, so start them normally",
@@ -340,20 +427,25 @@ static void print_invite(const struct pb_member *m, struct buf *out)
     buf_append_str(out, m->is_learner ? " --standby\n" : "\n");
 }
 
-static void print_next_steps(const struct pb_recover_report *own, bool invited, struct buf *out)
+static void print_next_steps(const struct pb_recover_report *own, const struct local_member *local,
+                             struct buf *out)
 {
+    bool invited = places_has_plan(local->data_dir);
     static const char by_invite[] =
         "Then replace the other members one at a time: run `moat invite` as shown below on the\n"
         "machine with the CA, and run the command that it prints on the member's machine.\n\n";
     static const char by_hand[] =
-        "Then add the other members one at a time: delete the member's old data, run `member add`\n"
-        "as shown below, and start the member with the settings that the command prints.\n"
-        "After the first `member add`, the cluster has no quorum until that member starts.\n"
-        "With --members-file, only start the other servers: they join by themselves.\n\n";
+        "Then start the other servers with --members-file (docs/howto/members-file.md). They set\n"
+        "their old data aside, and join by themselves.\n"
+        "Without that file, add them one at a time: move the member's old data away, run\n"
+        "`member add` as shown below, and start the member with the settings that it prints.\n"
+        "After the first `member add`, the cluster has no quorum until that member starts.\n\n";
     append_member(own, own->member_id, out);
-    buf_printf(
-        out, " is the only member of the new cluster %" PRIx64 ". Start it with its usual flags.\n",
-        own->cluster_id);
+    buf_printf(out, " is the only member of the new cluster %" PRIx64 ". ", own->cluster_id);
+    if (*local->start)
+        buf_printf(out, "Start it:\n\n    %s\n\n", local->start);
+    else
+        buf_append_str(out, "Start it with its usual flags.\n");
     if (own->members_n < 2)
         return;
     buf_append_str(out, invited ? by_invite : by_hand);
@@ -368,31 +460,46 @@ static void print_next_steps(const struct pb_recover_report *own, bool invited, 
     }
 }
 
+/* This member's own file is older than the report in r->v[0]. */
+static void drop_own_files(struct reports *r)
+{
+    size_t kept = 1;
+    for (size_t i = 1; i < r->n; i++)
+        if (r->v[i].member_id != r->v[0].member_id)
+            r->v[kept++] = r->v[i];
+    r->n = kept;
+}
+
 static int take_over(const struct cli *cli, struct reports *r)
 {
-    const struct recover_place at = location_of(cli);
+    AUTO(local_member_fini) struct local_member local = {0};
+    struct err unread = {0};
     struct pb_recover_report *own = &r->v[0];
     struct err err = {0};
     AUTO(buf_fini) struct buf why = {0};
     struct buf out = {0};
-    enum rc rc = recover_report(&at, &r->arena, own, &err);
-    bool again = own->left_cluster_id != 0; /* it was agreed to before */
     r->n = 1;
+    enum rc reading = read_files(cli, r, &unread); /* the member's account may have no access */
+    enum rc rc = report_local(cli, false, &local, &r->arena, own, &err);
+    bool again = own->left_cluster_id != 0; /* it was agreed to before */
+    drop_own_files(r);
+    if (rc == RC_OK && !again && reading != RC_OK)
+        return fail(&unread, reading);
     if (rc == RC_OK && !again)
-        rc = compare_reports(cli, r, &err);
+        rc = compare_reports(r, &err);
     if (rc != RC_OK)
         return fail(&err, rc);
     if (!again)
-        append_objection(r, &why);
+        append_objection(r, flag_bool(&cli->flags, "moved"), &why);
     if (why.n > 0 && !flag_bool(&cli->flags, "anyway"))
         return cli_fail(1, "nothing was changed: %.*s (or use --anyway to override)", (int)why.n,
                         (const char *)why.p);
     if (!again && !flag_bool(&cli->flags, "yes") && !confirm_takeover(r))
         return cli_fail(1, "not confirmed; nothing was changed");
-    rc = recover_take(&at, own, &err);
+    rc = recover_take(&(struct recover_place){local.data_dir, local.wal_dir}, own, &err);
     if (rc != RC_OK)
         return fail(&err, rc);
-    print_next_steps(own, places_has_plan(at.data_dir), &out);
+    print_next_steps(own, &local, &out);
     cli_print(&out, stdout);
     return 0;
 }

@@ -335,6 +335,8 @@ int moat_doctor_etcd(struct cli *cli)
         return cli_fail(2, "only root can find etcd's data: run `sudo moat doctor etcd`");
     if (empty_store_check_service(&err) == RC_OK)
         return 0;
+    if (err.rc == RC_EXISTS)
+        return cli_fail(1, "%s", err.text);
     return cli_fail(1, "%s\nTo start moat.service after that, run: systemctl enable --now moat",
                     err.text);
 }

@@ -187,11 +187,14 @@ static const struct flag verify_flags[] = {
 };
 
 static const char about_recover[] =
-    "Recovers a cluster that has permanently lost quorum. Stop the surviving members, write a "
-    "report\n"
-    "on each, and compare the reports. Then make the most up-to-date member a new single-member\n"
-    "cluster, and add the other members to it again. Recovery is not needed while a quorum of\n"
-    "members survives.";
+    "Recovers a cluster that has permanently lost quorum. Any member may have the newest data, so\n"
+    "run the first command on every member that has a disk, and the second with all the "
+    "reports:\n\n"
+    "  moat recover report --stop -w json >$(hostname).report\n"
+    "  moat recover compare *.report\n\n"
+    "`compare` prints the command that makes the most up-to-date member a new single-member "
+    "cluster,\n"
+    "to which you add the other members again. Recovery is not needed while a quorum survives.";
 
 static const char about_recover_report[] =
     "Prints a stopped member's identity, member list and last log entry, without changing any "
@@ -199,13 +202,21 @@ static const char about_recover_report[] =
     "To create input for `moat recover compare`, use -w json and redirect the output to a file.";
 
 #define RECOVER_PLACE                                                                              \
-    {"data-dir", FLAG_STRING, NULL, "the server's data directory", .required = true},              \
+    {"data-dir", FLAG_STRING, NULL,                                                                \
+     "the server's data directory (default: that of this machine's member)"},                      \
     {                                                                                              \
         "wal-dir", FLAG_STRING, NULL, "WAL directory, if outside --data-dir"                       \
     }
 
+#define RECOVER_MOVED                                                                              \
+    {                                                                                              \
+        "moved", FLAG_BOOL, NULL,                                                                  \
+            "the members cannot form a quorum, because their addresses have changed"               \
+    }
+
 static const struct flag recover_report_flags[] = {
     RECOVER_PLACE,
+    {"stop", FLAG_BOOL, NULL, "first stop the member's systemd service"},
     {"write-out", FLAG_STRING, "simple", "output format: json, simple", 'w'},
 };
 
@@ -214,6 +225,7 @@ static const char about_recover_compare[] =
     "the time of the last committed change, and whether the reporting members still form a quorum.";
 
 static const struct flag recover_compare_flags[] = {
+    RECOVER_MOVED,
     {"write-out", FLAG_STRING, "simple", "output format: json, simple", 'w'},
 };
 
@@ -229,6 +241,7 @@ static const struct flag recover_take_flags[] = {
     RECOVER_PLACE,
     {"anyway", FLAG_BOOL, NULL,
      "recover from this member even if another is more up to date or a quorum survives"},
+    RECOVER_MOVED,
     {"yes", FLAG_BOOL, NULL, "do not ask for confirmation"},
 };
 
@@ -478,12 +491,11 @@ static const struct cmd commands[] = {
     {"recover compare", "<file>...", "compare recovery reports to find the most up-to-date member",
      .is.text = about_recover_compare, COMMAND_FLAGS(recover_compare_flags),
      .run = moat_recover_compare},
-    {"recover report", "--data-dir DIR", "print a recovery report for a stopped member",
+    {"recover report", NULL, "print a recovery report for a stopped member",
      .is.text = about_recover_report, COMMAND_FLAGS(recover_report_flags),
      .run = moat_recover_report},
-    {"recover take", "--data-dir DIR [<file>...]",
-     "turn a stopped member into a new single-member cluster", .is.text = about_recover_take,
-     COMMAND_FLAGS(recover_take_flags), .run = moat_recover_take},
+    {"recover take", "[<file>...]", "turn a stopped member into a new single-member cluster",
+     .is.text = about_recover_take, COMMAND_FLAGS(recover_take_flags), .run = moat_recover_take},
     {"relay", "[<address>] [-- <command>...]",
      "forward connections directly or over standard input and output", .is.text = about_relay,
      COMMAND_FLAGS(relay_flags), .run = moat_relay},

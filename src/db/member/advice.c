@@ -2,32 +2,32 @@
 
 #include <inttypes.h>
 
-#define REPLACE_MEMBER                                                                             \
-    "run `moat ctl member remove %" PRIx64 "` and `moat ctl member add` on the cluster, and "      \
-    "start the member with an empty data directory"
+/* Both messages must fit into a struct err. */
+#define REPAIR_LOSS                                                                                \
+    "Put back its current data directory if that exists. Otherwise, if the others have a quorum, " \
+    "run `moat ctl member remove %" PRIx64 "` and `member add`, and start it with no data. If "    \
+    "not, run `moat recover report --stop -w json >$(hostname).report` on every member, collect "  \
+    "the files, and run `moat recover compare *.report`"
 
-void advise_own_loss(struct err *out, uint64_t self, uint64_t witness, enum loss loss,
-                     const char *log_dir)
+void advise_own_loss(struct err *out, uint64_t self, uint64_t witness, enum loss loss)
 {
     static const char *const causes[] = {
         [LOSS_EMPTY] = "it started with an empty data directory",
         [LOSS_RESTORED] = "it was restored from a snapshot, and the others were not",
         [LOSS_OLDER] = "its data directory is an older copy",
     };
-    err_set(
-        out, RC_FOREIGN,
-        "member %" PRIx64 " has already been bootstrapped and has lost data: %s (member %" PRIx64
-        " has seen newer data). It must not vote. Mount or put back its current data directory, "
-        "or " REPLACE_MEMBER ". If the others have no quorum, see `moat recover`. The WAL is in %s",
-        self, causes[loss], witness, self, log_dir);
+    err_set(out, RC_FOREIGN,
+            "member %" PRIx64
+            " has already been bootstrapped and has lost data: %s (member %" PRIx64
+            " has seen newer data). " REPAIR_LOSS,
+            self, causes[loss], witness, self);
 }
 
 void advise_peer_loss(struct err *out, uint64_t peer)
 {
     err_set(out, RC_FOREIGN,
             "member %" PRIx64 " has lost data (its data directory is empty, restored or an older "
-            "copy), so it does not count towards a quorum. Put back its current data directory, "
-            "or " REPLACE_MEMBER ". If there is no quorum without it, see `moat recover`",
+            "copy), so it does not count towards a quorum. " REPAIR_LOSS,
             peer, peer);
 }
 
@@ -50,6 +50,6 @@ void advise_divergence(struct err *out, uint64_t self, uint64_t peer, enum diver
             " have different histories: %s. Both keep their data. Stop the members whose data you "
             "do not want. If the rest are a quorum, wait until they are healthy, then run `moat "
             "ctl member remove` and `member add` for each stopped one and start it with no data. "
-            "Otherwise stop all members and run `moat recover take` on one that you keep",
+            "Otherwise stop all members, and compare those that you keep: see `moat recover`",
             self, peer, cause_of(divergence, restored));
 }

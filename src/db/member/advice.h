@@ -11,8 +11,7 @@ enum loss {
     LOSS_OLDER     /* the data directory is an outdated copy */
 };
 
-void advise_own_loss(struct err *out, uint64_t self, uint64_t witness, enum loss loss,
-                     const char *log_dir);
+void advise_own_loss(struct err *out, uint64_t self, uint64_t witness, enum loss loss);
 void advise_peer_loss(struct err *out, uint64_t peer);
 /* Describe a divergence between this member and a peer. `restored` is true if this member's data
  * was restored from a snapshot. */

@@ -217,7 +217,7 @@ static void advise_self(const struct conflict *c, struct err *out)
     if (first_run || c->runs.now.seen_n == 0 ||
         consensus_last_index(m->consensus) <= LINEAGE_FOUNDING_ENTRIES)
         loss = is_restored(c) ? LOSS_RESTORED : LOSS_EMPTY;
-    advise_own_loss(out, m->id.member, c->runs.now.witness, loss, m->opt.log_dir);
+    advise_own_loss(out, m->id.member, c->runs.now.witness, loss);
 }
 
 static void on_stopping(struct timer *t)

@@ -142,8 +142,8 @@ static enum rc load(const struct runs *r, struct runs_record *out, struct err *e
     if (rc != RC_OK)
         return err_set(err, rc,
                        "%s is damaged, so this member cannot prove that it has lost no data. "
-                       "Replace the member (moat ctl member remove, then member add). If it is the "
-                       "last member, move that file away and start with --force-new-cluster",
+                       "Replace the member (moat ctl member remove, then member add). If no other "
+                       "member has data, move that file away and start with --force-new-cluster",
                        path);
     return RC_OK;
 }

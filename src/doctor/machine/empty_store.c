@@ -1,6 +1,7 @@
 #include "doctor/machine/empty_store.h"
 
 #include "core/base/mem.h"
+#include "doctor/machine/local_member.h"
 #include "doctor/machine/machine.h"
 #include "setup/node/ports.h"
 #include "setup/node/store.h"
@@ -21,11 +22,19 @@ static bool find_etcd(struct err *found)
     return found->rc != RC_OK;
 }
 
-static enum rc refuse(const struct err *found, const char *detail, struct err *err)
+/* switched is NULL unless moat has replaced this machine's etcd. */
+static enum rc refuse(const struct err *found, const struct local_member *switched,
+                      const char *detail, struct err *err)
 {
+    if (switched)
+        return err_set(err, RC_EXISTS,
+                       "already set up as %s, in place of etcd, with the data in %s. Leave "
+                       "moat.service disabled. After an upgrade, run this on one member at a time: "
+                       "systemctl restart %s",
+                       switched->unit, switched->data_dir, switched->unit);
     return err_set(err, RC_FOREIGN,
-                   "refusing to start an empty store in place of etcd: %s.\n%s"
-                   "To switch etcd to moat, follow docs/howto/migrate-from-etcd.md.\n"
+                   "refusing to start an empty store in place of etcd: %s. %s"
+                   "To switch etcd to moat, follow docs/howto/migrate-from-etcd.md. "
                    "To start without etcd's data, first run: touch " IGNORE_FILE,
                    found->text, detail);
 }
@@ -33,7 +42,7 @@ static enum rc refuse(const struct err *found, const char *detail, struct err *e
 enum rc empty_store_check_machine(struct err *err)
 {
     struct err found = {0};
-    return find_etcd(&found) ? refuse(&found, "", err) : RC_OK;
+    return find_etcd(&found) ? refuse(&found, NULL, "", err) : RC_OK;
 }
 
 static bool uses_etcds_port(const struct conf *conf)
@@ -50,7 +59,11 @@ enum rc empty_store_check_service(struct err *err)
     AUTO(conf_fini) struct conf conf = {0};
     struct err unused = {0}; /* the server itself reports invalid settings and unreadable data */
     enum store_state state = STORE_NONE;
-    if (!find_etcd(&found) || !machine_become_service(&conf) || !uses_etcds_port(&conf))
+    AUTO(local_member_fini) struct local_member member = {0};
+    if (!find_etcd(&found))
+        return RC_OK;
+    bool switched = local_member_find_switched(&member); /* only root can see its data */
+    if (!machine_become_service(&conf) || !uses_etcds_port(&conf))
         return RC_OK;
     /* Joining members and proxies serve a cluster's data, but a store overrides both settings. */
     bool joins =
@@ -60,9 +73,9 @@ enum rc empty_store_check_service(struct err *err)
         return RC_OK;
     AUTO(mem_free_at)
     char *detail =
-        mem_printf(joins ? "To use an existing cluster, move away the empty store %s/moat.\n"
+        mem_printf(joins ? "To use an existing cluster, move away the empty store %s/moat. "
                          : "moat has no data in %s. If its volume is missing, mount it, and add "
-                           "RequiresMountsFor= to moat.service.\n",
+                           "RequiresMountsFor= to moat.service. ",
                    conf.data_dir);
-    return refuse(&found, detail, err);
+    return refuse(&found, switched ? &member : NULL, detail, err);
 }

@@ -7,7 +7,7 @@
 /* Return RC_FOREIGN if this machine has an etcd that the operator has not chosen to ignore. */
 MUST_USE enum rc empty_store_check_machine(struct err *err);
 /* The same, but only if moat.service would serve an empty store on etcd's port. The process may
- * become the service's user permanently. */
+ * become the service's user permanently. Returns RC_EXISTS if moat runs as etcd's service. */
 MUST_USE enum rc empty_store_check_service(struct err *err);
 
 #endif

@@ -4,6 +4,7 @@ lib = static_library(folder.underscorify(), files(
   'enrolment.c',
   'etcd_data.c',
   'hub.c',
+  'local_member.c',
   'machine.c',
   'programs.c',
   'server.c',

@@ -41,8 +41,8 @@ static enum rc check_user(const char *root, struct err *err)
     const char *name = pw ? pw->pw_name : "that user";
     return err_set(err, RC_PERMISSION,
                    "%s belongs to user %s, and the server could not open files that another user "
-                   "creates there: run this command as %s (runuser -u %s -- moat recover ...)",
-                   root, name, name, name);
+                   "creates there: run this command as %s",
+                   root, name, name);
 }
 
 static enum rc enter(const struct recover_place *at, struct site *s, struct err *err)

@@ -101,7 +101,7 @@ static enum rc check_history(const struct pb_recover_report *a, const struct pb_
         "member %" PRIx64 " (revision %" PRId64 ") and member %" PRIx64 " (revision %" PRId64
         ") have different histories, so neither is newer. Decide which data to keep, and "
         "compare only the reports of the members that have it; for a single member, run "
-        "`moat recover take --data-dir DIR` there without reports",
+        "`moat recover take` there without reports",
         a->member_id, a->revision, b->member_id, b->revision);
 }
 
@@ -126,6 +126,15 @@ static enum rc check_reports(const struct pb_recover_report *v, size_t n, struct
     return RC_OK;
 }
 
+/* A quorum of copies can lack writes although no report proves it. If a member that cannot be
+ * elected may have those writes, starting the quorum would discard them. */
+static bool election_keeps(const struct pb_recover_report *newest,
+                           const struct pb_recover_report *winner, bool newest_lost)
+{
+    return recover_reports_order(winner, newest) == 0 ||
+           (!newest_lost && newest->applied_index <= winner->last_index);
+}
+
 enum rc recover_reports_compare(const struct pb_recover_report *v, size_t n, struct arena *arena,
                                 struct pb_recover_comparison *out, struct err *err)
 {
@@ -145,14 +154,18 @@ enum rc recover_reports_compare(const struct pb_recover_report *v, size_t n, str
                                       .needed = newest->voters_n / 2 + 1,
                                       .missing = arena_alloc(arena, REPORTS_MAX * sizeof(uint64_t)),
                                       .lacks = arena_zalloc(arena, n * sizeof(*c.lacks))};
+    const struct pb_recover_report *winner = NULL;
     for (size_t i = 0; i < newest->voters_n; i++) {
         const struct pb_recover_report *voter = find_report(v, n, newest->voters[i]);
-        if (voter && !recover_reports_has_lost_data(voter, v, n))
-            c.reported++;
-        else
+        if (!voter || recover_reports_has_lost_data(voter, v, n)) {
             c.missing[c.missing_n++] = newest->voters[i];
+            continue;
+        }
+        c.reported++;
+        winner = !winner || recover_reports_order(voter, winner) > 0 ? voter : winner;
     }
-    c.majority = c.reported >= c.needed;
+    c.majority = winner && c.reported >= c.needed &&
+                 election_keeps(newest, winner, recover_reports_has_lost_data(newest, v, n));
     for (size_t i = 0; i < n; i++) /* all are in UTC, so they compare as text */
         if (slice_cmp(v[i].applied_at, c.agreed_at) > 0)
             c.agreed_at = v[i].applied_at;

@@ -18,8 +18,9 @@ MUST_USE enum rc recover_reports_read(struct slice json, struct arena *arena,
 /* Compare the reports and find the newest member: the one with the highest (last term, last index),
  * which would win a leader election. Its log determines the voting members.
  *
- * out->agreed_at is the latest time at which, according to the reports, the cluster still had a
- * quorum. out->lacks describes what each other member is missing, in the order of v. Returns
+ * out->majority is set if the intact voters are a quorum, and no other member has writes that they
+ * lack. out->agreed_at is the latest time at which, according to the reports, the cluster still had
+ * a quorum. out->lacks describes what each other member is missing, in the order of v. Returns
  * RC_FOREIGN if the reports come from different clusters or histories, and RC_EXISTS if a member
  * has reported twice. */
 MUST_USE enum rc recover_reports_compare(const struct pb_recover_report *v, size_t n,

@@ -165,28 +165,14 @@ static enum rc check_family(struct move *m)
                    p->name, old);
 }
 
-static void advise_rebuild(struct move *m)
+/* Any member may have the newest data, so this one must not be chosen without a comparison. */
+static void advise_recovery(struct setup *s)
 {
-    struct setup *s = m->s;
     setup_advise(s, "Start the members that are down, and repeat the command.");
-    if (!m->ca) {
-        setup_advise(s, "If the addresses of most members have changed, first use --address on the "
-                        "member that has the CA.");
-        return;
-    }
-    setup_advise(s, "If the addresses of most members have changed, stop all members, and rebuild "
-                    "the cluster from this one.");
-    setup_advise(s, "Writes that this member lacks are lost; `moat recover compare` shows them.");
-    if (m->n->managed)
-        setup_advise(s, "  systemctl stop moat");
-    setup_advise(s, "  %smoat recover take --yes --anyway --data-dir %s",
-                 m->n->account.uid ? "runuser -u moat -- " : "", setup_word(s, m->n->places.data));
-    setup_advise(s, "  %s", setup_command(s, NULL, NULL));
-    setup_advise(s, "Then run each of these, and run the command that it prints on that member:");
-    for (size_t i = 0; i < m->list.members_n; i++)
-        if (m->list.members[i].id != m->self.id && m->list.members[i].name.n > 0)
-            setup_advise(s, "  moat invite --member --replace %s",
-                         setup_word(s, arena_string(&s->arena, m->list.members[i].name)));
+    setup_advise(s, "If the addresses of most members have changed, run this on every member:");
+    setup_advise(s, "  moat recover report --stop -w json >$(hostname).report");
+    setup_advise(s, "Then copy the reports to one machine, and run this there:");
+    setup_advise(s, "  moat recover compare --moved *.report");
 }
 
 /* An election may follow the stop of a leader, and the request can safely be repeated. */
@@ -237,7 +223,7 @@ static enum rc request_issuer(void *arg)
     if (rc == RC_OK)
         rc = find_cluster(m);
     if (rc == RC_TIMEOUT)
-        advise_rebuild(m);
+        advise_recovery(m->s);
     if (rc == RC_OK)
         rc = check_family(m);
     if (rc == RC_OK && !m->alone)

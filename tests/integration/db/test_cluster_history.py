@@ -26,7 +26,7 @@ def running(scratch):
 
 def ends_as_lost(member, cause):
     same(member.process.wait(WAIT_S), 1, member.log())
-    member.logs(LOST, cause, "moat ctl member remove")
+    member.logs(LOST, cause, "moat ctl member remove", "`moat recover compare *.report`")
 
 
 def compare_reports(scratch, members):

@@ -31,6 +31,7 @@ def refuses(machine, reason):
     status, _, said = machine.lab.run(CHECK, "root")
     same(status, 1, reason)
     has(said, reason, "migrate-from-etcd.md")
+    same(said.count("\\n"), 0, said)
     return said
 
 

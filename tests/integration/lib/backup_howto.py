@@ -1,7 +1,7 @@
 """Follows docs/howto/backup-and-restore.md on the admin host of a hosts.Site."""
 
 import buckets
-from howto import blocks
+from howto import Shell, blocks
 from init_site import Reader
 from invited import form, tokens_in
 
@@ -66,11 +66,13 @@ def restore(site, bucket, remaining=MEMBERS):
     return program.log()
 
 
-def restore_snapshot(shell, third="etcd-3", third_is_late=False):
-    """A late member starts only after the page's commands have shown that they are waiting for it."""
-    _, replace, start = blocks(PAGE, "Plain snapshots")
-    if third_is_late:
-        late = (f"(until grep -qs 'unstarted.*//etcd-3:' {shell.prefix}.out; do sleep 0.1; done\n"
-                " ssh root@etcd-3 systemctl start moat) &\n")
-        start = start._replace(text=late + start.text.replace("$HOSTS", "etcd-1 etcd-2"))
-    follow(shell, [replace, start], {"etcd-3": third})
+def restore_snapshot(site, hosts, settings=None):
+    """Restore the admin host's backup.db in a cluster that has a members file."""
+    _, clear, restore_one, start = blocks(PAGE, "Plain snapshots")
+    shells = [Shell(site.lab, command=f"ssh root@{host} bash") for host in hosts]
+    for shell in shells:
+        follow(shell, [clear], {clear.text.splitlines()[0]: settings} if settings else {})
+    site.shell.sh(f"scp backup.db root@{hosts[0]}:")
+    shells[0].run(restore_one)
+    for shell in shells:
+        shell.run(start)

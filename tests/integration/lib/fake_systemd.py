@@ -1,7 +1,7 @@
 #!/usr/bin/python3 -IS
 """Stands in for systemctl, journalctl and dpkg on the hosts of hosts.py.
 
-  systemctl start|stop|restart|reload UNIT   runs ExecStart of the unit in debian/ as its User and Group
+  systemctl start|stop|restart|reload UNIT   runs ExecStart of the unit (in debian/ or /etc) as its User
   systemctl enable|disable [--now] UNIT      notes it in /run/host/UNIT.enabled; a timer never fires
   systemctl cat|is-active|is-enabled UNIT    only sets the exit status
   systemctl disable --now etcd               stops the process that /run/host/etcd.pid names
@@ -31,7 +31,8 @@ def unit_file(unit):
     name = unit if "." in unit else unit + ".service"
     if "@" in name:
         name = f"{name.partition('@')[0]}@.{name.rpartition('.')[2]}"
-    return next(filter(os.path.exists, (f"{DEBIAN}/{name}", f"{DEBIAN}/system/{name}")), None)
+    places = (DEBIAN, DEBIAN + "/system", "/etc/systemd/system")
+    return next(filter(os.path.exists, (f"{place}/{name}" for place in places)), None)
 
 
 def running(unit):

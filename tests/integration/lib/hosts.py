@@ -48,7 +48,7 @@ class Site:
 
     def __init__(self, scratch, *names, program=MOAT):
         self.lab = lab = Lab(scratch, "moat", "prometheus", "moat-ca", "postgres", "moat-backup",
-                             "moat-backup-drill")
+                             "moat-backup-drill", "etcd")
         self.names = names
         scratch.servers.append(self)
         lab.needs("nsenter", "runuser", "curl", "jq")

@@ -7,11 +7,12 @@ from harness import check, has, peer, same, test, wait_for
 from hosts import Site
 from howto import Shell, blocks
 from previous_release import PREVIOUS, require
+from quorum_howto import await_voters, recover_quorum, use_members_file
 
 MEMBERS = ("etcd-1", "etcd-2", "etcd-3")
-MANUAL, USERS, CERTIFICATES, BACKUP, REPLACE, UPGRADE, MIGRATE = (
+MANUAL, USERS, CERTIFICATES, BACKUP, UPGRADE, MIGRATE = (
     f"docs/howto/{name}.md" for name in ("manual-cluster", "users-and-roles", "manual-certificates",
-    "backup-and-restore", "replace-a-member", "upgrade", "migrate-from-etcd"))
+    "backup-and-restore", "upgrade", "migrate-from-etcd"))
 PEERS = "/run/lab/peers"
 
 
@@ -120,7 +121,9 @@ def backup(scratch):
     save_snapshot(site.shell)
     site.shell.sh("moat ctl del greeting; moat ctl put later yes")
     site.on(["etcd-2"], "systemctl stop moat && rm -r /var/lib/moat/moat")
-    restore_snapshot(site.shell)
+    use_members_file(site, MEMBERS)
+    restore_snapshot(site, MEMBERS)
+    await_voters(site.shell, MEMBERS)
     for host in MEMBERS:
         same((value(site, host, "greeting"), value(site, host, "later")), ("hello", ""), host)
     same(voters(site), list(MEMBERS))
@@ -131,29 +134,25 @@ def backup(scratch):
 def replace(scratch):
     site = secure_cluster(scratch, "etcd-4")
     site.on(["etcd-4"], "systemctl start moat")
+    use_members_file(site, MEMBERS)
+    for host in MEMBERS:
+        site.sh(host, "systemctl restart moat")
+        await_voters(site.shell, MEMBERS)
     site.on(["etcd-3"], "systemctl stop moat")
-    reader = Shell(site.lab)
-    reader.follow(MANUAL, "Replace a member", "Remove the old member", "Add the new member")
-    same(voters(site), ["etcd-1", "etcd-2", "etcd-4"])
+    hosts = ["etcd-1", "etcd-2", "etcd-4"]
+    *add, revoke = blocks(MANUAL, "Replace a member")
+    for step in add:
+        site.shell.run(step)
+    await_voters(site.shell, hosts)
+    site.shell.run(revoke)
     same(value(site, "etcd-4", "greeting"), "hello")
-    site.on(["etcd-1", "etcd-2", "etcd-4"],
-            "openssl crl -in /etc/moat/pki/members-crl.pem -text | grep 'Serial Number'")
+    site.on(hosts, "openssl crl -in /etc/moat/pki/members-crl.pem -text | grep 'Serial Number'")
 
-    # The configuration files and the endpoints are now out of date, which must not disturb a restore.
-    save_snapshot(reader)
-    restore_snapshot(reader, third="etcd-4", third_is_late=True)
-    same(voters(site), ["etcd-1", "etcd-2", "etcd-4"])
-
-    site.on(["etcd-2", "etcd-4"], "systemctl stop moat")
-    reader = Shell(site.lab)
-    reader.follow(MANUAL, "Replace a member")
-    reader.follow(REPLACE, "Recover from the loss of a quorum")
-    reader.sh("HOSTS=$NEWEST ETCDCTL_ENDPOINTS=https://$NEWEST:2379")
-    reader.sh("until moat ctl endpoint health; do sleep 1; done")
-    same(voters(site), ["etcd-1"])
-    reader.sh("NEW=etcd-2")
-    reader.follow(MANUAL, "Add the new member")
-    same((voters(site), value(site, "etcd-2", "greeting")), (["etcd-1", "etcd-2"], "hello"))
+    site.on(hosts[1:], "systemctl stop moat")
+    recover_quorum(site, hosts[:1])
+    site.on(hosts[1:], "systemctl start moat")
+    await_voters(site.shell, hosts)
+    same(value(site, "etcd-2", "greeting"), "hello")
 
 
 @test("upgrade: the previous release is upgraded, rolled back, upgraded again and raised", tier="ci")

@@ -10,7 +10,7 @@ PAGE = "docs/howto/members-file.md"
 @test("the how-to creates a cluster of three voters")
 def as_written(scratch):
     site = Site(scratch, "one", "two", "three")
-    (members,) = blocks(PAGE, language="text")
+    (members,) = blocks(PAGE, "Create a cluster", language="text")
     start, bootstrap = blocks(PAGE)
     for number, name in enumerate(site.names, 1):
         site.sh(name, f"cat >members <<END\n{members.text}END")

@@ -73,6 +73,8 @@ def two_are_lost(scratch):
     has(refused, "nothing was changed: 3 of 3 voting members survive")
     newer = newer_of_five(scratch, report(scratch, lost[0])[1])
     has(recover("take", "--data-dir", left.data, newer, status=1), "is more up to date, so run this command")
+    has(recover("take", "--data-dir", left.data, "--moved", newer, status=1), "is more up to date")
+    has(recover("compare", "--moved", *paths), "moat recover take --moved m1.json m2.json m3.json\n")
     has(recover("take", "--data-dir", left.data, status=1, input=b"no\n"), "nothing was changed")
     same(report(scratch, left)[1]["cluster_id"], before["cluster_id"], "cluster after a no")
 

@@ -6,14 +6,28 @@ import re
 import signal
 from pathlib import Path
 
-from backup_howto import restore_snapshot
 from harness import check, has, same, test, wait_for
 from hosts import Site
 from howto import blocks
 from init_site import BACKUP, MEMBERS, REPLACE, SECURE, Reader, members, voters
 from invited import form, suggested, tokens_in, tokens_of
+from quorum_howto import recover_quorum
 
 RUNNING = "The server runs until"
+
+RESTORE_AS_FOR_ETCD = """
+for n in 1 2 3; do
+  scp backup.db root@etcd-$n:
+  ssh root@etcd-$n "systemctl stop moat && rm -r /var/lib/moat/moat &&
+    moat etcdutl snapshot restore backup.db --data-dir /var/lib/moat --initial-cluster-token restored \\
+      --name etcd-$n --initial-advertise-peer-urls https://10.0.0.$n:2380 --initial-cluster \\
+      etcd-1=https://10.0.0.1:2380,etcd-2=https://10.0.0.2:2380,etcd-3=https://10.0.0.3:2380 \\
+      --bump-revision 1000000000 --mark-compacted && chown -R moat: /var/lib/moat/moat"
+done
+for n in 1 2 3; do ssh root@etcd-$n systemctl start moat; done
+until moat ctl endpoint health; do sleep 1; done
+until LIST=$(moat ctl member list) && ! echo "$LIST" | grep unstarted; do sleep 1; done
+"""
 
 
 def wipe(site, host, *paths):
@@ -79,11 +93,11 @@ def adopted(scratch):
     token, = tokens_in(site.sh("etcd-1", "moat invite --no-wait --user admin --root"))
     site.shell.sh(f"moat join --dir admin {token}; export MOAT_CLIENT_DIR=$PWD/admin")
     site.shell.run(blocks(BACKUP, "Plain snapshots")[0])
-    restore_snapshot(site.shell)
+    site.shell.sh(RESTORE_AS_FOR_ETCD)
     same(members(site), voters(*MEMBERS))
 
     site.on(MEMBERS[1:], "systemctl stop moat")
-    site.shell.follow(REPLACE, "Recover from the loss of a quorum")
+    recover_quorum(site, MEMBERS[:1])
     for host in MEMBERS[1:]:
         reader.follow(block._replace(text=block.text.replace("etcd-3", host))
                       for block in blocks(REPLACE, "Replace a lost member")[:2])

@@ -8,6 +8,7 @@ from harness import TIER, check, has, knob, same, test, wait_for
 from hosts import Site
 from invited import CA, Local, form, suggested, tokens_in
 from previous_release import LATEST, require
+from quorum_howto import take_newest
 from sshlab import WAIT_S
 
 RUNNING = "The server runs until"
@@ -73,24 +74,41 @@ def under_systemd(scratch):
     site.sh("etcd-3", "moat join --renew && moat ctl endpoint health")
 
 
-@test("when all addresses have changed, the printed steps rebuild the cluster", tier="soak")
+@test("when all addresses have changed, the printed steps keep a write that the CA's member lacks",
+      tier="soak")
 def all_changed(scratch):
     site = Site(scratch, "etcd-1", "etcd-2", "etcd-3")
     form(site, "etcd-1", "etcd-2", "etcd-3")
-    site.sh("etcd-1", "moat ctl put a kept")
+    site.sh("etcd-1", "systemctl stop moat")
+    site.shell.sh("until ssh root@etcd-2 moat ctl put a kept; do sleep 0.1; done")
     for number in (1, 2, 3):
         renumber(site, number)
-    status, _, err = site.run("etcd-1", "moat init --address 10.0.0.11")
-    same(status, 1, err)
-    site.on(site.names[1:], "systemctl stop moat")
-    for line in suggested(err, ""):
-        if "--replace" in line:
-            site.sh(line.split()[-1], "moat join " + tokens_in(site.sh("etcd-1", line + " --no-wait"))[0])
-        else:
-            site.sh("etcd-1", line)
+    advice = site.run("etcd-1", "moat init --address 10.0.0.11")[2]
+    same(len(suggested(advice, "")), 2, advice)
+    newest, said = take_newest(site, site.names, *suggested(advice))
+    check(newest != "etcd-1", said)
+    has(site.run("etcd-1", "moat recover take --yes --moved *.report")[2], "is more up to date")
+    move, *invites = suggested(said, "  moat ")
+    site.shell.sh(f"scp -3 root@etcd-1:/etc/moat/recovery.key root@{newest}:")
+    recover_ca = re.search("run: (.*)", site.run(newest, move)[2])[1]
+    site.sh(newest, recover_ca.replace("FILE", "recovery.key --yes"))
+    site.sh(newest, move)
+    for line in invites:
+        site.sh(line.split()[-1], "moat join " + tokens_in(site.sh(newest, line + " --no-wait"))[0])
     for name in site.names:
         same(site.sh(name, "moat ctl endpoint health --cluster 2>&1").count("is healthy"), 3)
         has(site.sh(name, "moat ctl get a"), "kept")
+
+
+@test("a member that reaches no other is advised to compare all members, not to keep its own data", tier="ci")
+def advised(scratch):
+    cluster = local(scratch, 2)
+    for program in list(cluster.programs):
+        cluster.stop(program)
+    report, compare = suggested(cluster.fails("moat init --address 10.7.0.5"), "")
+    for name, data in (("m1", ""), ("m2", " --data-dir m2/data")):
+        cluster.sh(report.replace("$(hostname)", name) + data)
+    has(cluster.sh(compare), "2 of 2 voting members", "moat recover take --moved m1.report m2.report")
 
 
 @test("a single member whose address is gone moves as advised, and then to a host name and back",

@@ -129,6 +129,29 @@ static void only_voters_make_a_majority(void **state)
     arena_fini(&arena);
 }
 
+static void a_quorum_that_would_discard_writes_is_no_majority(void **state)
+{
+    (void)state;
+    struct arena arena = {0};
+    struct buf lost = {0};
+    struct pb_recover_comparison c;
+    struct pb_recover_report v[] = {report(1, 7, 10, 9), report(2, 7, 10, 9), report(3, 7, 10, 9),
+                                    report(77, 7, 11, 9)};
+    v[3].applied_index = 10; /* a standby, with an entry that may never have been committed */
+    assert_int_equal(recover_reports_compare(v, 4, &arena, &c, NULL), RC_OK);
+    assert_true(c.newest == 77 && c.majority);
+    v[3].applied_index = 11;
+    assert_int_equal(recover_reports_compare(v, 4, &arena, &c, NULL), RC_OK);
+    assert_true(c.newest == 77 && c.reported == 3 && !c.majority);
+    v[3] = report(4, 7, 11, 9);
+    lineage_encode(&(struct lineage){.lost = true, .runs.first = 1}, &lost);
+    v[3].lineage = buf_slice(&lost);
+    assert_int_equal(recover_reports_compare(v, 4, &arena, &c, NULL), RC_OK);
+    assert_true(c.newest == 4 && c.reported == 3 && !c.majority);
+    buf_fini(&lost);
+    arena_fini(&arena);
+}
+
 static void what_cannot_be_compared_is_refused(void **state)
 {
     (void)state;
@@ -155,6 +178,7 @@ int main(void)
         cmocka_unit_test(a_member_that_lost_data_is_no_voter_but_may_be_the_newest),
         cmocka_unit_test(the_last_to_hear_of_a_majority_tells_since_when_it_is_missing),
         cmocka_unit_test(only_voters_make_a_majority),
+        cmocka_unit_test(a_quorum_that_would_discard_writes_is_no_majority),
         cmocka_unit_test(what_cannot_be_compared_is_refused),
     };
     return cmocka_run_group_tests_name("app/reports", tests, NULL, NULL);

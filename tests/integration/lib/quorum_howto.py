@@ -1,0 +1,50 @@
+"""Follows the pages on quorum loss and on members files on the hosts of a hosts.Site."""
+
+import re
+import shutil
+
+from howto import CHECKOUT, blocks
+from invited import suggested
+
+REPLACE, MEMBERS_FILE = "docs/howto/replace-a-member.md", "docs/howto/members-file.md"
+EXISTING = "Use the file in an existing cluster"
+UNITS = "/etc/systemd/system"
+
+
+def take_newest(site, hosts, report, compare):
+    """Run the two commands, and the `take` that they print. Return its host and its output."""
+    site.lab.sh(f"mkdir -p {UNITS}")
+    shutil.copy(CHECKOUT / "debian/moat.service", UNITS)
+    site.on(hosts, report)
+    for host in hosts:
+        site.shell.sh(f"scp root@{host}:{host}.report .")
+    for host in hosts:
+        site.shell.sh(f"scp *.report root@{host}: && ssh root@{host} chmod 600 '*.report'")
+    said = site.sh(hosts[0], compare)
+    newest = re.search(r"The most up-to-date member is (\S+)", said)[1]
+    (take,) = suggested(said, "  moat ")
+    return newest, site.sh(newest, "echo yes | " + take)
+
+
+def recover_quorum(site, survivors):
+    """Follow the page until the recovered member runs. Return its host."""
+    report, compare = blocks(REPLACE, "Recover from the loss of a quorum")
+    newest, said = take_newest(site, survivors, report.text, compare.text)
+    site.sh(newest, suggested(said, "  systemctl ")[0])
+    return newest
+
+
+def use_members_file(site, hosts, settings="/etc/moat/moat.yaml", language="yaml", scheme="https"):
+    """Change the files as the page says. The change takes effect at the next start."""
+    members = blocks(MEMBERS_FILE, EXISTING, language="text")[0].text.replace("https", scheme)
+    lines = blocks(MEMBERS_FILE, EXISTING, language=language)[0].text
+    site.on(hosts, f"cat >/etc/moat/members <<END\n{members}END\n"
+                   f"sed -Ei '/initial.cluster(.state)?[:=]/Id' {settings}\n"
+                   f"cat >>{settings} <<END\n{lines}END")
+
+
+def await_voters(shell, names):
+    """Wait until exactly these members are healthy voters."""
+    listed = "moat ctl member list -w json | jq -r '.members[] | .isLearner // .name' | sort | xargs"
+    shell.sh(f'until [ "$({listed})" = "{" ".join(names)}" ] && moat ctl endpoint health --cluster\n'
+             "do sleep 0.1; done")
