@@ -10,7 +10,7 @@ moat-access - test, apply and query one file of users and rights
 
 *moat access plan* _FILE_ [*--against* _OLD_] [*--no-gain*] [*--prune*] [*--strict*]
 
-*moat access apply* _FILE_ [*--password-dir* _DIR_] [*--prune*] [*--raise-level*] [*--strict*]
+*moat access apply* _FILE_ [*--password-dir* _DIR_] [*--prune*] [*--raise-level*] [*--strict*] [*--ticket* _ROLE_] [*--track*]
 
 *moat access export*
 
@@ -75,7 +75,7 @@ access.yaml:10: monitor can read "/service/pg/secret/", allowed by line 4 (read:
 	_refusals_. Each change has _change_ (+ or -), _right_, _what_ and _needs\_prune_. Where they apply, it also has _user_, _note_
 	and _ranges_ (etcd's _key_ and _range\_end_, in base64).
 
-*access apply* _FILE_ [*--password-dir* _DIR_] [*--prune*] [*--raise-level*] [*--strict*]
+*access apply* _FILE_ [*--password-dir* _DIR_] [*--prune*] [*--raise-level*] [*--strict*] [*--ticket* _ROLE_] [*--track*]
 	If the tests pass, give the cluster the file's users, rights and limits. See APPLYING A FILE.
 	*--dry-run* is refused; use *plan* instead.
 
@@ -84,7 +84,7 @@ access.yaml:10: monitor can read "/service/pg/secret/", allowed by line 4 (read:
 	or *may*, except *root*. *apply* names such lines and applies the rest, or with *--strict* refuses the file. *--strict* also
 	refuses if an *only* test fails for a remaining unlisted user.
 
-	The JSON object has the members of *plan*, and _applied_, _steps_, _steps\_done_, _passwords\_set_ and the lists of lines _error_ and _remains_.
+	The JSON object has the members of *plan*, and _applied_, _steps_, _steps\_done_, _passwords\_set_, _passwords\_ended_ and the lists of lines _error_ and _remains_.
 
 *access export*
 	Print the cluster's users, with their effective rights and limits, as an access file. *plan* finds no change for that file.
@@ -145,6 +145,15 @@ moat-apply- and a number are reserved for temporary roles and users, which the n
 
 *Passwords.* A new user gets a random password that nobody knows. The user can log in with a certificate at once, and with a password
 after *moat ctl user passwd*. With *--password-dir*, the single line of each file _DIR_/_NAME_ becomes that user's password if it differs.
+
+*Tracking.* With *--track*, *apply* records the users, passwords and settings that it gives, in the role moat-tracked-_CLUSTER\_ID_.
+A later run with *--track* deletes the recorded users that the file no longer lists, and replaces each recorded password that has no file
+by a random one. Other users and passwords stay. Without *--prune*, a file with no users and no settings withdraws only what is recorded.
+To forget the record, delete the role. A restored cluster has a new ID, and so has no record.
+
+*Outdated runs.* A job that waits for the cluster can be overtaken by a job with a newer file. To prevent that, create a role such as
+moat-apply-1-_JOB_, then check that the file is current, and then run *apply* with that role as *--ticket*. Every other run deletes the
+role, and *apply* stops with status 1 if the role is gone. etcd 3.4 is not supported.
 
 *What is always kept.* *--prune* never deletes root. On a cluster from *moat-init*(1), it also keeps moat-ca, _MEMBER_-admin for each
 current member, and the users of open invitations. Users keep any right to read their renewed certificate, /\_moat/cert/_NAME_.

@@ -7,8 +7,7 @@
 #include "core/os/random.h"
 #include "wire/unset_password.h"
 
-/* Append a random password. The caller wipes the buffer. */
-static void access_random_password(struct buf *out)
+void access_random_password(struct buf *out)
 {
     uint8_t bytes[ACCESS_PASSWORD_BYTES];
     os_random(bytes, sizeof(bytes));

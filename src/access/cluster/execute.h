@@ -23,6 +23,9 @@ struct access_execution {
     size_t done;                                        /* steps that the server has confirmed */
 };
 
+/* Append a random password. The caller wipes the buffer. */
+void access_random_password(struct buf *out);
+
 /* Returns RC_LOCKED if another client has changed users, roles or limits. After any other failure,
  * steps beyond e->done may have been executed. */
 MUST_USE enum rc access_execute(struct access_execution *e, struct err *err);

@@ -18,4 +18,5 @@ lib = static_library(folder.underscorify(), files(
   'state.c',
   'steps.c',
   'target.c',
+  'tracking.c',
 ), kwargs: folder_options)

@@ -1,5 +1,5 @@
 /* Gives users the passwords of a directory, in which each file has a user's name. */
-#include "access/cluster/proposal.h"
+#include "access/cluster/tracking.h"
 #include "core/base/mem.h"
 #include "core/base/secret.h"
 #include "core/os/atomic_file.h"
@@ -24,6 +24,8 @@ static void set_password(const struct walk *w, const char *name, struct slice pa
     AUTO(mem_free_at) char *action = mem_printf("set the password of %s", name);
     enum rc rc = calls_run(c, METHOD_AUTHENTICATE, &login, NULL);
     if (rc != RC_OK && calls_failed_with(c, ETCD_AUTH_FAILED)) {
+        if (access_ticket_check(w->p, w->err) != RC_OK)
+            return;
         rc = calls_run(c, METHOD_USER_CHANGE_PASSWORD, &change, NULL);
         w->p->passwords_set += rc == RC_OK;
     }
@@ -52,7 +54,8 @@ static void visit(void *arg, const char *name)
     encoding_normalize(buf_slice(&file), &text);
     struct slice password = buf_slice(&text);
     password.n -= slice_has_suffix(password, SLICE_LIT("\n"));
-    if (!access_model_find(&w->p->target.after, slice_str(name)))
+    const struct access_user *user = access_model_find(&w->p->target.after, slice_str(name));
+    if (!user)
         err_set(w->err, RC_INVALID, "%s: no such user; add it to %s, or remove this file", path,
                 w->p->file->path);
     else if (password.n == 0 || password.n > BCRYPT_BYTES_MAX || slice_has_byte(password, 0))
@@ -68,6 +71,8 @@ static void visit(void *arg, const char *name)
         err_set(w->err, RC_INVALID, "%s would end your own login; log in with a certificate", path);
     else if (w->write)
         set_password(w, name, password);
+    else
+        w->p->has_password_file[user - w->p->target.after.users] = true;
 }
 
 enum rc access_passwords_sync(struct access_proposal *p, bool write, struct err *err)

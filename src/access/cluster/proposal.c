@@ -3,6 +3,7 @@
 #include "access/cluster/enable.h"
 #include "access/cluster/limits.h"
 #include "access/cluster/proxies.h"
+#include "access/cluster/tracking.h"
 #include "access/rights/key_text.h"
 
 void access_disconnect(struct access_connection *c)
@@ -74,7 +75,7 @@ static void describe_unlisted(struct access_proposal *p)
             access_remark(&p->notes, "%s%s is not in the file, but is always kept, because %s.",
                           key_text_word_str(&p->arena, u->user->name),
                           u->user->may[ACCESS_MAY_ROOT] ? " (may: root)" : "", u->needed);
-        else if (!p->prune)
+        else if (!u->deleted)
             access_diff_withheld(&p->diff, u->user);
     }
     const struct pb_limits_document *limits = &p->connection.cluster.limits;
@@ -94,7 +95,7 @@ static void refuse_empty_file(struct access_proposal *p)
 {
     bool deletes = false;
     bool loosens = false;
-    if (p->file->model.users_n > 0)
+    if (p->file->model.users_n > 0 || (p->track && !p->prune))
         return;
     for (size_t i = 0; i < p->target.unlisted_n; i++)
         deletes = deletes || (p->prune && !p->target.unlisted[i].needed);
@@ -167,9 +168,13 @@ enum rc access_proposal_make(struct access_proposal *p, struct err *err)
     struct err refused = {0};
     p->caller = access_caller_of(&p->connection.link.settings, &p->arena);
     p->enables_auth = !cluster->auth_enabled && can_enable_auth(p);
-    p->target =
-        access_target_of(cluster, &p->file->model,
-                         (struct access_target_options){p->prune, p->enables_auth}, &p->arena);
+    struct access_target_options options = {p->prune, p->enables_auth};
+    access_ticket_take(p);
+    enum rc rc = access_tracking_read(p, &options, err);
+    if (rc != RC_OK)
+        return rc;
+    p->target = access_target_of(cluster, &p->file->model, options, &p->arena);
+    p->has_password_file = arena_zalloc(&p->arena, (p->target.after.users_n + 1) * sizeof(bool));
     bool sets_password = p->enables_auth && p->caller.kind == CALLER_PASSWORD;
     if (access_steps_plan(cluster, &p->target, sets_password ? p->caller.name : (struct slice){0},
                           &p->arena, &p->steps, &refused) != RC_OK)
@@ -182,8 +187,11 @@ enum rc access_proposal_make(struct access_proposal *p, struct err *err)
     access_diff_models(&p->diff, &p->target.before, &after);
     describe_unlisted(p);
     describe_auth(p);
-    enum rc rc = access_passwords_sync(p, false, err);
-    return rc == RC_OK ? review(p, err) : rc;
+    rc = access_passwords_sync(p, false, err);
+    if (rc != RC_OK)
+        return rc;
+    access_tracking_plan(p);
+    return review(p, err);
 }
 
 enum rc access_proposal_apply(struct access_proposal *p, struct access_execution *e,

@@ -29,8 +29,13 @@ struct access_proposal {
     bool strict;              /* refuse a file that would not hold completely in this cluster */
     bool raise_level;         /* the cluster's feature level may be raised */
     const char *password_dir; /* a file for each user; may be NULL */
+    bool track;               /* withdraw what earlier runs with this option have given */
+    const char *ticket;       /* see access/cluster/tracking.h; may be NULL */
 
     size_t passwords_set;
+    size_t passwords_ended;
+    bool *has_password_file; /* for each user of target.after */
+    struct slice record;     /* with `track`, the name of the role that has the record */
     struct access_connection connection;
     struct access_caller caller;
     bool enables_auth; /* authentication is disabled, and the caller would have root with it */

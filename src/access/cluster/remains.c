@@ -35,9 +35,9 @@ void access_remains(struct access_proposal *p, struct access_remarks *out)
 {
     AUTO(access_remarks_fini) struct access_remarks keys = {0};
     size_t deleted = 0;
-    for (size_t i = 0; i < p->target.unlisted_n && p->prune; i++) {
+    for (size_t i = 0; i < p->target.unlisted_n; i++) {
         const struct access_user *u = p->target.unlisted[i].user;
-        if (p->target.unlisted[i].needed)
+        if (!p->target.unlisted[i].deleted)
             continue;
         if (deleted++ == 0)
             access_remark(out, "A deleted user's certificates and invitations stay valid. Revoke "

@@ -121,13 +121,30 @@ static void add_unlisted(struct access_target *t, const struct access_cluster *c
         if (access_model_find(file, old->name) || access_is_temporary(old->name))
             continue;
         const char *needed = why_needed(c, old);
-        unlisted[t->unlisted_n++] = (struct access_unlisted){old, needed};
-        if (opt.prune && !needed)
+        bool withdrawn =
+            opt.withdrawn && opt.withdrawn[access_cluster_user(c, old->name) - c->users];
+        bool deleted = (opt.prune || withdrawn) && !needed;
+        unlisted[t->unlisted_n++] = (struct access_unlisted){old, needed, deleted};
+        if (deleted)
             continue;
         struct access_user *u = &t->after.users[t->after.users_n++];
         *u = *old;
         u->may[ACCESS_MAY_ROOT] |= opt.needs_root && slice_eq(u->name, ACCESS_ROOT);
     }
+}
+
+static struct pb_limits_document without_deleted_users(const struct access_target *t,
+                                                       struct arena *a)
+{
+    const struct pb_limits_document *all = &t->interim_limits;
+    struct pb_limits_document d = *all;
+    d.users = arena_alloc(a, (all->users_n + 1) * sizeof(*d.users));
+    d.users_n = 0;
+    for (size_t i = 0; i < all->users_n; i++)
+        if (access_model_find(&t->after, all->users[i].name) ||
+            !access_model_find(&t->before, all->users[i].name))
+            d.users[d.users_n++] = all->users[i];
+    return d;
 }
 
 struct access_target access_target_of(const struct access_cluster *c,
@@ -143,10 +160,16 @@ struct access_target access_target_of(const struct access_cluster *c,
         !access_cluster_user(c, ACCESS_ROOT))
         t.after.users[t.after.users_n++] =
             (struct access_user){.name = ACCESS_ROOT, .may[ACCESS_MAY_ROOT] = true};
+    if (opt.keeps_settings) {
+        t.after.defaults = t.before.defaults;
+        t.after.tenants = t.before.tenants;
+        t.after.audit = t.before.audit;
+    }
     access_model_finish(&t.after, a);
     if (c->server != ACCESS_SERVER_ETCD) {
         t.interim_limits = access_limits_document(&t.after, &c->limits, a);
-        t.limits = opt.prune ? access_limits_document(&t.after, NULL, a) : t.interim_limits;
+        t.limits =
+            opt.prune ? access_limits_document(&t.after, NULL, a) : without_deleted_users(&t, a);
     }
     return t;
 }

@@ -14,6 +14,7 @@
 struct access_unlisted {
     const struct access_user *user; /* in the model `before` */
     const char *needed;             /* why the user is never pruned, as "it ..."; otherwise NULL */
+    bool deleted;
 };
 
 struct access_target {
@@ -29,6 +30,9 @@ struct access_target {
 struct access_target_options {
     bool prune;
     bool needs_root; /* add the user root, without which authentication cannot be enabled */
+    /* For each user of the cluster, whether to delete the user if unlisted. May be NULL. */
+    const bool *withdrawn;
+    bool keeps_settings; /* ignore the file's `limits`, `tenants` and `audit` */
 };
 
 /* The result borrows from the cluster, the file's model and the arena. */

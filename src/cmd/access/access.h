@@ -17,7 +17,7 @@ extern const struct flag access_plan_flags[ACCESS_CONNECTION_FLAGS_N + 5];
 int moat_access_plan(struct cli *cli);
 
 extern const char access_apply_about[];
-extern const struct flag access_apply_flags[ACCESS_CONNECTION_FLAGS_N + 6];
+extern const struct flag access_apply_flags[ACCESS_CONNECTION_FLAGS_N + 8];
 int moat_access_apply(struct cli *cli);
 
 extern const char access_export_about[];

@@ -1,5 +1,6 @@
 /* apply - `moat access apply`, which gives a cluster the users and rights of an access file. */
 #include "access/cluster/remains.h"
+#include "access/cluster/tracking.h"
 #include "cmd/access/access.h"
 #include "cmd/access/proposal.h"
 #include "core/base/mem.h"
@@ -30,6 +31,10 @@ const struct flag access_apply_flags[] = {
     {"raise-level", FLAG_BOOL, NULL, "raise the cluster's feature level if the file needs that"},
     {"strict", FLAG_BOOL, NULL,
      "refuse lines that the server cannot enforce, and tests that fail there"},
+    {"ticket", FLAG_STRING, NULL,
+     "temporary role that you have created; stop if another apply has deleted it"},
+    {"track", FLAG_BOOL, NULL,
+     "withdraw the users and passwords that only earlier runs with --track have given"},
     ACCESS_CONNECTION_FLAGS,
     ACCESS_FORMAT_FLAG,
 };
@@ -114,6 +119,8 @@ static void run(struct access_proposal *p, const struct cli *cli, struct outcome
         explain_disabled(p, cli, o);
     else if (rc == RC_OK)
         rc = access_passwords_sync(p, true, &err);
+    if (rc == RC_OK && o->status == 0)
+        rc = access_tracking_finish(p, &err);
     if (rc == RC_OK)
         return;
     access_remark(&o->error, "%s", err.text);
@@ -161,10 +168,12 @@ static void print_outcome(struct access_proposal *p, const struct outcome *o)
     char *applied = mem_printf("Applied in %zu step%s.%s", p->steps.n, p->steps.n == 1 ? "" : "s",
                                p->enables_auth ? " Authentication is now enabled." : "");
     bool changed = p->steps.n > 0 || p->enables_auth;
-    if (o->status == 0 && (changed || p->passwords_set == 0))
+    if (o->status == 0 && (changed || p->passwords_set + p->passwords_ended == 0))
         access_proposal_print_summary(p, changed ? applied : NULL);
     if (p->passwords_set > 0)
         printf("Set %zu password%s.\n", p->passwords_set, p->passwords_set == 1 ? "" : "s");
+    if (p->passwords_ended > 0)
+        printf("Ended %zu password%s.\n", p->passwords_ended, p->passwords_ended == 1 ? "" : "s");
     if (o->status == 0 && changed)
         print_advice(p);
     if (o->status == 0 && o->remains.n == 0) /* a removed `ssh` entry leaves no trace */
@@ -184,7 +193,8 @@ static void print_json(const struct access_proposal *p, const struct outcome *o)
     struct json_writer w = json_begin(&out, JSON_GO);
     access_proposal_json(p, &w);
     JSON_PUT(&w, "applied", BOOL(o->status == 0), "steps", U64(p->steps.n), "steps_done",
-             U64(o->steps_done), "passwords_set", U64(p->passwords_set));
+             U64(o->steps_done), "passwords_set", U64(p->passwords_set), "passwords_ended",
+             U64(p->passwords_ended));
     if (p->connection.link.calls.client)
         JSON_PUT(&w, "auth_enabled", BOOL(p->connection.cluster.auth_enabled));
     access_put_remarks(&w, "error", &o->error);
@@ -199,6 +209,8 @@ int moat_access_apply(struct cli *cli)
     AUTO(access_proposal_fini)
     struct access_proposal p = {.file = &in.file,
                                 .password_dir = flag_given(&cli->flags, "password-dir"),
+                                .track = flag_bool(&cli->flags, "track"),
+                                .ticket = flag_given(&cli->flags, "ticket"),
                                 .prune = flag_bool(&cli->flags, "prune"),
                                 .strict = flag_bool(&cli->flags, "strict"),
                                 .raise_level = flag_bool(&cli->flags, "raise-level")};
@@ -210,6 +222,9 @@ int moat_access_apply(struct cli *cli)
     if (cli->args.n != 1)
         return cli_usage_error(cli,
                                "expected one access file, as in: moat access apply access.yaml");
+    if (p.ticket && !access_is_temporary(slice_str(p.ticket)))
+        return cli_usage_error(cli,
+                               "--ticket must name a temporary role, such as moat-apply-1-job");
     if (!cmd_wants_json(cli, &json) || !access_input_open(&in, cli->args.v[0]) ||
         access_input_prove(&in) == 2)
         return 2;

@@ -21,8 +21,8 @@ void access_print_remarks(const struct access_remarks *r, const char *label, FIL
 void access_proposal_print_summary(const struct access_proposal *p, const char *done)
 {
     size_t spared = 0;
-    for (size_t i = 0; i < p->target.unlisted_n && !p->prune; i++)
-        spared += !p->target.unlisted[i].needed;
+    for (size_t i = 0; i < p->target.unlisted_n; i++)
+        spared += !p->target.unlisted[i].needed && !p->target.unlisted[i].deleted;
     fputs(done         ? done
           : spared > 0 ? "No changes to the users in the file."
                        : "No changes.",
