@@ -279,7 +279,8 @@ _pki-wrong-profile_ (error)
 	The *--pki* directory was not issued with the member profile.
 
 _clients-no-crl_ (warning)
-	Client certificates are accepted without a revocation list.
+	Client certificates are accepted without a revocation list. This is not reported for a server with *--members-file* whose CA
+	is in a Kubernetes Secret without a list; see "Replace a leaked key" in docs/howto/kubernetes.md.
 
 _peers-skip-verify_ (warning)
 	Peers' addresses are not verified, and nothing else limits peers.

@@ -432,6 +432,10 @@ bool settings_no_crl(const void *subject, struct rule_values *w)
     AUTO(mem_free_at) char *crl = find_beside(s, tls->ca, names + !s->r->origin->real_etcd);
     if (crl)
         return settings_fix(s, w, EDITS({"client-crl-file", crl}));
+    /* The Helm chart has its CA in a Secret's volume. Neither Helm nor cert-manager can revoke. */
+    AUTO(mem_free_at) char *secret = find_beside(s, tls->ca, (const char *const[]){"..data", NULL});
+    if (secret && *s->conf->members_file)
+        return false;
     return advise(w, "create a revocation list with the client CA (`moat pki crl` or `openssl ca "
                      "-gencrl`), and set --client-crl-file to that file");
 }

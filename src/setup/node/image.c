@@ -14,6 +14,15 @@
 #define USUAL_DIRS "/{{*etcd*,data,{var,var/lib,bitnami}/etcd}{,/*},var/lib/moat/{.,*.etcd,data}}"
 #define REFUSAL    "refusing to start an empty store in place of etcd: "
 
+/* The chart chooses the data directory itself, so its users cannot follow the other advice. */
+static const char *chart_advice(void)
+{
+    return environment_get("KUBERNETES_SERVICE_HOST")
+               ? ". With moat's Helm chart, follow \"Move from another chart\" in "
+                 "docs/howto/kubernetes.md instead"
+               : "";
+}
+
 static enum rc check_dir(const char *dir, bool is_own, struct err *err)
 {
     AUTO(mem_free_at) char *store = mem_printf("%s/member/snap", dir);
@@ -23,15 +32,15 @@ static enum rc check_dir(const char *dir, bool is_own, struct err *err)
             err, RC_PERMISSION,
             REFUSAL
             "%s may have etcd's data, and user %u has no permission to read it. "
-            "Run the container as the owner of the files (--user), or set MOAT_IGNORE_ETCD=1",
-            dir, geteuid());
+            "Run the container as the owner of the files (--user), or set MOAT_IGNORE_ETCD=1%s",
+            dir, geteuid(), chart_advice());
     if (!has_data || is_own)
         return RC_OK;
     return err_set(err, RC_EXISTS,
                    REFUSAL "%s has data, but is not the data directory. Start the server with that "
                            "path in ETCD_DATA_DIR or --data-dir. To start without that data, set "
-                           "MOAT_IGNORE_ETCD=1",
-                   dir);
+                           "MOAT_IGNORE_ETCD=1%s",
+                   dir, chart_advice());
 }
 
 enum rc image_check_volumes(const char *data_dir, bool is_new, struct err *err)

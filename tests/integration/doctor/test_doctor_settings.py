@@ -88,6 +88,19 @@ def tls_settings(scratch):
     check(status != 0, "a client without a certificate is served")
 
 
+@test("a server of the Helm chart is asked for a revocation list only if its Secret has one")
+def secret_volume(scratch):
+    machine = with_certificates(scratch)
+    without_list = QUIET + SECURE.replace("  crl-file: tls/crl.pem\n", "")
+    machine.sh("mkdir tls/..data; echo default=http://localhost:2380 >members", "ann")
+    machine.configure(without_list + "members-file: members\n")
+    machine.finds("clients-no-crl", "tls/crl.pem", flags=FILE)
+    machine.sh("rm tls/crl.pem", "ann")
+    machine.lacks("clients-no-crl", "config-refused", flags=FILE)
+    machine.configure(without_list)
+    machine.finds("clients-no-crl", flags=FILE)
+
+
 @test("self-signed certificates, unverified discovery and refused configurations are reported")
 def without_commands(scratch):
     machine = with_certificates(scratch)

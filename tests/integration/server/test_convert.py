@@ -143,6 +143,8 @@ def beside_volume(scratch):
                               scratch.sub("lib"), *words]
     server.environment = {"MOAT_IMAGE": "moat"}
     has(server.refused(), "/var/lib/etcd/default.etcd has data", "MOAT_IGNORE_ETCD=1")
+    server.environment["KUBERNETES_SERVICE_HOST"] = "10.96.0.1"
+    has(server.refused(), '"Move from another chart" in docs/howto/kubernetes.md')
     same(os.listdir(scratch.sub("lib")), ["etcd"])
     server.environment["MOAT_IGNORE_ETCD"] = "1"
     server.start()
