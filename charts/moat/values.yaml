@@ -11,6 +11,9 @@ pods: null
 # permits that. An upgrade permits it if it changes this value to true; to repeat that, set false first.
 # With tools that only render templates, set true for the first deployment, and false afterwards.
 bootstrap: null
+# Lets `helm template` generate CAs and passwords, and permit a new cluster. Apply that output only
+# once, because every rendering has other keys. `helm install` and `helm upgrade` ignore this value.
+newInstallation: false
 
 # Serve clients without TLS. They log in with passwords, which travel unencrypted. Members and the
 # chart's own clients keep using mutual TLS.
@@ -24,13 +27,16 @@ plainHTTP: false
 access: null
 
 auth:
-  # If false, every client that can connect has all rights. This applies only to a new cluster.
+  # If false, every client that can connect has all rights. Changing this to true enables
+  # authentication, but changing it to false does not disable it.
   enabled: true
   # Passwords of root and other users: {root: {secret: my-secret, key: password}}
-  # After changing a Secret, run helm upgrade. With plainHTTP, users that are not listed here get a
-  # random password in the Secret NAME-password-USER. Without plainHTTP, clients still need a certificate.
+  # After changing a Secret, run helm upgrade. Removing an entry ends that password.
+  # With plainHTTP, users that are not listed here get a random password in the Secret
+  # NAME-password-USER. Without plainHTTP, clients still need a certificate.
   passwords: {}
-  # If access is set, delete the users that it does not list.
+  # If access is set, also delete users that were created by hand or restored. A user that you
+  # remove from access is always deleted.
   prune: true
 
 # By default, Helm creates a peer CA, a client CA and certificates, all valid for ten years.
@@ -45,7 +51,8 @@ tls:
   existingSecret: {}
   certManager:
     enabled: false
-    # Two different issuers that supply ca.crt, such as {kind: ClusterIssuer, name: my-ca}.
+    # Two different issuers that supply ca.crt, such as {kind: Issuer, name: my-ca}. Avoid a
+    # ClusterIssuer: whoever may create a Certificate in any namespace could obtain the name root.
     # By default, cert-manager creates the CAs.
     peerIssuer: {}
     clientIssuer: {}
@@ -107,6 +114,8 @@ extraArgs: []
 extraEnv: []
 affinity: {}
 topologySpreadConstraints: []
+# A server may buffer 512 MiB for clients and 256 MiB for members. So set no memory limit below
+# 1Gi plus 100 bytes for each key, as in limits: {memory: 1280Mi} for two million keys.
 resources:
   requests: {cpu: 100m, memory: 128Mi}
 

@@ -38,9 +38,10 @@ class Helm:
         same(found, status, f"{words}: {output[:1000]}{errors}")
         return errors if status else output
 
-    def render(self, *words, name="db", chart=CHART):
+    def render(self, *words, name="db", chart=CHART, new=True):
         """Return the objects by KIND/NAME."""
-        objects = list(filter(None, yaml.load_all(self("template", name, chart, *words), yaml.CSafeLoader)))
+        text = self("template", name, chart, *words, *["--set=newInstallation=true"] * new)
+        objects = list(filter(None, yaml.load_all(text, yaml.CSafeLoader)))
         named = {f"{each['kind']}/{each['metadata']['name']}": each for each in objects}
         same(len(named), len(objects), "objects with different names")
         return named
@@ -68,7 +69,7 @@ class Helm:
         return has_job
 
     def secrets(self):
-        return {each["metadata"]["name"]: each["data"] for each in self.api("GET", "secrets")["items"]
+        return {each["metadata"]["name"]: each.get("data") for each in self.api("GET", "secrets")["items"]
                 if each["metadata"]["name"].startswith("db-")}
 
 
@@ -130,8 +131,9 @@ def invalid(scratch):
         f"{OWN_SECRETS},tls.existingSecret.peer=own-server": "tls.existingSecret.peer",
         "tls.certManager.peerIssuer.name=a,tls.certManager.clientIssuer.name=a": "peerIssuer",
         "extraArgs[0]=--initial-cluster-state=new": "extraArgs",
+        "image.tag=0.4.0": "image.tag",
     }.items():
-        has(helm("template", "db", CHART, "--set", values, status=1), text)
+        has(helm("template", "db", CHART, "--set", f"newInstallation=true,{values}", status=1), text)
 
 
 @test("names and values stay text, and large numbers stay integers")
@@ -163,11 +165,28 @@ def odd_values(scratch):
 @test("scaling changes no pod, and with own certificates and bootstrap=false, every rendering is the same")
 def stable(scratch):
     helm = Helm(scratch)
-    same(*(pods_in(helm.render(f"--set=backup.enabled=true,members={n}")) for n in (1, 5)))
+    small, large = (pods_in(helm.render(f"--set=backup.enabled=true,members={n}")) for n in (1, 5))
+    same(small | {"access": None}, large | {"access": None})  # every change has a new access Job
     for tls in (OWN_SECRETS, "tls.certManager.enabled=true"):
-        first, second = (helm.render(f"--set={tls},bootstrap=false") for _ in range(2))
+        first, second = (helm.render(f"--set={tls},bootstrap=false", new=False) for _ in range(2))
         same(first, second)
-        same(list(pods_in(first)), ["server"])
+        same(sorted(pods_in(first)), ["access", "server"])
+
+
+@test("without a cluster, rendering fails and names each value that would keep the keys or the data")
+def rendered(scratch):
+    names = ("tls.existingSecret", "auth.passwords.root", "auth.passwords.app", "bootstrap=false")
+    plain = "plainHTTP=true,access.users.app.read=a"
+    for helm in (Helm(scratch, each) for each in VERSIONS):
+        for values, missing in {
+            plain: names,
+            "bootstrap=true": names[:1],
+            "tls.certManager.enabled=true": names[3:],
+            f"{OWN_SECRETS},bootstrap=false,{plain},auth.passwords.root.secret=own": names[2:3],
+        }.items():
+            refusal = helm("template", "db", CHART, "--set", values, status=1)
+            same(tuple(name for name in names if name in refusal), missing, values)
+            has(refusal, "--set newInstallation=true")
 
 
 @test("every optional value may be null")
@@ -187,6 +206,7 @@ def subchart(scratch):
         "dependencies": [{"name": "moat", "version": "*", "alias": alias, "condition": f"{alias}.enabled"}
                          for alias in ("etcd", "meta_Store2")]}), "utf-8")
     values = "--set=global.x=1,etcd.enabled=true,etcd.plainHTTP=true,meta_Store2.backup.enabled=true"
+    values += ",etcd.newInstallation=true,meta_Store2.newInstallation=true"
     for helm in (Helm(scratch, each) for each in VERSIONS):
         objects = helm.render(values, chart=parent)
         first, second = (objects[f"Service/db-{alias}"]["spec"] for alias in ("etcd", "meta-store2"))
@@ -197,11 +217,29 @@ def subchart(scratch):
             check(len(each["metadata"]["name"]) <= limit, each["metadata"])
 
 
-def admits_pods(helm):
+def all_pods(helm):
     pods = {}
     for values in ("backup.enabled=true", "pods=0,restore.enabled=true", "pods=0,recover.enabled=true"):
         pods |= pods_in(helm.render("--set", values))
     same(sorted(pods), ["access", "backup", "bootstrap", "drill", "recover", "restore", "server"])
+    return pods
+
+
+@test("only servers have the name label moat, and the NetworkPolicy admits the pods that connect to them")
+def labels(scratch):
+    helm = Helm(scratch)
+    pods = {name: pod["metadata"]["labels"] for name, pod in all_pods(helm).items()}
+    same([name for name, found in pods.items() if found["app.kubernetes.io/name"] == "moat"], ["server"])
+    policy = helm.render("--set=networkPolicy.clients[0].podSelector.matchLabels.a=b")["NetworkPolicy/db"]
+    peers, _, clients = (
+        {name for name, found in pods.items() for source in rule.get("from", [])
+         if source["podSelector"]["matchLabels"].items() <= found.items()}
+        for rule in policy["spec"]["ingress"])
+    same((peers, clients), ({"server", "bootstrap"}, set(pods)))
+
+
+def admits_pods(helm):
+    pods = all_pods(helm)
     same({name for name, pod in pods.items() if "db-restore-key" in str(pod)}, {"drill", "restore"})
     pods["server"]["spec"]["volumes"].append({"name": "data", "emptyDir": {}})
     for name, pod in pods.items():
@@ -229,10 +267,13 @@ def bootstraps_once(helm):
     helm.upgrade("members=5")
     check(not helm.may_bootstrap(), "an upgrade has renewed the permission of an old revision")
     same(helm.secrets(), secrets)
+    objects = helm.render("--dry-run=server", "--set=members=5", new=False)
+    check("bootstrap" not in pods_in(objects), "a rendering that sees the release has renewed the permission")
+    same(objects["Secret/db-client-ca"]["data"], secrets["db-client-ca"])
 
 
 def refuses_unsafe_steps(helm):
-    helm.upgrade("members=3,plainHTTP=true")  # an access hook would time out, because no server runs
+    helm.upgrade("members=3,plainHTTP=true")
     secrets = helm.secrets()
     has(helm.upgrade("members=1", status=1), "--set members=1,pods=3", "--set pods=1")
     has(helm.upgrade("pods=0,recover.enabled=true", status=1), "data-db-0 does not exist")
@@ -248,7 +289,20 @@ def refuses_unsafe_steps(helm):
     has(helm.upgrade("pods=3,restore.enabled=false", status=1), "delete pvc data-db-2")
     helm("uninstall", "db")
     same(helm.api("GET", "persistentvolumeclaims/data-db-0"), claim)
-    same(sorted(helm.secrets()), ["db-client-ca", "db-peer-ca"])
+    same(sorted(helm.secrets()), ["db-client-ca", "db-generated-passwords", "db-peer-ca"])
+    helm("install", "db", CHART, "--set=plainHTTP=true")
+    same(helm.secrets()["db-password-root"], secrets["db-password-root"])
+
+
+def replaces_secrets(helm):
+    before = helm.secrets()
+    for name in ("db-password-root", "db-user-root"):
+        helm.api("DELETE", f"secrets/{name}")
+    has(helm.upgrade("members=3"), "db-user-root has a new key, but the old key still works")
+    check(helm.secrets()["db-password-root"] != before["db-password-root"], "the password is the same")
+    check("old key" not in helm.upgrade("access.users.app.read=a"), "a new user has no old key")
+    helm.upgrade("plainHTTP=false")
+    same([name for name, data in helm.secrets().items() if "password" in name and data], [])
 
 
 @test("pods meet the restricted profile; upgrades keep the keys, bootstrap once, and refuse unsafe steps")
@@ -263,3 +317,4 @@ def installed(scratch):
     admits_pods(helm)
     bootstraps_once(helm)
     refuses_unsafe_steps(helm)
+    replaces_secrets(helm)

@@ -14,6 +14,8 @@ from howto import CHECKOUT, blocks
 from writer import SERVICE, Writer
 
 WAIT_S = 180  # several steps in a row may each wait for the DNS cache or the kubelet
+CTL = "kubectl exec db-0 -- moat ctl"
+WAIT = "--wait --wait-for-jobs"
 # The how-to's placeholders, and the S3 server of node/start.
 PLACEHOLDERS = {"YOUR_KEY_ID": "test-key", "YOUR_SECRET": "test-secret",
                 "https://s3.example.org": "http://192.0.2.1:9000"}
@@ -25,6 +27,14 @@ def enter_cluster(program):
     if "MOAT_KUBERNETES" not in os.environ:
         cluster = CHECKOUT / "tests/kubernetes/cluster"
         os.execv(cluster, [cluster, program, *sys.argv[1:]])
+
+
+def secret(release, name):
+    return {key: base64.b64decode(text) for key, text in release.get(f"secret/{name}")["data"].items()}
+
+
+def plain_ctl(release, service="db"):
+    return f"moat ctl --endpoints http://{release.get(f'service/{service}')['spec']['clusterIP']}:2379"
 
 
 def on_node(path):
@@ -72,7 +82,8 @@ class Release(Scratch):
             self.writer.close()
         if self.keep:
             self.run("kubectl get all,pvc,events -o wide >objects.log\n"
-                     "for p in $(kubectl get pods -o name); do kubectl logs $p >${p#*/}.log || true; done")
+                     "for p in $(kubectl get pods -o name); do\n"
+                     "kubectl logs --all-containers $p >${p#*/}.log || true; done")
         self.run(f"kubectl delete namespace {self.namespace} --wait=false")
         super().__exit__()
 
@@ -91,9 +102,9 @@ class Release(Scratch):
         check(status, "this should have failed:", script, out)
         return err
 
-    def follow(self, heading):
+    def follow(self, heading, part=slice(None)):
         """Run a section of the how-to. Exported variables remain set, and each release has its own backup."""
-        for block in blocks("docs/howto/kubernetes.md", heading):
+        for block in blocks("docs/howto/kubernetes.md", heading)[part]:
             script = block.text.replace("s3://acme/", f"s3://acme/{self.namespace}/")
             for placeholder, value in PLACEHOLDERS.items():
                 script = script.replace(placeholder, value)
@@ -110,6 +121,13 @@ class Release(Scratch):
     def client(self, address):
         return Client(f"{address}:2379", self.tls, **{"grpc.ssl_target_name_override": "db"})
 
+    def certificate(self, user):
+        files = secret(self, f"db-user-{user}")
+        return [files[name] for name in ("ca.crt", "tls.key", "tls.crt")]
+
+    def users(self):
+        return self.sh(f"{CTL} user list").split()
+
     def volume(self, pod):
         return on_node("var/lib/volumes") / self.get(f"pvc/data-db-{pod}")["spec"]["volumeName"]
 
@@ -119,8 +137,8 @@ class Release(Scratch):
         return self.settled(members)
 
     def start_writer(self, **options):
-        if secret := self.get("secret/db-user-root"):
-            self.tls = [base64.b64decode(secret["data"][name]) for name in ("ca.crt", "tls.key", "tls.crt")]
+        if self.get("secret/db-user-root"):
+            self.tls = self.certificate("root")
         self.writer = Writer(self, **options)
 
     def upgrade(self, values):

@@ -1,14 +1,12 @@
 """The chart's optional values, and the how-to's sections that use them."""
 
-import base64
 import json
 from pathlib import Path
 
 from harness import LeftOut, has, same, test
 from howto import CHECKOUT
-from release import eventually
+from release import CTL, WAIT, eventually, plain_ctl
 
-CTL = "kubectl exec db-0 -- moat ctl"
 CRDS = CHECKOUT / "build/crds.yaml"
 
 
@@ -16,29 +14,23 @@ def write(release, name, value):
     Path(release.sub(name)).write_text(json.dumps(value), "utf-8")
 
 
-def secret(release, name):
-    return {key: base64.b64decode(text) for key, text in release.get(f"secret/{name}")["data"].items()}
-
-
-def plain_ctl(release, service):
-    return f"moat ctl --endpoints http://{release.get(f'service/{service}')['spec']['clusterIP']}:2379"
-
-
 @test("users get certificates and passwords, lose them again, and survive a reinstallation")
 def users(release):
     release.sh("helm install db charts/moat --set members=1 --wait")
     release.follow("Add users")
-    release.tls = [secret(release, "db-user-app")[name] for name in ("ca.crt", "tls.key", "tls.crt")]
+    release.tls = release.certificate("app")
     release.sh(f"{CTL} --user app:YOUR_PASSWORD put /app/a 1")
     failing = "--set access.tests[0].user=app,access.tests[0].can=root"
-    has(release.fails(f"helm upgrade db charts/moat --reuse-values {failing}"), "db-access", "access.yaml:")
+    has(release.fails(f"helm upgrade db charts/moat --reuse-values {failing} {WAIT}"), "db-access")
+    has(release.sh("kubectl logs -l app.kubernetes.io/component=access -c test"), "access.yaml:")
 
     release.sh("helm uninstall db\nkubectl wait --for=delete --timeout=3m pod/db-0\n"
-               "helm install db charts/moat --set members=1 -f users.yaml")
+               f"helm install db charts/moat --set members=1 -f users.yaml {WAIT}")
     with release.client(release.address(0)) as client:
         same(client.value(b"/app/a"), b"1")
         client.refused(client.put, b"/other")
-        release.sh("helm upgrade db charts/moat --reset-then-reuse-values --set access.users.app=null")
+        release.sh(f"helm upgrade db charts/moat --reset-then-reuse-values {WAIT} "
+                   "--set access.users.app=null")
         client.refused(client.range, b"/app/a")
     same(release.get("secret/db-user-app"), {})
 
@@ -48,14 +40,15 @@ def plain_http(release):
     names = ["007", "yes", "A b: {{ $(HOME) }} \"é\""]
     rights = {"write": "/app/*", "limits": {"bytes": 20_000_000}}
     write(release, "access.yaml", {"users": dict.fromkeys(names, rights)})
-    notes = release.sh("helm install etcd charts/moat --set plainHTTP=true --set-file access=access.yaml")
+    notes = release.sh(f"helm install etcd charts/moat --set plainHTTP=true {WAIT} "
+                       "--set-file access=access.yaml")
     passwords = [release.sh(line) for line in notes.splitlines() if "base64 -d" in line]
     ctl = plain_ctl(release, "etcd")
     for name, password in zip(sorted([*names, "root"]), passwords, strict=True):
         release.sh(f"{ctl} --user '{name}' --password {password} put /app/a 1")
     has(release.fails(f"{ctl} get /app/a"), "user name is empty")
     release.sh("kubectl create secret generic own --from-literal=text=changed\n"
-               "helm upgrade etcd charts/moat --reuse-values "
+               f"helm upgrade etcd charts/moat --reuse-values {WAIT} "
                "--set auth.passwords.root.secret=own,auth.passwords.root.key=text\n"
                f"{ctl} --user root:changed user list\n{ctl} --user 007:{passwords[0]} get /app/a")
 
@@ -108,6 +101,16 @@ def scale(release):
     release.scale(2)
     release.upgrade("members=3 --force-conflicts")
     release.settled(3)
+
+
+@test("a required anti-affinity on the name moat leaves room for the Jobs and the backup writer")
+def anti_affinity(release):
+    term = {"topologyKey": "kubernetes.io/hostname",
+            "labelSelector": {"matchLabels": {"app.kubernetes.io/name": "moat"}}}
+    write(release, "values.yaml", {"members": 1, "backup": {"enabled": True}, "affinity": {
+        "podAntiAffinity": {"requiredDuringSchedulingIgnoredDuringExecution": [term]}}})
+    release.follow("Back up", slice(2))
+    release.sh(f"helm install db charts/moat -f values.yaml {WAIT}\nmoat backup status --wait 3m")
 
 
 @test("an installation with a wrong image is repaired as Helm advises")
@@ -166,7 +169,7 @@ def custom_resources(release):
     if not CRDS.exists():
         raise LeftOut("the CRDs are missing; see tests/kubernetes/fetch-crds")
     release.sh(f"kubectl apply --server-side -f '{CRDS}'\nkubectl wait --for=condition=established crd --all")
-    values = ("tls.certManager.enabled=true,backup.enabled=true,access.users.007.read=a,"
+    values = ("tls.certManager.enabled=true,bootstrap=true,backup.enabled=true,access.users.007.read=a,"
               "monitoring.podMonitor=true,monitoring.prometheusRule=true")
     for more in ("", ",tls.certManager.clientIssuer.name=own"):
         has(release.sh(f"helm template db charts/moat --set {values}{more} | "

@@ -39,9 +39,10 @@
 {{- end -}}
 {{- end }}
 
-{{/* (list $ COMPONENT): the labels of pods. The instance differs between two aliases in one release. */}}
+{{/* (list $ COMPONENT): the labels of pods. The instance differs between two aliases in one release.
+Only servers have the name moat, because an anti-affinity on that name would keep other pods off their nodes. */}}
 {{- define "moat.selector" -}}
-{{ dict "app.kubernetes.io/name" "moat" "app.kubernetes.io/instance" (include "moat.name" (first .)) "app.kubernetes.io/component" (last .) | toJson }}
+{{ dict "app.kubernetes.io/name" (eq (last .) "server" | ternary "moat" "moat-client") "app.kubernetes.io/instance" (include "moat.name" (first .)) "app.kubernetes.io/component" (last .) | toJson }}
 {{- end }}
 
 {{/* (dict "root" $ "name" NAME), optionally with "labels" and "annotations". */}}
@@ -57,5 +58,5 @@ metadata:
 
 {{/* Jobs are immutable, so each revision needs new names. Tools that only render have no revisions. */}}
 {{- define "moat.jobSuffix" -}}
-{{ list .Release.Revision .Chart.Version .Values | toJson | sha256sum | trunc 6 }}
+{{ list .Release.Revision (include "moat.isOnlyRendered" .) .Chart.Version .Values | toJson | sha256sum | trunc 6 }}
 {{- end }}

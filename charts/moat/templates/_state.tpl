@@ -9,6 +9,20 @@
 {{ lookup "v1" "ConfigMap" .Release.Namespace (print (include "moat.name" .) "-members") | dig "metadata" "annotations" dict | toJson }}
 {{- end }}
 
+{{/* Without a cluster, lookup returns nothing. With one, even an empty list has fields. */}}
+{{- define "moat.seesCluster" -}}
+{{ if or (include "moat.previous" . | fromJson) (lookup "v1" "Secret" .Release.Namespace "") }}true{{ end }}
+{{- end }}
+
+{{/* `helm template --dry-run=server` sees the cluster, but calls every rendering an installation. */}}
+{{- define "moat.isInstall" -}}
+{{ if and .Release.IsInstall (not (include "moat.previous" . | fromJson)) }}true{{ end }}
+{{- end }}
+
+{{- define "moat.isOnlyRendered" -}}
+{{ if not (and (include "moat.seesCluster" .) (or .Release.IsUpgrade (include "moat.isInstall" .))) }}true{{ end }}
+{{- end }}
+
 {{/* The StatefulSet records this text, because Kubernetes rewrites sizes such as 1024Mi. */}}
 {{- define "moat.storageValues" -}}
 storage.size={{ .Values.storage.size }},storage.className={{ .Values.storage.className | default "" }}
@@ -38,6 +52,6 @@ storage.size={{ .Values.storage.size }},storage.className={{ .Values.storage.cla
 {{- $value := toJson .Values.bootstrap -}}
 {{- $changed := ne $value (get (include "moat.previous" . | fromJson) "moat/bootstrap") -}}
 {{- if not (or (eq $value "false") .Values.restore.enabled .Values.recover.enabled) -}}
-  {{- if or .Release.IsInstall (and .Values.bootstrap $changed) (include "moat.bootstrapIsUnfinished" .) }}true{{ end -}}
+  {{- if or (include "moat.isInstall" .) (and .Values.bootstrap $changed) (include "moat.bootstrapIsUnfinished" .) }}true{{ end -}}
 {{- end -}}
 {{- end }}

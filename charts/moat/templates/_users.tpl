@@ -31,6 +31,12 @@
 {{- append (keys $file.users) "root" | uniq | sortAlpha | toJson -}}
 {{- end }}
 
+{{/* The installed revision's users, as JSON. Root is always among them. */}}
+{{- define "moat.previousUsers" -}}
+{{- $file := lookup "v1" "ConfigMap" .Release.Namespace (print (include "moat.name" .) "-access") | dig "data" "access.yaml" "" | fromYaml -}}
+{{- append (keys ($file.users | default dict)) "root" | uniq | sortAlpha | toJson -}}
+{{- end }}
+
 {{/* auth.passwords and the generated passwords, as JSON. */}}
 {{- define "moat.passwords" -}}
 {{- $all := dict -}}

@@ -1,71 +1,85 @@
+{{- /* Every revision has this Job, even without users, so that a rollback withdraws what later revisions
+have given. The Job is not a hook, because a hook would block the repair of a cluster that is down. */}}
+{{- if and .Values.auth.enabled (include "moat.pods" . | int) }}
 {{- $name := print (include "moat.name" .) "-access" }}
+{{- $job := print $name "-" (include "moat.jobSuffix" .) }}
 {{- $passwords := include "moat.passwords" . | fromJson }}
-{{- range $passwords }}
-{{- if .generated }}
----
-apiVersion: v1
-kind: Secret
-{{ include "moat.metadata" (dict "root" $ "name" .secret) }}
-data:
-  password: {{ lookup "v1" "Secret" $.Release.Namespace .secret | dig "data" "password" (randAlphaNum 32 | b64enc) | quote }}
-{{- end }}
-{{- end }}
-
-{{- if and .Values.auth.enabled (include "moat.pods" . | int) (or .Values.access $passwords .Values.backup.enabled) }}
-{{- /* A hook lets Helm report the result. But it would block the repair of a cluster that is down,
-and under --wait it would run only after a parent chart's pods or a new backup writer, which need their users. */}}
-{{- $writers := lookup "apps/v1" "Deployment" .Release.Namespace (print (include "moat.name" .) "-backup") | dig "status" "readyReplicas" 0 }}
-{{- $isHook := and .Chart.IsRoot (or $writers (not .Values.backup.enabled)) (or .Release.IsInstall (include "moat.isServing" .)) }}
----
+{{- $isRendered := include "moat.isOnlyRendered" . }}
+{{- $endpoints := print "--endpoints=https://" (include "moat.serviceHost" .) ":" (include "moat.tlsPort" .) }}
 apiVersion: v1
 kind: ConfigMap
 {{ include "moat.metadata" (dict "root" $ "name" $name) }}
 data:
+  {{- if or .Values.access $passwords .Values.backup.enabled }}
   access.yaml: {{ include "moat.accessFile" . | toJson }}
+  {{- else }}
+  access.yaml: "users: {}" # keeps the limits that were set by hand
+  {{- end }}
+  # A Job starts only while its name is a key here.
+  {{ $job }}: current
 ---
 apiVersion: batch/v1
 kind: Job
-{{- if $isHook }}
-{{- $hook := dict "helm.sh/hook" "post-install,post-upgrade,post-rollback" "helm.sh/hook-output-log-policy" "hook-failed" }}
-{{ include "moat.metadata" (dict "root" $ "name" $name "annotations" $hook) }}
-{{- else }}
-{{ include "moat.metadata" (dict "root" $ "name" (print $name "-" (include "moat.jobSuffix" .))) }}
-{{- end }}
+{{- $annotations := and $isRendered (dict "argocd.argoproj.io/hook" "Sync") }}
+{{ include "moat.metadata" (dict "root" $ "name" $job "annotations" $annotations "labels" (include "moat.selector" (list $ "access") | fromJson)) }}
 spec:
-  {{- if $isHook }}
-  ttlSecondsAfterFinished: 3600
-  {{- end }}
   backoffLimit: 20
+  {{- if $isRendered }}
+  # Without Helm, nothing deletes this Job, and a return to the same values would not run it again.
+  ttlSecondsAfterFinished: 0
+  {{- else }}
   podFailurePolicy:
     rules:
       - {action: FailJob, onExitCodes: {containerName: test, operator: In, values: [1, 2]}}
+  {{- end }}
   template:
     {{- include "moat.pod" (list $ "access") | nindent 4 }}
       restartPolicy: Never
+      terminationGracePeriodSeconds: 5
+      # An older Job never overwrites a newer one's result. Each waits for the cluster and creates a ticket.
+      # Then the kubelet checks that the Job is current, and apply stops if a later Job has deleted the ticket.
+      initContainers:
+        {{- include "moat.container" (list $ "ticket") | nindent 8 }}
+          command: [moat, ctl, role, add, "moat-apply-0-$(POD_UID)"]
+          args: [{{ quote $endpoints }}, --dial-timeout=24h, --command-timeout=24h]
+          env:
+            - {name: POD_UID, valueFrom: {fieldRef: {fieldPath: metadata.uid}}}
+            {{- include "moat.loginEnv" "root" | nindent 12 }}
+          volumeMounts: [{name: root, mountPath: /tls/root}]
       containers:
-        # This container ends the retries for an invalid file. Helm would not print the log of an init container.
-        {{- include "moat.container" (list $ "test") | nindent 8 }}
-          command: [moat, access, test, /config/access.yaml]
-          volumeMounts: [{name: access, mountPath: /config}]
         {{- include "moat.container" (list $ "apply") | nindent 8 }}
           command: [moat, access, apply, /config/access.yaml]
           args:
-            - --endpoints=https://{{ include "moat.serviceHost" . }}:{{ include "moat.tlsPort" . }}
+            - {{ $endpoints }}
             - --dial-timeout=2m
             - --command-timeout=2m
             - --password-dir=/passwords
             - --raise-level
+            - --ticket=moat-apply-0-$(POD_UID)
+            - --track
             {{- if and .Values.access .Values.auth.prune }}
             - --prune
             {{- end }}
           env:
+            - {name: POD_UID, valueFrom: {fieldRef: {fieldPath: metadata.uid}}}
+            - {name: JOB_STATE, valueFrom: {configMapKeyRef: {name: {{ $name }}, key: {{ $job }}}}}
             {{- include "moat.loginEnv" "root" | nindent 12 }}
           volumeMounts:
             - {name: access, mountPath: /config}
             - {name: root, mountPath: /tls/root}
             - {name: passwords, mountPath: /passwords}
+        {{- if not $isRendered }}
+        # This container ends the retries for an invalid file.
+        {{- include "moat.container" (list $ "test") | nindent 8 }}
+          command: [moat, access, test, /config/access.yaml]
+          volumeMounts: [{name: access, mountPath: /config}]
+        {{- end }}
       volumes:
-        - {name: access, configMap: {name: {{ $name }}}}
+        # The second item keeps another Job's file out of this volume.
+        - name: access
+          configMap:
+            name: {{ $name }}
+            items: [{key: access.yaml, path: access.yaml}, {key: {{ $job }}, path: state}]
         - {{ include "moat.tlsVolume" (list $ "root") }}
         - name: passwords
           projected:

@@ -1,9 +1,10 @@
 {{- if .Values.backup.enabled }}
 {{- $name := include "moat.name" . }}
 {{- $pods := include "moat.pods" . | int }}
+{{- /* Chart 0.4 has the Deployment NAME-backup, whose selector differs and cannot be changed. */}}
 apiVersion: apps/v1
 kind: Deployment
-{{ include "moat.metadata" (dict "root" $ "name" (print $name "-backup")) }}
+{{ include "moat.metadata" (dict "root" $ "name" (print $name "-backup-writer")) }}
 spec:
   replicas: {{ min 1 $pods }}
   strategy: {type: Recreate}

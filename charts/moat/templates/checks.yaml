@@ -86,7 +86,7 @@
   {{- else if regexMatch `^\.|/` $user }}
     {{- fail (printf "access.users: %q cannot have a password, because it begins with a dot or contains a slash." $user) }}
   {{- else if and (not .generated) $.Chart.IsRoot $pods (include "moat.isServing" $) }}
-    {{- /* The access hook would time out without a reason. A parent chart may create the Secret itself. */}}
+    {{- /* The access Job would wait without a reason. A parent chart may create the Secret itself. */}}
     {{- $key := .key | default "password" }}
     {{- if not (lookup "v1" "Secret" $.Release.Namespace .secret | dig "data" $key "") }}
       {{- fail (printf "auth.passwords.%s: there is no Secret %q with the key %q. Create it, or correct secret or key." $user .secret $key) }}
@@ -97,5 +97,37 @@
 {{- range .Values.extraArgs }}
   {{- if regexMatch "^--(name|(data|wal)-dir|config-file|members-file|initial-cluster(-state)?|force-new-cluster|(listen|advertise)-client-urls)(=|$)" . }}
     {{- fail (printf "extraArgs: remove %q, because the chart manages the members' addresses, data and membership." .) }}
+  {{- end }}
+{{- end }}
+
+{{- if and .Values.auth.enabled (regexMatch `^0\.4\.` (.Values.image.tag | default "")) }}
+  {{- fail (printf "image.tag: this chart's access Job needs moat 0.5 or later. Use: --set image.tag=%s" .Chart.AppVersion) }}
+{{- end }}
+
+{{- /* Chart 0.4, whose ConfigMap has only one key, left no record of its users in the cluster. */}}
+{{- $oldAccess := lookup "v1" "ConfigMap" .Release.Namespace (print $name "-access") | dig "data" dict }}
+{{- if and (eq (len $oldAccess) 1) .Values.auth.enabled (not (and .Values.access .Values.auth.prune)) }}
+  {{- range include "moat.previousUsers" . | fromJsonArray }}
+    {{- if not (has . $users) }}
+      {{- fail (printf "access: the user %q was created by chart 0.4, and would keep its rights. First upgrade with the old values (--reset-then-reuse-values), and then remove the user." .) }}
+    {{- end }}
+  {{- end }}
+{{- end }}
+
+{{- if not (or (include "moat.seesCluster" .) .Values.newInstallation) }}
+  {{- $missing := list }}
+  {{- if not (or .Values.tls.existingSecret .Values.tls.certManager.enabled) }}
+    {{- $missing = append $missing "tls.existingSecret or tls.certManager.enabled, or each rendering replaces the CAs" }}
+  {{- end }}
+  {{- range $user, $_ := include "moat.passwords" . | fromJson }}
+    {{- if .generated }}
+      {{- $missing = append $missing (printf "auth.passwords.%s.secret, or each rendering replaces that password" $user) }}
+    {{- end }}
+  {{- end }}
+  {{- if and (include "moat.mayBootstrap" .) (not .Values.bootstrap) }}
+    {{- $missing = append $missing "bootstrap=false (true only for the first deployment), or lost volumes become an empty cluster" }}
+  {{- end }}
+  {{- with $missing }}
+    {{- fail (printf "The chart cannot see the cluster, as in `helm template` or Argo CD. Set these values:\n  %s\nTo preview an installation or upgrade, use --dry-run=server. For output that you apply only once, use\n  --set newInstallation=true" (join "\n  " .)) }}
   {{- end }}
 {{- end }}

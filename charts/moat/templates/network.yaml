@@ -39,7 +39,9 @@ spec:
     - ports: [{port: 2378}, {port: 2379}]
       {{- with .Values.networkPolicy.clients }}
       from:
-        - podSelector: {matchLabels: {{ omit (fromJson $servers) "app.kubernetes.io/component" | toJson }}}
+        {{- range list $servers (include "moat.selector" (list $ "access")) }}
+        - podSelector: {matchLabels: {{ omit (fromJson .) "app.kubernetes.io/component" | toJson }}}
+        {{- end }}
         {{- range . }}
         - {{ toJson . }}
         {{- end }}

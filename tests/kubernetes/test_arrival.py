@@ -1,0 +1,79 @@
+"""Data that arrives from chart 0.4, or from etcd under another chart."""
+
+import subprocess
+
+from harness import LeftOut, has, peer, run, same, test
+from howto import CHECKOUT
+from release import CTL, WAIT, eventually, plain_ctl, secret
+
+RELEASED = "7746ec72"
+KEPT = ("client-ca", "peer-ca", "user-root", "user-app", "password-root", "password-app")
+OLD_ETCD = "http://127.0.0.1:12379"
+
+
+def unpack_released_chart(db):
+    """Put the chart into old/. The tests have no static 0.4.0, so its image has today's program."""
+    if run(["git", "-C", CHECKOUT, "cat-file", "-e", RELEASED])[0]:
+        raise LeftOut(f"the checkout lacks the commit {RELEASED}")
+    db.sh(f"mkdir old\ngit -C '{CHECKOUT}' archive {RELEASED} charts | tar -x -C old\nload-image 0.4.0")
+
+
+@test("the how-to saves a snapshot, and upgrades chart 0.4 with its CAs, passwords, volumes and backup")
+def released_chart(db):
+    unpack_released_chart(db)
+    db.follow("Back up", slice(2))
+    db.sh("helm install db old/charts/moat --set plainHTTP=true,backup.enabled=true,access.users.app.write=a "
+          + WAIT)
+    before, members = [secret(db, f"db-{name}") for name in KEPT], db.members()
+    app = f"{plain_ctl(db)} --user app:{before[-1]['password'].decode()}"
+    db.sh(f"{app} put a kept")
+    without_access = f"helm upgrade db charts/moat --set plainHTTP=true,backup.enabled=true {WAIT}"
+    has(db.fails(without_access), '"app" was created by chart 0.4')
+
+    db.follow("Upgrade")
+    db.sh("kubectl rollout status statefulset/db")
+    has(db.sh("moat etcdutl snapshot status backup.db -w json"), '"revision":2')
+    same([secret(db, f"db-{name}") for name in KEPT], before)
+    same(db.members(), members)
+    has(db.sh(f"{app} get a"), "kept")
+    same(db.sh("kubectl get deployment -o name").split(), ["deployment.apps/db-backup-writer"])
+    revision = db.sh(f"{app} put a later -w fields").split('"Revision" : ')[1].split()[0]
+    restore = f"moat backup restore --key restore.key --revision {revision} --out later.db"
+    eventually(lambda: db.run(restore)[0], 0, restore)
+    db.sh(without_access)
+    same(db.users(), ["backup", "root"])
+
+
+@test("the how-to moves the keys and users of an etcd into a new release")
+def other_chart(db):
+    urls = [f"--{kind}-client-urls={OLD_ETCD}" for kind in ("listen", "advertise")]
+    command = [peer("etcd-3.7/etcd"), "--data-dir", db.sub("etcd"),
+               "--listen-peer-urls=http://127.0.0.1:12380"]
+    with subprocess.Popen(command + urls, stderr=subprocess.DEVNULL) as etcd:
+        try:
+            old = f"moat ctl --endpoints {OLD_ETCD}"
+            eventually(lambda: db.run(f"{old} put /app/a moved")[0], 0, "the start of etcd")
+            for words in ("user add root:YOUR_PASSWORD", "user grant-role root root", "user add app:pw",
+                          "role add app", "role grant-permission app read /app/a", "user grant-role app app",
+                          "auth enable"):
+                db.sh(f"{old} {words}")
+            db.follow("Back up", slice(2))
+            db.follow("Move from another chart")
+        finally:
+            etcd.kill()
+    db.follow("Restore", slice(1, None))
+    db.sh("kubectl wait --for=condition=complete --timeout=3m job -l app.kubernetes.io/component=access")
+    has(db.sh(f"{plain_ctl(db)} --user app:pw get /app/a"), "moved")
+    root = secret(db, "db-password-root")["password"].decode()
+    db.sh(f"{plain_ctl(db)} --user root:{root} put b 1")
+    has(db.fails(f"{CTL} --user root:YOUR_PASSWORD get b"), "authentication failed")
+
+
+@test("a pod with the volume of Bitnami's chart refuses to start, and names the how-to's section")
+def other_volume(db):
+    db.sh("helm install db charts/moat --set members=1,bootstrap=false")
+    db.logs(0, "no listed server has")
+    db.scale(0)
+    db.sh(f"find {db.volume(0)} -mindepth 1 -delete\nmkdir -p {db.volume(0)}/data/member/snap")
+    db.scale(1)
+    db.logs(0, '"Move from another chart"')
