@@ -202,9 +202,35 @@ static void answers_of(struct slice body, int64_t id, struct buf *out)
     arena_fini(&a);
 }
 
+/* The headers of event responses cannot be compared, because the servers split past events
+ * differently. Check instead that a client can resume after each of moat's headers. */
+static bool headers_match_events(struct slice body, int64_t id, struct disagreement *out)
+{
+    AUTO(arena_fini) struct arena a = {0};
+    struct pb_watch_response r;
+    int64_t previous = 0;
+    while (next(&body, &a, &r)) {
+        if (r.watch_id != id || r.events_n == 0)
+            continue;
+        int64_t first = r.events[0].kv->mod_revision;
+        int64_t last = r.events[r.events_n - 1].kv->mod_revision;
+        if (first <= previous || last > r.header->revision) {
+            buf_printf(&out->text,
+                       "watch %" PRId64 ": moat sent revisions %" PRId64 " to %" PRId64
+                       " with header %" PRId64 ", after header %" PRId64 "\n",
+                       id, first, last, r.header->revision, previous);
+            return false;
+        }
+        previous = r.fragment ? previous : r.header->revision;
+    }
+    return true;
+}
+
 static bool compare(struct watches *w, struct disagreement *out)
 {
     for (int64_t id = -1; id <= LAST_ID; id++) {
+        if (!headers_match_events(buf_slice(&w->bodies[SIDE_MOAT]), id, out))
+            return false;
         struct buf said[SIDE_COUNT] = {{0}};
         for (enum side side = 0; side < SIDE_COUNT; side++)
             answers_of(buf_slice(&w->bodies[side]), id, &said[side]);

@@ -69,7 +69,8 @@ void listener_end(struct listener *l); /* Stop listening. Does nothing if l is n
 
 /* Events of one or more whole revisions. */
 struct watch_events {
-    /* The watcher now has every event up to this revision. Used for the response header. */
+    /* The watcher now has every event up to this revision, which is below the current revision if
+     * more batches follow. Clients resume after it, because it is sent in the response header. */
     int64_t revision;
     /* The encoded `events` fields of a WatchResponse. Take a reference to keep them after the
      * callback. */

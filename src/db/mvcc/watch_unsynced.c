@@ -357,8 +357,7 @@ static bool pause_unless_ready(struct watcher *w)
  * reconnected: give them the same batch. */
 static void give_batch(struct watcher *w)
 {
-    struct kv *kv = w->kv;
-    struct watches *all = &kv->watches;
+    struct watches *all = &w->kv->watches;
     struct revision from = all->batch.from;
     struct revision at = w->at;
     struct blob *b = blob_new(&all->batch.events);
@@ -370,7 +369,7 @@ static void give_batch(struct watcher *w)
             continue;
         o->at = at;
         if (b->n > 0)
-            watcher_deliver(o, kv->revision, b);
+            watcher_deliver(o, at.main - 1, b);
         next_turn(o);
     }
     blob_release(b);

@@ -10,6 +10,7 @@ struct client_watch {
     struct buf key;
     struct buf range_end;
     int64_t next_revision; /* where to go on; 0: not known yet */
+    int64_t server_revision;
     struct client_call *call;
     struct client_status status;
     struct buf message;
@@ -66,7 +67,6 @@ static void open_stream(struct client_watch *w)
         .start_revision = w->next_revision,
         .prev_kv = w->opt.prev_kv,
         .progress_notify = w->opt.progress_notify,
-        .fragment = w->opt.fragment,
     };
     /* etcd takes no empty key; its client asks for the first one. */
     if (create.key.n == 0)
@@ -83,6 +83,11 @@ void client_watch_request_progress(struct client_watch *w)
                                              .progress_request = &progress};
     if (w->call)
         client_send(w->call, METHOD_WATCH, &request);
+}
+
+int64_t client_watch_server_revision(const struct client_watch *w)
+{
+    return w->server_revision;
 }
 
 static void open_again(struct client_watch *w, uint64_t at_ns)
@@ -141,6 +146,8 @@ static enum rc stream_over(struct client_watch *w, struct pb_watch_response *out
 static void note(struct client_watch *w, const struct pb_watch_response *r)
 {
     int64_t revision = r->header ? r->header->revision : 0;
+    if (revision > w->server_revision)
+        w->server_revision = revision;
     if (r->created && w->next_revision == 0)
         w->next_revision = revision + 1;
     for (size_t i = 0; i < r->events_n; i++) {

@@ -17,7 +17,6 @@ struct client_watch_options {
     int64_t revision; /* start revision; 0 means from now on */
     bool prev_kv;
     bool progress_notify;
-    bool fragment;
 };
 
 /* Create a watch. The options are copied. */
@@ -30,6 +29,9 @@ void client_watch_free(struct client_watch *w); /* accepts NULL */
 MUST_USE enum rc client_watch_next(struct client_watch *w, struct arena *arena,
                                    struct pb_watch_response *out);
 void client_watch_request_progress(struct client_watch *w);
+/* Return the highest revision that the server has reported, or 0. While the watch receives past
+ * events, it can be higher than the revisions in their headers. */
+int64_t client_watch_server_revision(const struct client_watch *w);
 
 /* Append the reason why a watch was canceled, worded as in etcd's client. */
 void client_watch_reason(const struct pb_watch_response *r, struct buf *out);

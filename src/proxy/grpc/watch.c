@@ -62,6 +62,20 @@ static void send_refusal(struct watch_stream *a, struct pb_response_header *head
                                                         .cancel_reason = reason});
 }
 
+int64_t subscriber_needs(const struct subscriber *s)
+{
+    return s->progress_sent >= s->next ? s->progress_sent + 1 : s->next;
+}
+
+/* A client may resume after the header's revision, so it must not be ahead of the events sent. */
+static struct pb_response_header cancel_header(const struct subscriber *s,
+                                               struct pb_response_header header)
+{
+    if (header.revision >= subscriber_needs(s))
+        header.revision = subscriber_needs(s) - 1;
+    return header;
+}
+
 void subscriber_created(struct subscriber *s, const struct pb_watch_response *r)
 {
     struct watch_stream *a = s->watch_stream;
@@ -96,7 +110,8 @@ void subscriber_canceled(struct subscriber *s, const struct pb_watch_response *r
     }
     broadcast_unsubscribe(s);
     s->over = true;
-    grpcproxy_send(a->call, &(struct pb_watch_response){.header = r->header,
+    struct pb_response_header header = cancel_header(s, *r->header);
+    grpcproxy_send(a->call, &(struct pb_watch_response){.header = &header,
                                                         .watch_id = s->id,
                                                         .canceled = true,
                                                         .compact_revision = r->compact_revision,
@@ -261,9 +276,10 @@ static void cancel(struct watch_stream *a, int64_t id)
     struct subscriber *s = find_subscriber(a, id);
     if (!s)
         return;
+    struct pb_response_header header = cancel_header(s, a->upstream->header);
     subscriber_free(s);
-    grpcproxy_send(a->call, &(struct pb_watch_response){
-                                .header = &a->upstream->header, .watch_id = id, .canceled = true});
+    grpcproxy_send(
+        a->call, &(struct pb_watch_response){.header = &header, .watch_id = id, .canceled = true});
     if (a->by_id.n == 0)
         list_remove(&a->progress);
 }

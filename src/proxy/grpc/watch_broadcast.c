@@ -176,12 +176,6 @@ bool broadcast_is_current(const struct watch_broadcast *f)
 
 /* ---- What the cluster says of a broadcast, which is upstream->serving meanwhile ---- */
 
-/* Where a new broadcast must begin for it. */
-static int64_t needs(const struct subscriber *s)
-{
-    return s->progress_sent >= s->next ? s->progress_sent + 1 : s->next;
-}
-
 /* False: the broadcast is gone. */
 static bool stop_serving(struct watch_broadcast *f)
 {
@@ -218,8 +212,10 @@ static void on_created(struct watch_broadcast *f, const struct pb_watch_response
     list_each (item, &f->subscribers)
         if (!subscriber_at(item)->created)
             subscriber_created(subscriber_at(item), r);
-    list_each (item, &f->subscribers)
-        from = needs(subscriber_at(item)) < from ? needs(subscriber_at(item)) : from;
+    list_each (item, &f->subscribers) {
+        int64_t needed = subscriber_needs(subscriber_at(item));
+        from = needed < from ? needed : from;
+    }
     if (!stop_serving(f))
         return;
     f->next = f->start != 0 ? f->start : f->until + 1;
@@ -235,7 +231,8 @@ static void on_created(struct watch_broadcast *f, const struct pb_watch_response
 static void on_canceled(struct watch_broadcast *f, const struct pb_watch_response *r)
 {
     list_each (item, &f->subscribers)
-        if (r->compact_revision <= f->next || needs(subscriber_at(item)) < r->compact_revision)
+        if (r->compact_revision <= f->next ||
+            subscriber_needs(subscriber_at(item)) < r->compact_revision)
             subscriber_canceled(subscriber_at(item), r);
     if (stop_serving(f))
         request(f, 0);
@@ -250,6 +247,9 @@ static void on_events(struct watch_broadcast *f, struct pb_watch_response *r)
         namespace_leave(p->opt.prefix, r->events[i].kv);
         namespace_leave(p->opt.prefix, r->events[i].prev_kv);
     }
+    /* In a partial batch of past events, etcd and moat 0.4 send the current revision. A client that
+     * resumed after it would miss the next batches. */
+    r->header->revision = r->events[r->events_n - 1].kv->mod_revision;
     codec_header(r->header, &header);
     wire_encode(&wire_watch_response,
                 &(struct pb_watch_response){.events = r->events, .events_n = r->events_n}, &events);
@@ -262,7 +262,7 @@ static void on_events(struct watch_broadcast *f, struct pb_watch_response *r)
     }
     blob_release(b.events);
     buf_fini(&header);
-    f->next = r->events[r->events_n - 1].kv->mod_revision + 1;
+    f->next = r->header->revision + 1;
     if (!stop_serving(f) || f->state != BROADCAST_BEHIND)
         return;
     if (f->next > f->until)

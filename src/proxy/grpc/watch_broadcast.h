@@ -100,6 +100,8 @@ struct batch {
     struct blob *events;
 };
 
+/* Return the first revision whose events the client may not have yet. */
+int64_t subscriber_needs(const struct subscriber *s);
 void subscriber_created(struct subscriber *s, const struct pb_watch_response *r);
 void subscriber_events(struct subscriber *s, const struct batch *b);
 void subscriber_progress(struct subscriber *s, const struct pb_watch_response *r);

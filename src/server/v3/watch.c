@@ -20,6 +20,7 @@ struct watch {
     int64_t id;
     int64_t start;   /* revision asked for */
     int64_t created; /* the revision at its creation */
+    int64_t sent;    /* all events up to this revision have been sent */
     bool scan_paid;
     struct user_share_charge charged;
     uint64_t authorized; /* the limits_generation at which its user was last allowed to read */
@@ -76,6 +77,16 @@ static void send_refusal(struct watch_stream *s, const char *reason)
                                              .created = true,
                                              .canceled = true,
                                              .cancel_reason = slice_str(reason)});
+}
+
+/* The header has the last revision whose events were all sent. */
+static void send_canceled(struct watch *w, struct slice reason)
+{
+    struct pb_response_header header = api_header(w->stream->api);
+    header.revision = w->sent < header.revision ? w->sent : header.revision;
+    respond_with(
+        w->stream, header,
+        &(struct pb_watch_response){.watch_id = w->id, .canceled = true, .cancel_reason = reason});
 }
 
 /* All of a WatchResponse but its events. */
@@ -196,6 +207,7 @@ static void events(struct watcher *watcher, const struct watch_events *e)
     if (!is_authorized(w)) /* reading past events can take longer than a revocation */
         return;
     w->told = true;
+    w->sent = e->revision;
     append_head(w, e->revision, false, &head);
     if (w->fragment && head.n + e->encoded->n >= limit)
         send_fragments(w, e, limit);
@@ -229,9 +241,7 @@ static void failed(struct watcher *watcher, enum rc rc)
     const char *reason = rc == RC_LIMIT ? "etcdserver: too many events in one revision"
                                         : etcd_error_text(ETCD_CORRUPT);
     throttle_watch_end(&w->user);
-    respond(w->stream, &(struct pb_watch_response){.watch_id = w->id,
-                                                   .canceled = true,
-                                                   .cancel_reason = slice_str(reason)});
+    send_canceled(w, slice_str(reason));
 }
 
 static const struct watcher_ops watcher_ops = {can_accept_events, events, lost, failed};
@@ -388,26 +398,13 @@ static void create(struct watch_stream *s, struct pb_watch_create_request *r)
     w->user = user;
     w->start = r->start_revision;
     w->created = kv_revision(state_kv(s->api->state));
+    w->sent = w->start != 0 ? w->start - 1 : w->created;
     w->progress_notify = r->progress_notify;
     w->fragment = r->fragment;
     user_share_hold(s->api, s->call, &w->charged,
                     sizeof(*w) + sizeof(struct interval) + r->key.n + r->range_end.n);
     watcher_open(&w->watcher, state_kv(s->api->state), r->key, r->range_end, kind_of(r), w->start);
     respond(s, &(struct pb_watch_response){.watch_id = id, .created = true});
-}
-
-static void cancel(struct watch_stream *s, int64_t id)
-{
-    size_t at = find_watch(s, id);
-    /* Etcd says nothing, too. */
-    if (at == s->n || s->v[at]->id != id)
-        return;
-    drop(s->v[at]);
-    s->current_at = 0;
-    s->behind = NULL;
-    s->n--;
-    memmove(s->v + at, s->v + at + 1, (s->n - at) * sizeof(struct watch *));
-    respond(s, &(struct pb_watch_response){.watch_id = id, .canceled = true});
 }
 
 /* Everything up to the current revision was told: no progress ahead of events (etcd#15220). */
@@ -420,6 +417,24 @@ static bool is_current(const struct watch *w)
 static bool is_over(const struct watch *w)
 {
     return w->watcher.state == WATCHER_CLOSED;
+}
+
+static void cancel(struct watch_stream *s, int64_t id)
+{
+    size_t at = find_watch(s, id);
+    /* Etcd says nothing, too. */
+    if (at == s->n || s->v[at]->id != id)
+        return;
+    struct watch *w = s->v[at];
+    if (is_current(w) || is_over(w))
+        respond(s, &(struct pb_watch_response){.watch_id = id, .canceled = true});
+    else
+        send_canceled(w, (struct slice){0});
+    drop(w);
+    s->current_at = 0;
+    s->behind = NULL;
+    s->n--;
+    memmove(s->v + at, s->v + at + 1, (s->n - at) * sizeof(struct watch *));
 }
 
 static bool are_current(struct watch_stream *s)
@@ -472,9 +487,7 @@ static void revoke(struct watch *w)
     const char *reason = describe_error(ETCD_PERMISSION_DENIED, text);
     watcher_close(&w->watcher);
     throttle_watch_end(&w->user);
-    respond(w->stream, &(struct pb_watch_response){.watch_id = w->id,
-                                                   .canceled = true,
-                                                   .cancel_reason = slice_str(reason)});
+    send_canceled(w, slice_str(reason));
 }
 
 static void resume_watches(struct watch_stream *s)

@@ -5,7 +5,11 @@
  * the response to a create request is sent before any event of that watch. Events come from
  * db/mvcc/watch.h. If a client does not read, its watches pause once API_WATCH_QUEUE_MAX bytes are
  * queued, or earlier if the server's memory budget is low. They resume where they paused, unless
- * those revisions have been compacted in the meantime. */
+ * those revisions have been compacted in the meantime.
+ *
+ * Clients resume a watch after the revision of a response's header, so a header is never ahead of
+ * the watch's events; etcd's can be. The exceptions are etcd's: a create response has the current
+ * revision, and all fragments have the header of the whole response. */
 #ifndef MOAT_SERVER_V3_WATCH_H
 #define MOAT_SERVER_V3_WATCH_H
 

@@ -27,11 +27,10 @@ struct live {
     struct client_watch *watch;
     struct timer tick;
     unsigned ticks;
-    int64_t source; /* the other's revision, as far as it is known */
-    size_t leases;  /* copied in the end */
-    int signals;    /* a descriptor */
-    bool talk;      /* somebody looks at the terminal */
-    enum rc rc;     /* of the tick */
+    size_t leases; /* copied in the end */
+    int signals;   /* a descriptor */
+    bool talk;     /* somebody looks at the terminal */
+    enum rc rc;    /* of the tick */
     struct err *err;
 };
 
@@ -92,7 +91,8 @@ static enum rc copy_snapshot(struct live *v, struct import_result *out)
 static void report(const struct live *v)
 {
     int64_t revision = follow_revision(v->follow);
-    int64_t behind = v->source > revision ? v->source - revision : 0;
+    int64_t source = client_watch_server_revision(v->watch);
+    int64_t behind = source > revision ? source - revision : 0;
     if (v->remote.calls.lost.rc != RC_OK) {
         fprintf(stderr, "%srevision %" PRId64 ", source unreachable: %s%s", v->talk ? "\r" : "",
                 revision, v->remote.calls.lost.text, v->talk ? "   " : "\n");
@@ -118,8 +118,6 @@ static void on_tick(struct timer *t)
 static enum rc take_events(struct live *v, const struct pb_watch_response *r)
 {
     v->remote.calls.lost = (struct err){0};
-    if (r->header && r->header->revision > v->source)
-        v->source = r->header->revision;
     if (r->canceled || r->compact_revision != 0) {
         struct buf why = {0};
         client_watch_reason(r, &why);

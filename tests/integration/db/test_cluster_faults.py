@@ -159,6 +159,7 @@ def run_seed(scratch, seed, seconds):
     for watcher in watchers:
         watcher.until = last[-1].revision
         watcher.join(30)
+        same(watcher.wrong_header, None, f"a header from {watcher.member.name}")
         same(watcher.events, watchers[0].events, f"through {watcher.member.name}, beside another")
     cluster.same_data()
     for member in cluster.members:

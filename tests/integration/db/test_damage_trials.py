@@ -41,7 +41,7 @@ def check_history(cluster, client):
     with Stream(client) as stream:
         stream.send(create={"key": b"k/", "range_end": b"k0", "start_revision": 1})
         while len(seen) < len(cluster.events) and (raw := stream.raw()) is not None:
-            reply = RESPONSE.decode(raw)
+            reply = stream.headers.check(RESPONSE.decode(raw))
             seen += [(e.kv.key, None if e.type else e.kv.value, e.kv.mod_revision) for e in reply.events]
             if reply.canceled:
                 break

@@ -13,7 +13,7 @@ import time
 
 import pb
 from harness import Failure, check, same
-from watching import Stream
+from watching import HeaderAhead, Stream
 
 PREFIX = b"h/"
 KEYS = [PREFIX + b"%d" % n for n in range(5)]
@@ -111,6 +111,7 @@ class Follower(threading.Thread):
         self.member = member
         self.events = []  # (revision, key, value)
         self.until = math.inf
+        self.wrong_header = None
         self.start()
 
     def run(self):
@@ -120,6 +121,8 @@ class Follower(threading.Thread):
                 continue
             try:
                 self.follow(self.cluster.client(self.member))
+            except HeaderAhead as error:
+                self.wrong_header = error
             except Failure:
                 time.sleep(0.02)
 

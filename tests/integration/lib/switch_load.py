@@ -177,14 +177,15 @@ class Load:
                 return not self.all_end.is_set() and (member.is_moat or not member.is_stopping)
 
             with contextlib.suppress(grpc.RpcError):
+                runs, is_moat = member.runs, member.is_moat
                 client.range(RENEWED, timeout=TIMEOUT_S)  # replaces an invalid token
                 with Stream(client, metadata=client.metadata()) as stream:
                     seen.streams += 1
                     stream.send(create={"key": b"\0", "range_end": b"\0", "start_revision": seen.watched + 1})
-                    while wanted() and self._receive(stream, i):
+                    while wanted() and self._receive(stream, i, is_moat and member.runs == runs):
                         pass
 
-    def _receive(self, stream, i):
+    def _receive(self, stream, i, is_moat):
         """Record the next events, if any arrive. Return whether the watch continues."""
         seen = self.observers[i]
         try:
@@ -194,6 +195,8 @@ class Load:
         if raw is None:
             return False
         reply = RESPONSE.decode(raw)
+        if is_moat:  # etcd's header is ahead in a batch of 1,000 past revisions
+            stream.headers.check(reply)
         same(reply.compact_revision, 0, f"the compaction that canceled the watch on m{i}")
         for kv in (event.kv for event in reply.events):
             same(kv.mod_revision, seen.watched + 1, f"the next revision of the watch on m{i}")

@@ -35,10 +35,38 @@ RESPONSE = pb.Message(
 )
 
 
+class HeaderAhead(AssertionError):
+    """Not a Failure, because tests catch those to reopen a stream."""
+
+
+class Headers:
+    """Checks that a client that resumes after the revision of a stream's headers misses no event."""
+
+    def __init__(self):
+        self.revisions = {}  # by watch ID: the highest revision that a header has reported as sent
+
+    def check(self, reply):
+        if reply.created:  # its header has the current revision, as in etcd
+            if not reply.canceled:
+                self.revisions[reply.watch_id] = 0
+            return reply
+        # A progress notification with the ID -1 covers all watches.
+        for number in list(self.revisions) if reply.watch_id == -1 else [reply.watch_id]:
+            sent = self.revisions.get(number, 0)
+            for revision in (event.kv.mod_revision for event in reply.events):
+                if not sent < revision <= reply.header.revision:
+                    raise HeaderAhead(f"watch {number} sent revision {revision} with header "
+                                      f"{reply.header.revision}, after header {sent}")
+            if not reply.fragment:
+                self.revisions[number] = max(sent, reply.header.revision)
+        return reply
+
+
 class Stream:
     """A watch stream: requests as they are told, answers as they come."""
 
     def __init__(self, client, **options):
+        self.headers = Headers()
         self.requests = queue.Queue()
         self.answers = queue.Queue()
         call = client.channel.stream_stream(
@@ -85,7 +113,7 @@ class Stream:
         raw = self.raw(seconds)
         if raw is None:
             raise Failure(f"the watch stream has ended: {self.error}")
-        return RESPONSE.decode(raw)
+        return self.headers.check(RESPONSE.decode(raw))
 
     def quiet(self, seconds=0.1):
         """Nothing comes for a while."""

@@ -122,10 +122,11 @@ def lost_rights(scratch):
         anns.create(b"/ann/", range_end=b"/ann0")
         bobs.create(b"/bob/a")
         root(AUTH + "UserRevokeRole", name="ann", role="ann")
-        root.put(b"/ann/e/%x" % lease, b"secret")
+        withheld = root.put(b"/ann/e/%x" % lease, b"secret").header.revision
         root.put(b"/bob/a")
         last = anns.next()
         same((last.canceled, last.events), (True, []))
+        check(last.header.revision < withheld, "the header is ahead of the events:", last)
         has(last.cancel_reason, DENIED[1])
         has(bobs.events(1)[0], "+/bob/a")
     same(list(values), [])

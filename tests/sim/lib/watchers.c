@@ -167,6 +167,8 @@ static const char *judge_batch(struct sim_watcher *s, const struct batch *b, str
         return "a watch's header is behind its events";
     if (count_due(s, last) != r.events_n)
         return "a watch misses a change";
+    if (count_due(s, b->revision) != r.events_n)
+        return "a watch's header is ahead of its events";
     s->next = last + 1;
     return NULL;
 }

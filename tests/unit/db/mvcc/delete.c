@@ -8,6 +8,7 @@
 #include "db/mvcc/watch.h"
 #include "lab.h"
 #include "unit/seeds.h"
+#include "unit/watch_headers.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -297,6 +298,7 @@ struct told {
     struct watcher watcher;
     struct buf heard;
     struct buf seen;
+    int64_t header;
 };
 
 static void hear(struct listener *l, const struct change *c)
@@ -311,6 +313,7 @@ static bool wants(struct watcher *w)
 
 static void see(struct watcher *w, const struct watch_events *e)
 {
+    check_watch_header(&CONTAINER_OF(w, struct told, watcher)->header, e);
     buf_append_slice(&CONTAINER_OF(w, struct told, watcher)->seen, blob_slice(e->encoded));
 }
 

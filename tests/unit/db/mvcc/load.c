@@ -1,6 +1,7 @@
 /* Readers wait for values that are not in memory, get the same result, and finish even if every
  * value is evicted again at once. */
 #include "lab.h"
+#include "unit/watch_headers.h"
 
 #include "db/mvcc/hash.h"
 #include "db/mvcc/map_storage.h"
@@ -114,6 +115,7 @@ static void test_a_range_waits_for_its_values(void **state)
 struct client {
     struct watcher watcher;
     struct buf events;
+    int64_t header;
     int64_t lost_at; /* the compaction that canceled the watcher, or 0 */
 };
 
@@ -125,6 +127,7 @@ static bool wants(struct watcher *w)
 
 static void events(struct watcher *w, const struct watch_events *e)
 {
+    check_watch_header(&CONTAINER_OF(w, struct client, watcher)->header, e);
     buf_append(&CONTAINER_OF(w, struct client, watcher)->events, e->encoded->p, e->encoded->n);
 }
 

@@ -3,6 +3,7 @@
 #include "db/mvcc/watch.h"
 
 #include "lab.h"
+#include "unit/watch_headers.h"
 #include "wire/kv_codec.h"
 #include "wire/scan.h"
 
@@ -112,6 +113,7 @@ struct eye {
     struct buf seen; /* "[header: +key@rev(prev) …]" a batch */
     unsigned takes;  /* how many more batches it wants */
     const struct blob *last;
+    int64_t header;
     int64_t lost;
     enum rc failed;
 };
@@ -147,6 +149,7 @@ static void events(struct watcher *w, const struct watch_events *e)
     struct slice in = blob_slice(e->encoded);
     struct scan_field f;
     assert_true(eye->takes > 0);
+    check_watch_header(&eye->header, e);
     eye->takes--;
     eye->last = e->encoded;
     buf_printf(&eye->seen, "[%d:", (int)e->revision);
@@ -464,7 +467,7 @@ static void batches_end_between_revisions(void **state)
     e.takes = 1;
     lab_run(&l);
     buf_append_u8(&e.seen, 0);
-    assert_non_null(strstr((char *)e.seen.p, "[1003: +a@2 +a@3 "));
+    assert_non_null(strstr((char *)e.seen.p, "[1001: +a@2 +a@3 "));
     assert_non_null(strstr((char *)e.seen.p, " +a@1001]"));
     buf_clear(&e.seen);
     watcher_resume(&e.watcher);
@@ -493,6 +496,7 @@ static void batches_end_between_revisions(void **state)
     assert_non_null(strstr((char *)e.seen.p, " +c59@1004 +c0@1005"));
     assert_non_null(strstr((char *)e.seen.p, " +c59@1005]"));
     assert_null(strstr((char *)e.seen.p, "@1006"));
+    assert_int_equal(e.header, 1005);
     buf_fini(&e.seen);
     e.takes = 1;
     watcher_resume(&e.watcher);

@@ -3,6 +3,7 @@
 
 #include "db/mvcc/watch.h"
 #include "db/state/inner.h"
+#include "unit/watch_headers.h"
 #include "users.h"
 
 #include <setjmp.h>
@@ -18,6 +19,7 @@
 struct recorder {
     struct watcher watcher;
     struct buf events;
+    int64_t header;
 };
 
 struct side {
@@ -41,6 +43,7 @@ static bool wants(struct watcher *w)
 
 static void record(struct watcher *w, const struct watch_events *e)
 {
+    check_watch_header(&CONTAINER_OF(w, struct recorder, watcher)->header, e);
     buf_append_slice(&CONTAINER_OF(w, struct recorder, watcher)->events, blob_slice(e->encoded));
 }
 

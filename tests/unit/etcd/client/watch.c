@@ -164,6 +164,23 @@ static void from_now_on_means_from_its_creation_on(void **state)
     close_lab(&l);
 }
 
+static void serve_past_events(struct peer_call *call, const struct peer_request *request)
+{
+    (void)request;
+    reply_created(call, 90);
+    reply_event(call, 7);
+}
+
+static void test_the_servers_revision_is_known_during_past_events(void **state)
+{
+    (void)state;
+    struct lab l;
+    open_lab(&l, serve_past_events, 7);
+    assert_int_equal(next_event(&l), 7);
+    assert_int_equal(client_watch_server_revision(l.watch), 90);
+    close_lab(&l);
+}
+
 static void serve_compacted(struct peer_call *call, const struct peer_request *request)
 {
     (void)request;
@@ -319,6 +336,7 @@ int main(void)
         cmocka_unit_test(it_goes_on_behind_the_last_event),
         cmocka_unit_test(a_servers_loop_can_watch),
         cmocka_unit_test(from_now_on_means_from_its_creation_on),
+        cmocka_unit_test(test_the_servers_revision_is_known_during_past_events),
         cmocka_unit_test(what_the_server_cancels_is_over),
         cmocka_unit_test(a_refusal_is_given_as_its_reason),
         cmocka_unit_test(a_stale_token_is_renewed_once),

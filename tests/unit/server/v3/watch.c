@@ -243,10 +243,9 @@ static void progress_is_never_ahead_of_events(void **state)
         lab_allow(&l, s.reply, 60000);
         settle(&l);
         while (next(&s, &r)) {
-            if (r.events_n == 0)
-                assert_int_equal(r.header->revision, seen);
             for (size_t e = 0; e < r.events_n; e++)
                 assert_int_equal(r.events[e].kv->mod_revision, ++seen);
+            assert_int_equal(r.header->revision, seen);
         }
     }
     assert_int_equal(seen, 32);
@@ -362,11 +361,40 @@ static void who_does_not_read_costs_a_bounded_amount(void **state)
         struct pb_watch_response r;
         lab_allow(&l, s.reply, 50000);
         settle(&l);
-        while (next(&s, &r))
+        while (next(&s, &r)) {
             for (size_t e = 0; e < r.events_n; e++)
                 assert_int_equal(r.events[e].kv->mod_revision, ++seen);
+            assert_int_equal(r.header->revision, seen);
+        }
     }
     assert_int_equal(seen, last);
+    lab_close(&l);
+}
+
+static void test_the_cancel_of_a_paused_watch_has_the_last_revision_sent(void **state)
+{
+    (void)state;
+    struct lab l;
+    struct pb_watch_response r = {0};
+    char large[60000] = {0};
+    memset(large, 'x', sizeof(large) - 1);
+    lab_open(&l, &(struct lab_options){.stream_window = 1000});
+    struct stream s = open_stream(&l);
+    watch_key(&s, "a", 0);
+    for (int i = 0; i < 30; i++)
+        lab_put(&l, "a", large);
+    cancel(&s, 0);
+    int64_t seen = 1;
+    for (int i = 0; i < 60 && !r.canceled; i++) {
+        lab_allow(&l, s.reply, 60000);
+        settle(&l);
+        while (next(&s, &r)) {
+            seen += (int64_t)r.events_n;
+            assert_int_equal(r.header->revision, seen);
+        }
+    }
+    assert_true(r.canceled);
+    assert_in_range(seen, 2, 30);
     lab_close(&l);
 }
 
@@ -410,6 +438,7 @@ int main(void)
         cmocka_unit_test(a_compaction_cancels_who_is_behind_it),
         cmocka_unit_test(large_revisions_come_in_fragments_if_asked),
         cmocka_unit_test(who_does_not_read_costs_a_bounded_amount),
+        cmocka_unit_test(test_the_cancel_of_a_paused_watch_has_the_last_revision_sent),
         cmocka_unit_test(a_short_budget_stops_watches_for_a_while),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
