@@ -207,6 +207,10 @@ Each test is decided for every possible key, not for samples.
 	It fails if such a user lacks one of the two limits, or if the user's limits are not enforced. Without *retention*, it fails
 	because nothing compacts. Users with *may: [root]* count only with their own limits.
 
+	Every user can grant leases, even without a permission. The test therefore adds 80 bytes and the length of the user's name
+	for each lease that *leases* allows. If a user lacks that limit, the test adds the cluster's maximum of one million leases.
+	It fails if a user that cannot write has neither an enforced *leases* nor an enforced *write-bytes* limit.
+
 	The sum does not include the database's overhead, and assumes that a user writes through one member at a time.
 	Choose a _SIZE_ below the real quota.
 

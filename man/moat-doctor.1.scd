@@ -161,6 +161,13 @@ _disk-full_, _alarm-nospace_, _alarm-corrupt_ (error)
 _quota-nearly-full_ (warning)
 	A member uses 80 % of its quota.
 
+_limit-refuses-user_ (warning)
+	A limit refused a user's request in the last 10 minutes. The warning ends earlier if the limit changes, or if the user frees
+	space. Each member reports up to 10 users.
+
+_limits-exceed-quota_ (warning)
+	The users' limits allow more keys, leases and history than a member's quota holds. *moat access plan* gives the same warning.
+
 _history-not-compacted_ (warning)
 	An etcd whose settings are unknown has 10000 revisions and was never compacted.
 

@@ -3,6 +3,7 @@
 #include "access/cluster/limits.h"
 #include "access/rights/key_text.h"
 #include "access/rights/proof.h"
+#include "access/rights/quota.h"
 #include "core/base/mem.h"
 #include "core/base/text.h"
 #include "core/env/env.h"
@@ -296,25 +297,19 @@ static const char *size_text(const struct access_review *r, double bytes)
 void access_review_quota(const struct access_review *r, const struct pb_diagnose_response *server,
                          struct access_remarks *out)
 {
-    const struct access_model *m = &r->target->after;
-    double bytes = 0;
-    double per_s = 0;
-    for (size_t i = 0; i < m->users_n; i++) {
-        const struct access_limits limits = access_user_limits(m, &m->users[i]);
-        if (m->users[i].write.n == 0)
-            continue;
-        bytes += (double)limits.value[ACCESS_LIMIT_BYTES];
-        per_s += (double)limits.value[ACCESS_LIMIT_WRITE_BYTES];
-    }
+    const struct access_space space = access_space_of(&r->target->after, r->arena);
+    double bytes = (double)space.bytes + (double)space.lease_bytes;
+    double per_s = (double)space.write_bytes;
     bool periodic = server->compaction_retention > 0 && !server->compaction_by_revision;
     double history = periodic ? per_s * (double)server->compaction_retention / NS_PER_S : 0;
     if (server->quota_bytes > 0 && bytes + history > (double)server->quota_bytes)
         access_remark(
             out,
-            "the limits do not fit the server's quota of %s: they allow %s of keys and %s "
-            "of history. Lower `bytes` or `write-bytes`, or raise --quota-backend-bytes.",
+            "the limits do not fit the server's quota of %s: they allow %s of keys and leases, "
+            "and %s of history. Lower `bytes`, `leases` or `write-bytes`, or raise "
+            "--quota-backend-bytes.",
             size_text(r, (double)server->quota_bytes), size_text(r, bytes), size_text(r, history));
-    if (bytes + per_s > 0 && server->compaction_retention == 0)
+    if ((space.bytes > 0 || per_s > 0) && server->compaction_retention == 0)
         access_remark(out,
                       "the server does not compact automatically, so history can fill the quota in "
                       "spite of the limits. Unless a client compacts, start the members with "

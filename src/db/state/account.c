@@ -75,6 +75,15 @@ struct user_usage limits_usage(struct state *s, struct slice user)
     return (struct user_usage){used.bytes, used.keys, leases_owned_by(&s->leases, user)};
 }
 
+bool limits_user_can_write(struct state *s, struct slice user)
+{
+    struct auth_record *u = auth_table_find(&s->auth->users, user);
+    size_t n = 0;
+    if (u)
+        (void)writable(s, u, &n);
+    return n > 0;
+}
+
 /* ---- Upper bounds ---- */
 
 struct claim {

@@ -55,6 +55,9 @@ struct user_usage {
 /* Measure a user's usage, in O(ranges × log keys). A user with the root role may write all keys. */
 struct user_usage limits_usage(struct state *s, struct slice user);
 
+/* Return true if the user exists, and may write at least one key. */
+bool limits_user_can_write(struct state *s, struct slice user);
+
 /* List the names of all existing users, in sorted order. A name is valid until the next entry is
  * applied. */
 size_t limits_user_count(const struct state *s);

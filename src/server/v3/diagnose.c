@@ -3,6 +3,7 @@
  * The member's files are examined on a worker thread. All calls that arrive meanwhile share the
  * result. */
 #include "server/v3/inner.h"
+#include "server/v3/user_findings.h"
 
 static void reply(struct api *a, struct rpc_call *call, const struct rule_report *report)
 {
@@ -26,6 +27,7 @@ static void reply(struct api *a, struct rpc_call *call, const struct rule_report
     }
     if (a->opt.examiner)
         a->opt.examiner->describe(a->opt.examiner, &call->arena, &out);
+    user_findings_add(a, &call->arena, &out);
     api_reply(call, &wire_diagnose_response, &out);
 }
 

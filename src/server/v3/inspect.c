@@ -1,6 +1,7 @@
 /* The service moatpb.Inspect, an extension that etcd does not have. It reports space usage by key
  * prefix, the busiest prefixes, slow watchers and the largest leases. */
 #include "core/base/compare.h"
+#include "core/base/text.h"
 #include "core/env/metrics.h"
 #include "db/mvcc/usage.h"
 #include "db/mvcc/watch.h"
@@ -211,8 +212,10 @@ static void list_one(const char *before, struct slice prefix, const struct index
                      struct buf *out)
 {
     size_t shown = prefix.n < EXPLAIN_PREFIX ? prefix.n : EXPLAIN_PREFIX;
-    buf_printf(out, "%s%.*s (%" PRIu64 " keys, %" PRIu64 " bytes, %" PRIu64 " revisions)", before,
-               (int)shown, (const char *)prefix.p, w->keys, w->bytes, w->revisions);
+    buf_append_str(out, before);
+    text_append_shown(slice_of(prefix.p, shown), out);
+    buf_printf(out, " (%" PRIu64 " keys, %" PRIu64 " bytes, %" PRIu64 " revisions)", w->keys,
+               w->bytes, w->revisions);
 }
 
 /* The largest groups first, without empty ones. */

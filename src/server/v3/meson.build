@@ -34,6 +34,7 @@ lib = static_library(folder.underscorify(), files(
   'spool.c',
   'throttle.c',
   'token_cache.c',
+  'user_findings.c',
   'user_load.c',
   'user_queue.c',
   'user_share.c',

@@ -94,6 +94,8 @@ static void on_excess(void *arg, const struct limit_excess *e)
     struct throttle *t = arg;
     struct user_load *u = user_load_of(&t->users, e->user);
     user_load_count_outcome(u, e->kind, e->refused ? OUTCOME_REFUSED : OUTCOME_REPORTED);
+    if (e->refused)
+        user_load_note_refusal(u, e);
     if (!e->refused || limit_is_rate(e->kind) || e->kind == PB_LIMIT_KIND_CONNECTIONS)
         return;
     uint64_t now = env_now_ns(t->users.env);

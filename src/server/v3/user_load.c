@@ -195,6 +195,25 @@ void user_load_count_outcome(struct user_load *u, enum pb_limit_kind kind, enum 
     u->all->outcomes[kind][o]++;
 }
 
+uint64_t user_load_stored(const struct user_load *u, enum pb_limit_kind kind)
+{
+    if (kind != PB_LIMIT_KIND_BYTES && kind != PB_LIMIT_KIND_KEYS && kind != PB_LIMIT_KIND_LEASES)
+        return 0;
+    const struct user_usage used = limits_usage(u->all->state, u->name);
+    if (kind == PB_LIMIT_KIND_LEASES)
+        return used.leases;
+    return kind == PB_LIMIT_KIND_KEYS ? used.keys : used.bytes;
+}
+
+void user_load_note_refusal(struct user_load *u, const struct limit_excess *e)
+{
+    u->refusal = (struct user_refusal){.happened = true,
+                                       .kind = e->kind,
+                                       .limit = e->limit,
+                                       .stored = user_load_stored(u, e->kind),
+                                       .at_ns = env_now_ns(u->all->env)};
+}
+
 uint64_t user_load_recent(struct user_load *u, uint64_t now_ns, uint64_t out[RATE_COUNT])
 {
     begin_period_if_due(u, now_ns);

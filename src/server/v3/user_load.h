@@ -55,6 +55,13 @@ struct user_load {
         bool has_previous;
     } period;
     uint64_t outcomes[OUTCOME_COUNT];
+    struct user_refusal { /* the most recent request that a limit refused */
+        bool happened;
+        enum pb_limit_kind kind;
+        uint64_t limit;
+        uint64_t stored; /* user_load_stored at that time */
+        uint64_t at_ns;
+    } refusal;
 
     struct user_queues { /* private to throttle.c, except for `waiting` */
         struct list lanes[LANE_COUNT];
@@ -120,6 +127,9 @@ void user_load_count(struct user_load *u, const struct request_cost *cost, uint6
  * for them. A write that was in flight when the request arrived may have enlarged the values. */
 void user_load_count_rewritten(struct user_load *u, uint64_t bytes);
 void user_load_count_outcome(struct user_load *u, enum pb_limit_kind kind, enum limit_outcome o);
+/* Return the user's usage of bytes, keys or leases, or 0 for another kind. */
+uint64_t user_load_stored(const struct user_load *u, enum pb_limit_kind kind);
+void user_load_note_refusal(struct user_load *u, const struct limit_excess *e);
 /* Store the recent amounts in out. Returns the length of the time in which they were counted, in
  * milliseconds, but at least 1000. */
 uint64_t user_load_recent(struct user_load *u, uint64_t now_ns, uint64_t out[RATE_COUNT]);

@@ -71,6 +71,7 @@ def kinds(scratch):
     wanted = ['10: backup can read "/service/pg/secret/" through a snapshot, allowed by line 5 (may: snap',
               '11: patroni cannot write "/service/"', "12: backup can take a snapshot, allowed by line 5",
               "13: monitor can reach localhost:2379, allowed by line 4",
+              "14: backup can fill the quota with leases", "14: monitor can fill the quota with leases",
               "14: patroni can fill any quota", "14: nothing compacts"]
     same(len(out.splitlines()), len(wanted), out)
     for line, part in zip(out.splitlines(), wanted):

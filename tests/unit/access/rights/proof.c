@@ -173,9 +173,10 @@ static void fits_adds_up_the_limits_of_writers(void **state)
     struct access_model m = {users, ARRAY_LEN(users)};
     m.defaults.value[ACCESS_LIMIT_BYTES] = 1024;
     m.defaults.value[ACCESS_LIMIT_WRITE_BYTES] = 512;
-    check_fits(&m, 13312, 10, NULL);
-    check_fits(&m, 13311, 10,
-               "allow 13K (3K of keys, and 1K/s of history for 10 s), which is 1B more");
+    m.defaults.value[ACCESS_LIMIT_LEASES] = 4; /* 4 * (83 + 83 + 86) bytes */
+    check_fits(&m, 14320, 10, NULL);
+    check_fits(&m, 14319, 10,
+               "(3K of keys, 1008B of leases, and 1K/s of history for 10 s), which is 1B more");
     check_fits(&m, INT64_MAX, INT64_MAX, "more than the quota");
     check_fits(&m, INT64_MAX, 0, "nothing compacts");
     users[1].limits.enforce = ACCESS_OFF;
@@ -185,12 +186,31 @@ static void fits_adds_up_the_limits_of_writers(void **state)
                "bob can fill any quota: the user in line 3 can write, but has no write-bytes");
 }
 
+static void test_fits_counts_the_leases_of_every_user(void **state)
+{
+    (void)state;
+    const struct access_grant reads = {key_interval_all(), ACCESS_READ};
+    struct access_user users[] = {{SLICE_INIT("reader"), 2, &reads, 1},
+                                  {SLICE_INIT("root"), 3, .may = {true}}};
+    struct access_model m = {users, ARRAY_LEN(users)};
+    check_fits(&m, INT64_MAX, 10, "reader can fill the quota with leases: the user in line 2");
+    users[0].limits.value[ACCESS_LIMIT_WRITE_BYTES] = 1;
+    check_fits(&m, 86000000, 10, NULL);
+    check_fits(&m, 85999999, 10, "give every user a leases limit");
+    users[0].limits = (struct access_limits){.value[ACCESS_LIMIT_LEASES] = 10};
+    check_fits(&m, 860, 0, NULL);
+    check_fits(&m, 859, 0, "860B of leases");
+    users[0].limits.enforce = ACCESS_OFF;
+    check_fits(&m, INT64_MAX, 10, "only reported");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(proofs_agree_with_enumeration),
         cmocka_unit_test(the_failures_do_not_grow_with_users_times_tests),
         cmocka_unit_test(fits_adds_up_the_limits_of_writers),
+        cmocka_unit_test(test_fits_counts_the_leases_of_every_user),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
