@@ -100,6 +100,14 @@ def program(*places):
     raise harness.LeftOut(f"there is no {os.path.basename(places[0])}; see tools/clients")
 
 
+def installed(name):
+    """The path of something that tools/clients puts below the clients' folder."""
+    path = os.path.join(CLIENTS, name)
+    if not os.path.exists(path):
+        raise harness.LeftOut(f"{path} is missing; run: MOAT_TIER=soak tools/clients")
+    return path
+
+
 def link(name):
     """Give our program another name, by which it takes another command line."""
     path = os.path.join(CLIENTS, "moat", name)

@@ -11,20 +11,13 @@ from pathlib import Path
 from harness import WAIT_S, LeftOut, check, has, same, test, wait_for
 from invited import Local, tokens_in, tokens_of
 from previous_release import LATEST, require
-from setting import CLIENTS, PROGRAM_S_MAX, go_program, program
+from setting import PROGRAM_S_MAX, go_program, installed, program
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 ADDRESS = "10.77.0.1"
 LOOPBACK = ("127.0.0.1", "localhost")
 OLD = "/run/lab/old/"
 RUNNING = "The server runs until"
-
-
-def installed(name):
-    path = os.path.join(CLIENTS, name)
-    if not os.path.exists(path):
-        raise LeftOut(f"{path} is missing; run: MOAT_TIER=soak tools/clients")
-    return path
 
 
 # Each function returns the command that puts a key. The words are URL CA CERT KEY NAME VALUE.
