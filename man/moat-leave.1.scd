@@ -15,13 +15,17 @@ to _FILE.old_. On a client, it deletes the client directory.
 
 It keeps a CA and a recovery key.
 
+On a copy of a machine, such as a cloned virtual machine, it clears only the copy, even with *--force*. It recognizes a copy
+because the member runs elsewhere, so start the original first.
+
 # OPTIONS
 
 *--yes*
 	Do not ask for confirmation.
 
 *--force*
-	Leave even if the cluster is unreachable, or would lose its quorum or CA.
+	Leave even if the cluster is unreachable, or would lose its quorum or CA. A stopped member also needs this option if the
+	machine no longer has the member's IP address.
 
 *--dir* _DIR_, *--name* _NAME_
 	Choose among several members on this machine.

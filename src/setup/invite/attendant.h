@@ -85,4 +85,9 @@ MUST_USE enum rc attendant_run(struct attendant *a, struct texts ids, uint64_t d
 /* Count the cluster's members as of the last step. */
 void attendant_count_members(const struct attendant *a, size_t *voters, size_t *learners);
 
+/* Return whether the member that has sent `level` is connected to the member with this ID or,
+ * unless it is NULL, with this name. */
+struct pb_level_response;
+bool attendant_sees_member(const struct pb_level_response *level, uint64_t id, const char *name);
+
 #endif

@@ -35,13 +35,21 @@ const struct pb_member *members_with_url(const struct step *s, const char *peer_
     return NULL;
 }
 
+bool attendant_sees_member(const struct pb_level_response *level, uint64_t id, const char *name)
+{
+    for (size_t i = 0; i < level->members_n; i++) {
+        const struct pb_level_member *m = &level->members[i];
+        if ((m->id == id || (name && slice_is(m->name, name))) && m->supported_level > 0)
+            return true;
+    }
+    return false;
+}
+
 enum rc members_is_connected(struct step *s, uint64_t id, bool *out)
 {
     struct pb_level_response level = {0};
     enum rc rc = calls_run(&s->calls, METHOD_LEVEL_GET, &(struct pb_level_request){0}, &level);
-    *out = false;
-    for (size_t i = 0; rc == RC_OK && i < level.members_n; i++)
-        *out = *out || (level.members[i].id == id && level.members[i].supported_level > 0);
+    *out = rc == RC_OK && attendant_sees_member(&level, id, NULL);
     return calls_explain(&s->calls, rc, "ask which members are connected", s->err);
 }
 

@@ -13,6 +13,7 @@
 #include "setup/node/steps.h"
 #include "setup/node/store.h"
 #include "setup/node/systemd.h"
+#include "setup/node/whereabouts.h"
 #include "setup/profile/renew.h"
 
 #include <unistd.h>
@@ -33,6 +34,7 @@ struct leaving {
     struct membership m;
     struct other_voters others;
     bool can_remove; /* the cluster keeps its quorum without this member */
+    bool only_local; /* the cluster must not change, because the member may run elsewhere */
 };
 
 static enum rc require_force(struct leaving *c, const char *problem, const char *remedy)
@@ -65,6 +67,37 @@ static enum rc check_quorum(struct leaving *c)
                          "First start them, or remove them with `moat ctl member remove`.");
 }
 
+/* As at the end of a cluster, nothing is revoked, and no member needs this machine's CA. The plan
+ * keeps that decision for a repeated command. */
+static enum rc leave_as_copy(struct leaving *c, enum whereabouts where)
+{
+    struct node *n = &c->n;
+    if (where == RUNS_UNCLEAR && !c->force) {
+        enum rc rc = whereabouts_check(n, where);
+        setup_advise(c->s, "To clear only this machine, without changing the cluster, run:");
+        setup_advise(c->s, "  %s", setup_command(c->s, "force", NULL));
+        return rc;
+    }
+    setup_say("The member %s %s on another machine, so it stays in the cluster.", n->plan.name,
+              where == RUNS_ELSEWHERE ? "runs" : "may run");
+    c->only_local = n->plan.ends_cluster = true;
+    return RC_OK;
+}
+
+/* A machine with a new address looks the same as a copy whose original is switched off. */
+static enum rc check_address(struct leaving *c)
+{
+    const struct plan *p = &c->n.plan;
+    if (!c->can_remove || !plan_has_joined(p) || !plan_has_lost_address(p))
+        return RC_OK;
+    return require_force(
+        c,
+        setup_text(c->s, "this machine does not have its address %s, and may be a copy",
+                   p->address),
+        "If this machine is a copy, start the original, and repeat this command. Leaving anyway "
+        "removes the member from the cluster.");
+}
+
 static enum rc check_cluster(struct leaving *c)
 {
     struct node *n = &c->n;
@@ -73,8 +106,15 @@ static enum rc check_cluster(struct leaving *c)
     if (!plan_is_startable(&n->plan))
         return RC_OK;
     c->m = membership_ask(n, MEMBERSHIP_ASK_MS);
-    if (c->m.self)
-        return check_quorum(c);
+    const uint64_t id = c->m.self ? c->m.self->id : n->plan.member_id;
+    const enum whereabouts where =
+        c->m.removed || c->m.revoked ? RUNS_UNSEEN : whereabouts_find(n, id, c->m.why.rc == RC_OK);
+    if (where == RUNS_ELSEWHERE || where == RUNS_UNCLEAR)
+        return leave_as_copy(c, where);
+    if (c->m.self) {
+        enum rc rc = check_quorum(c);
+        return rc == RC_OK && where == RUNS_UNSEEN ? check_address(c) : rc;
+    }
     bool never_ran = *n->plan.invitation && plan_awaits_cluster(&n->plan) && !store_exists(n);
     if (never_ran || removal_is_shown(n, &c->m))
         return RC_OK;
@@ -154,8 +194,11 @@ static enum rc remove_member(void *arg)
     if (rc == RC_OK && !c->yes)
         rc = setup_confirm(
             c->s,
-            setup_text(c->s, "Take %s out of its cluster, delete its keys and set its data aside?",
-                       p->name));
+            c->only_local
+                ? "Delete the keys on this machine, and set its data aside?"
+                : setup_text(c->s,
+                             "Take %s out of its cluster, delete its keys and set its data aside?",
+                             p->name));
     if (rc != RC_OK)
         return rc;
     if (c->can_remove)
@@ -255,7 +298,9 @@ static enum rc delete_keys(void *arg)
     AUTO(mem_free_at) char *shared = places_client_dir();
     if (c->can_remove)
         await_revocation(c);
-    if (shared && is_copy(c, shared)) {
+    /* The original of a copied directory may run on this machine, and share the key. */
+    bool in_use = c->only_local && *c->s->options.dir && whereabouts_port_is_served(&c->n);
+    if (shared && !in_use && is_copy(c, shared)) {
         if (delete_client_dir(c, shared) != RC_OK)
             return c->s->err.rc;
     } else if (shared && !*c->s->options.dir) {
@@ -284,8 +329,8 @@ static enum rc rename_files(void *arg)
         rc = store_set_aside(n, setup_text(c->s, "%s/%s", n->dir, files[i]));
     if (rc != RC_OK)
         return rc;
-    setup_say("%s has left the cluster. The kept directories no longer contain its private keys.",
-              n->plan.name);
+    setup_say("%s has left %s. The kept directories no longer contain its private keys.",
+              n->plan.name, c->only_local ? "this machine" : "the cluster");
     c->s->result.name = n->plan.name;
     c->s->result.member_id = n->plan.member_id;
     c->s->changed = true;
@@ -389,6 +434,7 @@ int leave_cluster(struct setup *s, bool yes, bool force,
     struct leaving c = {.s = s, .yes = yes, .force = force, .remove_tunnel = remove_tunnel};
     s->result.state = "left";
     enum rc rc = find_member(&c);
+    c.only_local = steps_are_pending(&c.n.plan, "leave") && c.n.plan.ends_cluster;
     if (rc == RC_OK && plan_exists(&c.n.plan))
         rc = steps_run(&c.n, &(struct operation){"leave", steps}, &c);
     else if (rc == RC_OK)

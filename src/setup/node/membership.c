@@ -1,5 +1,6 @@
 #include "setup/node/membership.h"
 
+#include "setup/node/host.h"
 #include "setup/profile/renew.h"
 
 enum rc membership_connect(struct connection *c, const struct profile *p, struct url_list urls,
@@ -22,6 +23,13 @@ enum rc membership_connect(struct connection *c, const struct profile *p, struct
     return rc;
 }
 
+struct slice membership_local_url(struct node *n)
+{
+    struct plan local = n->plan;
+    local.address = host_is_loopback(local.address) ? local.address : "127.0.0.1";
+    return slice_str(plan_url(n->s, &local, local.client_port));
+}
+
 enum rc membership_call(struct node *n, const struct slice *url, struct membership_call call,
                         struct err *err)
 {
@@ -36,8 +44,8 @@ enum rc membership_call(struct node *n, const struct slice *url, struct membersh
     for (size_t i = 0; !url && i < p.settings.endpoints_n && others < ARRAY_LEN(urls); i++)
         if (!slice_eq(p.settings.endpoints[i], own))
             urls[others++] = p.settings.endpoints[i];
-    rc = membership_connect(&c, &p, (struct url_list){urls, others > 0 ? others : 1},
-                            slice_eq(urls[0], own), err);
+    bool local = slice_eq(urls[0], own) || (url && slice_eq(*url, membership_local_url(n)));
+    rc = membership_connect(&c, &p, (struct url_list){urls, others > 0 ? others : 1}, local, err);
     if (rc != RC_OK)
         return rc;
     rc = calls_run_in(&c.calls, call.method, call.request, &n->s->arena, call.response);

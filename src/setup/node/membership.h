@@ -19,6 +19,9 @@ struct membership_call {
     uint64_t timeout_ms; /* 0 selects the default */
 };
 
+/* Return the URL at which the member's server listens on this machine, if it runs here. */
+struct slice membership_local_url(struct node *n);
+
 /* Make one request at a client URL or, if url is NULL, at another voter if there is one. */
 MUST_USE enum rc membership_call(struct node *n, const struct slice *url,
                                  struct membership_call call, struct err *err);

@@ -35,4 +35,5 @@ lib = static_library(folder.underscorify(), install_files, files(
   'steps.c',
   'store.c',
   'systemd.c',
+  'whereabouts.c',
 ), kwargs: folder_options)

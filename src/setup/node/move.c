@@ -15,6 +15,7 @@
 #include "setup/node/steps.h"
 #include "setup/node/store.h"
 #include "setup/node/systemd.h"
+#include "setup/node/whereabouts.h"
 #include "setup/profile/renew.h"
 
 #define ARRIVAL_MS 20000u /* for the other members to connect to the new address */
@@ -132,10 +133,7 @@ static bool is_connected(struct move *m, uint64_t id)
 {
     struct pb_level_response level = {0};
     enum rc rc = calls_run(&m->c.calls, METHOD_LEVEL_GET, &(struct pb_level_request){0}, &level);
-    for (size_t i = 0; rc == RC_OK && i < level.members_n; i++)
-        if (level.members[i].id == id)
-            return level.members[i].supported_level > 0;
-    return false;
+    return rc == RC_OK && attendant_sees_member(&level, id, NULL);
 }
 
 static enum rc check_quorum(struct move *m)
@@ -226,6 +224,8 @@ static enum rc request_issuer(void *arg)
         advise_recovery(m->s);
     if (rc == RC_OK)
         rc = check_family(m);
+    if (rc == RC_OK && !m->alone)
+        rc = whereabouts_check(m->n, whereabouts_find(m->n, m->self.id, true));
     if (rc == RC_OK && !m->alone)
         rc = check_quorum(m);
     if (rc == RC_OK)
@@ -339,6 +339,8 @@ enum rc move_if_wanted(struct node *n,
         return RC_OK;
     enum rc rc = plan_apply_flags(s, &m.next);
     bool differs = strcmp(m.next.address, p->address) != 0;
+    if (rc == RC_OK && !p->behind_nat) /* behind NAT, every start would wait for the answer */
+        rc = whereabouts_check(n, whereabouts_find(n, p->member_id, false));
     if (rc != RC_OK || (!differs && !steps_are_pending(p, operation.name)))
         return rc;
     struct plan moved = *p;

@@ -7,6 +7,7 @@
 #include "setup/node/service.h"
 #include "setup/node/siblings.h"
 #include "setup/node/store.h"
+#include "setup/node/whereabouts.h"
 
 #include <stdlib.h>
 #include <unistd.h>
@@ -214,6 +215,8 @@ static enum rc refuse_occupied(struct placing *c)
     bool ours = is_of_cluster(c, p);
     if (ours && preflight_require_data(n) != RC_OK)
         return RC_NOT_FOUND;
+    if (ours && whereabouts_find(n, p->member_id, false) == RUNS_ELSEWHERE)
+        return whereabouts_check(n, RUNS_ELSEWHERE);
     if (ours) {
         setup_advise(s, "Use this token on another machine. To replace the member instead, run "
                         "this where the CA is:");

@@ -48,7 +48,7 @@ struct plan {               /* no string of a loaded plan is NULL */
     const char *restores;     /* as in struct init_options */
     int64_t quota_bytes;      /* 0 for the default */
     const char *recovery_key; /* the path of the file, which the operator may have moved */
-    bool ends_cluster;        /* for leave: no other voter remains */
+    bool ends_cluster;        /* for leave: no other voter remains, or the files are a copy */
 };
 
 /* Read the plan in a directory. A missing file gives PLAN_NONE. */
