@@ -166,6 +166,7 @@ swap()
     rpm) example "### rpm or tarball" $howto | on a sh -e ;;
     esac
     runs_moat
+    on a test /usr/bin/etcdctl -ef /usr/bin/moat
     has_greeting
 }
 
@@ -173,7 +174,7 @@ swap_back()
 {
     case $format in
     deb) online a sh -ec "$(example "To go back before the takeover:" $howto)" ;;
-    rpm) on a sh -ec 'rm /etc/systemd/system/etcd.service.d/moat.conf; systemctl daemon-reload; systemctl restart etcd' ;;
+    rpm) example "An update of etcd's package" $howto | on a sh -e ;;
     esac
 }
 

@@ -13,6 +13,7 @@
 #include "db/snapshot/status.h"
 #include "etcd/conf/source.h"
 #include "server/datadir/datadir.h"
+#include "server/datadir/etcd_source.h"
 #include "server/run/announce.h"
 
 #include <errno.h>
@@ -34,6 +35,14 @@ static void open_log(struct logger *l)
 {
     enum rc rc = logger_open(l, &(struct logger_options){.level = LOG_INFO}, NULL);
     must(rc == RC_OK); /* it opens no file */
+}
+
+static void warn_if_swapped(const char *path)
+{
+    if (etcd_source_was_swapped(path))
+        fputs("warning: this member was swapped from etcd; unless etcd has been put back, the file "
+              "lacks all writes since the swap. Use the file from `etcdctl snapshot save`\n",
+              stderr);
 }
 
 /* ---- Formats ---- */
@@ -102,6 +111,7 @@ static int run_status(struct cli *cli)
         return cli_fail(EXIT_BAD_ARGS, "snapshot status requires exactly one argument");
     if (!read_format(cli, &format))
         return EXIT_ERROR;
+    warn_if_swapped(cli->args.v[0]);
     enum rc rc = restore_open(cli->args.v[0], false, &file, &err);
     if (rc != RC_OK)
         return fail(&err, rc);
@@ -147,6 +157,7 @@ static int run_hashkv(struct cli *cli)
         return cli_usage_error(cli, "accepts 1 arg(s), received %zu", cli->args.n);
     if (!read_format(cli, &format))
         return EXIT_ERROR;
+    warn_if_swapped(cli->args.v[0]);
     enum etcd_error e = restore_hash_kv(cli->args.v[0], flag_int(&cli->flags, "rev"), &value, &err);
     if (e == ETCD_COMPACTED || e == ETCD_FUTURE_REV)
         rc = err_set(&err, RC_INVALID, "%s", etcd_error_text(e) + strlen("etcdserver: "));

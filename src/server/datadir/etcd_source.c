@@ -2,6 +2,7 @@
 
 #include "core/base/mem.h"
 #include "core/os/disk.h"
+#include "server/datadir/layout.h"
 #include "switch/datadir/inspect.h"
 
 #include <errno.h>
@@ -49,7 +50,14 @@ static enum rc check_dir(struct env *env, const struct restore_options *opt, con
                        "--from URL`, then `moat import --v2 --from URL`, which copies v2 keys but "
                        "no v2 users. " ACCEPT_LOSS,
                        found.has_v2_keys ? "keys" : "users", dir);
-    if (found.later_writes > 0 || !os_disk_is_same_file(found.database, opt->path))
+    bool behind = found.later_writes > 0 || !os_disk_is_same_file(found.database, opt->path);
+    if (behind && layout_was_swapped(dir))
+        return err_set(err, RC_INVALID,
+                       "the import may lose writes, because the member in %s was swapped from "
+                       "etcd, and moat does not update member/snap/db. Start the member, and "
+                       "import the file from `etcdctl snapshot save`. " ACCEPT_LOSS,
+                       dir);
+    if (behind)
         return err_set(err, RC_INVALID,
                        "the import may lose writes, because etcd's WAL is ahead of the database in "
                        "%s. Start `moat server --switch-from-etcd` with etcd's flags instead, or "
@@ -94,9 +102,17 @@ enum rc etcd_source_check(struct env *env, const struct restore_options *opt,
                            dir);
         if (dir)
             return check_dir(env, opt, dir, err);
-        warn(opt, "a copy of etcd's database lacks any writes that were only in etcd's WAL");
+        warn(opt, "a copy of etcd's database lacks any writes that were only in etcd's WAL, and "
+                  "all writes since a swap to moat");
     }
     if (predates_3_6(&file->bbolt))
         warn(opt, "if etcd has v2 keys, they were not imported; copy them with `moat import --v2`");
     return RC_OK;
+}
+
+bool etcd_source_was_swapped(const char *path)
+{
+    AUTO(mem_free_at) char *resolved = realpath(path, NULL);
+    AUTO(mem_free_at) char *dir = resolved ? data_dir_of(resolved) : NULL;
+    return dir && layout_was_swapped(dir);
 }

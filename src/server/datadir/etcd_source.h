@@ -12,4 +12,7 @@
 MUST_USE enum rc etcd_source_check(struct env *env, const struct restore_options *opt,
                                    const struct restore_file *file, int *lock, struct err *err);
 
+/* Return true if path is member/snap/db in a directory for which layout_was_swapped is true. */
+bool etcd_source_was_swapped(const char *path);
+
 #endif

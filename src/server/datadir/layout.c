@@ -13,6 +13,8 @@
 #define STORE_DIR "member/snap"
 #define LOG_DIR   "member/wal"
 #define MARK      "member/moat" /* a link to snap, which etcd never creates */
+/* moat's database during a switch from etcd */
+#define SWITCH_CACHE "member/moat-switch/db"
 /* A restore writes the links DATA/moat and MARK with this prefix, and the first start removes it.
  * So a link that was moved out of a restored directory can be recognized. */
 #define RESTORED "./"
@@ -112,6 +114,12 @@ static enum rc refuse_etcd(const char *data_dir, enum switch_dir_kind kind, stru
                        "%s contains both moat's data (moat/) and etcd's data (member/). Move away "
                        "the one that you do not want, or use another --data-dir",
                        data_dir);
+    if (kind == SWITCH_DIR_ETCD && layout_was_swapped(data_dir))
+        return err_set(err, RC_FOREIGN,
+                       "%s belongs to a member that was swapped from etcd, and this command cannot "
+                       "use it before the takeover. Run `etcdctl snapshot save` or `etcdctl "
+                       "defrag` against the running member, or put etcd and its tools back",
+                       data_dir);
     if (kind == SWITCH_DIR_ETCD)
         return err_set(
             err, RC_FOREIGN,
@@ -154,6 +162,11 @@ bool layout_is_convertible(const char *data_dir)
 {
     return member_db_is(data_dir, is_bbolt) && !moat_has_data(data_dir) &&
            !has_suffix_in(data_dir, LOG_DIR, ".seg");
+}
+
+bool layout_was_swapped(const char *data_dir)
+{
+    return member_db_is(data_dir, is_bbolt) && has(data_dir, SWITCH_CACHE);
 }
 
 enum rc layout_check_link(const char *data_dir, struct log *log, struct err *err)

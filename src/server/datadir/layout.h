@@ -26,6 +26,9 @@ MUST_USE enum rc layout_find(const char *data_dir, const char *wal_dir, enum lay
 /* Return true if DATA/member/snap/db is an etcd database and the directory contains no moat
  * data. */
 bool layout_is_convertible(const char *data_dir);
+/* Return true if moat has run in etcd's place on the directory, and has not locked etcd out. Unless
+ * etcd has been put back since, DATA/member/snap/db then lacks all writes after the swap. */
+bool layout_was_swapped(const char *data_dir);
 
 /* Before a start, detect that only the symbolic link DATA/moat was copied or moved, instead of the
  * data that it points to. Returns RC_FOREIGN if that is certain. Only logs a warning if DATA/member

@@ -75,6 +75,11 @@ enum rc switching_begin(struct server *s, struct err *err)
     enum switch_dir_kind kind = switch_dir_kind(c->data_dir, c->wal_dir);
     if (kind == SWITCH_DIR_NONE && (c->hold_takeover || (c->switch_from_etcd && !c->as_etcd)))
         return check_missing_data(s, err);
+    if (kind == SWITCH_DIR_ETCD && !c->switch_from_etcd && layout_was_swapped(c->data_dir))
+        return err_set(err, RC_FOREIGN,
+                       "%s belongs to a member that was swapped from etcd: until the takeover, "
+                       "start it with --switch-from-etcd",
+                       c->data_dir);
     if (kind == SWITCH_DIR_NONE || (kind == SWITCH_DIR_ETCD && !c->switch_from_etcd))
         return RC_OK;
     enum rc rc = open_dir(s, err);

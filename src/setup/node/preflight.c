@@ -76,7 +76,7 @@ static enum rc refuse_unreadable(struct node *n, enum rc rc)
 {
     struct setup *s = n->s;
     const char *data = n->places.data;
-    if (is_init(n) && layout_is_convertible(data)) {
+    if (is_init(n) && layout_is_convertible(data) && !layout_was_swapped(data)) {
         setup_advise(s, "To keep the data of a single etcd that has stopped cleanly, run:");
         setup_advise(s, "  moat import --snapshot %s --skip-hash-check --data-dir %s && %s",
                      setup_word(s, setup_text(s, "%s/member/snap/db", data)), setup_word(s, data),

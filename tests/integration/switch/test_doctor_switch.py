@@ -7,10 +7,12 @@ import subprocess
 from diagnosis import USUAL, Doctor, moat
 from examined import Machine
 from harness import MOAT, WAIT_S, Failure, check, has, peer, run, same, test, wait_for
+from howto import blocks
 from status_page import Web
 from switching import AUTH, Switching, single
 
 ETCD = "/run/lab/peers/etcd-3.4/etcd --heartbeat-interval=10 --election-timeout=100"
+HOWTO = "docs/howto/migrate-from-etcd.md"
 FINGERPRINT = "find /var/lib/etcd -printf '%p %s %T@\\n'"
 
 
@@ -229,8 +231,8 @@ def lost_rights(scratch):
     for call in calls:
         has(run([MOAT, *anyone, *call.split()])[2].decode(), "user name is empty")
     has(moat(*app, "compact", "2", status=1), "permission denied")
-    moat(*root, "role", "add", "moat:compact")
-    moat(*root, "user", "grant-role", "app", "moat:compact")
+    for line in blocks(HOWTO, "Check the rights of clients")[0].text.splitlines():
+        moat(*root, *line.split()[2:])
     moat(*app, "compact", "2")
     says(Doctor(scratch, *cluster.ctl_flags()), "in progress", "member/snap/db", "`etcdctl snapshot save`")
 
@@ -245,3 +247,18 @@ def anonymous_warnings(scratch):
         details = state_and_details(doctor)[1]
         same(tuple(reason for reason in reasons if reason in details), wanted, details)
         cluster.kill(0)
+
+
+@test("the how-to for rpm and tarball replaces etcdctl and etcdutl, and puts them back")
+def tools(scratch):
+    machine = etcd_host(scratch)
+    swap, back = (block.text for block in blocks(HOWTO, "rpm or tarball"))
+    start = "set -e; PATH=/run/ca/bin:$PATH; systemctl() { :; }\n"
+    machine.sh("mkdir /run/ca/bin && ln -s /run/lab/peers/etcd-3.4/etcd* /run/ca/bin")
+    for _ in range(2):
+        machine.sh(start + swap)
+        for tool in ("etcdctl", "etcdutl"):
+            machine.sh(f"test /run/ca/bin/{tool} -ef $(command -v moat)")
+        machine.sh(start + back)
+        same(machine.sh("ls /run/ca/bin").split(), ["etcd", "etcdctl"])
+        has(machine.sh("/run/ca/bin/etcdctl version"), "version: 3.4.")

@@ -152,3 +152,27 @@ def mixed_releases(scratch):
     cluster.start_member(2)
     cluster.same_data()
     check(cluster.eventually(0, Client.status).raft_term >= 1_000_000)
+
+
+@test("offline commands say that a swapped member's directory or database file is outdated")
+def swapped(scratch):
+    cluster, db = single(scratch, "3.4")
+    data = cluster.members[0].data
+    cluster.swap(0, hold=True)
+    cluster.client(0).put(b"k", b"after the swap")
+    cluster.stop(0)
+    before = contents(data)
+    for words in (("etcdutl", "defrag"), ("etcdutl", "migrate", "--target-version=3.7"),
+                  ("recover", "report"), ("ctl", "defrag"),
+                  ("ctl", "backup", "--backup-dir", scratch.sub("backup"))):
+        environment = {"ETCDCTL_API": "2" if "backup" in words else "3"}
+        status, _, said = run([MOAT, *words, "--data-dir", data], env=environment)
+        check(status != 0 and b"switch-from-etcd" not in said, words, said)
+        has(said.decode(), "was swapped from etcd", "etcdctl snapshot save")
+    for words in (("etcdutl", "snapshot", "status"), ("ctl", "snapshot", "status"), ("etcdutl", "hashkv")):
+        has(moat(*words, db), "lacks all writes since the swap")
+    has(import_db(db, scratch.sub("imported"), status=1), "was swapped from etcd", "etcdctl snapshot save")
+    has(import_db(shutil.copy(db, scratch.path), scratch.sub("copied")), "all writes since a swap")
+    has(moat("server", "--data-dir", data, *cluster.members[0].command()[1:], status=1),
+        "was swapped from etcd", "--switch-from-etcd")
+    same(contents(data), before)
