@@ -146,6 +146,28 @@ void auth_table_delete(struct auth_table *t, struct slice name)
     record_free(r);
 }
 
+static int compare_permissions(const void *a, const void *b)
+{
+    const struct pb_permission *x = a;
+    const struct pb_permission *y = b;
+    int order = slice_cmp(x->key, y->key);
+    if (order == 0)
+        order = slice_cmp(x->range_end, y->range_end);
+    return order != 0 ? order : (x->perm_type > y->perm_type) - (x->perm_type < y->perm_type);
+}
+
+void auth_table_sort_permissions(struct auth_table *t)
+{
+    for (size_t i = 0; i < t->n; i++) {
+        struct pb_role *role = &t->v[i]->role;
+        if (role->key_permission_n < 2)
+            continue;
+        qsort(role->key_permission, role->key_permission_n, sizeof(*role->key_permission),
+              compare_permissions);
+        auth_table_put(t, role);
+    }
+}
+
 struct loading {
     struct auth_table *t;
     enum rc rc;

@@ -61,5 +61,7 @@ struct auth_record *auth_table_find_again(struct auth_table *t, struct slice nam
  * borrow from the record that it replaces. */
 void auth_table_put(struct auth_table *t, const void *message);
 void auth_table_delete(struct auth_table *t, struct slice name); /* the record must exist */
+/* Sort the permissions of each role in the table by key, range end and type. */
+void auth_table_sort_permissions(struct auth_table *t);
 
 #endif

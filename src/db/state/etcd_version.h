@@ -3,6 +3,7 @@
 #ifndef MOAT_DB_STATE_ETCD_VERSION_H
 #define MOAT_DB_STATE_ETCD_VERSION_H
 
+#include <stdbool.h>
 #include <stdint.h>
 
 /* The key in TABLE_META of the minor version (u32). The takeover entry deletes the row. */
@@ -19,7 +20,12 @@ struct etcd_flags {
     unsigned bcrypt_cost;
     int64_t lease_ttl_min;
     uint64_t max_learners;
-    unsigned releases; /* not a flag: the kinds of etcd release that peers have reported */
+    /* These are not flags, but what the switch has learned since the member started. */
+    unsigned releases;        /* the kinds of etcd release that peers have reported */
+    unsigned logins;          /* how those releases treat a client without a login */
+    unsigned reported_logins; /* the `logins` of the peers that run moat */
+    bool roles_reordered;     /* etcd may have another order of permissions than this member */
+    bool has_older_peer;      /* a peer runs moat 0.4.0 */
 };
 
 struct etcd_flags *state_etcd_flags(struct state *s);

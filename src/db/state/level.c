@@ -1,14 +1,19 @@
 #include "db/state/level.h"
 
 #include "core/base/rd.h"
+#include "db/state/auth_inner.h"
 #include "db/state/etcd_version.h"
 #include "db/state/inner.h"
 #include "db/state/meta.h"
+
+#define SORTS_ROLES 1 /* the optional last byte of a raise entry */
 
 void level_raise_encode(const struct level_raise *r, struct buf *out)
 {
     buf_append_u32(out, r->level);
     buf_append_u64(out, r->mark);
+    if (r->sorts_roles)
+        buf_append_u8(out, SORTS_ROLES);
 }
 
 enum rc level_raise_decode(struct slice body, struct level_raise *out)
@@ -17,6 +22,9 @@ enum rc level_raise_decode(struct slice body, struct level_raise *out)
     struct level_raise raise;
     raise.level = rd_u32(&r);
     raise.mark = rd_u64(&r);
+    raise.sorts_roles = r.in.n > 0;
+    if (raise.sorts_roles && rd_u8(&r) != SORTS_ROLES)
+        return RC_MALFORMED;
     if (rd_done(&r) != RC_OK || raise.level <= LEVEL_BASE || raise.mark == 0)
         return RC_MALFORMED;
     *out = raise;
@@ -90,6 +98,8 @@ enum rc level_dispatch(struct state *s, const struct raft_request *r)
     if (s->etcd_version != 0)
         pending_delete(&s->pending, TABLE_META, SLICE_LIT(META_ETCD_VERSION));
     s->etcd_version = 0;
+    if (raise.sorts_roles)
+        auth_table_sort_permissions(&s->auth->roles);
     if (s->level.first.mark == 0)
         s->level.first = (struct level_mark){raise.mark, s->applied};
     level_row_encode(raise.level, s->level.first, &row);

@@ -21,6 +21,9 @@ struct state;
 struct level_raise {
     unsigned level;
     uint64_t mark; /* a nonzero random number chosen by the proposer */
+    /* Only in a takeover from etcd, whose members may have a role's permissions in different
+     * orders. moat 0.4.0 rejects an entry in which this is set. */
+    bool sorts_roles;
 };
 
 void level_raise_encode(const struct level_raise *r, struct buf *out);

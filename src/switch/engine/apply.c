@@ -2,6 +2,7 @@
  * changes, which it needs in order to vote. */
 #include "db/member/repair.h"
 #include "db/state/entry.h"
+#include "db/state/etcd_version.h"
 #include "switch/engine/inner.h"
 #include "switch/entries/entries.h"
 #include "wire/suspension.h"
@@ -34,10 +35,19 @@ bool switch_is_takeover_entry(const struct raftpb_entry *entry)
     return entry->type == RAFTPB_ENTRY_NORMAL && entry_raises_to(entry->data) != 0;
 }
 
+static bool may_learn_release(const struct switch_engine *e)
+{
+    const struct etcd_flags *flags = state_etcd_flags(e->state);
+    return flags->logins == 0 && flags->reported_logins == 0 && state_members(e->state)->n > 1 &&
+           env_now_ns(e->env) < e->release_until_ns;
+}
+
 bool switch_can_apply(const struct switch_engine *e)
 {
     uint64_t next = state_applied(e->state) + 1;
     if (e->halted || *member_stopped(e->member) || member_damage(e->member))
+        return false;
+    if (e->awaits_release && may_learn_release(e))
         return false;
     return e->entry.index != 0 ||
            (next <= switch_committed(e) && next <= etcd_wal_durable_index(e->opt.wal) &&
@@ -89,6 +99,9 @@ static struct slice translate(struct switch_engine *e, const struct raftpb_entry
         rc = entries_from_etcd(e->state, entry, &e->arena, &command, &why);
     if (rc == RC_OK)
         return ends ? entry->data : command;
+    e->awaits_release = rc == RC_AGAIN && may_learn_release(e);
+    if (e->awaits_release)
+        return (struct slice){0};
     const char *sentence = arena_printf(&e->arena, "entry %" PRIu64 " %s", entry->index, why.text);
     if (!ends)
         switch_suspend(e, sentence);
@@ -107,7 +120,11 @@ static void load_next(struct switch_engine *e)
     }
     /* A marker is an empty entry that does not begin a term (takeover.c). */
     e->entry_is_marker = entry.data.n == 0 && entry.term == consensus_applied_term(e->consensus);
-    e->entry = (struct wal_entry){entry.index, entry.term, WAL_COMMAND, translate(e, &entry)};
+    e->awaits_release = false;
+    struct slice command = translate(e, &entry);
+    if (e->awaits_release)
+        return;
+    e->entry = (struct wal_entry){entry.index, entry.term, WAL_COMMAND, command};
     if (e->entry.body.n == 0)
         e->entry.kind = WAL_BARRIER;
 }
@@ -132,7 +149,7 @@ void switch_apply(struct switch_engine *e)
     for (size_t n = 0; n < ENTRIES_PER_TURN && switch_can_apply(e); n++) {
         if (e->entry.index == 0)
             load_next(e);
-        if (e->halted || !consensus_apply_delegated(e->consensus, &e->entry))
+        if (e->halted || e->awaits_release || !consensus_apply_delegated(e->consensus, &e->entry))
             return;
         if (state_level(e->state) > LEVEL_BASE)
             ending_learn(e, e->entry.index, e->entry.term);

@@ -10,7 +10,8 @@
 
 #include <stdlib.h>
 
-#define TICK_NS (250ull * NS_PER_MS) /* the interval of reports */
+#define TICK_NS         (250ull * NS_PER_MS) /* the interval of reports */
+#define RELEASE_WAIT_NS (10ull * NS_PER_S)   /* after a start, for the first connection to a peer */
 
 /* ---- The member's delegate ---- */
 
@@ -284,6 +285,8 @@ enum rc switch_start(struct switch_engine *e, struct member *m, struct err *err)
     e->state = member_state(m);
     e->consensus = member_delegated_consensus(m);
     e->own.level = member_options(m)->level_max;
+    e->own.sorts_roles = true;
+    e->release_until_ns = env_now_ns(e->env) + RELEASE_WAIT_NS;
     env_after(e->env, &e->tick, TICK_NS);
     switch_wake(e);
     uint64_t end = state_level_mark(e->state).index;

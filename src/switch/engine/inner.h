@@ -45,6 +45,8 @@ struct switch_engine {
     /* The entry that is being applied. Its index is 0 if there is none. */
     struct wal_entry entry;
     bool entry_is_marker;
+    bool awaits_release;       /* the next entry's outcome depends on etcd's unknown release */
+    uint64_t release_until_ns; /* until then, a peer may still report the release */
     struct arena arena;
     uint64_t members_seen; /* members.changes at the last interim_applied */
 
@@ -53,11 +55,13 @@ struct switch_engine {
     bool report_due;
     struct kv_hash hash;
     uint64_t tables_digest; /* entries_digest at own.marker */
+    uint64_t unordered_tables_digest;
     struct {
         uint64_t term;
         uint64_t marker;
         uint64_t compared_at; /* the last index when all digests were found equal, or 0 */
         uint64_t retry_ns;
+        bool sorts_roles;    /* the digests are equal only without the order of permissions */
     } attempt;               /* of this member as the leader */
     struct err lock_failure; /* why this member could not lock etcd out */
     uint64_t lock_retry_ns;

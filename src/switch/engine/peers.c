@@ -1,5 +1,6 @@
 /* Tracks which program each peer runs, and exchanges reports with the peers that run moat. */
 #include "core/base/rd.h"
+#include "db/state/etcd_version.h"
 #include "switch/engine/inner.h"
 
 #define REPORT_LIFE_NS (3ull * NS_PER_S)
@@ -62,6 +63,7 @@ void switch_send_reports(struct switch_engine *e)
         return;
     e->report_due = false;
     e->own.applied = state_applied(e->state);
+    e->own.logins = (uint8_t)state_etcd_flags(e->state)->logins;
     /* A leader that runs moat 0.4.0 ignores the link, but waits for the digest. */
     struct takeover_report report = e->own;
     if (report.link != LINK_WORKS)
@@ -72,6 +74,19 @@ void switch_send_reports(struct switch_engine *e)
         const struct switch_peer *p = switch_peer(e, id);
         if (id != e->self && !p->taken_over && (p->program == SWITCH_MOAT || e->own.end != 0))
             e->opt.send_takeover(e->opt.arg, id, buf_slice(&message));
+    }
+}
+
+/* The translation of entries depends on the other members' last reports, even on expired ones. */
+static void note_reports(struct switch_engine *e)
+{
+    const struct members *ms = state_members(e->state);
+    struct etcd_flags *flags = state_etcd_flags(e->state);
+    flags->has_older_peer = false;
+    for (size_t i = 0; i < ms->n; i++) {
+        const struct takeover_report *r = &switch_peer(e, ms->v[i]->m.id)->report;
+        flags->has_older_peer |= r->level != 0 && !r->sorts_roles;
+        flags->reported_logins |= r->logins;
     }
 }
 
@@ -90,6 +105,7 @@ enum rc switch_receive_takeover(struct switch_engine *e, uint64_t from, struct s
     p->report = report;
     p->report_expires_ns = env_now_ns(e->env) + REPORT_LIFE_NS;
     p->unheard_ns = env_now_ns(e->env) + UNHEARD_NS;
+    note_reports(e);
     /* The log cannot have ended without this member's lock-out. */
     if (e->raft && e->own.locked && report.end > state_applied(e->state))
         ending_learn(e, report.end, report.end_term);

@@ -42,6 +42,10 @@ struct takeover_report {
     bool probes;      /* the sender sends and answers probes, and has the fields below (moat 0.5) */
     uint8_t link;     /* its worst link: enum takeover_link, or a value of a later release */
     uint64_t link_to; /* the member at the other end of that link */
+
+    bool sorts_roles; /* the sender supports level_raise.sorts_roles, and has the fields below */
+    uint64_t unordered_digest; /* like `digest`, but without the order of a role's permissions */
+    uint8_t logins;            /* etcd_flags.logins: what the sender knows of etcd's release */
 };
 
 void takeover_report_encode(const struct takeover_report *r, struct buf *out);

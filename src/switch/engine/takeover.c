@@ -16,14 +16,20 @@
 /* ---- Every member ---- */
 
 /* of_kept, unlike the hash for clients, does not depend on how far the last compaction has come. */
+static uint64_t add_keys(uint64_t tables_digest, const struct kv_hash *h)
+{
+    return fnv_add(fnv_add(tables_digest, (uint64_t)h->rows.revision), h->rows.of_kept) | 1;
+}
+
 static void on_hashed(struct kv_hash *h, enum rc rc)
 {
     struct switch_engine *e = CONTAINER_OF(h, struct switch_engine, hash);
-    uint64_t digest = fnv_add(e->tables_digest, (uint64_t)h->rows.revision);
-    if (rc == RC_OK)
-        e->own.digest = fnv_add(digest, h->rows.of_kept) | 1;
-    else
+    if (rc == RC_OK) {
+        e->own.digest = add_keys(e->tables_digest, h);
+        e->own.unordered_digest = add_keys(e->unordered_tables_digest, h);
+    } else {
         e->own.marker = 0;
+    }
     e->report_due = true;
     switch_wake(e);
 }
@@ -33,6 +39,7 @@ void takeover_begin_digest(struct switch_engine *e)
     takeover_cancel_digest(e);
     e->own.marker = state_applied(e->state);
     e->tables_digest = entries_digest(e->state);
+    e->unordered_tables_digest = entries_unordered_digest(e->state);
     e->hash = (struct kv_hash){.done = on_hashed};
     kv_hash_queue(state_kv(e->state), kv_revision(state_kv(e->state)), &e->hash);
 }
@@ -72,6 +79,12 @@ static void abandon(struct switch_engine *e, uint64_t pause_ns)
     e->attempt.retry_ns = env_now_ns(e->env) + pause_ns;
 }
 
+static uint64_t digest_of(const struct switch_engine *e, uint64_t id)
+{
+    const struct takeover_report *r = switch_report_of(e, id);
+    return e->attempt.sorts_roles ? r->unordered_digest : r->digest;
+}
+
 /* Return the value for takeover_report.differing. */
 static uint64_t find_differing(const struct switch_engine *e)
 {
@@ -79,10 +92,10 @@ static uint64_t find_differing(const struct switch_engine *e)
     bool has_majority = false;
     uint64_t found = 0;
     for (size_t i = 0; i < ms->n; i++) {
-        uint64_t digest = switch_report_of(e, ms->v[i]->m.id)->digest;
+        uint64_t digest = digest_of(e, ms->v[i]->m.id);
         size_t equal = 0;
         for (size_t k = 0; k < ms->n; k++)
-            equal += switch_report_of(e, ms->v[k]->m.id)->digest == digest;
+            equal += digest_of(e, ms->v[k]->m.id) == digest;
         if (equal > ms->n / 2)
             has_majority = true;
         else
@@ -95,16 +108,23 @@ static uint64_t find_differing(const struct switch_engine *e)
 static bool compare(struct switch_engine *e)
 {
     const struct members *ms = state_members(e->state);
+    bool all_sort = true;
     e->own.applied = state_applied(e->state);
     for (size_t i = 0; i < ms->n; i++) {
         const struct takeover_report *r = switch_report_of(e, ms->v[i]->m.id);
+        all_sort = all_sort && r->sorts_roles;
         if (r->marker == e->attempt.marker && r->digest != 0)
             continue;
         if (r->marker != e->attempt.marker && r->applied >= e->attempt.marker)
             abandon(e, RETRY_NS); /* that member has restarted */
         return false;
     }
+    e->attempt.sorts_roles = false;
     e->own.differing = find_differing(e);
+    if (e->own.differing != 0 && all_sort) {
+        e->attempt.sorts_roles = true;
+        e->own.differing = find_differing(e);
+    }
     if (e->own.differing != 0)
         abandon(e, RETRY_SLOW_NS);
     return e->own.differing == 0;
@@ -114,7 +134,7 @@ static bool compare(struct switch_engine *e)
 static void end_log_if_all_locked(struct switch_engine *e)
 {
     const struct members *ms = state_members(e->state);
-    struct level_raise raise = {.level = e->own.level};
+    struct level_raise raise = {.level = e->own.level, .sorts_roles = e->attempt.sorts_roles};
     AUTO(buf_fini) struct buf body = {0};
     AUTO(buf_fini) struct buf entry = {0};
     for (size_t i = 0; i < ms->n; i++) {

@@ -1,17 +1,18 @@
 /* Recognizes the entries whose outcome depends on etcd's patch release, or differs between members.
  */
-#include "core/text/gotext.h"
 #include "db/state/alarm.h"
 #include "db/state/auth_table.h"
 #include "db/state/check.h"
 #include "db/state/leases.h"
 #include "db/state/path.h"
 #include "switch/entries/inner.h"
-#include "switch/entries/v2.h"
+#include "switch/entries/release.h"
 
-#define GO_STABLE_SORT_MAX 12u /* in a longer list, Go's sort may reorder equal elements */
+#define GO_STABLE_SORT_MAX   12u /* in a longer list, Go's sort may reorder equal elements */
+#define META_ROLES_REORDERED "etcdRolesReordered"
 
-enum { RELEASE_EARLY = 1, RELEASE_LATE = 2 }; /* see is_outdated_revoke */
+enum { RELEASE_EARLY = 1, RELEASE_LATE = 2 };    /* see is_outdated_revoke */
+enum { LOGINS_IGNORED = 1, LOGINS_CHECKED = 2 }; /* see release_checks_logins */
 
 bool may_skip_auth(const struct state *s)
 {
@@ -55,6 +56,18 @@ static struct branch taken_branch(struct state *s, const struct pb_txn_request *
     return branch_of(txn, rc == RC_OK && response.succeeded);
 }
 
+/* Both branches of a nested transaction count. */
+static bool may_write(struct branch b)
+{
+    for (size_t i = 0; i < b.n; i++) {
+        const struct pb_txn_request *nested = b.ops[i].request_txn;
+        if (nested ? may_write(branch_of(nested, true)) || may_write(branch_of(nested, false))
+                   : !b.ops[i].request_range)
+            return true;
+    }
+    return false;
+}
+
 static const char *doubt_txn(struct state *s, const struct raft_request *r, struct arena *arena)
 {
     struct pb_txn_request *txn = request_decode(r, arena);
@@ -66,20 +79,19 @@ static const char *doubt_txn(struct state *s, const struct raft_request *r, stru
                    reads_missing_revision(s, branch_of(txn, false));
     if (state_etcd_version(s) >= 7 ? denied || !capped : !denied && !capped && !missing)
         return NULL;
+    struct branch b = taken_branch(s, txn, arena);
+    if (!may_write(b))
+        return NULL;
     strip(txn->success, txn->success_n);
     strip(txn->failure, txn->failure_n);
     if (alarm_refusal(s, r->field, txn_cost(txn)) != ETCD_OK ||
         (denied && !may_skip_auth(s) && auth_authorize_txn(s, &who, txn, &denial) != ETCD_OK))
         return NULL;
-    struct branch b = taken_branch(s, txn, arena);
-    bool writes = false;
-    for (size_t i = 0; i < b.n; i++)
-        writes = writes || !b.ops[i].request_range;
-    if (writes && denied)
+    if (denied)
         return "is a transaction that lacks a permission that etcd does not always check";
-    if (writes && capped)
+    if (capped)
         return "is a nested put during a NOSPACE alarm, which only some etcd releases reject";
-    if (writes && reads_missing_revision(s, b))
+    if (reads_missing_revision(s, b))
         return "is a transaction that writes and reads a compacted or future revision, which fails "
                "only on the etcd member that received it";
     return NULL;
@@ -98,6 +110,32 @@ static const char *doubt_alarm(const struct state *s, const struct pb_alarm_requ
     return NULL;
 }
 
+bool may_be_reordered(const struct pb_role *role)
+{
+    const struct pb_permission *p = role->key_permission;
+    size_t n = role->key_permission_n;
+    for (size_t i = 1; n >= GO_STABLE_SORT_MAX && i < n; i++)
+        if (slice_eq(p[i].key, p[i - 1].key))
+            return true;
+    return false;
+}
+
+static bool roles_are_reordered(struct state *s)
+{
+    return state_etcd_flags(s)->roles_reordered ||
+           state_get_meta(s, SLICE_LIT(META_ROLES_REORDERED), &(struct slice){0}) == RC_OK;
+}
+
+/* The note is stored, because the order stays uncertain if the role becomes small again. */
+void note_grant(struct state *s, const struct pb_auth_role_grant_permission_request *r)
+{
+    const struct auth_record *role = auth_table_find(auth_roles(state_auth(s)), r->name);
+    if (role && may_be_reordered(&role->role) && !roles_are_reordered(s)) {
+        state_etcd_flags(s)->roles_reordered = true;
+        state_put_meta(s, SLICE_LIT(META_ROLES_REORDERED), (struct slice){0});
+    }
+}
+
 static const char *doubt_grant(struct state *s,
                                const struct pb_auth_role_grant_permission_request *r)
 {
@@ -108,14 +146,22 @@ static const char *doubt_grant(struct state *s,
         return state_etcd_version(s) < 6 ? "grants a permission with an invalid range, which only "
                                            "some etcd releases accept"
                                          : NULL;
-    /* The order decides which permission a later grant replaces. */
+    /* A grant replaces only the first permission with its start key, and only if the ends are
+     * equal. The order of the permissions with other start keys does not matter. */
     const struct pb_permission *p = role->role.key_permission;
     size_t n = role->role.key_permission_n;
-    for (size_t i = 0; n >= GO_STABLE_SORT_MAX && i < n; i++)
-        if ((i > 0 && slice_eq(p[i].key, p[i - 1].key)) ||
-            (slice_eq(p[i].key, r->perm->key) && !slice_eq(p[i].range_end, r->perm->range_end)))
-            return "changes a large role in which several permissions have the same start key, and "
-                   "etcd's order of those is undefined";
+    size_t same_start = 0;
+    size_t same_range = 0;
+    for (size_t i = 0; i < n; i++) {
+        bool starts = slice_eq(p[i].key, r->perm->key);
+        same_start += starts;
+        same_range += starts && slice_eq(p[i].range_end, r->perm->range_end);
+    }
+    bool repeats_one_of_several = same_range > 0 && same_start > 1;
+    if (n >= GO_STABLE_SORT_MAX ? repeats_one_of_several || same_start > same_range
+                                : repeats_one_of_several && roles_are_reordered(s))
+        return "grants a permission whose start key occurs more than once in the role, and etcd's "
+               "order of those is undefined";
     return NULL;
 }
 
@@ -134,18 +180,27 @@ static bool is_outdated_revoke(struct state *s, const struct raft_request *r, st
 
 void entries_note_release(struct state *s, struct slice version)
 {
-    AUTO(arena_fini) struct arena arena = {0};
-    int minor = entries_minor_version(version);
-    uint64_t patch;
-    if (minor < 0)
+    struct etcd_flags *flags = state_etcd_flags(s);
+    const struct release release = release_parse(version);
+    if (release.minor == 0)
         return;
-    (void)slice_take_until(&version, '.');
-    (void)slice_take_until(&version, '.');
-    const char *text = arena_string(&arena, slice_before(version, '-'));
-    if (go_uint_parse(text, 10, &patch, &(struct err){0}) != RC_OK)
-        return;
-    bool early = (minor == 4 && patch < 27) || (minor == 5 && patch < 10);
-    state_etcd_flags(s)->releases |= early ? RELEASE_EARLY : RELEASE_LATE;
+    flags->releases |= release_accepts_outdated_revoke(release) ? RELEASE_LATE : RELEASE_EARLY;
+    flags->logins |= release_checks_logins(release) ? LOGINS_CHECKED : LOGINS_IGNORED;
+}
+
+enum anonymous_outcome anonymous_outcome(struct state *s, const struct raft_request *r)
+{
+    const struct etcd_flags *flags = state_etcd_flags(s);
+    unsigned logins = flags->logins ? flags->logins : flags->reported_logins;
+    if (r->auth_revision != 0 || !auth_is_enabled(state_auth(s)) || may_skip_auth(s))
+        return ANONYMOUS_MAY_WRITE;
+    if (r->field == RAFT_REQUEST_PUT || r->field == RAFT_REQUEST_DELETE_RANGE)
+        return ANONYMOUS_WRITES_NOTHING;
+    if (r->field != RAFT_REQUEST_TXN)
+        return ANONYMOUS_MAY_WRITE;
+    if (state_etcd_version(s) >= 7 || logins == LOGINS_CHECKED)
+        return ANONYMOUS_WRITES_NOTHING;
+    return logins == 0 ? ANONYMOUS_NEEDS_RELEASE : ANONYMOUS_MAY_WRITE;
 }
 
 bool only_etcd_rejects(struct state *s, const struct raft_request *r, struct arena *arena)

@@ -133,6 +133,8 @@ static enum rc adjust(struct translation *t, const struct raft_request *r)
         struct pb_auth_user_change_password_request *change = request_decode(r, t->arena);
         return from_password(t, r, change, &change->password, &change->hashed_password);
     }
+    if (r->field == RAFT_REQUEST_AUTH_ROLE_GRANT_PERMISSION)
+        note_grant(t->state, request_decode(r, t->arena));
     if (r->field == RAFT_REQUEST_DOWNGRADE_INFO_SET) {
         const struct pb_downgrade_info_set_request *downgrade = request_decode(r, t->arena);
         return downgrade->enabled ? unsure(t, "begins a downgrade") : RC_OK;
@@ -164,6 +166,21 @@ static enum rc from_write(struct translation *t, struct raft_request *r)
     return denied ? RC_OK : adjust(t, r);
 }
 
+/* etcd logs a write before it checks the login. If it certainly denies the write, the content must
+ * not matter, even if moat cannot decode it. */
+static enum rc from_any_client(struct translation *t, struct raft_request *r)
+{
+    struct err why = {0};
+    struct translation attempt = {t->state, t->entry, t->arena, &why};
+    enum anonymous_outcome outcome = anonymous_outcome(t->state, r);
+    enum rc rc = from_write(&attempt, r);
+    if (rc == RC_OK)
+        t->command = attempt.command;
+    if (rc == RC_OK || outcome == ANONYMOUS_WRITES_NOTHING)
+        return RC_OK;
+    return err_set(t->err, outcome == ANONYMOUS_NEEDS_RELEASE ? RC_AGAIN : rc, "%s", why.text);
+}
+
 bool entries_is_read(uint32_t field)
 {
     return field == RAFT_REQUEST_RANGE || field == RAFT_REQUEST_AUTH_STATUS ||
@@ -193,7 +210,7 @@ static enum rc from_request(struct translation *t)
         r.field = RAFT_REQUEST_LEASE_REMAINING;
         return emit(t, &r, NULL);
     default:
-        return from_write(t, &r);
+        return from_any_client(t, &r);
     }
 }
 

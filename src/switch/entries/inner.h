@@ -44,6 +44,20 @@ bool only_etcd_rejects(struct state *s, const struct raft_request *r, struct are
 /* Return why etcd's releases differ in how they apply r to s, or NULL if they agree with moat. */
 const char *doubt_about(struct state *s, const struct raft_request *r, struct arena *arena);
 
+/* What the peers' etcd release does with a request that has no login, whatever the request's body.
+ */
+enum anonymous_outcome {
+    ANONYMOUS_MAY_WRITE, /* also for a request with a login, and without authentication */
+    ANONYMOUS_WRITES_NOTHING,
+    ANONYMOUS_NEEDS_RELEASE /* no peer has reported the release yet */
+};
+enum anonymous_outcome anonymous_outcome(struct state *s, const struct raft_request *r);
+
+/* Return true if a grant may make etcd reorder the role's permissions that share a start key. */
+bool may_be_reordered(const struct pb_role *role);
+/* Call this before a grant is applied. */
+void note_grant(struct state *s, const struct pb_auth_role_grant_permission_request *r);
+
 bool envelope_is_needed(struct state *s, const struct raft_request *r,
                         const struct pb_txn_request *txn);
 struct slice envelope_wrap(struct state *s, const struct raft_request *r,

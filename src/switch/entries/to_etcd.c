@@ -77,6 +77,13 @@ static enum etcd_error check_update(const struct state *s, const struct pb_membe
     return m->peer_urls_n > 0 ? ETCD_OK : ETCD_MEMBER_BAD_URLS;
 }
 
+/* moat 0.4.0 suspends itself at every grant to a role that etcd may reorder. */
+static bool suspends_older_peer(struct state *s, struct slice role_name)
+{
+    const struct auth_record *role = auth_table_find(auth_roles(state_auth(s)), role_name);
+    return state_etcd_flags(s)->has_older_peer && role && may_be_reordered(&role->role);
+}
+
 static enum etcd_error check_request(struct state *s, const struct raft_request *r,
                                      struct arena *arena)
 {
@@ -121,7 +128,9 @@ static enum etcd_error check_request(struct state *s, const struct raft_request 
         return allow_if(takes_hash || change->password.n > 0);
     case RAFT_REQUEST_AUTH_ROLE_GRANT_PERMISSION: {
         enum etcd_error e = auth_check_permission(grant->perm);
-        return e != ETCD_OK ? e : allow_if(!doubt_about(s, r, arena));
+        if (e != ETCD_OK)
+            return e;
+        return allow_if(!doubt_about(s, r, arena) && !suspends_older_peer(s, grant->name));
     }
     case RAFT_REQUEST_CLUSTER_MEMBER_ATTR_SET: {
         const struct pb_cluster_member_attr_set_request *set = message;

@@ -57,6 +57,23 @@ static void test_the_link_follows_the_fields_of_0_4_and_is_announced_by_a_flag(v
     assert_true(r.probes && r.link == LINK_PROXIED && r.link_to == 1);
 }
 
+static void test_the_unordered_digest_is_announced_by_a_flag(void **state)
+{
+    AUTO(buf_fini) struct buf out = {0};
+    struct takeover_report r = sample;
+    (void)state;
+    r.sorts_roles = true;
+    r.unordered_digest = 1;
+    r.logins = 2;
+    takeover_report_encode(&r, &out);
+    assert_int_equal(out.p[1], 21);
+    assert_true(slice_eq(slice_skip(buf_slice(&out), 2),
+                         slice_skip(SLICE_LIT(SAMPLE U64_OF("\1") "\2"), 2)));
+    r = (struct takeover_report){0};
+    assert_int_equal(takeover_report_decode(slice_skip(buf_slice(&out), 1), &r), RC_OK);
+    assert_true(r.sorts_roles && r.unordered_digest == 1 && r.logins == 2);
+}
+
 static void test_a_truncated_report_is_rejected(void **state)
 {
     struct slice body = slice_skip(SLICE_LIT(SAMPLE), 1);
@@ -83,6 +100,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_a_report_has_a_fixed_layout_and_may_grow),
         cmocka_unit_test(test_the_link_follows_the_fields_of_0_4_and_is_announced_by_a_flag),
+        cmocka_unit_test(test_the_unordered_digest_is_announced_by_a_flag),
         cmocka_unit_test(test_a_truncated_report_is_rejected),
         cmocka_unit_test(test_a_low_level_and_an_end_without_a_term_are_rejected),
     };

@@ -284,6 +284,92 @@ static void test_uncertain_permissions_are_not_proposed(void **unused)
     COMMITS(permit("root", "1", "2"), UNSURE);
 }
 
+static struct slice withdraw(const char *key)
+{
+    return REQUEST("root", AUTH_ROLE_REVOKE_PERMISSION, auth_role_revoke_permission, S("guest"),
+                   slice_str(key));
+}
+
+static void test_only_a_grant_of_an_ambiguous_key_is_uncertain(void **unused)
+{
+    (void)unused;
+    begin(5);
+    COMMITS(permit("root", "p", ""), ETCD_OK);
+    COMMITS(permit("root", "p", "q"), ETCD_OK);
+    COMMITS(permit("root", "p", ""), ETCD_OK);
+    for (int i = 0; i < 14; i++)
+        COMMITS(propose(permit("root", arena_printf(&arena, "%d", i), "")), ETCD_OK);
+    COMMITS(permit("root", "1", ""), ETCD_OK);
+    COMMITS(permit("root", "p", ""), UNSURE);
+    COMMITS(permit("root", "p", "q"), UNSURE);
+    state_etcd_flags(l.state)->has_older_peer = true;
+    REFUSES(permit("root", "new", ""));
+
+    /* etcd's order stays unknown when the role is small again, also after a restart. */
+    for (int i = 0; i < 14; i++)
+        COMMITS(withdraw(arena_printf(&arena, "%d", i)), ETCD_OK);
+    COMMITS(permit("root", "p", ""), UNSURE);
+    assert_int_equal(state_sync(l.state), RC_OK);
+    assert_int_equal(lab_restart(&l), RC_OK);
+    COMMITS(permit("root", "p", ""), UNSURE);
+    COMMITS(permit("root", "new", ""), ETCD_OK);
+}
+
+static void test_a_takeover_can_give_permissions_one_order(void **unused)
+{
+    static const char *const ends[][2] = {{"", "q"}, {"q", ""}, {"", "r"}};
+    uint64_t ordered[3];
+    uint64_t unordered[3];
+    uint64_t afterwards[3];
+    (void)unused;
+    for (size_t i = 0; i < ARRAY_LEN(ends); i++) {
+        begin(5);
+        COMMITS(permit("root", "p", ends[i][0]), ETCD_OK);
+        COMMITS(permit("root", "p", ends[i][1]), ETCD_OK);
+        ordered[i] = entries_digest(l.state);
+        unordered[i] = entries_unordered_digest(l.state);
+        /* Level 5, the mark 1, and the byte that sorts. */
+        assert_int_equal(apply(raw(RAFT_REQUEST_LEVEL_RAISE, S("\5\0\0\0\1\0\0\0\0\0\0\0\1"))),
+                         ETCD_OK);
+        afterwards[i] = entries_digest(l.state);
+    }
+    assert_true(ordered[0] != ordered[1] && unordered[0] == unordered[1]);
+    assert_true(unordered[0] != unordered[2]);
+    assert_true(afterwards[0] == ordered[0] && afterwards[1] == ordered[0]);
+}
+
+static struct slice anonymous_txn(struct pb_request_op op)
+{
+    const struct pb_txn_request txn = {.success = &op, .success_n = 1};
+    return request_encode(&(struct raft_request){.id = ID, .field = RAFT_REQUEST_TXN}, &txn,
+                          &arena);
+}
+
+static void test_the_peers_release_decides_a_nested_write_without_a_login(void **unused)
+{
+    static const char *const releases[] = {"3.4.41", "3.4.42", "3.5.27",
+                                           "3.5.28", "3.6.8",  "3.6.9"};
+    (void)unused;
+    for (size_t i = 0; i < ARRAY_LEN(releases); i++) {
+        begin((uint8_t)(4 + i / 2));
+        int64_t revision = kv_revision(state_kv(l.state));
+        struct slice write = anonymous_txn((struct pb_request_op)NESTED(PUT(S("k"))));
+        COMMITS(anonymous_txn((struct pb_request_op)NESTED(OP(RANGE, range, S("k")))),
+                ETCD_USER_EMPTY);
+        COMMITS(raw(RAFT_REQUEST_PUT, S("\n\1k\173\164")), ETCD_OK);
+        COMMITS(write, UNSURE);
+        entries_note_release(l.state, slice_str(releases[i]));
+        COMMITS(write, i % 2 ? ETCD_OK : UNSURE);
+        entries_note_release(l.state, slice_str(releases[i ^ 1]));
+        COMMITS(write, UNSURE);
+        assert_int_equal(kv_revision(state_kv(l.state)), revision);
+    }
+    begin(5);
+    entries_note_release(l.state, S("3.5.28"));
+    COMMITS(alarm_of(PB_ALARM_TYPE_NOSPACE), ETCD_OK);
+    COMMITS(raw(RAFT_REQUEST_DELETE_RANGE, S("\n\1k")), UNSURE);
+}
+
 #define PASSWD(user, ...)                                                                          \
     REQUEST(user, AUTH_USER_CHANGE_PASSWORD, auth_user_change_password, S("alice"), __VA_ARGS__)
 
@@ -431,6 +517,9 @@ int main(void)
         cmocka_unit_test(test_the_peers_release_decides_an_outdated_revocation),
         cmocka_unit_test(test_an_alarm_is_uncertain_only_where_releases_differ),
         cmocka_unit_test(test_uncertain_permissions_are_not_proposed),
+        cmocka_unit_test(test_only_a_grant_of_an_ambiguous_key_is_uncertain),
+        cmocka_unit_test(test_a_takeover_can_give_permissions_one_order),
+        cmocka_unit_test(test_the_peers_release_decides_a_nested_write_without_a_login),
         cmocka_unit_test(test_passwords_are_hashed_and_never_weakened),
         cmocka_unit_test(test_a_token_has_the_forms_of_its_cluster_version),
         cmocka_unit_test(test_what_would_crash_etcd_is_removed_or_refused),
