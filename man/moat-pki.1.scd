@@ -162,6 +162,12 @@ _NAME_-admin once a majority of the other members confirms the removal. A member
 
 An older copy of the CA directory catches up from the signed certificates and revocations in the cluster. A machine that
 the CA finds only there is listed as _adopted_. A thief could have enrolled it, so a rotation renews it only with *--keep*.
+A copy does not renew what another copy has issued with *pki issue*, but revokes it with its name. *pki issue* therefore publishes too, and warns if it cannot.
+
+A directory cannot tell whether it is current if the members use a newer revocation list, or if /\_moat/authority/ was deleted while no attendant ran.
+It then creates the file *maybe-outdated*. While that file exists, *pki revoke* with a name or serial number revokes what it knows, but exits with 1, and
+*moat leave* and *moat invite --replace* warn. Use the current directory, or delete the file if no other copy has issued certificates.
+Copies of a CA that belongs to no cluster know nothing of each other, so use only one.
 
 If the directory belongs to another account, root accesses it with that account's rights.
 

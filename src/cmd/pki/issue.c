@@ -48,6 +48,19 @@ static int refuse_without_profile(struct pki *p)
                            (int)names.n, (const char *)names.p);
 }
 
+/* Other copies of the directory can revoke only the certificates that the cluster knows. */
+static void publish_issued(struct pki *p)
+{
+    struct err why = {0};
+    fflush(stdout);
+    if (pki_publish(p, &why) != RC_OK)
+        fprintf(stderr,
+                "moat: warning: until an attendant or `moat pki crl` has published the "
+                "certificate, no other copy of the CA can revoke it: %s\n",
+                why.text);
+    p->of_cluster = false; /* pki_end has nothing left to publish */
+}
+
 int moat_pki_issue(struct cli *cli)
 {
     const struct flag_value *hosts = flag_strings(&cli->flags, "host");
@@ -71,6 +84,8 @@ int moat_pki_issue(struct cli *cli)
         rc = ca_finish(&p.a, &p.err);
     if (rc == RC_OK)
         print_issued(&p, cli->args.v[0], made);
+    if (rc == RC_OK && made && p.of_cluster)
+        publish_issued(&p);
     return pki_end(&p, rc);
 }
 

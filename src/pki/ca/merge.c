@@ -175,8 +175,19 @@ static void merge_list(struct merge *m, const struct ca *signer, struct slice pe
 
 /* ---- Records ---- */
 
+static void note_skipped(struct merge *m, struct slice line)
+{
+    struct buf *all = m->skipped;
+    if (!all || (all->n > 0 && memmem(all->p, all->n, line.p, line.n)))
+        return;
+    m->lacks = true;
+    buf_append_slice(all, line);
+    buf_append_u8(all, '\n');
+}
+
 /* A thief of the CA's key could have written the record, so its certificates are only adopted. */
-static void merge_event(struct merge *m, const struct issued_list *list, struct event *e)
+static void merge_event(struct merge *m, const struct issued_list *list, struct event *e,
+                        struct slice line)
 {
     const struct issued *known = NULL;
     for (size_t i = 0; i < list->n && !known; i++)
@@ -190,6 +201,8 @@ static void merge_event(struct merge *m, const struct issued_list *list, struct 
         merge_certificates(m, slice_str(e->name), slice_str(e->cert));
     else if (is_new && m->revoking && strcmp(e->name, m->revoking) == 0)
         record(m, &(struct event){.kind = EVENT_REVOKE, .ca = e->ca, .serial = e->serial});
+    else if (is_new && strcmp(e->profile, RULES_INVITATION) != 0)
+        note_skipped(m, line);
 }
 
 static void merge_note(struct merge *m, struct event note)
@@ -215,8 +228,10 @@ bool merge_record(struct merge *m, struct slice other, const char *except)
     while (other.n > 0) {
         AUTO(arena_fini) struct arena arena = {0};
         struct event e;
-        (void)slice_take_until(&other, ' ');
-        if (event_read(slice_take_until(&other, '\n'), &arena, &e, NULL) != RC_OK)
+        const struct slice line = slice_take_until(&other, '\n');
+        struct slice text = line;
+        (void)slice_take_until(&text, ' ');
+        if (event_read(text, &arena, &e, NULL) != RC_OK)
             return false;
         const struct issued_list *list = list_of(m->ca, e.ca);
         complete = complete && list;
@@ -225,7 +240,7 @@ bool merge_record(struct merge *m, struct slice other, const char *except)
             merge_note(m, e);
         else if (list && e.serial &&
                  !(e.kind == EVENT_ISSUE && e.name && strcmp(e.name, except) == 0))
-            merge_event(m, list, &e);
+            merge_event(m, list, &e, line);
     }
     return complete;
 }

@@ -16,7 +16,9 @@ struct merge {
     struct err *err;
     const char *revoking; /* a name whose certificates from `moat pki issue` are revoked, or NULL */
     bool lacks;           /* set if something is, or was, missing */
-    enum rc rc;           /* the first failure */
+    /* If set, merge_record adds the lines of the certificates that it does not take over. */
+    struct buf *skipped;
+    enum rc rc; /* the first failure */
 };
 
 /* Take over the certificates of a name: members' issuers and enrolled clients. */

@@ -108,16 +108,22 @@ static enum rc remove_replaced(struct step *s, struct invitation *i)
     const char *names[] = {i->terms.replace,
                            step_printf(s, "%s" AUTHORITY_ADMIN_SUFFIX, i->terms.replace)};
     const struct pb_member *m = members_find_replaced(s, names[0]);
+    struct err doubt = {0};
     enum rc rc = members_check_lost(s, names[0]);
     if (rc == RC_OK) /* an older copy of the directory learns of the member's keys */
         rc = publish_all(s);
+    if (rc == RC_OK)
+        (void)copies_check_current(s, &doubt);
     if (rc == RC_OK && m)
         rc = members_remove(s, m->id);
     for (size_t k = 0; k < ARRAY_LEN(names) && rc == RC_OK; k++)
         rc = revoke_name(s, names[k]);
     if (rc == RC_OK)
         rc = accounts_remove(s->calls.client, names[1], s->err);
-    if (rc == RC_OK)
+    if (rc == RC_OK && doubt.rc != RC_OK)
+        rc = step_note(s, i, "The member %s is removed, but %s. Then run: moat pki revoke %s",
+                       names[0], doubt.text, names[0]);
+    else if (rc == RC_OK)
         rc = step_note(s, i, "The member %s is removed, and its certificates are revoked.",
                        names[0]);
     if (rc == RC_OK && strcmp(names[0], s->cluster.first) == 0)

@@ -206,12 +206,8 @@ static void prepare(struct step *s, struct dismissal *d)
     else if (d->name)
         check_published(s, d, calls_find(&published, key).value);
     /* Members accept a revoked key from a list with any number, so --machine needs no check. */
-    if (rc == RC_OK && !d->machine && !crl_numbers_are_known(s))
-        err_set(&d->incomplete, RC_FOREIGN,
-                "the revocation may be incomplete, because %s is an outdated copy: the members use "
-                "a newer revocation list. Switch to the current CA directory, or get it with `moat "
-                "pki recover --recovery-key FILE` on a member",
-                s->a->opt.dir);
+    if (rc == RC_OK && !d->machine)
+        (void)copies_check_current(s, &d->incomplete);
     rc = step_lock(s, true);
     if (rc != RC_OK)
         err_set(&d->incomplete, rc, "an invitation for %s may still be open: %s",

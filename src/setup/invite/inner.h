@@ -79,6 +79,7 @@ struct attendant {
     uint64_t heartbeat_ns; /* when the next heartbeat is due */
     uint64_t reseal_ns;    /* when it may again replace what another copy has sealed */
     bool admitted;         /* the cluster has accepted this directory */
+    bool compared;         /* it has compared the directory with the sealed copy before */
     bool superseded;       /* it never will again */
     bool unsealed;         /* the last change could not be sealed */
     uint64_t rotation_due_ns; /* when a rotation is checked again */
@@ -166,6 +167,18 @@ MUST_USE enum rc departures_check(struct step *s);
 /* Return the member that runs on a machine, or NULL. */
 const struct pb_member *departures_find(const struct pb_member_list_response *list,
                                         const struct machine *m);
+
+/* ---- copies.c ---- */
+
+struct merge;
+
+/* Call merge_record for another copy's record, which may be empty, and set *complete to its result.
+ * The certificates that are not taken over are stored, and revoked when their name is. */
+MUST_USE enum rc copies_merge(struct step *s, struct merge *m, struct slice record, bool *complete);
+/* Make copies_check_current fail from now on. `cause` completes "it has found that". */
+MUST_USE enum rc copies_note_doubt(struct step *s, const char *cause, struct err *err);
+/* After publish_all: return RC_FOREIGN if a name may have certificates that are unknown here. */
+enum rc copies_check_current(struct step *s, struct err *err);
 
 /* ---- crl_numbers.c; call publish_all first ---- */
 

@@ -5,6 +5,7 @@ lib = static_library(folder.underscorify(), files(
   'authority.c',
   'ca_remains.c',
   'change_names.c',
+  'copies.c',
   'crl_numbers.c',
   'custody.c',
   'departures.c',

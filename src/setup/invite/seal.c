@@ -7,6 +7,7 @@
 #include "wire/mailbox.h"
 
 #include <inttypes.h>
+#include <unistd.h>
 
 #define TXN_SEGMENTS 3u /* well within a server's default limit for a request */
 #define RESEAL_MS    60000u
@@ -96,18 +97,35 @@ static enum rc read_record(struct step *s, const struct ca_dir *ca, struct seale
     return rc;
 }
 
+/* The deleted record may have had what another copy issued. An attendant that was running has
+ * already taken that over. */
+static enum rc check_deleted(struct step *s, const struct seal *seal)
+{
+    bool deleted = !s->a->compared && seal->own.bundle.pem && !seal->published.bundle.pem &&
+                   access(step_printf(s, "%s/" SEALED_CA_FILE, s->a->opt.dir), F_OK) == 0;
+    enum rc rc =
+        deleted ? copies_note_doubt(s, "the cluster had lost the CA's record", s->err) : RC_OK;
+    s->a->compared = rc == RC_OK;
+    return rc;
+}
+
 enum rc seal_merge(struct step *s, struct seal *seal, struct merge *m)
 {
     const struct ca *signer = find_signer(m->ca, &seal->published.bundle);
+    struct slice other = {0};
+    bool complete = true;
     enum rc rc = check_bundle(s, calls_value(&seal->keys, MAILBOX_TRUST), &seal->own.bundle);
-    if (rc != RC_OK || !seal->own.bundle.pem || !signer || signer->retired)
+    if (rc == RC_OK)
+        rc = check_deleted(s, seal);
+    if (rc == RC_OK && seal->own.bundle.pem && signer && !signer->retired) {
+        rc = read_record(s, m->ca, &seal->own);
+        if (!slice_has_prefix(seal->own.record, seal->published.record))
+            other = seal->published.record;
+    }
+    if (rc == RC_OK)
+        rc = copies_merge(s, m, other, &complete);
+    if (complete || strcmp(seal->published.bundle.pem, seal->own.bundle.pem) != 0)
         return rc;
-    rc = read_record(s, m->ca, &seal->own);
-    if (rc != RC_OK || slice_has_prefix(seal->own.record, seal->published.record))
-        return rc;
-    if (merge_record(m, seal->published.record, AUTHORITY_USER) ||
-        strcmp(seal->published.bundle.pem, seal->own.bundle.pem) != 0)
-        return m->rc;
     return seal_superseded(s, "it is an older copy, and lacks a CA that the sealed copy has");
 }
 

@@ -238,6 +238,8 @@ static void revoke_self(struct leaving *c, const struct attendant_options *opt)
         attendant_new(opt, &attendant, &why) != RC_OK ||
         attendant_publish(attendant, &why) != RC_OK)
         setup_say("Warning: the revocation of %s is pending: %s", d.name, why.text);
+    else if (d.incomplete.rc != RC_OK)
+        setup_say("Warning: %s. Then run: moat pki revoke %s", d.incomplete.text, d.name);
     attendant_free(attendant);
 }
 

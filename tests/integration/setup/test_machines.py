@@ -215,7 +215,7 @@ def outdated_copy(scratch):
     enrol(cluster, "web", "web")
     cluster.sh("moat pki renew web --dir ca && moat pki crl --dir ca")
     cluster.sh("moat ctl del --prefix /_moat/authority/")  # leaves only the newest certificate
-    cluster.sh("moat pki revoke web --dir copy", **clock("-2m"))
+    has(cluster.fails("moat pki revoke web --dir copy", **clock("-2m")), "copy may be an outdated copy")
     await_refusal(cluster, "web")
     os.rename(MOVED, MOVED + ".away")
     forget = "moat ctl del --prefix /_moat/"
@@ -241,6 +241,33 @@ def hidden_machine(scratch):
     await_refusal(cluster, "a")
     cluster.sh("moat pki revoke app --dir ca")
     check(not accepts(cluster, "b"), "the command has returned before the member applied the list")
+
+
+@test("an outdated copy revokes a certificate that another copy has issued, also after it has published",
+      tier="ci")
+def issued_elsewhere(scratch):
+    cluster = Unattended(scratch)
+    cluster.sh("moat pki issue job --profile client --dir ca && moat pki crl --dir ca && cp -r ca copy")
+    cluster.sh("moat pki issue job --profile client --replace --dir ca")
+    check(accepts(cluster, "ca/issued/job"), "the new certificate is refused")
+    cluster.sh("moat pki crl --dir copy && moat pki verify --dir copy && moat pki revoke job --dir copy")
+    same([d for d in ("ca", "copy") if accepts(cluster, d + "/issued/job")], [])
+
+
+@test("a copy that has found the cluster's record deleted reports no success until it is confirmed",
+      tier="ci")
+def deleted_record(scratch):
+    cluster = Unattended(scratch)
+    cluster.sh("moat pki issue job --profile client --dir ca && moat pki crl --dir ca && cp -r ca copy")
+    serial = cluster.sh("openssl x509 -in ca/issued/job/cert.pem -noout -serial").strip()
+    cluster.sh("moat pki issue job --profile client --replace --dir ca && moat ctl del --prefix /_moat/")
+    for what in ("job", "job", f"--serial {serial}"):
+        said = cluster.fails(f"moat pki revoke {what} --dir copy")
+        has(said, "copy may be an outdated copy")
+    check(accepts(cluster, "ca/issued/job") and not accepts(cluster, "copy/issued/job"))
+    cluster.sh("moat pki revoke job --dir ca")
+    check(not accepts(cluster, "ca/issued/job"))
+    cluster.sh(re.search("`(rm .*)`", said)[1] + " && moat pki revoke job --dir copy")
 
 
 @test("a wrong clock neither skips a certificate nor drops it from a revocation list")
@@ -325,3 +352,19 @@ def messages(scratch):
     has(refusal, "moat-ca was deleted")
     cluster.sh(refusal.split("run: ")[1])
     cluster.enrol("--user app --root", "--dir app")
+
+
+@test("invite --replace and leave warn if their CA directory may be outdated", tier="ci")
+def doubtful_removals(scratch):
+    cluster = Local(scratch)
+    init = cluster.init(3, "--dir a")
+    members = [cluster.start(f"moat join --name {name} --dir {name} {token}")
+               for name, token in zip("bc", cluster.tokens)]
+    for program in (*members, init):
+        program.logs("The server runs until")
+    cluster.sh("echo 'a reason' > a/ca/maybe-outdated")
+    cluster.stop(members[0])
+    said = cluster.sh("moat invite --ca-dir a/ca --member --replace b --no-wait 2>&1")
+    has(said, "may be an outdated copy", "moat pki revoke b")
+    check("are revoked" not in said, said)
+    has(cluster.sh("moat leave --dir a --yes --force 2>&1"), "Warning: the revocation may be incomplete")
