@@ -125,19 +125,17 @@ static enum rc adopt_spares(struct segments *s, const struct listing *l, struct 
         AUTO(mem_free_at) char *path = segments_path(s, segments_spare_name(i));
         struct file *f = NULL;
         uint64_t size = 0;
-        enum rc rc = wal_open_file(s->env, path, 0, &f, err);
-        if (rc != RC_OK)
-            return rc;
-        rc = file_size(f, &size);
+        enum rc rc = wal_open_file(s->env, path, 0, &f, NULL);
+        if (rc == RC_OK)
+            rc = file_size(f, &size);
         if (rc == RC_OK && segments_want_spare(s, size)) {
             segments_set_spare(s, (int)i, (struct spare){f, size});
             continue;
         }
         file_close(f);
-        if (rc == RC_OK)
-            rc = wal_unlink(s->env, path, err);
+        rc = wal_unlink(s->env, path, err);
         if (rc != RC_OK)
-            return err_set(err, rc, "open %s: %s", path, rc_text(rc));
+            return rc;
     }
     return RC_OK;
 }
@@ -160,6 +158,11 @@ static enum rc validate_header(const struct segments *s, const char *path, uint6
     return RC_OK;
 }
 
+static enum rc fail_to_read(const char *path, enum rc rc, struct err *err)
+{
+    return err_set(err, rc, "read %s: %s" WHAT_TO_DO, path, rc_text(rc));
+}
+
 static enum rc read_header(struct segments *s, struct segment *seg, const char *path, uint64_t seq,
                            struct err *err)
 {
@@ -169,7 +172,7 @@ static enum rc read_header(struct segments *s, struct segment *seg, const char *
     if (rc == RC_OK)
         rc = wal_file_pread(s->env, seg->file, &block, WAL_HEADER_BYTES, 0);
     if (rc != RC_OK)
-        return err_set(err, rc, "read %s: %s", path, rc_text(rc));
+        return fail_to_read(path, rc, err);
     rc = block.n == WAL_HEADER_BYTES ? wal_header_parse(block.p, &seg->header) : RC_CORRUPT;
     if (rc == RC_VERSION)
         return err_set(
@@ -190,9 +193,12 @@ static enum rc open_segment(struct segments *s, uint64_t seq, struct segment **o
 {
     AUTO(mem_free_at) char *path = segments_path_seq(s, seq);
     struct segment *seg = mem_zalloc(sizeof(*seg));
-    enum rc rc = wal_open_file(s->env, path, s->read_only ? DISK_READ : 0, &seg->file, err);
+    struct err why = {0};
+    enum rc rc = wal_open_file(s->env, path, s->read_only ? DISK_READ : 0, &seg->file, &why);
     if (rc == RC_OK)
         rc = read_header(s, seg, path, seq, err);
+    else
+        err_set(err, rc, "%s%s", why.text, rc == RC_IO ? WHAT_TO_DO : "");
     if (rc == RC_OK) {
         *out = seg;
         return RC_OK;
@@ -201,29 +207,51 @@ static enum rc open_segment(struct segments *s, uint64_t seq, struct segment **o
     return rc;
 }
 
+/* Return true if the fault is in the file. A lack of descriptors, for example, is not damage, and
+ * a segment of another member or format shows a mistake that the operator must correct. */
+static bool is_damage(enum rc rc)
+{
+    return rc == RC_CORRUPT || rc == RC_IO || rc == RC_NOT_FOUND || rc == RC_PERMISSION;
+}
+
+/* Begin the list with a placeholder for segment seq, which cannot be opened. The member reports
+ * and trims it like any damaged segment. Until then, all older files remain too. */
+static void push_unopened(struct segments *s, const struct listing *l, uint64_t seq)
+{
+    struct segment *seg = mem_alloc(sizeof(*seg));
+    *seg = (struct segment){.header.seq = seq, .damaged = true};
+    segments_push(s, seg);
+    s->unopened = mem_calloc(l->n, sizeof(*s->unopened));
+    for (size_t i = 0; i < l->n && l->seqs[i] < seq; i++)
+        s->unopened[s->unopened_n++] = l->seqs[i];
+}
+
 /* Open the segments, newest first, back to the oldest one or to the log's last reset. The log
  * begins at the last of the segments with the lowest first index. That segment has replaced all
  * entries of the segments before it, which an interrupted removal has left. */
 static enum rc open_segments(struct segments *s, const struct listing *l, struct err *err)
 {
     struct segment **found = mem_calloc(l->n, sizeof(struct segment *));
+    struct err why = {0};
     enum rc rc = RC_OK;
-    size_t i = l->n;
-    bool reset = false;
-    while (rc == RC_OK && i > 0 && !reset) {
-        i--;
-        if (i + 1 < l->n && l->seqs[i] + 1 != l->seqs[i + 1]) {
-            rc = err_set(err, RC_CORRUPT, "WAL segment %016" PRIx64 " is missing in %s" WHAT_TO_DO,
-                         l->seqs[i + 1] - 1, s->dir);
-            break;
-        }
-        rc = open_segment(s, l->seqs[i], &found[i], err);
-        reset = rc == RC_OK && (found[i]->header.flags & WAL_SEGMENT_RESET);
+    size_t i = l->n; /* of the oldest open segment */
+    while (rc == RC_OK && i > 0 && !(i < l->n && (found[i]->header.flags & WAL_SEGMENT_RESET))) {
+        if (i < l->n && l->seqs[i - 1] + 1 != l->seqs[i])
+            rc = err_set(&why, RC_CORRUPT, "WAL segment %016" PRIx64 " is missing in %s" WHAT_TO_DO,
+                         l->seqs[i] - 1, s->dir);
+        else
+            rc = open_segment(s, l->seqs[i - 1], &found[i - 1], &why);
+        i -= rc == RC_OK;
     }
     size_t start = i;
-    for (size_t k = i; k < l->n && rc == RC_OK; k++)
+    for (size_t k = i; k < l->n; k++)
         if (found[k]->header.first_index <= found[start]->header.first_index)
             start = k;
+    if (is_damage(rc) && i < l->n && found[start]->header.first_index - 1 <= s->optional_index) {
+        push_unopened(s, l, l->seqs[i] - 1);
+        start = i; /* the list has no gaps; segments_recover finds the beginning */
+        rc = RC_OK;
+    }
     for (size_t k = i; k < l->n; k++) {
         if (rc == RC_OK && k >= start)
             segments_push(s, found[k]);
@@ -231,7 +259,7 @@ static enum rc open_segments(struct segments *s, const struct listing *l, struct
             segment_free(found[k]);
     }
     free(found);
-    return rc;
+    return rc == RC_OK ? rc : err_set(err, rc, "%s", why.text);
 }
 
 /* Remove the segments before the log's beginning: oldest first, and each durably, so that an
@@ -273,9 +301,6 @@ static enum rc replay(struct segments *s, struct segment *seg, struct recovered 
 {
     AUTO(mem_free_at) char *path = segments_path_seq(s, seg->header.seq);
     const struct wal_header *h = &seg->header;
-    if (!joins(s, h, out))
-        return err_set(err, RC_CORRUPT, "%s does not continue the previous WAL segment" WHAT_TO_DO,
-                       path);
     out->hard = h->hard;
     struct cursor c;
     cursor_init(&c, s->env, seg->file, h);
@@ -294,11 +319,32 @@ static enum rc replay(struct segments *s, struct segment *seg, struct recovered 
     s->next_batch = c.batch;
     uint64_t at = c.at;
     cursor_fini(&c);
-    if (rc == RC_CORRUPT)
+    if (is_damage(rc))
         segments_mark_damaged(s, seg, at);
     if (rc == RC_CORRUPT)
         return err_set(err, rc, "%s is damaged at offset %" PRIu64 WHAT_TO_DO, path, at);
-    return rc == RC_END ? RC_OK : err_set(err, rc, "read %s: %s", path, rc_text(rc));
+    return rc == RC_END ? RC_OK : fail_to_read(path, rc, err);
+}
+
+/* Check that segment i fits to the segments before and after it. Of two segments that do not fit,
+ * the older one counts as damaged. */
+static enum rc check_neighbors(struct segments *s, size_t i, const struct recovered *out,
+                               struct err *err)
+{
+    struct segment *seg = s->v[i];
+    if (seg->end > seg->header.size) {
+        segments_mark_damaged(s, seg, 0);
+        return err_set(err, RC_CORRUPT,
+                       "the header of WAL segment %016" PRIx64 " in %s is invalid" WHAT_TO_DO,
+                       seg->header.seq + 1, s->dir);
+    }
+    if (joins(s, &seg->header, out))
+        return RC_OK;
+    if (i > s->live)
+        segments_mark_damaged(s, s->v[i - 1], 0);
+    AUTO(mem_free_at) char *path = segments_path_seq(s, seg->header.seq);
+    return err_set(err, RC_CORRUPT, "%s does not continue the previous WAL segment" WHAT_TO_DO,
+                   path);
 }
 
 /* Clean the end of the log, and make everything that was read durable. */
@@ -324,7 +370,7 @@ static enum rc replay_all(struct segments *s, struct recovered *out, struct err 
     struct err damage = {0};
     enum rc rc = tail_find(s->env, last, path, &tail, &damage);
     if (rc != RC_OK)
-        return err_set(err, rc, "%s%s", damage.text, rc == RC_CORRUPT ? WHAT_TO_DO : "");
+        return err_set(err, rc, "%s%s", damage.text, is_damage(rc) ? WHAT_TO_DO : "");
     const struct wal_header *first = &s->v[s->live]->header;
     terms_init(&out->terms, first->first_index - 1, first->prev_term);
     out->next_index = first->first_index;
@@ -332,11 +378,8 @@ static enum rc replay_all(struct segments *s, struct recovered *out, struct err 
     for (size_t i = s->live; i < s->n && rc == RC_OK; i++) {
         struct segment *seg = s->v[i];
         seg->end = seg == last ? tail.end : s->v[i + 1]->header.prev_end;
-        if (seg->end > seg->header.size)
-            rc = err_set(err, RC_CORRUPT,
-                         "the header of WAL segment %016" PRIx64 " in %s is invalid" WHAT_TO_DO,
-                         seg->header.seq + 1, s->dir);
-        else
+        rc = check_neighbors(s, i, out, err);
+        if (rc == RC_OK)
             rc = replay(s, seg, out, err);
     }
     if (rc != RC_OK)
@@ -351,16 +394,22 @@ static enum rc replay_all(struct segments *s, struct recovered *out, struct err 
  * header repeats the hard state. */
 static enum rc replay_needed(struct segments *s, struct recovered *out, struct err *err)
 {
-    struct err first = {0};
-    enum rc rc = replay_all(s, out, &first);
-    if (rc == RC_OK)
-        return rc;
-    struct wal_damage d = segments_damage(s);
-    if (d.seq == 0 || d.trim_index > s->stored_index)
-        return err_set(err, rc, "%s", first.text);
-    offset_index_fini(&s->offset_index);
-    segments_skip(s, s->stored_index);
-    return replay_all(s, out, err);
+    struct err why = {0};
+    enum rc rc = RC_OK;
+    size_t tried = SIZE_MAX;
+    for (;;) { /* each attempt begins at a later segment */
+        struct wal_damage d = segments_damage(s);
+        if (d.seq != 0 && d.trim_index <= s->optional_index)
+            segments_skip(s, max_u64(d.trim_index, s->stored_index));
+        if (s->live == tried)
+            return err_set(err, rc, "%s", why.text);
+        tried = s->live;
+        why = (struct err){0};
+        offset_index_fini(&s->offset_index);
+        rc = replay_all(s, out, &why);
+        if (rc == RC_OK)
+            return rc;
+    }
 }
 
 static enum rc segments_recover(struct segments *s, uint64_t skip, struct recovered *out,
@@ -384,7 +433,7 @@ static enum rc segments_recover(struct segments *s, uint64_t skip, struct recove
         uint64_t old = min_u64(segments_index_beyond(s, WAL_START_BYTES), s->stored_index);
         segments_skip(s, max_u64(skip, old));
         rc = replay_needed(s, out, err);
-        return rc == RC_OK && !s->read_only ? remove_void(s, &l, err) : rc;
+        return rc == RC_OK && !s->read_only && s->v[0]->file ? remove_void(s, &l, err) : rc;
     }
     if (s->read_only)
         return err_set(err, RC_NOT_FOUND, "%s contains no write-ahead log (WAL)", s->dir);
@@ -413,6 +462,8 @@ enum rc wal_recover(struct segments *s, const struct wal_options *opt, struct re
     s->cluster_id = opt->cluster_id;
     s->member_id = opt->member_id;
     s->stored_index = opt->stored_index;
+    /* The newest segment, whose wal_damage.trim_index is UINT64_MAX, is always needed. */
+    s->optional_index = min_u64(max_u64(opt->optional_index, opt->stored_index), UINT64_MAX - 1);
     enum rc rc = segments_recover(s, opt->skip_index, rec, err);
     if (rc != RC_OK)
         return rc;

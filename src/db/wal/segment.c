@@ -41,6 +41,7 @@ void segments_fini(struct segments *s)
     file_close(s->lock_file);
     offset_index_fini(&s->offset_index);
     free(s->v);
+    free(s->unopened);
     free(s->dir);
     mtx_destroy(s->lock);
     free(s->lock);
@@ -328,9 +329,20 @@ static enum rc remove_one(struct segments *s, struct segment *seg, struct err *e
     return wal_dir_sync(s->env, s->dir, err);
 }
 
+/* The order does not matter, because recovery stops at the damaged segment that follows them. */
+static void remove_unopened(struct segments *s)
+{
+    for (; s->unopened_n > 0; s->unopened_n--) {
+        AUTO(mem_free_at) char *path = segments_path_seq(s, s->unopened[s->unopened_n - 1]);
+        (void)wal_unlink(s->env, path, NULL); /* a later start finds it again */
+    }
+}
+
 enum rc segments_remove(struct segments *s, size_t max, struct err *err)
 {
     enum rc rc = RC_OK;
+    if (s->unopened_n > 0 && segments_can_remove(s))
+        remove_unopened(s);
     struct segment *seg;
     for (size_t i = 0; i < max && rc == RC_OK && (seg = take_void(s)) != NULL; i++)
         rc = remove_one(s, seg, err);

@@ -19,8 +19,8 @@
 
 struct segment {
     struct wal_header header;
-    struct file *file;
-    uint64_t end; /* end offset of the records, where the next batch is written */
+    struct file *file; /* NULL if recovery could not open it; the header then has only `seq` */
+    uint64_t end;      /* end offset of the records, where the next batch is written */
     /* Number of readers that pin the segment and prevent its removal. Protected by the lock. */
     unsigned readers;
     bool damaged; /* protected by the lock, as is damaged_at */
@@ -39,6 +39,10 @@ struct segments {
     uint64_t cluster_id;
     uint64_t member_id;
     uint64_t stored_index; /* see wal_options */
+    uint64_t optional_index;
+    /* Segments older than one that recovery could not open. They are removed together with it. */
+    uint64_t *unopened;
+    size_t unopened_n;
     struct file *lock_file;
     bool beside_etcd; /* see wal_options */
     bool unlocked;    /* do not take the lock */

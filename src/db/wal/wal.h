@@ -72,9 +72,11 @@ struct wal_options {
     /* The entries up to this index are not needed. Segments that hold no others are not read, and
      * are not part of the log. Their files remain until wal_trim allows their removal. */
     uint64_t skip_index;
-    /* The database has the entries up to this index. If a segment that holds no others has a
-     * damaged record, recovery skips to here instead of failing (db/wal/damage.h). */
+    /* The database has the entries up to this index. If a segment that holds no others is damaged,
+     * unreadable or missing, recovery skips it instead of failing (db/wal/damage.h). */
     uint64_t stored_index;
+    /* The same holds up to this index, but intact segments are read however many there are. */
+    uint64_t optional_index;
     /* For wal_inspect: do not take the lock, so that a server can start meanwhile. The result may
      * then be an error, or out of date. */
     bool unlocked;

@@ -194,6 +194,7 @@ static enum rc read_log(struct site *s, struct reading *r, struct err *err)
                                                .dir = s->dir.wal,
                                                .cluster_id = s->log_cluster,
                                                .member_id = out->member_id,
+                                               .optional_index = out->applied_index,
                                                .arg = r},
                          out->applied_index + 1, note_change, &found, err);
     if (rc != RC_OK)
@@ -335,6 +336,7 @@ static enum rc begin_log(struct site *s, const struct pb_recover_report *r, stru
                                             .dir = s->dir.wal,
                                             .cluster_id = s->log_cluster,
                                             .member_id = r->member_id,
+                                            .optional_index = meta.applied_index,
                                             .arg = s,
                                             .on_error = on_log_error},
                       UINT64_MAX, NULL, &wal, &found, err);

@@ -10,7 +10,7 @@ from cluster import Cluster
 from diagnosis import FAST, Doctor
 from harness import check, has, same, test, wait_for
 from metrics_page import scrape
-from preload import faketime_library
+from preload import environment, faketime_library
 from status_page import Web
 
 OFTEN = "--scrub-interval=100ms"
@@ -172,6 +172,61 @@ def older_segment(scratch):
     server.logs("wal.damaged", "wal.repaired")
     restarts(server)
     check(not segment(server).exists())
+
+
+UNREADABLE = rb"""
+#define _GNU_SOURCE
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/syscall.h>
+#include <unistd.h>
+
+ssize_t pread64(int fd, void *to, size_t n, off64_t at)
+{
+    char link[64], path[4096] = "";
+    sprintf(link, "/proc/self/fd/%d", fd);
+    if (readlink(link, path, sizeof(path) - 1) > 0 && strstr(path, getenv("UNREADABLE")))
+        return errno = EIO, -1;
+    return syscall(SYS_pread64, fd, to, n, at);
+}
+
+ssize_t pread(int fd, void *to, size_t n, off_t at) { return pread64(fd, to, n, at); }
+"""
+
+
+@test("a server starts whatever is wrong with an applied segment, a spare segment or another optional file")
+def needless_files(scratch):
+    def replace_with_link(path):
+        path.unlink(missing_ok=True)
+        path.symlink_to(path.name)  # opening it fails
+
+    for name, spoil in (("header", lambda path: overwrite(path, 40, b"?")), ("link", replace_with_link),
+                        ("short", lambda path: os.truncate(path, 2 * PAGE))):
+        server = single(scratch, megabytes=5, data=name, log=name + ".log")
+        server.stop()
+        spoil(segment(server))
+        for optional in ("wal/spare.0", "wal/pairing", "wal/runs.new", "index", "index.new"):
+            replace_with_link(Path(server.data, "moat", optional))
+        server.start()
+        server.logs("wal.damaged", str(segment(server)), "wal.repaired")
+        restarts(server)
+        check(not os.path.lexists(segment(server)))
+        server.stop()
+
+
+@test("an unreadable segment prevents a start only if it is needed, and then the error has advice")
+def unreadable_segment(scratch):
+    server = single(scratch, megabytes=5)
+    server.stop()
+    preload = environment(scratch.sub("unreadable.so"), UNREADABLE)
+    server.environment = {**preload, "UNREADABLE": segment(server, 2).name}
+    has(server.sentence(), str(segment(server, 2)), "input/output error", "snapshot restore")
+    server.environment = {**preload, "UNREADABLE": segment(server).name}
+    server.start()
+    server.logs("wal.damaged", "wal.repaired")
+    restarts(server)
 
 
 @test("a server does not start if its newest segment is damaged, missing, or lacks its last batches")

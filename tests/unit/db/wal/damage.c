@@ -143,6 +143,81 @@ static void test_recovery_skips_a_damaged_segment_only_if_it_is_stored(void **st
     trim_and_reopen(r);
 }
 
+enum failure { BAD_HEADER, TRUNCATED, MISSING, RENAMED, FAILURES };
+
+static void spoil(struct rig *r, uint64_t seq, enum failure how)
+{
+    struct buf first = {0};
+    buf_append_slice(&first, sim_disk_peek(r->disk, rig_segment(1)));
+    if (how == BAD_HEADER)
+        flip(r, seq, 40);
+    else if (how == TRUNCATED)
+        sim_disk_put(r->disk, rig_segment(seq), SLICE_LIT("moat"));
+    else if (how == MISSING)
+        assert_int_equal(disk_unlink(r->env.disk, rig_segment(seq), NULL), RC_OK);
+    else
+        sim_disk_put(r->disk, rig_segment(seq), buf_slice(&first));
+    buf_fini(&first);
+}
+
+static void test_recovery_skips_a_stored_segment_that_cannot_be_opened(void **state)
+{
+    (void)state;
+    for (enum failure how = 0; how < FAILURES; how++) {
+        struct rig *r = filled();
+        rig_close(r);
+        spoil(r, 2, how);
+        r->opt.stored_index = 21;
+        assert_int_equal(rig_open(r), RC_CORRUPT);
+        r->opt.stored_index = 22;
+        assert_int_equal(rig_open(r), RC_OK);
+        rig_expect(r, 23, ENTRIES, 1, ENTRY_BYTES);
+        assert_int_equal(rig_count(r, ".seg"), NEWEST - (how == MISSING));
+        assert_int_equal(wal_damage(r->wal).seq, 2);
+        r->opt.stored_index = 0; /* the trimmed log must open without skipping anything */
+        trim_and_reopen(r);
+    }
+}
+
+static void test_recovery_skips_a_stored_segment_that_cannot_be_read(void **state)
+{
+    (void)state;
+    static const char *const points[] = {"wal.open", "wal.pread"};
+    unsigned skipped[ARRAY_LEN(points)] = {0};
+    for (size_t i = 0; i < ARRAY_LEN(points); i++) {
+        for (unsigned after = 0; after < 12; after++) {
+            struct rig *r = filled();
+            rig_close(r);
+            r->opt.optional_index = 22;
+            r->fault_point = points[i];
+            r->fault_after = after;
+            if (rig_open(r) == RC_OK && wal_damage(r->wal).seq != 0) {
+                rig_expect(r, wal_damage(r->wal).seq * 11 + 1, ENTRIES, 1, ENTRY_BYTES);
+                assert_in_range(wal_damage(r->wal).seq, 1, 2);
+                skipped[i]++;
+            }
+            r->fault_point = NULL;
+            rig_fini(r);
+        }
+    }
+    assert_int_equal(skipped[0], 2);
+    assert_true(skipped[1] > 2); /* the two headers, and records */
+}
+
+static void test_recovery_skips_several_damaged_segments(void **state)
+{
+    (void)state;
+    struct rig *r = filled();
+    rig_close(r);
+    spoil(r, 1, BAD_HEADER);
+    flip(r, 2, 5000);
+    flip(r, 3, 5000);
+    r->opt.optional_index = UINT64_MAX;
+    assert_int_equal(rig_open(r), RC_OK);
+    rig_expect(r, 34, ENTRIES, 1, ENTRY_BYTES);
+    trim_and_reopen(r);
+}
+
 static void test_recovery_never_skips_the_newest_segment(void **state)
 {
     (void)state;
@@ -150,6 +225,9 @@ static void test_recovery_never_skips_the_newest_segment(void **state)
     rig_close(r);
     flip(r, NEWEST, 5000);
     r->opt.stored_index = ENTRIES;
+    r->opt.optional_index = UINT64_MAX;
+    assert_int_equal(rig_open(r), RC_CORRUPT);
+    spoil(r, NEWEST, BAD_HEADER);
     assert_int_equal(rig_open(r), RC_CORRUPT);
     rig_fini(r);
 }
@@ -162,6 +240,9 @@ int main(void)
         cmocka_unit_test(test_a_failed_read_marks_the_segment),
         cmocka_unit_test(test_changes_during_a_check_are_no_damage),
         cmocka_unit_test(test_recovery_skips_a_damaged_segment_only_if_it_is_stored),
+        cmocka_unit_test(test_recovery_skips_a_stored_segment_that_cannot_be_opened),
+        cmocka_unit_test(test_recovery_skips_a_stored_segment_that_cannot_be_read),
+        cmocka_unit_test(test_recovery_skips_several_damaged_segments),
         cmocka_unit_test(test_recovery_never_skips_the_newest_segment),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

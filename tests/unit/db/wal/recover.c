@@ -257,6 +257,7 @@ static void opening_fails_at_each_fault(void **state)
     rig_close(r);
     for (size_t i = 0; i < ARRAY_LEN(points); i++) {
         for (unsigned after = 0; after < 6; after++) {
+            (void)disk_unlink(r->env.disk, RIG_DIR "/spare.0", NULL); /* it may fail to open */
             r->fault_point = points[i];
             r->fault_after = after;
             enum rc rc = rig_open(r);
