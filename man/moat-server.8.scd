@@ -41,9 +41,9 @@ _DATA-DIR_/moat/db
 	The database, in LMDB format. The lock file db-lock needs no backup.
 
 _DATA-DIR_/moat/wal/
-	The write-ahead log (WAL), in segments of usually 4 to 16 MiB. The server cannot start without its WAL, and can
-	rebuild a lost database from it only if the WAL still has all entries. Otherwise the server copies a
-	healthy member's database.
+	The write-ahead log (WAL), in segments of usually 4 to 16 MiB. The server cannot start without its WAL. A
+	member that has lost its database copies a healthy member's. Without such a member, it rebuilds the database
+	from the WAL, if the WAL still has all entries.
 
 _DATA-DIR_/member/snap/db, _DATA-DIR_/member/wal/
 	The database and WAL in etcd's layout; see docs/internals/formats/datadir.md.

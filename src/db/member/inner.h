@@ -18,6 +18,15 @@
  * the wall clock may jump. */
 #define EXPIRY_POLL_NS (500ull * NS_PER_MS)
 
+/* Keeps the log for a member that needs the entries after a snapshot (member_keep_log). */
+struct log_hold {
+    uint64_t member;
+    uint64_t match; /* what the member had confirmed during the transfer */
+    uint64_t lag;   /* the number of entries that it lacked when this period began */
+    uint64_t period_ns;
+    uint64_t until_ns;
+};
+
 struct member {
     struct member_options opt;
     struct member_identity id;
@@ -116,8 +125,10 @@ struct member {
         uint64_t asked;          /* the member that was last asked for its database */
     } repair;
     uint64_t trimmed;
-    uint64_t log_kept_ns; /* the log is not trimmed before this time */
-    uint64_t stored_ns;   /* when the database last finished a batch or was idle */
+    struct log_hold holds[MEMBERS_MAX];
+    size_t hold_n;
+    bool segment_unsynced; /* a commit was requested for a new WAL segment, but no sync yet */
+    uint64_t stored_ns;    /* when the database last finished a batch or was idle */
     bool log_full, storage_full;
     bool filled; /* the disk became full since the last event loop iteration */
     /* Durable entries are not yet reported to consensus, because the database is congested. */
@@ -264,6 +275,9 @@ bool serving_step(struct member *m);
 /* trim.c: call trim_log after each commit, with the last entry that is durable in the database. */
 void trim_log(struct member *m, uint64_t safe_index);
 void trim_turn(struct member *m);
+/* Return the index up to which the first trim_log will trim the log. The start need not read these
+ * entries, which can be gigabytes. */
+uint64_t trim_first_index(const struct member *m, uint64_t stored);
 
 /* v2.c: on the leader, propose the removal of expired v2 nodes. */
 void expiry_step(struct member *m);

@@ -323,13 +323,6 @@ static enum rc forget_others(struct member *m, struct err *err)
     return rc == RC_OK ? rc : err_set(err, rc, "cannot write to the WAL: %s", rc_text(rc));
 }
 
-/* Return the index up to which the first flush will trim the log (on_flushed). The start need not
- * read these entries, which can be gigabytes. */
-static uint64_t first_trim_index(const struct member *m, uint64_t stored)
-{
-    return stored >= m->opt.trim_step && stored > m->opt.trailing ? stored - m->opt.trailing : 0;
-}
-
 /* Every segment has room for the largest request. */
 static uint64_t smallest_segment(const struct member *m)
 {
@@ -343,6 +336,8 @@ static enum rc open_wal(struct member *m, const struct state_restored *restored,
                         struct wal_recovered *found, struct err *err)
 {
     uint64_t from = conflict_lacks_marks(m->conflict, restored->term) ? 1 : restored->index + 1;
+    /* A repair takes a database that reaches the start of the WAL, wherever that is. */
+    uint64_t optional = m->opt.repairs ? UINT64_MAX : restored->index;
     m->unmarked = (struct unmarked){.applied = restored->index, .applied_term = restored->term};
     enum rc rc = wal_open(&(struct wal_options){.env = m->env,
                                                 .dir = m->opt.log_dir,
@@ -352,8 +347,9 @@ static enum rc open_wal(struct member *m, const struct state_restored *restored,
                                                 .segment_bytes_max = m->opt.segment_bytes
                                                                          ? m->opt.segment_bytes
                                                                          : WAL_SEGMENT_BYTES,
-                                                .skip_index = first_trim_index(m, from - 1),
+                                                .skip_index = trim_first_index(m, from - 1),
                                                 .stored_index = from - 1,
+                                                .optional_index = optional,
                                                 .beside_etcd = m->opt.delegate,
                                                 .arg = m,
                                                 .on_durable = on_durable,

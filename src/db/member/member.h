@@ -23,8 +23,7 @@ struct member;
 struct member_delegate;
 struct member_observer;
 
-/* The log is also trimmed when it exceeds this size, but not below `trailing` entries in a cluster.
- */
+/* The log is also trimmed when it exceeds this size. trim.c has the exceptions for followers. */
 #define MEMBER_LOG_BYTES (32u << 20)
 #define MEMBER_LOG_STEP  10000u /* a multiple of this trim_step multiplies MEMBER_LOG_BYTES too */
 
@@ -41,8 +40,10 @@ struct member_options {
     size_t segment_bytes; /* largest WAL segment; 0 means WAL_SEGMENT_BYTES */
     /* Trim the log each time the database has advanced by this many entries. */
     uint64_t trim_step;
-    uint64_t trailing;                    /* number of entries that trimming keeps */
-    size_t entry_bytes_max;               /* --max-request-bytes */
+    uint64_t trailing;      /* number of entries that trimming keeps */
+    bool keeps_trailing;    /* in a cluster, keep them even if they exceed the byte limit */
+    uint64_t log_bytes;     /* the byte limit; 0 means MEMBER_LOG_BYTES */
+    size_t entry_bytes_max; /* --max-request-bytes */
     const struct waiting_limits *waiting; /* NULL means waiting_defaults */
     int64_t quota_bytes;                  /* 0 or less means no quota */
     bool verify;                          /* verify every stored value at startup */
@@ -299,9 +300,10 @@ MUST_USE enum rc member_receive(struct member *m, uint64_t from, struct slice me
 /* Send a caller-defined message to a member. Its first byte must be a kind that this module does
  * not use, such as 0. The message is dropped if the member is not connected. */
 void member_send(struct member *m, uint64_t to, struct slice message);
-/* Suspend log trimming for ns nanoseconds, unless the disk is full. A member that is receiving a
- * snapshot needs the entries that follow it. */
-void member_keep_log(struct member *m, uint64_t ns);
+/* Keep the entries that follow the snapshot that member `to` is receiving, unless the disk is full.
+ * They are kept until that member has caught up, or has failed to gain on the log for ns
+ * nanoseconds. Call this again as long as the transfer makes progress. */
+void member_keep_log(struct member *m, uint64_t to, uint64_t ns);
 /* Return a number that changes whenever the member list or the Raft configuration changes. */
 uint64_t member_peers_version(const struct member *m);
 /* Return true if the member was removed, so that its connections must be rejected with that reason.

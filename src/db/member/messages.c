@@ -83,11 +83,6 @@ bool member_has_output(const struct member *m, uint64_t to)
     return consensus_has_output(m->consensus, to);
 }
 
-void member_keep_log(struct member *m, uint64_t ns)
-{
-    m->log_kept_ns = env_now_ns(m->env) + ns;
-}
-
 uint64_t member_peers_version(const struct member *m)
 {
     if (m->delegate)

@@ -29,14 +29,16 @@ bool repair_halt_if_damaged(struct member *m)
 
 /* ---- Choosing a source ---- */
 
-enum repair_source member_repair_source(const struct member *m, bool has_room)
+enum repair_source member_repair_source(const struct member *m)
 {
-    bool has_peers = m->conflict->runs.now.seen_n > 0 && !m->opt.alone;
-    bool complete = consensus_log_is_complete(m->consensus);
-    if (!has_peers)
-        return complete ? REPAIR_FROM_WAL : REPAIR_IMPOSSIBLE;
-    bool fits = has_room && wal_disk_bytes(m->wal) <= REPAIR_WAL_BYTES_MAX;
-    return complete && fits ? REPAIR_FROM_WAL : REPAIR_FROM_PEER;
+    if (m->conflict->runs.now.seen_n > 0 && !m->opt.alone)
+        return REPAIR_FROM_PEER;
+    return member_can_rebuild(m) ? REPAIR_FROM_WAL : REPAIR_IMPOSSIBLE;
+}
+
+bool member_can_rebuild(const struct member *m)
+{
+    return consensus_log_is_complete(m->consensus);
 }
 
 uint64_t member_repair_index(const struct member *m)

@@ -13,8 +13,6 @@
 
 #include "db/member/member.h"
 
-/* A rebuild holds the whole WAL in memory, so a member with a larger WAL asks a peer instead. */
-#define REPAIR_WAL_BYTES_MAX (512u << 20)
 /* After a peer has offered itself, the member waits this long for the leader. Only the leader can
  * keep the entries that follow the database while it is being sent. */
 #define REPAIR_LEADER_WAIT_MS 300u
@@ -30,8 +28,11 @@ enum repair_source {
     REPAIR_FROM_PEER
 };
 
-/* has_room says whether the disk has space for a new database now. */
-enum repair_source member_repair_source(const struct member *m, bool has_room);
+/* Return the source to try first. A rebuild holds the whole WAL in memory, so a member that has
+ * peers asks them. */
+enum repair_source member_repair_source(const struct member *m);
+/* Return true if REPAIR_FROM_WAL is possible, should no peer supply a database. */
+bool member_can_rebuild(const struct member *m);
 /* Return the lowest applied index that a peer's database may have. */
 uint64_t member_repair_index(const struct member *m);
 /* Return the member to ask for its database, or 0 if there is none yet. Each further call assumes

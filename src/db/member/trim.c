@@ -1,4 +1,7 @@
-/* Decides when the log is trimmed, and how many entries it keeps. */
+/* Decides when the log is trimmed, and how many entries it keeps.
+ *
+ * The log is limited both in entries and in bytes. A leader exceeds the byte limit for a follower
+ * that would otherwise need a larger snapshot, or another snapshot right after the last one. */
 #include "core/base/compare.h"
 #include "core/env/metrics.h"
 #include "db/member/inner.h"
@@ -10,20 +13,95 @@ static void count_snapshot(struct env *env, uint64_t trim_ns)
     env_observe_ns(env, snap_save, env->metrics->last_commit_ns + trim_ns);
 }
 
+/* ---- Members that receive a snapshot ---- */
+
+void member_keep_log(struct member *m, uint64_t to, uint64_t ns)
+{
+    size_t i = 0;
+    while (i < m->hold_n && m->holds[i].member != to)
+        i++;
+    if (i == ARRAY_LEN(m->holds))
+        return;
+    m->hold_n += i == m->hold_n;
+    m->holds[i] = (struct log_hold){.member = to,
+                                    .match = consensus_match(m->consensus, to),
+                                    .lag = UINT64_MAX,
+                                    .period_ns = ns,
+                                    .until_ns = env_now_ns(m->env) + ns};
+}
+
+/* Return the last entry that the member has confirmed since its snapshot, or 0. */
+static uint64_t confirmed_since(const struct member *m, const struct log_hold *h)
+{
+    uint64_t match = consensus_match(m->consensus, h->member);
+    return match > h->match ? match : 0;
+}
+
+/* Returns false if the hold has ended. A member that is slower than the writes would never catch
+ * up, so its hold ends too. */
+static bool renew_hold(const struct member *m, struct log_hold *h)
+{
+    uint64_t leader = consensus_leader(m->consensus);
+    uint64_t confirmed = confirmed_since(m, h);
+    if ((leader != 0 && leader != m->id.member) || (confirmed > 0 && confirmed >= m->safe_index))
+        return false;
+    if (env_now_ns(m->env) < h->until_ns)
+        return true;
+    uint64_t lag = consensus_last_index(m->consensus) - confirmed;
+    bool gains = confirmed > 0 && lag < h->lag;
+    h->lag = lag;
+    h->until_ns = env_now_ns(m->env) + h->period_ns;
+    return gains;
+}
+
+static void renew_holds(struct member *m)
+{
+    for (size_t i = m->hold_n; i-- > 0;)
+        if (!renew_hold(m, &m->holds[i]))
+            m->holds[i] = m->holds[--m->hold_n];
+}
+
+/* ---- The limits ---- */
+
+/* Return the last entry that no connected follower lacks. A follower does not count if a snapshot
+ * would be cheaper, which is when it lags by more than the limit plus the size of the database. */
+static uint64_t index_for_followers(const struct member *m, uint64_t limit)
+{
+    const struct members *ms = state_members(m->state);
+    struct storage_stats stats;
+    uint64_t index = UINT64_MAX;
+    if (!consensus_is_leader(m->consensus) || ms->n <= 1)
+        return index;
+    storage_stats(m->storage, &stats);
+    uint64_t oldest = max_u64(wal_index_beyond(m->wal, limit + max_u64(limit, stats.used_bytes)),
+                              wal_first_index(m->wal) - 1);
+    for (size_t i = 0; i < ms->n; i++) {
+        uint64_t match = consensus_match(m->consensus, ms->v[i]->m.id);
+        if (consensus_is_connected(m->consensus, ms->v[i]->m.id) && match >= oldest)
+            index = min_u64(index, match);
+    }
+    return index;
+}
+
 /* With large entries, trim_step alone would let the log take gigabytes. */
 static void limit_log_bytes(struct member *m, uint64_t safe_index)
 {
     uint64_t steps = min_u64(max_u64(m->opt.trim_step / MEMBER_LOG_STEP, 1), UINT32_MAX);
-    uint64_t index = min_u64(wal_index_beyond(m->wal, steps * MEMBER_LOG_BYTES), safe_index);
-    uint64_t promised = state_members(m->state)->n > 1 ? m->opt.trailing : 0;
-    uint64_t kept = max_u64(safe_index - index, promised);
-    if (kept < safe_index && env_now_ns(m->env) >= m->log_kept_ns)
+    uint64_t limit = steps * (m->opt.log_bytes ? m->opt.log_bytes : MEMBER_LOG_BYTES);
+    uint64_t index = min_u64(wal_index_beyond(m->wal, limit), safe_index);
+    if (index > 0)
+        index = min_u64(index, index_for_followers(m, limit));
+    for (size_t i = 0; i < m->hold_n; i++)
+        index = min_u64(index, confirmed_since(m, &m->holds[i]));
+    bool promised = m->opt.keeps_trailing && state_members(m->state)->n > 1;
+    uint64_t kept = max_u64(safe_index - index, promised ? m->opt.trailing : 0);
+    if (kept < safe_index)
         consensus_trim(m->consensus, safe_index, kept);
 }
 
 static bool is_trim_due(const struct member *m, uint64_t index)
 {
-    return index >= m->trimmed + m->opt.trim_step && env_now_ns(m->env) >= m->log_kept_ns;
+    return index >= m->trimmed + m->opt.trim_step && m->hold_n == 0;
 }
 
 void trim_log(struct member *m, uint64_t safe_index)
@@ -43,12 +121,33 @@ void trim_log(struct member *m, uint64_t safe_index)
     limit_log_bytes(m, safe_index);
 }
 
+/* Nothing in the WAL shows that its newest segment is missing. A start notices the loss only if the
+ * database has an entry of that segment, so the database stores one early. */
+static void record_new_segment(struct member *m)
+{
+    uint64_t before = wal_index_beyond(m->wal, 0);
+    if (before > 0 && state_applied(m->state) > before && state_flushed(m->state) <= before) {
+        m->segment_unsynced = true;
+        state_flush_now(m->state);
+    } else if (m->segment_unsynced) {
+        m->segment_unsynced = false;
+        state_request_sync(m->state); /* a power failure could still undo that commit */
+    }
+}
+
 void trim_turn(struct member *m)
 {
     if (!m->wal)
         return;
+    renew_holds(m);
+    record_new_segment(m);
     /* On a full disk, a commit may release the reserve. One segment must not take all of it. */
     wal_set_small(m->wal, state_reserve_shift(m->state) > 0);
     if (is_trim_due(m, state_applied(m->state)))
         state_request_flush(m->state); /* --snapshot-count also holds for short bursts */
+}
+
+uint64_t trim_first_index(const struct member *m, uint64_t stored)
+{
+    return stored >= m->opt.trim_step && stored > m->opt.trailing ? stored - m->opt.trailing : 0;
 }

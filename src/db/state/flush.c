@@ -295,6 +295,13 @@ void state_request_flush(struct state *s)
     s->flush.latest_ns = 0;
 }
 
+void state_flush_now(struct state *s)
+{
+    state_request_flush(s);
+    if (s->flush.dirty && !state_is_flushing(s) && !s->flush.broken && has_all_rows(s))
+        begin(s);
+}
+
 bool state_is_flushing(const struct state *s)
 {
     return s->flush.out || s->flush.retry;

@@ -170,6 +170,8 @@ void state_request_sync(struct state *s);
 /* Write the changes so far within STATE_FLUSH_MS, for a caller that will read the database itself.
  */
 void state_request_flush(struct state *s);
+/* Begin to write the changes so far without any delay, unless a commit is already running. */
+void state_flush_now(struct state *s);
 /* Return true while a database commit is running, or waits for disk space. */
 bool state_is_flushing(const struct state *s);
 /* Return storage_stats.reserve_shift as of the last commit. */

@@ -219,6 +219,7 @@ struct conf {
     bool compact_hash_check;
     int64_t compact_hash_check_ns;
     uint64_t snapshot_catchup_entries;
+    bool catchup_entries_given;
     uint64_t snapshot_send_rate; /* bytes per second; 0 means no limit */
     bool initial_election_tick_advance;
     bool pre_vote;

@@ -497,6 +497,7 @@ enum rc conf_resolve(struct conf_values *values, struct conf *out, struct err *e
     if (rc != RC_OK)
         return rc;
     store_all(values, out);
+    out->catchup_entries_given = conf_values_given(values, "snapshot-catchup-entries");
     if (!conf_values_given(values, "switch-from-etcd"))
         out->switch_from_etcd = values->as_etcd;
     conf_proxy_resolve(values, out);

@@ -112,7 +112,8 @@ const struct conf_flag conf_flags[] = {
      .since = "3.5"},
     {"snapshot-catchup-entries", CONF_MEMBER, CONF_UINT, CONF_WORKS, "5000",
      FIELD(snapshot_catchup_entries),
-     "number of Raft log entries to keep so that a slow follower can catch up without a snapshot",
+     "number of Raft log entries to keep so that a slow follower can catch up without a snapshot; "
+     "unless this is set, the log's size limit may keep fewer",
      .since = "3.5"},
     {"snapshot-count", CONF_MEMBER, CONF_UINT, CONF_WORKS, "10000", FIELD(snapshot_count),
      "number of applied Raft entries between two truncations of the Raft log", .since = "3.4"},

@@ -212,6 +212,11 @@ void peers_turn(struct peers *p)
 
 /* ---- Each ---- */
 
+bool peers_is_receiving(const struct peers *p)
+{
+    return p->snapshot_recv;
+}
+
 bool peers_is_fetching(const struct peers *p)
 {
     return p->snapshot_recv || env_now_ns(p->env) < p->backoff_until_ns;

@@ -82,6 +82,8 @@ void peers_fetch(struct peers *p, uint64_t leader, uint64_t index);
 void peers_decline(struct peers *p);
 
 /* Return true if a snapshot is being received. */
+bool peers_is_receiving(const struct peers *p);
+/* Return true if a snapshot is being received, or if the pause after a failed one lasts. */
 bool peers_is_fetching(const struct peers *p);
 
 /* Signal that there is output for member `to` (member_options.wake). */

@@ -70,7 +70,8 @@ static void end_transfer(struct snapshot_send *s)
 static void extend_idle_timeout(struct snapshot_send *s)
 {
     env_after(s->peers->env, &s->unused, SNAPSHOT_SEND_IDLE_MS * (uint64_t)NS_PER_MS);
-    member_keep_log(s->peers->opt.member, SNAPSHOT_SEND_IDLE_MS * (uint64_t)NS_PER_MS);
+    uint64_t ms = SNAPSHOT_SEND_IDLE_MS + s->size / SNAPSHOT_INSTALL_BYTES_PER_MS;
+    member_keep_log(s->peers->opt.member, s->to, ms * NS_PER_MS);
 }
 
 /* ---- In a worker ---- */

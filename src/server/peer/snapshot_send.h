@@ -13,6 +13,8 @@
 #define SNAPSHOT_SENDS_MAX 4u /* maximum concurrent transfers */
 /* A transfer is abandoned after the receiver has accepted nothing for this long. */
 #define SNAPSHOT_SEND_IDLE_MS 60000u
+/* The log is kept for that time too, and for as long as an installation takes at this speed. */
+#define SNAPSHOT_INSTALL_BYTES_PER_MS 32768u
 
 struct peers;
 struct snapshot_send;

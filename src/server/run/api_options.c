@@ -44,6 +44,7 @@ void member_options_from_conf(const struct conf *c, struct member_options *out)
 {
     out->trim_step = c->snapshot_count;
     out->trailing = c->snapshot_catchup_entries;
+    out->keeps_trailing = c->catchup_entries_given;
     out->entry_bytes_max = c->max_request_bytes;
     out->quota_bytes = c->quota_backend_bytes;
     out->verify = c->initial_corrupt_check;

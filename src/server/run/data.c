@@ -404,6 +404,12 @@ static void on_fetching_turn(void *arg)
     peers_turn(((struct server *)arg)->peer_transport.peers);
 }
 
+enum rc server_rebuild(struct server *s, struct err *err)
+{
+    server_close_data(s);
+    return open_data(s, err);
+}
+
 /* Rebuild the database from the WAL, or begin to fetch a peer's. Call repair_begin first. */
 static enum rc replace_damaged(struct server *s, struct err *err)
 {
@@ -411,10 +417,8 @@ static enum rc replace_damaged(struct server *s, struct err *err)
     enum rc rc = datadir_has_log(&s->dir, s->env->disk) ? open_without_database(s, err) : RC_OK;
     if (rc == RC_OK)
         rc = repair_prepare(&s->repair, s->member, err);
-    if (rc == RC_OK && !s->repair.fetching) {
-        server_close_data(s);
-        return open_data(s, err);
-    }
+    if (rc == RC_OK && !s->repair.fetching)
+        return server_rebuild(s, err);
     if (rc == RC_OK)
         rc = peer_transport_load_tls(&s->peer_transport, &s->peers, err);
     if (rc == RC_OK)

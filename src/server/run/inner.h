@@ -77,6 +77,8 @@ void server_open_peers(struct server *s);
 MUST_USE enum rc server_open_data(struct server *s, struct err *err);
 /* Begin the repair of damage that the running member has found. */
 MUST_USE enum rc server_repair(struct server *s, struct err *err);
+/* Stop waiting for a peer's database, and rebuild the database from the WAL. */
+MUST_USE enum rc server_rebuild(struct server *s, struct err *err);
 /* During the switch from etcd, close the member and open it again. */
 MUST_USE enum rc server_reopen_switching(struct server *s, struct err *err);
 /* Replace the database with the received snapshot, and open the member again. */

@@ -147,12 +147,27 @@ static void complain_after(struct repair *r, uint64_t seconds)
     r->complain_ns = env_now_ns(r->env) + seconds * NS_PER_S;
 }
 
+static bool is_rebuild_due(const struct repair *r)
+{
+    return env_now_ns(r->env) >= r->rebuild_ns && member_can_rebuild(r->transport->member) &&
+           !peers_is_receiving(r->transport->peers) && check_room(r->dir, NULL) == RC_OK;
+}
+
 static void on_poll(struct timer *t)
 {
     struct repair *r = CONTAINER_OF(t, struct repair, poll);
     struct member *m = r->transport->member;
     struct err no_room = {0};
     env_after(r->env, t, REPAIR_POLL_MS * (uint64_t)NS_PER_MS);
+    if (!r->rebuilds && is_rebuild_due(r)) {
+        r->rebuilds = true;
+        log_warn(r->env->log, "storage.repairing", "source", STR("wal"), "why",
+                 STR("no other member has sent an intact database"));
+    }
+    if (r->rebuilds) {
+        io_loop_stop(r->transport->loop);
+        return;
+    }
     if (peers_is_fetching(r->transport->peers)) {
         complain_after(r, REPAIR_WAIT_S);
         return;
@@ -216,7 +231,7 @@ enum rc repair_prepare(struct repair *r, const struct member *m, struct err *err
     if (!m || consensus_last_index(member_consensus(m)) < r->damaged_index)
         return fail_without_source(
             r, "the WAL has lost entries (in a cluster, replace this member)", err);
-    enum repair_source source = member_repair_source(m, check_room(d, NULL) == RC_OK);
+    enum repair_source source = member_repair_source(m);
     if (source == REPAIR_IMPOSSIBLE)
         return fail_without_source(
             r, "the WAL does not have all entries, and there is no other member", err);
@@ -232,6 +247,7 @@ enum rc repair_prepare(struct repair *r, const struct member *m, struct err *err
     log_warn(r->env->log, "storage.repairing", "source", STR(r->fetching ? "peer" : "wal"));
     if (r->fetching)
         env_after(r->env, &r->poll, 0);
+    r->rebuild_ns = env_now_ns(r->env) + REPAIR_PEER_WAIT_S * (uint64_t)NS_PER_S;
     complain_after(r, REPAIR_WAIT_S);
     return RC_OK;
 }
@@ -240,7 +256,7 @@ void repair_stop_fetching(struct repair *r)
 {
     if (r->fetching)
         timer_stop(r->env->timers, &r->poll);
-    r->fetching = false;
+    r->fetching = r->rebuilds = false;
 }
 
 void repair_end(struct repair *r)

@@ -12,6 +12,8 @@
 /* Damage this soon after a repair means that the disk is failing, so the server exits. */
 #define REPAIR_RECURRENCE_S 86400
 #define REPAIR_POLL_MS      20u
+/* If no peer is sending its database after this time, a complete WAL rebuilds the database. */
+#define REPAIR_PEER_WAIT_S 3u
 /* A repair that cannot proceed is logged after REPAIR_WAIT_S, and again every REPAIR_REMIND_S. */
 #define REPAIR_WAIT_S   5u
 #define REPAIR_REMIND_S 60u
@@ -22,10 +24,12 @@ struct repair {
     const struct peer_transport *transport;
     bool active;              /* from repair_begin until repair_end */
     bool fetching;            /* the member is open without a database, and waits for a peer's */
+    bool rebuilds;            /* no peer has helped; the loop was stopped for a rebuild */
     bool outdated;            /* the file db.repairing exists (member_options.repaired) */
     uint64_t damaged_index;   /* last entry in the damaged database; 0 if unknown */
     uint64_t caught_up_index; /* last applied entry when the repaired member began to serve */
     uint64_t begun_ns;
+    uint64_t rebuild_ns;    /* when to stop waiting for a peer, if the WAL is complete */
     uint64_t complain_ns;   /* when to log that the repair cannot proceed */
     uint64_t check_file_ns; /* when to check that the database file still exists */
     struct timer poll;

@@ -94,13 +94,15 @@ static enum rc run(void *arg, struct err *err)
         }
         bool damaged = s->member && member_damage(s->member);
         bool reopens = s->switching.reopens || (damaged && s->switching.dir);
-        if (!(reopens || damaged || s->peer_transport.received) || s->fatal != RC_OK ||
-            s->daemon.stopping)
+        bool replaces = s->repair.rebuilds || s->peer_transport.received;
+        if (!(reopens || damaged || replaces) || s->fatal != RC_OK || s->daemon.stopping)
             break;
         if (reopens)
             rc = server_reopen_switching(s, err);
         else if (damaged)
             rc = server_repair(s, err);
+        else if (s->repair.rebuilds)
+            rc = server_rebuild(s, err);
         else if (needs_snapshot(s, s->peer_transport.received_index))
             rc = server_install(s, err);
         else

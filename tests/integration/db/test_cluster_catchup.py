@@ -63,7 +63,7 @@ def limited(scratch):
 
 @test("a new member replays a small log, and receives a snapshot instead of a large one")
 def large_log(scratch):
-    cluster = Cluster(scratch, 1, "--strict-reconfig-check=false")
+    cluster = Cluster(scratch, 1, "--strict-reconfig-check=false", "--snapshot-catchup-entries=5000")
     first = cluster.start().leader()
     lagging = cluster.add(cluster.ctl(first), "--learner")
     lagging.stop()

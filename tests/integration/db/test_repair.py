@@ -54,6 +54,37 @@ def follower(scratch):
     member.logs_exactly(4, "storage.repairing  source=peer")  # the writer may cause further snapshots
 
 
+@test("a member with a complete WAL is repaired from a peer, and from its WAL if no peer is intact")
+def complete_wal(scratch):
+    cluster = Filled(scratch, 3, trimmed=False)
+    member = cluster.follower()
+    damage_stopped(member)
+    cluster.are_repaired(member.spawn())
+    has(member.log(), "storage.repairing  source=peer")
+    check("source=wal" not in member.log(), member.log())
+    os.remove(database(member) + ".damaged")
+    damage_stopped(*cluster.members)
+    for member in cluster.members:
+        member.spawn()
+    cluster.are_repaired(*cluster.members)
+    logs = "".join(member.log() for member in cluster.members)
+    has(logs, "storage.repairing  source=wal")
+    check("no_intact_copy" not in logs, logs)
+
+
+@test("a member that has lost its database and an older WAL segment is repaired from a peer")
+def damaged_wal(scratch):
+    cluster = Filled(scratch, 3, trimmed=False)
+    member = cluster.follower()
+    for _ in range(5):
+        cluster.client(member).put(b"large", bytes(1 << 20))
+    member.stop()
+    os.remove(database(member))
+    overwrite(f"{member.data}/moat/wal/{1:016x}.seg", 0, bytes(64))
+    cluster.are_repaired(member.spawn())
+    member.logs("wal.damaged", "wal.repaired")
+
+
 @test("a leader that finds damage while it applies a write is repaired, and the write succeeds")
 def leader_applies(scratch):
     cluster = Filled(scratch, 3, *NO_SCRUB)

@@ -13,6 +13,7 @@
 
 #define DAMAGE_PPM     400000u /* of the steps that inject a fault */
 #define AGAIN_PPM      200000u /* of the installed databases */
+#define GIVE_UP_PPM    50000u  /* of the turns in which a member waits for a peer's database */
 #define WAL_DAMAGE_NS  (4 * (uint64_t)NS_PER_S)
 #define TRANSFER_NS    ((uint64_t)NS_PER_S)
 #define WAL_USED_BYTES 16384u
@@ -190,10 +191,12 @@ void damage_installed(struct site *s)
 static bool continue_repair(struct site *s)
 {
     struct member *m = s->node.member;
-    enum repair_source source = member_repair_source(m, true);
+    enum repair_source source = member_repair_source(m);
     if (source == REPAIR_IMPOSSIBLE)
         cluster_fail(s->c, "member %zu has forgotten that it has peers", s->at);
-    if (source == REPAIR_FROM_WAL) {
+    bool gives_up =
+        s->fetch_ns == 0 && member_can_rebuild(m) && rng_chance(&s->c->damage_rng, GIVE_UP_PPM);
+    if (source == REPAIR_FROM_WAL || gives_up) {
         s->damage.missing = false;
         s->c->out->rebuilds++;
         return true;

@@ -177,6 +177,7 @@ void site_start(struct site *s)
                                      .repairs = s->damage.missing,
                                      .scrubs = c->opt.damage != 0,
                                      .long_log = c->opt.damage != 0 && c->opt.seed % 7 == 0,
+                                     .byte_limit = c->calm_delay_ns == 0 && c->opt.seed % 7 == 3,
                                      .usual_limits = c->calm_delay_ns != 0,
                                      .usual_segments = c->calm_delay_ns != 0,
                                      .checkpoints = c->calm_delay_ns == 0,

@@ -124,6 +124,7 @@ void node_init(struct node *n, const struct node_place *place)
 enum rc node_open(struct node *n, const struct node_place *place, struct err *err)
 {
     const struct node_links *links = place->links;
+    bool long_log = place->usual_limits || place->long_log || place->byte_limit;
     enum rc rc = member_open(
         &(struct member_options){.env = &n->env,
                                  .address = links ? links->address : NODE_URL,
@@ -137,8 +138,8 @@ enum rc node_open(struct node *n, const struct node_place *place, struct err *er
                                  .log_dir = "/wal",
                                  .segment_bytes = place->usual_segments ? 0 : NODE_SEGMENT,
                                  .trim_step = NODE_TRIM_STEP,
-                                 .trailing = place->usual_limits || place->long_log ? USUAL_TRAILING
-                                                                                    : NODE_TRAILING,
+                                 .trailing = long_log ? USUAL_TRAILING : NODE_TRAILING,
+                                 .log_bytes = place->byte_limit ? NODE_SEGMENT : 0,
                                  .entry_bytes_max = NODE_ENTRY,
                                  .waiting = place->usual_limits ? NULL : &waiting,
                                  .token_ttl_ns = NODE_TOKEN_NS,

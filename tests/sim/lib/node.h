@@ -60,7 +60,8 @@ struct node_place {
     bool alone;   /* --force-new-cluster */
     bool repairs; /* as in member_options */
     bool scrubs;
-    bool long_log; /* trim so little that the WAL can usually rebuild the database */
+    bool long_log;   /* trim so little that the WAL can usually rebuild the database */
+    bool byte_limit; /* trim the log by its size, not by the number of entries */
     /* use the normal limits on pending writes and log length instead of tiny ones */
     bool usual_limits;
     bool usual_segments; /* the WAL's segments, and so its batches, have a real server's sizes */

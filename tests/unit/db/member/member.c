@@ -89,7 +89,7 @@ static void the_log_is_kept_while_somebody_needs_it(void **state)
     lab_open(&l);
     uint64_t before = forgotten_after(&l, 100);
     assert_true(before > 0);
-    member_keep_log(l.node.member, 20 * (uint64_t)NS_PER_S);
+    member_keep_log(l.node.member, 0x99, 20 * (uint64_t)NS_PER_S);
     assert_int_equal(forgotten_after(&l, 100), before);
     lab_pass_ms(&l, 10000);
     assert_true(forgotten_after(&l, 100) > before);
@@ -117,7 +117,7 @@ static void a_start_skips_what_the_first_trim_removes(void **state)
     (void)state;
     struct lab l;
     lab_open(&l);
-    member_keep_log(l.node.member, 1000 * (uint64_t)NS_PER_S);
+    member_keep_log(l.node.member, 0x99, 1000 * (uint64_t)NS_PER_S);
     assert_int_equal(forgotten_after(&l, 1000), 0);
     uint64_t bytes = wal_disk_bytes(l.node.member->wal);
     uint64_t stored = state_applied(l.node.state);

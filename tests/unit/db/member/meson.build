@@ -16,6 +16,7 @@ foreach name : [
   'runs',
   'scrub',
   'serving',
+  'trim',
   'unmarked',
   'v2',
   'voters',

@@ -218,7 +218,7 @@ static void an_image_that_fails_is_made_again(void **state)
     peers_fetch(l->sides[1].peers, LAB_FIRST, LACKS);
     lab_until(l, is_logged);
     const struct side *leader = &l->sides[0];
-    assert_true(leader->member->log_kept_ns <= env_now_ns(&leader->env)); /* it is for nobody */
+    assert_int_equal(leader->member->hold_n, 0); /* it is for nobody */
     l->sides[0].state = slice_of(bytes, STATE_BYTES);
     lab_until(l, is_here_at_last);
     expect_whole(l);
