@@ -44,10 +44,10 @@ def withdrawn_password(db):
     has(db.fails(f"{CTL} --user app:pw put /app/a 1"), "authentication failed")
 
 
-@test("changing auth.enabled to true enables authentication")
+@test("changing auth.enabled to true enables authentication in a cluster that has data")
 def enabled_later(db):
     deploy(db, "auth.enabled=false")
-    has(db.sh(f"{CTL} auth status"), "Status: false")
+    has(db.sh(f"{CTL} put a 1\n{CTL} auth status"), "Status: false")
     deploy(db, "auth.enabled=true")
     has(db.sh(f"{CTL} auth status"), "Status: true")
 
