@@ -163,7 +163,7 @@ _quota-nearly-full_ (warning)
 
 _limit-refuses-user_ (warning)
 	A limit refused a user's request in the last 10 minutes. The warning ends earlier if the limit changes, or if the user frees
-	space. Each member reports up to 10 users.
+	space. Each member reports up to 10 users, and omits the temporary users of invitations.
 
 _limits-exceed-quota_ (warning)
 	The users' limits allow more keys, leases and history than a member's quota holds. *moat access plan* gives the same warning.

@@ -24,6 +24,14 @@ static void add_warning(struct pb_diagnose_response *out, const char *id, const 
 
 /* ---- Refusals ---- */
 
+/* An access file cannot set limits for a deleted user, or for the temporary user of an invitation.
+ */
+static bool is_permanent_user(struct api *a, struct slice name)
+{
+    return auth_has_user(state_auth(a->state), name) &&
+           !slice_has_prefix(name, SLICE_LIT("invite-"));
+}
+
 /* A refusal is outdated once the limit has changed, or the user has freed space. */
 static bool is_still_refused(struct api *a, const struct user_load *u, uint64_t now_ns)
 {
@@ -43,7 +51,7 @@ static void add_refusals(struct api *a, struct arena *arena, struct pb_diagnose_
     size_t found = 0;
     for (const struct user_load *u = NULL;
          found < USER_FINDINGS_USERS_MAX && (u = user_load_after(&a->throttle.users, u));) {
-        if (!is_still_refused(a, u, now_ns))
+        if (!is_still_refused(a, u, now_ns) || !is_permanent_user(a, u->name))
             continue;
         const struct user_refusal *r = &u->refusal;
         const char *kind = limit_kind_name(r->kind);

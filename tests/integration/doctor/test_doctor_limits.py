@@ -51,6 +51,8 @@ def refusals(scratch):
     ann.put(b"/ann/1", bytes(100_000))
     same(ann.refused(KV + "Put", key=b"/ann/1")[1], "etcdserver: too many requests")
     has(causes(server, REFUSES)[0], "`write-bytes: 100/s`")
+    root(AUTH + "UserDelete", name="ann")
+    same(causes(server, REFUSES), [])
 
 
 @test("doctor and access plan agree on whether the limits fit the quota, and count a reader's leases")
