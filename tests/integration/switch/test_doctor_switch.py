@@ -67,13 +67,19 @@ def settings(scratch):
     weak = "--listen-peer-urls https://127.0.0.1:2380 --peer-cert-file weak.pem --peer-key-file weak.key"
     machine.lab.write("/home/ann/etcd.yml",
                       "ClientTLSInfo: {CRLFile: crl}\nheartbeat-interval: 10\nelection-timeout: 100\n")
-    for flags, reason in (("--max-request-bytes 99999999", "max-request-bytes"), (weak, "weak."),
-                          ("--config-file etcd.yml", "ClientTLSInfo"), ("--auth-token=", "password logins"),
-                          ("--force-new-cluster", "force-new-cluster")):
+    for flags, reason in ((weak, "weak."), ("--config-file etcd.yml", "ClientTLSInfo"),
+                          ("--auth-token=", "password logins"), ("--force-new-cluster", "force-new-cluster")):
         etcd = machine.serve(f"{ETCD} {flags}")
         verdict(machine, "refused", "obstacle: the settings", reason)
         etcd.kill()
         has(machine.lab.run(f"/run/ca/etcd {flags}", "ann")[2], reason)
+
+
+@test("the doctor warns about a number that moat would reduce to its maximum")
+def reduced(scratch):
+    machine = etcd_host(scratch)
+    machine.serve(f"{ETCD} --max-request-bytes 99999999").logs("enabled capabilities")
+    verdict(machine, "possible", "would differ: --max-request-bytes=99999999 is above moat's maximum")
 
 
 @test("the doctor reads --wal-dir, warns about the quota, and uses only the rights of etcd's user")
