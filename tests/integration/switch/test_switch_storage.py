@@ -16,6 +16,7 @@ PUT = "/etcdserverpb.KV/Put"
 MEGABYTE = b"v" * 10**6
 CATCH_UP_ENTRIES = 5000  # etcd keeps these for lagging followers
 NOSPACE = 1
+LESS_THAN_A_SEGMENT = 2 << 20  # bytes; see WAL_FIRST_BYTES in src/db/wal/wal.h
 
 
 def for_each_version(title, quick=()):
@@ -297,7 +298,7 @@ def no_room_for_takeover(scratch):
     disk = small_disk(scratch, member)
     cluster.start().swap(0, hold=True)
     ballast = fill(disk)
-    os.truncate(ballast, ballast.stat().st_size - 20 * len(MEGABYTE))
+    os.truncate(ballast, ballast.stat().st_size - LESS_THAN_A_SEGMENT)
     cluster.swap(0)
     member.logs("switch.waiting", "moat's WAL needs")
     put(cluster, 0, 100)
@@ -318,7 +319,7 @@ def full_after_lock_out(scratch):
     cluster.swap(0)
     member.logs("switch.locked")
     ballast = fill(disk)
-    os.truncate(ballast, ballast.stat().st_size - 20 * len(MEGABYTE))
+    os.truncate(ballast, ballast.stat().st_size - LESS_THAN_A_SEGMENT)
     shutil.rmtree(obstacle.parents[2])
     same(member.process.wait(WAIT_S), 1)
     has(member.refused(), "cannot complete the takeover", "no space left")
