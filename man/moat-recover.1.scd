@@ -28,11 +28,14 @@ runs them, they switch to the account that owns the data.
 	lost, and whether the survivors still form a quorum. If they do not, or if *--moved* says that their addresses have
 	changed, print the *take* command.
 
-*recover take* [*--data-dir* _DIR_] [*--wal-dir* _DIR_] [*--yes*] [*--moved*] [*--anyway*] [_FILE_ ...]
+*recover take* [*--data-dir* _DIR_] [*--wal-dir* _DIR_] [*--yes*] [*--moved*] [*--anyway*] [*--keep-revision*] [_FILE_ ...]
 	Turn this member into a new single-member cluster, keeping its data. Members of the old cluster shut down
 	when they contact the recovered member. Without *--anyway*, *take* fails if the reports show newer data
 	elsewhere or a surviving quorum. *--moved* permits only the latter. *--yes* skips the confirmation.
 	If *take* is interrupted, run it again.
+
+	Unless the reports prove that this member has every acknowledged write, *take* raises the revision by 1,000,000,000 and compacts the history,
+	so that no client sees a revision twice. Watchers must then list their keys again. *--keep-revision* prevents this.
 
 	*take* prints the command that starts the member, and one for each other member: *moat invite --replace* if *moat init* or *moat join* has set up this
 	member, and otherwise *moat ctl member add*.

@@ -11,6 +11,7 @@
 #include "core/text/shell_quote.h"
 #include "doctor/machine/local_member.h"
 #include "server/datadir/recover_reports.h"
+#include "server/datadir/restore.h"
 #include "setup/node/systemd.h"
 #include "setup/profile/places.h"
 
@@ -470,6 +471,16 @@ static void drop_own_files(struct reports *r)
     r->n = kept;
 }
 
+/* Every acknowledged write is on a quorum, so the newest member has all of them unless a quorum is
+ * missing. An interrupted `take` has not kept its comparison. */
+static uint64_t choose_bump(const struct cli *cli, const struct reports *r, bool again)
+{
+    const struct pb_recover_comparison *c = &r->found;
+    bool complete = !again && c->missing_n < c->needed &&
+                    recover_reports_order(&r->v[0], report_of(r, c->newest)) == 0;
+    return complete || flag_bool(&cli->flags, "keep-revision") ? 0 : RESTORE_BUMP;
+}
+
 static int take_over(const struct cli *cli, struct reports *r)
 {
     AUTO(local_member_fini) struct local_member local = {0};
@@ -496,9 +507,15 @@ static int take_over(const struct cli *cli, struct reports *r)
                         (const char *)why.p);
     if (!again && !flag_bool(&cli->flags, "yes") && !confirm_takeover(r))
         return cli_fail(1, "not confirmed; nothing was changed");
-    rc = recover_take(&(struct recover_place){local.data_dir, local.wal_dir}, own, &err);
+    uint64_t bump = choose_bump(cli, r, again);
+    rc = recover_take(&(struct recover_place){local.data_dir, local.wal_dir, bump}, own, &err);
     if (rc != RC_OK)
         return fail(&err, rc);
+    if (bump > 0)
+        buf_printf(&out,
+                   "Other members may have had later writes, so the revision was raised by %" PRIu64
+                   "\nand the history was compacted. No client sees a revision twice.\n",
+                   bump);
     print_next_steps(own, &local, &out);
     cli_print(&out, stdout);
     return 0;

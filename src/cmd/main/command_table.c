@@ -241,6 +241,8 @@ static const struct flag recover_take_flags[] = {
     RECOVER_PLACE,
     {"anyway", FLAG_BOOL, NULL,
      "recover from this member even if another is more up to date or a quorum survives"},
+    {"keep-revision", FLAG_BOOL, NULL,
+     "keep the revision and the history even if other members may have had later writes"},
     RECOVER_MOVED,
     {"yes", FLAG_BOOL, NULL, "do not ask for confirmation"},
 };

@@ -324,6 +324,26 @@ static enum rc go_alone(struct site *s, const struct pb_recover_report *r, struc
     return rc;
 }
 
+/* The server deletes the compacted rows. The index checkpoint has the old revisions. */
+static enum rc bump_revision(struct site *s, uint64_t amount, struct err *err)
+{
+    struct meta meta;
+    uint8_t revision[sizeof(uint64_t)];
+    const struct slice value = slice_of(revision, sizeof(revision));
+    const struct storage_op ops[] = {{TABLE_META, STORAGE_PUT, SLICE_INIT(META_REVISION), value},
+                                     {TABLE_META, STORAGE_PUT, SLICE_INIT(META_COMPACTED), value},
+                                     {TABLE_META, STORAGE_DELETE, SLICE_INIT(META_CHECKPOINT)}};
+    enum rc rc = meta_load(s->storage, &meta, err);
+    if (rc != RC_OK)
+        return rc;
+    store_u64(revision, (uint64_t)meta.marks.revision + amount);
+    rc = storage_commit(s->storage, ops, ARRAY_LEN(ops));
+    if (rc == RC_OK)
+        rc = storage_sync(s->storage);
+    storage_refresh(s->storage);
+    return rc == RC_OK ? rc : err_set(err, rc, "cannot write to %s: %s", s->dir.db, rc_text(rc));
+}
+
 /* Nothing in the log is needed any more: the new cluster's begins behind it. */
 static enum rc begin_log(struct site *s, const struct pb_recover_report *r, struct err *err)
 {
@@ -361,6 +381,8 @@ enum rc recover_take(const struct recover_place *at, struct pb_recover_report *r
         rc = change_cluster(&s, r, err);
     if (rc == RC_OK)
         rc = go_alone(&s, r, err);
+    if (rc == RC_OK && at->bump_revision > 0)
+        rc = bump_revision(&s, at->bump_revision, err);
     if (rc == RC_OK)
         rc = begin_log(&s, r, err);
     leave(&s);

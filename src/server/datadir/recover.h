@@ -13,6 +13,8 @@
 struct recover_place {
     const char *data_dir;
     const char *wal_dir; /* "" if the WAL is in data_dir */
+    /* If not 0, recover_take adds this amount to the revision, and compacts the history. */
+    uint64_t bump_revision;
 };
 
 /* Build a report from the database and the WAL without changing either. out points into arena.

@@ -100,6 +100,33 @@ def two_are_lost(scratch):
     return f"{KEYS} keys"
 
 
+@test("a take raises the revision unless the reports prove that the member has every write")
+def raises_revision(scratch):
+    cluster = Cluster(scratch).start()
+    newest, other, behind = cluster.members
+    fill(cluster)
+    cluster.same_data()
+    behind.stop()
+    cluster.leader()
+    seen = cluster.client(newest).put(b"later", b"1").header.revision
+    cluster.caught_up(newest, other)
+    newest.kill()
+    other.kill()
+    paths = [report(scratch, member)[0] for member in (newest, behind)]
+    recover("take", "--data-dir", newest.data, "--yes", "--moved", *paths)
+    recover("take", "--data-dir", other.data, "--yes", "--keep-revision")
+    same([int(report(scratch, member)[1]["revision"]) for member in (newest, other)], [seen, seen])
+
+    has(recover("take", "--data-dir", behind.data, "--yes"), "the revision was raised")
+    for number in (0, 1):  # the second start finds the compacted rows deleted
+        cluster.start_member(behind)
+        client = cluster.client(behind)
+        has(client.refused(client.range, b"k0", revision=seen)[1], "compacted")
+        same(client.put(b"new", b"1").header.revision, seen + 1_000_000_000 + number)
+        same(values(cluster, behind), WANTED)
+        behind.stop()
+
+
 @test("a take that is cut off anywhere lets no server start, or changes nothing; the next one ends it",
       tier="ci")
 def cut_off(scratch):
