@@ -21,7 +21,8 @@ If no server shows its member list to the user, "The cluster could not be examin
 
 On this machine, *moat doctor* examines the running moat and etcd processes, the enabled systemd services, the members in
 ~/.local/state/moat, hubs, tunnels, proxies, the client directory and the CA directory. If there is no such server, it reads
-/etc/moat/moat.yaml (unless systemd runs only hubs or tunnels), /etc/default/etcd and /etc/kubernetes/manifests/etcd.yaml. A moat member on another machine reports
+/etc/moat/moat.yaml, /etc/default/etcd and /etc/kubernetes/manifests/etcd.yaml. It skips a moat service that is disabled and
+stopped, unless the service has a member's certificates, and on a client also such an etcd service. A moat member on another machine reports
 the problems of its own settings to users with the role root or moat:inspect.
 
 Any user can start a process that is named etcd. So root examines another user's process with that user's access to files, and
@@ -377,6 +378,9 @@ _ssh-unusable_, _ssh-misleading_ (error or warning)
 
 _client-dir-damaged_, _client-dir-exposed_, _client-cert-expired_ (error)
 	The client directory is incomplete or writable by others, or its certificate has expired.
+
+_client-locked-out_ (error)
+	The cluster does not use the CAs of the client directory, for example after a rotation with *--force*. Enrol the client again.
 
 _client-renewal-overdue_ (warning)
 	The client certificate was not renewed.

@@ -162,7 +162,7 @@ static void report_no_cluster(struct doctor *d)
         .warning = true};
     static const char cause[] = "no server is configured or running on this machine, and no "
                                 "endpoints are set by flags, variables or a client directory";
-    if (d->machine.service_count > 0)
+    if (d->machine.service_count > 0 || d->bucket)
         rule_report_skipped(&d->report, "a cluster", "%s; pass --endpoints", cause);
     else
         rule_report_add(&d->report, &rule, "this machine", cause,

@@ -3,6 +3,7 @@
 #include "doctor/cluster/inner.h"
 #include "doctor/cluster/membership.h"
 #include "doctor/cluster/metric.h"
+#include "setup/profile/renew.h"
 
 #include <inttypes.h>
 
@@ -75,6 +76,21 @@ static void add_tls_finding(const struct exam *e, const struct survey_server *s,
     else
         rule_report_add(e->report, f->rule, served ? s->url : f->where, f->cause,
                         say_tls_fix(e, s, f));
+}
+
+/* If no member accepts the client directory, the servers' certificate chains are not at fault. */
+static bool examine_lockout(const struct exam *e, const struct survey_server *s)
+{
+    static const struct diag_rule rule = {
+        "client-locked-out", .rule = "a client directory must have the CAs that the cluster uses"};
+    const struct profile *p = e->context->identity;
+    struct err why = {0};
+    if (!p || e->r->reference || s->reach != SURVEY_UNREACHABLE || !renew_is_unknown_ca(s->cause) ||
+        renew_explain(p, s->cause, &why) == RC_OK)
+        return false;
+    if (!exam_has_finding(e, rule.id))
+        rule_report_add(e->report, &rule, p->dir, why.text, say_invite_again(e));
+    return true;
 }
 
 /* Returns true if TLS explains why the server did not answer. */
@@ -362,7 +378,7 @@ void examine_access(struct exam *e)
     e->split = !rule_apply(split_rules, ARRAY_LEN(split_rules), e->about, &(struct subject){.e = e},
                            "the endpoints", e->report);
     for (size_t i = 0; i < r->servers_n; i++)
-        refuses[i] = examine_tls(e, &r->servers[i], &system);
+        refuses[i] = examine_lockout(e, &r->servers[i]) || examine_tls(e, &r->servers[i], &system);
     if (system)
         pem_file_system_cas_free(system);
     examine_removal(e);

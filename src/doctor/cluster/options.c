@@ -7,6 +7,8 @@ struct cluster_context cluster_context_of(struct connect_choice *c)
                                       .invites = c->directory.applies,
                                       .client_dir =
                                           c->directory.applies ? c->directory.profile.dir : NULL};
+    if (c->directory.identity)
+        context.identity = &c->directory.profile;
     if (connect_needs_endpoints_flag(c))
         context.endpoints = ENDPOINTS_BY_FLAG;
     else if (connect_origin(c, "endpoints") == CONNECT_VARIABLE)

@@ -18,6 +18,7 @@
 #define CLUSTER_OWN_FINDINGS_MAX 100u /* findings that are taken from one member */
 
 struct ca_dir;
+struct profile;
 
 /* How `moat ctl` gets its endpoints in the user's shell. */
 enum cluster_endpoints {
@@ -40,8 +41,9 @@ struct cluster_context {
     /* The number of members that `moat init` was asked for, if one of its tokens has expired and no
      * other member is invited; otherwise 0. */
     size_t abandoned_size;
-    const struct ca_dir *ca; /* the cluster's CA directory (pki/ca/ca.h); may be NULL */
-    const char *client_dir;  /* has the pinned trust bundle; may be NULL */
+    const struct ca_dir *ca;        /* the cluster's CA directory (pki/ca/ca.h); may be NULL */
+    const char *client_dir;         /* has the pinned trust bundle; may be NULL */
+    const struct profile *identity; /* the client directory if its certificate is used, or NULL */
     /* The servers of this machine, whose findings are in the report already; may be NULL. */
     const struct machine *machine;
 };

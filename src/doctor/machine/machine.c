@@ -3,12 +3,25 @@
 #include "core/base/mem.h"
 #include "doctor/machine/inner.h"
 #include "etcd/conf/source.h"
+#include "setup/profile/profile.h"
 
 #include <glob.h>
 #include <stdlib.h>
 
+/* A disabled etcd may be about to be switched, unless this machine has become a client. */
+static bool is_unused(const struct program *p)
+{
+    AUTO(profile_fini) struct profile client = {0};
+    return units_are_managed() && p->origin.unit && !p->origin.pid && !p->expected &&
+           (!p->origin.real_etcd || profile_read(&client, NULL, NULL) == RC_OK);
+}
+
 static void examine_program(struct scan *s, const struct program *p)
 {
+    if (is_unused(p)) {
+        rule_report_skipped(s->report, p->origin.unit, "the service is disabled and stopped");
+        return;
+    }
     s->out->service_count += p->kind != PROGRAM_SERVER && p->kind != PROGRAM_ATTENDANT;
     if (p->kind == PROGRAM_SERVER || p->kind == PROGRAM_V2_PROXY) {
         server_examine(s, p);

@@ -112,7 +112,7 @@ static enum rc explain_own_cert(const struct profile *p, const char *failure, st
     return rc == RC_OK ? check_dates(p, &life, err) : rc;
 }
 
-static bool is_unknown_ca(const char *failure)
+bool renew_is_unknown_ca(const char *failure)
 {
     return strstr(failure, "not trusted: unable to get local issuer certificate") ||
            strstr(failure, "remote error: tls: unknown certificate authority");
@@ -120,11 +120,12 @@ static bool is_unknown_ca(const char *failure)
 
 enum rc renew_explain(const struct profile *p, const char *failure, struct err *err)
 {
-    if (!is_unknown_ca(failure))
+    if (!renew_is_unknown_ca(failure))
         return explain_own_cert(p, failure, err);
     return enrol_again(p,
                        "is from a CA that the server does not use: this machine has missed a "
-                       "rotation of the CAs, or the server belongs to another cluster",
+                       "rotation of the CAs, or the server belongs to another cluster or was "
+                       "restored from an older snapshot",
                        err);
 }
 
@@ -217,12 +218,13 @@ static enum rc ask_cluster(struct visit *v, struct err *err)
             return rc;
         answered |= rc == RC_OK;
         /* A rejection says more than a member that is down. */
-        if (first.rc == RC_OK || strstr(v->trouble.text, "tls: ") || is_unknown_ca(v->trouble.text))
+        if (first.rc == RC_OK || strstr(v->trouble.text, "tls: ") ||
+            renew_is_unknown_ca(v->trouble.text))
             first = v->trouble;
     }
     if (answered)
         return RC_OK;
-    if (is_unknown_ca(first.text))
+    if (renew_is_unknown_ca(first.text))
         return renew_explain(v->profile, first.text, err);
     /* A long cause, such as an SSH server's refusal, has its own fix, which must not be cut off. */
     const char *moved = strlen(first.text) > CAUSE_SHORT_MAX

@@ -55,6 +55,10 @@ void renew_if_due(const struct profile *p, struct blocking_loop *loop);
 /* The same at any age of the certificate, so that a long-running program follows a rotation. */
 void renew_briefly(const struct profile *p, struct blocking_loop *loop);
 
+/* Return whether a connection has failed with this text because one side does not know the other's
+ * CA. */
+bool renew_is_unknown_ca(const char *failure);
+
 /* Check whether the directory's certificate has caused a connection failure with this text. If it
  * has expired, is revoked, is damaged or has missed a rotation, return an error with the cause and
  * the next command. */

@@ -227,6 +227,20 @@ def samples(scratch):
          [("service-stopped", name + ".service") for name in enabled])
 
 
+@test("the settings of a disabled and stopped server are skipped, also on a backup's machine")
+def disabled(scratch):
+    machine = Machine(scratch)
+    install_units(machine)
+    machine.sh("cp /run/lab/checkout/debian/moat.yaml /etc/moat")
+    same(list(machine.findings(user="root")), ["no-cluster"])
+    has(not_checked(machine), "moat.service", "disabled and stopped")
+    machine.finds("compaction-off", flags="--config-file /etc/moat/moat.yaml", user="root")
+    machine.sh("moat backup init /var/saved --config /etc/moat/backup.yaml")
+    machine.lacks("no-cluster", "compaction-off", user="root")
+    machine.sh("ln -s x /etc/systemd/system/multi-user.target.wants/moat.service")
+    machine.finds("compaction-off", user="root")
+
+
 @test("the key and known_hosts of --ssh-url are examined")
 def ssh_url(scratch):
     machine = Machine(scratch)
