@@ -90,7 +90,8 @@ Every command is safe to repeat, even if interrupted. Concurrent commands wait f
 *pki rotate-ca --recovery-key* _FILE_ [*--grace* _7d_] [*--keep* _ID_] [*--force*] [*--yes*]
 	Replace a cluster's CAs, and cancel open tokens. Clients follow with *moat join --renew*. After the grace period, the attendant
 	drops the old CAs once all clients have confirmed, or with *--force*, which leaves the rest _locked-out_. *--status* lists
-	the unconfirmed clients. For *--keep*, see CLUSTERS. Repeat the command to change these options.
+	the unconfirmed clients. A client is also unconfirmed while a program is connected with its old certificate; *--status*
+	then gives the program's address (_connected\_from_ in JSON). For *--keep*, see CLUSTERS. Repeat the command to change these options.
 	Rotating within ten minutes may need *--again*.
 
 *pki rotate-ca* [*--endpoints* _URL_,...] [*--status*] [*--members*] [*--again*]

@@ -164,9 +164,14 @@ static enum rc take_over_ca(void *arg)
     store_remove_tree(setup_text(n->s, "%s/invitations", r->ca.dir));
     setup_say("The CA is restored, and all former members are revoked.");
     recover_explain_theft(n->s, r->ca.dir);
-    if (!r->backup.image)
-        setup_say("Warning: a snapshot lacks the revocations that followed it. Check `moat pki "
-                  "list`, and repeat them.");
+    if (r->backup.image)
+        return RC_OK;
+    setup_say("Warning: a snapshot lacks the revocations that followed it. Check `moat pki "
+              "list`, and repeat them.");
+    setup_say("Warning: if the CAs were rotated after the snapshot, the retired CAs are trusted "
+              "again, and the renewed clients are locked out. Restore a newer snapshot, or enrol "
+              "those clients again and run:");
+    setup_say("  moat pki rotate-ca --recovery-key FILE --grace 0 --again");
     return RC_OK;
 }
 

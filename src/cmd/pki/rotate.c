@@ -6,6 +6,7 @@
 #include "pki/doctor/rotation.h"
 #include "pki/trust/bundle.h"
 #include "setup/invite/authority.h"
+#include "setup/invite/rotation.h"
 
 #include <stdio.h>
 #include <unistd.h>
@@ -37,7 +38,7 @@ static void print_next_for_cluster(const struct pki *p, const struct rotation_ch
         buf_printf(out, "The new CA %s now signs, and %s is still trusted.\n", r->signer->id,
                    r->old->id);
     else
-        buf_printf(out, ONLY_CA, r->signer->id);
+        buf_printf(out, ONLY_CA ROTATION_NEW_SNAPSHOT "\n", r->signer->id);
     if (r->old && !r->next && r->left > 0)
         buf_printf(out, "%u. Run here: moat pki renew --all\n", ++n);
     if (r->next || !r->old || members)

@@ -66,10 +66,16 @@ static void print_group(const struct rotation_clients *list, enum rotation_fate 
 {
     if (list->count[fate] > 0)
         fprintf(to, "%s\n", heading ? heading : groups[fate].heading);
-    for (const struct rotation_client *c = list->v; c && c < list->v + list->n; c++)
-        if (c->fate == fate)
-            fprintf(to, "  %-8s  %-20s  %s\n", *c->id ? c->id : "-", c->user,
-                    *c->from ? c->from : "-");
+    for (const struct rotation_client *c = list->v; c && c < list->v + list->n; c++) {
+        if (c->fate != fate)
+            continue;
+        fprintf(to, "  %-8s  %-20s  %s\n", *c->id ? c->id : "-", c->user, *c->from ? c->from : "-");
+        for (size_t k = 0; k < c->connected.n; k++)
+            fprintf(to, "    a program at %s is connected with the old certificate: %s\n",
+                    c->connected.v[k],
+                    c->confirmed ? "restart it with the renewed files"
+                                 : "renew, and then restart it");
+    }
 }
 
 static void print_keep_command(const struct pki *p, const struct rotation_clients *list, FILE *to)
@@ -105,6 +111,19 @@ static void print_clients(const struct pki *p, const struct view *v, FILE *to)
         print_keep_command(p, list, to);
 }
 
+static void write_client(struct json_writer *w, const struct rotation_client *c)
+{
+    json_begin_object(w, NULL);
+    JSON_PUT(w, "id", STR(c->id), "user", STR(c->user), "from", STR(c->from));
+    if (c->connected.n > 0) {
+        json_begin_array(w, "connected_from");
+        for (size_t k = 0; k < c->connected.n; k++)
+            json_put_value(w, NULL, STR(c->connected.v[k]));
+        json_end(w);
+    }
+    json_end(w);
+}
+
 static void print_json(const struct pki *p, const struct view *v)
 {
     const struct rotation_file *f = &v->file;
@@ -120,8 +139,7 @@ static void print_json(const struct pki *p, const struct view *v)
         json_begin_array(&w, groups[fate].json);
         for (const struct rotation_client *c = list->v; c && c < list->v + list->n; c++)
             if (c->fate == fate && (f->phase != ROTATION_NONE || fate == ROTATION_MISSED))
-                JSON_PUT_OBJECT(&w, NULL, "id", STR(c->id), "user", STR(c->user), "from",
-                                STR(c->from));
+                write_client(&w, c);
         json_end(&w);
     }
     json_finish_line(&w);
@@ -132,7 +150,8 @@ static void print_text(const struct pki *p, const struct view *v)
 {
     const struct rotation_file *f = &v->file;
     if (f->phase == ROTATION_NONE) {
-        puts(v->changed ? "The rotation has finished, and the old CAs are no longer trusted."
+        puts(v->changed ? "The rotation has finished, and the old CAs are no longer "
+                          "trusted.\n" ROTATION_NEW_SNAPSHOT
              : rotation_is_recent(&p->a)
                  ? "Nothing was changed, because a rotation has finished in the last ten "
                    "minutes. To "
@@ -150,7 +169,8 @@ static void print_text(const struct pki *p, const struct view *v)
     printf("The rotation is in the phase \"%s\"%s%s.\n", rotation_phases[f->phase],
            *f->waits_for ? ". It waits, because " : "", f->waits_for);
     print_clients(p, v, stdout);
-    puts("The old CAs are still trusted until the rotation has finished.");
+    puts("The old CAs are still trusted until the rotation has finished. Then save a "
+         "new\nsnapshot, because restoring an earlier one brings the old CAs back.");
     if (f->phase == ROTATION_CLIENTS)
         puts("After a client has renewed, restart its programs that read their certificates only "
              "once.\n"

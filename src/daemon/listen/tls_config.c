@@ -55,9 +55,14 @@ static void on_fail(void *arg, const struct tls_failure *f)
 
 static struct layer *begin_handshake(void *arg)
 {
-    const struct tls_config *s = ((struct arrival *)arg)->config;
-    return tls_layer_new(&(struct tls_layer_options){
-        .tls = s->tls, .arg = arg, .on_ready = on_ready, .on_fail = on_fail, .env = s->env});
+    const struct arrival *a = arg;
+    const struct tls_config *s = a->config;
+    return tls_layer_new(&(struct tls_layer_options){.tls = s->tls,
+                                                     .arg = arg,
+                                                     .on_ready = on_ready,
+                                                     .on_fail = on_fail,
+                                                     .env = s->env,
+                                                     .address = a->address});
 }
 
 struct layer *tls_config_accept(struct tls_config *s, const struct http_peer *peer,

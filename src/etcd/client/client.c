@@ -5,6 +5,8 @@
 #include "core/base/must.h"
 #include "core/base/secret.h"
 #include "etcd/client/connector.h"
+#include "net/http/drain.h"
+#include "net/tls/layer.h"
 #include "wire/table.h"
 
 #include <stdio.h>
@@ -35,7 +37,10 @@ struct tls *client_tls_new(const struct tls_options *opt, struct err *err)
     struct tls_options with = *opt;
     if (!with.protocols)
         with.protocols = "h2";
-    return tls_new(&with, err);
+    struct tls *tls = tls_new(&with, err);
+    if (tls)
+        tls_set_drain(tls, http_conn_drain);
+    return tls;
 }
 
 struct client *client_new(struct blocking_loop *loop, const struct client_options *opt)

@@ -365,6 +365,7 @@ static void on_insecure(void *arg, const struct tls_failure *failure)
 static struct layer *on_secured(void *arg, const struct tls_peer *peer)
 {
     struct client_conn *c = arg;
+    tls_layer_follow_ca(c->shaking, io_loop_env(c->loop));
     c->shaking = NULL;
     if (!c->closing && slice_eq(peer->protocol, SLICE_LIT("h2")))
         return http_new(c, &(struct http_peer){.name = peer->name});

@@ -250,6 +250,7 @@ static struct layer *on_secured(void *arg, const struct tls_peer *peer)
 {
     struct fetch_pool_conn *conn = arg;
     (void)peer;
+    tls_layer_follow_ca(conn->handshake, io_loop_env(conn->pool->opt.loop));
     if (conn->call)
         return begin_http(conn);
     conn_free(conn);

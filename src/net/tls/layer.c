@@ -4,41 +4,12 @@
 #include "core/base/mem.h"
 #include "core/base/must.h"
 #include "core/base/secret.h"
-#include "net/tls/inner.h"
+#include "net/tls/layer_state.h"
 
 #include <openssl/err.h>
 #include <openssl/x509v3.h>
-#include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
-
-struct tls_layer {
-    struct layer layer;
-    struct layer_below below; /* of the layer above */
-    struct layer *above;      /* NULL: the handshake is not complete, or has failed */
-    struct tls_layer_options opt;
-    SSL *ssl;                    /* NULL: a server's, whose client has not yet spoken */
-    struct handshake *handshake; /* NULL: not begun, or over */
-    struct verdict verdict;      /* on the other end's certificate, once the handshake is over */
-    struct slice in;             /* while it is fed */
-    struct buf out;              /* encrypted, to be emitted */
-    struct list in_tls;          /* tls->layers */
-    struct timer deadline;       /* of a server's handshake, and later of draining */
-    struct job step;             /* a handshake step that runs on a worker */
-    bool on_worker;              /* the worker owns the fields from ssl to out */
-    atomic_bool gone;            /* the connection ended meanwhile: the step need not be taken */
-    struct buf held;             /* input given to the worker */
-    struct buf early;            /* input that arrives while the worker runs */
-    uint64_t left_ns;            /* of the deadline: what a worker takes is not the client's time */
-    enum rc failed;              /* what the layer below could not be told within feed */
-    unsigned key_updates;        /* of the peer, since its last data */
-    bool reported;               /* one of opt's functions was called */
-    bool in_over;                /* nothing is fed any more */
-    bool ending;                 /* send close_notify after the remaining output */
-    bool out_over;               /* close_notify was sent, or cannot be sent */
-    bool heard_end;              /* the peer's close_notify has arrived */
-    bool cut;                    /* the connection ended without close_notify */
-};
 
 static struct tls_layer *tls_layer_of(struct layer *l)
 {
@@ -529,43 +500,6 @@ static void layer_close(struct layer *l, enum rc why)
         timer_stop(t->opt.env->timers, &t->deadline);
     if (!t->on_worker)
         layer_free(t);
-}
-
-static bool close_if_untrusted(struct tls_layer *t)
-{
-    if (t->verdict.cause || verify_again(t->opt.tls, t->ssl, &t->verdict))
-        return false;
-    t->below.why = failure_of_open(t->verdict.cause, t->opt.tls->opt.server);
-    below_finish(&t->below);
-    return true;
-}
-
-static void on_drained(struct timer *timer)
-{
-    (void)close_if_untrusted(CONTAINER_OF(timer, struct tls_layer, deadline));
-}
-
-size_t tls_close_untrusted(struct tls *tls)
-{
-    size_t n = 0;
-    list_each (item, &tls->layers) {
-        struct tls_layer *t = CONTAINER_OF(item, struct tls_layer, in_tls);
-        if (!tls->drain || !t->opt.env || t->verdict.cause ||
-            !verify_lacks_only_ca(tls, &t->verdict)) {
-            n += close_if_untrusted(t);
-        } else if (!timer_active(&t->deadline)) {
-            t->deadline.fire = on_drained;
-            env_after(t->opt.env, &t->deadline, (uint64_t)TLS_DRAIN_MS * NS_PER_MS);
-            tls->drain(t->above);
-            n++;
-        }
-    }
-    return n;
-}
-
-void tls_set_drain(struct tls *tls, void (*drain)(struct layer *above))
-{
-    tls->drain = drain;
 }
 
 /* ---- beginning ---- */

@@ -55,7 +55,8 @@ struct tls_layer_options {
     struct layer *(*on_ready)(void *arg, const struct tls_peer *peer);
     /* Called if the handshake fails. The connection then closes by itself. */
     void (*on_fail)(void *arg, const struct tls_failure *failure);
-    struct env *env; /* for a server's handshake timeout */
+    struct env *env;      /* for a server's handshake timeout */
+    struct slice address; /* for tls_list_peers; valid until the connection closes */
 };
 
 /* Create the TLS protocol layer for a connection. When the protocol above TLS is closed, its
@@ -68,5 +69,18 @@ struct layer *tls_layer_new(const struct tls_layer_options *opt);
  * removed CA, and closes it TLS_DRAIN_MS later. The client can finish its requests, and connect
  * again with a renewed certificate. */
 void tls_set_drain(struct tls *tls, void (*drain)(struct layer *above));
+
+#define TLS_FOLLOW_MS 2000u
+
+/* For a client's connection, from within on_ready; does nothing without tls_set_drain. From now on,
+ * check the TLS files every TLS_FOLLOW_MS. Once the client's certificate is from another CA, drain
+ * the connection in the same way, so that the old CA can be removed. */
+void tls_layer_follow_ca(struct layer *l, struct env *env);
+
+/* Return the number of open connections whose peer has a certificate from the CA with this key
+ * identifier, and visit the first `max` of them. The slices are valid only during the call. */
+typedef void tls_visit_fn(void *arg, struct slice address, struct slice certificate_pem);
+size_t tls_list_peers(struct tls *tls, struct slice ca_key_id, size_t max, tls_visit_fn *visit,
+                      void *arg);
 
 #endif

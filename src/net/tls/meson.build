@@ -1,6 +1,7 @@
 lib = static_library(folder.underscorify(), files(
   'certificate.c',
   'ciphers.c',
+  'established.c',
   'expiry.c',
   'failure.c',
   'files.c',

@@ -3,6 +3,7 @@
 #include "core/base/mem.h"
 #include "db/member/address.h"
 #include "db/state/members.h"
+#include "net/tls/layer.h"
 #include "server/datadir/facts.h"
 
 #include <unistd.h>
@@ -151,12 +152,41 @@ static void describe(struct api_examiner *api, struct arena *arena,
         describe_peers(e, arena, out);
 }
 
-void examiner_start(struct examiner *e, struct env *env, const struct peer_transport *transport,
-                    const struct tls_config *peers, const struct services *services)
+/* ---- Clients ---- */
+
+struct listing {
+    struct arena *arena;
+    struct pb_client_links *out;
+};
+
+static void add_client(void *arg, struct slice address, struct slice certificate)
 {
-    *e =
-        (struct examiner){.env = env, .transport = transport, .peers = peers, .services = services};
-    e->api = (struct api_examiner){.begin = begin, .describe = describe};
+    const struct listing *l = arg;
+    l->out->links[l->out->links_n++] =
+        (struct pb_client_link){arena_copy(l->arena, address), arena_copy(l->arena, certificate)};
+}
+
+static void list_clients(struct api_examiner *api, struct slice ca_key_id, struct arena *arena,
+                         struct pb_client_links *out)
+{
+    struct tls *tls = CONTAINER_OF(api, struct examiner, api)->clients->tls;
+    out->links = arena_alloc(arena, EXAMINER_CLIENTS_MAX * sizeof(*out->links));
+    if (tls)
+        out->total = tls_list_peers(tls, ca_key_id, EXAMINER_CLIENTS_MAX, add_client,
+                                    &(struct listing){arena, out});
+}
+
+void examiner_start(struct examiner *e, struct env *env, const struct peer_transport *transport,
+                    const struct tls_config *clients, const struct tls_config *peers,
+                    const struct services *services)
+{
+    *e = (struct examiner){.env = env,
+                           .transport = transport,
+                           .clients = clients,
+                           .peers = peers,
+                           .services = services};
+    e->api =
+        (struct api_examiner){.begin = begin, .describe = describe, .list_clients = list_clients};
     e->job = (struct job){.run = run_review, .done = on_reviewed};
     review_log_own(transport->conf, env);
 }

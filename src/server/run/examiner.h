@@ -7,11 +7,13 @@
 #include "server/run/services.h"
 
 /* A refused member tries again every second, so an older refusal is no longer reported. */
-#define EXAMINER_REFUSAL_S 30u
+#define EXAMINER_REFUSAL_S   30u
+#define EXAMINER_CLIENTS_MAX 256u /* client connections in one response */
 
 struct examiner {
     struct env *env;
     const struct peer_transport *transport;
+    const struct tls_config *clients;
     const struct tls_config *peers;
     const struct services *services;
 
@@ -23,10 +25,11 @@ struct examiner {
     struct rule_report report;
 };
 
-/* Log the start-up warnings, and prepare for calls. The arguments must outlive the examiner. peers
- * is the TLS of the peer listeners. */
+/* Log the start-up warnings, and prepare for calls. The arguments must outlive the examiner.
+ * clients and peers are the TLS of the listeners. */
 void examiner_start(struct examiner *e, struct env *env, const struct peer_transport *transport,
-                    const struct tls_config *peers, const struct services *services);
+                    const struct tls_config *clients, const struct tls_config *peers,
+                    const struct services *services);
 /* Wait for an examination that is under way. Accepts a zeroed examiner. */
 void examiner_fini(struct examiner *e);
 

@@ -48,7 +48,8 @@ static enum rc start(void *arg, struct err *err)
     if (rc == RC_OK)
         rc = peer_transport_init(&s->peer_transport, s->loop, s->conf, err);
     if (rc == RC_OK)
-        examiner_start(&s->examiner, s->env, &s->peer_transport, &s->peers, &s->services);
+        examiner_start(&s->examiner, s->env, &s->peer_transport, &s->clients, &s->peers,
+                       &s->services);
     if (rc == RC_OK) /* before the ports are open, so that clients use other members meanwhile */
         rc = switching_begin(s, err);
     if (rc == RC_OK && !s->switching.dir)

@@ -81,6 +81,9 @@ struct api_examiner {
     void (*begin)(struct api_examiner *e);
     /* Fill in the settings and the peers. The response is encoded as soon as this returns. */
     void (*describe)(struct api_examiner *e, struct arena *arena, struct pb_diagnose_response *out);
+    /* List the client connections with certificates from the CA that has this key identifier. */
+    void (*list_clients)(struct api_examiner *e, struct slice ca_key_id, struct arena *arena,
+                         struct pb_client_links *out);
 };
 
 struct api_options {

@@ -31,12 +31,25 @@ static void reply(struct api *a, struct rpc_call *call, const struct rule_report
     api_reply(call, &wire_diagnose_response, &out);
 }
 
+static void reply_clients(struct api *a, struct rpc_call *call, struct slice ca_key_id)
+{
+    struct pb_response_header header = api_header(a);
+    struct pb_client_links clients = {0};
+    a->opt.examiner->list_clients(a->opt.examiner, ca_key_id, &call->arena, &clients);
+    api_reply(call, &wire_diagnose_response,
+              &(struct pb_diagnose_response){.header = &header, .clients = &clients});
+}
+
 void serve_diagnose(void *arg, struct rpc_call *call, struct slice message)
 {
     struct api *a = arg;
-    (void)message;
+    struct pb_diagnose_request r;
+    if (!api_decode(call, &wire_diagnose_request, message, &r))
+        return;
     if (!a->opt.examiner) {
         reply(a, call, &(struct rule_report){0});
+    } else if (r.clients_of_ca.n > 0) {
+        reply_clients(a, call, r.clients_of_ca);
     } else if (a->diagnoses_n == API_DIAGNOSES_MAX) {
         rpc_fail(call, GRPC_RESOURCE_EXHAUSTED, "moat: too many Diagnose requests",
                  "this member is still reading its files: check the disks that hold them");

@@ -262,6 +262,14 @@ MUST_USE enum rc rotation_cancel_tokens(struct step *s, const struct ca_dir *ca)
 /* Return why the members are not ready for the next phase, or "". */
 const char *rotation_check_members(struct step *s, const struct ca_dir *ca,
                                    const struct rotation_file *f);
+/* Ask one member; clients_of_ca is as in moatpb.DiagnoseRequest. */
+MUST_USE enum rc rotation_diagnose(struct step *s, const struct pb_member *m,
+                                   struct slice clients_of_ca, struct pb_diagnose_response *out);
+/* Return the word that stands for the holder of a certificate in rotation_file.connected. */
+const char *rotation_holder(const struct issued *i);
+/* Set f->connected. Return why that list may be incomplete, or "". */
+const char *rotation_find_connections(struct step *s, const struct ca_dir *ca,
+                                      struct rotation_file *f);
 /* Add new confirmations to f, and permit the other clients to write theirs. */
 MUST_USE enum rc rotation_check_clients(struct step *s, const struct ca_dir *ca,
                                         struct rotation_file *f);

@@ -29,6 +29,7 @@ lib = static_library(folder.underscorify(), files(
   'review.c',
   'rotation.c',
   'rotation_checks.c',
+  'rotation_connections.c',
   'rotation_phases.c',
   'rotation_state.c',
   'route.c',

@@ -13,6 +13,8 @@
 #define ROTATION_FILE    "rotation"
 #define ROTATION_GRACE_S (7 * 86400L)
 #define ROTATION_EXTRA_S 20 /* how long --force waits for the members' own clients */
+#define ROTATION_NEW_SNAPSHOT                                                                      \
+    "Save a new snapshot, because restoring an earlier one brings the old CAs back."
 
 enum rotation_phase {
     ROTATION_NONE,
@@ -29,10 +31,11 @@ struct rotation_file {
     int64_t grace_s;
     int64_t reissued_s; /* when the grace period began */
     bool force;
-    bool ssh;              /* the last command reached the members through SSH */
-    const char *confirmed; /* the hashes of the clients' keys, each followed by a space */
-    const char *waits_for; /* a sentence from the attendant's last check, or "" */
-    bool blocked;          /* that wait does not end by itself at a known time */
+    bool ssh;               /* the last command reached the members through SSH */
+    const char *confirmed;  /* the hashes of the clients' keys, each followed by a space */
+    const char *waits_for;  /* a sentence from the attendant's last check, or "" */
+    struct texts connected; /* "HOLDER HOST" for the connections with old certificates, sorted */
+    bool blocked;           /* that wait does not end by itself at a known time */
 };
 
 /* Without a file, the phase is ROTATION_NONE. */
@@ -41,10 +44,10 @@ MUST_USE enum rc rotation_file_read(const char *dir, struct arena *arena, struct
 
 enum rotation_fate {
     ROTATION_READY,
-    ROTATION_UNCONFIRMED,
-    ROTATION_BY_HAND, /* from `moat pki issue`; it cannot confirm */
-    ROTATION_ADOPTED, /* it is not renewed, and does not delay the rotation */
-    ROTATION_MISSED,  /* --force has locked it out; it is renewed, but delays no later rotation */
+    ROTATION_UNCONFIRMED, /* also while a program is connected with its old certificate */
+    ROTATION_BY_HAND,     /* from `moat pki issue`; it cannot confirm */
+    ROTATION_ADOPTED,     /* it is not renewed, and does not delay the rotation */
+    ROTATION_MISSED, /* --force has locked it out; it is renewed, but delays no later rotation */
     ROTATION_FATES
 };
 
@@ -55,6 +58,8 @@ struct rotation_client {
     const char *from;
     const struct issued *cert;
     bool on_member;
+    bool confirmed;
+    struct texts connected; /* the hosts from which its old certificate is connected */
 };
 
 struct rotation_clients {

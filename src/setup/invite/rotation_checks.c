@@ -12,24 +12,33 @@
 #include <inttypes.h>
 #include <stdlib.h>
 
-#define CLOCK_ASK_MS 1000u
+#define DIAGNOSE_MS 1000u
 
 /* ---- Members ---- */
+
+enum rc rotation_diagnose(struct step *s, const struct pb_member *m, struct slice clients_of_ca,
+                          struct pb_diagnose_response *out)
+{
+    CA_CALLER_SCOPE;
+    const struct tls_options files = identity_options(&s->a->identity);
+    AUTO(calls_fini) struct calls c = {.timeout_ms = DIAGNOSE_MS};
+    struct tls *tls = m->client_urls_n > 0 ? client_tls_new(&files, &(struct err){0}) : NULL;
+    if (!tls)
+        return RC_NOT_FOUND;
+    c.client = client_new(
+        route_loop(s),
+        &(struct client_options){.endpoints = m->client_urls, .endpoints_n = 1, .tls = tls});
+    enum rc rc = calls_run_in(&c, METHOD_DIAGNOSE, &(struct pb_diagnose_request){clients_of_ca},
+                              &s->calls.arena, out);
+    client_free(c.client);
+    return rc;
+}
 
 /* Returns 0 if the member does not answer. */
 static int64_t clock_offset_s(struct step *s, const struct pb_member *m)
 {
-    const struct tls_options files = identity_options(&s->a->identity);
-    AUTO(calls_fini) struct calls c = {.timeout_ms = CLOCK_ASK_MS};
     struct pb_diagnose_response seen;
-    struct tls *tls = m->client_urls_n > 0 ? client_tls_new(&files, &(struct err){0}) : NULL;
-    if (!tls)
-        return 0;
-    c.client = client_new(
-        route_loop(s),
-        &(struct client_options){.endpoints = m->client_urls, .endpoints_n = 1, .tls = tls});
-    enum rc rc = calls_run(&c, METHOD_DIAGNOSE, &(struct pb_diagnose_request){0}, &seen);
-    client_free(c.client);
+    enum rc rc = rotation_diagnose(s, m, SLICE_LIT(""), &seen);
     return rc == RC_OK ? calls_now_s() - seen.time_ns / (int64_t)NS_PER_S : 0;
 }
 
@@ -142,7 +151,7 @@ enum rc rotation_check_clients(struct step *s, const struct ca_dir *ca, struct r
     struct pb_range_response keys = {0};
     enum rc rc = calls_get_prefix(&s->calls, MAILBOX_RENEWED_PREFIX, false, &keys);
     for (const struct rotation_client *c = list.v; c < list.v + list.n && rc == RC_OK; c++) {
-        if (c->fate != ROTATION_UNCONFIRMED && c->fate != ROTATION_MISSED)
+        if (c->confirmed || (c->fate != ROTATION_UNCONFIRMED && c->fate != ROTATION_MISSED))
             continue;
         const char *key = step_printf(s, MAILBOX_RENEWED_PREFIX "%.*s", MACHINE_ID_LEN, c->id);
         struct slice text = calls_find(&keys, key).value;

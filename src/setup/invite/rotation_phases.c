@@ -59,7 +59,7 @@ static enum rc note_missed(struct step *s, struct ca_dir *ca, const struct rotat
         const struct ca_key *key = c->cert->key; /* a note does not move the certificates */
         struct event note = key->note;
         note.key = key->hash;
-        note.missed = c->fate == ROTATION_UNCONFIRMED;
+        note.missed = !c->confirmed;
         if (note.missed != key->note.missed)
             rc = ca_key_note(ca, note, s->err);
     }
@@ -123,10 +123,15 @@ static const char *check_grace(struct step *s, const struct ca_dir *ca, struct r
     if (!f->blocked)
         return step_printf(s, "the grace period lasts until %s", end);
     for (const struct rotation_client *c = list.v; c < list.v + list.n && f->force; c++)
-        if (c->fate == ROTATION_UNCONFIRMED && c->on_member && s->now_s < end_s + ROTATION_EXTRA_S)
+        if (c->fate == ROTATION_UNCONFIRMED && !c->confirmed && c->on_member &&
+            s->now_s < end_s + ROTATION_EXTRA_S)
             return "the members' own clients are about to renew";
     if (list.count[ROTATION_UNCONFIRMED] + list.count[ROTATION_BY_HAND] == 0 || f->force)
         return "";
+    if (f->connected.n > 0)
+        return "some clients have not confirmed the new CAs, or are still connected with an old "
+               "certificate: renew them and restart their programs, or run `moat pki rotate-ca "
+               "--force` to cut them off";
     return "some clients have not confirmed the new CAs: renew or revoke them, or run `moat pki "
            "rotate-ca --force` to finish without them";
 }
@@ -154,12 +159,20 @@ static enum rc check_phase(struct step *s, const struct ca_dir *ca, struct rotat
     else if (f->phase < ROTATION_RETIRE)
         rc = rotation_check_clients(s, ca, f);
     /* `moat pki renew --keep` can add a client after the clients' phase. */
-    if (f->phase == ROTATION_CLIENTS || f->phase == ROTATION_ISSUERS)
+    const bool awaits_clients = f->phase == ROTATION_CLIENTS || f->phase == ROTATION_ISSUERS;
+    const char *gap = "";
+    if (!awaits_clients)
+        f->connected = (struct texts){0};
+    else if (!f->ssh || route_has_ssh(s))
+        gap = rotation_find_connections(s, ca, f);
+    if (awaits_clients)
         f->waits_for = check_grace(s, ca, f);
     if (rc == RC_OK && f->phase == ROTATION_ISSUERS)
         rc = rotation_cancel_tokens(s, ca);
     if (rc == RC_OK && !*f->waits_for)
         f->waits_for = check_members(s, ca, f, last);
+    if (!*f->waits_for && !f->force)
+        f->waits_for = gap;
     return rc;
 }
 
@@ -169,7 +182,7 @@ static enum rc finish(struct step *s, const struct ca_dir *ca)
     if (rc != RC_OK)
         return rc;
     (void)unlink(step_printf(s, "%s/" ROTATION_FILE, ca->dir));
-    step_report(s, "The rotation of the CAs has finished.");
+    step_report(s, "The rotation of the CAs has finished. " ROTATION_NEW_SNAPSHOT);
     return RC_OK;
 }
 

@@ -21,6 +21,7 @@ static const struct field file_fields[] = {
     {"ssh", FIELD_BOOL, offsetof(struct rotation_file, ssh)},
     {"confirmed", FIELD_TEXT, offsetof(struct rotation_file, confirmed)},
     {"waits_for", FIELD_TEXT, offsetof(struct rotation_file, waits_for)},
+    {"connected", FIELD_TEXTS, offsetof(struct rotation_file, connected)},
     {"blocked", FIELD_BOOL, offsetof(struct rotation_file, blocked)},
     {0},
 };
@@ -94,6 +95,24 @@ static bool is_affected(const struct ca_dir *ca, const struct rotation_file *f,
            (f->phase <= ROTATION_PREPARE || rotation_is_old(ca, by)) && !issued_is_in_token(i);
 }
 
+const char *rotation_holder(const struct issued *i)
+{
+    return i->key ? i->key->hash : i->name;
+}
+
+static struct texts find_hosts(const struct rotation_file *f, const struct issued *i,
+                               struct arena *arena)
+{
+    struct texts hosts = {0};
+    for (size_t k = 0; k < f->connected.n; k++) {
+        const char *line = f->connected.v[k];
+        const char *space = strrchr(line, ' ');
+        if (space && slice_is(slice_of(line, (size_t)(space - line)), rotation_holder(i)))
+            texts_add(&hosts, arena, space + 1);
+    }
+    return hosts;
+}
+
 static void add_once(struct rotation_clients *list, struct arena *arena, struct rotation_client c)
 {
     for (size_t k = 0; k < list->n; k++)
@@ -113,17 +132,22 @@ struct rotation_clients rotation_list(const struct ca_dir *ca, const struct rota
         if (!is_affected(ca, f, i))
             continue;
         const struct machine *m = machines_with_key(machines, i->key);
+        const struct texts hosts = find_hosts(f, i, arena);
         if (!i->key)
-            add_once(&list, arena, (struct rotation_client){ROTATION_BY_HAND, "", i->name, "", i});
+            add_once(
+                &list, arena,
+                (struct rotation_client){ROTATION_BY_HAND, "", i->name, "", i, .connected = hosts});
         if (!m || !(m->adopted || (m->client && m->client->key == i->key)))
             continue;
+        const bool confirmed = strstr(f->confirmed, m->key);
         enum rotation_fate fate = m->adopted && !texts_contain(keep, m->id) ? ROTATION_ADOPTED
-                                  : strstr(f->confirmed, m->key)            ? ROTATION_READY
+                                  : hosts.n > 0                             ? ROTATION_UNCONFIRMED
+                                  : confirmed                               ? ROTATION_READY
                                   : i->key->note.missed                     ? ROTATION_MISSED
                                                                             : ROTATION_UNCONFIRMED;
         add_once(&list, arena,
                  (struct rotation_client){fate, m->id, *m->user ? m->user : m->member, m->from, i,
-                                          m->issuer != NULL});
+                                          m->issuer != NULL, confirmed, hosts});
     }
     return list;
 }

@@ -87,7 +87,8 @@ def running(scratch):
     healthy(site, "three", 3)
 
 
-@test("a copy of a standby's directory, with the same address, cannot move or remove the standby", tier="soak")
+@test("a copy of a standby's directory, with the same address, cannot move or remove the standby",
+      tier="soak")
 def same_address(scratch):
     cluster = Local(scratch).form(1)
     own = "env MOAT_CLIENT_DIR=own moat"

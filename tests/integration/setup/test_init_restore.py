@@ -210,7 +210,7 @@ def snapshot(scratch):
     cluster.stop_all()
     line = f"moat init --dir new --restore backup.db --address 127.0.0.2 --client-port 3379 {flags}"
     refused(cluster, line.replace("secret", "recovery.key"), "passphrase")
-    has(cluster.grow(line, "new"), "a snapshot lacks the revocations")
+    has(cluster.grow(line, "new"), "a snapshot lacks the revocations", "retired CAs are trusted again")
     cluster.sh("moat join --renew --dir app --endpoints https://127.0.0.2:3379")
     cluster.serves()
 

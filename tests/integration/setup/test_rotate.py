@@ -12,9 +12,10 @@ import time
 from pathlib import Path
 
 from harness import by_tier, check, has, same, test, wait_for
+from init_site import finds
 from invited import CA, STATE, Local, tokens_of
 from named_members import Named, context
-from previous_release import LATEST, require
+from previous_release import LATEST, RELEASE_0_4, require
 from sshlab import WAIT_S
 
 ROTATE = "moat pki rotate-ca --recovery-key key --yes"
@@ -89,6 +90,65 @@ def three_members(scratch):
     refused(cluster, "stale")
     same(json.loads(cluster.sh(f"{ROTATE} -w json"))["changed"], False)
     has(cluster.sh(ROTATE), "--again")
+
+
+def watching(cluster, directory):
+    """A watch that is connected with the files in this directory."""
+    watch = cluster.start("moat ctl watch --rev 1 /app/k", MOAT_CLIENT_DIR=directory)
+    cluster.sh("moat ctl put /app/k first")
+    return watch.logs("first")
+
+
+@test("a program that is connected with an old certificate delays a rotation, and --status gives its address")
+def connected(scratch):
+    cluster = formed(scratch, 1, "app")
+    cluster.sh("cp -r app copy")
+    stale, following = watching(cluster, "copy"), watching(cluster, "app")
+    cluster.start("moat ctl web").logs("http://")
+    cluster.sh(f"{ROTATE} && moat join --renew --dir app")
+    command = cluster.start(f"{ROTATE} --grace 0s")
+    wait_for(lambda: status(cluster)["phase"] == "none" or "restart it with the renewed files" in
+             cluster.sh("moat pki rotate-ca --status"), WAIT_S, "the confirmation")
+    same(status(cluster)["phase"], "clients")
+    waits_for(cluster, "still connected with an old certificate")
+    unconfirmed(cluster, "app")
+    same(status(cluster)["unconfirmed"][0]["connected_from"], ["127.0.0.1"])
+    has(cluster.sh("moat pki rotate-ca --status"), "a program at 127.0.0.1", "snapshot")
+    command.kill()
+    cluster.sh("moat ctl put /app/k second")
+    stale.logs("second").kill()
+    finishes(cluster)
+    cluster.sh("moat ctl put /app/k third")
+    following.logs("third")
+
+
+@test("--force cuts off a program with an old certificate, and doctor says what ctl says about its files")
+def cut_off(scratch):
+    cluster = formed(scratch, 1, "app")
+    cluster.sh("cp -r app copy")
+    watching(cluster, "copy")
+    cluster.sh(f"{ROTATE} && moat join --renew --dir app")
+    said = cluster.sh(f"{ROTATE} --grace 0s --force")
+    finding = finds(cluster.lab, "MOAT_CLIENT_DIR=copy moat doctor", "client-locked-out")
+    has(cluster.fails("MOAT_CLIENT_DIR=copy moat ctl --command-timeout 1s get /app/k"), finding["cause"])
+    has(finding["fix"], "moat invite --user app")
+    has(said, "has finished", "Save a new snapshot")
+    check("locked out" not in said, said)
+    cluster.sh(put("app"))
+
+
+@test("a member of 0.4.0, which cannot list its connections, delays a rotation until --force", tier="ci")
+def cannot_list(scratch):
+    cluster = formed(scratch, 1)
+    cluster.lab.sh(f"install -D /dev/null {OLD}")
+    Path(OLD).write_bytes(Path(require(RELEASE_0_4)).read_bytes())
+    cluster.start(f"{OLD} join --dir old --name old {cluster.invite('--member --standby')}").logs(RUNNING)
+    command = cluster.start(f"{ROTATE} --grace 0s")
+    waits_for(cluster, "the member old cannot list its clients' connections: upgrade it")
+    command.kill()
+    cluster.sh(f"{ROTATE} --force")
+    wait_for(lambda: status(cluster)["phase"] == "none", WAIT_S, "the end of the rotation")
+    cluster.sh("MOAT_CLIENT_DIR=old/client moat ctl put a 1")
 
 
 @test("only --force finishes a rotation without a client of 0.3.0 or a certificate issued by hand", tier="ci")
