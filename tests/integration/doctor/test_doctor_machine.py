@@ -235,7 +235,7 @@ def disabled(scratch):
     same(list(machine.findings(user="root")), ["no-cluster"])
     has(not_checked(machine), "moat.service", "disabled and stopped")
     machine.finds("compaction-off", flags="--config-file /etc/moat/moat.yaml", user="root")
-    machine.sh("moat backup init /var/saved --config /etc/moat/backup.yaml")
+    machine.sh("moat backup init /run/ca/saved --config /etc/moat/backup.yaml")
     machine.lacks("no-cluster", "compaction-off", user="root")
     machine.sh("ln -s x /etc/systemd/system/multi-user.target.wants/moat.service")
     machine.finds("compaction-off", user="root")
