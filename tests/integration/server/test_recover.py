@@ -69,6 +69,10 @@ def two_are_lost(scratch):
         before["applied_at"])
     paths = [path, *(report(scratch, member)[0] for member in lost)]
     has(recover("compare", *paths), "3 of 3 voting members reported", "start these members")
+    ahead = scratch.sub("ahead.json")
+    with open(ahead, "w", encoding="utf-8") as f:
+        json.dump({**report(scratch, lost[1])[1], "last_index": "1000"}, f)
+    has(recover("compare", *paths[:2], ahead), "first start only m3 (", "and 1 of the others")
     refused = recover("take", "--data-dir", left.data, *paths, status=1)
     has(refused, "nothing was changed: 3 of 3 voting members survive")
     newer = newer_of_five(scratch, report(scratch, lost[0])[1])
