@@ -90,7 +90,7 @@ static void forget_programs(struct scan *scan)
 static enum rc check_data(struct local_member *m, struct err *err)
 {
     AUTO(datadir_fini) struct datadir d = {0};
-    if (layout_is_convertible(m->data_dir))
+    if (layout_is_convertible(m->data_dir) && !layout_was_swapped(m->data_dir))
         return err_set(err, RC_FOREIGN,
                        "%s has etcd's data, which moat has not taken over: put etcd back on every "
                        "member, and follow etcd's own disaster recovery",
