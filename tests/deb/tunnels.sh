@@ -186,7 +186,7 @@ stopped_hub()
     on hub moat hub check
     not says "no authorized key" on hub journalctl -u moat-hub --since "$(on hub systemctl show -P UserspaceTimestamp)"
     for machine in hub device desktop laptop; do soon on $machine moat doctor; done
-    says "Found 0 errors" on client moat doctor # it warns about the sample moat.yaml
+    says "No problems found" on client moat doctor
     for machine in device desktop laptop; do on $machine moat tunnel status --check --strict; done
     on hub systemctl stop moat-hub
     says "moat-hub.service is enabled, but is not running" on hub moat doctor
