@@ -7,8 +7,6 @@ import importlib
 import queue
 import sys
 
-import grpc
-
 etcd3 = importlib.import_module("etcd3")
 
 
@@ -18,10 +16,10 @@ def main():
     start = int(revision)
     while True:
         responses = queue.Queue()
-        with etcd3.client(host=host, port=int(port)) as client:
+        with etcd3.client(host=host, port=int(port), timeout=5) as client:
             try:
                 client.add_watch_prefix_callback(prefix, responses.put, start_revision=start)
-            except grpc.RpcError:
+            except etcd3.Etcd3Exception:  # the connection was cut again, or its loss was not yet noticed
                 continue
             while not isinstance(response := responses.get(), Exception):
                 for event in response.events:

@@ -75,8 +75,9 @@ class Trial:
 
     def _read(self):
         for line in self.process.stdout:
-            revision, key = line.split()
-            self.seen.append((int(revision), key))
+            if line.endswith("\n"):  # the client may be killed within a line
+                revision, key = line.split()
+                self.seen.append((int(revision), key))
 
     def put(self, size):
         name = f"map-{len(self.written)}"
