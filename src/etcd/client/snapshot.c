@@ -140,12 +140,34 @@ bool client_snapshot_is_stdout(const char *path)
     return false;
 }
 
-static enum rc save_in_place(struct client_snapshot *s, const char *path)
+static bool is_stream(const struct stat *st)
 {
+    return S_ISFIFO(st->st_mode) || S_ISCHR(st->st_mode);
+}
+
+/* In a shared directory such as /tmp, another user could create a pipe to obtain the snapshot. */
+static enum rc check_stream(struct client_snapshot *s, const char *path, const struct stat *st)
+{
+    if (is_stream(st) && (st->st_uid == geteuid() || st->st_uid == 0))
+        return RC_OK;
+    buf_printf(&s->why,
+               "%s is a pipe or a device of another user, who could read the snapshot: choose "
+               "another file name, or give the name - and redirect standard output",
+               path);
+    return RC_PERMISSION;
+}
+
+static enum rc save_in_place(struct client_snapshot *s, const char *path, struct stat *st)
+{
+    enum rc rc = check_stream(s, path, st); /* opening a pipe waits for its reader */
+    if (rc != RC_OK)
+        return rc;
     int fd = open(path, O_WRONLY | O_CLOEXEC | O_NOCTTY);
     if (fd < 0)
         return cannot_open(s, path);
-    enum rc rc = receive_whole(s, fd);
+    rc = fstat(fd, st) == 0 ? check_stream(s, path, st) : cannot_open(s, path);
+    if (rc == RC_OK)
+        rc = receive_whole(s, fd);
     close(fd);
     return rc;
 }
@@ -156,8 +178,8 @@ enum rc client_snapshot_save(struct client_snapshot *s, const char *path)
     if (client_snapshot_is_stdout(path))
         return receive_whole(s, STDOUT_FILENO);
     /* Renaming a file to this path would replace the pipe or the device, even /dev/null. */
-    if (stat(path, &st) == 0 && (S_ISFIFO(st.st_mode) || S_ISCHR(st.st_mode)))
-        return save_in_place(s, path);
+    if (stat(path, &st) == 0 && is_stream(&st))
+        return save_in_place(s, path, &st);
     AUTO(mem_free_at) char *part = mem_printf("%s.part", path);
     int fd = atomic_file_begin(AT_FDCWD, part);
     if (fd < 0)

@@ -7,7 +7,7 @@ import stat
 import subprocess
 from pathlib import Path
 
-from harness import MOAT, check, free_port, has, run, same, test
+from harness import MOAT, check, free_port, has, root_or_leave_out, run, same, test
 from member_dir import succeeds
 
 
@@ -47,6 +47,21 @@ def to_streams(scratch):
         failed = subprocess.run(save(server.url, "-"), stdout=full, stderr=subprocess.PIPE, check=False)
     same(failed.returncode, 5)
     has(failed.stderr.decode(), "no space left on device")
+
+
+@test("snapshot save refuses a named pipe of another user")
+def to_foreign_pipe(scratch):
+    root_or_leave_out()
+    server = scratch.server()
+    server.start()
+    pipe = scratch.sub("backup.db")
+    os.mkfifo(pipe)
+    os.chown(pipe, 65534, 65534)
+    with open(os.open(pipe, os.O_RDONLY | os.O_NONBLOCK), "rb") as reader:
+        status, _, err = run(save(server.url, pipe))
+        same(len(reader.read()), 0, "bytes in the pipe")
+    same(status, 5)
+    has(err.decode(), pipe, "another user")
 
 
 @test("snapshot save refuses to write to a terminal")
