@@ -52,6 +52,7 @@ Fixes never contain the password.
 
 *--command-timeout* _TIME_
 	Wait this long for the members. The default is 1.4 s, or up to four times that if connecting is slow.
+	With 5 minutes or more, the hashes of databases above 256 MiB are also compared, which slows the members down.
 
 *-w*, *--write-out* *json*
 	Print one object with the list _findings_. Each finding has _id_, _severity_ (_error_ or _warning_), _where_, _cause_,

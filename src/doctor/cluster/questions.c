@@ -105,7 +105,8 @@ void questions_ask_comparison(struct target *t, int64_t revision)
     target_ask(t, ASK_STATUS_AGAIN, METHOD_STATUS, &(struct pb_status_request){0});
     if (revision > 0 && questions_has_read(t) && !is_logging_in(t) &&
         !question_is_denied(&t->questions[ASK_DIAGNOSIS]) &&
-        status->db_size_in_use <= QUESTIONS_HASH_BYTES_MAX)
+        (status->db_size_in_use <= QUESTIONS_HASH_BYTES_MAX ||
+         t->shared->opt->connect.timeout_ms >= QUESTIONS_HASH_ANY_MS))
         target_ask(t, ASK_HASH, METHOD_HASH_KV, &(struct pb_hash_kv_request){revision});
 }
 

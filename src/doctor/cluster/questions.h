@@ -7,6 +7,9 @@
 
 /* Hashing a larger database would exceed the time limit and slow the member down. */
 #define QUESTIONS_HASH_BYTES_MAX (256 << 20)
+/* With a timeout of at least this length, a database of any size is hashed. */
+#define QUESTIONS_HASH_ANY_MS   300000u
+#define QUESTIONS_HASH_ANY_FLAG "--command-timeout=5m"
 
 /* Ask a server about itself. */
 void questions_ask_server(struct target *t, enum survey_depth depth);

@@ -3,6 +3,7 @@
 #include "core/base/mem.h"
 #include "core/base/text.h"
 #include "doctor/cluster/inner.h"
+#include "doctor/cluster/questions.h"
 #include "etcd/conf/hold.h"
 #include "switch/entries/release.h"
 
@@ -142,16 +143,30 @@ static bool voters_have_equal_hashes(const struct survey_result *r)
     return true;
 }
 
+static bool is_too_large_to_hash(const struct survey_result *r)
+{
+    for (size_t i = 0; i < r->members_n; i++) {
+        const struct survey_server *s = r->members[i].answered ? r->members[i].server : NULL;
+        if (s && !s->hash && !*s->hash_error && s->status.db_size_in_use > QUESTIONS_HASH_BYTES_MAX)
+            return true;
+    }
+    return false;
+}
+
 /* Return what remains unknown after a data directory has been checked, or NULL. */
 static const char *find_unchecked(const struct survey_result *r, size_t members)
 {
     if (r ? !r->reference : members > 1)
         return "the cluster's members and data; start etcd, and give `moat doctor` the endpoints "
                "and credentials that you use with etcdctl";
-    if (r && !voters_have_equal_hashes(r))
-        return "that all members have the same data; if all are running and you have the role "
-               "root, compare the output of `moat ctl endpoint hashkv --cluster`";
-    return NULL;
+    if (!r || voters_have_equal_hashes(r))
+        return NULL;
+    if (is_too_large_to_hash(r))
+        return "that all members have the same data, because the database is large; run `moat "
+               "doctor` again with " QUESTIONS_HASH_ANY_FLAG ", which lets each member read its "
+               "whole database";
+    return "that all members have the same data; if all are running and you have the role "
+           "root, compare the output of `moat ctl endpoint hashkv --cluster`";
 }
 
 /* src/switch/README.md lists the entries with which a client without a login suspends a member. */
@@ -160,6 +175,7 @@ static void add_auth_warnings(const struct survey_result *r, struct switch_summa
     bool unknown = !r || !r->reference;
     bool ignores_logins = unknown;
     bool skips_auth = unknown;
+    bool needs_release = false;
     bool serves_v2 = false;
     for (size_t i = 0; !unknown && i < r->members_n; i++) {
         const struct survey_server *s = r->members[i].answered ? r->members[i].server : NULL;
@@ -168,6 +184,7 @@ static void add_auth_warnings(const struct survey_result *r, struct switch_summa
         const struct release release = release_parse(s ? s->status.version : (struct slice){0});
         ignores_logins |= !release_checks_logins(release);
         skips_auth |= release.minor < 6;
+        needs_release |= release.minor < 7;
         serves_v2 |= s && s->serves_v2;
     }
     add_line(out,
@@ -180,6 +197,11 @@ static void add_auth_warnings(const struct survey_result *r, struct switch_summa
                       "etcd before " RELEASE_CHECKS_LOGINS " executes its alarms and nested "
                       "transactions; upgrade etcd first, or block untrusted clients until the "
                       "takeover");
+    else if (needs_release)
+        add_line(out, "warning: a client without a login can suspend a member that is swapped "
+                      "while no other member runs, because only a peer can tell moat etcd's "
+                      "release; before such a swap, block untrusted clients, write a key, and stop "
+                      "etcd cleanly");
     if (skips_auth)
         add_line(out, "warning: during an alarm, a client without a login can suspend all swapped "
                       "members, because etcd 3.4 and 3.5 then skip permission checks; keep the "

@@ -61,12 +61,20 @@ static void check_keys(const struct origin *o, const struct conf *c, struct err 
 
 static void note_differences(const struct conf *c, struct conf_notes *out)
 {
+    bool reduces_requests = false;
     for (size_t i = 0; i < c->notes.n; i++) {
         const struct conf_note *note = &c->notes.v[i];
+        reduces_requests |=
+            strstr(note->text, "--max-request-bytes=") && strstr(note->text, "moat's maximum");
         /* etcd ignores unknown variables too. */
         if (note->level >= LOG_WARN && !strstr(note->text, " environment variable "))
             conf_note(out, LOG_INFO, "%s", note->text);
     }
+    if (reduces_requests)
+        conf_note(out, LOG_INFO,
+                  "swapped members cannot receive a write above 64 MiB from etcd, which can stop "
+                  "all writes: keep etcd's --max-request-bytes at most %d",
+                  CONF_REQUEST_BYTES_MAX);
     if (c->enable_v2)
         conf_note(out, LOG_INFO,
                   "until the takeover, one v2 write through etcd suspends all swapped members: "

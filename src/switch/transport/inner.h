@@ -71,8 +71,9 @@ struct peer {
     struct list calls;
     struct peer_stats *stats;
     bool connected;
-    bool reached;   /* it has acknowledged the last takeover message, at its current URLs */
-    bool runs_moat; /* when it was last connected */
+    bool reached;       /* it has acknowledged the last takeover message, at its current URLs */
+    bool runs_moat;     /* when it was last connected */
+    bool sent_too_much; /* a message above RAFTHTTP_MESSAGE_MAX has been logged */
     char logged[ERR_TEXT_MAX]; /* the last failure in the log */
     struct reader {
         struct call call;

@@ -52,6 +52,20 @@ bool peer_deliver(struct rafthttp *t, uint64_t from, const struct raftpb_message
     return true;
 }
 
+/* etcd repeats the message after each reconnection, so this is logged only once. */
+static void log_too_large(struct peer *p)
+{
+    char why[ERR_TEXT_MAX];
+    snprintf(why, sizeof(why),
+             "the peer has sent a Raft message above moat's limit of %u MiB; put etcd back on this "
+             "member, and before the next swap, lower --max-request-bytes on all members",
+             RAFTHTTP_MESSAGE_MAX >> 20);
+    if (!p->sent_too_much)
+        log_error(p->transport->env->log, "switch.message_too_large", "remote-peer-id",
+                  HEX64(p->id), "why", STR(why));
+    p->sent_too_much = true;
+}
+
 static void on_piece(struct call *c, struct slice piece)
 {
     struct reader *r = CONTAINER_OF(c, struct reader, call);
@@ -74,6 +88,8 @@ static void on_piece(struct call *c, struct slice piece)
         if (m.from != 0 && !peer_deliver(p->transport, p->id, &m))
             p->stats->receive_failures++;
     }
+    if (rc == RC_LIMIT)
+        log_too_large(p);
     if (rc != RC_AGAIN)
         call_end(c, "the peer has sent a Raft message that is malformed or too large");
 }

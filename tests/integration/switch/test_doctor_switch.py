@@ -79,7 +79,8 @@ def settings(scratch):
 def reduced(scratch):
     machine = etcd_host(scratch)
     machine.serve(f"{ETCD} --max-request-bytes 99999999").logs("enabled capabilities")
-    verdict(machine, "possible", "would differ: --max-request-bytes=99999999 is above moat's maximum")
+    verdict(machine, "possible", "would differ: --max-request-bytes=99999999 is above moat's maximum",
+            "cannot receive a write above 64 MiB")
 
 
 @test("the doctor reads --wal-dir, warns about the quota, and uses only the rights of etcd's user")
@@ -220,6 +221,16 @@ def incomplete(scratch):
     unchecked(Doctor(scratch, *directory), "the cluster's members and data")
 
 
+@test("the doctor approves a cluster with a large database after the comparison that it names", tier="soak")
+def large_database(scratch):
+    cluster = Switching(scratch, size=2).start()
+    for _ in range(275):
+        cluster.eventually(0, lambda client: client.put(b"k", b"v" * 10**6))
+    flags = (*cluster.ctl_flags(), "--data-dir", cluster.members[0].data)
+    says(Doctor(scratch, *flags), "the check is incomplete", "again with --command-timeout=5m")
+    says(Doctor(scratch, *flags, "--command-timeout=5m"), "can be switched")
+
+
 @test("the doctor names the calls that a swapped member denies, and the role that it names allows compaction")
 def lost_rights(scratch):
     cluster, member = single(scratch, auth=True)
@@ -245,9 +256,10 @@ def lost_rights(scratch):
 
 @test("the doctor says when etcd lets a client without a login suspend swapped members", tier="ci")
 def anonymous_warnings(scratch):
-    reasons = ("nested transactions", "during an alarm", "with a v2 write")
-    for version, flags, auth, wanted in (("3.4", ["--enable-v2"], True, reasons), ("3.4", [], False, ()),
-                                         ("3.5", [], True, reasons[1:2]), ("3.6", [], True, ())):
+    reasons = ("nested transactions", "during an alarm", "with a v2 write", "while no other member runs")
+    for version, flags, auth, wanted in (("3.4", ["--enable-v2"], True, reasons[:3]), ("3.4", [], False, ()),
+                                         ("3.5", [], True, (reasons[1], reasons[3])),
+                                         ("3.6", [], True, reasons[3:]), ("3.7", [], True, ())):
         cluster, _ = single(scratch, version, flags, auth)
         doctor = Doctor(scratch, *cluster.ctl_flags(), "--command-timeout=20s")
         details = state_and_details(doctor)[1]

@@ -8,7 +8,7 @@ import pb
 from diagnosis import moat
 from harness import WAIT_S, check, has, same, test, wait_for
 from previous_release import RELEASE_0_4, require
-from switching import AUTH, Switching
+from switching import AUTH, Switching, single, switches
 
 KV = "/etcdserverpb.KV/"
 # Field 15 begins a group that field 14 ends. etcd before 3.7 keeps it, and moat cannot decode it.
@@ -58,6 +58,29 @@ def unrelated_grant(scratch):
     cluster.kill(first)
     cluster.start_member(first)
     same([permissions(cluster, i) for i in range(3)], [sorted(etcds)] * 3)
+
+
+@test("0.4.0 opens a directory with reordered permissions, before and after the takeover", tier="ci")
+def rollback(scratch):
+    cluster, (first, second, last) = with_large_role(scratch)
+
+    def runs_on_older_release(i):
+        before = permissions(cluster, i)
+        for release in (require(RELEASE_0_4), None):
+            cluster.stop(i)
+            cluster.members[i].release = release
+            cluster.start_member(i)
+            same(permissions(cluster, i), before)
+
+    cluster.swap(first)
+    grant(cluster, last, b"/new", prefix=True)
+    runs_on_older_release(first)
+    cluster.swap(second)
+    cluster.swap(last)
+    cluster.wait_for_takeover()
+    same(permissions(cluster, first), sorted(permissions(cluster, last)))
+    runs_on_older_release(first)
+    none_is_suspended(cluster)
 
 
 @test("with a member of 0.4.0, a grant that would suspend it is refused, and the takeover keeps the order",
@@ -125,6 +148,15 @@ def without_login(version, scratch):
     cluster.wait_for_takeover()
     none_is_suspended(cluster)
     same([cluster.client(i).value(b"k") for i in range(3)], [b"v"] * 3)
+
+
+@test("the doctor's advice keeps a nested write without a login from suspending a single member", tier="ci")
+def single_member(scratch):
+    cluster, member = single(scratch, "3.6", auth=True)
+    send_without_login(cluster, 0, DENIED_BY_NEW_RELEASES[:2])
+    cluster.client(0).put(b"later")
+    switches(cluster)
+    check("switch.suspended" not in member.all_logs(), "the member was suspended")
 
 
 for each, tier in (("3.4", "ci"), ("3.5", "soak"), ("3.6", "ci"), ("3.7", "soak")):

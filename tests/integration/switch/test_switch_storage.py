@@ -326,3 +326,43 @@ def full_after_lock_out(scratch):
     ballast.unlink()
     cluster.start_member(0)
     cluster.wait_for_takeover()
+
+
+def with_large_write(scratch, megabytes):
+    """Start a put that only etcd accepts. Return the cluster, the swapped member and the call."""
+    flags = ["--max-request-bytes=104857600", "--heartbeat-interval=1000", "--election-timeout=10000"]
+    cluster = Switching(scratch, size=2, flags=flags).start()
+    swapped, leader = cluster.leader_last()
+    cluster.swap(swapped)
+    request = pb.METHODS[PUT][0].encode(key=b"large", value=megabytes * MEGABYTE)
+    return cluster, swapped, cluster.client(leader).method(PUT).future(request, timeout=WAIT_S)
+
+
+def has_large_key(cluster, i):
+    return cluster.eventually(i, lambda client: client.range(b"large", count_only=True)).count == 1
+
+
+@test("a write through etcd above moat's maximum request size survives the takeover", tier="soak")
+def large_write(scratch):
+    cluster, swapped, writing = with_large_write(scratch, 60)
+    writing.result()
+    cluster.same_data()
+    before = call(cluster, swapped, MAINTENANCE + "HashKV").hash
+    cluster.swap(1 - swapped)
+    cluster.wait_for_takeover()
+    cluster.kill(swapped)
+    cluster.start_member(swapped)
+    check(has_large_key(cluster, swapped))
+    same([call(cluster, i, MAINTENANCE + "HashKV").hash for i in range(2)], [before] * 2)
+
+
+@test("a member that cannot receive a write from etcd says so, and its advice works", tier="soak")
+def too_large_write(scratch):
+    cluster, swapped, writing = with_large_write(scratch, 70)
+    cluster.members[swapped].logs("switch.message_too_large", "put etcd back")
+    writing.cancel()
+    cluster.swap_back(swapped)
+    check(has_large_key(cluster, swapped))
+    cluster.swap_all()
+    check(has_large_key(cluster, swapped))
+    cluster.same_data()
