@@ -11,7 +11,7 @@ job()
     check "the previous release's package builds" build_previous
     create etcd-1 etcd-2 etcd-3 etcd-4 app admin new-1 new-2 new-3
     check "the previous release creates a cluster, and enrols two clients" first_day
-    check "after an upgrade, doctor asks for one command, which seals the CA" upgrade_and_seal
+    check "after an upgrade, doctor finds no problem" upgrade
     check "an administrator's machine starts the backup" start_backup
     check "doctor reports the loss of the first machine's CA" lose_first
     check "another member recovers the CA, and replaces the first machine" recover
@@ -72,16 +72,14 @@ first_day()
     on app moat ctl put /app/first day
 }
 
-upgrade_and_seal()
+upgrade()
 {
     for machine in etcd-1 etcd-2 etcd-3 admin; do
         install $machine /opt/moat.deb
         soon healthy $machine 3
     done
-    soon says "moat pki seal" on etcd-1 moat doctor
-    follow etcd-1 upgrade "Seal the CA" 1
     follow etcd-1 upgrade "Raise the feature level" 1
-    mv "$work/etcd-1/root/recovery.key" "$work/recovery.key"
+    mv "$work/etcd-1/etc/moat/recovery.key" "$work/recovery.key"
     for machine in etcd-1 etcd-2 etcd-3; do soon on $machine moat doctor; done
 }
 
@@ -163,12 +161,11 @@ rotate()
     for account in root moat-backup moat-backup-drill; do
         on admin systemctl start moat-renew@$account # as the daily timer does
     done
-    follow app certificates "Rotate the CAs" 2
     says "  app  " follow etcd-2 certificates "Rotate the CAs" 3
     says "  app  " follow etcd-2 certificates "Rotate the CAs" 4
     on app moat ctl get /app/first
-    install app /opt/moat.deb
     follow app certificates "Rotate the CAs" 2
+    install app /opt/moat.deb
     for machine in etcd-2 etcd-3 etcd-4; do
         soon not on $machine grep -F "$old" /etc/moat/pki/ca.pem /root/.config/moat/servers.pem
         soon on $machine moat doctor
