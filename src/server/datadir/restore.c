@@ -184,9 +184,11 @@ static enum rc open_source(const struct filling *f, struct buf *report, struct s
     const struct salvage_source source = {f->env, opt->path, opt->from_wal_dir, f->dir.part,
                                           report};
     bool ahead = false;
-    if (os_disk_is_same_file(f->dir.part, opt->path))
-        return err_set(err, RC_EXISTS, "the restore would overwrite %s: use another --data-dir",
-                       opt->path);
+    if (os_disk_is_same_file(f->dir.part, opt->path)) {
+        err_set(err, RC_EXISTS, "the restore would overwrite %s: use another --data-dir",
+                opt->path);
+        return RC_EXISTS;
+    }
     if (opt->salvage)
         return salvage_open(&source, out, err);
     enum rc rc = store_open(&options, out, err);
