@@ -63,7 +63,7 @@ static void renew_holds(struct member *m)
 
 /* ---- The limits ---- */
 
-/* Return the last entry that no connected follower lacks. A follower does not count if a snapshot
+/* Return the last entry that every connected follower has. A follower does not count if a snapshot
  * would be cheaper, which is when it lags by more than the limit plus the size of the database. */
 static uint64_t index_for_followers(const struct member *m, uint64_t limit)
 {
@@ -89,10 +89,11 @@ static void limit_log_bytes(struct member *m, uint64_t safe_index)
     uint64_t steps = min_u64(max_u64(m->opt.trim_step / MEMBER_LOG_STEP, 1), UINT32_MAX);
     uint64_t limit = steps * (m->opt.log_bytes ? m->opt.log_bytes : MEMBER_LOG_BYTES);
     uint64_t index = min_u64(wal_index_beyond(m->wal, limit), safe_index);
-    if (index > 0)
-        index = min_u64(index, index_for_followers(m, limit));
+    uint64_t confirmed = index_for_followers(m, limit);
     for (size_t i = 0; i < m->hold_n; i++)
-        index = min_u64(index, confirmed_since(m, &m->holds[i]));
+        confirmed = min_u64(confirmed, confirmed_since(m, &m->holds[i]));
+    /* libraft continues after a follower's last entry only if that entry is still in the log. */
+    index = min_u64(index, confirmed > 0 ? confirmed - 1 : 0);
     bool promised = m->opt.keeps_trailing && state_members(m->state)->n > 1;
     uint64_t kept = max_u64(safe_index - index, promised ? m->opt.trailing : 0);
     if (kept < safe_index)

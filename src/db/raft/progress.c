@@ -95,7 +95,8 @@ void progress_queue(struct consensus *q, const struct raft_message *m)
     }
     if (m->type == RAFT_APPEND_ENTRIES && a->n_entries > 0) {
         /* Repeated entries are the core's heartbeat, which must not wait for the window. */
-        if (l->append_n > 0 && a->prev_log_index <= l->appends[0].prev)
+        if (l->append_n > 0 && (a->prev_log_index <= l->appends[0].prev ||
+                                a->prev_log_index <= l->appends[l->append_n - 1].prev))
             l->heartbeat_due = true;
         queue_append(l, a);
         if (l->term != a->term)

@@ -1,5 +1,6 @@
 /* The log is limited in bytes, except for the followers that are worth waiting for. */
 #include "db/member/inner.h"
+#include "db/raft/driver.h"
 
 #include "group.h"
 
@@ -46,8 +47,8 @@ static void write_entries(struct group *g, unsigned count)
 
 static bool can_serve_lagging(const struct member *leader)
 {
-    return wal_first_index(leader->wal) <=
-           consensus_match(leader->consensus, GROUP_FIRST + LAGGING) + 1;
+    uint64_t match = consensus_match(leader->consensus, GROUP_FIRST + LAGGING);
+    return wal_first_index(leader->wal) <= match && leader->consensus->raft.trail.offset < match;
 }
 
 static void hold_for_lagging(struct member *leader)
