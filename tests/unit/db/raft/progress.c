@@ -186,6 +186,29 @@ static void a_heartbeat_passes_what_must_wait(void **state)
     lab_fini(l);
 }
 
+/* For a silent follower whose entries were trimmed, libraft repeats those after its snapshot. */
+static void repeated_later_entries_count_as_a_heartbeat(void **state)
+{
+    (void)state;
+    struct lab *l = leader();
+    struct lab_talk t;
+    size_t window = PROGRESS_WINDOW_BYTES / LARGE;
+    uint64_t term = consensus_term(l->consensus);
+    propose_large(l, window + 10, LARGE);
+    struct raft_message m = {.type = RAFT_APPEND_ENTRIES, .server_id = LAB_MEMBER + 2};
+    m.append_entries = (struct raft_append_entries){
+        .term = term, .prev_log_index = 11 + window + 5, .prev_log_term = term, .n_entries = 5};
+    progress_queue(l->consensus, &m);
+    lab_hear(l, 2, ALL, &t);
+    lab_forget(&t);
+    progress_queue(l->consensus, &m);
+    lab_hear(l, 2, ALL, &t);
+    assert_int_equal(t.n, 1);
+    assert_int_equal(t.v[0].m.append_entries.prev_log_index, 11 + window);
+    lab_forget(&t);
+    lab_fini(l);
+}
+
 /* The core sends all again that is not confirmed by the next heartbeat, also when nothing is wrong
  * but a slow disk. */
 static void what_is_on_its_way_is_not_sent_again(void **state)
@@ -546,6 +569,7 @@ int main(void)
         cmocka_unit_test(large_messages_are_split),
         cmocka_unit_test(a_slow_follower_is_sent_a_window),
         cmocka_unit_test(a_heartbeat_passes_what_must_wait),
+        cmocka_unit_test(repeated_later_entries_count_as_a_heartbeat),
         cmocka_unit_test(what_is_on_its_way_is_not_sent_again),
         cmocka_unit_test(a_lost_confirmation_is_requested_again),
         cmocka_unit_test(a_lost_confirmation_does_not_keep_the_window_full),
