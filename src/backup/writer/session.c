@@ -205,7 +205,8 @@ static enum rc take_response(struct writer *w, bool checked, struct err *err)
         s->doubted = r.events[0].kv->mod_revision;
         return RC_OK;
     }
-    s->replaying = r.header->revision > r.events[r.events_n - 1].kv->mod_revision;
+    /* The first event counts, because moat's gRPC proxy lowers the header to the last event. */
+    s->replaying = r.header->revision > r.events[0].kv->mod_revision;
     return split_revisions(w, &r);
 }
 

@@ -4,6 +4,7 @@ import concurrent.futures
 import contextlib
 import json
 import os
+import queue
 import shutil
 import signal
 import threading
@@ -421,6 +422,47 @@ def _(scratch):
     writer.confirms(4)
     writer.logs("backup.timeline_ended", "compacted at revision 3")
     same(contents(restored(backup, 4).client()), contents(client))
+
+
+@test("the writer also doubts the revision after a batch whose header a gRPC proxy has lowered")
+def lowered(scratch):
+    server = etcd.Etcd(scratch, "3.4", "etcd", f"http://127.0.0.1:{free_port()}")
+    server.flags = ["--heartbeat-interval", "10", "--election-timeout", "100"]
+    server.start()
+    client = Client(server.url.removeprefix("http://"))
+    put_all(client, [b"doomed"])
+    relay = Relay(scratch, client)
+    backup = Backup(scratch, relay.url)
+    backup.once()
+    batches = queue.Queue()
+
+    def from_queue(responses):
+        relay.watch = iter
+        yield next(responses)  # the watch is created
+        yield next(responses)  # revision 2
+        yield batches.get(timeout=60)
+        yield batches.get(timeout=60)
+        for _ in responses:
+            pass
+
+    def send_since(revision):
+        with watching.Stream(client) as late:
+            late.create(b"\0", range_end=b"\0", start_revision=revision)
+            batches.put(late.raw())
+
+    relay.watch = from_queue
+    writer = backup.writer()
+    writer.confirms(2)
+    client.put(b"a")
+    client.put(b"b")
+    send_since(3)
+    writer.confirms(4)
+    client.txn(success=[{"delete_range": {"key": b"k0"}}, {"put": {"key": b"new"}}])
+    client.compact(5, physical=True)
+    send_since(5)
+    writer.logs("backup.timeline_ended", "compacted at revision 5")
+    writer.confirms(5)
+    same(contents(restored(backup, 5).client()), contents(client))
 
 
 @test("a revision that is too large for a log, or for a watch, begins a new timeline without a gap",
