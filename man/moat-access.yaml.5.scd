@@ -211,6 +211,10 @@ Each test is decided for every possible key, not for samples.
 	for each lease that *leases* allows. If a user lacks that limit, the test adds the cluster's maximum of one million leases.
 	It fails if a user that cannot write has neither an enforced *leases* nor an enforced *write-bytes* limit.
 
+	Release 0.4.0 did not count leases, so a file that passed there may fail, and *apply* then changes nothing. To make it pass, add
+	*leases:* _N_ under *limits.default*, with _N_ above every user's leases in *moat ctl limits*. To apply the file without a
+	new limit, remove the *fits* test.
+
 	The sum does not include the database's overhead, and assumes that a user writes through one member at a time.
 	Choose a _SIZE_ below the real quota.
 

@@ -6,6 +6,9 @@
 
 #include <inttypes.h>
 
+#define ADD_LEASES                                                                                 \
+    "add `leases: N` under limits.default, with N above the usage in `moat ctl limits`"
+
 static uint64_t add(uint64_t x, uint64_t y)
 {
     return x > UINT64_MAX - y ? UINT64_MAX : x + y;
@@ -69,6 +72,10 @@ void access_space_explain_user(struct buf *out, const struct access_model *m,
         buf_printf(out, " can fill the quota with leases: the user in line %u %s", u->line,
                    l.enforce == ACCESS_OFF ? "has limits that are only reported (enforce: false)"
                                            : "has no leases limit");
+        if (l.enforce == ACCESS_OFF)
+            buf_append_str(out, "; add `enforce: true` to the user's limits");
+        else
+            buf_append_str(out, "; " ADD_LEASES);
         return;
     }
     buf_printf(out, " can fill any quota: the user in line %u can write, but ", u->line);
@@ -97,5 +104,5 @@ void access_space_explain(struct buf *out, const struct access_space *s, uint64_
     buf_printf(out, " %s than the quota of ", needed > quota ? "more" : "less");
     binary_size_append(out, quota);
     if (s->unlimited_lease_bytes > s->lease_bytes)
-        buf_append_str(out, "; give every user a leases limit, for example under limits.default");
+        buf_append_str(out, "; give every user a leases limit: " ADD_LEASES);
 }

@@ -2,6 +2,7 @@
  *
  * The member's files are examined on a worker thread. All calls that arrive meanwhile share the
  * result. */
+#include "server/v3/access.h"
 #include "server/v3/inner.h"
 #include "server/v3/user_findings.h"
 
@@ -31,8 +32,11 @@ static void reply(struct api *a, struct rpc_call *call, const struct rule_report
     api_reply(call, &wire_diagnose_response, &out);
 }
 
+/* The role moat:inspect is not enough to learn the other users' addresses and certificates. */
 static void reply_clients(struct api *a, struct rpc_call *call, struct slice ca_key_id)
 {
+    if (!access_allows(a, call, AUTH_ROOT, (struct slice){0}, (struct slice){0}))
+        return;
     struct pb_response_header header = api_header(a);
     struct pb_client_links clients = {0};
     a->opt.examiner->list_clients(a->opt.examiner, ca_key_id, &call->arena, &clients);

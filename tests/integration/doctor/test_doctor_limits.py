@@ -4,12 +4,14 @@ import json
 import re
 from pathlib import Path
 
+import pb
 from grpc_proxies import started
 from harness import MOAT, check, has, run, same, test
 from limits import set_limits
-from tenancy import AUTH, FLAGS, KV, LEASE, NO_SPACE, User, add_user, set_up
+from tenancy import AUTH, DENIED, FLAGS, KV, LEASE, NO_SPACE, User, add_user, set_up
 
 REFUSES, EXCEEDS = "limit-refuses-user", "limits-exceed-quota"
+DIAGNOSE = "/moatpb.Inspect/Diagnose"
 FORGED = "\nforged\x1b[2J"
 
 
@@ -82,6 +84,18 @@ def fits_with_leases(scratch):
     check(passes(", limits: {leases: 1000}"), "1,000 leases do not fit")
 
 
+@test("a fits test that fails only because of leases says what to add, and passes with it")
+def fits_advice(scratch):
+    for limits, user in (("", "{read: '*'}"), ("bytes: 1M, write-bytes: 1K/s, ", "{write: '*'}")):
+        rest = f"users: {{ann: {user}}}\ntests: [{{fits: 10M, retention: 1h}}]\n"
+        default = f"limits: {{default: {{{limits}watches: 9"
+        status, out, _ = run([MOAT, "access", "test", write(scratch, default + "}}\n" + rest)])
+        same(status, 1)
+        for line in out.decode().splitlines():
+            has(line, "add `leases: N` under limits.default")
+        same(run([MOAT, "access", "test", write(scratch, default + ", leases: 100}}\n" + rest)])[0], 0)
+
+
 @test("a tenant's key or name starts no line in an error, a report, the log or the audit log")
 def escaped(scratch):
     audit = Path(scratch.sub("audit.log"))
@@ -109,3 +123,16 @@ def escaped(scratch):
         has(text, "forged")
     for text in explanations:
         check(not re.search("%0A|%1B", text), text)
+
+
+@test("only root can list the clients' connections, although the role moat:inspect can call Diagnose")
+def connections(scratch):
+    pb.METHODS[DIAGNOSE] = (pb.Message(clients_of_ca=(1, bytes)), pb.Message(name=(2, str)))
+    server = started(scratch.server(*FLAGS))
+    root = set_up(server)
+    root(AUTH + "RoleAdd", name="moat:inspect")
+    root(AUTH + "UserGrantRole", user="ann", role="moat:inspect")
+    ann = User(server, "ann")
+    check(ann(DIAGNOSE).name, "the member's name")
+    same(ann.refused(DIAGNOSE, clients_of_ca=b"key"), DENIED)
+    same(root(DIAGNOSE, clients_of_ca=b"key").name, "")
