@@ -379,6 +379,21 @@ static void await_deletion(struct newcomer *n)
     }
 }
 
+/* The default limits also apply to a token's user. A transaction counts with its net effect, so
+ * deleting the answer makes room for the receipt. */
+static enum rc replace_answer(struct newcomer *n, struct calls *c, const char *key,
+                              struct slice receipt)
+{
+    AUTO(mem_free_at) char *answer = message_key(n->token->id, MESSAGE_ANSWER);
+    struct pb_delete_range_request remove = {.key = slice_str(answer)};
+    struct pb_put_request put = {.key = slice_str(key), .value = receipt};
+    struct pb_request_op ops[] = {
+        {.request_case = PB_OP_DELETE_RANGE, .request_delete_range = &remove},
+        {.request_case = PB_OP_PUT, .request_put = &put}};
+    const struct pb_txn_request txn = {.success = ops, .success_n = ARRAY_LEN(ops)};
+    return calls_run(c, METHOD_TXN, &txn, NULL);
+}
+
 enum rc newcomer_send_receipt(struct newcomer *n, struct err *err)
 {
     AUTO(calls_fini) struct calls c = {.client = n->client, .retry = CALLS_RETRY_UNAVAILABLE};
@@ -387,6 +402,8 @@ enum rc newcomer_send_receipt(struct newcomer *n, struct err *err)
     struct err why = {0};
     message_write(n->token, MESSAGE_RECEIPT, &(struct message_receipt){n->request_id}, &text);
     enum rc rc = calls_put(&c, key, buf_slice(&text));
+    if (rc != RC_OK && calls_failed_with(&c, ETCD_NO_SPACE))
+        rc = replace_answer(n, &c, key, buf_slice(&text));
     if (rc == RC_OK)
         await_deletion(n);
     else

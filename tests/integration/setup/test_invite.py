@@ -242,3 +242,13 @@ def killed(scratch):
     same((states(cluster)["b"], states(cluster)["b-admin"]), ("revoked", "revoked"))
     cluster.stop(cluster.attend())
     cluster.sh("moat pki verify --dir ca")
+
+
+@test("with a default limit of one key, a client and a member join, and their tokens are withdrawn")
+def limited(scratch):
+    cluster = Local(scratch).form(1)
+    cluster.sh("echo '{limits: {default: {keys: 1}}, users: {root: {may: root}}}' >access.yaml && "
+               "moat access apply access.yaml")
+    cluster.enrol("--user app --write '/app/*'", "--dir app")
+    cluster.start(f"moat join --dir b --name b {cluster.invite('--member')}").logs("The server runs until")
+    wait_for(lambda: "invite-" not in cluster.sh("moat ctl user list"), WAIT_S, "the end of the tokens")
