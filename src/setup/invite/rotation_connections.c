@@ -60,7 +60,8 @@ static const char *ask_member(struct search *q, const struct pb_member *m)
         if (one->role != CA_ROLE_TLS || one->retired || !rotation_is_old(q->ca, one))
             continue;
         if (rotation_diagnose(q->s, m, pki_cert_key_id(one->chain.v[0], false), &seen) != RC_OK)
-            return "does not list its clients' connections: see its log";
+            return "does not list its clients' connections in time: see its log, or run `moat pki "
+                   "rotate-ca --force`";
         if (!seen.clients)
             return "cannot list its clients' connections: upgrade it. Or restart the programs that "
                    "read their certificates only once, and run `moat pki rotate-ca --force`";

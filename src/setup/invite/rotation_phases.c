@@ -128,10 +128,13 @@ static const char *check_grace(struct step *s, const struct ca_dir *ca, struct r
             return "the members' own clients are about to renew";
     if (list.count[ROTATION_UNCONFIRMED] + list.count[ROTATION_BY_HAND] == 0 || f->force)
         return "";
+    /* The service cannot update the connections that the last command has seen over SSH. */
     if (f->connected.n > 0)
-        return "some clients have not confirmed the new CAs, or are still connected with an old "
-               "certificate: renew them and restart their programs, or run `moat pki rotate-ca "
-               "--force` to cut them off";
+        return step_printf(s,
+                           "some clients have not confirmed the new CAs, or are still connected "
+                           "with an old certificate: renew them and restart their programs, or run "
+                           "`moat pki rotate-ca --force` to cut them off%s",
+                           f->ssh && ca_owner_is_service(ca->dir) ? "; " NEEDS_SSH : "");
     return "some clients have not confirmed the new CAs: renew or revoke them, or run `moat pki "
            "rotate-ca --force` to finish without them";
 }

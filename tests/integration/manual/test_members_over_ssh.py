@@ -319,8 +319,12 @@ def authority(scratch):
         return " ".join(site.run("etcd-1", "moat doctor")[1].split())
 
     rotate = "moat pki rotate-ca --recovery-key /etc/moat/recovery.key --yes"
-    wait_for(lambda: 'phase "clients"' in site.sh("etcd-1", rotate), 2 * WAIT_S, "the grace period")
+    watch = site.start("etcd-1", "cp -rL .config/moat old && echo $$ >watch.pid && MOAT_CLIENT_DIR=old "
+                       "exec moat ctl --endpoints https://10.0.0.1:2379 watch --rev 1 greeting").logs("hello")
+    wait_for(lambda: "a program at" in site.sh("etcd-1", rotate), 2 * WAIT_S, "the grace period")
     has(site.sh("etcd-1", "moat pki rotate-ca --status"), "To continue, repeat the command")
+    site.sh("etcd-1", "kill $(cat watch.pid)")  # only the command can notice that
+    watch.ends()
     site.on(MEMBERS, "moat join --renew && moat join --renew")
     # A week passes. Without the lock, the attendant could write the old value back.
     site.sh("etcd-1", "cd /var/lib/moat-ca && flock invitations/lock "
