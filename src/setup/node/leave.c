@@ -243,9 +243,18 @@ static void revoke_self(struct leaving *c, const struct attendant_options *opt)
     attendant_free(attendant);
 }
 
+/* The original of a copied directory may run on this machine. */
+static bool is_beside_original(struct leaving *c)
+{
+    return c->only_local && *c->s->options.dir && whereabouts_port_is_served(&c->n);
+}
+
 static enum rc release_ca(void *arg)
 {
     struct leaving *c = arg;
+    /* The copied plan names the original's CA, which is in use. Only a copy of it is obsolete. */
+    if (is_beside_original(c))
+        return leftovers_note(&c->n, c->n.places.ca);
     const struct attendant_options opt = {.dir = own_ca(c), .stop_fd = -1};
     bool obsolete = opt.dir && is_obsolete(c, opt.dir);
     if (opt.dir && c->n.managed)
@@ -300,9 +309,7 @@ static enum rc delete_keys(void *arg)
     AUTO(mem_free_at) char *shared = places_client_dir();
     if (c->can_remove)
         await_revocation(c);
-    /* The original of a copied directory may run on this machine, and share the key. */
-    bool in_use = c->only_local && *c->s->options.dir && whereabouts_port_is_served(&c->n);
-    if (shared && !in_use && is_copy(c, shared)) {
+    if (shared && !is_beside_original(c) && is_copy(c, shared)) { /* it would share the key */
         if (delete_client_dir(c, shared) != RC_OK)
             return c->s->err.rc;
     } else if (shared && !*c->s->options.dir) {

@@ -101,3 +101,16 @@ def same_address(scratch):
     has(cluster.sh(f"{own} leave --dir copy --yes --force"), COPY)
     same((cluster.roles()["b"], original.alive()), ("learner", True))
     cluster.sh(f"{own} ctl put a 1")
+
+
+@test("after leave on a copy of the first member's directory, only the copied CA is set aside", tier="ci")
+def beside_ca(scratch):
+    cluster = Local(scratch).form(1, "--dir a")
+    cluster.sh("mkdir copy && cp -a a/setup.json a/moat.yaml a/pki a/client copy")
+    cluster.copy_ca("a/ca", "copy/ca")
+    said = cluster.sh("moat leave --dir copy --yes")
+    has(said, COPY)
+    token = cluster.invite("--member --standby --ca-dir a/ca")
+    cluster.start(f"moat join --dir copy --name b {token}").logs(RUNNING)
+    cluster.sh("test -e a/ca/record && test -e copy/ca.old/record && test ! -e copy/ca")
+    same("unattended" in said, False, said)
