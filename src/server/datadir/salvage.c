@@ -401,6 +401,12 @@ static enum rc read_wal(const struct salvage_source *from, const struct position
         replay_report_lost(wal, from->report);
         wal->n = 0;
     }
+    if (wal->n > 0 && wal->maybe_replaced > 0)
+        buf_printf(from->report,
+                   "doubtful: the WAL entries up to %" PRIu64 " were replayed, but in a cluster, a "
+                   "new leader may have replaced the last of them in the damaged part that "
+                   "follows. If another member has data, restore from that member\n",
+                   wal->maybe_replaced);
     if (wal->damaged_end)
         buf_printf(from->report,
                    "doubtful: the end of the write-ahead log (WAL) in %s is unreadable; unless a "

@@ -43,12 +43,16 @@ static void truncate_at(struct wal_remains *w, uint64_t index)
 {
     while (w->n > 0 && w->v[w->n - 1].index >= index)
         w->n--;
+    w->maybe_replaced = w->n > 0 ? min_u64(w->maybe_replaced, w->v[w->n - 1].index) : 0;
 }
 
 static void add_entry(const struct reading *r, struct wal_entry e)
 {
     struct wal_remains *w = r->out;
     truncate_at(w, e.index);
+    if (w->skipped && w->n > 0 && w->v[w->n - 1].term != e.term)
+        w->maybe_replaced = w->v[w->n - 1].index;
+    w->skipped = false;
     if (e.index <= r->after) {
         w->term = e.index == r->after ? e.term : 0;
         return;
@@ -110,6 +114,7 @@ static void read_segment(const struct reading *r, struct file *f, const struct w
     cursor_init(&c, r->env, f, h);
     bool complete = load_segment(&c);
     do {
+        w->skipped |= w->damaged_end;
         w->damaged_end = !complete;
         while (cursor_item(&c, &item, NULL) == RC_OK)
             if (item.kind != WAL_ITEM_HARD_STATE)
@@ -141,6 +146,7 @@ void wal_remains_read(struct env *env, const char *dir, uint64_t after, struct w
     }
     for (size_t i = first; i < n; i++) {
         struct file *f = open_segment(&r, seqs[i], &h);
+        out->skipped |= i > first && seqs[i] != seqs[i - 1] + 1;
         if (f)
             read_segment(&r, f, &h);
         else

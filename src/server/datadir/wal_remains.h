@@ -18,6 +18,10 @@ struct wal_remains {
     bool reaches_back; /* a segment begins no later than the first wanted entry */
     uint64_t term;     /* of the entry before the first wanted one; 0 if it is unknown */
     bool damaged_end;  /* unreadable data follows the last entry */
+    bool skipped;      /* damage was skipped since the last entry was read */
+    /* The last entry that damage separates from a later term, or 0. The lost records may have
+     * replaced the entries up to here. */
+    uint64_t maybe_replaced;
     struct arena arena;
 };
 

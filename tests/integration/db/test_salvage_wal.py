@@ -211,3 +211,23 @@ def wal_dir(scratch):
     server.stop()
     flip(Path(server.data, "moat/db"), b"old-value-3")
     has(server.refused(), "--salvage --from-wal-dir " + scratch.sub("new-wal"))
+
+
+@test("a salvage warns of entries that a new leader may have replaced in a damaged part of the WAL")
+def replaced(scratch):
+    def write(server):
+        put_all(server, {b"a": b"first-of-old-term", b"b": b"last-of-old-term"})
+        server.kill()
+        server.start()
+        put_all(server, {b"c": b"first-of-new-term", b"d": b"last-of-new-term"})
+
+    crashed = Crashed(scratch, write)
+    (segment,) = (path for path in crashed.wal.glob("*.seg") if b"last-of-old-term" in path.read_bytes())
+    flip(segment, b"first-of-old-term")
+    check("new leader" not in crashed.restore("--salvage")[0], "the term is the same around the damage")
+    data = segment.read_bytes().replace(b"first-of-old-terl", b"first-of-old-term")
+    start, end = data.index(b"last-of-old-term"), data.index(b"-of-new-term")
+    segment.write_bytes(data[:start] + bytes(end - start) + data[end:])
+    report, server = crashed.restore("--salvage")
+    has(report, "a new leader may have replaced")
+    same(set(pairs(server)) - set(OLD), {b"a", b"d"})
