@@ -472,12 +472,15 @@ static void drop_own_files(struct reports *r)
 }
 
 /* Every acknowledged write is on a quorum, so the newest member has all of them unless a quorum is
- * missing. An interrupted `take` has not kept its comparison. */
+ * missing. If one member is an older copy, the others may be copies too, which no report shows. An
+ * interrupted `take` has not kept its comparison. */
 static uint64_t choose_bump(const struct cli *cli, const struct reports *r, bool again)
 {
     const struct pb_recover_comparison *c = &r->found;
     bool complete = !again && c->missing_n < c->needed &&
                     recover_reports_order(&r->v[0], report_of(r, c->newest)) == 0;
+    for (size_t i = 0; i < r->n && complete; i++)
+        complete = !recover_reports_has_lost_data(&r->v[i], r->v, r->n);
     return complete || flag_bool(&cli->flags, "keep-revision") ? 0 : RESTORE_BUMP;
 }
 

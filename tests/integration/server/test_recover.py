@@ -1,6 +1,7 @@
 """`moat recover`: a cluster that has lost its majority goes on with what is left of it."""
 
 import json
+import re
 import shutil
 
 from cluster import Cluster
@@ -129,6 +130,30 @@ def raises_revision(scratch):
         same(client.put(b"new", b"1").header.revision, seen + 1_000_000_000 + number)
         same(values(cluster, behind), WANTED)
         behind.stop()
+
+
+@test("a take raises the revision if a report is of an older copy, because all may be copies")
+def raises_revision_of_copies(scratch):
+    cluster = Cluster(scratch).start()
+    older, *others = cluster.members
+    for copied in ([older], others):
+        cluster.client(cluster.leader()).put(b"key", b"1")
+        cluster.same_data()
+        for member in cluster.members:
+            member.stop()
+        for member in copied:
+            shutil.copytree(member.data, member.data + ".copy", symlinks=True)
+        cluster.start()
+    seen = cluster.client(cluster.leader()).put(b"after the copies", b"1").header.revision
+    for member in cluster.members:
+        member.kill()
+        shutil.rmtree(member.data)
+        shutil.move(member.data + ".copy", member.data)
+    paths = [report(scratch, member)[0] for member in cluster.members]
+    name = re.search(r"up-to-date member is (\S+)", recover("compare", "--moved", *paths))[1]
+    (newest,) = (member for member in others if member.name == name)
+    recover("take", "--data-dir", newest.data, "--yes", "--moved", *paths)
+    check(int(report(scratch, newest)[1]["revision"]) > seen, "a revision will be used twice")
 
 
 @test("a take that is cut off anywhere lets no server start, or changes nothing; the next one ends it",
