@@ -168,7 +168,11 @@ A copy does not renew what another copy has issued with *pki issue*, but revokes
 A directory cannot tell whether it is current if the members use a newer revocation list, or if /\_moat/authority/ was deleted while no attendant ran.
 It then creates the file *maybe-outdated*. While that file exists, *pki revoke* with a name or serial number revokes what it knows, but exits with 1, and
 *moat leave* and *moat invite --replace* warn. Use the current directory, or delete the file if no other copy has issued certificates.
-Copies of a CA that belongs to no cluster know nothing of each other, so use only one.
+*pki recover* does not bring that file back.
+
+No copy can detect every other. The cluster lacks a certificate that was never published, and forgets one when a copy that has not adopted it
+replaces the cluster's record. Copies of a CA that belongs to no cluster know nothing of each other.
+A revocation by name therefore says which certificates it covers. Use only one copy, or repeat the revocation in each.
 
 If the directory belongs to another account, root accesses it with that account's rights.
 
@@ -194,7 +198,7 @@ CA's key; revoking needs no key. *list*, *inspect* and *verify* include SSH cert
 
 *pki ssh revoke* _NAME_
 	Revoke all certificates of a host or user. Copy ssh/revoked_keys to all servers and, after revoking a
-	host, to the clients' *RevokedHostKeys*.
+	host, to the clients' *RevokedHostKeys*. A cluster's CA first catches up from the cluster, if that answers.
 
 # FILES
 

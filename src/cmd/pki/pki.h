@@ -108,6 +108,8 @@ const char *pki_state(const struct pki *p, const struct issued *i);
 
 /* revoke.c: print the commands that revoke the TLS and SSH certificates that a name still has. */
 void pki_warn_of_valid(const struct pki *p, const char *name);
+/* Say which certificates a revocation by name has covered. `compared`: also the cluster's. */
+void pki_print_scope(const struct pki *p, bool compared);
 
 /* ssh.c: append an SSH certificate as a JSON object. file, unless NULL, is where it was written. */
 void pki_ssh_json(const struct pki *p, const struct issued *i, const char *file, struct buf *out);

@@ -76,6 +76,21 @@ void pki_warn_of_valid(const struct pki *p, const char *name)
                     name, ssh ? "SSH" : "TLS", ssh ? "ssh " : "", name, dir);
 }
 
+void pki_print_scope(const struct pki *p, bool compared)
+{
+    if (p->json)
+        return;
+    if (compared)
+        printf("This covers the certificates that %s and the cluster know. If another copy of the "
+               "CA has issued certificates, repeat the command there: the cluster may not know "
+               "them.\n",
+               p->dir);
+    else
+        printf("This covers only the certificates that %s knows. If another copy of the CA has "
+               "issued certificates, repeat the command there.\n",
+               p->dir);
+}
+
 static enum rc revoke_in_cluster(struct pki *p, struct dismissal *d)
 {
     const struct attendant_options opt = {.dir = p->dir,
@@ -145,6 +160,8 @@ int moat_pki_revoke(struct cli *cli)
         rc = p.of_cluster ? RC_OK : ca_finish(&p.a, &p.err);
         print_revoked(&p, &d, what);
     }
+    if (rc == RC_OK && d.name && d.incomplete.rc == RC_OK)
+        pki_print_scope(&p, p.of_cluster);
     if (rc != RC_OK && d.incomplete.rc != RC_OK)
         fprintf(stderr, "moat: %s\n", d.incomplete.text);
     else if (d.incomplete.rc != RC_OK)

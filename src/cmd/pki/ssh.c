@@ -5,6 +5,7 @@
 #include "core/os/atomic_file.h"
 #include "core/text/json_write.h"
 #include "pki/ca/revoke.h"
+#include "setup/invite/authority.h"
 #include "ssh/proto/wire.h"
 
 #include <stdio.h>
@@ -262,9 +263,15 @@ int moat_pki_ssh_revoke(struct cli *cli)
     struct buf out = {0};
     int status = 0;
     size_t count = 0;
+    bool compared = false;
     if (!pki_begin(&p, cli, 1, 1, &status))
         return status;
     enum rc rc = pki_open(&p, CHAIN_LOG_WRITE);
+    if (rc == RC_OK && authority_exists(p.dir)) {
+        /* An older copy takes over the certificates in the cluster's record. */
+        compared = pki_publish(&p, &(struct err){0}) == RC_OK;
+        rc = pki_open(&p, CHAIN_LOG_WRITE);
+    }
     if (rc == RC_OK)
         rc = ca_ssh_revoke(&p.a, cli->args.v[0], &count, &p.err);
     if (rc == RC_OK)
@@ -280,6 +287,8 @@ int moat_pki_ssh_revoke(struct cli *cli)
                    "a host was revoked, to its clients (RevokedHostKeys)\n",
                    cli->args.v[0], count, p.dir);
     cli_print(&out, stdout);
+    if (rc == RC_OK)
+        pki_print_scope(&p, compared);
     if (rc == RC_OK)
         pki_warn_of_valid(&p, cli->args.v[0]);
     return pki_end(&p, rc);

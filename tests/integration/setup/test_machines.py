@@ -270,6 +270,37 @@ def deleted_record(scratch):
     cluster.sh(re.search("`(rm .*)`", said)[1] + " && moat pki revoke job --dir copy")
 
 
+@test("a revocation by name says which certificates it covers, because a copy cannot detect every other",
+      tier="ci")
+def scope(scratch):
+    cluster = Unattended(scratch)
+    cluster.sh("moat pki issue job --profile client --dir ca && cp -r ca one && cp -r ca two")
+    cluster.sh("moat pki issue job --profile client --replace --dir ca")
+    cluster.sh("moat pki issue other --profile client --dir one")  # replaces the cluster's record
+    has(cluster.sh("moat pki revoke job --dir two"), "that two and the cluster know", "repeat the command")
+    check(accepts(cluster, "ca/issued/job"), "the manual describes a limit that no longer exists")
+    cluster.sh("moat pki revoke job --dir ca")
+    check(not accepts(cluster, "ca/issued/job"))
+    cluster.sh("moat pki init --dir pki && moat pki ssh init --dir pki && ssh-keygen -qN '' -t ed25519 -f id")
+    cluster.sh("moat pki issue ann --profile client --dir pki")
+    cluster.sh("moat pki ssh user ann --principal ann --key id.pub --dir pki")
+    for command in ("revoke", "ssh revoke"):
+        has(cluster.sh(f"moat pki {command} ann --dir pki"), "only the certificates that pki knows")
+
+
+@test("an outdated copy revokes an SSH certificate that the cluster knows, and works without the cluster",
+      tier="ci")
+def ssh_elsewhere(scratch):
+    cluster = Unattended(scratch)
+    cluster.sh("moat pki ssh init --dir ca && ssh-keygen -qN '' -t ed25519 -f id")
+    sign = "moat pki ssh user ann --principal ann --key id.pub --dir ca && moat pki crl --dir ca"
+    cluster.sh(f"{sign} && cp -r ca copy && {sign}")
+    has(cluster.sh("moat pki ssh revoke ann --dir copy"), "2 certificate(s)", "copy and the cluster know")
+    has(cluster.lab.run("ssh-keygen -Q -f copy/ssh/revoked_keys id-cert.pub", "ann")[1], "REVOKED")
+    cluster.stop(*cluster.programs)
+    has(cluster.sh("moat pki ssh revoke ann --dir ca"), "2 certificate(s)", "only the certificates that ca")
+
+
 @test("a wrong clock neither skips a certificate nor drops it from a revocation list")
 def wrong_clock(scratch):
     cluster = Local(scratch)
