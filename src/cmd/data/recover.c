@@ -70,9 +70,9 @@ static enum rc report_local(const struct cli *cli, bool stop, struct local_membe
     if (rc != RC_OK)
         return rc;
     rc = recover_report(&(struct recover_place){m->data_dir, m->wal_dir}, arena, out, &why);
-    if (rc == RC_LOCKED && *m->unit && !stop)
-        return err_set(err, rc, "%s. To stop the member, run: systemctl stop %s", why.text,
-                       m->unit);
+    if (rc == RC_LOCKED)
+        return err_set(err, rc, "%s is in use by another process: stop the member first%s%s",
+                       m->data_dir, *m->unit ? ", with: systemctl stop " : "", m->unit);
     return rc == RC_OK ? rc : err_set(err, rc, "%s", why.text);
 }
 
@@ -298,10 +298,14 @@ static void append_verdict(const struct cli *cli, const struct reports *r, struc
 {
     const struct pb_recover_comparison *c = &r->found;
     const struct pb_recover_report *newest = report_of(r, c->newest);
+    size_t lost = 0;
+    for (const struct pb_recover_report *one = r->v; one < r->v + r->n; one++)
+        lost += votes(newest, one->member_id) && recover_reports_has_lost_data(one, r->v, r->n);
     buf_printf(out,
                "\n"
-               "%" PRIu64 " of %" PRIu64 " voting members reported, and a quorum is %" PRIu64 ".\n",
-               c->reported, c->voters, c->needed);
+               "%" PRIu64 " of %" PRIu64 " voting members reported%s, and a quorum is %" PRIu64
+               ".\n",
+               c->reported, c->voters, lost > 0 ? " and have lost no data" : "", c->needed);
     if (c->majority && !flag_bool(&cli->flags, "moved")) {
         buf_append_str(
             out, "The cluster has not lost quorum: start these members; no recovery is needed.\n");
@@ -315,7 +319,9 @@ static void append_verdict(const struct cli *cli, const struct reports *r, struc
         append_member(newest, c->missing[i], out);
     }
     if (c->missing_n > 0)
-        buf_append_str(out, ".\nA member without a report may have newer data. If its disk exists, "
+        buf_append_str(out, ".\n");
+    if (c->missing_n > lost)
+        buf_append_str(out, "A member without a report may have newer data. If its disk exists, "
                             "add its report.\n");
     buf_append_str(
         out, "If a member has run since its recovery report was written, write a new report.\n"
@@ -436,8 +442,9 @@ static void print_next_steps(const struct pb_recover_report *own, const struct l
         "Then replace the other members one at a time: run `moat invite` as shown below on the\n"
         "machine with the CA, and run the command that it prints on the member's machine.\n\n";
     static const char by_hand[] =
-        "Then start the other servers with --members-file (docs/howto/members-file.md). They set\n"
-        "their old data aside, and join by themselves.\n"
+        "Then run all servers, including this one, with --members-file in place of\n"
+        "--initial-cluster (docs/howto/members-file.md). The others set their old data aside, and\n"
+        "join by themselves.\n"
         "Without that file, add them one at a time: move the member's old data away, run\n"
         "`member add` as shown below, and start the member with the settings that it prints.\n"
         "After the first `member add`, the cluster has no quorum until that member starts.\n\n";

@@ -45,11 +45,19 @@ static const char *cause_of(enum divergence divergence, bool restored)
 void advise_divergence(struct err *out, uint64_t self, uint64_t peer, enum divergence divergence,
                        bool restored)
 {
+    /* The doctor finds the advice by its first three words. */
+    static const char choose[] =
+        "Stop the members whose data you do not want. If the rest are a quorum, wait until they "
+        "are healthy, then run `moat ctl member remove` and `member add` for each stopped one and "
+        "start it with no data. Otherwise stop all members, and compare those that you keep: see "
+        "`moat recover`";
+    static const char compare[] =
+        "Stop the members before you replace one, because the healthy members may have the older "
+        "data. Run `moat recover report --stop -w json >$(hostname).report` on every member, "
+        "collect the files, and run `moat recover compare *.report`, which shows their revisions";
+    bool is_chosen = divergence == DIVERGENCE_ORIGIN || divergence == DIVERGENCE_FOUNDING;
     err_set(out, RC_FOREIGN,
             "this member (%" PRIx64 ") and member %" PRIx64
-            " have different histories: %s. Both keep their data. Stop the members whose data you "
-            "do not want. If the rest are a quorum, wait until they are healthy, then run `moat "
-            "ctl member remove` and `member add` for each stopped one and start it with no data. "
-            "Otherwise stop all members, and compare those that you keep: see `moat recover`",
-            self, peer, cause_of(divergence, restored));
+            " have different histories: %s. Both keep their data. %s",
+            self, peer, cause_of(divergence, restored), is_chosen ? choose : compare);
 }

@@ -99,8 +99,9 @@ static enum rc check_history(const struct pb_recover_report *a, const struct pb_
     return err_set(
         err, RC_FOREIGN,
         "member %" PRIx64 " (revision %" PRId64 ") and member %" PRIx64 " (revision %" PRId64
-        ") have different histories, so neither is newer. Decide which data to keep, and "
-        "compare only the reports of the members that have it; for a single member, run "
+        ") have different histories, so each may have writes that the other lacks. Decide which "
+        "data to keep, and compare only the reports of the members that have it; for a single "
+        "member, run "
         "`moat recover take` there without reports",
         a->member_id, a->revision, b->member_id, b->revision);
 }

@@ -338,8 +338,8 @@ static enum rc rename_files(void *arg)
         rc = store_set_aside(n, setup_text(c->s, "%s/%s", n->dir, files[i]));
     if (rc != RC_OK)
         return rc;
-    setup_say("%s has left %s. The kept directories no longer contain its private keys.",
-              n->plan.name, c->only_local ? "this machine" : "the cluster");
+    setup_say("%s %s. The kept directories no longer contain its private keys.", n->plan.name,
+              c->only_local ? "is no longer set up on this machine" : "has left the cluster");
     c->s->result.name = n->plan.name;
     c->s->result.member_id = n->plan.member_id;
     c->s->changed = true;

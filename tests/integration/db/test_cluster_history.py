@@ -2,6 +2,7 @@
 
 import os
 import shutil
+import signal
 import time
 
 from certificates import Certificates
@@ -63,6 +64,31 @@ def founded_again(scratch):
     same(status, 0, err.decode())
     cluster.start_member(third)
     same((value(cluster, third, b"old"), value(cluster, third, b"new")), ([b"1"], []))
+
+
+@test("if older copies have formed a quorum, the newest copy advises a comparison of all members", tier="ci")
+def older_copies_lead(scratch):
+    cluster = running(scratch)
+    *older, newest = cluster.members
+    for member in older:
+        member.process.send_signal(signal.SIGSTOP)
+        os.waitid(os.P_PID, member.process.pid, os.WSTOPPED)
+        shutil.copytree(member.data, member.data + ".copy")
+        member.process.send_signal(signal.SIGCONT)
+    cluster.leader()
+    for _ in range(20):
+        revision = cluster.client(newest).put(b"later", b"x").header.revision
+    cluster.client(newest).compact(revision, physical=True)  # its database now has these writes
+    cluster.kill()
+    for member in older:
+        shutil.rmtree(member.data)
+        os.rename(member.data + ".copy", member.data)
+    cluster.start_member(*older)
+    cluster.client(older[0]).put(b"other", b"x")
+    newest.spawn().logs("`moat recover compare *.report`")
+    check("whose data you do not want" not in newest.log(), newest.log())
+    cluster.kill()
+    has(compare_reports(scratch, cluster.members)[1], f" {revision}")
 
 
 @test("a member with an empty disk elects nobody, also after a restart, and the write survives")

@@ -71,6 +71,7 @@ def volume_snapshots(scratch):
     has(site.log("etcd-3"), *commands)
     newest, said = take_newest(site, MEMBERS, *commands)
     same(newest, "etcd-3")
+    has(said, "including this one")
     use_members_file(site, MEMBERS, scheme="http")
     site.sh(newest, suggested(said, "  systemctl ")[0])
     site.on(MEMBERS[:2], "systemctl start moat")

@@ -1,5 +1,6 @@
 """--members-file: recovering, restoring, repairing and joining again."""
 
+import json
 import os
 import shutil
 from pathlib import Path
@@ -32,6 +33,32 @@ def recovered(scratch):
         for each in db.pods:
             each.stop()
     same([len(pod.kept()) for pod in db.pods], [0, 1, 1])
+
+
+@test("after a restore of all volumes, each waiting server's data can be compared and is kept", tier="ci")
+def volume_snapshots(scratch):
+    db = StatefulSet(scratch, 3)
+    db.install()
+    copies = []
+    for pod in db.pods:
+        db.put(pod, "newest", pod.name)
+        copies.append(pod.copy_volume())
+        db.settled()
+    for pod, copy in zip(db.pods, copies):
+        pod.replace_volume(copy)
+    *older, newest = db.pods
+    for pod in (newest, *older):
+        pod.spawn().waits("moat recover")
+    states = [json.loads(pod.ctl("endpoint", "status", "-w", "json"))[0]["Status"] for pod in db.pods]
+    positions = [(state["raftTerm"], state["raftIndex"]) for state in states]
+    check(positions[2] > max(positions[:2]), positions)
+    for pod in db.pods:
+        pod.stop()
+    succeed(MOAT, "recover", "take", "--data-dir", newest.data, "--yes")
+    db.cluster = None
+    db.settled()
+    same(older[0].ctl("get", "newest", "--print-value-only"), newest.name + "\n")
+    same([len(pod.kept()) for pod in db.pods], [1, 1, 0])
 
 
 @test("empty servers join a member that was restored with or without member flags", tier="ci")
