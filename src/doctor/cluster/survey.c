@@ -228,14 +228,17 @@ static void probe_peer(struct survey *s, size_t i)
 }
 
 /* A server logs each probe of its peer URL as a rejected connection. So the members that work are
- * probed only if a member that is cut off turns out to be running, and cannot say why itself. */
+ * probed only if a member that is cut off turns out to be running, and cannot say why itself.
+ * etcd members are always probed, because etcd stays healthy with an outdated peer URL. */
 static bool probe_peers(struct survey *s)
 {
     bool compare = false;
     bool waiting = false;
     for (size_t i = 0; i < s->peers_n; i++) {
         const struct survey_member *m = &s->peers[i];
-        if (!(m->answered && m->server->has_leader) && !(m->server && m->server->diagnosis))
+        bool is_etcd = s->peers_n > 1 && m->answered && *m->server->release && !m->server->is_moat;
+        if (is_etcd ||
+            (!(m->answered && m->server->has_leader) && !(m->server && m->server->diagnosis)))
             probe_peer(s, i);
         compare |= s->peer_handshakes[i].link.tries[PROBE_TLS].chain != NULL;
     }

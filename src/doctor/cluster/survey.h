@@ -116,7 +116,8 @@ struct survey_member {
     bool answered;     /* `server` is this member, and has answered */
     const char *cause; /* why not; otherwise "" */
     uint64_t lag;      /* committed entries that the member has not applied */
-    /* Thorough: handshakes with its first peer URL if some member is cut off; otherwise NULL. */
+    /* Thorough: handshakes with its first peer URL if it runs etcd or some member is cut off;
+     * otherwise NULL. */
     const struct doctor_link *peer_link;
 };
 

@@ -213,6 +213,24 @@ static void add_auth_warnings(const struct survey_result *r, struct switch_summa
 
 /* ---- The summary ---- */
 
+/* This is no obstacle, because only the members need to reach the peer URLs. */
+static void add_silent_peer_urls(const struct survey_result *r, struct switch_summary *out)
+{
+    for (size_t i = 0; r && out->verdict == SWITCH_IS_POSSIBLE && i < r->members_n; i++) {
+        const struct survey_member *m = &r->members[i];
+        if (!m->answered || !m->peer_link || m->listed->peer_urls_n != 1 ||
+            exam_listens_for_peers(m))
+            continue;
+        out->verdict = SWITCH_IS_UNCHECKED;
+        add_line(
+            out,
+            "not checked: the peer URL %.*s, which does not answer; the takeover will wait for "
+            "it. Check the firewall, or if the URL is outdated, run: moat ctl member update "
+            "%" PRIx64 " --peer-urls=URL",
+            TEXT(m->listed->peer_urls[0]), m->listed->id);
+    }
+}
+
 static void add_advice(const struct survey_result *r, size_t members, size_t checked,
                        struct switch_summary *out)
 {
@@ -223,6 +241,7 @@ static void add_advice(const struct survey_result *r, size_t members, size_t che
         out->verdict = SWITCH_IS_UNCHECKED;
         add_line(out, "not checked: %s", unchecked);
     }
+    add_silent_peer_urls(r, out);
     if (!r || r->auth != SURVEY_NO)
         add_auth_warnings(r, out);
     if (checked < members)

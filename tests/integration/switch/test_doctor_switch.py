@@ -6,10 +6,10 @@ import subprocess
 
 from diagnosis import USUAL, Doctor, moat
 from examined import Machine
-from harness import MOAT, WAIT_S, Failure, check, has, peer, run, same, test, wait_for
+from harness import MOAT, WAIT_S, Failure, check, free_port, has, peer, run, same, test, wait_for
 from howto import blocks
 from status_page import Web
-from switching import AUTH, Switching, single
+from switching import AUTH, CLUSTER, Switching, single
 
 ETCD = "/run/lab/peers/etcd-3.4/etcd --heartbeat-interval=10 --election-timeout=100"
 HOWTO = "docs/howto/migrate-from-etcd.md"
@@ -215,10 +215,21 @@ def incomplete(scratch):
     says(root, "can be switched")
     unchecked(Doctor(scratch, "--endpoints", cluster.members[0].url, *directory), "that all members have")
     cluster.kill(2)
+    cluster.leader(0, 1)  # an election would be an obstacle
     unchecked(root, "that all members have the same data")
     cluster.kill(0, 1)
     unchecked(root, "the cluster's members and data")
     unchecked(Doctor(scratch, *directory), "the cluster's members and data")
+
+
+@test("the doctor does not approve a healthy etcd cluster with an outdated peer URL")
+def outdated_peer_url(scratch):
+    cluster = Switching(scratch, tls=True).start()
+    doctor = Doctor(scratch, *cluster.ctl_flags(), "--data-dir", cluster.members[0].data)
+    says(doctor, "can be switched")
+    moved, outdated = cluster.members[1].id, f"https://127.0.0.1:{free_port()}"
+    cluster.eventually(0, lambda c: c.call(CLUSTER + "MemberUpdate", id=moved, peer_urls=[outdated]))
+    says(doctor, "the check is incomplete", f"the peer URL {outdated}", f"member update {moved % 2**64:x}")
 
 
 @test("the doctor approves a cluster with a large database after the comparison that it names", tier="soak")
