@@ -193,6 +193,10 @@ static enum rc take_hello(struct receiver *i, struct slice message, bool may_wai
         member_prove_history(p->opt.member, a.marks);
     peer_answer_encode(&a, &i->out);
     i->layer.below->wake(i->layer.below);
+    if (h.newest == 0) { /* the probe of a member that is about to take over (probe.h) */
+        end_connection(i);
+        return RC_OK;
+    }
     if (a.refusal != PEER_ACCEPTED) {
         remember_refusal(i, h.from, why.text);
         if (log_refusal(i, h.from, why.text))

@@ -137,6 +137,22 @@ static void strangers_are_refused_in_words(void **state)
     lab_close(l);
 }
 
+static void a_late_probe_is_refused_without_a_warning(void **state)
+{
+    (void)state;
+    struct lab *l = opened();
+    struct caller c;
+    struct peer_hello h = hello();
+    h.oldest = h.newest = 0;
+    call(l, &c);
+    assert_int_equal(greet(&c, &h), RC_OK);
+    assert_int_equal(answer(&c).refusal, PEER_REFUSED);
+    assert_true(c.finished);
+    assert_null(strstr(l->logged, "peer.refused"));
+    hang_up(&c);
+    lab_close(l);
+}
+
 /* etcd#17813 */
 static void messages_for_another_member_are_refused(void **state)
 {
@@ -347,6 +363,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(strangers_are_refused_in_words),
+        cmocka_unit_test(a_late_probe_is_refused_without_a_warning),
         cmocka_unit_test(messages_for_another_member_are_refused),
         cmocka_unit_test(who_was_removed_is_refused_for_good),
         cmocka_unit_test(a_member_is_taken_and_answered),
