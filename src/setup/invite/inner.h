@@ -222,6 +222,7 @@ struct merge;
 struct seal { /* one attempt to publish, which calls the next four functions in order */
     struct pb_range_response keys;
     struct sealed_copy published; /* {0} unless the keys hold a complete copy */
+    bool was_published;           /* the keys have once held a copy of this directory */
     struct sealed_copy own;       /* what they should hold; {0} if the CA is not sealed */
 };
 MUST_USE enum rc seal_fetch(struct step *s, struct seal *out);

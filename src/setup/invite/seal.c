@@ -9,8 +9,9 @@
 #include <inttypes.h>
 #include <unistd.h>
 
-#define TXN_SEGMENTS 3u /* well within a server's default limit for a request */
-#define RESEAL_MS    60000u
+#define UNPUBLISHED_FILE "unpublished" /* exists from the first sealing until that is published */
+#define TXN_SEGMENTS     3u            /* well within a server's default limit for a request */
+#define RESEAL_MS        60000u
 
 /* ---- Other copies of the directory ---- */
 
@@ -70,9 +71,16 @@ enum rc seal_check_holder(struct step *s)
                        : calls_explain(&s->calls, rc, "read " MAILBOX_TRUST, s->err);
 }
 
+static bool has_file(struct step *s, const char *name)
+{
+    return access(step_printf(s, "%s/%s", s->a->opt.dir, name), F_OK) == 0;
+}
+
+/* The order of the three questions matters, because another process may be publishing. */
 enum rc seal_fetch(struct step *s, struct seal *out)
 {
-    *out = (struct seal){0};
+    *out = (struct seal){.was_published =
+                             has_file(s, SEALED_CA_FILE) && !has_file(s, UNPUBLISHED_FILE)};
     enum rc rc = calls_get_prefix(&s->calls, MAILBOX_AUTHORITY_PREFIX, false, &out->keys);
     (void)!sealed_fetch((struct sealed_source){calls_value, &out->keys}, &s->calls.arena,
                         &out->published, NULL);
@@ -102,7 +110,7 @@ static enum rc read_record(struct step *s, const struct ca_dir *ca, struct seale
 static enum rc check_deleted(struct step *s, const struct seal *seal)
 {
     bool deleted = !s->a->compared && seal->own.bundle.pem && !seal->published.bundle.pem &&
-                   access(step_printf(s, "%s/" SEALED_CA_FILE, s->a->opt.dir), F_OK) == 0;
+                   seal->was_published;
     enum rc rc =
         deleted ? copies_note_doubt(s, "the cluster had lost the CA's record", s->err) : RC_OK;
     s->a->compared = rc == RC_OK;
@@ -161,6 +169,12 @@ static enum rc sign(struct step *s, const struct ca_dir *ca, struct seal *seal, 
         return RC_OK;
     sealed_sign(&seal->own, files, retired ? retired : by->key, &s->calls.arena);
     pki_key_free(retired);
+    enum rc rc = RC_OK;
+    if (!has_file(s, SEALED_CA_FILE))
+        rc = atomic_file_write(step_printf(s, "%s/" UNPUBLISHED_FILE, ca->dir), SLICE_LIT("\n"),
+                               ATOMIC_FILE_PUBLIC, s->err);
+    if (rc != RC_OK)
+        return rc;
     return atomic_file_write(step_printf(s, "%s/" SEALED_CA_FILE, ca->dir), seal->own.sealed,
                              ATOMIC_FILE_PUBLIC, s->err);
 }
@@ -244,6 +258,8 @@ enum rc seal_publish(struct step *s, const struct seal *seal, bool *changed)
     }
     if (rc != RC_OK)
         return calls_explain(&s->calls, rc, "write the sealed copy of the CA", s->err);
+    if (written)
+        unlink(step_printf(s, "%s/" UNPUBLISHED_FILE, s->a->opt.dir));
     if (*changed && written)
         step_report(s, "Published " MAILBOX_SEALED ".");
     return written ? RC_OK : RC_AGAIN;

@@ -146,6 +146,20 @@ def init_killed(scratch):
         reset(cluster)
 
 
+@test("a CA whose init is killed between sealing and publishing does not count as an outdated copy")
+def killed_before_publishing(scratch):
+    cluster = Local(scratch)
+    cluster.lab.needs("strace")
+    line = "moat init --members 1"
+    init = cluster.start(f"strace -D -qq -o /dev/null -P {CA}/sealed.$$.part -e trace=/^rename "
+                         f"-e inject=/^rename:delay_exit=2s {line}")
+    wait_for(Path(CA, "sealed").exists, 60, "the sealed copy")
+    init.kill()
+    cluster.start(line).logs(RUNNING)
+    cluster.enrol("--user app --write /a", "--dir app")
+    cluster.sh("moat pki revoke app")
+
+
 @test("a member's join that is killed anywhere continues when it is repeated", tier="ci")
 def join_killed(scratch):
     cluster = Local(scratch)
