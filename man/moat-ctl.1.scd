@@ -220,9 +220,9 @@ Commands accept a unique member name instead of an ID, unless the program is nam
 ; ctl-options member top
 
 *snapshot save* <filename>
-	Saves a snapshot of a member's database to a file.
+	Saves a snapshot of a member's database to a file, or with - to standard output.
 	With the client directory's endpoints, *snapshot save* uses the first member that responds.
-	With the file name *-*, the snapshot is written to standard output; check the exit status, because a failed command leaves a partial snapshot there.
+	With standard output, check the exit status, because a failed command leaves a partial snapshot there.
 	A pipe or a device is also written directly, but only if it belongs to you or to root.
 	The command fails if it cannot connect within 5 s, or within *--dial-timeout* if that is longer; *--dial-timeout 0* waits forever.
 	The download has no time limit, unless *--command-timeout* is given.

@@ -70,8 +70,8 @@ static void on_signal(void *arg, int signum)
     char name[16];
     snprintf(name, sizeof(name), "SIG%s", sigabbrev_np(signum));
     if (signum != SIGHUP || d->has_terminal) {
-        log_info(&d->logger.log, "received signal; shutting down", "signal", STR(name));
         log_info(&d->logger.log, "server.signal", "number", I64(signum)); /* as in release 0.1 */
+        log_info(&d->logger.log, "received signal; shutting down", "signal", STR(name));
         daemon_stop(d);
         return;
     }

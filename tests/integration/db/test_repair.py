@@ -60,7 +60,7 @@ def complete_wal(scratch):
     member = cluster.follower()
     damage_stopped(member)
     cluster.are_repaired(member.spawn())
-    has(member.log(), "storage.repairing  source=peer")
+    member.logs("storage.repairing  source=peer")
     check("source=wal" not in member.log(), member.log())
     os.remove(database(member) + ".damaged")
     damage_stopped(*cluster.members)

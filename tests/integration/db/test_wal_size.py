@@ -6,7 +6,7 @@ from pathlib import Path
 
 from catchup import Grown
 from cluster import LEAD_S_MAX, Cluster
-from harness import by_tier, check, has, test, wait_for
+from harness import by_tier, check, test, wait_for
 
 MB = 1000000
 
@@ -46,7 +46,7 @@ def rewrites(scratch):
     memory = peak_memory_bytes(member)
     print(f"largest data directory: {disk // MB} MB; memory of the repair: {memory // MB} MB")
     check(disk < 200 * MB and memory < 100 * MB, "disk:", disk, "memory:", memory)
-    has(member.log(), "storage.repairing  source=peer")
+    member.logs("storage.repairing  source=peer")
     cluster.same_data()
 
 

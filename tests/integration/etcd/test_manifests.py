@@ -4,7 +4,7 @@ import json
 import os
 import re
 
-from harness import MOAT, check, has, run, same, test
+from harness import MOAT, check, run, same, test
 from member_dir import etcd, named
 from names import Names
 from network import Inside, Namespace, ctl_in, wait_until_ready
@@ -97,4 +97,4 @@ def maximums(scratch):
     same(sorted(set(re.findall(r"([\w-]+)=\d+ is above moat's maximum", server.log()))),
          ["--auth-token-ttl", "--max-request-bytes", "--max-txn-ops", "--quota-backend-bytes",
           "--self-signed-cert-validity", "maxage", "maxbackups", "maxsize"])
-    has(server.log(), f"--max-request-bytes={2**63 - 1} is above moat's maximum: using 33554432")
+    server.logs(f"--max-request-bytes={2**63 - 1} is above moat's maximum: using 33554432")

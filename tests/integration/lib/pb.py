@@ -239,7 +239,7 @@ METHODS = {
 
 LEASE = {
     "LeaseGrant": (Message(ttl=(1, int), id=(2, int)), Message(id=(2, int), ttl=(3, int))),
-    "LeaseRevoke": (Message(id=(1, int)), Message()),
+    "LeaseRevoke": (Message(id=(1, int)), Message(header=(1, HEADER))),
     "LeaseKeepAlive": (Message(id=(1, int)), Message(id=(2, int), ttl=(3, int))),
     "LeaseTimeToLive": (
         Message(id=(1, int), keys=(2, bool)),
