@@ -54,7 +54,8 @@ void advise_divergence(struct err *out, uint64_t self, uint64_t peer, enum diver
     static const char compare[] =
         "Stop the members before you replace one, because the healthy members may have the older "
         "data. Run `moat recover report --stop -w json >$(hostname).report` on every member, "
-        "collect the files, and run `moat recover compare *.report`, which shows their revisions";
+        "collect the files, and run `moat recover compare *.report`, which shows their revisions. "
+        "Only then use `moat ctl member remove`";
     bool is_chosen = divergence == DIVERGENCE_ORIGIN || divergence == DIVERGENCE_FOUNDING;
     err_set(out, RC_FOREIGN,
             "this member (%" PRIx64 ") and member %" PRIx64

@@ -7,7 +7,7 @@ from harness import MOAT, LeftOut, Server, run, same, wait_for
 
 BUILT = os.path.abspath(os.path.join(os.path.dirname(__file__), "../../../build/previous"))
 RELEASE_0_4 = f"{BUILT}/7746ec72/moat"
-LATEST = f"{BUILT}/890d0f97/moat"  # 0.3.0
+LATEST = f"{BUILT}/890d0f97/moat"  # 0.3.0, the latest release at level 4
 PREVIOUS = os.path.abspath(os.environ.get("MOAT_PREVIOUS", f"{BUILT}/50ff2a3d/moat"))  # 0.2.0, at level 3
 
 

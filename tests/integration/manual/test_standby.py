@@ -257,8 +257,8 @@ def disaster(scratch):
     move_backup(site)
     check_backup(site)
     site.sh("etcd-4", "! grep 10.0.0.1 ~/.config/moat/client.yaml /etc/moat/client/client.yaml")
-    same(site.sh("etcd-4", "moat ctl get greeting --rev $(moat ctl get greeting -w json | "
-                           "jq '.kvs[0].create_revision')"), "greeting\nhello\n")
+    (key,) = json.loads(site.sh("etcd-4", "moat ctl get greeting -w json"))["kvs"]
+    same((key["create_revision"] < 10**9 < key["mod_revision"], key["version"] > 1), (True, True), str(key))
     reader.follow(block._replace(text=block.text.replace("etcd-1", "etcd-4"))
                   for block in blocks("docs/howto/replace-a-member.md", "Replace a lost member")[:2])
     same(members(site, "etcd-4"), voters("etcd-3", "etcd-4"))
