@@ -140,6 +140,13 @@ def write_until(stop, member, first):
     return written
 
 
+def waits_only_for_connections(cluster):
+    waiting = json.loads(cluster.pki("rotate-ca --status -w json"))["unconfirmed"]
+    said = cluster.pki("rotate-ca --status")
+    return (all(client.get("connected_from") for client in waiting)
+            and "restart it with the renewed files" in said and "renew, and then" not in said)
+
+
 @test("connections from before a rotation lose no request, and are closed after it", tier="ci")
 def drained(scratch):
     cluster = Named(scratch).form(3)
@@ -149,6 +156,8 @@ def drained(scratch):
     writers = [pool.submit(write_until, stop, m, m.connect(old)) for m in cluster.members * 2]
     try:
         cluster.pki(f"rotate-ca {KEY} --grace 1s")
+        wait_for(lambda: waits_only_for_connections(cluster), 2 * WAIT_S, "root's renewal")
+        cluster.pki("rotate-ca --force")
         check(wire.until(h2.GOAWAY, seconds=60), "the connection was closed without a GOAWAY")
         same(wire.until(h2.PUSH_PROMISE, seconds=WAIT_S), None)  # reads until the server closes
     finally:
