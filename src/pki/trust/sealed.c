@@ -219,6 +219,13 @@ enum rc sealed_unpack(const struct sealed_copy *c, const struct recovery_key *ke
 
 /* ---- Sealing ---- */
 
+enum rc sealed_mark_unpublished(const char *dir, struct err *err)
+{
+    AUTO(arena_fini) struct arena arena = {0};
+    return atomic_file_write(arena_printf(&arena, "%s/" SEALED_UNPUBLISHED_FILE, dir),
+                             SLICE_LIT("\n"), ATOMIC_FILE_PUBLIC, err);
+}
+
 enum rc sealed_add_file(const char *dir, const char *name, struct buf *files, struct err *err)
 {
     AUTO(arena_fini) struct arena arena = {0};

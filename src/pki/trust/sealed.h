@@ -11,7 +11,9 @@
 
 #define SEALED_SEGMENT_BYTES (256u << 10)
 #define SEALED_MEMBER_FILE   "fixtures/authority" /* in a member's data directory */
-#define SEALED_CA_FILE       "sealed" /* in the CA directory: the last MAILBOX_SEALED that it signed */
+/* In the CA directory, while the cluster is not yet expected to have its sealed copy. */
+#define SEALED_UNPUBLISHED_FILE "unpublished"
+#define SEALED_CA_FILE          "sealed" /* in the CA directory: the last MAILBOX_SEALED that it signed */
 
 #define SEALED_FILES 4
 extern const char *const sealed_files[SEALED_FILES]; /* what is sealed besides ca/ID/key.pem */
@@ -61,6 +63,9 @@ MUST_USE enum rc sealed_unpack(const struct sealed_copy *c, const struct recover
                                const char *dir, struct err *err);
 
 /* ---- For the attendant ---- */
+
+/* Create SEALED_UNPUBLISHED_FILE, which the next publication removes. */
+MUST_USE enum rc sealed_mark_unpublished(const char *dir, struct err *err);
 
 /* Parse c->sealed into c->head, and return whether it was signed for c->bundle. */
 MUST_USE bool sealed_read_head(struct sealed_copy *c, struct arena *arena);

@@ -5,6 +5,7 @@
 #include "core/os/random.h"
 #include "pki/ca/issue.h"
 #include "pki/ca/revoke.h"
+#include "pki/trust/sealed.h"
 #include "setup/invite/inner.h"
 
 #include <unistd.h>
@@ -81,7 +82,10 @@ enum rc custody_take_over(struct ca_dir *ca, const struct recovery_key *key, uns
         .name = AUTHORITY_USER, .profile = RULES_ENROLLED, .replace = true};
     size_t count = 0;
     bool made = false;
-    enum rc rc = custody_sign(ca, key, CUSTODY_CLAIM | flags, err);
+    /* The cluster may have lost its sealed copy, and a restore deletes that copy. */
+    enum rc rc = sealed_mark_unpublished(ca->dir, err);
+    if (rc == RC_OK)
+        rc = custody_sign(ca, key, CUSTODY_CLAIM | flags, err);
     for (size_t k = 0; k < ca->issued.n && rc == RC_OK; k++) {
         const struct issued *i = &ca->issued.v[k];
         if (i->name && !i->revoked_s &&

@@ -9,9 +9,8 @@
 #include <inttypes.h>
 #include <unistd.h>
 
-#define UNPUBLISHED_FILE "unpublished" /* exists from the first sealing until that is published */
-#define TXN_SEGMENTS     3u            /* well within a server's default limit for a request */
-#define RESEAL_MS        60000u
+#define TXN_SEGMENTS 3u /* well within a server's default limit for a request */
+#define RESEAL_MS    60000u
 
 /* ---- Other copies of the directory ---- */
 
@@ -80,7 +79,7 @@ static bool has_file(struct step *s, const char *name)
 enum rc seal_fetch(struct step *s, struct seal *out)
 {
     *out = (struct seal){.was_published =
-                             has_file(s, SEALED_CA_FILE) && !has_file(s, UNPUBLISHED_FILE)};
+                             has_file(s, SEALED_CA_FILE) && !has_file(s, SEALED_UNPUBLISHED_FILE)};
     enum rc rc = calls_get_prefix(&s->calls, MAILBOX_AUTHORITY_PREFIX, false, &out->keys);
     (void)!sealed_fetch((struct sealed_source){calls_value, &out->keys}, &s->calls.arena,
                         &out->published, NULL);
@@ -171,8 +170,7 @@ static enum rc sign(struct step *s, const struct ca_dir *ca, struct seal *seal, 
     pki_key_free(retired);
     enum rc rc = RC_OK;
     if (!has_file(s, SEALED_CA_FILE))
-        rc = atomic_file_write(step_printf(s, "%s/" UNPUBLISHED_FILE, ca->dir), SLICE_LIT("\n"),
-                               ATOMIC_FILE_PUBLIC, s->err);
+        rc = sealed_mark_unpublished(ca->dir, s->err);
     if (rc != RC_OK)
         return rc;
     return atomic_file_write(step_printf(s, "%s/" SEALED_CA_FILE, ca->dir), seal->own.sealed,
@@ -259,7 +257,7 @@ enum rc seal_publish(struct step *s, const struct seal *seal, bool *changed)
     if (rc != RC_OK)
         return calls_explain(&s->calls, rc, "write the sealed copy of the CA", s->err);
     if (written)
-        unlink(step_printf(s, "%s/" UNPUBLISHED_FILE, s->a->opt.dir));
+        unlink(step_printf(s, "%s/" SEALED_UNPUBLISHED_FILE, s->a->opt.dir));
     if (*changed && written)
         step_report(s, "Published " MAILBOX_SEALED ".");
     return written ? RC_OK : RC_AGAIN;

@@ -103,6 +103,7 @@ def recovers(scratch):
     cluster.running["b"].logs("also attends")
     same(json.loads(cluster.sh(f"{RECOVER} --dir b --force -w json"))["changed"], False)
     cluster.refuses("gone")
+    check(not (HOME / "b/ca/maybe-outdated").exists(), "the recovered CA counts as an outdated copy")
     cluster.fails(f"moat join --dir late {token}")
     check("invite-" not in cluster.on("b", "moat ctl user list"), "the token's user remains")
     cluster.start("moat pki attend --dir lost").logs("superseded")
