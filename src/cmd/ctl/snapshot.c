@@ -23,9 +23,6 @@ static int save(struct ctl *ctl, const char *path)
                                 .deadline_ns = limited ? ctl_deadline(ctl) : BLOCKING_FOREVER,
                                 .progress = show_progress,
                                 .arg = &bar};
-    if (client_snapshot_connect(&s) != RC_OK)
-        return ctl_call_failed(ctl, EXIT_INTERRUPTED, NULL);
-    bool is_current = client_snapshot_await_current(&s);
     progress_begin(&bar, "snapshot", 0);
     enum rc rc = client_snapshot_save(&s, path);
     progress_end(&bar);
@@ -34,7 +31,7 @@ static int save(struct ctl *ctl, const char *path)
                                s.started ? "could not write snapshot: %s" : NULL);
     if (rc != RC_OK)
         return cli_fail(EXIT_INTERRUPTED, "%.*s", (int)s.why.n, (const char *)s.why.p);
-    if (!is_current)
+    if (!s.is_current)
         fputs("warning: the snapshot may lack recent writes, because the member has no leader, "
               "lags or is a learner; if possible, save a snapshot from the leader\n",
               stderr);

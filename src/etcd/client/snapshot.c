@@ -21,7 +21,9 @@ void client_snapshot_fini(struct client_snapshot *s)
     buf_fini(&s->why);
 }
 
-enum rc client_snapshot_connect(struct client_snapshot *s)
+/* Wait for the longer of the request timeout and the dial timeout. The download may need any time,
+ * but a server that is down must not block a backup job forever. */
+static enum rc await_connection(struct client_snapshot *s)
 {
     struct calls *c = s->calls;
     uint64_t end = max_u64(blocking_deadline(c->timeout_ms ? c->timeout_ms : CALLS_TIMEOUT_MS),
@@ -32,7 +34,9 @@ enum rc client_snapshot_connect(struct client_snapshot *s)
     return s->call_failed ? RC_PROTOCOL : RC_OK;
 }
 
-bool client_snapshot_await_current(struct client_snapshot *s)
+/* Wait briefly until the member has every acknowledged write. Returns false if the member cannot
+ * confirm that, because it has no leader or lags. */
+static bool await_current(struct client_snapshot *s)
 {
     const struct pb_status_request ask = {0};
     const struct pb_member_list_request members = {.linearizable = true};
@@ -86,7 +90,7 @@ enum rc client_snapshot_receive(struct client_snapshot *s, int fd)
     const struct pb_snapshot_request request = {0};
     AUTO(buf_fini) struct buf message = {0};
     struct calls *c = s->calls;
-    if (client_snapshot_connect(s) != RC_OK)
+    if (await_connection(s) != RC_OK)
         return RC_PROTOCOL;
     struct client_call *call = client_start(
         c->client, &(struct client_request){METHOD_SNAPSHOT, &request, s->deadline_ns}, &c->status);
@@ -121,7 +125,11 @@ static enum rc cannot_open(struct client_snapshot *s, const char *path)
 
 static enum rc receive_whole(struct client_snapshot *s, int fd)
 {
-    enum rc rc = client_snapshot_receive(s, fd);
+    enum rc rc = await_connection(s);
+    if (rc != RC_OK)
+        return rc;
+    s->is_current = await_current(s);
+    rc = client_snapshot_receive(s, fd);
     if (rc == RC_OK && s->size % SECTOR != SHA256_SIZE) {
         buf_printf(&s->why, "sha256 checksum not found [bytes: %llu]", (unsigned long long)s->size);
         rc = RC_CORRUPT;

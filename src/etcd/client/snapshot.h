@@ -13,21 +13,15 @@ struct client_snapshot { /* Set the first five fields, and leave the rest zero. 
 
     bool started;       /* the request was sent */
     bool call_failed;   /* calls->status has the reason */
+    bool is_current;    /* client_snapshot_save: the member had every acknowledged write */
     uint64_t size;      /* bytes received */
     struct buf version; /* of the server; may be empty */
     struct buf why;     /* etcdctl's message for any other failure */
 };
 void client_snapshot_fini(struct client_snapshot *s);
 
-/* Wait for a connection, for the longer of the request timeout and the dial timeout. The download
- * may need any time, but a server that is down must not block a backup job forever. */
-MUST_USE enum rc client_snapshot_connect(struct client_snapshot *s);
-
-/* Wait briefly until the member has every acknowledged write. Returns false if the member cannot
- * confirm that, because it has no leader or lags. Call this before the download. */
-bool client_snapshot_await_current(struct client_snapshot *s);
-
-/* Write the snapshot to a descriptor. Both functions block. */
+/* Write the snapshot to a descriptor. Both functions block, and fail if they cannot connect
+ * within the request timeout or the dial timeout, whichever is longer. */
 MUST_USE enum rc client_snapshot_receive(struct client_snapshot *s, int fd);
 /* Write the snapshot to PATH.part, and rename that file once it is complete and synced to disk.
  * Standard output, a pipe and a character device are written directly. */
