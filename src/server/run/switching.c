@@ -271,6 +271,7 @@ enum rc switching_start(struct server *s, struct err *err)
                                                 .tls = s->peer_transport.tls,
                                                 .tls_only = conf_peers_need_certificates(s->conf),
                                                 .snap_dir = s->dir.root,
+                                                .check_snapshot = switch_check_snapshot,
                                                 .arg = s,
                                                 .on_removed = server_on_removed});
     w->probes =

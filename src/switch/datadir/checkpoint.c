@@ -3,6 +3,7 @@
 #include "core/base/mem.h"
 #include "db/snapshot/stream.h"
 #include "db/state/etcd_version.h"
+#include "switch/datadir/inner.h"
 #include "switch/datadir/snap_write.h"
 #include "switch/entries/entries.h"
 
@@ -299,6 +300,27 @@ void switch_checkpoints_turn(struct switch_checkpoints *c, uint64_t verified)
 uint64_t switch_checkpoints_waiting(const struct switch_checkpoints *c)
 {
     return c->step == STEP_VERIFY ? c->snapshot.index : 0;
+}
+
+/* After a restart, etcd applies its WAL again from an index that its database has already passed.
+ * If it sends a snapshot meanwhile, the snapshot has that lower index. */
+enum rc switch_check_snapshot(const char *path, uint64_t index, struct err *err)
+{
+    AUTO(arena_fini) struct arena arena = {0};
+    AUTO(etcd_database_close) struct etcd_database db = {0};
+    enum rc rc = etcd_database_open(&db, path, &arena, NULL);
+    if (rc != RC_OK)
+        return err_set(err, rc,
+                       "cannot read the database in the leader's snapshot: %s; if this repeats, "
+                       "check the disks of the leader and of this member",
+                       rc_text(rc));
+    if (db.index != index)
+        return err_set(err, RC_CORRUPT,
+                       "the leader's snapshot is at entry %" PRIu64
+                       ", but its database is at entry "
+                       "%" PRIu64 "; this member waits for the leader's next snapshot",
+                       index, db.index);
+    return RC_OK;
 }
 
 enum rc switch_store_snapshot(struct env *env, const char *snap_dir, struct etcd_wal *wal,

@@ -32,6 +32,8 @@ void switch_checkpoints_turn(struct switch_checkpoints *c, uint64_t verified);
 /* Return the index of the checkpoint that waits for verification, or 0. */
 uint64_t switch_checkpoints_waiting(const struct switch_checkpoints *c);
 
+/* Refuse the database of a leader's snapshot unless the member could start from it. */
+MUST_USE enum rc switch_check_snapshot(const char *path, uint64_t index, struct err *err);
 /* Durably record a leader's snapshot, whose INDEX.snap.db is already in snap_dir. */
 MUST_USE enum rc switch_store_snapshot(struct env *env, const char *snap_dir, struct etcd_wal *wal,
                                        const struct raftpb_snapshot *snapshot, struct err *err);

@@ -40,9 +40,11 @@ static enum rc write_piece(struct download *d, struct disk *disk, const char *pa
 static enum rc keep(struct download *d, struct disk *disk, const char *partial)
 {
     const char *dir = d->transport->opt.snap_dir;
-    AUTO(mem_free_at)
-    char *path = mem_printf("%s/%016" PRIx64 ".snap.db", dir, d->message.snapshot->index);
+    uint64_t index = d->message.snapshot->index;
+    AUTO(mem_free_at) char *path = mem_printf("%s/%016" PRIx64 ".snap.db", dir, index);
     enum rc rc = file_sync(d->file);
+    if (rc == RC_OK)
+        rc = d->transport->opt.check_snapshot(partial, index, &d->err);
     if (rc == RC_OK)
         rc = disk_rename(disk, partial, path, &d->err);
     return rc == RC_OK ? disk_sync_dir(disk, dir, &d->err) : rc;

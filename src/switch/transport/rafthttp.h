@@ -31,6 +31,8 @@ struct rafthttp_options {
     struct tls *tls;      /* for outgoing connections */
     bool tls_only;        /* peers must present certificates */
     const char *snap_dir; /* member/snap, which receives INDEX.snap.db */
+    /* Called on a worker thread. A received database is kept only if this accepts it. */
+    enum rc (*check_snapshot)(const char *path, uint64_t index, struct err *err);
     void *arg;
     void (*on_removed)(void *arg); /* a peer has answered that this member was removed */
 };

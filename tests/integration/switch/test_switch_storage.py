@@ -223,7 +223,13 @@ def leader_snapshot(scratch, version):
         if earlier:  # etcd keeps its log for 30 s after it has sent a snapshot
             for k in cluster.running():
                 cluster.swap_back(k)
-        cluster.start_member(i)
+        # The leader must send another snapshot after the member has refused one.
+        obstacle = Path(cluster.members[i].data, "member/snap/db.tmp.received")
+        obstacle.mkdir()
+        cluster.start_member(i, wait=False)
+        cluster.members[i].logs("switch.snapshot_failed")
+        obstacle.rmdir()
+        cluster.caught_up(i)
         stored = files(cluster.members[i], "snap/*.snap.db")
         check(len(stored) == 1 and stored != earlier, "the stored snapshots:", stored)
         put(cluster, i, 100)

@@ -245,6 +245,35 @@ def malformed(scratch):
     same(cluster.client(0).put(b"a").header.raft_term, term)
 
 
+@test("a swapped member refuses a snapshot whose database is unreadable or at another entry")
+def unusable_snapshots(scratch):
+    source = Switching(scratch, size=1).start()
+    for _ in range(30):
+        source.client(0).put(b"from the snapshot")
+    index = source.client(0).status().raft_index
+    source.stop(0)
+    database = Path(source.members[0].data, "member/snap/db").read_bytes()
+
+    cluster = Switching(scratch, size=1).start()
+    learner = add_absent_learner(cluster)
+    cluster.swap(0)
+    port, member = Port(cluster, 0, learner), cluster.members[0]
+    snap = Path(member.data, "member/snap")
+    before = sorted(snap.iterdir())
+    # An etcd leader that has just restarted sends the first kind.
+    for claimed, body, why in ((index - 2, database, f"its database is at entry {index}"),
+                               (index + 2, database, f"its database is at entry {index}"),
+                               (index, database[:100], "cannot read the database")):
+        message = MESSAGE.encode(type=SNAP, to=member.id, sender=learner, term=1000, snapshot={
+            "metadata": {"conf": {"voters": [member.id, learner]}, "index": claimed, "term": 1000}})
+        status, answer = port.ask("/raft/snapshot", framed(message) + body)
+        same(status, 500, why)
+        has(answer.decode(), why)
+        same(sorted(snap.iterdir()), before)
+        cluster.client(0).put(b"the member still serves")
+    member.logs("switch.snapshot_failed", "waits for the leader's next snapshot")
+
+
 @test("every peer route of a swapped member needs an allowed certificate, and no peer is sent plain HTTP")
 def authentication(scratch):
     cluster = Switching(scratch, size=1, tls=True).start()
