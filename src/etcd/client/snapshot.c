@@ -119,8 +119,12 @@ enum rc client_snapshot_receive(struct client_snapshot *s, int fd)
 
 static enum rc cannot_open(struct client_snapshot *s, const char *path)
 {
+    /* A container often has no writable directory, and no program to copy a file out. */
+    const char *tail = errno == EROFS ? "); choose another directory, or give the name - and "
+                                        "redirect standard output"
+                                      : ")";
     AUTO(mem_free_at) char *head = mem_printf("could not open %s (open %s: ", path, path);
-    return fail_with_errno(s, head, ")");
+    return fail_with_errno(s, head, tail);
 }
 
 static enum rc receive_whole(struct client_snapshot *s, int fd)

@@ -64,6 +64,13 @@ def to_foreign_pipe(scratch):
     has(err.decode(), pipe, "another user")
 
 
+@test("snapshot save suggests standard output on a read-only file system")
+def to_read_only(scratch):
+    status, _, err = run(save(f"127.0.0.1:{free_port()}", scratch.tmpfs("read-only", "ro") + "/backup.db"))
+    same(status, 5)
+    has(err.decode(), "read-only file system); ", "the name - and redirect standard output")
+
+
 @test("snapshot save refuses to write to a terminal")
 def to_terminal(scratch):
     ends = pty.openpty()
