@@ -166,8 +166,9 @@ static enum rc check_log(const struct wal *wal, const struct wal_recovered *foun
         return err_set(
             err, RC_CORRUPT,
             "the WAL ends at entry %llu, but the database has applied entries up to %llu, so the "
-            "WAL is older than the database; put the newer WAL back, or restore a snapshot into an "
-            "empty data directory (the file moat/db can serve as the snapshot)",
+            "WAL is older than the database; put the newer WAL back. If it is lost, replace this "
+            "member, or recover all but the latest writes: moat etcdutl snapshot restore "
+            "DIR/moat/db --salvage --data-dir NEW",
             (unsigned long long)(found->next_index - 1), (unsigned long long)snap->index);
     struct raft_configuration conf;
     if (snap->index > 0) {

@@ -187,6 +187,26 @@ def segments(scratch):
     same(listed(report, "lost")[-1], "big/09")
 
 
+@test("after the loss of the newest WAL segment, the printed command reuses no revision")
+def lost_newest_segment(scratch):
+    server = scratch.server()
+    server.start()
+    big = {b"big/%02d" % n: b"%02d" % n * 500_000 for n in range(10)}
+    put_all(server, big)
+    revision = server.client().status().header.revision
+    server.stop()
+    max(Path(server.data, "moat/wal").glob("*.seg")).unlink()
+    said = server.sentence()
+    has(said, "the WAL is older than the database", "moat etcdutl snapshot restore")
+    recovered = scratch.server(data="new")
+    words = said[said.index("etcdutl"):].split()
+    places = {"DIR/moat/db": server.data + "/moat/db", "NEW": recovered.data}
+    same(run([MOAT, *(places.get(word, word) for word in words)])[0], 0)
+    recovered.start()
+    same(set(pairs(recovered)), set(big))
+    same(recovered.client().status().header.revision, revision + BUMP)
+
+
 @test("a salvage finds a separate WAL with --from-wal-dir, and never replays another member's WAL")
 def wal_dir(scratch):
     crashed = Crashed(scratch, lambda server: put_all(server, NEW), "--wal-dir", scratch.sub("wal"))
