@@ -15,7 +15,8 @@ the newest data, and add the others as new members.
 
 *report* and *take* find this machine's member as *moat-doctor*(1) does, including one that runs as etcd.service. They need
 *--data-dir* only if no service or usual configuration names the directory, or if the machine has several members. If root
-runs them, they switch to the account that owns the data.
+runs them, they switch to the account that owns the data. They refuse if a directory or link on the way to the data belongs to an
+account other than that owner, root or the user who ran *sudo*, because that account could redirect them to other files.
 
 # COMMANDS
 

@@ -15,12 +15,15 @@
 #include "setup/node/systemd.h"
 #include "setup/profile/places.h"
 
+#include <errno.h>
 #include <grp.h>
 #include <inttypes.h>
 #include <pwd.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
 
 #define GROUPS_MAX 64
 
@@ -39,34 +42,54 @@ static enum rc stop_service(const char *unit, struct err *err)
     return rc == RC_OK ? rc : err_set(err, rc, "%s", s.err.text);
 }
 
-/* The server must be able to open the new files, and root must not trust another account's. */
-static enum rc become_owner(const char *path, struct err *err)
+/* The server must be able to open the new files, and root must not trust another account's. The
+ * result is {0} for a caller other than root, who stays in its own account. */
+static enum rc find_owner(const struct local_member *m, struct account *out, struct err *err)
 {
-    struct account owner = account_owning(path);
+    struct stat st;
+    *out = (struct account){0};
+    if (geteuid() != 0)
+        return RC_OK;
+    if (stat(m->db, &st) != 0)
+        return errno == ENOENT
+                   ? err_set(err, RC_NOT_FOUND,
+                             "%s does not exist: specify the server's --data-dir", m->db)
+                   : err_set(err, rc_of_errno(errno), "cannot examine %s: %s", m->db,
+                             strerrordesc_np(errno));
+    *out = (struct account){.uid = st.st_uid, .gid = st.st_gid};
+    enum rc rc = account_check_path(out, m->db, err);
+    return rc == RC_OK && *m->wal_dir ? account_check_path(out, m->wal_dir, err) : rc;
+}
+
+static enum rc become_owner(const struct account *owner, const char *path, struct err *err)
+{
     gid_t groups[GROUPS_MAX];
     int n = GROUPS_MAX;
     const struct passwd *entry =
-        getpwuid(owner.uid); /* NOLINT(concurrency-mt-unsafe): one thread */
+        getpwuid(owner->uid); /* NOLINT(concurrency-mt-unsafe): one thread */
     if (!entry || getgrouplist(entry->pw_name, entry->pw_gid, groups, &n) < 0)
         n = 0;
-    if (account_become(&owner, groups, (size_t)n))
+    if (account_become(owner, groups, (size_t)n))
         return RC_OK;
     return err_set(err, RC_PERMISSION,
                    "cannot switch to the owner of %s: run this command as user %u", path,
-                   (unsigned)owner.uid);
+                   (unsigned)owner->uid);
 }
 
 /* Afterwards, the process has only the rights of the member's account. */
 static enum rc report_local(const struct cli *cli, bool stop, struct local_member *m,
                             struct arena *arena, struct pb_recover_report *out, struct err *err)
 {
+    struct account owner = {0};
     struct err why = {0};
     enum rc rc = local_member_find(flag_string(&cli->flags, "data-dir"),
                                    flag_string(&cli->flags, "wal-dir"), m, err);
+    if (rc == RC_OK)
+        rc = find_owner(m, &owner, err);
     if (rc == RC_OK && stop && *m->unit)
         rc = stop_service(m->unit, err);
     if (rc == RC_OK)
-        rc = become_owner(m->home, err);
+        rc = become_owner(&owner, m->db, err);
     if (rc != RC_OK)
         return rc;
     rc = recover_report(&(struct recover_place){m->data_dir, m->wal_dir}, arena, out, &why);

@@ -96,7 +96,7 @@ static enum rc check_data(struct local_member *m, struct err *err)
                        "member, and follow etcd's own disaster recovery",
                        m->data_dir);
     enum rc rc = datadir_find(m->data_dir, m->wal_dir, &d, err);
-    m->home = keep(m, d.home);
+    m->db = keep(m, d.db);
     return rc;
 }
 

@@ -14,7 +14,7 @@ struct local_member {
     struct arena arena;
     const char *data_dir;
     const char *wal_dir;
-    const char *home;  /* the subdirectory of data_dir that has all of the member's data */
+    const char *db;    /* the database file below data_dir, which may be missing */
     const char *unit;  /* the systemd service */
     const char *start; /* the command that starts the member */
 };

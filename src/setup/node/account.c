@@ -1,9 +1,11 @@
 #include "setup/node/account.h"
 
 #include "core/base/fd.h"
+#include "core/base/mem.h"
 #include "core/base/must.h"
 #include "core/os/atomic_file.h"
 #include "setup/node/setup.h"
+#include "setup/profile/places.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -16,6 +18,7 @@
 #include <unistd.h>
 
 #define OUTPUT_BYTES_MAX (1u << 20)
+#define LINKS_MAX        40   /* in one path, as in Linux */
 #define ENTRY_BYTES_MAX  4096 /* for the strings of one entry in the password database */
 
 bool account_look_up(struct setup *s, const char *name, struct account *out)
@@ -51,10 +54,55 @@ struct account account_for_service(struct setup *s, const char *name)
 
 struct account account_owning(const char *path)
 {
-    struct stat st = {0};
-    bool exists = lstat(path, &st) == 0;
-    struct account a = {.uid = st.st_uid, .gid = st.st_gid};
-    return exists && can_enter(&a) ? a : (struct account){0};
+    struct stat st;
+    return lstat(path, &st) == 0 ? account_of(&st) : (struct account){0};
+}
+
+struct account account_of(const struct stat *st)
+{
+    struct account a = {.uid = st->st_uid, .gid = st->st_gid};
+    return can_enter(&a) ? a : (struct account){0};
+}
+
+/* In a user namespace, the machine's root appears as another account, which owns "/". */
+static bool is_administrator(uid_t uid)
+{
+    const char *sudo = getenv("SUDO_UID"); /* NOLINT(concurrency-mt-unsafe): one thread */
+    struct stat top;
+    return uid == 0 || (stat("/", &top) == 0 && uid == top.st_uid) ||
+           (sudo && uid == strtoul(sudo, NULL, 10));
+}
+
+/* The walk starts at "/", so the first part that another account owns is in a directory that this
+ * account does not own, and cannot be hidden. */
+enum rc account_check_path(const struct account *owner, const char *path, struct err *err)
+{
+    AUTO(arena_fini) struct arena arena = {0};
+    AUTO(mem_free_at) char *absolute = places_absolute(path);
+    struct slice rest = slice_str(absolute);
+    const char *dir = "";
+    for (unsigned links = 0; rest.n > 0;) {
+        const char *name = arena_string(&arena, slice_take_until(&rest, '/'));
+        const char *part = *name ? arena_printf(&arena, "%s/%s", dir, name) : "/";
+        char target[PATH_MAX] = "";
+        struct stat st;
+        if (lstat(part, &st) != 0 ||
+            (S_ISLNK(st.st_mode) && readlink(part, target, sizeof(target) - 1) < 0))
+            return err_set(err, rc_of_errno(errno), "cannot examine %s: %s", part,
+                           strerrordesc_np(errno));
+        if (st.st_uid != owner->uid && !is_administrator(st.st_uid))
+            return err_set(err, RC_PERMISSION,
+                           "the data belongs to user %u, but user %u owns %s, and could redirect "
+                           "this command to other files: give both the same owner with `chown -h`, "
+                           "or move the data",
+                           (unsigned)owner->uid, (unsigned)st.st_uid, part);
+        if (*target && ++links > LINKS_MAX)
+            return err_set(err, RC_LIMIT, "%s has too many symbolic links", path);
+        if (*target)
+            rest = slice_str(arena_printf(&arena, "%s/%s", target, arena_string(&arena, rest)));
+        dir = *target == '/' ? "" : *target || !*name ? dir : part;
+    }
+    return RC_OK;
 }
 
 void account_enter(const struct account *a)

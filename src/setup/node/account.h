@@ -12,6 +12,7 @@
 #include <sys/types.h>
 
 struct setup;
+struct stat;
 
 struct account { /* {0} is the caller's own account, for which nothing is switched */
     uid_t uid;
@@ -26,6 +27,11 @@ bool account_look_up(struct setup *s, const char *name, struct account *out);
 struct account account_for_service(struct setup *s, const char *name);
 /* Return the owner of a path if the caller is root, and otherwise {0}. */
 struct account account_owning(const char *path);
+/* Like account_owning, for a result of lstat. */
+struct account account_of(const struct stat *st);
+/* Fail if an account other than the owner, root or the user of sudo owns a directory or a link on
+ * the way to a path. That account could lead the owner to files of its choice at any time. */
+MUST_USE enum rc account_check_path(const struct account *owner, const char *path, struct err *err);
 
 /* Make the account the effective user, until account_leave. */
 void account_enter(const struct account *a);

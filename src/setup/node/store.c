@@ -189,7 +189,10 @@ static int remove_entry(const char *path, const struct stat *st, int kind, struc
 
 void store_remove_tree(const char *path)
 {
-    const struct account owner = account_owning(path);
+    struct stat st;
+    if (lstat(path, &st) != 0) /* root must not enter a tree that another account creates now */
+        return;
+    const struct account owner = account_of(&st);
     account_enter(&owner);
     /* NOLINTNEXTLINE(concurrency-mt-unsafe): safe without FTW_CHDIR */
     (void)nftw(path, remove_entry, WALK_FDS, FTW_DEPTH | FTW_PHYS | FTW_MOUNT);

@@ -1,6 +1,7 @@
 """`moat recover`: a cluster that has lost its majority goes on with what is left of it."""
 
 import json
+import os
 import re
 import shutil
 
@@ -191,3 +192,28 @@ def cut_off(scratch):
         left.kill()
     check(halves > 0, "none was cut off in the middle")
     return f"{n - 1} times, {halves} of them in the middle"
+
+
+@test("root does not work on a member's data through a directory or link of another account")
+def foreign_path(scratch):
+    if os.geteuid() != 0:
+        raise LeftOut("needs root")
+    server = scratch.server()
+    server.start()
+    server.stop()
+    other, link = 4321, scratch.sub("link")
+
+    def refuses(culprit, *flags):
+        for command in (["report"], ["take", "--yes", "--anyway"]):
+            has(recover(*command, *flags, status=1), f"user {other} owns {culprit},")
+
+    os.symlink(os.path.basename(server.data), link)
+    recover("report", "--data-dir", link)
+    os.lchown(link, other, other)
+    refuses(link, "--data-dir", link)
+    refuses(link, "--data-dir", server.data, "--wal-dir", link + "/moat/wal")
+    os.lchown(link, 0, 0)
+    os.chown(server.data, other, other)
+    refuses(server.data, "--data-dir", server.data)
+    refuses(server.data, "--data-dir", link)
+    recover("report", "--data-dir", link, before=["env", f"SUDO_UID={other}"])
