@@ -39,10 +39,11 @@ Every command is safe to repeat, even if interrupted. Concurrent commands wait f
 	Before distributing crl.pem, run *pki revoke --serial* for each certificate that
 	the imported CA had revoked.
 
-*pki issue* _NAME_ *--profile* _PROFILE_ [*--host* _HOST_,...] [*--replace*]
+*pki issue* _NAME_ *--profile* _PROFILE_ [*--host* _HOST_,...] [*--replace*] [*--offline*]
 	Create a key and a certificate in issued/_NAME_. _NAME_ is the common name, which
 	*--client-cert-auth* uses as the user name. *--host* lists a server's names and addresses;
 	wildcards are allowed. Reissuing a valid certificate with different settings requires *--replace*.
+	The CA of a cluster publishes the certificate, and issues nothing if it cannot. *--offline* skips that; see COPIES OF THE CA.
 
 	The default profiles are *server* (client URLs), *peer* (peer and client URLs), *client*, *member*
 	(see MEMBERS) and *proxy* (etcd's grpc-proxy). etcd with *--client-cert-auth* needs a *peer* certificate
@@ -64,6 +65,7 @@ Every command is safe to repeat, even if interrupted. Concurrent commands wait f
 	Revoke every TLS certificate of _NAME_ and cancel its open invitations, or revoke one machine or certificate.
 	The serial number of an enrolled certificate selects its whole machine.
 	A current member or your own machine needs *--force*. So does an unknown serial number, unless the CA was imported.
+	If you have several copies of the CA directory, see COPIES OF THE CA.
 	Without an attendant, copy crl.pem to each server's *--client-crl-file* and *--peer-crl-file*. moat
 	reloads crl.pem within 10 seconds. etcd 3.7 needs crl.der instead.
 
@@ -161,20 +163,34 @@ that is down. Several attendants can use one directory at the same time. The log
 exit with 1; the change is stored, and the next attendant publishes it. The attendant revokes a removed member and deletes
 _NAME_-admin once a majority of the other members confirms the removal. A member's issuer from *moat join* does not cover subdomains.
 
-An older copy of the CA directory catches up from the signed certificates and revocations in the cluster. A machine that
-the CA finds only there is listed as _adopted_. A thief could have enrolled it, so a rotation renews it only with *--keep*.
-A copy does not renew what another copy has issued with *pki issue*, but revokes it with its name. *pki issue* therefore publishes too, and warns if it cannot.
-
-A directory cannot tell whether it is current if the members use a newer revocation list, or if /\_moat/authority/ was deleted while no attendant ran.
-It then creates the file *maybe-outdated*. While that file exists, *pki revoke* with a name or serial number revokes what it knows, but exits with 1, and
-*moat leave* and *moat invite --replace* warn. Use the current directory, or delete the file if no other copy has issued certificates.
-*pki recover* does not bring that file back.
-
-No copy can detect every other. The cluster lacks a certificate that was never published, and forgets one when a copy that has not adopted it
-replaces the cluster's record. Copies of a CA that belongs to no cluster know nothing of each other.
-A revocation by name therefore says which certificates it covers. Use only one copy, or repeat the revocation in each.
-
 If the directory belongs to another account, root accesses it with that account's rights.
+
+# COPIES OF THE CA
+
+The cluster holds the CA's record. *pki issue*, *pki renew* and the attendant add each certificate to that record before they report success
+or hand the certificate out. A copy of the CA directory catches up from that record, and keeps all of its certificates when it publishes.
+*pki revoke* _NAME_ in an older copy therefore also revokes the certificates that other copies have issued.
+
+A machine that the CA finds only in the cluster is listed as _adopted_. A thief could have enrolled it, so a rotation renews it only with *--keep*.
+A copy does not list or renew what another copy has issued with *pki issue*.
+
+*pki revoke* with a name or serial number revokes what it knows, but exits with 1, if it cannot reach the cluster, or if the file
+*maybe-outdated* exists. *moat leave* and *moat invite --replace* then warn. A directory creates that file in these cases:
+
+- The members use a newer revocation list.
+- /\_moat/authority/ was deleted while no attendant ran. Other copies inherit the file, unless they have a certificate that the first copy lacked.
+- The cluster was restored from a snapshot.
+- *pki recover* or a restore brings back a record in which one of the last two cases has happened since the last rotation.
+
+Use the current directory, or rotate the CAs. Delete the file after a rotation, or if no other copy has issued certificates.
+
+No copy can know of the following certificates. Repeat the revocation in the copy that has issued them, or rotate the CAs.
+
+- Certificates of other copies of a CA that belongs to no cluster, or that *pki seal* has not sealed. The output says so, and _scope_ is _directory_ in JSON.
+- Certificates that another copy has not published yet: after *--offline*, after a command that has failed or was interrupted, or from *pki ssh*.
+- Certificates that release 0.4 has not published, or has dropped from the cluster's record, until the issuing copy publishes again.
+- Certificates that are newer than a restored backup, or than old values that a client has written back to /\_moat/.
+- The certificate of another copy's attendant (*moat-ca*). That copy has the CA's key anyway.
 
 # SSH
 

@@ -155,6 +155,7 @@ static enum rc take_over_ca(void *arg)
     struct node *n = &r->init.n;
     if (r->opt->new_ca)
         return RC_OK;
+    r->ca.is_snapshot = !r->backup.image;
     enum rc rc = r->key.path ? RC_OK : init_key_open(n, r->init.opt->recovery_key, &r->key);
     if (rc == RC_OK)
         rc = refound_take_over(&r->ca, n->plan.name, plan_url(n->s, &n->plan, n->plan.client_port),

@@ -5,10 +5,19 @@
 #include "core/base/text.h"
 #include "core/text/json_write.h"
 #include "core/text/shell_quote.h"
+#include "pki/trust/bundle.h"
 #include "setup/invite/dismiss.h"
 #include "setup/tunnel/client_invite.h"
 
 #include <stdio.h>
+#include <unistd.h>
+
+/* A cluster has the CA's record only after `moat pki seal`. */
+static bool shares_record(const struct pki *p)
+{
+    AUTO(mem_free_at) char *path = mem_printf("%s/" TRUST_FILE, p->dir);
+    return p->of_cluster && access(path, F_OK) == 0;
+}
 
 /* The lists that are new. */
 static void print_lists(const struct pki *p, const struct dismissal *d, const char *what)
@@ -19,6 +28,8 @@ static void print_lists(const struct pki *p, const struct dismissal *d, const ch
         json_begin_object(&w, NULL);
         JSON_PUT(&w, "revoked", U64(d->revoked), "changed",
                  BOOL(!what || d->revoked + d->cancelled + d->with_ssh.n > 0));
+        if (d->name)
+            JSON_PUT(&w, "scope", STR(shares_record(p) ? "cluster" : "directory"));
         if (what)
             pki_machines_json(p, d->invited, "invited", &w);
         json_begin_array(&w, "lists");
@@ -82,8 +93,8 @@ void pki_print_scope(const struct pki *p, bool compared)
         return;
     if (compared)
         printf("This covers the certificates that %s and the cluster know. If another copy of the "
-               "CA has issued certificates, repeat the command there: the cluster may not know "
-               "them.\n",
+               "CA has issued certificates that it has not published (with --offline, `pki ssh` "
+               "or moat 0.4), repeat the command there.\n",
                p->dir);
     else
         printf("This covers only the certificates that %s knows. If another copy of the CA has "
@@ -161,7 +172,7 @@ int moat_pki_revoke(struct cli *cli)
         print_revoked(&p, &d, what);
     }
     if (rc == RC_OK && d.name && d.incomplete.rc == RC_OK)
-        pki_print_scope(&p, p.of_cluster);
+        pki_print_scope(&p, shares_record(&p));
     if (rc != RC_OK && d.incomplete.rc != RC_OK)
         fprintf(stderr, "moat: %s\n", d.incomplete.text);
     else if (d.incomplete.rc != RC_OK)

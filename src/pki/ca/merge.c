@@ -2,6 +2,7 @@
 
 #include "core/base/mem.h"
 #include "core/x509/crl.h"
+#include "pki/ca/foreign.h"
 #include "pki/ca/names.h"
 #include "pki/ca/revoke.h"
 #include "pki/ca/rotate.h"
@@ -175,21 +176,28 @@ static void merge_list(struct merge *m, const struct ca *signer, struct slice pe
 
 /* ---- Records ---- */
 
-static void note_skipped(struct merge *m, struct slice line)
+static void merge_note(struct merge *m, struct event note)
 {
-    struct buf *all = m->skipped;
-    if (!all || (all->n > 0 && memmem(all->p, all->n, line.p, line.n)))
+    note.adopted = true;
+    note.root = false;
+    note.owner = NULL;
+    if (m->write && m->rc == RC_OK)
+        m->rc = ca_key_note(m->ca, note, m->err);
+}
+
+static void merge_foreign(struct merge *m, struct event note)
+{
+    if (ca_key_find(m->ca, note.key) || server_certs_find_owner(m->ca, note.serial))
         return;
     m->lacks = true;
-    buf_append_slice(all, line);
-    buf_append_u8(all, '\n');
+    merge_note(m, note);
 }
 
 /* A thief of the CA's key could have written the record, so its certificates are only adopted. */
-static void merge_event(struct merge *m, const struct issued_list *list, struct event *e,
-                        struct slice line)
+static void merge_event(struct merge *m, const struct issued_list *list, struct event *e)
 {
     const struct issued *known = NULL;
+    char id[CA_KEY_HASH_LEN + 1];
     for (size_t i = 0; i < list->n && !known; i++)
         if (strcmp(list->v[i].serial, e->serial) == 0 && strcmp(list->v[i].ca, e->ca) == 0)
             known = &list->v[i];
@@ -199,19 +207,18 @@ static void merge_event(struct merge *m, const struct issued_list *list, struct 
     else if (is_new &&
              (strcmp(e->profile, RULES_ENROLLED) == 0 || strcmp(e->profile, "member") == 0))
         merge_certificates(m, slice_str(e->name), slice_str(e->cert));
-    else if (is_new && m->revoking && strcmp(e->name, m->revoking) == 0)
-        record(m, &(struct event){.kind = EVENT_REVOKE, .ca = e->ca, .serial = e->serial});
-    else if (is_new && strcmp(e->profile, RULES_INVITATION) != 0)
-        note_skipped(m, line);
+    if (is_new && list != &m->ca->ssh && strcmp(e->profile, RULES_INVITATION) != 0)
+        merge_foreign(m, foreign_note(e, id));
 }
 
-static void merge_note(struct merge *m, struct event note)
+static void merge_new_note(struct merge *m, struct event note)
 {
-    note.adopted = true;
-    note.root = false;
-    note.owner = NULL;
-    if (m->write && m->rc == RC_OK)
-        m->rc = ca_key_note(m->ca, note, m->err);
+    m->has_gap = m->has_gap || foreign_is_gap(&note);
+    m->lacks = m->lacks || foreign_is_gap(&note);
+    if (note.serial)
+        merge_foreign(m, note);
+    else
+        merge_note(m, note);
 }
 
 static const struct issued_list *list_of(const struct ca_dir *a, const char *ca)
@@ -228,19 +235,17 @@ bool merge_record(struct merge *m, struct slice other, const char *except)
     while (other.n > 0) {
         AUTO(arena_fini) struct arena arena = {0};
         struct event e;
-        const struct slice line = slice_take_until(&other, '\n');
-        struct slice text = line;
-        (void)slice_take_until(&text, ' ');
-        if (event_read(text, &arena, &e, NULL) != RC_OK)
+        (void)slice_take_until(&other, ' ');
+        if (event_read(slice_take_until(&other, '\n'), &arena, &e, NULL) != RC_OK)
             return false;
         const struct issued_list *list = list_of(m->ca, e.ca);
         complete = complete && list;
         if (e.kind == EVENT_CA && e.key && strlen(e.key) == CA_KEY_HASH_LEN &&
             !ca_key_find(m->ca, e.key))
-            merge_note(m, e);
+            merge_new_note(m, e);
         else if (list && e.serial &&
                  !(e.kind == EVENT_ISSUE && e.name && strcmp(e.name, except) == 0))
-            merge_event(m, list, &e, line);
+            merge_event(m, list, &e);
     }
     return complete;
 }

@@ -14,19 +14,18 @@ struct merge {
      * call ca_finish afterwards. */
     bool write;
     struct err *err;
-    const char *revoking; /* a name whose certificates from `moat pki issue` are revoked, or NULL */
-    bool lacks;           /* set if something is, or was, missing */
-    /* If set, merge_record adds the lines of the certificates that it does not take over. */
-    struct buf *skipped;
-    enum rc rc; /* the first failure */
+    bool lacks;   /* set if something is, or was, missing */
+    bool has_gap; /* set if merge_record has found a gap (foreign.h) that was unknown here */
+    enum rc rc;   /* the first failure */
 };
 
 /* Take over the certificates of a name: members' issuers and enrolled clients. */
 void merge_certificates(struct merge *m, struct slice name, struct slice pem);
 /* Take over the revocations of a CRL, and continue after its number unless it suffices. */
 void merge_crl(struct merge *m, enum ca_role role, struct slice pem);
-/* Take over the revocations, machines and SSH certificates of another copy's verified record, but
- * not the certificates of the name `except`. Returns false if it has a CA that is unknown here. */
+/* Take over the revocations, machines and SSH certificates of another copy's verified record, and
+ * list its other certificates in notes (foreign.h), but skip the certificates of the name `except`.
+ * Returns false if the record has a CA that is unknown here. */
 bool merge_record(struct merge *m, struct slice other, const char *except);
 
 /* Return whether a CRL can be used in place of the directory's own: it is at least as new, is not

@@ -3,6 +3,7 @@ lib = static_library(folder.underscorify(), files(
   'create.c',
   'event.c',
   'files.c',
+  'foreign.c',
   'issue.c',
   'keys.c',
   'lint.c',

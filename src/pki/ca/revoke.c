@@ -3,6 +3,7 @@
 #include "core/base/mem.h"
 #include "core/os/atomic_file.h"
 #include "core/x509/crl.h"
+#include "pki/ca/foreign.h"
 #include "pki/ca/server_certs.h"
 
 #include <stdlib.h>
@@ -71,15 +72,20 @@ const struct issued *ca_find_valid(const struct ca_dir *a, const struct issued_l
     return NULL;
 }
 
+bool ca_can_revoke(const struct ca_dir *a, const char *name)
+{
+    return ca_find(a, name) || foreign_has_name(a, name);
+}
+
 enum rc ca_revoke(struct ca_dir *a, const char *name, size_t *count, struct err *err)
 {
     bool of_cluster = ca_find(a, MACHINE_ATTENDANT);
     enum rc rc = RC_OK;
     *count = 0;
-    if (!ca_find(a, name) && issued_find(&a->ssh, name))
+    if (!ca_can_revoke(a, name) && issued_find(&a->ssh, name))
         return err_set(err, RC_NOT_FOUND,
                        "%s has only SSH certificates: run `moat pki ssh revoke %s`", name, name);
-    if (!ca_find(a, name))
+    if (!ca_can_revoke(a, name))
         return err_set(err, RC_NOT_FOUND,
                        "no certificate was issued for %s: `moat pki list` shows all names", name);
     for (size_t k = 0; k < a->issued.n && rc == RC_OK; k++) { /* entries only move up */
@@ -93,6 +99,8 @@ enum rc ca_revoke(struct ca_dir *a, const char *name, size_t *count, struct err 
             ++*count;
         }
     }
+    for (struct issued i; rc == RC_OK && foreign_find_unrevoked(a, name, &i); ++*count)
+        rc = revoke_one(a, &i, err);
     return rc;
 }
 

@@ -15,9 +15,11 @@ const struct issued *ca_find_valid(const struct ca_dir *a, const struct issued_l
 /* Return the certificate that was issued here with this hexadecimal or decimal serial, or NULL. */
 const struct issued *ca_find_serial(const struct ca_dir *a, const char *serial);
 
-/* Revoke all certificates of a name, also replaced ones and those that seem to have expired, and
- * set *count to their number. A cluster's CA also revokes their keys. Returns RC_NOT_FOUND if no
- * certificate was issued for the name. */
+/* Return whether this directory or, as far as it knows, another copy has issued for the name. */
+bool ca_can_revoke(const struct ca_dir *a, const char *name);
+/* Revoke all certificates of a name, also replaced ones, those of other copies and those that seem
+ * to have expired, and set *count to their number. A cluster's CA also revokes their keys. Returns
+ * RC_NOT_FOUND if no certificate was issued for the name. */
 MUST_USE enum rc ca_revoke(struct ca_dir *a, const char *name, size_t *count, struct err *err);
 
 /* Revoke one certificate. Sets *count to 1, or to 0 if the certificate was already revoked. An

@@ -92,7 +92,7 @@ static enum rc revoke_name(struct step *s, const char *name)
 {
     struct ca_dir ca;
     enum rc rc = step_open_ca(s, &ca);
-    if (rc == RC_OK && ca_find(&ca, name))
+    if (rc == RC_OK && ca_can_revoke(&ca, name))
         rc = ca_revoke(&ca, name, &(size_t){0}, s->err);
     const struct machines all = machines_list(&ca, &s->calls.arena);
     for (size_t k = 0; k < all.n && rc == RC_OK; k++)
@@ -412,7 +412,10 @@ static enum rc reply(struct visit *v)
         strcmp(old.note, answer.note) == 0 &&
         strcmp(old.initial_cluster, answer.initial_cluster) == 0)
         return RC_OK;
+    /* Other copies of the CA directory can revoke only the certificates that the cluster knows. */
     if (answer.state >= ANSWER_GRANTED)
+        rc = publish_all(s);
+    if (rc == RC_OK && answer.state >= ANSWER_GRANTED)
         rc = act_on_grant(s, i, DESCRIBE, &answer);
     if (rc != RC_OK)
         return rc;

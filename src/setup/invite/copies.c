@@ -1,39 +1,37 @@
-/* copies - remembers what a CA directory has learned about other copies of itself.
- *
- * Publishing replaces what the cluster has from another copy. Without these files, a later
- * revocation could no longer notice that it misses certificates. */
+/* copies - remembers that a CA directory may lack certificates that another copy has issued. */
 #include "core/base/mem.h"
 #include "core/os/atomic_file.h"
 #include "core/text/shell_quote.h"
+#include "pki/ca/foreign.h"
 #include "pki/ca/merge.h"
 #include "setup/invite/inner.h"
 
 #define SKIPPED_FILE "record-of-copies"
 #define DOUBT_FILE   "maybe-outdated"
 
-enum rc copies_merge(struct step *s, struct merge *m, struct slice record, bool *complete)
+enum rc copies_note_doubt(const char *dir, const char *cause, struct err *err)
 {
-    const char *path = step_printf(s, "%s/" SKIPPED_FILE, s->a->opt.dir);
-    AUTO(buf_fini) struct buf skipped = {0};
-    struct err why = {0};
-    enum rc rc = atomic_file_read_large(path, CHAIN_LOG_BYTES_MAX, &skipped, &why);
-    if (rc != RC_OK && rc != RC_NOT_FOUND)
-        return err_set(s->err, rc, "%s", why.text);
-    size_t known = skipped.n;
-    if (m->revoking)
-        (void)merge_record(m, buf_slice(&skipped), AUTHORITY_USER);
-    m->skipped = &skipped;
-    *complete = merge_record(m, record, AUTHORITY_USER);
-    m->skipped = NULL;
-    if (m->rc != RC_OK || !m->write || skipped.n == known)
-        return m->rc;
-    return atomic_file_write(path, buf_slice(&skipped), ATOMIC_FILE_PUBLIC, s->err);
+    AUTO(mem_free_at) char *path = mem_printf("%s/" DOUBT_FILE, dir);
+    AUTO(mem_free_at) char *line = mem_printf("%s\n", cause);
+    return atomic_file_write(path, slice_str(line), ATOMIC_FILE_PUBLIC, err);
 }
 
-enum rc copies_note_doubt(struct step *s, const char *cause, struct err *err)
+/* A directory with certificates that the other copy lacks is the one that the other copy's message
+ * sends the operator to, so it does not inherit the doubt. */
+enum rc copies_merge(struct step *s, struct merge *m, struct slice record, bool *complete)
 {
-    return atomic_file_write(step_printf(s, "%s/" DOUBT_FILE, s->a->opt.dir),
-                             slice_str(step_printf(s, "%s\n", cause)), ATOMIC_FILE_PUBLIC, err);
+    AUTO(buf_fini) struct buf skipped = {0};
+    struct merge trial = {.ca = m->ca};
+    enum rc rc = RC_OK;
+    (void)merge_record(&trial, record, AUTHORITY_USER);
+    if (trial.has_gap && foreign_record_is_complete(m->ca, record))
+        rc = copies_note_doubt(m->ca->dir, COPIES_LOST, s->err);
+    if (rc != RC_OK)
+        return rc;
+    (void)!atomic_file_read(step_printf(s, "%s/" SKIPPED_FILE, m->ca->dir), &skipped, NULL);
+    (void)merge_record(m, buf_slice(&skipped), AUTHORITY_USER);
+    *complete = merge_record(m, record, AUTHORITY_USER);
+    return m->rc;
 }
 
 enum rc copies_check_current(struct step *s, struct err *err)
@@ -43,7 +41,7 @@ enum rc copies_check_current(struct step *s, struct err *err)
     static const char newer[] = "the members use a newer revocation list";
     AUTO(buf_fini) struct buf text = {0};
     if (!crl_numbers_are_known(s)) {
-        (void)!copies_note_doubt(s, newer, NULL);
+        (void)!copies_note_doubt(dir, newer, NULL);
         return err_set(err, RC_FOREIGN,
                        "the revocation may be incomplete, because %s is an outdated copy: %s. "
                        "Switch to the current CA directory, or get it with `moat pki recover "
@@ -57,7 +55,7 @@ enum rc copies_check_current(struct step *s, struct err *err)
     const struct slice cause = slice_take_until(&rest, '\n');
     return err_set(err, RC_FOREIGN,
                    "the revocation may be incomplete, because %s may be an outdated copy: it has "
-                   "found that %s. Switch to the current CA directory, or, if no other copy has "
-                   "issued certificates, run `rm %s`",
+                   "found that %s. Switch to the current CA directory, or rotate the CAs. After a "
+                   "rotation, or if no other copy has issued certificates, run `rm %s`",
                    dir, arena_string(&s->calls.arena, cause), word);
 }

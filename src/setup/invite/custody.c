@@ -3,6 +3,7 @@
 #include "core/base/value.h"
 #include "core/os/atomic_file.h"
 #include "core/os/random.h"
+#include "pki/ca/foreign.h"
 #include "pki/ca/issue.h"
 #include "pki/ca/revoke.h"
 #include "pki/trust/sealed.h"
@@ -84,6 +85,15 @@ enum rc custody_take_over(struct ca_dir *ca, const struct recovery_key *key, uns
     bool made = false;
     /* The cluster may have lost its sealed copy, and a restore deletes that copy. */
     enum rc rc = sealed_mark_unpublished(ca->dir, err);
+    if (rc == RC_OK && flags & CUSTODY_SNAPSHOT)
+        rc = foreign_note_gap(ca, err);
+    if (rc == RC_OK && foreign_has_gap(ca))
+        rc = copies_note_doubt(
+            ca->dir,
+            flags & CUSTODY_SNAPSHOT
+                ? "the cluster was restored from a snapshot, which lacks later certificates"
+                : COPIES_LOST,
+            err);
     if (rc == RC_OK)
         rc = custody_sign(ca, key, CUSTODY_CLAIM | flags, err);
     for (size_t k = 0; k < ca->issued.n && rc == RC_OK; k++) {

@@ -14,7 +14,8 @@ enum custody_flags {
     CUSTODY_NEW_KEY = 2, /* accept a recovery key that has not signed the present bundle */
     /* With CUSTODY_CLAIM: clients may have pinned generations that a backup lacks, so raise the
      * generation at least to the time in seconds. */
-    CUSTODY_LEAP = 4
+    CUSTODY_LEAP = 4,
+    CUSTODY_SNAPSHOT = 8 /* for custody_take_over: the record may lack later certificates */
 };
 
 /* Make the directory's TRUST_FILE list the CAs that are not retired, unless it already does. If a

@@ -121,12 +121,13 @@ static enum rc revoke_chosen(struct step *s, struct dismissal *d, struct machine
         if (machine_has_id(&all.v[k], d->name) && !ca_find(&ca, d->name))
             rc = err_set(s->err, RC_NOT_FOUND, "%s is a machine's ID, not a name: use --machine %s",
                          d->name, d->name);
-    if (rc == RC_OK && d->name && (d->cancelled + d->with_ssh.n == 0 || ca_find(&ca, d->name)))
+    if (rc == RC_OK && d->name &&
+        (d->cancelled + d->with_ssh.n == 0 || ca_can_revoke(&ca, d->name)))
         rc = ca_revoke(&ca, d->name, &d->revoked, s->err);
     const char *admin =
         d->name && d->member ? step_printf(s, "%s" AUTHORITY_ADMIN_SUFFIX, d->name) : "";
     size_t more = 0;
-    if (rc == RC_OK && ca_find(&ca, admin))
+    if (rc == RC_OK && ca_can_revoke(&ca, admin))
         rc = ca_revoke(&ca, admin, &more, s->err);
     d->revoked += more;
     if (rc == RC_OK && d->serial && !d->machine)
@@ -193,7 +194,6 @@ static void prepare(struct step *s, struct dismissal *d)
     struct err why = {0};
     struct err *err = s->err;
     s->err = &why;
-    s->revoking = d->name;
     enum rc rc = step_connect(s);
     if (rc == RC_OK && d->name)
         rc = calls_explain(&s->calls, calls_get_prefix(&s->calls, key, false, &published),

@@ -108,7 +108,6 @@ struct step {
     struct pb_member_list_response members;
     int lock_fd; /* -1 unless the step holds the attendants' lock */
     struct invitations list;
-    const char *revoking; /* as in struct merge */
 };
 
 /* Call step_end afterwards, even on failure. */
@@ -172,11 +171,13 @@ const struct pb_member *departures_find(const struct pb_member_list_response *li
 
 struct merge;
 
+#define COPIES_LOST "the cluster had lost the CA's record" /* a cause for copies_note_doubt */
+
 /* Call merge_record for another copy's record, which may be empty, and set *complete to its result.
- * The certificates that are not taken over are stored, and revoked when their name is. */
+ * If that record has a new gap, this directory may lack certificates too. */
 MUST_USE enum rc copies_merge(struct step *s, struct merge *m, struct slice record, bool *complete);
 /* Make copies_check_current fail from now on. `cause` completes "it has found that". */
-MUST_USE enum rc copies_note_doubt(struct step *s, const char *cause, struct err *err);
+MUST_USE enum rc copies_note_doubt(const char *dir, const char *cause, struct err *err);
 /* After publish_all: return RC_FOREIGN if a name may have certificates that are unknown here. */
 enum rc copies_check_current(struct step *s, struct err *err);
 

@@ -201,7 +201,7 @@ static enum rc find_changes(struct step *s, const struct ca_dir *ca, const char 
 static enum rc merge(struct step *s, struct ca_dir *ca, const struct pb_range_response *keys,
                      struct seal *seal, bool write, bool *lacks)
 {
-    struct merge m = {.ca = ca, .write = write, .err = s->err, .revoking = s->revoking};
+    struct merge m = {.ca = ca, .write = write, .err = s->err};
     const struct slice prefix = SLICE_LIT(MAILBOX_CERT_PREFIX);
     m.rc = seal_merge(s, seal, &m);
     for (size_t k = 0; k < keys->kvs_n; k++) {

@@ -173,5 +173,6 @@ enum rc refound_take_over(const struct refound *r, const char *name, const char 
     f.founded = false;
     if (rc == RC_OK)
         rc = cluster_file_write(&ca, &f, err);
-    return rc == RC_OK ? custody_take_over(&ca, r->key, CUSTODY_LEAP, err) : rc;
+    const unsigned flags = CUSTODY_LEAP | (r->is_snapshot ? CUSTODY_SNAPSHOT : 0);
+    return rc == RC_OK ? custody_take_over(&ca, r->key, flags, err) : rc;
 }

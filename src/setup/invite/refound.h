@@ -10,6 +10,7 @@ struct refound {
     const struct recovery_key *key;
     struct err no_key;       /* set if `key` is empty */
     struct ca_remains from;  /* the backup */
+    bool is_snapshot;        /* not a continuous backup */
     bool unpacks;            /* the sealed copy is to be unpacked in dir */
     const char *clock_doubt; /* as from ca_remains_doubt_clock */
 };

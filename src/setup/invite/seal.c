@@ -2,6 +2,7 @@
  * directory that another one has superseded. */
 #include "core/base/secret.h"
 #include "core/os/atomic_file.h"
+#include "pki/ca/foreign.h"
 #include "pki/ca/merge.h"
 #include "setup/invite/inner.h"
 #include "wire/mailbox.h"
@@ -106,12 +107,17 @@ static enum rc read_record(struct step *s, const struct ca_dir *ca, struct seale
 
 /* The deleted record may have had what another copy issued. An attendant that was running has
  * already taken that over. */
-static enum rc check_deleted(struct step *s, const struct seal *seal)
+static enum rc check_deleted(struct step *s, const struct seal *seal, struct merge *m)
 {
     bool deleted = !s->a->compared && seal->own.bundle.pem && !seal->published.bundle.pem &&
                    seal->was_published;
-    enum rc rc =
-        deleted ? copies_note_doubt(s, "the cluster had lost the CA's record", s->err) : RC_OK;
+    if (deleted && !m->write) {
+        m->lacks = true; /* the caller repeats the merge for writing */
+        return RC_OK;
+    }
+    enum rc rc = deleted ? copies_note_doubt(m->ca->dir, COPIES_LOST, s->err) : RC_OK;
+    if (rc == RC_OK && deleted) /* other copies will find a complete record in the cluster */
+        rc = foreign_note_gap(m->ca, s->err);
     s->a->compared = rc == RC_OK;
     return rc;
 }
@@ -123,7 +129,7 @@ enum rc seal_merge(struct step *s, struct seal *seal, struct merge *m)
     bool complete = true;
     enum rc rc = check_bundle(s, calls_value(&seal->keys, MAILBOX_TRUST), &seal->own.bundle);
     if (rc == RC_OK)
-        rc = check_deleted(s, seal);
+        rc = check_deleted(s, seal, m);
     if (rc == RC_OK && seal->own.bundle.pem && signer && !signer->retired) {
         rc = read_record(s, m->ca, &seal->own);
         if (!slice_has_prefix(seal->own.record, seal->published.record))
@@ -178,11 +184,13 @@ static enum rc sign(struct step *s, const struct ca_dir *ca, struct seal *seal, 
 }
 
 /* Another copy of the directory, which may be outdated or stolen, has sealed last. A running
- * attendant replaces that copy, but not every time, because two attendants would never stop. */
-static bool keeps_published(struct step *s, const struct seal *seal)
+ * attendant replaces that copy, but not every time, because two attendants would never stop. A copy
+ * that lacks a certificate is always replaced. */
+static bool keeps_published(struct step *s, const struct ca_dir *ca, const struct seal *seal)
 {
     return seal->published.bundle.pem && sealed_is_newer(&seal->published, &seal->own) &&
-           (!s->a->opt.resident || blocking_now_ns() < s->a->reseal_ns);
+           (!s->a->opt.resident || blocking_now_ns() < s->a->reseal_ns) &&
+           foreign_record_is_complete(ca, seal->published.record);
 }
 
 enum rc seal_update(struct step *s, const struct ca_dir *ca, struct seal *seal)
@@ -202,7 +210,7 @@ enum rc seal_update(struct step *s, const struct ca_dir *ca, struct seal *seal)
                      sealed_read_head(&other, &s->calls.arena) &&
                      other.head.sequence >= own->head.sequence;
     if (overtaken) {
-        if (current && keeps_published(s, seal))
+        if (current && keeps_published(s, ca, seal))
             *own = seal->published;
         else
             current = false;

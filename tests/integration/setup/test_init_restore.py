@@ -213,6 +213,9 @@ def snapshot(scratch):
     has(cluster.grow(line, "new"), "a snapshot lacks the revocations", "retired CAs are trusted again")
     cluster.sh("moat join --renew --dir app --endpoints https://127.0.0.2:3379")
     cluster.serves()
+    revoke = "moat pki revoke app --dir new/ca --passphrase-file secret"
+    has(cluster.fails(revoke), "restored from a snapshot", "new/ca/maybe-outdated")
+    cluster.sh(f"rm new/ca/maybe-outdated && {revoke}")
 
 
 @test("--new-ca makes a test copy beside the running cluster, which refuses the old clients", tier="ci")

@@ -1,5 +1,6 @@
 """Listing and revoking machines: a revocation that reports success is complete and permanent."""
 
+import base64
 import hashlib
 import json
 import os
@@ -10,7 +11,7 @@ from pathlib import Path
 from harness import check, has, same, test, wait_for
 from invited import CA, STATE, Local, tokens_in
 from mailbox_peer import MOVED, PKCS8_ED25519, Newcomer, Unattended, clock, value_of
-from previous_release import LATEST, require
+from previous_release import LATEST, RELEASE_0_4, require
 from sshlab import WAIT_S
 
 URLS = "--endpoints https://127.0.0.1:2379"
@@ -270,22 +271,111 @@ def deleted_record(scratch):
     cluster.sh(re.search("`(rm .*)`", said)[1] + " && moat pki revoke job --dir copy")
 
 
-@test("a revocation by name says which certificates it covers, because a copy cannot detect every other",
+def replaced_record(scratch, program):
+    cluster = Unattended(scratch)
+    cluster.sh("moat pki issue job --profile client --dir ca && for d in one two three; do cp -r ca $d; done")
+    cluster.sh("moat pki issue job --profile client --replace --dir ca")
+    cluster.sh("moat pki issue new --profile client --dir ca")
+    cluster.sh("moat pki issue other --profile client --dir one")  # replaces the cluster's record
+    cluster.sh(f"{program} pki crl --dir three && {program} pki verify --dir one")  # and again
+    has(cluster.sh("moat pki revoke job --dir two"), "2 certificate(s)", "that two and the cluster know")
+    check(not accepts(cluster, "ca/issued/job") and accepts(cluster, "ca/issued/new"))
+    same(json.loads(cluster.sh("moat pki revoke new --dir two -w json"))["scope"], "cluster")
+    check(not accepts(cluster, "ca/issued/new"))
+    cluster.sh("moat pki verify --dir two")
+
+
+test("an outdated copy revokes a certificate after other copies have replaced the cluster's record")(
+    lambda scratch: replaced_record(scratch, "moat"))
+test("0.4.0 passes on what a record says about other copies' certificates", tier="ci")(
+    lambda scratch: replaced_record(scratch, require(RELEASE_0_4)))
+
+
+@test("a certificate that the cluster's record has lost is published again, and survives a recovery",
       tier="ci")
-def scope(scratch):
+def forgotten_certificate(scratch):
+    cluster = Unattended(scratch)
+    cluster.sh("moat pki crl --dir ca && cp -r ca old && cp -r ca copy")
+    cluster.sh("moat pki issue job --profile client --dir ca && moat pki crl --dir ca")
+    cluster.sh(f"{require(RELEASE_0_4)} pki crl --dir old")  # forgets the certificate
+    cluster.sh("moat pki issue job --profile client --dir ca")  # changes nothing in the directory
+    cluster.sh("moat pki crl --dir copy")
+    wait_for(lambda: cluster.lab.run(f"grep -qF \"$(cat copy/sealed)\" {STATE}/*/data/fixtures/authority",
+                                     "ann")[0] == 0, WAIT_S, "the member's copy")
+    cluster.sh(f"moat pki recover --recovery-key {STATE}/*/recovery.key --yes --force && moat pki revoke job")
+    check(not accepts(cluster, "ca/issued/job"))
+
+
+@test("pki issue signs nothing that it cannot publish, except with --offline", tier="ci")
+def unpublished_issue(scratch):
+    cluster = Unattended(scratch)
+    issue = "moat pki issue job --profile client --dir ca"
+    cluster.stop(*cluster.programs)
+    has(cluster.fails(issue), "cannot reach the cluster", "nothing was issued", "--offline")
+    cluster.sh("test ! -e ca/issued/job && cp -r ca copy")
+    has(cluster.sh(f"{issue} --offline 2>&1"), "in another copy of the CA misses it")
+    cluster.start(f"moat server --config-file {STATE}/*/moat.yaml")
+    wait_for(lambda: accepts(cluster, "ca/issued/job"), WAIT_S, "the restart")
+    cluster.sh(f"{issue} && moat pki revoke job --dir copy")
+    check(not accepts(cluster, "ca/issued/job"))
+
+
+@test("concurrent issues, and renewals beside a failed one, are all published", tier="ci")
+def all_published(scratch):
+    cluster = Unattended(scratch)
+    cluster.sh("seq 8 | xargs -P8 -I% moat pki issue job% --profile client --dir ca")
+    cluster.fails("moat pki renew job1 nobody --dir ca")
+    same(value_of(cluster, "/_moat/authority/record/0").splitlines(), record_lines())
+
+
+@test("a joining machine gets its certificate only after the cluster has it")
+def published_first(scratch):
+    cluster = Local(scratch).form(1)
+    Newcomer(cluster, cluster.invite("--user app --root")).request().answer("granted")
+    wait_for(lambda: value_of(cluster, "/_moat/cert/app"), WAIT_S, "the publication")
+    keys = json.loads(cluster.sh("moat ctl get --prefix /_moat/ --keys-only -w json"))["kvs"]
+    created = {base64.b64decode(kv["key"]).decode(): kv["create_revision"] for kv in keys}
+    (answered,) = (revision for key, revision in created.items() if key.endswith("/answer"))
+    has(cluster.sh(f"moat ctl get /_moat/authority/record/0 --rev {answered}"), '"name":"app"')
+
+
+@test("after the cluster's record was deleted, later and recovered copies report no success either",
+      tier="ci")
+def inherited_doubt(scratch):
     cluster = Unattended(scratch)
     cluster.sh("moat pki issue job --profile client --dir ca && cp -r ca one && cp -r ca two")
     cluster.sh("moat pki issue job --profile client --replace --dir ca")
-    cluster.sh("moat pki issue other --profile client --dir one")  # replaces the cluster's record
-    has(cluster.sh("moat pki revoke job --dir two"), "that two and the cluster know", "repeat the command")
-    check(accepts(cluster, "ca/issued/job"), "the manual describes a limit that no longer exists")
-    cluster.sh("moat pki revoke job --dir ca")
-    check(not accepts(cluster, "ca/issued/job"))
+    cluster.sh("moat ctl del --prefix /_moat/authority/ && moat pki crl --dir one")
+    said = cluster.fails("moat pki revoke job --dir two")
+    has(said, "two may be an outdated copy")
+    cluster.sh(re.search("`(rm .*)`", said)[1] + " && moat pki revoke job --dir two")
+    wait_for(lambda: cluster.lab.run(f"grep -q '\"gap\"' {STATE}/*/data/fixtures/authority", "ann")[0] == 0,
+             WAIT_S, "the member's copy")
+    cluster.sh(f"moat pki recover --recovery-key {STATE}/*/recovery.key --yes --force")
+    has(cluster.fails("moat pki revoke job"), "may be an outdated copy")
+
+
+@test("the file unpublished excuses a missing record only once, and 0.4.0 ignores that file", tier="ci")
+def unpublished_marker(scratch):
+    cluster = Unattended(scratch)
+    old, forget = require(RELEASE_0_4), "moat ctl del --prefix /_moat/authority/"
+    cluster.sh("test ! -e ca/unpublished && moat pki issue job --profile client --dir ca")
+    cluster.sh(f"echo >ca/unpublished && {forget} && moat pki revoke job --dir ca")
+    cluster.sh("test ! -e ca/unpublished")
+    cluster.sh(f"echo >ca/unpublished && {old} pki crl --dir ca && {old} pki verify --dir ca")
+    cluster.sh(f"moat pki revoke job --dir ca && {forget}")
+    has(cluster.fails("moat pki revoke job --dir ca"), "the cluster had lost the CA's record")
+
+
+@test("a revocation by name says when it covers only one directory", tier="ci")
+def scope(scratch):
+    cluster = Local(scratch)
     cluster.sh("moat pki init --dir pki && moat pki ssh init --dir pki && ssh-keygen -qN '' -t ed25519 -f id")
     cluster.sh("moat pki issue ann --profile client --dir pki")
     cluster.sh("moat pki ssh user ann --principal ann --key id.pub --dir pki")
     for command in ("revoke", "ssh revoke"):
         has(cluster.sh(f"moat pki {command} ann --dir pki"), "only the certificates that pki knows")
+    same(json.loads(cluster.sh("moat pki revoke ann --dir pki -w json"))["scope"], "directory")
 
 
 @test("an outdated copy revokes an SSH certificate that the cluster knows, and works without the cluster",

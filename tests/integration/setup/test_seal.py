@@ -46,6 +46,12 @@ def expire_heartbeat(cluster):
     cluster.sh(f"moat ctl lease revoke {heartbeat(cluster)['lease']:x}")
 
 
+def check_gap_follows(before, after):
+    """An attendant that finds no usable copy adds one line to the record."""
+    same(after[:len(before)], before)
+    same([json.loads(line[65:]).get("profile") for line in after[len(before):].splitlines()], ["gap"])
+
+
 @test("a deleted, forged or replayed copy is reported by doctor, and restored by the attendant")
 def tampering(scratch):
     cluster = Unattended(scratch)
@@ -63,18 +69,24 @@ def tampering(scratch):
         has(findings(cluster)["ca-copy-invalid"], cause)
         attendant = cluster.attend().logs(f"Published {PREFIX}sealed")
         cluster.stop(attendant)
-        same(stored(cluster), good)
+        restored = stored(cluster)
+        if values is old:
+            same(restored, good)
+        else:
+            check_gap_follows(good["record/0"], restored["record/0"])
+            same((restored["trust"], findings(cluster)), (good["trust"], {}))
+        good = restored
 
 
 @test("a new policy is sealed with a higher sequence, even after deletion; no change writes nothing")
 def sequence(scratch):
     cluster = Unattended(scratch)
-    before = head(cluster)
+    before, record = head(cluster), stored(cluster)["record/0"]
     cluster.sh(f"moat ctl del --prefix {PREFIX}; echo '# changed' >> ca/policy.yaml")
     cluster.attend()
     heartbeat(cluster)
-    after = head(cluster)
-    same((after["sequence"], after["record_hash"]), (before["sequence"] + 1, before["record_hash"]))
+    same(head(cluster)["sequence"], before["sequence"] + 1)
+    check_gap_follows(record, stored(cluster)["record/0"])
     header = cluster.sh("moat ctl get none -w json")
     same(json.loads(cluster.sh(f"moat pki seal --dir ca {KEY} -w json"))["changed"], False)
     same(cluster.sh("moat ctl get none -w json"), header)
