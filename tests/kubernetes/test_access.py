@@ -62,6 +62,26 @@ def succeeds(db, job):
     eventually(lambda: bool(db.get(job)), False, f"whether {job} exists")
 
 
+def hide_server(db, label):
+    """While a selector hides the server from its Service, a Job waits with its file mounted."""
+    db.sh(f"""kubectl patch service db -p '{{"spec": {{"selector": {{"hidden": {label}}}}}}}'""")
+
+
+def pods_of(job):
+    return f"-l job-name={job.partition('/')[2]}"
+
+
+def waits_for_server(db, job):
+    state = f"kubectl get pod {pods_of(job)} -o jsonpath={{..initContainerStatuses[0].state}}"
+    eventually(lambda: db.sh(state), "running", job)
+
+
+def is_refused(db, job):
+    state = f"kubectl get pod {pods_of(job)} -o jsonpath={{..containerStatuses[0].state}}"
+    eventually(lambda: db.sh(state), "terminated", job)
+    has(db.sh(state), "another apply may have used a newer file")
+
+
 @test("with kubectl apply, users end and return, the image can change, and an outdated Job changes nothing")
 def rendered(db):
     succeeds(db, apply(db, "newInstallation=true"))
@@ -71,16 +91,41 @@ def rendered(db):
         succeeds(db, apply(db, values))
         same(db.users(), users)
 
-    # While a selector hides the server from its Service, the first Job waits with its file mounted.
-    db.sh("kubectl patch service db -p '{\"spec\": {\"selector\": {\"hidden\": \"yes\"}}}'")
+    hide_server(db, '"yes"')
     outdated = apply(db, f"{later},{APP}")
-    pod = f"kubectl get pod -l job-name={outdated.partition('/')[2]} -o jsonpath="
-    eventually(lambda: db.sh(pod + "{..initContainerStatuses[0].state}"), "running", "the first Job")
+    waits_for_server(db, outdated)
     current = apply(db, f"{later},image.tag=other")
-    db.sh("kubectl rollout status statefulset/db\n"
-          "kubectl patch service db -p '{\"spec\": {\"selector\": {\"hidden\": null}}}'")
+    db.sh("kubectl rollout status statefulset/db")
+    hide_server(db, "null")
     succeeds(db, current)
-    eventually(lambda: db.sh(pod + "{..containerStatuses[0].state}"), "couldn't find key", "the first Job")
+    is_refused(db, outdated)
+    same(db.users(), ["root"])
+
+
+@test("the Job of a failed upgrade, which Helm leaves behind, changes nothing after the next upgrade")
+def failed_upgrade(db):
+    deploy(db, "auth.prune=false")
+    db.sh(f"{CTL} user add manual:pw")
+    hide_server(db, '"yes"')
+    # As Helm 3 does. Without server-side apply, an upgrade removes only what the deployed revision has.
+    upgrade = "helm upgrade db charts/moat --server-side=false --reset-values --set members=1"
+    db.fails(f"{upgrade},{APP} {WAIT} --timeout 3s")
+    outdated = db.sh("kubectl get job -l app.kubernetes.io/component=access -o name").strip()
+    waits_for_server(db, outdated)
+    db.sh(f"{upgrade},auth.prune=false,access.users.other.read=a")
+    hide_server(db, "null")
+    is_refused(db, outdated)
+    eventually(db.users, ["manual", "other", "root"], "the users")
+
+
+@test("after a partly applied upgrade, the how-to's rollback deletes the user that the upgrade has added")
+def partly_applied(db):
+    deploy(db, "auth.prune=false")
+    invalid = "extraEnv[0].name=a=b"
+    has(db.fails(f"helm upgrade db charts/moat --reuse-values --set {APP},{invalid}"), "StatefulSet")
+    eventually(db.users, ["app", "root"], "the users")
+    db.sh("kubectl delete job -l app.kubernetes.io/instance=db,app.kubernetes.io/component=access\n"
+          f"helm rollback db {WAIT}")
     same(db.users(), ["root"])
 
 

@@ -19,8 +19,9 @@
 {{ if and .Release.IsInstall (not (include "moat.previous" . | fromJson)) }}true{{ end }}
 {{- end }}
 
+{{/* `helm template --is-upgrade` sets IsUpgrade too, but its revision is 1. */}}
 {{- define "moat.isOnlyRendered" -}}
-{{ if not (and (include "moat.seesCluster" .) (or .Release.IsUpgrade (include "moat.isInstall" .))) }}true{{ end }}
+{{ if not (and (include "moat.seesCluster" .) (or (gt .Release.Revision 1) (include "moat.isInstall" .))) }}true{{ end }}
 {{- end }}
 
 {{/* The StatefulSet records this text, because Kubernetes rewrites sizes such as 1024Mi. */}}

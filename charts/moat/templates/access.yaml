@@ -15,7 +15,9 @@ data:
   {{- else }}
   access.yaml: "users: {}" # keeps the limits that were set by hand
   {{- end }}
-  # A Job starts only while its name is a key here.
+  # Only this Job may apply the file. After a failed upgrade, Helm can leave an older Job and its key
+  # below in place, but it always replaces this value.
+  job: {{ $job }}
   {{ $job }}: current
 ---
 apiVersion: batch/v1
@@ -28,6 +30,9 @@ spec:
   # Without Helm, nothing deletes this Job, and a return to the same values would not run it again.
   ttlSecondsAfterFinished: 0
   {{- else }}
+  # A partly applied upgrade leaves this Job, and a rollback runs it again only if it is gone.
+  # Until then, its log must stay, and `--wait-for-jobs` must find it.
+  ttlSecondsAfterFinished: 86400
   podFailurePolicy:
     rules:
       - {action: FailJob, onExitCodes: {containerName: test, operator: In, values: [1, 2]}}
@@ -37,10 +42,10 @@ spec:
       restartPolicy: Never
       terminationGracePeriodSeconds: 5
       # An older Job never overwrites a newer one's result. Each waits for the cluster and creates a ticket.
-      # Then the kubelet checks that the Job is current, and apply stops if a later Job has deleted the ticket.
+      # Then apply asks for the current Job's ticket, and stops if that is missing, or a later Job deletes it.
       initContainers:
         {{- include "moat.container" (list $ "ticket") | nindent 8 }}
-          command: [moat, ctl, role, add, "moat-apply-0-$(POD_UID)"]
+          command: [moat, ctl, role, add, "moat-apply-0-{{ $job }}-$(POD_UID)"]
           args: [{{ quote $endpoints }}, --dial-timeout=24h, --command-timeout=24h]
           env:
             - {name: POD_UID, valueFrom: {fieldRef: {fieldPath: metadata.uid}}}
@@ -55,14 +60,14 @@ spec:
             - --command-timeout=2m
             - --password-dir=/passwords
             - --raise-level
-            - --ticket=moat-apply-0-$(POD_UID)
+            - --ticket=moat-apply-0-$(CURRENT_JOB)-$(POD_UID)
             - --track
             {{- if and .Values.access .Values.auth.prune }}
             - --prune
             {{- end }}
           env:
             - {name: POD_UID, valueFrom: {fieldRef: {fieldPath: metadata.uid}}}
-            - {name: JOB_STATE, valueFrom: {configMapKeyRef: {name: {{ $name }}, key: {{ $job }}}}}
+            - {name: CURRENT_JOB, valueFrom: {configMapKeyRef: {name: {{ $name }}, key: job}}}
             {{- include "moat.loginEnv" "root" | nindent 12 }}
           volumeMounts:
             - {name: access, mountPath: /config}
