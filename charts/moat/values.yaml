@@ -28,7 +28,7 @@ access: null
 
 auth:
   # If false, every client that can connect has all rights. Changing this to true enables
-  # authentication, but changing it to false does not disable it.
+  # authentication, but changing it to false neither disables it nor ends a user or password.
   enabled: true
   # Passwords of root and other users: {root: {secret: my-secret, key: password}}
   # After changing a Secret, run helm upgrade. Removing an entry ends that password.

@@ -254,6 +254,8 @@ def admits_pods(helm):
 def bootstraps_once(helm):
     has(helm("install", "db", CHART), f"https://db.{helm.namespace}.svc:2379", "db-user-root")
     secrets = helm.secrets()
+    same([job["spec"].get("ttlSecondsAfterFinished") for job in helm.api("GET", "jobs")["items"]
+          if "access" in job["metadata"]["name"]], [86400])
     helm.upgrade("members=1")
     check(helm.may_bootstrap(), "the repair of an installation has lost the permission")
     for values, permitted in (("members=3", False), ("bootstrap=true", True), ("members=5", False)):
@@ -270,6 +272,9 @@ def bootstraps_once(helm):
     objects = helm.render("--dry-run=server", "--set=members=5", new=False)
     check("bootstrap" not in pods_in(objects), "a rendering that sees the release has renewed the permission")
     same(objects["Secret/db-client-ca"]["data"], secrets["db-client-ca"])
+    objects = helm.render("--dry-run=server", "--is-upgrade", "--set=members=5", new=False)
+    same([each["spec"].get("ttlSecondsAfterFinished") for each in objects.values() if each["kind"] == "Job"],
+         [0], "a rendered Job must disappear, so that a return to its values runs it again")
 
 
 def refuses_unsafe_steps(helm):
@@ -305,12 +310,16 @@ def replaces_secrets(helm):
     same([name for name, data in helm.secrets().items() if "password" in name and data], [])
 
 
-@test("pods meet the restricted profile; upgrades keep the keys, bootstrap once, and refuse unsafe steps")
-def installed(scratch):
+def start_apiserver(scratch):
     server = ApiServer(scratch, "--etcd-servers", scratch.server().url,
                        "--disable-admission-plugins=ServiceAccount", log="apiserver.log")
     scratch.servers.append(server)
     serving(server.spawn())
+
+
+@test("pods meet the restricted profile; upgrades keep the keys, bootstrap once, and refuse unsafe steps")
+def installed(scratch):
+    start_apiserver(scratch)
     helm = Helm(scratch, 3)  # tests/kubernetes uses Helm 4
     metadata = {"name": helm.namespace, "labels": {"pod-security.kubernetes.io/enforce": "restricted"}}
     same(request("POST", "/api/v1/namespaces", {"metadata": metadata})[0], 201)
@@ -318,3 +327,35 @@ def installed(scratch):
     bootstraps_once(helm)
     refuses_unsafe_steps(helm)
     replaces_secrets(helm)
+
+
+@test("an upgrade from chart 0.4 is refused if a withdrawn password would stay, or the old hook still runs")
+def untracked(scratch):
+    if run(["git", "-C", CHECKOUT, "archive", "-o", scratch.sub("old.tar"), "7746ec72", "charts"])[0]:
+        raise LeftOut("the checkout lacks the commit 7746ec72")
+    shutil.unpack_archive(scratch.sub("old.tar"), scratch.path)
+    start_apiserver(scratch)
+    helm = Helm(scratch, 3)
+    old, app, own = scratch.sub("charts/moat"), "access.users.app.read=a", "auth.passwords.app.secret=own"
+
+    def upgrade(values, status=1):
+        return helm("upgrade", "db", CHART, "--reset-values", "--set", values, status=status)
+
+    for number, (before, after, refusal) in enumerate((
+        (f"{app},plainHTTP=true", app, 'the password of "app"'),
+        ("auth.passwords.root.secret=own", "members=3", "root's password"),
+    )):
+        helm.namespace = f"old{number}"
+        helm("install", "db", old, "--create-namespace", "--no-hooks", "--set", before)
+        has(upgrade(after), refusal, "chart 0.4")
+        has(upgrade(before, 0), "a password that chart 0.4 has set stays valid")
+        check("0.4" not in upgrade(after, 0), "the second upgrade warns too")
+
+    helm.namespace = "hook"  # nothing completes the hook here
+    helm("install", "db", old, "--create-namespace", "--timeout=1s", "--set", f"{app},{own}", status=1)
+    has(upgrade(app), 'the password of "app"')
+    running = {"status": {"startTime": "2026-01-01T00:00:00Z", "active": 1}}
+    helm.api("PUT", "jobs/db-access/status", helm.api("GET", "jobs/db-access") | running)
+    has(upgrade(f"{app},{own}"), "kubectl -n hook delete job db-access")
+    helm.api("DELETE", "jobs/db-access?propagationPolicy=Background")
+    upgrade(f"{app},{own}", 0)

@@ -37,6 +37,11 @@
 {{- append (keys ($file.users | default dict)) "root" | uniq | sortAlpha | toJson -}}
 {{- end }}
 
+{{/* Chart 0.4 wrote this ConfigMap with only one key, and only if it had users or passwords to give. */}}
+{{- define "moat.hasUntrackedAccess" -}}
+{{ if lookup "v1" "ConfigMap" .Release.Namespace (print (include "moat.name" .) "-access") | dig "data" dict | len | eq 1 }}true{{ end }}
+{{- end }}
+
 {{/* auth.passwords and the generated passwords, as JSON. */}}
 {{- define "moat.passwords" -}}
 {{- $all := dict -}}

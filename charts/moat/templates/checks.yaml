@@ -104,16 +104,6 @@
   {{- fail (printf "image.tag: this chart's access Job needs moat 0.5 or later. Use: --set image.tag=%s" .Chart.AppVersion) }}
 {{- end }}
 
-{{- /* Chart 0.4, whose ConfigMap has only one key, left no record of its users in the cluster. */}}
-{{- $oldAccess := lookup "v1" "ConfigMap" .Release.Namespace (print $name "-access") | dig "data" dict }}
-{{- if and (eq (len $oldAccess) 1) .Values.auth.enabled (not (and .Values.access .Values.auth.prune)) }}
-  {{- range include "moat.previousUsers" . | fromJsonArray }}
-    {{- if not (has . $users) }}
-      {{- fail (printf "access: the user %q was created by chart 0.4, and would keep its rights. First upgrade with the old values (--reset-then-reuse-values), and then remove the user." .) }}
-    {{- end }}
-  {{- end }}
-{{- end }}
-
 {{- if not (or (include "moat.seesCluster" .) .Values.newInstallation) }}
   {{- $missing := list }}
   {{- if not (or .Values.tls.existingSecret .Values.tls.certManager.enabled) }}
