@@ -128,6 +128,7 @@ test-kubernetes: ## test the Helm chart on a real kubelet; requires root and mic
 	@tools/setup test-kubernetes
 	@$(MAKE) --no-print-directory build
 	@$(call ninja,$(program)-static)
+	@tools/previous-release 7746ec72
 	@tests/kubernetes/run $(ONLY)
 
 test-bare: packages := test-deb

@@ -4,6 +4,7 @@ import subprocess
 
 from harness import LeftOut, has, peer, run, same, test
 from howto import CHECKOUT
+from previous_release import RELEASE_0_4, require
 from release import CTL, WAIT, eventually, plain_ctl, secret
 
 RELEASED = "7746ec72"
@@ -12,10 +13,11 @@ OLD_ETCD = "http://127.0.0.1:12379"
 
 
 def unpack_released_chart(db):
-    """Put the chart into old/. The tests have no static 0.4.0, so its image has today's program."""
+    """Put the chart into old/, and load its image."""
     if run(["git", "-C", CHECKOUT, "cat-file", "-e", RELEASED])[0]:
         raise LeftOut(f"the checkout lacks the commit {RELEASED}")
-    db.sh(f"mkdir old\ngit -C '{CHECKOUT}' archive {RELEASED} charts | tar -x -C old\nload-image 0.4.0")
+    db.sh(f"mkdir old\ngit -C '{CHECKOUT}' archive {RELEASED} charts | tar -x -C old\n"
+          f"load-image 0.4.0 '{require(RELEASE_0_4)}'")
 
 
 @test("the how-to saves a snapshot, and upgrades chart 0.4 with its CAs, passwords, volumes and backup")
@@ -30,8 +32,10 @@ def released_chart(db):
     without_access = f"helm upgrade db charts/moat --set plainHTTP=true,backup.enabled=true {WAIT}"
     has(db.fails(without_access), '"app" was created by chart 0.4')
 
-    db.follow("Upgrade")
+    has(db.sh("kubectl exec db-0 -- moat version"), "0.4.0")
+    db.follow("Upgrade", slice(1, 2))
     db.sh("kubectl rollout status statefulset/db")
+    db.follow("Upgrade", slice(1))  # a pod of 0.4 cannot send a snapshot to its standard output
     has(db.sh("moat etcdutl snapshot status backup.db -w json"), '"revision":2')
     same([secret(db, f"db-{name}") for name in KEPT], before)
     same(db.members(), members)
