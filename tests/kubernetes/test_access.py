@@ -110,12 +110,16 @@ def failed_upgrade(db):
     # As Helm 3 does. Without server-side apply, an upgrade removes only what the deployed revision has.
     upgrade = "helm upgrade db charts/moat --server-side=false --reset-values --set members=1"
     db.fails(f"{upgrade},{APP} {WAIT} --timeout 3s")
-    outdated = db.sh("kubectl get job -l app.kubernetes.io/component=access -o name").strip()
+    jobs = "kubectl get job -l app.kubernetes.io/component=access -o name"
+    outdated, = db.sh(jobs).split()
     waits_for_server(db, outdated)
     db.sh(f"{upgrade},auth.prune=false,access.users.other.read=a")
+    # The newer Job could delete the older one's ticket, which would hide a missing check.
+    current, = set(db.sh(jobs).split()) - {outdated}
+    db.sh(f"kubectl delete {current} --cascade=foreground")
     hide_server(db, "null")
     is_refused(db, outdated)
-    eventually(db.users, ["manual", "other", "root"], "the users")
+    same(db.users(), ["manual", "root"])
 
 
 @test("after a partly applied upgrade, the how-to's rollback deletes the user that the upgrade has added")
