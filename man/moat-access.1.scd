@@ -149,7 +149,7 @@ after *moat ctl user passwd*. With *--password-dir*, the single line of each fil
 *Tracking.* With *--track*, *apply* records the users, passwords and settings that it gives, in the role moat-tracked-_CLUSTER\_ID_.
 A later run with *--track* deletes the recorded users that the file no longer lists, and replaces each recorded password that has no file
 by a random one. Other users and passwords stay. Without *--prune*, a file with no users and no settings withdraws only what is recorded.
-To forget the record, delete the role. A restored cluster has a new ID, and so has no record.
+To forget the record, delete the role. A restore or *moat recover take* gives the cluster a new ID, and so ends the record too.
 
 *Outdated runs.* A job that waits for the cluster can be overtaken by a job with a newer file. To prevent that, create a role such as
 moat-apply-1-_JOB_, then check that the file is current, and then run *apply* with that role as *--ticket*. Every other run deletes the
