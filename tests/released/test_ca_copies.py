@@ -1,4 +1,4 @@
-"""A CA directory with the files record-of-copies and maybe-outdated, and a rotation that lists a connection.
+"""A CA directory with notes and files about other copies, and a rotation that lists a connection.
 
 The sample's keys protect nothing else."""
 
@@ -14,7 +14,6 @@ from programs import clock_at
 from sshlab import WAIT_S
 
 HOME = "/home/ann"  # the lab has one of its own
-FILES = ("record-of-copies", "maybe-outdated")
 
 
 def accepts_job(cluster):
@@ -43,7 +42,7 @@ def record(version):
         cluster.sh("moat pki crl --dir ca")
         cluster.stop(member)
         check(connected(f"{HOME}/ca"), "the connection is no longer listed")
-        cluster.sh(f"rm {STATE}/*/moat.log")
+        cluster.sh(f"rm {STATE}/*/moat.log && echo >ca/unpublished")
         archive.pack(f"{version}-copies", HOME, [".config", ".local", "ca", "job", "key"],
                      {"time": int(time.time())})
 
@@ -81,8 +80,9 @@ def recovers(scratch, version, program):
     cluster = started(scratch, version)
     has(cluster.sh(f"{program} pki recover --recovery-key key --yes --force"), f"The CA is now in {CA}")
     same(connected(CA), connected(f"{HOME}/ca"))
-    same([name for name in FILES if Path(CA, name).exists()], [])
-    cluster.sh("moat pki verify")
+    same(Path(CA, "maybe-outdated").exists(), program == "moat")
+    cluster.sh(f"rm -f {CA}/maybe-outdated && moat pki verify && moat pki revoke job")
+    wait_for(lambda: not accepts_job(cluster), WAIT_S, "the revocation")
 
 
 for _version in archive.versions("copies"):

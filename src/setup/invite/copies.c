@@ -6,8 +6,7 @@
 #include "pki/ca/merge.h"
 #include "setup/invite/inner.h"
 
-#define SKIPPED_FILE "record-of-copies"
-#define DOUBT_FILE   "maybe-outdated"
+#define DOUBT_FILE "maybe-outdated"
 
 enum rc copies_note_doubt(const char *dir, const char *cause, struct err *err)
 {
@@ -20,7 +19,6 @@ enum rc copies_note_doubt(const char *dir, const char *cause, struct err *err)
  * sends the operator to, so it does not inherit the doubt. */
 enum rc copies_merge(struct step *s, struct merge *m, struct slice record, bool *complete)
 {
-    AUTO(buf_fini) struct buf skipped = {0};
     struct merge trial = {.ca = m->ca};
     enum rc rc = RC_OK;
     (void)merge_record(&trial, record, AUTHORITY_USER);
@@ -28,8 +26,6 @@ enum rc copies_merge(struct step *s, struct merge *m, struct slice record, bool 
         rc = copies_note_doubt(m->ca->dir, COPIES_LOST, s->err);
     if (rc != RC_OK)
         return rc;
-    (void)!atomic_file_read(step_printf(s, "%s/" SKIPPED_FILE, m->ca->dir), &skipped, NULL);
-    (void)merge_record(m, buf_slice(&skipped), AUTHORITY_USER);
     *complete = merge_record(m, record, AUTHORITY_USER);
     return m->rc;
 }
