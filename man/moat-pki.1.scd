@@ -39,11 +39,11 @@ Every command is safe to repeat, even if interrupted. Concurrent commands wait f
 	Before distributing crl.pem, run *pki revoke --serial* for each certificate that
 	the imported CA had revoked.
 
-*pki issue* _NAME_ *--profile* _PROFILE_ [*--host* _HOST_,...] [*--replace*] [*--offline*]
+*pki issue* _NAME_ *--profile* _PROFILE_ [*--host* _HOST_,...] [*--replace*]
 	Create a key and a certificate in issued/_NAME_. _NAME_ is the common name, which
 	*--client-cert-auth* uses as the user name. *--host* lists a server's names and addresses;
 	wildcards are allowed. Reissuing a valid certificate with different settings requires *--replace*.
-	The CA of a cluster publishes the certificate, and issues nothing if it cannot. *--offline* skips that; see COPIES OF THE CA.
+	The CA of a cluster publishes the certificate, and warns if it cannot; see COPIES OF THE CA.
 
 	The default profiles are *server* (client URLs), *peer* (peer and client URLs), *client*, *member*
 	(see MEMBERS) and *proxy* (etcd's grpc-proxy). etcd with *--client-cert-auth* needs a *peer* certificate
@@ -167,8 +167,9 @@ If the directory belongs to another account, root accesses it with that account'
 
 # COPIES OF THE CA
 
-The cluster holds the CA's record. *pki issue*, *pki renew* and the attendant add each certificate to that record before they report success
-or hand the certificate out. A copy of the CA directory catches up from that record, and keeps all of its certificates when it publishes.
+The cluster holds the CA's record. *pki issue*, *pki renew* and the attendant add each certificate to that record at once.
+If the cluster is unreachable, *pki issue* warns, and the next attendant or *pki crl* publishes the certificate.
+A copy of the CA directory catches up from that record, and keeps all of its certificates when it publishes.
 *pki revoke* _NAME_ in an older copy therefore also revokes the certificates that other copies have issued.
 
 A machine that the CA finds only in the cluster is listed as _adopted_. A thief could have enrolled it, so a rotation renews it only with *--keep*.
@@ -187,7 +188,7 @@ Use the current directory, or rotate the CAs. Delete the file after a rotation, 
 No copy can know of the following certificates. Repeat the revocation in the copy that has issued them, or rotate the CAs.
 
 - Certificates of other copies of a CA that belongs to no cluster, or that *pki seal* has not sealed. The output says so, and _scope_ is _directory_ in JSON.
-- Certificates that another copy has not published yet: after *--offline*, after a command that has failed or was interrupted, or from *pki ssh*.
+- Certificates that another copy has not published yet: after a warning of *pki issue*, after a command that has failed or was interrupted, or from *pki ssh*.
 - Certificates that release 0.4 has not published, or has dropped from the cluster's record, until the issuing copy publishes again.
 - Certificates that are newer than a restored backup, or than old values that a client has written back to /\_moat/.
 - The certificate of another copy's attendant (*moat-ca*). That copy has the CA's key anyway.

@@ -98,7 +98,6 @@ const char about_pki_issue[] =
 
 const struct flag pki_issue_flags[] = {
     {"host", FLAG_STRINGS, NULL, "host names and IP addresses that the certificate is valid for"},
-    {"offline", FLAG_BOOL, NULL, "do not publish the certificate in the CA's cluster"},
     {"profile", FLAG_STRING, NULL,
      "profile in policy.yaml: server, client, peer, member or proxy (required)"},
     {"replace", FLAG_BOOL, NULL, "issue a new certificate even if the name has a valid one"},

@@ -16,7 +16,7 @@ extern const struct flag pki_init_flags[8];
 extern const char about_pki_issue[];
 extern const char about_pki_names[];
 extern const struct flag pki_names_flags[2];
-extern const struct flag pki_issue_flags[4];
+extern const struct flag pki_issue_flags[3];
 extern const struct flag pki_list_flags[1];
 extern const char about_pki_renew[];
 extern const struct flag pki_renew_flags[4];

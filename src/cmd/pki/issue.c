@@ -50,48 +50,28 @@ static int refuse_without_profile(struct pki *p)
                            (int)names.n, (const char *)names.p);
 }
 
-/* Other copies of the directory can revoke only the certificates that the cluster knows, so nothing
- * is signed unless it can be published. */
-static enum rc check_cluster(struct pki *p)
+/* Other copies of the directory can revoke only the certificates that the cluster knows. A failure
+ * is only a warning, because the certificate may be needed to bring the cluster back. */
+static void publish_issued(struct pki *p)
 {
     struct err why = {0};
-    enum rc rc = pki_publish(p, &why);
-    if (rc == RC_OK || rc == RC_LOCKED) /* the cluster answers, but others are publishing too */
-        return pki_unlock(p);
-    p->of_cluster = false; /* pki_end would wait a second time */
-    fprintf(stderr, "moat: %s\n", why.text);
-    return err_set(&p->err, rc,
-                   "nothing was issued, because other copies of the CA could not revoke a "
-                   "certificate that the cluster does not know. To issue it anyway, add --offline");
-}
-
-static enum rc publish_issued(struct pki *p, bool offline)
-{
-    struct err why = {0};
-    fflush(stdout);
-    p->of_cluster = false; /* pki_end has nothing left to publish */
-    if (offline) {
-        fprintf(stderr, "moat: warning: until an attendant or `moat pki crl` has published the "
-                        "certificate, `moat pki revoke` in another copy of the CA misses it\n");
-        return RC_OK;
-    }
     enum rc rc = RC_LOCKED;
+    fflush(stdout);
     for (unsigned i = 0; i < PUBLISH_ROUNDS_MAX && rc == RC_LOCKED; i++) {
         why = (struct err){0};
         rc = pki_publish(p, &why);
     }
-    if (rc == RC_OK)
-        return RC_OK;
-    fprintf(stderr, "moat: %s\n", why.text);
-    return err_set(&p->err, rc,
-                   "the certificate is not published, so other copies of the CA cannot revoke it. "
-                   "Before you use it, repeat this command without --replace");
+    if (rc != RC_OK)
+        fprintf(stderr,
+                "moat: warning: until an attendant or `moat pki crl` has published the "
+                "certificate, no other copy of the CA can revoke it: %s\n",
+                why.text);
+    p->of_cluster = false; /* pki_end has nothing left to publish */
 }
 
 int moat_pki_issue(struct cli *cli)
 {
     const struct flag_value *hosts = flag_strings(&cli->flags, "host");
-    const bool offline = flag_bool(&cli->flags, "offline");
     struct pki p;
     int status = 0;
     bool made = false;
@@ -100,8 +80,6 @@ int moat_pki_issue(struct cli *cli)
     if (!*flag_string(&cli->flags, "profile"))
         return refuse_without_profile(&p);
     enum rc rc = pki_unlock(&p);
-    if (rc == RC_OK && p.of_cluster && !offline)
-        rc = check_cluster(&p);
     if (rc == RC_OK)
         rc = ca_issue(&p.a,
                       &(struct issue_request){.name = cli->args.v[0],
@@ -114,8 +92,8 @@ int moat_pki_issue(struct cli *cli)
         rc = ca_finish(&p.a, &p.err);
     if (rc == RC_OK)
         print_issued(&p, cli->args.v[0], made);
-    if (rc == RC_OK && made && p.of_cluster)
-        rc = publish_issued(&p, offline);
+    if (rc == RC_OK && p.of_cluster)
+        publish_issued(&p);
     return pki_end(&p, rc);
 }
 

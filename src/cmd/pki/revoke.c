@@ -93,8 +93,8 @@ void pki_print_scope(const struct pki *p, bool compared)
         return;
     if (compared)
         printf("This covers the certificates that %s and the cluster know. If another copy of the "
-               "CA has issued certificates that it has not published (with --offline, `pki ssh` "
-               "or moat 0.4), repeat the command there.\n",
+               "CA has issued certificates that it has not published (while the cluster was "
+               "unreachable, with `pki ssh`, or with moat 0.4), repeat the command there.\n",
                p->dir);
     else
         printf("This covers only the certificates that %s knows. If another copy of the CA has "

@@ -306,14 +306,14 @@ def forgotten_certificate(scratch):
     check(not accepts(cluster, "ca/issued/job"))
 
 
-@test("pki issue signs nothing that it cannot publish, except with --offline", tier="ci")
+@test("pki issue works without the cluster, warns, and publishes the certificate when it is repeated",
+      tier="ci")
 def unpublished_issue(scratch):
     cluster = Unattended(scratch)
     issue = "moat pki issue job --profile client --dir ca"
     cluster.stop(*cluster.programs)
-    has(cluster.fails(issue), "cannot reach the cluster", "nothing was issued", "--offline")
-    cluster.sh("test ! -e ca/issued/job && cp -r ca copy")
-    has(cluster.sh(f"{issue} --offline 2>&1"), "in another copy of the CA misses it")
+    cluster.sh("cp -r ca copy")
+    has(cluster.sh(f"{issue} 2>&1"), "no other copy of the CA can revoke it", "cannot reach the cluster")
     cluster.start(f"moat server --config-file {STATE}/*/moat.yaml")
     wait_for(lambda: accepts(cluster, "ca/issued/job"), WAIT_S, "the restart")
     cluster.sh(f"{issue} && moat pki revoke job --dir copy")
