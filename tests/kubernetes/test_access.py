@@ -128,8 +128,7 @@ def partly_applied(db):
     invalid = "extraEnv[0].name=a=b"
     has(db.fails(f"helm upgrade db charts/moat --reuse-values --set {APP},{invalid}"), "StatefulSet")
     eventually(db.users, ["app", "root"], "the users")
-    db.sh("kubectl delete job -l app.kubernetes.io/instance=db,app.kubernetes.io/component=access\n"
-          f"helm rollback db {WAIT}")
+    db.follow("Roll back")
     same(db.users(), ["root"])
 
 
