@@ -3,6 +3,7 @@
 #include "core/base/mem.h"
 #include "core/base/value.h"
 #include "core/crypto/digest.h"
+#include "core/os/atomic_file.h"
 #include "core/os/random.h"
 #include "pki/ca/server_certs.h"
 
@@ -94,4 +95,11 @@ bool foreign_has_gap(const struct ca_dir *a)
             return true;
     }
     return false;
+}
+
+enum rc foreign_note_doubt(const char *dir, const char *cause, struct err *err)
+{
+    AUTO(mem_free_at) char *path = mem_printf("%s/" FOREIGN_DOUBT_FILE, dir);
+    AUTO(mem_free_at) char *line = mem_printf("%s\n", cause);
+    return atomic_file_write(path, slice_str(line), ATOMIC_FILE_PUBLIC, err);
 }

@@ -26,4 +26,9 @@ MUST_USE enum rc foreign_note_gap(struct ca_dir *a, struct err *err);
 /* Return whether a CA that is still trusted has a gap. */
 bool foreign_has_gap(const struct ca_dir *a);
 
+/* While this file exists in a CA directory, a revocation by name may be incomplete. */
+#define FOREIGN_DOUBT_FILE "maybe-outdated"
+/* Create that file. `cause` completes the sentence "it has found that". */
+MUST_USE enum rc foreign_note_doubt(const char *dir, const char *cause, struct err *err);
+
 #endif

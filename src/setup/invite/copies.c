@@ -6,15 +6,6 @@
 #include "pki/ca/merge.h"
 #include "setup/invite/inner.h"
 
-#define DOUBT_FILE "maybe-outdated"
-
-enum rc copies_note_doubt(const char *dir, const char *cause, struct err *err)
-{
-    AUTO(mem_free_at) char *path = mem_printf("%s/" DOUBT_FILE, dir);
-    AUTO(mem_free_at) char *line = mem_printf("%s\n", cause);
-    return atomic_file_write(path, slice_str(line), ATOMIC_FILE_PUBLIC, err);
-}
-
 /* A directory with certificates that the other copy lacks is the one that the other copy's message
  * sends the operator to, so it does not inherit the doubt. */
 enum rc copies_merge(struct step *s, struct merge *m, struct slice record, bool *complete)
@@ -23,7 +14,7 @@ enum rc copies_merge(struct step *s, struct merge *m, struct slice record, bool 
     enum rc rc = RC_OK;
     (void)merge_record(&trial, record, AUTHORITY_USER);
     if (trial.has_gap && foreign_record_is_complete(m->ca, record))
-        rc = copies_note_doubt(m->ca->dir, COPIES_LOST, s->err);
+        rc = foreign_note_doubt(m->ca->dir, COPIES_LOST, s->err);
     if (rc != RC_OK)
         return rc;
     *complete = merge_record(m, record, AUTHORITY_USER);
@@ -33,11 +24,11 @@ enum rc copies_merge(struct step *s, struct merge *m, struct slice record, bool 
 enum rc copies_check_current(struct step *s, struct err *err)
 {
     const char *dir = s->a->opt.dir;
-    const char *path = step_printf(s, "%s/" DOUBT_FILE, dir);
+    const char *path = step_printf(s, "%s/" FOREIGN_DOUBT_FILE, dir);
     static const char newer[] = "the members use a newer revocation list";
     AUTO(buf_fini) struct buf text = {0};
     if (!crl_numbers_are_known(s)) {
-        (void)!copies_note_doubt(dir, newer, NULL);
+        (void)!foreign_note_doubt(dir, newer, NULL);
         return err_set(err, RC_FOREIGN,
                        "the revocation may be incomplete, because %s is an outdated copy: %s. "
                        "Switch to the current CA directory, or get it with `moat pki recover "

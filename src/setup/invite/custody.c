@@ -88,7 +88,7 @@ enum rc custody_take_over(struct ca_dir *ca, const struct recovery_key *key, uns
     if (rc == RC_OK && flags & CUSTODY_SNAPSHOT)
         rc = foreign_note_gap(ca, err);
     if (rc == RC_OK && foreign_has_gap(ca))
-        rc = copies_note_doubt(
+        rc = foreign_note_doubt(
             ca->dir,
             flags & CUSTODY_SNAPSHOT
                 ? "the cluster was restored from a snapshot, which lacks later certificates"

@@ -171,13 +171,11 @@ const struct pb_member *departures_find(const struct pb_member_list_response *li
 
 struct merge;
 
-#define COPIES_LOST "the cluster had lost the CA's record" /* a cause for copies_note_doubt */
+#define COPIES_LOST "the cluster had lost the CA's record" /* a cause for foreign_note_doubt */
 
 /* Call merge_record for another copy's record, which may be empty, and set *complete to its result.
  * If that record has a new gap, this directory may lack certificates too. */
 MUST_USE enum rc copies_merge(struct step *s, struct merge *m, struct slice record, bool *complete);
-/* Make copies_check_current fail from now on. `cause` completes "it has found that". */
-MUST_USE enum rc copies_note_doubt(const char *dir, const char *cause, struct err *err);
 /* After publish_all: return RC_FOREIGN if a name may have certificates that are unknown here. */
 enum rc copies_check_current(struct step *s, struct err *err);
 

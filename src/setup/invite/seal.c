@@ -115,7 +115,7 @@ static enum rc check_deleted(struct step *s, const struct seal *seal, struct mer
         m->lacks = true; /* the caller repeats the merge for writing */
         return RC_OK;
     }
-    enum rc rc = deleted ? copies_note_doubt(m->ca->dir, COPIES_LOST, s->err) : RC_OK;
+    enum rc rc = deleted ? foreign_note_doubt(m->ca->dir, COPIES_LOST, s->err) : RC_OK;
     if (rc == RC_OK && deleted) /* other copies will find a complete record in the cluster */
         rc = foreign_note_gap(m->ca, s->err);
     s->a->compared = rc == RC_OK;
