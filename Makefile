@@ -69,29 +69,8 @@ fuzz: setup ## fuzz each target for FUZZ_SECONDS (60)
 	@FUZZ_SECONDS=$${FUZZ_SECONDS:-60} tools/fuzz $(ONLY)
 
 soak: packages := check
-soak: export MOAT_TIER := soak
-soak: setup ## run the long tests: every tier with many seeds, all proofs, sanitizers, FUZZ_SECONDS (1800) per target
-	@MOAT_SSH_BITS=all MOAT_TIMEOUT_FACTOR=100 $(MAKE) --no-print-directory test TIER=soak
-	@build/tests/sim/moat-cluster --once --seeds $${MOAT_CLUSTER_SEEDS:-5000} --resume build/soak.seed
-	@build/tests/sim/moat-switch --once --seeds 20000
-	@build/tests/sim/moat-switch --once --seeds 30 --crashes
-	@build/tests/sim/moat-reconcile --once --seeds 5000
-	@tests/integration/run --switches 200
-	@tools/isolated tests/powerloss/run prove
-	@tools/isolated tests/differential/run --programs 1000 --form json
-	@tests/differential/ssh/run --cases 2000
-	@tests/planted/run
-	@tools/check format deb tidy asan sanitized tsan
-	@MOAT_SLOW_LINK=full tests/integration/run "48 kbit/s"
-	@tools/clients
-	@tests/clients/run
-	@tests/clients/e2e
-	@tests/clients/e2e --etcdctl moat
-	@MOAT_TIER=ci tests/integration/run --under-load 10
-	@MOAT_TIER=ci tests/integration/run --slow-disk
-	@FUZZ_SECONDS=$${FUZZ_SECONDS:-1800} tools/fuzz
-	@$(MAKE) --no-print-directory test-dist TIER=ci
-	@$(MAKE) --no-print-directory test-kubernetes
+soak: setup ## run or continue the long tests; ONLY=sim selects parts; ARGS=--list, --table or --again; MOAT_SOAK_FACTOR=2 doubles the seeds
+	@exec tools/soak $(ARGS) $(ONLY)
 
 install: build ## install the program, man pages and shell completions: make install PREFIX=/usr DESTDIR=/tmp/x SERVICES=yes
 	@$(call ninja,$(program) $(if $(wildcard man/*.scd),man))

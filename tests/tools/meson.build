@@ -6,3 +6,4 @@ test('tools/layers', find_program('layers'), args: root / 'tools/check-layers', 
 test('tools/libraries', find_program('./libraries'), args: root, timeout: 120, kwargs: script)
 test('tools/runners', find_program('runners'), args: root, kwargs: script)
 test('tools/setup', find_program('./setup'), args: root, timeout: 120, kwargs: script)
+test('tools/soak', find_program('./soak'), args: root, timeout: 120, kwargs: script)

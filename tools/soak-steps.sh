@@ -1,0 +1,118 @@
+#!/bin/bash
+# The variables and functions that the commands in tools/soak-parts.txt can use.
+# shellcheck disable=SC2034 # the table uses the variables
+
+factor=$MOAT_SOAK_FACTOR
+# The tier of the parts that repeat the integration tests under other conditions.
+repeat_tier="test"
+[ "$factor" -eq 1 ] || repeat_tier=ci
+
+# build [TARGET...] - build the program, and these targets of ninja.
+build()
+{
+    make --no-print-directory build
+    [ $# -eq 0 ] || ninja -C build --quiet "$@"
+}
+
+# everything - build all tests, and get the reference programs and the earlier releases.
+everything()
+{
+    build all src/cmd/moat-static
+    tools/peers
+    tools/previous-release
+}
+
+# release_files - run "make dist", unless build/dist was made from this source.
+release_files()
+{
+    local stamp=build/soak/dist.stamp
+    tools/setup test-dist
+    everything
+    [ "$(cat $stamp 2>&1)" != "$MOAT_SOAK_SOURCE $(cksum build/dist/SHA256SUMS 2>&1)" ] || return 0
+    make --no-print-directory dist
+    echo "$MOAT_SOAK_SOURCE $(cksum build/dist/SHA256SUMS)" >$stamp
+}
+
+# soak_programs - get what only the integration tests of the soak tier use.
+soak_programs()
+{
+    local version prefix=$PWD/build/peers/kubernetes
+    tools/setup soak
+    version=$(sed -n 's/^kubernetes_version=//p' tools/clients)
+    [ -x "$prefix/bin/kubeadm" ] || CONDA_PKGS_DIRS=$PWD/build/conda micromamba create --yes --quiet --no-deps \
+        --prefix "$prefix" --channel conda-forge "kubernetes-server=$version" "kubernetes-client=$version"
+}
+
+kubernetes_programs()
+{
+    tools/setup test-kubernetes
+    build src/cmd/moat-static
+    tools/previous-release "$(sed -n 's/^last_release := //p' Makefile)"
+}
+
+# strictly COMMAND... - fail on a skip that CI would not accept either.
+strictly()
+{
+    MOAT_EXPECTED_SKIPS=full "$@"
+}
+
+# share K N WORD... - print every Nth word, starting with the Kth. The N shares together have every word.
+share()
+{
+    printf '%s\n' "${@:3}" | sed -n "$1~$2p"
+}
+
+# halves FUNCTION [ARGUMENT...] - call the function twice at once, with 1 and with 2 as its first argument.
+halves()
+{
+    local half pids=() status=0 output
+    output=$(mktemp build/soak/half.XXXXXX)
+    for half in 1 2; do
+        (trap - INT && "$1" $half "${@:2}" 2>&1 | tee -a "$output") &
+        pids+=($!)
+    done
+    for half in "${pids[@]}"; do
+        wait "$half" || status=1
+    done
+    tools/sum-closing-lines <"$output" || status=1
+    rm "$output"
+    return $status
+}
+
+# seeds SIMULATOR COUNT [OPTION...] - run so many seeds, times the factor, on two cores.
+seeds()
+{
+    halves half_of_seeds "$@"
+}
+
+half_of_seeds()
+{
+    local count=$(($3 * factor / 2))
+    "build/tests/sim/$2" --once --seed $((($1 - 1) * count + 1)) --seeds $count "${@:4}" |
+        awk -v all="$count passed, 0 failed" '{ print; fflush() } END { exit $0 != all }'
+}
+
+half_of_planted()
+{
+    # shellcheck disable=SC2046 # one word a patch
+    PLANTED_DIR=$PWD/build/planted-$1 tests/planted/run $(share "$1" 2 $(basename -s .patch tests/planted/*.patch))
+}
+
+# integration K N - run that share of the folders of tests/integration. Its runner explains the variables.
+integration()
+{
+    local folders
+    folders=$(printf '%s\n' tests/integration/*/test_*.py | cut -d / -f 3 | sort -u | sed 's@$@/@')
+    export MOAT_ACCESS_FILES=$((20 * factor)) MOAT_AUTH_STEPS=$((10000 * factor)) MOAT_CERTS=$((50 * factor))
+    export MOAT_BACKUP_KILLS=$((10 * factor)) MOAT_RESTORES=$((50 * factor)) MOAT_KILLS=$((100 * factor))
+    export MOAT_CLUSTER_SEEDS=$((3 * factor)) MOAT_CLUSTER_S=60 MOAT_DAMAGE_TRIALS=$((60 * factor))
+    # shellcheck disable=SC2046,SC2086 # one word a folder
+    strictly tests/integration/run $(share "$1" "$2" $folders)
+}
+
+# kubernetes K N - run that share of the files of tests/kubernetes.
+kubernetes()
+{
+    # shellcheck disable=SC2046 # one word a file
+    tests/kubernetes/run $(share "$1" "$2" $(basename -s .py tests/kubernetes/test_*.py | sed 's/^test_//; s/$/:/'))
+}
