@@ -2,10 +2,7 @@
 #include "proxy/grpc/namespace.h"
 #include "wire/table.h"
 
-#include <setjmp.h>
-#include <stdarg.h>
-
-#include <cmocka.h>
+#include "unit/wire/method_set.h"
 
 static void ends_at(struct slice prefix, struct slice end, struct slice wanted)
 {
@@ -48,6 +45,22 @@ static void test_every_method_with_bytes_has_a_rule(void **state)
     }
 }
 
+static bool has_rule(enum wire_method_id id, int rule)
+{
+    return (int)namespace_rule(id) == rule;
+}
+
+static void test_only_these_methods_are_rewritten_or_refused(void **state)
+{
+    (void)state;
+    assert_methods(has_rule, NAMESPACE_REWRITE,
+                   "KV: DeleteRange Put Range RangeStream Txn; Lease: LeaseTimeToLive; Inspect: "
+                   "Usage; Election: Campaign Leader Observe Proclaim Resign; Lock: Lock Unlock");
+    assert_methods(has_rule, NAMESPACE_REFUSE,
+                   "Maintenance: Snapshot; Backup: Forget List Meta Report; Inspect: Diagnose "
+                   "Top; Limits: Get Set Usage");
+}
+
 static void test_unknown_fields_and_cut_messages_stay_out(void **state)
 {
     (void)state;
@@ -66,6 +79,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_an_open_end_is_that_of_the_namespace),
         cmocka_unit_test(test_every_method_with_bytes_has_a_rule),
+        cmocka_unit_test(test_only_these_methods_are_rewritten_or_refused),
         cmocka_unit_test(test_unknown_fields_and_cut_messages_stay_out),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
