@@ -4,8 +4,11 @@
 
 #define METHOD(name, path, message, ...)                                                           \
     METHOD_OF(name, path, message##_request, message##_response, __VA_ARGS__)
-#define METHOD_OF(name, path, request, response, ...)                                              \
-    [METHOD_##name] = {"/" path, &wire_##request, &wire_##response, __VA_ARGS__},
+/* The cost is the first of the variable arguments, because C17 requires at least one. */
+#define METHOD_OF(name, path, request, response, guard_, call_, namespace_, ...)                   \
+    [METHOD_##name] = {"/" path,           &wire_##request, &wire_##response,                      \
+                       .guard = guard_,    .call = call_,   .namespace_rule = namespace_,          \
+                       .cost = __VA_ARGS__},
 
 const struct wire_method wire_methods[METHOD_COUNT] = {
 #include "wire/method.def"

@@ -20,18 +20,65 @@ enum wire_guard {
     WIRE_LOGIN_READ /* Any authenticated user may read, but changes require the role root. */
 };
 
+/* The messages of one call. */
+enum wire_call {
+    CALL_UNARY,  /* one request and one response */
+    CALL_WAIT,   /* the same, but the response waits for another client, without a time limit */
+    CALL_STREAM, /* one request, and a stream of responses */
+    CALL_BIDI    /* a stream in each direction */
+};
+
+/* What a gRPC proxy with --namespace does with the messages. */
+enum wire_namespace {
+    NAMESPACE_REFUSE,  /* reject the call, because the response would expose other keys */
+    NAMESPACE_REWRITE, /* add and strip the prefix (proxy/grpc/namespace.c) */
+    NAMESPACE_PASS     /* forward them unchanged, because they contain no keys */
+};
+
+/* What a request counts towards its user's limits. server/v3/request_cost.c refines this for
+ * transactions, puts and watches. */
+enum wire_cost {
+    COST_WRITE,     /* one write, and the request's bytes */
+    COST_ADD_DATA,  /* the same, and the limits on stored data apply */
+    COST_READ,      /* one read */
+    COST_ADD_WATCH, /* the same, and the limit on watches applies */
+    /* Nothing. A limit must not end a lease, fail a login or a health check, or prevent its own
+     * repair. */
+    COST_EXEMPT
+};
+
 struct wire_method {
     const char *path; /* "/etcdserverpb.KV/Range" */
     const struct wire_message *request;
     const struct wire_message *response;
     enum wire_guard guard;
+    enum wire_call call;
+    enum wire_namespace namespace_rule;
+    enum wire_cost cost;
+
+    /* The remaining fields are optional. */
+
     /* The type (RAFT_REQUEST_*) of the Raft entry that carries this method's request unchanged, or
      * 0 if there is no such entry. */
     uint32_t entry;
-    bool repeatable;                       /* the method only reads, so it is safe to retry */
+    const char *json[WIRE_JSON_PATHS_MAX]; /* JSON gateway paths, after "/v3/"; may be NULL */
     bool leader;                           /* only the leader can answer */
     bool secret;                           /* the request contains a password */
-    const char *json[WIRE_JSON_PATHS_MAX]; /* JSON gateway paths, after "/v3/"; may be NULL */
+
+    /* These permit something for every request of the method. Conditions on a request's contents
+     * are in server/v3/access.c and server/v3/readiness.c. */
+    bool repeatable;  /* the method only reads, so it is safe to retry */
+    bool keeps_cache; /* a gRPC proxy's cached ranges stay valid */
+    bool learner;     /* a learner serves it */
+    bool local;       /* a restarted member that finds no leader serves it from its own data */
+    bool stateless;   /* it reads no replicated state, so it never waits for a member to catch up */
+    /* With `tenants`, WIRE_OPEN requires a user. The exceptions are the login, the health checks,
+     * and the calls that are refused anyway without a permission on a key. */
+    bool anonymous;
+
+    /* For clients. */
+    bool reconfigures; /* it adds, promotes or removes a member, so a retry could do that twice */
+    bool raw_names;    /* etcd 3.4 may return names of users or roles that are not valid UTF-8 */
 };
 
 #define METHOD(name, ...)    METHOD_##name,

@@ -12,12 +12,6 @@ void calls_fini(struct calls *c)
     client_status_fini(&c->status);
 }
 
-static bool changes_membership(enum wire_method_id method)
-{
-    return method == METHOD_MEMBER_ADD || method == METHOD_MEMBER_PROMOTE ||
-           method == METHOD_MEMBER_REMOVE;
-}
-
 static bool is_unavailable(const struct calls *c)
 {
     return c->status.code == GRPC_UNAVAILABLE && !calls_failed_with(c, ETCD_UNHEALTHY);
@@ -32,7 +26,8 @@ static bool is_denied(const struct calls *c)
 static uint64_t retry_time_ns(const struct calls *c, enum wire_method_id method,
                               struct backoff *backoff)
 {
-    if (c->retry == CALLS_RETRY_UNAVAILABLE && is_unavailable(c) && !changes_membership(method))
+    if (c->retry == CALLS_RETRY_UNAVAILABLE && is_unavailable(c) &&
+        !wire_methods[method].reconfigures)
         return blocking_deadline(RETRY_MS);
     if (c->retry == CALLS_RETRY_RATE_LIMIT && calls_failed_with(c, ETCD_REQUEST_TOO_MANY_REQUESTS))
         return blocking_deadline(backoff_next(backoff, RETRY_MS, RATE_LIMIT_RETRY_MS_MAX));

@@ -335,10 +335,8 @@ static enum rc decode(const struct client_unary *u, struct arena *arena, void *r
 {
     struct slice kept = arena_copy(arena, buf_slice(&u->answer));
     const struct wire_message *m = wire_methods[u->method].response;
-    bool names = u->method == METHOD_USER_LIST || u->method == METHOD_ROLE_LIST ||
-                 u->method == METHOD_USER_GET;
-    enum rc rc =
-        names ? decode_names(m, kept, arena, response) : wire_decode(m, kept, arena, response);
+    enum rc rc = wire_methods[u->method].raw_names ? decode_names(m, kept, arena, response)
+                                                   : wire_decode(m, kept, arena, response);
     if (rc != RC_OK)
         client_status_set(status, GRPC_INTERNAL, "grpc: failed to unmarshal the received message");
     return rc;

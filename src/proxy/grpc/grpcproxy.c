@@ -1,22 +1,26 @@
 #include "proxy/grpc/grpcproxy.h"
 
 #include "core/base/mem.h"
+#include "core/base/must.h"
 #include "proxy/grpc/watch_broadcast.h"
 
 #include <stdlib.h>
 
 static void make_methods(struct grpcproxy *p)
 {
+    static const struct rpc_stream_ops *const relays[] = {
+        [CALL_UNARY] = NULL, [CALL_WAIT] = &relay_wait_ops, [CALL_STREAM] = &relay_stream_ops};
+    /* There is no general relay for a stream of requests. */
+    static const struct rpc_stream_ops *const bidi[METHOD_COUNT] = {
+        [METHOD_WATCH] = &grpcproxy_watch_ops,
+        [METHOD_LEASE_KEEP_ALIVE] = &grpcproxy_keep_alive_ops};
     struct rpc_method *m = p->methods;
-    for (size_t i = 0; i < METHOD_COUNT; i++)
-        m[i] = (struct rpc_method){.spec = &wire_methods[i], .serve = relay_serve};
-    m[METHOD_LOCK].stream = m[METHOD_CAMPAIGN].stream = &relay_wait_ops;
-    m[METHOD_RANGE_STREAM].stream = m[METHOD_SNAPSHOT].stream = &relay_stream_ops;
-    m[METHOD_OBSERVE].stream = m[METHOD_HEALTH_WATCH].stream = &relay_stream_ops;
-    m[METHOD_BACKUP_META].stream = &relay_stream_ops;
-    m[METHOD_WATCH].serve = m[METHOD_LEASE_KEEP_ALIVE].serve = NULL;
-    m[METHOD_WATCH].stream = &grpcproxy_watch_ops;
-    m[METHOD_LEASE_KEEP_ALIVE].stream = &grpcproxy_keep_alive_ops;
+    for (size_t i = 0; i < METHOD_COUNT; i++) {
+        const struct wire_method *spec = &wire_methods[i];
+        must((spec->call == CALL_BIDI) == (bidi[i] != NULL));
+        m[i] = bidi[i] ? (struct rpc_method){spec, NULL, bidi[i]}
+                       : (struct rpc_method){spec, relay_serve, relays[spec->call]};
+    }
     if (*p->opt.advertised)
         m[METHOD_MEMBER_LIST].serve = resolver_serve;
 }

@@ -1,4 +1,6 @@
 #include "proxy/grpc/namespace.h"
+
+#include "core/base/must.h"
 #include "etcd/client/calls.h"
 
 struct space {
@@ -235,15 +237,6 @@ static const struct {
     [METHOD_USAGE] = {in_usage, out_usage},
 };
 
-enum namespace_rule namespace_rule(enum wire_method_id m)
-{
-    if (m == METHOD_SNAPSHOT || m == METHOD_TOP || m == METHOD_DIAGNOSE || m == METHOD_LIMITS_GET ||
-        m == METHOD_LIMITS_SET || m == METHOD_LIMITS_USAGE || m == METHOD_BACKUP_META ||
-        m == METHOD_BACKUP_REPORT || m == METHOD_BACKUP_LIST || m == METHOD_BACKUP_FORGET)
-        return NAMESPACE_REFUSE;
-    return rewrites[m].request || rewrites[m].response ? NAMESPACE_REWRITE : NAMESPACE_PASS;
-}
-
 static enum rc rewrite(struct slice prefix, const struct wire_message *type, rewrite_fn *fn,
                        struct slice in, struct buf *out)
 {
@@ -263,6 +256,9 @@ static enum rc rewrite(struct slice prefix, const struct wire_message *type, rew
 enum rc namespace_request(struct slice prefix, enum wire_method_id m, struct slice in,
                           struct buf *out)
 {
+    /* Otherwise the method's keys would leave the namespace unnoticed. */
+    must(wire_methods[m].namespace_rule != NAMESPACE_REWRITE || rewrites[m].request ||
+         rewrites[m].response);
     return rewrite(prefix, wire_methods[m].request, rewrites[m].request, in, out);
 }
 

@@ -5,14 +5,6 @@
 
 #include "wire/method.h"
 
-/* How the messages of a method are handled when a namespace is set. */
-enum namespace_rule {
-    NAMESPACE_PASS,    /* forward unchanged, because they contain no keys */
-    NAMESPACE_REWRITE, /* rewrite with namespace_request and namespace_response */
-    NAMESPACE_REFUSE   /* reject, because the response would expose all keys */
-};
-enum namespace_rule namespace_rule(enum wire_method_id m);
-
 /* Append the message with the prefix added to its keys (request) or stripped from them (response).
  * Returns the errors of wire_decode, or RC_NOT_FOUND for a request without a key, which etcd
  * rejects. */

@@ -72,12 +72,6 @@ static size_t visit_writes(const struct pb_txn_request *t, struct cache *c)
     return n;
 }
 
-static bool leaves_ranges(enum wire_method_id m)
-{
-    return wire_methods[m].repeatable || m == METHOD_AUTHENTICATE || m == METHOD_LEASE_GRANT ||
-           m == METHOD_HEALTH_CHECK || m == METHOD_LEADER;
-}
-
 /* Also after an error: a write that has timed out may have happened. */
 static void invalidate(struct relay *r)
 {
@@ -86,7 +80,7 @@ static void invalidate(struct relay *r)
     struct pb_put_request put;
     struct pb_delete_range_request removal;
     struct pb_txn_request txn;
-    if (c->by_key.n == 0 || leaves_ranges(r->method))
+    if (c->by_key.n == 0 || wire_methods[r->method].keeps_cache)
         return;
     cache_expire(c, env_now_ns(r->proxy->env));
     if (r->method == METHOD_PUT && codec_put_request_parse(r->request, &put) == RC_OK)
@@ -251,7 +245,7 @@ static void vet_revoke(struct relay *r)
 static bool enter_namespace(struct relay *r)
 {
     struct rpc_call *call = r->call;
-    enum namespace_rule rule = namespace_rule(r->method);
+    enum wire_namespace rule = wire_methods[r->method].namespace_rule;
     if (rule == NAMESPACE_REFUSE) {
         reject_call(
             r, ETCD_PERMISSION_DENIED,

@@ -271,20 +271,15 @@ bool access_still_allows(struct api *a, struct slice user, enum auth_need need, 
 
 /* ---- Methods ---- */
 
-/* With `tenants`, a method that etcd opens to everybody is only for users. The exceptions are the
- * login, the health checks, and the calls that are refused anyway without a permission on a key. A
- * watch with an expired token is refused within its stream, where clients expect that.
- * Patroni lists the members through the JSON gateway before it sends its password. */
+/* With `tenants`, a method that etcd opens to everybody is only for users, unless it is marked
+ * `anonymous`. A watch with an expired token is refused within its stream, where clients expect
+ * that. Patroni lists the members through the JSON gateway before it sends its password. */
 static bool is_for_strangers(const struct rpc_call *call)
 {
     if (call_is_method(call, METHOD_MEMBER_LIST))
         return call->json && !call->token.p && call->name.n == 0;
-    return call_is_method(call, METHOD_PUT) || call_is_method(call, METHOD_RANGE) ||
-           call_is_method(call, METHOD_DELETE_RANGE) || call_is_method(call, METHOD_RANGE_STREAM) ||
-           (call->token.p &&
-            (call_is_method(call, METHOD_TXN) || call_is_method(call, METHOD_WATCH))) ||
-           call_is_method(call, METHOD_AUTHENTICATE) || call_is_method(call, METHOD_HEALTH_CHECK) ||
-           call_is_method(call, METHOD_HEALTH_LIST) || call_is_method(call, METHOD_HEALTH_WATCH);
+    return call->method->spec->anonymous || (call->token.p && (call_is_method(call, METHOD_TXN) ||
+                                                               call_is_method(call, METHOD_WATCH)));
 }
 
 static enum auth_need need_of(const struct api *a, struct rpc_call *call, struct slice message)
@@ -316,17 +311,11 @@ static enum auth_need need_of(const struct api *a, struct rpc_call *call, struct
  * serves watches, and the login that a reader with a password needs. */
 static bool is_for_learners(struct rpc_call *call, struct slice message)
 {
-    const struct wire_method *m = call->method->spec;
     struct pb_range_request range;
-    if (m == &wire_methods[METHOD_RANGE])
+    if (call_is_method(call, METHOD_RANGE))
         return wire_decode(&wire_range_request, message, &call->arena, &range) == RC_OK &&
                range.serializable;
-    return m == &wire_methods[METHOD_STATUS] || m == &wire_methods[METHOD_SNAPSHOT] ||
-           m == &wire_methods[METHOD_WATCH] || m == &wire_methods[METHOD_AUTHENTICATE] ||
-           m == &wire_methods[METHOD_HEALTH_CHECK] || m == &wire_methods[METHOD_HEALTH_WATCH] ||
-           m == &wire_methods[METHOD_HEALTH_LIST] || m == &wire_methods[METHOD_BACKUP_META] ||
-           m == &wire_methods[METHOD_BACKUP_REPORT] || m == &wire_methods[METHOD_BACKUP_LIST] ||
-           m == &wire_methods[METHOD_BACKUP_FORGET] || m == &wire_methods[METHOD_DIAGNOSE];
+    return call->method->spec->learner;
 }
 
 bool access_admit(void *arg, struct rpc_call *call, struct slice message)

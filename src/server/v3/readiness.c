@@ -29,8 +29,6 @@ bool readiness_is_suspended(const struct api *a)
     return state_etcd_version(a->state) != 0 && *member_conflict(a->member);
 }
 
-/* A watch is not a local read. It is authorized once, and would go on to deliver the changes that
- * arrive when the member catches up. */
 static bool is_local_read(const struct rpc_call *call, struct slice message)
 {
     AUTO(arena_fini) struct arena arena = {0};
@@ -46,17 +44,11 @@ static bool is_local_read(const struct rpc_call *call, struct slice message)
     if (call_is_method(call, METHOD_MEMBER_LIST))
         return wire_decode(&wire_member_list_request, message, &arena, &list) == RC_OK &&
                !list.linearizable;
-    return call_is_method(call, METHOD_SNAPSHOT) || call_is_method(call, METHOD_HASH) ||
-           call_is_method(call, METHOD_HASH_KV) || call_is_method(call, METHOD_TOP) ||
-           call_is_method(call, METHOD_USAGE) || call_is_method(call, METHOD_LIMITS_USAGE) ||
-           call_is_method(call, METHOD_DIAGNOSE) || call_is_method(call, METHOD_BACKUP_META) ||
-           call_is_method(call, METHOD_BACKUP_REPORT) || call_is_method(call, METHOD_BACKUP_LIST) ||
-           call_is_method(call, METHOD_BACKUP_FORGET);
+    return call->method->spec->local;
 }
 
-/* gRPC's health service does not read the state. Status shows operators how far a restarted member
- * has come, that a new cluster has no leader, and why a member is in conflict. Diagnose says why
- * the members of a new cluster cannot connect. */
+/* Status shows operators how far a restarted member has come, that a new cluster has no leader, and
+ * why a member is in conflict. Diagnose says why the members of a new cluster cannot connect. */
 static bool is_exempt(const struct api *a, const struct rpc_call *call)
 {
     /* During a switch, Status must not report a lower revision than etcd did. */
@@ -70,8 +62,7 @@ static bool is_exempt(const struct api *a, const struct rpc_call *call)
     if (call_is_method(call, METHOD_DIAGNOSE))
         return readiness_is_founding(a) ||
                (member_has_joined(a->member) && *member_conflict(a->member));
-    return call_is_method(call, METHOD_HEALTH_CHECK) || call_is_method(call, METHOD_HEALTH_LIST) ||
-           call_is_method(call, METHOD_HEALTH_WATCH);
+    return call->method->spec->stateless;
 }
 
 static bool allows_call(const struct api *a, const struct rpc_call *call, struct slice message)

@@ -134,36 +134,17 @@ struct request_cost request_cost_of(const struct wire_method *method, struct sli
 
 struct request_cost request_cost_estimate(const struct wire_method *method, size_t bytes)
 {
-    switch (method - wire_methods) {
-    case METHOD_PUT:
-    case METHOD_TXN:
-    case METHOD_LEASE_GRANT:
-    case METHOD_LOCK:
-    case METHOD_CAMPAIGN:
-    case METHOD_PROCLAIM:
+    switch (method->cost) {
+    case COST_ADD_DATA:
         return (struct request_cost){{1, bytes, 0}, ADDS_DATA};
-    case METHOD_WATCH:
-    case METHOD_OBSERVE:
-        return (struct request_cost){{0, 0, 1}, ADDS_WATCH};
-    case METHOD_LEADER:
-    case METHOD_ALARM: /* health checks list the alarms */
-    case METHOD_SNAPSHOT:
-    case METHOD_HASH:
-    case METHOD_BACKUP_REPORT: /* neither goes through the log */
-    case METHOD_BACKUP_FORGET:
+    case COST_READ:
         return (struct request_cost){{0, 0, 1}};
-    /* A limit must not end a lease, fail a login or a health check, or prevent its own repair. */
-    case METHOD_LEASE_KEEP_ALIVE:
-    case METHOD_AUTHENTICATE:
-    case METHOD_HEALTH_CHECK:
-    case METHOD_HEALTH_LIST:
-    case METHOD_HEALTH_WATCH:
-    case METHOD_LIMITS_GET:
-    case METHOD_LIMITS_SET:
-    case METHOD_LIMITS_USAGE:
+    case COST_ADD_WATCH:
+        return (struct request_cost){{0, 0, 1}, ADDS_WATCH};
+    case COST_EXEMPT:
         return (struct request_cost){.exempt = true};
-    default:
-        return method->repeatable ? (struct request_cost){{0, 0, 1}}
-                                  : (struct request_cost){{1, bytes, 0}};
+    case COST_WRITE:
+        break;
     }
+    return (struct request_cost){{1, bytes, 0}};
 }

@@ -15,3 +15,6 @@ foreach name : [
     args: name == 'message' ? files('schema.txt', 'golden.txt', 'verdicts.txt') : [],
     kwargs: tap)
 endforeach
+
+test(folder / 'method_rows', find_program('method_rows'), args: meson.project_source_root() / 'src',
+  protocol: 'tap', suite: 'unsanitized')

@@ -2,10 +2,7 @@
  * what reads passwords is wiped, and what changes something is not asked for twice. */
 #include "wire/method.h"
 
-#include <setjmp.h>
-#include <stdarg.h>
-
-#include <cmocka.h>
+#include "method_set.h"
 
 static void records_are_whole_and_in_order(void **state)
 {
@@ -45,6 +42,26 @@ static void reads_may_be_repeated_and_writes_may_not(void **state)
     assert_false(wire_methods[METHOD_LEASE_GRANT].repeatable);
 }
 
+static bool has_flag(enum wire_method_id id, int offset)
+{
+    return *((const bool *)&wire_methods[id] + offset);
+}
+
+static void proxies_and_clients_treat_only_these_specially(void **state)
+{
+    (void)state;
+    assert_methods(has_flag, offsetof(struct wire_method, keeps_cache),
+                   "Auth: AuthStatus Authenticate RoleGet RoleList UserGet UserList; Cluster: "
+                   "MemberList; KV: Range RangeStream; Lease: LeaseGrant LeaseKeepAlive "
+                   "LeaseLeases LeaseTimeToLive; Maintenance: HashKV Status; Watch: Watch; "
+                   "Health: Check; Backup: List Meta; Inspect: Diagnose Top Usage; Level: Get; "
+                   "Limits: Get Usage; Election: Leader");
+    assert_methods(has_flag, offsetof(struct wire_method, reconfigures),
+                   "Cluster: MemberAdd MemberPromote MemberRemove");
+    assert_methods(has_flag, offsetof(struct wire_method, raw_names),
+                   "Auth: RoleList UserGet UserList");
+}
+
 /* A row that says nothing is root's: what is new is closed until somebody has thought about it. */
 static void silence_means_root(void **state)
 {
@@ -61,6 +78,7 @@ int main(void)
         cmocka_unit_test(records_are_whole_and_in_order),
         cmocka_unit_test(passwords_are_secret),
         cmocka_unit_test(reads_may_be_repeated_and_writes_may_not),
+        cmocka_unit_test(proxies_and_clients_treat_only_these_specially),
         cmocka_unit_test(silence_means_root),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

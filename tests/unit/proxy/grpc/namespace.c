@@ -40,14 +40,14 @@ static void test_every_method_with_bytes_has_a_rule(void **state)
         const struct wire_method *spec = &wire_methods[m];
         if (m != METHOD_WATCH && !strstr(spec->path, ".Auth/") &&
             (has_bytes(spec->request, 5) || has_bytes(spec->response, 5)) &&
-            namespace_rule(m) == NAMESPACE_PASS)
+            spec->namespace_rule == NAMESPACE_PASS)
             fail_msg("%s", spec->path);
     }
 }
 
 static bool has_rule(enum wire_method_id id, int rule)
 {
-    return (int)namespace_rule(id) == rule;
+    return (int)wire_methods[id].namespace_rule == rule;
 }
 
 static void test_only_these_methods_are_rewritten_or_refused(void **state)
@@ -59,6 +59,16 @@ static void test_only_these_methods_are_rewritten_or_refused(void **state)
     assert_methods(has_rule, NAMESPACE_REFUSE,
                    "Maintenance: Snapshot; Backup: Forget List Meta Report; Inspect: Diagnose "
                    "Top; Limits: Get Set Usage");
+}
+
+/* namespace_request aborts if method.def asks for a rewrite that namespace.c lacks. */
+static void test_every_rewrite_exists(void **state)
+{
+    AUTO(buf_fini) struct buf out = {0};
+    (void)state;
+    for (enum wire_method_id m = 0; m < METHOD_COUNT; m++)
+        assert_int_not_equal(namespace_request(SLICE_LIT("/"), m, SLICE_LIT(""), &out),
+                             RC_MALFORMED);
 }
 
 static void test_unknown_fields_and_cut_messages_stay_out(void **state)
@@ -80,6 +90,7 @@ int main(void)
         cmocka_unit_test(test_an_open_end_is_that_of_the_namespace),
         cmocka_unit_test(test_every_method_with_bytes_has_a_rule),
         cmocka_unit_test(test_only_these_methods_are_rewritten_or_refused),
+        cmocka_unit_test(test_every_rewrite_exists),
         cmocka_unit_test(test_unknown_fields_and_cut_messages_stay_out),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -15,6 +15,12 @@ static void test_each_method_has_its_row(void **state)
         const struct rpc_method *m = &api_methods[i];
         if (m->spec != &wire_methods[i] || (!m->serve && !(m->stream && m->stream->message)))
             fail_msg("nobody serves %s", wire_methods[i].path);
+        enum wire_call served = !m->serve               ? CALL_BIDI
+                                : rpc_method_streams(m) ? CALL_STREAM
+                                : m->stream             ? CALL_WAIT
+                                                        : CALL_UNARY;
+        if (served != m->spec->call)
+            fail_msg("the handler of %s is for another kind of call", m->spec->path);
     }
 }
 
