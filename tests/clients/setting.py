@@ -127,7 +127,7 @@ def own_program_checks(client, command, listing, one, flags=lambda kind: [], tie
     server is started with.
     """
     done = subprocess.run([*command, *listing], capture_output=True, text=True, check=False)
-    if done.returncode != 0:
+    if done.returncode != 0 or not done.stdout.strip():
         raise harness.Failure(f"{command[0]} lists no checks:\n{done.stdout}{done.stderr}")
     for name in done.stdout.splitlines():
         check = _run_one_check([*command, *one(name)], flags)
@@ -138,6 +138,7 @@ def go_program(client):
     """The path of a test program in Go."""
     path = os.path.join(CLIENTS, "go", client)
     if not os.access(path, os.X_OK):
+        harness.check(not os.path.exists(path + ".log"), f"{client} did not compile; see {path}.log")
         raise harness.LeftOut(f"{client} is not compiled; with Go, run: MOAT_TIER=soak tools/clients")
     return path
 
@@ -146,8 +147,8 @@ def go_checks(client, tier="test", **options):
     """Register the tests of a test program in Go."""
     try:
         path = go_program(client)
-    except harness.LeftOut:
-        # Only the program can list its tests, so one skipped test stands for them all.
+    except (harness.LeftOut, harness.Failure):
+        # Only the program can list its tests, so one test stands for them all.
         harness.TESTS.append(harness.Test(f"{client}: all checks in Go", lambda _: go_program(client), tier))
         return
     own_program_checks(

@@ -20,14 +20,19 @@ begin()
 run_job()
 {
     broken=
+    counted_before="$passed $failed $skipped"
     "$@"
+    if [ "$passed $failed $skipped" = "$counted_before" ]; then
+        failed=$((failed + 1))
+        echo "FAILED   the job ran no check: $*"
+    fi
     remove_machines
 }
 
 finish()
 {
     echo "$passed passed, $failed failed${skipped:+, $skipped skipped}"
-    [ $failed -eq 0 ]
+    [ $failed -eq 0 ] && [ $((passed + ${skipped:-0})) -gt 0 ]
 }
 
 die()
@@ -81,7 +86,10 @@ build_previous()
 # before it, so a failure ends the job. With ON_FAILURE=bash, a shell can examine the machines first.
 check()
 {
-    [ -z "$broken" ] || return 0
+    if [ -n "$broken" ]; then
+        echo "not run  $1"
+        return
+    fi
     set +e # in a condition, nothing would end the function early
     (set -ex && "$2") >"$work/log" 2>&1 </dev/null
     status=$?

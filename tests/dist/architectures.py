@@ -84,4 +84,4 @@ def run_part():
     os.environ.update(GRPC_ENABLE_FORK_SUPPORT="0", GRPC_VERBOSITY="NONE")
     runner.isolate()
     TESTS[:] = [test._replace(title=test.title.removeprefix("__main__: ")) for test in TESTS]
-    return runner.run_tests(lambda title: any(word in title for word in sys.argv[1:] or [""]))
+    return runner.run_tests(runner.matching(sys.argv[1:]))

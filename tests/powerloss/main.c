@@ -175,7 +175,7 @@ static int run_all(const struct options *o)
                    result.first_failed, result.why, result.first_failed, o->seed);
     }
     printf("%" PRIu64 " passed, %" PRIu64 " failed, 0 skipped\n", passed, failed);
-    return failed ? 1 : 0;
+    return failed > 0 || passed == 0 ? 1 : 0;
 }
 
 /* ---- prove ---- */

@@ -179,6 +179,7 @@ async function main() {
     console.log(Object.keys(checks).join('\n'));
     return;
   }
+  process.exitCode = 1; // if node runs out of work before the check has ended
   const client = connect();
   await checks[process.argv[2]](client);
   client.close();

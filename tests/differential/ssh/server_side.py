@@ -21,6 +21,8 @@ try:
     from server_lab import ALIASES, STARTS, UNBINDABLE, Bench, Case, Login
     from server_values import CONDITIONS, TRAITS
 except ModuleNotFoundError as error:
+    if str(error.name).startswith("server_"):
+        raise
     raise harness.LeftOut(f"{error}: see tools/peers") from error
 
 FAILURES_MAX = harness.knob("MOAT_FAILURES_MAX", 5)

@@ -23,7 +23,7 @@ switch_rolling
 def load(name):
     """Register a file's tests. Only lib/ is on the module path, so a test file cannot import another."""
     spec = importlib.util.spec_from_file_location("test_" + name, FILES[name])
-    spec.loader.exec_module(importlib.util.module_from_spec(spec))
+    runner.load(spec.name, lambda: spec.loader.exec_module(importlib.util.module_from_spec(spec)))
 
 
 def commands(names):

@@ -29,6 +29,13 @@ def complete(results):
     return {r.title for r in results} - {r.title for r in results if r.verdict != "ok"}
 
 
+def unreported(titles, output, earlier):
+    """The titles that have no result in this output, and that an earlier tier has not completed."""
+    done = complete(earlier)
+    # Not parse(): a test's child process may have written in front of the result line.
+    return [title for title in titles if title not in done and f" {title} (" not in output]
+
+
 def skip_report(results):
     """Each reason once, with the number of tests and their files."""
     files = collections.defaultdict(list)

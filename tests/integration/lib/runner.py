@@ -71,6 +71,40 @@ def close(passed, failed, skipped):
     return 1 if failed or not passed else 0
 
 
+def unmatched(words, titles):
+    """Print a failure for each word that selects none of these tests, and return their number."""
+    missing = [word for word in words if not any(word in title for title in titles)]
+    for word in missing:
+        print(f'FAILED   no test matches "{word}"')
+    return len(missing)
+
+
+def matching(words):
+    """The selection for run_tests: the tests with one of the words, or all. Exits if a word selects none.
+
+    A caller that gives the same words to several runners sets MOAT_CALLER_CHECKS_WORDS."""
+    if os.environ.pop("MOAT_CALLER_CHECKS_WORDS", None) is None:
+        if count := unmatched(words, [test.title for test in harness.TESTS]):
+            sys.exit(close(0, count, 0))
+    return lambda title: not words or any(word in title for word in words)
+
+
+def load(name, importer):
+    """Call a function that imports a test file, which must register a test."""
+    before = len(harness.TESTS)
+    try:
+        module = importer()
+    except SystemExit as error:
+        raise harness.Failure(f"{name} exits when it is imported") from error
+    harness.check(len(harness.TESTS) > before, name, "registers no test")
+    return module
+
+
+def print_list():
+    print("\n".join(f"{test.tier:4} {test.title}" for test in harness.TESTS))
+    return 0
+
+
 def _out_of_time(*_):
     raise OutOfTime(f"the test took longer than {TEST_S_MAX} s")
 
@@ -95,7 +129,7 @@ def _run_one(function, make_scratch, keep):
                 return "ok", function(scratch)
             except harness.LeftOut as reason:
                 return "left out", str(reason)
-            except Exception as error:  # pylint: disable=broad-except
+            except (Exception, SystemExit) as error:  # pylint: disable=broad-except
                 scratch.keep = keep
                 kept = f"\nThe test's logs and data are in {scratch.path}" if keep else ""
                 return "FAILED", _explain(error, scratch) + kept
