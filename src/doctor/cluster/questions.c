@@ -68,11 +68,23 @@ bool questions_backups_are_unsupported(const struct target *t)
     return is_etcd(t) || t->questions[ASK_BACKUPS].status.code == GRPC_UNIMPLEMENTED;
 }
 
+/* The first request does not wait for the login, and moat omits the names and peer URLs if the
+ * caller has not logged in. */
+static void ask_members(struct target *t)
+{
+    const struct question *q = &t->questions[ASK_MEMBERS];
+    const struct pb_member_list_response *list = q->response;
+    if (list && list->members_n > 0 && list->members[0].peer_urls_n == 0 && !q->with_token &&
+        t->token.n > 0 && t->connected)
+        target_forget(t, ASK_MEMBERS);
+    target_ask(t, ASK_MEMBERS, METHOD_MEMBER_LIST, &(struct pb_member_list_request){0});
+}
+
 void questions_ask_server(struct target *t, enum survey_depth depth)
 {
     const struct question *status = &t->questions[ASK_STATUS];
     target_ask(t, ASK_STATUS, METHOD_STATUS, &(struct pb_status_request){0});
-    target_ask(t, ASK_MEMBERS, METHOD_MEMBER_LIST, &(struct pb_member_list_request){0});
+    ask_members(t);
     if (depth >= SURVEY_METRICS || question_is_denied(status) || target_was_dropped(t))
         target_fetch_metrics(t);
     if (depth >= SURVEY_METRICS && (status->response || question_is_denied(status)))
