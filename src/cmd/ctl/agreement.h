@@ -9,7 +9,8 @@
 #include "cmd/ctl/inner.h"
 
 /* If two of the endpoints are in different clusters, print which and why on standard error, and
- * return false. Endpoints that do not answer are ignored. ctl->calls.client is not used. */
+ * return false. Endpoints that do not answer are ignored, and no other URL is contacted.
+ * ctl->calls.client is not used. */
 bool agreement_check(struct ctl *ctl, const struct slice *endpoints, size_t n);
 /* Run agreement_check on the endpoints given on the command line. */
 bool agreement_check_given(struct ctl *ctl);

@@ -85,7 +85,8 @@ void questions_ask_server(struct target *t, enum survey_depth depth)
     const struct question *status = &t->questions[ASK_STATUS];
     target_ask(t, ASK_STATUS, METHOD_STATUS, &(struct pb_status_request){0});
     ask_members(t);
-    if (depth >= SURVEY_METRICS || question_is_denied(status) || target_was_dropped(t))
+    if (depth >= SURVEY_METRICS || t->shared->opt->with_metrics || question_is_denied(status) ||
+        target_was_dropped(t))
         target_fetch_metrics(t);
     if (depth >= SURVEY_METRICS && (status->response || question_is_denied(status)))
         ask_read(t, status->response);

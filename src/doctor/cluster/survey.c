@@ -59,7 +59,7 @@ static struct target *add_target(struct survey *s, struct slice url, bool given)
 
 static void add_listed_targets(struct survey *s, const struct pb_member_list_response *list)
 {
-    for (size_t i = 0; list && i < list->members_n; i++)
+    for (size_t i = 0; list && !s->opt.only_given && i < list->members_n; i++)
         for (size_t k = 0; k < list->members[i].client_urls_n; k++) {
             struct target *t = add_target(s, list->members[i].client_urls[k], false);
             if (t)
@@ -129,6 +129,9 @@ struct survey *survey_new(struct blocking_loop *loop, const struct survey_option
                                                .timeout_ms = c->timeout_ms};
     s->opt.local_learner = arena_copy(a, opt->local_learner);
     s->opt.skip_hash = opt->skip_hash;
+    s->opt.only_given = opt->only_given;
+    s->opt.with_metrics = opt->with_metrics;
+    s->opt.trusts_members = opt->trusts_members;
     s->shared = (struct target_shared){.loop = loop->io, .opt = &s->opt};
     for (size_t i = 0; i < opt->connect.endpoints_n; i++)
         (void)add_target(s, opt->connect.endpoints[i], true);

@@ -28,7 +28,10 @@ struct survey_options { /* copied */
     /* NAME=PEER_URL,... as in --initial-cluster, or NULL. These members are assumed if no server
      * reports a member list, because etcd does not answer clients before its first quorum. */
     const char *initial_cluster;
-    bool skip_hash; /* do not compare hashes, for which each member reads its whole database */
+    bool skip_hash;      /* do not compare hashes, for which each member reads its whole database */
+    bool only_given;     /* contact only the endpoints */
+    bool with_metrics;   /* read /metrics also at SURVEY_STATUS */
+    bool trusts_members; /* a password or token may go to every URL of a member list */
 };
 
 enum survey_depth {

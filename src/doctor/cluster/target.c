@@ -94,7 +94,8 @@ void target_begin(struct target *t)
 
 bool target_is_trusted(const struct target *t)
 {
-    return t->given || (t->at.tls && !t->shared->opt->connect.tls.skip_verify);
+    return t->given || t->shared->opt->trusts_members ||
+           (t->at.tls && !t->shared->opt->connect.tls.skip_verify);
 }
 
 bool question_is_denied(const struct question *q)

@@ -15,12 +15,13 @@
 static double counter_rate(struct tracker_counter *c, double value, double own, uint64_t now_ns)
 {
     const struct tracker_counter before = *c;
-    *c = (struct tracker_counter){value, now_ns};
+    *c = (struct tracker_counter){value, now_ns, -1};
     if (before.at_ns == 0 || now_ns <= before.at_ns || value < before.value /* after a restart */
         || now_ns - before.at_ns > (uint64_t)TRACKER_GAP_S * NS_PER_S)
         return -1;
     double events = value - before.value - own;
-    return events > own ? events * NS_PER_S / (double)(now_ns - before.at_ns) : 0;
+    c->per_s = events > own ? events * NS_PER_S / (double)(now_ns - before.at_ns) : 0;
+    return c->per_s;
 }
 
 static size_t shown_members(const struct survey_result *r)
@@ -28,23 +29,23 @@ static size_t shown_members(const struct survey_result *r)
     return r->members_n < VIEW_MEMBERS_MAX ? r->members_n : VIEW_MEMBERS_MAX;
 }
 
-static bool is_shown(const struct survey_result *r, uint64_t id)
+static bool is_listed(const struct survey_result *r, uint64_t id)
 {
-    for (size_t i = 0; i < shown_members(r); i++)
+    for (size_t i = 0; i < r->members_n; i++)
         if (r->members[i].listed->id == id)
             return true;
     return false;
 }
 
-/* A new member takes the slot of one that has left. There is such a slot, because no more members
- * are shown than there are slots. */
+/* A new member takes the slot of one that has left. There is such a slot, because a survey has no
+ * more members than there are slots. */
 static struct tracker_member *slot_of(struct tracker *t, const struct survey_result *r, uint64_t id)
 {
     struct tracker_member *spare = &t->members[0];
-    for (size_t i = 0; i < VIEW_MEMBERS_MAX; i++) {
+    for (size_t i = 0; i < ARRAY_LEN(t->members); i++) {
         if (t->members[i].id == id)
             return &t->members[i];
-        if (!is_shown(r, t->members[i].id))
+        if (!is_listed(r, t->members[i].id))
             spare = &t->members[i];
     }
     *spare = (struct tracker_member){.id = id, .sync_s = -1, .round_trip_s = -1};
@@ -336,6 +337,16 @@ void tracker_update(struct tracker *t, const struct survey_result *r, uint64_t n
     series_add(&v->series[VIEW_USED], r->now_s, v->space.used_bytes);
     if (r->depth != SURVEY_STATUS)
         list_certificates(t, r, v);
+}
+
+const struct tracker_member *tracker_measure(struct tracker *t, const struct survey_result *r,
+                                             const struct survey_member *m, uint64_t now_ns)
+{
+    struct tracker_member *slot = slot_of(t, r, m->listed->id);
+    slot->reads.per_s = -1;
+    (void)read_metrics(slot, m->server);
+    (void)counter_rate(&slot->applied, (double)m->server->status.raft_applied_index, 0, now_ns);
+    return slot;
 }
 
 void tracker_fini(struct tracker *t)

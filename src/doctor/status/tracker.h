@@ -15,6 +15,7 @@
 struct tracker_counter {
     double value;
     uint64_t at_ns; /* 0 if there is none */
+    double per_s;   /* the rate since the value before; negative if it is unknown */
 };
 
 struct tracker_member {
@@ -23,6 +24,7 @@ struct tracker_member {
     char release[48];
     bool standby; /* only a thorough run reads the learners' marks */
     struct tracker_counter reads;
+    struct tracker_counter applied; /* log entries */
     struct metric_histogram sync;
     struct metric_histogram round_trip;
     double sync_s;
@@ -32,7 +34,7 @@ struct tracker_member {
 
 /* {0} is a new tracker. */
 struct tracker {
-    struct tracker_member members[VIEW_MEMBERS_MAX];
+    struct tracker_member members[SURVEY_SERVERS_MAX];
     uint64_t revision_of; /* the member whose revision was read last */
     struct tracker_counter revision;
     struct arena texts;             /* of the view's members */
@@ -43,6 +45,10 @@ struct tracker {
  * view's texts are copies, and are valid until the next update. */
 void tracker_update(struct tracker *t, const struct survey_result *r, uint64_t now_ns,
                     struct view *v);
+/* Update only the rates and percentiles of one member, whose server has reported its status in a
+ * run that began at now_ns. For callers that have no view. */
+const struct tracker_member *tracker_measure(struct tracker *t, const struct survey_result *r,
+                                             const struct survey_member *m, uint64_t now_ns);
 void tracker_fini(struct tracker *t);
 
 #endif

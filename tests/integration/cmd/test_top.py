@@ -8,6 +8,8 @@ from certificates import Certificates
 from cluster import Cluster, Etcd
 from etcd import Ctl
 from harness import MOAT, Server, check, has, run, same, terminal_or_leave_out, test, wait_for
+from limits import set_limits
+from tenancy import FLAGS, set_up
 
 NUMBERS = ("term", "applied", "lag", "db_size", "fsync_p99_seconds")
 
@@ -73,6 +75,60 @@ def over_tls(scratch):
         for member in found:
             check(all(name in member for name in NUMBERS), "all that there is to know:", member)
         cluster.kill()
+
+
+def rows(endpoints, *words):
+    """The JSON of member top, by name."""
+    status, out, err = run([MOAT, "ctl", "--endpoints", endpoints, "member", "top", "-w", "json", *words])
+    same(status, 0, err.decode())
+    return {member["name"]: member for member in json.loads(out)}
+
+
+def is_complete(row):
+    return set(row) - {"rtt_p99_seconds"} == {"id", "name", "role", "alarms", *NUMBERS}
+
+
+@test("member top with a password shows all about each member of a plain HTTP cluster, also with tenants")
+def password_over_http(scratch):
+    cluster = Cluster(scratch, 3, *FLAGS).start()
+    first = cluster.members[0]
+    root = set_up(first)
+    for tenants in (False, True):
+        set_limits(root, tenants=tenants)
+        wait_for(lambda: all(map(is_complete, rows(first.url, "--user=ann:ann").values())), 30, "full rows")
+        same(sorted(rows(first.url, "--user=ann:ann")), ["m1", "m2", "m3"])
+    status, _, err = run([MOAT, "ctl", "--endpoints", first.url, "member", "top", "--user=ann:wrong"])
+    has(err.decode(), "authentication failed")
+    same(status, 2)
+
+
+@test("member top shows a member's alarm, and fails like other commands if no endpoint answers")
+def alarm_and_failure(scratch):
+    cluster = Cluster(scratch, 1).start()
+    only = cluster.members[0]
+    with only.client() as client:
+        client.call("/etcdserverpb.Maintenance/Alarm", action=1, member=cluster.member_id(only), alarm=1)
+    same(rows(only.url)["m1"]["alarms"], "NOSPACE")
+    only.kill()
+    status, out, err = run([MOAT, "ctl", "--endpoints", only.url, "--command-timeout=300ms", "member", "top"])
+    has(err.decode(), "context deadline exceeded")
+    same((status, out), (1, b""))
+
+
+def calls(member, method):
+    """How many calls of a method the member has received."""
+    page = run(["curl", "-sf", member.url + "/metrics"])[1].decode()
+    return int(re.findall(rf'^grpc_server_started_total{{grpc_method="{method}".* (\d+)$', page, re.M)[0])
+
+
+@test("the check that the endpoints belong to one cluster contacts no other member")
+def agreement_stays(scratch):
+    cluster = Cluster(scratch).start()
+    *given, other = cluster.members
+    before = [calls(member, "MemberList") for member in cluster.members]
+    same(run([MOAT, "ctl", "--endpoints", ",".join(m.url for m in given), "endpoint", "status"])[0], 0)
+    check(all(calls(member, "MemberList") > n for member, n in zip(given, before)), "the endpoints are asked")
+    same(calls(other, "MemberList"), before[2])
 
 
 @test("member top shows it anew on a terminal, until q is typed")

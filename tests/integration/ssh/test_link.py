@@ -40,6 +40,7 @@ def _(scratch):
     for program in ("moat ctl", "moat server"):
         fails(lab, f"{program} {words}", 0, "accepts localhost:2379 but not 127.0.0.1:2379")
     same(lab.run(f"{CTL} --seeds=http://localhost put a b", "ann"), (0, "OK\n", ""))
+    has(lab.sh(f"{CTL} --seeds=http://localhost member top", "ann"), "1 of 1 reachable", " ms ")
     found = lab.run("moat ctl get a", "ann", ETCDCTL_SSH_URL="etcd@server", ETCDCTL_SEEDS="[::1]")
     same(found[1], "a\nb\n")
     has(found[2], "but not [::1]:2379")
