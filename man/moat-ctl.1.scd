@@ -217,6 +217,10 @@ Commands accept a unique member name instead of an ID, unless the program is nam
 	The columns are role, lag, request rates, latencies, size and alarms, also for etcd. Without a terminal, or with
 	*-w json*, the command prints once. It exits with 1 if there is no leader.
 
+	If one of the endpoints uses TLS, the command sends no password or token to a member's URL without TLS, unless that URL
+	is also an endpoint. Such a member's row has a note, and shows only what the member reports without a login. To see
+	everything, add the member's *https* URL to *--endpoints*.
+
 ; ctl-options member top
 
 *snapshot save* <filename>

@@ -16,6 +16,8 @@
 #define EVERY_MS  1000u
 #define SAMPLE_MS 500u /* between the two looks that give the rates of a single printout */
 
+#define NO_LOGIN_NOTE "the password or token was not sent, because the URL is not https"
+
 struct row {
     const struct pb_member *member;
     const struct survey_server *server;      /* NULL if the member has never started */
@@ -104,10 +106,16 @@ static enum rc look(struct ctl *ctl, struct cluster_view *v)
 
 /* ---- Showing ---- */
 
+/* Has the member refused its status, because the password or token could not be sent to it? */
+static bool lacks_login(const struct row *row)
+{
+    return row->server && row->server->login_withheld && row->server->status_denied;
+}
+
 static const char *role(const struct row *row)
 {
     if (!row->status)
-        return "no answer";
+        return lacks_login(row) ? "no login" : "no answer";
     if (row->status->is_learner)
         return "learner";
     if (!row->server->has_leader)
@@ -163,7 +171,7 @@ static void append_heading(const struct cluster_view *v, struct buf *out)
     size_t answering = 0;
     struct slice leader = {0};
     for (const struct row *row = v->rows; row < v->rows + v->n; row++) {
-        answering += !row->member->is_learner && row->status;
+        answering += !row->member->is_learner && (row->status || lacks_login(row));
         if (r->leader && row->member->id == r->leader)
             leader = row->member->name;
     }
@@ -214,14 +222,20 @@ static void append_row(const struct cluster_view *v, const struct row *row, stru
 
 static void append_table(const struct ctl *ctl, const struct cluster_view *v, struct buf *out)
 {
-    static const char *const head[] = {"name",    "role",     "ID",      "term",      "applied",
-                                       "lag",     "writes/s", "reads/s", "fsync_p99", "RTT_p99",
-                                       "db_size", "alarms",   "endpoint"};
+    static const char *const head[] = {"name",    "role",     "ID",       "term",      "applied",
+                                       "lag",     "writes/s", "reads/s",  "fsync_p99", "RTT_p99",
+                                       "db_size", "alarms",   "endpoint", "note"};
     struct text_table b;
-    append_heading(v, out);
-    table_init(&b, head, ARRAY_LEN(head));
+    bool notes = false;
     for (size_t i = 0; i < v->n; i++)
+        notes |= lacks_login(&v->rows[i]);
+    append_heading(v, out);
+    table_init(&b, head, ARRAY_LEN(head) - !notes);
+    for (size_t i = 0; i < v->n; i++) {
         append_row(v, &v->rows[i], &b);
+        if (notes)
+            buf_append_str(table_cell(&b), lacks_login(&v->rows[i]) ? NO_LOGIN_NOTE : "");
+    }
     if (ctl->format == FORMAT_TABLE)
         table_draw_within(&b, table_terminal_width(), out);
     else
@@ -249,6 +263,8 @@ static void append_json(const struct cluster_view *v, struct buf *out)
         if (status && row->measured->round_trip_s >= 0)
             JSON_PUT_RAW(&w, "rtt_p99_seconds", "%g", row->measured->round_trip_s);
         JSON_PUT(&w, "alarms", STR(alarms(v, row)));
+        if (lacks_login(row))
+            JSON_PUT(&w, "note", STR(NO_LOGIN_NOTE));
         json_end(&w);
     }
     json_finish_line(&w);

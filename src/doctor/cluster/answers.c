@@ -218,7 +218,8 @@ static void take_login(struct target *t, struct survey_server *out)
         if (opt->connect.token.n > 0 && client_status_is_stale(buf_slice(&q->status.text)))
             out->login_error = join(arena, "", buf_slice(&q->status.text));
     }
-    if (has_secret && !target_is_trusted(t))
+    out->login_withheld = has_secret && !target_is_trusted(t);
+    if (out->login_withheld)
         out->login_error = "the server is not verified, so the password or token was not sent";
     else if (t->shared->login_refusal.rc != RC_OK)
         out->login_error = join(arena, t->shared->login_refusal.text, SLICE_LIT(""));

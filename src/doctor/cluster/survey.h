@@ -3,7 +3,8 @@
  *
  * The survey starts at the given endpoints and continues at the client URLs in their member lists.
  * It needs no quorum, and only reads. It keeps its connections and logins from one run to the next.
- * A password or token goes to the given endpoints, and to other URLs only over verified TLS.
+ * A password or token goes to the given endpoints, and by default to other URLs only over
+ * verified TLS.
  *
  * All text in the results comes from servers and must be escaped before it is shown. */
 #ifndef MOAT_DOCTOR_CLUSTER_SURVEY_H
@@ -28,10 +29,12 @@ struct survey_options { /* copied */
     /* NAME=PEER_URL,... as in --initial-cluster, or NULL. These members are assumed if no server
      * reports a member list, because etcd does not answer clients before its first quorum. */
     const char *initial_cluster;
-    bool skip_hash;      /* do not compare hashes, for which each member reads its whole database */
-    bool only_given;     /* contact only the endpoints */
-    bool with_metrics;   /* read /metrics also at SURVEY_STATUS */
-    bool trusts_members; /* a password or token may go to every URL of a member list */
+    bool skip_hash;    /* do not compare hashes, for which each member reads its whole database */
+    bool only_given;   /* contact only the endpoints */
+    bool with_metrics; /* read /metrics also at SURVEY_STATUS */
+    /* Send a password or token also to the members' URLs that are protected as well as the
+     * endpoints: to any URL if no endpoint uses TLS, and otherwise to those that use TLS. */
+    bool trusts_members;
 };
 
 enum survey_depth {
@@ -91,6 +94,7 @@ struct survey_server {
     int64_t expires_s;
 
     const char *login_error;  /* why the login failed or was not tried; otherwise "" */
+    bool login_withheld;      /* there is a password or token, but this URL may not get it */
     bool login_refused;       /* the password or token is wrong */
     bool ignores_certificate; /* authentication is on, and the certificate names no user here */
 

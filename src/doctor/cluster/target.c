@@ -21,6 +21,7 @@ struct target *target_new(struct target_shared *shared, struct slice url, bool g
     t->given = given;
     fetch_endpoint_parse(url, &t->at);
     t->at.tls = t->at.tls || (t->at.bare && shared->opt->connect.secure);
+    shared->given_tls |= given && t->at.tls;
     list_init(&t->idle_pages);
     return t;
 }
@@ -94,8 +95,12 @@ void target_begin(struct target *t)
 
 bool target_is_trusted(const struct target *t)
 {
-    return t->given || t->shared->opt->trusts_members ||
-           (t->at.tls && !t->shared->opt->connect.tls.skip_verify);
+    const struct survey_options *opt = t->shared->opt;
+    if (t->given)
+        return true;
+    if (opt->trusts_members)
+        return t->at.tls || !t->shared->given_tls;
+    return t->at.tls && !opt->connect.tls.skip_verify;
 }
 
 bool question_is_denied(const struct question *q)

@@ -53,6 +53,7 @@ struct target_shared {
     struct tls *grpc_tls; /* NULL until a target needs TLS, or if tls_error says why not */
     struct tls *page_tls;
     struct err tls_error;
+    bool given_tls;     /* one of the endpoints uses TLS */
     struct arena arena; /* of the current run */
     uint64_t deadline_ns;
     /* A server has rejected the password. Trying it again would lock the user out. */

@@ -7,7 +7,7 @@ import signal
 from certificates import Certificates
 from cluster import Cluster, Etcd
 from etcd import Ctl
-from harness import MOAT, Server, check, has, run, same, terminal_or_leave_out, test, wait_for
+from harness import MOAT, Server, check, free_port, has, run, same, terminal_or_leave_out, test, wait_for
 from limits import set_limits
 from tenancy import FLAGS, set_up
 
@@ -119,6 +119,41 @@ def calls(member, method):
     """How many calls of a method the member has received."""
     page = run(["curl", "-sf", member.url + "/metrics"])[1].decode()
     return int(re.findall(rf'^grpc_server_started_total{{grpc_method="{method}".* (\d+)$', page, re.M)[0])
+
+
+@test("member top with an https endpoint sends no password or token to an http URL, and says so")
+def no_password_in_clear(scratch):
+    certificates = Certificates(scratch)
+    cluster = Cluster(scratch, 2, *FLAGS)
+    secure = [f"https://127.0.0.1:{free_port()}" for _ in cluster.members]
+    for member, url in zip(cluster.members, secure):
+        member.flags += ["--listen-client-urls", f"{member.url},{url}", "--advertise-client-urls", member.url]
+        member.flags += certificates.pair()
+    other = cluster.start().members[1]
+    root = set_up(cluster.members[0])
+    cluster.caught_up(other, login=("root", "root"))
+    trust = ("--cacert", certificates.file("ca.pem"))
+    password, token = "--user=root:root", "--auth-jwt-token=" + root.metadata[0][1]
+
+    def both(endpoints, *words):
+        """The rows, once the first is complete."""
+        wait_for(lambda: is_complete(rows(endpoints, *trust, *words)["m1"]), 30, "the first row")
+        return rows(endpoints, *trust, *words)
+
+    logins = calls(other, "Authenticate")
+    for words in ([password], [password, "--insecure-skip-tls-verify"], [token]):
+        row = both(secure[0], *words)["m2"]
+        same(calls(other, "Authenticate"), logins, "logins in clear text")
+        check("term" not in row and "db_size" in row, "only what the metrics show:", row)
+        has(row["note"], "was not sent", "not https")
+    shown = run([MOAT, "ctl", "--endpoints", secure[0], *trust, password, "member", "top"])[1].decode()
+    has(shown, "2 of 2 reachable")
+    same([line.split()[0] for line in shown.splitlines() if "was not sent" in line], ["m2"])
+    wait_for(lambda: is_complete(both(",".join(secure), password)["m2"]), 30, "the second row")
+    same(calls(other, "Authenticate") > logins, True, "logins over https")
+
+    set_limits(root, tenants=True)
+    wait_for(lambda: both(secure[0], password)["m2"]["role"] == "no login", 30, "a row without metrics")
 
 
 @test("the check that the endpoints belong to one cluster contacts no other member")
