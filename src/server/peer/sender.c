@@ -1,67 +1,53 @@
+/* The sender's state machine (backoff, connecting, handshake, active) and its protocol layer.
+ * sender_dial.c chooses the address, sender_handshake.c accepts or rejects a new connection,
+ * sender_liveness.c decides whether the peer is alive, and sender_retry.c logs and delays.
+ *
+ * Failure modes. The sender never gives up; only sender_close ends it.
+ *
+ * Connection refused. The sender tries the member's next URL after a pause that doubles from 50 ms
+ * to 1 s, plus a random time of up to the same length. The log gets peer.unreachable at the fourth
+ * failure, and again when the reason changes. If the peer has no connection to this member either,
+ * Raft learns that it is unreachable, and if it was the leader, an election starts at once.
+ *
+ * No answer while connecting. The name lookup and TCP have 5 s together. TLS and the answer to the
+ * hello have another 5 s. If the URL has a host name, each attempt first tries for 500 ms the
+ * address from which the peer last connected, because DNS may be down or outdated.
+ *
+ * Refusal by the peer. The peer may reject the certificate, the cluster ID, the member ID or the
+ * protocol version. This member in turn rejects a server with the wrong identity, a feature level
+ * that is too low, or another protocol. The sender records the reason, and tries again with the
+ * same pauses. The answer that this member was removed goes to removal.c, which may stop the
+ * server.
+ *
+ * Silent peer. The sender sends one ping per second, and any complete message from the peer counts
+ * as contact. It closes the connection when a ping is due and there was no contact for 5 s, which
+ * is 5 to 6 s after the last contact. The connection also ends if the socket accepts no bytes for
+ * 5 s. Raft's election timeout, 1 s by default, runs independently of both.
+ *
+ * Slow link. Pings and heartbeats share one ordered stream with the entries, whose messages have up
+ * to 1 MiB, or one larger entry. Partly delivered messages do not count as contact. So if a message
+ * takes longer than the election timeout, the follower starts an election, and if it delays a ping
+ * for 5 s, the sender closes a connection that works. A snapshot uses a second connection.
+ *
+ * Slow disk. Raft emits nothing, not even pings, while its term or vote is not yet on disk. If that
+ * takes 5 s, the sender treats the peer as silent.
+ *
+ * Full queue. The queue is in db/raft/progress.c, and drops nothing while the connection is up.
+ * Entries wait there as ranges of the log, and at most 4,096 entries or 16 MiB are sent without an
+ * acknowledgement. Other messages are copied, without a limit other than the timeouts above.
+ *
+ * Lost connection. Everything that is queued is dropped, and so is every message until the next
+ * handshake ends. If a ping had been answered, the first three attempts are only 5 ms apart. After
+ * the handshake, Raft sends the missing entries again, unanswered requests to the leader are
+ * repeated, and the leader is asked which forwarded writes were lost. A snapshot resumes. */
 #include "server/peer/sender.h"
 
-#include "core/base/backoff.h"
-#include "core/base/ip.h"
 #include "core/base/mem.h"
-#include "core/base/rd.h"
-#include "core/base/wr.h"
-#include "core/text/url.h"
-#include "core/text/url_split.h"
-#include "db/member/conflict.h"
-#include "db/member/level.h"
-#include "net/io/address.h"
-#include "net/io/dial.h"
 #include "net/tls/layer.h"
-#include "server/peer/identity.h"
-#include "server/peer/inner.h"
 #include "server/peer/receiver.h"
+#include "server/peer/sender_inner.h"
 
-#include <stdio.h>
 #include <stdlib.h>
-
-enum sender_state { SENDER_BACKOFF, SENDER_CONNECTING, SENDER_HANDSHAKE, SENDER_ACTIVE };
-
-/* Nothing is sent to, or believed from, a server that is not trusted. */
-enum sender_trust { TRUST_PENDING, TRUST_GRANTED, TRUST_DENIED };
-
-#define FAILURES_BEFORE_LOG 4u
-
-struct sender {
-    struct layer layer; /* while it greets or speaks */
-    struct peers *peers;
-    uint64_t id;
-    struct snapshot_send
-        *snapshot_send; /* that speaks here until it is gone; NULL: consensus does */
-    struct buf out;     /* messages other than the snapshot's parts */
-    struct conf_urls urls;
-    size_t next; /* URL to try */
-    enum sender_state state;
-    bool gone; /* free it when the connection has ended */
-    bool hello_sent;
-    bool guessing; /* the last attempt went to the source address, and has not succeeded */
-    enum sender_trust trust;
-    struct identity_claim claim; /* owns its certificate */
-    struct io_dial *dial;
-    struct layer *bottom; /* once it is connected: TLS, or our own */
-    struct frames in;
-    struct timer timer; /* the next try, the end of this one, or the next ping */
-    struct backoff backoff;
-    unsigned quick_retries; /* attempts left before the backoff applies */
-    uint64_t heard_ns;
-    uint64_t rtt_ns;
-    char address[IO_PEER_TEXT_MAX]; /* that its name had last */
-    char last_error[ERR_TEXT_MAX];
-    bool logged;       /* trouble is in the log */
-    bool explained;    /* it is of the present connection */
-    unsigned failures; /* since it was connected */
-};
-
-static void try_next(struct sender *o);
-
-static void start_timer(struct sender *o, uint64_t ms)
-{
-    env_after(o->peers->env, &o->timer, ms * NS_PER_MS);
-}
 
 static void sender_free(struct sender *o)
 {
@@ -72,28 +58,6 @@ static void sender_free(struct sender *o)
 }
 
 /* ---- Trouble ---- */
-
-static const struct conf_url *url_of(const struct sender *o)
-{
-    return &o->urls.v[o->next % o->urls.n];
-}
-
-/* Say what is new. The same again is no news, and members seldom start all at once. */
-static void log_failure(struct sender *o, const char *why)
-{
-    if (o->guessing)
-        return;
-    bool same = strcmp(o->last_error, why) == 0;
-    o->explained = true;
-    removal_note_failure(o->peers, o->id, why);
-    if (!same)
-        snprintf(o->last_error, sizeof(o->last_error), "%s", why);
-    if ((o->logged && same) || ++o->failures < FAILURES_BEFORE_LOG)
-        return;
-    o->logged = true;
-    log_warn(o->peers->env->log, "peer.unreachable", "remote-peer-id", HEX64(o->id), "url",
-             STR(o->urls.n > 0 ? url_of(o)->text : ""), "why", STR(why));
-}
 
 static void count_disconnect(struct sender *o)
 {
@@ -120,19 +84,7 @@ static void back_off(struct sender *o, const char *why)
         sender_free(o);
         return;
     }
-    if (o->guessing) {
-        start_timer(o, 0);
-        return;
-    }
-    if (o->quick_retries > 0) {
-        o->quick_retries--;
-        snprintf(o->last_error, sizeof(o->last_error), "%s", why);
-        start_timer(o, SENDER_QUICK_RETRY_MS);
-        return;
-    }
-    log_failure(o, why);
-    uint64_t ms = backoff_next(&o->backoff, SENDER_BACKOFF_MS_MIN, SENDER_BACKOFF_MS_MAX);
-    start_timer(o, ms + rng_below(o->peers->env->rng, ms));
+    sender_retry_later(o, why);
 }
 
 /* ---- The layer ---- */
@@ -188,15 +140,8 @@ static void become_active(struct sender *o)
     struct peers *p = o->peers;
     o->state = SENDER_ACTIVE;
     o->guessing = false;
-    backoff_reset(&o->backoff);
-    o->heard_ns = env_now_ns(p->env);
-    if (o->logged)
-        log_info(p->env->log, "peer.connected", "remote-peer-id", HEX64(o->id), "url",
-                 STR(url_of(o)->text));
-    o->logged = false;
-    o->failures = 0;
-    o->last_error[0] = '\0';
-    start_timer(o, SENDER_PING_MS);
+    sender_retry_reset(o);
+    sender_liveness_start(o);
     if (o->snapshot_send) {
         snapshot_send_connected(o->snapshot_send);
         return;
@@ -211,68 +156,15 @@ static void become_active(struct sender *o)
         peers_review(p);
 }
 
-/* An older member accepts the connection, because it does not know the cluster's level. */
-static enum rc take_welcome(struct sender *o, const struct peer_answer *a)
+static enum rc take_message(struct sender *o, struct slice message)
 {
-    struct member *m = o->peers->opt.member;
-    struct err why = {0};
-    member_set_support(m, o->id, (struct member_support){a->version, a->level, a->founding_level});
-    if (a->version < PEER_VERSION_OLDEST || a->version > PEER_VERSION_NEWEST)
-        err_set(&why, RC_VERSION,
-                "the member chose peer protocol version %u, which was not offered", a->version);
-    if (why.rc != RC_OK || member_check_support(m, o->id, a->level, &why) != RC_OK) {
-        log_failure(o, why.text);
-        return RC_CLOSED;
+    if (o->state == SENDER_HANDSHAKE) {
+        enum rc rc = sender_take_answer(o, message);
+        if (rc == RC_OK)
+            become_active(o);
+        return rc;
     }
-    become_active(o);
-    return RC_OK;
-}
-
-static enum rc take_answer(struct sender *o, struct slice message)
-{
-    struct peer_answer a;
-    char why[ERR_TEXT_MAX];
-    if (peer_answer_decode(message, &a) != RC_OK)
-        return RC_MALFORMED;
-    if (a.refusal == PEER_ACCEPTED)
-        return take_welcome(o, &a);
-    if (o->guessing) /* the address may belong to another server now */
-        return RC_CLOSED;
-    snprintf(why, sizeof(why), "the peer rejected this member: %.*s", (int)a.why.n,
-             (const char *)a.why.p);
-    /* Start scripts delete the data after this error, so only the refused member logs it. */
-    if (slice_has_prefix(a.why, SLICE_LIT(PEER_OTHER_CLUSTER)) && strcmp(o->last_error, why) != 0)
-        log_warn(o->peers->env->log,
-                 "request sent was ignored by remote peer due to cluster ID mismatch",
-                 "remote-peer-id", HEX64(o->id), "local-member-id", HEX64(o->peers->opt.self),
-                 "local-member-cluster-id", HEX64(o->peers->opt.cluster), "error",
-                 STR(PEER_OTHER_CLUSTER));
-    log_failure(o, why);
-    if (a.refusal == PEER_REMOVED && member_shares_history(o->peers->opt.member, a.marks))
-        removal_proved(o->peers, o->id);
-    else if (a.refusal == PEER_REMOVED)
-        removal_reported(o->peers, o->id, o->claim.certificate, why);
-    return RC_CLOSED;
-}
-
-static void take_pong(struct sender *o, struct slice message)
-{
-    struct rd r = {.in = message};
-    unsigned kind = rd_u8(&r);
-    uint64_t sent_ns = rd_u64(&r);
-    o->heard_ns = env_now_ns(o->peers->env);
-    if (kind != PEER_PING || rd_done(&r) != RC_OK || sent_ns > o->heard_ns)
-        return;
-    o->rtt_ns = o->heard_ns - sent_ns;
-    o->quick_retries = SENDER_QUICK_RETRIES;
-    metric_observe_ns(&peer_stats_of(&o->peers->peer_stats_table, o->id)->rtt, o->rtt_ns);
-}
-
-/* Pings wait behind parts here, so they tell nothing of the distance. */
-static enum rc take_progress(struct sender *o, struct slice message)
-{
-    o->heard_ns = env_now_ns(o->peers->env);
-    if (message.n > 0 && message.p[0] == PEER_PING)
+    if (sender_liveness_receive(o, message) || !o->snapshot_send)
         return RC_OK;
     return snapshot_send_receive(o->snapshot_send, message);
 }
@@ -288,39 +180,21 @@ static enum rc sender_feed(struct layer *l, struct slice in)
     while ((rc = frames_next(&o->in, &in, &message)) == RC_OK) {
         if (o->gone)
             return RC_OK;
-        if (o->state == SENDER_HANDSHAKE)
-            rc = take_answer(o, message);
-        else if (o->snapshot_send)
-            rc = take_progress(o, message);
-        else
-            take_pong(o, message);
+        rc = take_message(o, message);
         if (rc != RC_OK)
             return rc;
     }
     if (rc == RC_AGAIN)
         return RC_OK;
-    log_failure(o, "the server at the peer URL is not moat (it may be etcd or a proxy)");
+    sender_log_failure(o, "the server at the peer URL is not moat (it may be etcd or a proxy)");
     return rc;
 }
 
-/* Who refuses a connection before it has read our hello tells his own log why. */
 static void sender_closed(struct layer *l, enum rc why)
 {
     struct sender *o = sender_of(l);
-    const char *known = l->below->why;
     char text[ERR_TEXT_MAX + 64];
-    if (o->explained)
-        snprintf(text, sizeof(text), "%s", o->last_error);
-    else if (o->state == SENDER_HANDSHAKE && known && conf_url_is_tls(url_of(o))) /* TLS 1.3 */
-        snprintf(
-            text, sizeof(text),
-            "the peer rejected this member's certificate (see the peer's log for the reason): %s",
-            known);
-    else if (o->state == SENDER_HANDSHAKE && !known)
-        snprintf(text, sizeof(text),
-                 "the peer rejected the connection; see the peer's log for the reason");
-    else
-        snprintf(text, sizeof(text), "the connection was closed: %s", known ? known : rc_text(why));
+    sender_explain_close(o, why, text, sizeof(text));
     frames_fini(&o->in);
     tls_certificate_drop(o->claim.certificate);
     o->claim.certificate = NULL;
@@ -328,24 +202,6 @@ static void sender_closed(struct layer *l, enum rc why)
 }
 
 /* ---- Connecting ---- */
-
-static void hang_up(struct sender *o)
-{
-    o->bottom->below->finish(o->bottom->below);
-}
-
-static void check_identity(struct sender *o)
-{
-    struct err why = {0};
-    enum rc rc = identity_verify(o->peers, &o->claim, &why);
-    if (rc == RC_OK) {
-        o->trust = TRUST_GRANTED;
-    } else if (rc != RC_AGAIN || o->trust == TRUST_GRANTED) {
-        o->trust = TRUST_DENIED;
-        log_failure(o, why.text);
-        hang_up(o);
-    }
-}
 
 static struct layer *begin_handshake(struct sender *o, const struct x509_st *certificate)
 {
@@ -357,7 +213,7 @@ static struct layer *begin_handshake(struct sender *o, const struct x509_st *cer
     o->trust = TRUST_PENDING;
     o->claim = (struct identity_claim){
         .member = o->id, .certificate = tls_certificate_keep(certificate), .dialled = true};
-    check_identity(o);
+    sender_check_identity(o);
     return &o->layer;
 }
 
@@ -371,26 +227,14 @@ static void on_insecure(void *arg, const struct tls_failure *failure)
     back_off(arg, failure->why);
 }
 
-/* What a name has turned out to be, when that is news; in the words of etcd's log. */
-static void log_address(struct sender *o, const struct conf_url *url, struct slice address)
-{
-    if (conf_url_is_socket(url) || ip_is_address(url->host) ||
-        slice_eq(address, slice_str(o->address)))
-        return;
-    snprintf(o->address, sizeof(o->address), "%.*s", (int)address.n, (const char *)address.p);
-    AUTO(mem_free_at)
-    char *line = mem_printf("resolving %s:%u to %s", url->host, url->port, o->address);
-    log_info(o->peers->env->log, line, "remote-peer-id", HEX64(o->id));
-}
-
 static struct layer *on_connect(void *arg, struct io_conn *c, struct slice address)
 {
     struct sender *o = arg;
-    const struct conf_url *url = url_of(o);
+    const struct conf_url *url = sender_url(o);
     if (c) /* else an SSH host has looked the name up */
-        log_address(o, url, address);
+        sender_log_address(o, url, address);
     o->dial = NULL;
-    start_timer(o, SENDER_DIAL_MS);
+    sender_start_timer(o, SENDER_DIAL_MS);
     if (!conf_url_is_tls(url))
         o->bottom = begin_handshake(o, NULL);
     else
@@ -411,68 +255,23 @@ static void on_no_connection(void *arg, enum rc rc, const char *why)
     back_off(o, why);
 }
 
-static void dial(struct sender *o)
-{
-    const struct conf_url *url = url_of(o);
-    char port[8];
-    bool socket = conf_url_is_socket(url);
-    snprintf(port, sizeof(port), "%u", url->port);
-    const char *source = peers_source(o->peers, o->id);
-    o->guessing = !o->guessing && source && !socket && !ip_is_address(url->host);
-    o->state = SENDER_CONNECTING;
-    o->explained = false;
-    o->trust = TRUST_PENDING;
-    o->dial = io_dial(
-        o->peers->opt.loop,
-        &(struct io_dial_options){.path = socket ? url->path : NULL,
-                                  .host = o->guessing ? source : url->host,
-                                  .port = port,
-                                  .timeout_ms = o->guessing ? SENDER_SOURCE_MS : SENDER_DIAL_MS,
-                                  .stall_ms = SENDER_SILENT_MS,
-                                  .arg = o,
-                                  .on_connect = on_connect,
-                                  .on_fail = on_no_connection});
-}
-
-static bool is_forbidden(const struct sender *o)
-{
-    return o->peers->opt.tls_only && !conf_url_is_tls(url_of(o));
-}
-
 static void try_next(struct sender *o)
 {
     if (o->urls.n == 0)
         return; /* until sender_set_urls */
-    for (size_t i = 1; i < o->urls.n && is_forbidden(o); i++)
-        o->next++;
-    if (is_forbidden(o)) {
-        back_off(o,
-                 "the peer URL does not use TLS, but this member requires peer certificates: give "
-                 "that member an https URL with `moat ctl member update`, or remove it");
-        return;
-    }
-    if (conf_url_is_tls(url_of(o)) && !o->peers->opt.tls) {
-        back_off(o, "the peer URL is https, but this member has no peer TLS configuration: set "
-                    "--peer-cert-file, --peer-key-file and --peer-trusted-ca-file");
-        return;
-    }
-    dial(o);
+    const char *unusable = sender_choose_url(o);
+    if (unusable)
+        back_off(o, unusable);
+    else
+        sender_dial(
+            o, (struct io_dial_options){.on_connect = on_connect, .on_fail = on_no_connection});
 }
 
 static void ping(struct sender *o)
 {
-    struct env *env = o->peers->env;
-    struct buf message = {0};
-    if (env_now_ns(env) - o->heard_ns > (uint64_t)SENDER_SILENT_MS * NS_PER_MS) {
-        log_failure(o, "the peer has stopped responding");
-        hang_up(o);
-        return;
-    }
-    buf_append_u8(&message, PEER_PING);
-    buf_append_u64(&message, env_now_ns(env));
-    sender_send(o, buf_slice(&message));
-    buf_fini(&message);
-    start_timer(o, SENDER_PING_MS);
+    AUTO(buf_fini) struct buf message = {0};
+    if (sender_liveness_check(o, &message))
+        sender_send(o, buf_slice(&message));
 }
 
 static void on_timer(struct timer *t)
@@ -483,58 +282,15 @@ static void on_timer(struct timer *t)
     } else if (o->state == SENDER_ACTIVE) {
         ping(o);
     } else {
-        log_failure(
+        sender_log_failure(
             o, o->state == SENDER_HANDSHAKE && o->trust == TRUST_PENDING
                    ? "timed out waiting for the file of pinned member keys (--peer-identity=tofu)"
                    : "the peer does not respond");
-        hang_up(o);
+        sender_hang_up(o);
     }
 }
 
 /* ---- From outside ---- */
-
-static void stop_dialling(struct sender *o)
-{
-    if (!o->dial)
-        return;
-    io_dial_cancel(o->dial);
-    o->dial = NULL;
-    o->state = SENDER_BACKOFF;
-}
-
-static bool are_same(const struct conf_urls *a, const struct conf_urls *b)
-{
-    bool same = a->n == b->n;
-    for (size_t i = 0; same && i < a->n; i++)
-        same = strcmp(a->v[i].text, b->v[i].text) == 0;
-    return same;
-}
-
-static void review(struct sender *o)
-{
-    if (!o->claim.certificate || o->claim.bound || o->trust == TRUST_DENIED)
-        return;
-    check_identity(o);
-    if (o->trust == TRUST_GRANTED)
-        o->layer.below->wake(o->layer.below);
-}
-
-void sender_set_urls(struct sender *o, const char *urls)
-{
-    struct err err = {0};
-    struct conf_urls next = {0};
-    review(o);
-    if (conf_urls_parse(slice_str(urls), &next, &err) != RC_OK)
-        return; /* it was checked when the member was added */
-    bool moved = !are_same(&o->urls, &next);
-    if (moved)
-        stop_dialling(o);
-    conf_urls_fini(&o->urls);
-    o->urls = next;
-    /* Checks of a refused key end in a review, which must not cut the pause short each time. */
-    if (o->state == SENDER_BACKOFF && (moved || o->trust != TRUST_DENIED))
-        start_timer(o, 0);
-}
 
 struct sender *sender_new(struct peers *p, uint64_t id, const char *urls)
 {
@@ -556,25 +312,11 @@ struct sender *sender_new_for_snapshot(struct peers *p, uint64_t id, const char 
 void sender_close(struct sender *o)
 {
     o->gone = true;
-    stop_dialling(o);
+    sender_stop_dialling(o);
     if (o->state == SENDER_BACKOFF)
         sender_free(o);
     else
-        hang_up(o);
-}
-
-void sender_follow(struct sender *o, bool moved)
-{
-    const char *old = peers_source(o->peers, o->id);
-    struct slice dialled = url_split_host(slice_str(o->address)).name;
-    if (o->dial && !ip_is_address(url_of(o)->host) && (moved || !o->guessing))
-        stop_dialling(o);
-    if (o->state == SENDER_BACKOFF) {
-        o->guessing = false;
-        start_timer(o, 0);
-    } else if (!o->dial && moved && old && slice_is(dialled, old)) {
-        hang_up(o); /* a machine that has vanished does not close its connections */
-    }
+        sender_hang_up(o);
 }
 
 void sender_wake(struct sender *o)

@@ -1,0 +1,109 @@
+/* sender_dial - chooses the address of the sender's next connection, and dials it. */
+#include "server/peer/sender_inner.h"
+
+#include "core/base/ip.h"
+#include "core/base/mem.h"
+#include "core/text/url_split.h"
+
+#include <stdio.h>
+
+static bool is_forbidden(const struct sender *o)
+{
+    return o->peers->opt.tls_only && !conf_url_is_tls(sender_url(o));
+}
+
+const char *sender_choose_url(struct sender *o)
+{
+    for (size_t i = 1; i < o->urls.n && is_forbidden(o); i++)
+        o->next++;
+    if (is_forbidden(o))
+        return "the peer URL does not use TLS, but this member requires peer certificates: give "
+               "that member an https URL with `moat ctl member update`, or remove it";
+    if (conf_url_is_tls(sender_url(o)) && !o->peers->opt.tls)
+        return "the peer URL is https, but this member has no peer TLS configuration: set "
+               "--peer-cert-file, --peer-key-file and --peer-trusted-ca-file";
+    return NULL;
+}
+
+void sender_dial(struct sender *o, struct io_dial_options callbacks)
+{
+    const struct conf_url *url = sender_url(o);
+    char port[8];
+    bool socket = conf_url_is_socket(url);
+    snprintf(port, sizeof(port), "%u", url->port);
+    const char *source = peers_source(o->peers, o->id);
+    o->guessing = !o->guessing && source && !socket && !ip_is_address(url->host);
+    o->state = SENDER_CONNECTING;
+    o->explained = false;
+    o->trust = TRUST_PENDING;
+    o->dial = io_dial(
+        o->peers->opt.loop,
+        &(struct io_dial_options){.path = socket ? url->path : NULL,
+                                  .host = o->guessing ? source : url->host,
+                                  .port = port,
+                                  .timeout_ms = o->guessing ? SENDER_SOURCE_MS : SENDER_DIAL_MS,
+                                  .stall_ms = SENDER_SILENT_MS,
+                                  .arg = o,
+                                  .on_connect = callbacks.on_connect,
+                                  .on_fail = callbacks.on_fail});
+}
+
+void sender_stop_dialling(struct sender *o)
+{
+    if (!o->dial)
+        return;
+    io_dial_cancel(o->dial);
+    o->dial = NULL;
+    o->state = SENDER_BACKOFF;
+}
+
+/* What a name has turned out to be, when that is news; in the words of etcd's log. */
+void sender_log_address(struct sender *o, const struct conf_url *url, struct slice address)
+{
+    if (conf_url_is_socket(url) || ip_is_address(url->host) ||
+        slice_eq(address, slice_str(o->address)))
+        return;
+    snprintf(o->address, sizeof(o->address), "%.*s", (int)address.n, (const char *)address.p);
+    AUTO(mem_free_at)
+    char *line = mem_printf("resolving %s:%u to %s", url->host, url->port, o->address);
+    log_info(o->peers->env->log, line, "remote-peer-id", HEX64(o->id));
+}
+
+static bool are_same(const struct conf_urls *a, const struct conf_urls *b)
+{
+    bool same = a->n == b->n;
+    for (size_t i = 0; same && i < a->n; i++)
+        same = strcmp(a->v[i].text, b->v[i].text) == 0;
+    return same;
+}
+
+void sender_set_urls(struct sender *o, const char *urls)
+{
+    struct err err = {0};
+    struct conf_urls next = {0};
+    sender_review_identity(o);
+    if (conf_urls_parse(slice_str(urls), &next, &err) != RC_OK)
+        return; /* it was checked when the member was added */
+    bool moved = !are_same(&o->urls, &next);
+    if (moved)
+        sender_stop_dialling(o);
+    conf_urls_fini(&o->urls);
+    o->urls = next;
+    /* Checks of a refused key end in a review, which must not cut the pause short each time. */
+    if (o->state == SENDER_BACKOFF && (moved || o->trust != TRUST_DENIED))
+        sender_start_timer(o, 0);
+}
+
+void sender_follow(struct sender *o, bool moved)
+{
+    const char *old = peers_source(o->peers, o->id);
+    struct slice dialled = url_split_host(slice_str(o->address)).name;
+    if (o->dial && !ip_is_address(sender_url(o)->host) && (moved || !o->guessing))
+        sender_stop_dialling(o);
+    if (o->state == SENDER_BACKOFF) {
+        o->guessing = false;
+        sender_start_timer(o, 0);
+    } else if (!o->dial && moved && old && slice_is(dialled, old)) {
+        sender_hang_up(o); /* a machine that has vanished does not close its connections */
+    }
+}

@@ -1,0 +1,98 @@
+/* sender_inner - the state that the files of the sender share. Only sender.c calls the modules that
+ * call the sender, so the other files are not part of any call cycle. */
+#ifndef MOAT_SERVER_PEER_SENDER_INNER_H
+#define MOAT_SERVER_PEER_SENDER_INNER_H
+
+#include "core/text/url.h"
+#include "net/io/address.h"
+#include "net/io/dial.h"
+#include "server/peer/identity.h"
+#include "server/peer/inner.h"
+
+enum sender_state { SENDER_BACKOFF, SENDER_CONNECTING, SENDER_HANDSHAKE, SENDER_ACTIVE };
+
+/* Nothing is sent to, or believed from, a server that is not trusted. */
+enum sender_trust { TRUST_PENDING, TRUST_GRANTED, TRUST_DENIED };
+
+struct sender {
+    struct layer layer; /* while it greets or speaks */
+    struct peers *peers;
+    uint64_t id;
+    struct snapshot_send
+        *snapshot_send; /* that speaks here until it is gone; NULL: consensus does */
+    struct buf out;     /* messages other than the snapshot's parts */
+    struct conf_urls urls;
+    size_t next; /* URL to try */
+    enum sender_state state;
+    bool gone; /* free it when the connection has ended */
+    bool hello_sent;
+    bool guessing; /* the last attempt went to the source address, and has not succeeded */
+    enum sender_trust trust;
+    struct identity_claim claim; /* owns its certificate */
+    struct io_dial *dial;
+    struct layer *bottom; /* once it is connected: TLS, or our own */
+    struct frames in;
+    struct timer timer; /* the next try, the end of this one, or the next ping */
+    struct backoff backoff;
+    unsigned quick_retries; /* attempts left before the backoff applies */
+    uint64_t heard_ns;
+    uint64_t rtt_ns;
+    char address[IO_PEER_TEXT_MAX]; /* that its name had last */
+    char last_error[ERR_TEXT_MAX];
+    bool logged;       /* trouble is in the log */
+    bool explained;    /* it is of the present connection */
+    unsigned failures; /* since it was connected */
+};
+
+static inline void sender_start_timer(struct sender *o, uint64_t ms)
+{
+    env_after(o->peers->env, &o->timer, ms * NS_PER_MS);
+}
+
+static inline const struct conf_url *sender_url(const struct sender *o)
+{
+    return &o->urls.v[o->next % o->urls.n];
+}
+
+static inline void sender_hang_up(struct sender *o)
+{
+    o->bottom->below->finish(o->bottom->below);
+}
+
+/* ---- sender_dial.c ---- */
+
+/* Skip the URLs that may not be used. Returns NULL, or the reason why none can be dialled. */
+const char *sender_choose_url(struct sender *o);
+/* Begin to connect. Only on_connect and on_fail of `callbacks` are used; their argument is o. */
+void sender_dial(struct sender *o, struct io_dial_options callbacks);
+void sender_stop_dialling(struct sender *o);
+void sender_log_address(struct sender *o, const struct conf_url *url, struct slice address);
+
+/* ---- sender_handshake.c ---- */
+
+/* Set o->trust from the server's certificate, and close the connection if it is denied. */
+void sender_check_identity(struct sender *o);
+/* Check again, after the member list or the pinned keys have changed. */
+void sender_review_identity(struct sender *o);
+/* Handle the answer to the hello. Returns RC_OK if both members accept the connection. */
+MUST_USE enum rc sender_take_answer(struct sender *o, struct slice message);
+
+/* ---- sender_liveness.c ---- */
+
+void sender_liveness_start(struct sender *o); /* the connection has become active */
+/* Record a message from the peer as a sign of life. Returns true if it needs no further handling.
+ */
+bool sender_liveness_receive(struct sender *o, struct slice message);
+/* Call when the timer of an active connection expires. Appends a ping for the caller to send and
+ * returns true, or closes the connection to a silent peer and returns false. */
+bool sender_liveness_check(struct sender *o, struct buf *ping);
+
+/* ---- sender_retry.c ---- */
+
+/* Record why the current attempt or connection has failed, and log that if it is new. */
+void sender_log_failure(struct sender *o, const char *why);
+void sender_retry_later(struct sender *o, const char *why); /* starts the timer */
+void sender_retry_reset(struct sender *o);                  /* the connection has become active */
+void sender_explain_close(const struct sender *o, enum rc why, char *text, size_t cap);
+
+#endif

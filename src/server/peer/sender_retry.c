@@ -1,0 +1,68 @@
+/* sender_retry - explains and logs the sender's failures, and decides when to try again. */
+#include "server/peer/sender_inner.h"
+
+#include <stdio.h>
+
+#define FAILURES_BEFORE_LOG 4u
+
+/* Say what is new. The same again is no news, and members seldom start all at once. */
+void sender_log_failure(struct sender *o, const char *why)
+{
+    if (o->guessing)
+        return;
+    bool same = strcmp(o->last_error, why) == 0;
+    o->explained = true;
+    removal_note_failure(o->peers, o->id, why);
+    if (!same)
+        snprintf(o->last_error, sizeof(o->last_error), "%s", why);
+    if ((o->logged && same) || ++o->failures < FAILURES_BEFORE_LOG)
+        return;
+    o->logged = true;
+    log_warn(o->peers->env->log, "peer.unreachable", "remote-peer-id", HEX64(o->id), "url",
+             STR(o->urls.n > 0 ? sender_url(o)->text : ""), "why", STR(why));
+}
+
+void sender_retry_later(struct sender *o, const char *why)
+{
+    if (o->guessing) {
+        sender_start_timer(o, 0);
+        return;
+    }
+    if (o->quick_retries > 0) {
+        o->quick_retries--;
+        snprintf(o->last_error, sizeof(o->last_error), "%s", why);
+        sender_start_timer(o, SENDER_QUICK_RETRY_MS);
+        return;
+    }
+    sender_log_failure(o, why);
+    uint64_t ms = backoff_next(&o->backoff, SENDER_BACKOFF_MS_MIN, SENDER_BACKOFF_MS_MAX);
+    sender_start_timer(o, ms + rng_below(o->peers->env->rng, ms));
+}
+
+void sender_retry_reset(struct sender *o)
+{
+    backoff_reset(&o->backoff);
+    if (o->logged)
+        log_info(o->peers->env->log, "peer.connected", "remote-peer-id", HEX64(o->id), "url",
+                 STR(sender_url(o)->text));
+    o->logged = false;
+    o->failures = 0;
+    o->last_error[0] = '\0';
+}
+
+/* A peer that refuses a connection before it has read the hello logs the reason only itself. */
+void sender_explain_close(const struct sender *o, enum rc why, char *text, size_t cap)
+{
+    const char *known = o->layer.below->why;
+    if (o->explained)
+        snprintf(text, cap, "%s", o->last_error);
+    else if (o->state == SENDER_HANDSHAKE && known && conf_url_is_tls(sender_url(o))) /* TLS 1.3 */
+        snprintf(
+            text, cap,
+            "the peer rejected this member's certificate (see the peer's log for the reason): %s",
+            known);
+    else if (o->state == SENDER_HANDSHAKE && !known)
+        snprintf(text, cap, "the peer rejected the connection; see the peer's log for the reason");
+    else
+        snprintf(text, cap, "the connection was closed: %s", known ? known : rc_text(why));
+}
