@@ -65,8 +65,9 @@ share()
 # halves FUNCTION [ARGUMENT...] - call the function twice at once, with 1 and with 2 as its first argument.
 halves()
 {
-    local half pids=() status=0 output
-    output=$(mktemp build/soak/half.XXXXXX)
+    local half pids=() status=0 output=build/soak/halves.$$
+    : >"$output"
+    trap 'rm -f build/soak/halves.$$' EXIT
     for half in 1 2; do
         (trap - INT && "$1" $half "${@:2}" 2>&1 | tee -a "$output") &
         pids+=($!)
@@ -75,7 +76,6 @@ halves()
         wait "$half" || status=1
     done
     tools/sum-closing-lines <"$output" || status=1
-    rm "$output"
     return $status
 }
 
