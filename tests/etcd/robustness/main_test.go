@@ -23,7 +23,7 @@ import (
 	"go.etcd.io/etcd/tests/v3/robustness/traffic"
 )
 
-const trafficLimit = 3 * time.Minute
+const trafficLimit = 5 * time.Minute
 
 var (
 	scenarioName    = flag.String("scenario", "", "the scenario that TestScenario runs")
@@ -34,6 +34,9 @@ var (
 
 func TestMain(m *testing.M) {
 	e2e.InitFlags()
+	// With etcd's 200 ms, a busy machine leaves many writes without a result, and the time that the
+	// linearization takes grows exponentially with their number.
+	traffic.RequestTimeout = time.Second
 	os.Exit(m.Run())
 }
 

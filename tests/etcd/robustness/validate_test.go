@@ -15,7 +15,9 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 	"go.uber.org/zap"
+	"google.golang.org/protobuf/proto"
 
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/tests/v3/robustness/model"
 	"go.etcd.io/etcd/tests/v3/robustness/report"
 	"go.etcd.io/etcd/tests/v3/robustness/traffic"
@@ -62,7 +64,9 @@ func (h history) requireValid(t *testing.T, lg *zap.Logger) {
 	panicked := true // the watch validation panics on an event beyond the end of the log
 	defer func() { assert.NoError(t, files.Finalize(t.Failed(), panicked)) }()
 
+	begun := time.Now()
 	result := h.validate(lg, requests)
+	fmt.Printf("note: validated in %.1f s\n", time.Since(begun).Seconds())
 	panicked = false
 	if linearization := result.Linearization; linearization.Status == validate.Failure {
 		files.SetVisualizer(func(_ *zap.Logger, path string) error {
@@ -93,10 +97,9 @@ func (h history) requireTraffic(t *testing.T) {
 	}
 	counts := fmt.Sprintf("%d requests, %d without a result, %d reads of past revisions, %d watch events",
 		succeeded+failed, failed, pastReads, events)
-	fmt.Println("traffic:", counts)
+	fmt.Println("note:", counts)
 
-	uses := func(other traffic.Traffic) bool { return reflect.DeepEqual(other, h.scenario.Traffic) }
-	readsThePast := !uses(traffic.EtcdDelete) && !uses(traffic.KubernetesCreateDelete)
+	readsThePast := !reflect.DeepEqual(h.scenario.Traffic, traffic.EtcdDelete) // that profile only writes
 	if succeeded < revisionsPerPhase || events < revisionsPerPhase || (readsThePast && pastReads == 0) {
 		fail(t, fmt.Errorf("too little traffic: %s", counts))
 	}
@@ -104,14 +107,17 @@ func (h history) requireTraffic(t *testing.T) {
 
 // requireSensitive shows that the validations depend on the collected log.
 func (h history) requireSensitive(t *testing.T) {
-	if verdict(h.validate(zap.NewNop(), nil)) == nil {
-		fail(t, errors.New("self-check: the history is accepted without a log"))
+	if verdict(history{scenario: h.scenario}.validate(zap.NewNop(), nil)) == nil {
+		fail(t, errors.New("self-check: validations that were skipped for lack of a log are accepted"))
 	}
 
-	// Of any 30 consecutive requests, most write a key. Without them, all later revisions are wrong.
+	// The linearization consults the log for requests without a result, so those must stay.
+	acknowledged := h.acknowledgedValues()
 	log := slices.Clone(h.log)
-	for i, emptied := 0, 0; emptied < 30; i++ {
-		if log[i].request != nil {
+	for i, emptied := 0, 0; i < len(log) && emptied < 10; i++ {
+		var r pb.InternalRaftRequest
+		require.NoError(t, proto.Unmarshal(log[i].request, &r))
+		if r.Put != nil && acknowledged[model.ToValueOrHash(string(r.Put.Value))] {
 			log[i].request = nil
 			emptied++
 		}
@@ -119,10 +125,24 @@ func (h history) requireSensitive(t *testing.T) {
 	requests, err := persistedRequests(log, t.TempDir())
 	require.NoError(t, err)
 	result := h.validate(zap.NewNop(), requests)
-	// The linearization uses the log only for requests without a result. If it fails, the others are skipped.
-	if result.Linearization.Status != validate.Failure &&
-		(result.Watch.Status != validate.Failure || result.Serializable.Status != validate.Failure) {
-		fail(t, fmt.Errorf("self-check: with emptied log entries, watch is %q and serializable is %q",
+	if result.Watch.Status != validate.Failure || result.Serializable.Status != validate.Failure {
+		fail(t, fmt.Errorf("self-check: with ten emptied log entries, watch is %q and serializable is %q",
 			result.Watch, result.Serializable))
 	}
+}
+
+// acknowledgedValues returns the values of the successful puts. Each put has a unique value.
+func (h history) acknowledgedValues() map[model.ValueOrHash]bool {
+	values := map[model.ValueOrHash]bool{}
+	for _, client := range h.clients {
+		for _, operation := range client.KeyValue {
+			request, response := operation.Input.(model.EtcdRequest), operation.Output.(model.MaybeEtcdResponse)
+			if request.Type == model.Txn && response.Error == "" {
+				for _, part := range request.Txn.OperationsOnSuccess {
+					values[part.Put.Value] = true
+				}
+			}
+		}
+	}
+	return values
 }
