@@ -43,6 +43,16 @@ soak_programs()
         --prefix "$prefix" --channel conda-forge "kubernetes-server=$version" "kubernetes-client=$version"
 }
 
+# etcd_suites - compile etcd's suites, and get the programs that they run.
+etcd_suites()
+{
+    build
+    tools/peers
+    tools/previous-release 7746ec72
+    tests/etcd/build common e2e
+    tools/clients --etcd-v2
+}
+
 kubernetes_programs()
 {
     tools/setup test-kubernetes
