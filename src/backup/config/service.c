@@ -6,6 +6,7 @@
 #include "core/base/mem.h"
 #include "core/base/secret.h"
 #include "core/base/text.h"
+#include "core/os/account.h"
 #include "core/os/atomic_file.h"
 #include "core/os/disk.h"
 #include "core/text/shell_quote.h"
@@ -15,7 +16,6 @@
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
-#include <pwd.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/stat.h>
@@ -28,19 +28,16 @@
 #define CREDENTIALS_FILE "/etc/moat/backup.env"
 
 /* The drill writes through the group. The store gives this mode to the subdirectories. */
-#define DIRECTORY_MODE  0770
-#define ENTRY_BYTES_MAX 4096 /* for the strings of one entry in the password database */
+#define DIRECTORY_MODE 0770
 
 struct backup_service backup_service_find(const char *config_path)
 {
     AUTO(mem_free_at) char *path = places_absolute(config_path);
-    char strings[ENTRY_BYTES_MAX];
-    struct passwd entry;
-    struct passwd *found = NULL;
+    AUTO(os_account_fini) struct os_account a = {0};
     if (geteuid() != 0 || strcmp(path, BACKUP_CONFIG_SYSTEM) != 0 ||
-        getpwnam_r(ACCOUNT, &entry, strings, sizeof(strings), &found) != 0 || !found)
+        os_account_find(ACCOUNT, &a, NULL) != RC_OK)
         return (struct backup_service){0};
-    return (struct backup_service){.applies = true, .uid = found->pw_uid, .gid = found->pw_gid};
+    return (struct backup_service){.applies = true, .uid = a.uid, .gid = a.gid};
 }
 
 /* The file can name commands that root runs, so it must not belong to the service. */
@@ -229,13 +226,10 @@ void backup_service_check_credentials(const struct backup_service *s)
 
 static bool is_enrolled(const char *account)
 {
-    char strings[ENTRY_BYTES_MAX];
-    struct passwd entry;
-    struct passwd *found = NULL;
-    if (getpwnam_r(account, &entry, strings, sizeof(strings), &found) != 0 || !found)
+    AUTO(os_account_fini) struct os_account a = {0};
+    if (os_account_find(account, &a, NULL) != RC_OK)
         return false;
-    AUTO(mem_free_at)
-    char *path = mem_printf("%s/.config/moat/" PROFILE_SETTINGS_FILE, found->pw_dir);
+    AUTO(mem_free_at) char *path = mem_printf("%s/.config/moat/" PROFILE_SETTINGS_FILE, a.home);
     return access(path, F_OK) == 0;
 }
 

@@ -4,10 +4,10 @@
 #include "core/base/secret.h"
 #include "core/base/text.h"
 #include "core/cli/environment.h"
+#include "core/os/account.h"
 #include "core/os/atomic_file.h"
 #include "core/text/encoding.h"
 
-#include <pwd.h>
 #include <stdlib.h>
 #include <unistd.h>
 
@@ -19,12 +19,10 @@ struct slice s3_environment(const char *name)
 
 static char *path_in_home(struct slice relative)
 {
-    struct passwd entry;
-    struct passwd *found = NULL;
-    char texts[4096];
+    AUTO(os_account_fini) struct os_account own = {0};
     const char *home = environment_get("HOME");
-    if ((!home || !*home) && getpwuid_r(geteuid(), &entry, texts, sizeof(texts), &found) == 0)
-        home = found ? found->pw_dir : NULL;
+    if ((!home || !*home) && os_account_find_uid(geteuid(), &own, NULL) == RC_OK)
+        home = own.home;
     return mem_printf("%s/%.*s", home ? home : "", (int)relative.n, (const char *)relative.p);
 }
 

@@ -7,6 +7,7 @@
 #include "core/base/mem.h"
 #include "core/base/text.h"
 #include "core/cli/table.h"
+#include "core/os/account.h"
 #include "core/os/atomic_file.h"
 #include "core/text/shell_quote.h"
 #include "doctor/machine/local_member.h"
@@ -16,9 +17,7 @@
 #include "setup/profile/places.h"
 
 #include <errno.h>
-#include <grp.h>
 #include <inttypes.h>
-#include <pwd.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -64,12 +63,9 @@ static enum rc find_owner(const struct local_member *m, struct account *out, str
 static enum rc become_owner(const struct account *owner, const char *path, struct err *err)
 {
     gid_t groups[GROUPS_MAX];
-    int n = GROUPS_MAX;
-    const struct passwd *entry =
-        getpwuid(owner->uid); /* NOLINT(concurrency-mt-unsafe): one thread */
-    if (!entry || getgrouplist(entry->pw_name, entry->pw_gid, groups, &n) < 0)
-        n = 0;
-    if (account_become(owner, groups, (size_t)n))
+    AUTO(os_account_fini) struct os_account a = {0};
+    bool known = os_account_find_uid(owner->uid, &a, NULL) == RC_OK;
+    if (account_become(owner, groups, known ? os_account_groups(&a, groups, GROUPS_MAX) : 0))
         return RC_OK;
     return err_set(err, RC_PERMISSION,
                    "cannot switch to the owner of %s: run this command as user %u", path,

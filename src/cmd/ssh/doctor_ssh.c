@@ -2,13 +2,13 @@
  * tunnel client, and reports the parsers' warnings and errors. */
 #include "cmd/common/cmd.h"
 #include "core/base/mem.h"
+#include "core/os/account.h"
 #include "core/os/clock.h"
 #include "ssh/config/client_review.h"
 #include "ssh/config/findings.h"
 #include "ssh/config/sshd_lint.h"
 #include "ssh/policy/login.h"
 
-#include <pwd.h>
 #include <stdlib.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -237,14 +237,15 @@ static enum rc take_arguments(struct examination *e, const struct cli *cli, stru
 static void find_account(struct examination *e, const char *name)
 {
     struct stat st;
+    AUTO(os_account_fini) struct os_account owner = {0};
     e->account_is_given = name != NULL;
-    if (!name && e->paths[KEYS] && stat(e->paths[KEYS], &st) == 0) {
-        const struct passwd *owner = getpwuid(st.st_uid); /* NOLINT(concurrency-mt-unsafe) */
-        name = owner ? owner->pw_name : NULL;
-    }
+    if (!name && e->paths[KEYS] && stat(e->paths[KEYS], &st) == 0 &&
+        os_account_find_uid(st.st_uid, &owner, NULL) == RC_OK)
+        name = owner.name;
     if (permit_account_find(name, &e->account, NULL) == RC_OK)
         return;
-    e->account = (struct permit_account){name ? name : "unknown", "", ""};
+    e->account = (struct permit_account){.home = "", .shell = ""};
+    e->account.name = arena_string(&e->account.arena, slice_str(name ? name : "unknown"));
     e->account_is_given = false;
 }
 

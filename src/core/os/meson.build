@@ -1,4 +1,5 @@
 lib = static_library(folder.underscorify(), files(
+  'account.c',
   'atomic_file.c',
   'chain_log.c',
   'clock.c',

@@ -1,5 +1,6 @@
 /* Recognizes moat's and etcd's programs, and finds those that are running. */
 #include "core/base/mem.h"
+#include "core/os/account.h"
 #include "core/os/disk.h"
 #include "core/os/process.h"
 #include "doctor/machine/inner.h"
@@ -7,7 +8,6 @@
 
 #include <dirent.h>
 #include <limits.h>
-#include <pwd.h>
 #include <stdlib.h>
 #include <sys/stat.h>
 #include <sys/time.h>
@@ -224,12 +224,9 @@ int64_t program_started_ns(const struct program *p)
 char *program_home_path(const struct program *p, const char *below)
 {
     const char *home = origin_variable(&p->origin.env, SLICE_LIT("HOME"));
-    if (!home && p->origin.env_unknown)
+    AUTO(os_account_fini) struct os_account a = {0};
+    if (!home && (p->origin.env_unknown || os_account_find_uid(p->origin.uid, &a, NULL) != RC_OK))
         return NULL;
-    /* NOLINTNEXTLINE(concurrency-mt-unsafe): the doctor has no other thread */
-    const struct passwd *account = home ? NULL : getpwuid(p->origin.uid);
-    if (!home && !account)
-        return NULL;
-    AUTO(mem_free_at) char *path = mem_printf("%s/%s", home ? home : account->pw_dir, below);
+    AUTO(mem_free_at) char *path = mem_printf("%s/%s", home ? home : a.home, below);
     return origin_path(&p->origin, path);
 }

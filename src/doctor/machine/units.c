@@ -2,13 +2,12 @@
  * settings that the packages of moat and etcd use are understood. */
 #include "core/base/mem.h"
 #include "core/base/text.h"
+#include "core/os/account.h"
 #include "core/os/process.h"
 #include "doctor/machine/inner.h"
 
 #include <glob.h>
-#include <grp.h>
 #include <limits.h>
-#include <pwd.h>
 #include <stdlib.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -73,14 +72,13 @@ static void set_environment(struct origin *o, const char *text)
 
 static void set_account(struct origin *o, const char *name)
 {
-    /* NOLINTNEXTLINE(concurrency-mt-unsafe): the doctor has no other thread */
-    const struct passwd *account = getpwnam(name);
-    int count = ORIGIN_GROUPS_MAX;
-    if (!account)
+    AUTO(os_account_fini) struct os_account a = {0};
+    if (os_account_find(name, &a, NULL) != RC_OK)
         return;
-    o->uid = account->pw_uid;
-    o->groups[0] = account->pw_gid;
-    o->group_count = getgrouplist(name, account->pw_gid, o->groups, &count) > 0 ? (size_t)count : 1;
+    size_t count = os_account_groups(&a, o->groups, ORIGIN_GROUPS_MAX);
+    o->uid = a.uid;
+    o->groups[0] = a.gid;
+    o->group_count = count > 0 ? count : 1;
 }
 
 static void apply_line(struct unit *u, struct slice line)

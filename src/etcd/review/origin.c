@@ -2,12 +2,12 @@
 
 #include "core/base/mem.h"
 #include "core/base/text.h"
+#include "core/os/account.h"
 #include "core/os/disk.h"
 
 #include <errno.h>
 #include <fcntl.h>
 #include <limits.h>
-#include <pwd.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/stat.h>
@@ -343,11 +343,9 @@ bool origin_may(const struct origin *o, const char *path, int access_mode)
 
 void origin_account(const struct origin *o, char *out, size_t max)
 {
-    char text[READ_BYTES];
-    struct passwd entry;
-    struct passwd *found = NULL;
-    if (getpwuid_r(o->uid, &entry, text, sizeof(text), &found) == 0 && found)
-        snprintf(out, max, "%s", found->pw_name);
+    AUTO(os_account_fini) struct os_account a = {0};
+    if (os_account_find_uid(o->uid, &a, NULL) == RC_OK)
+        snprintf(out, max, "%s", a.name);
     else
         snprintf(out, max, "%u", (unsigned)o->uid);
 }

@@ -1,17 +1,16 @@
 #include "pki/ca/owner.h"
 
 #include "core/base/mem.h"
+#include "core/os/account.h"
 
-#include <pwd.h>
 #include <stdlib.h>
 #include <sys/fsuid.h>
 #include <sys/stat.h>
 #include <sys/syscall.h>
 #include <unistd.h>
 
-#define CA_ACCOUNT   "moat-ca" /* runs moat-ca.service */
-#define NOGROUP      65534
-#define ACCOUNT_TEXT 4096 /* buffer size for the strings of an account */
+#define CA_ACCOUNT "moat-ca" /* runs moat-ca.service */
+#define NOGROUP    65534
 
 /* The C library's setgroups would change all threads. In a user namespace that forbids the call,
  * the groups give no access to other accounts' files. */
@@ -27,22 +26,18 @@ static void set_groups(int n, const gid_t *groups)
 /* The directory's own group may be root's. */
 static gid_t group_of(const struct stat *dir)
 {
-    char text[ACCOUNT_TEXT];
-    struct passwd entry;
-    struct passwd *found = NULL;
-    if (getpwuid_r(dir->st_uid, &entry, text, sizeof(text), &found) == 0 && found)
-        return found->pw_gid;
+    AUTO(os_account_fini) struct os_account a = {0};
+    if (os_account_find_uid(dir->st_uid, &a, NULL) == RC_OK)
+        return a.gid;
     return dir->st_gid != 0 ? dir->st_gid : NOGROUP;
 }
 
 bool ca_owner_is_service(const char *dir)
 {
-    char text[ACCOUNT_TEXT];
-    struct passwd entry;
-    struct passwd *found = NULL;
+    AUTO(os_account_fini) struct os_account a = {0};
     struct stat st;
-    (void)getpwnam_r(CA_ACCOUNT, &entry, text, sizeof(text), &found);
-    return found && stat(dir, &st) == 0 && st.st_uid == found->pw_uid;
+    return os_account_find(CA_ACCOUNT, &a, NULL) == RC_OK && stat(dir, &st) == 0 &&
+           st.st_uid == a.uid;
 }
 
 struct ca_owner ca_owner_enter(const char *dir)

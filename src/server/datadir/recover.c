@@ -3,6 +3,7 @@
 #include "core/base/mem.h"
 #include "core/base/rd.h"
 #include "core/base/wr.h"
+#include "core/os/account.h"
 #include "db/lmdb/store.h"
 #include "db/member/address.h"
 #include "db/member/lineage.h"
@@ -13,7 +14,6 @@
 #include "server/datadir/datadir.h"
 #include "server/datadir/install.h"
 
-#include <pwd.h>
 #include <stdlib.h>
 #include <sys/stat.h>
 #include <time.h>
@@ -37,8 +37,8 @@ static enum rc check_user(const char *root, struct err *err)
     struct stat st;
     if (stat(root, &st) != 0 || st.st_uid == geteuid())
         return RC_OK;
-    const struct passwd *pw = getpwuid(st.st_uid); /* NOLINT(concurrency-mt-unsafe): one thread */
-    const char *name = pw ? pw->pw_name : "that user";
+    AUTO(os_account_fini) struct os_account a = {0};
+    const char *name = os_account_find_uid(st.st_uid, &a, NULL) == RC_OK ? a.name : "that user";
     return err_set(err, RC_PERMISSION,
                    "%s belongs to user %s, and the server could not open files that another user "
                    "creates there: run this command as %s",

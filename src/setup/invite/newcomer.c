@@ -2,6 +2,7 @@
 
 #include "core/base/mem.h"
 #include "core/base/secret.h"
+#include "core/os/account.h"
 #include "core/os/random.h"
 #include "core/x509/der.h"
 #include "core/x509/request.h"
@@ -12,7 +13,6 @@
 #include "wire/mailbox.h"
 
 #include <inttypes.h>
-#include <pwd.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <unistd.h>
@@ -20,11 +20,10 @@
 #define POLL_MS_MIN                                                                                \
     20u /* the pause between reads of the mailbox grows from this to POLL_MS_MAX                   \
          */
-#define POLL_MS_MAX  500u
-#define DELETION_MS  1000u /* how long the attendant is given to act on the receipt */
-#define DIAL_MS      3000u
-#define WRITES_MAX   10u /* attempts to write the request while others change the mailbox */
-#define ACCOUNT_TEXT 4096
+#define POLL_MS_MAX 500u
+#define DELETION_MS 1000u /* how long the attendant is given to act on the receipt */
+#define DIAL_MS     3000u
+#define WRITES_MAX  10u /* attempts to write the request while others change the mailbox */
 
 struct newcomer {
     struct blocking_loop *loop;
@@ -208,13 +207,11 @@ static const char *keep(struct newcomer *n, const char *text)
 const char *newcomer_describe_self(struct arena *arena)
 {
     char host[256] = "";
-    char text[ACCOUNT_TEXT];
-    struct passwd entry;
-    struct passwd *account = NULL;
+    AUTO(os_account_fini) struct os_account own = {0};
     (void)gethostname(host, sizeof(host) - 1);
-    (void)getpwuid_r(geteuid(), &entry, text, sizeof(text), &account);
-    return account ? arena_printf(arena, "%s@%s", account->pw_name, host)
-                   : arena_printf(arena, "%u@%s", (unsigned)geteuid(), host);
+    if (os_account_find_uid(geteuid(), &own, NULL) == RC_OK)
+        return arena_printf(arena, "%s@%s", own.name, host);
+    return arena_printf(arena, "%u@%s", (unsigned)geteuid(), host);
 }
 
 enum rc newcomer_make_csr(const struct pki_key *key, const char *name, struct arena *arena,

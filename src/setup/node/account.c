@@ -3,6 +3,7 @@
 #include "core/base/fd.h"
 #include "core/base/mem.h"
 #include "core/base/must.h"
+#include "core/os/account.h"
 #include "core/os/atomic_file.h"
 #include "setup/node/setup.h"
 #include "setup/profile/places.h"
@@ -11,29 +12,25 @@
 #include <fcntl.h>
 #include <grp.h>
 #include <limits.h>
-#include <pwd.h>
 #include <stdlib.h>
 #include <sys/stat.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
 #define OUTPUT_BYTES_MAX (1u << 20)
-#define LINKS_MAX        40   /* in one path, as in Linux */
-#define ENTRY_BYTES_MAX  4096 /* for the strings of one entry in the password database */
+#define LINKS_MAX        40 /* in one path, as in Linux */
 
 bool account_look_up(struct setup *s, const char *name, struct account *out)
 {
-    char strings[ENTRY_BYTES_MAX];
-    struct passwd entry;
-    struct passwd *found = NULL;
+    AUTO(os_account_fini) struct os_account a = {0};
     size_t digits = strspn(name, "0123456789");
-    (void)getpwnam_r(name, &entry, strings, sizeof(strings), &found);
-    if (!found && digits > 0 && digits < 10 && !name[digits])
-        (void)getpwuid_r((uid_t)strtoul(name, NULL, 10), &entry, strings, sizeof(strings), &found);
-    if (found)
-        *out = (struct account){found->pw_uid, found->pw_gid, setup_text(s, "%s", found->pw_name),
-                                setup_text(s, "%s", found->pw_dir)};
-    return found;
+    enum rc rc = os_account_find(name, &a, NULL);
+    if (rc != RC_OK && digits > 0 && digits < 10 && !name[digits])
+        rc = os_account_find_uid((uid_t)strtoul(name, NULL, 10), &a, NULL);
+    if (rc == RC_OK)
+        *out = (struct account){a.uid, a.gid, setup_text(s, "%s", a.name),
+                                setup_text(s, "%s", a.home)};
+    return rc == RC_OK;
 }
 
 /* Root of a user namespace, or without CAP_SETUID, cannot. */

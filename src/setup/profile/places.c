@@ -2,14 +2,12 @@
 
 #include "core/base/mem.h"
 #include "core/cli/environment.h"
+#include "core/os/account.h"
 #include "core/os/disk.h"
 
-#include <pwd.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
-
-#define ACCOUNT_BYTES_MAX 4096 /* for the strings of one entry in the password database */
 
 char *places_absolute(const char *path)
 {
@@ -27,14 +25,12 @@ char *places_absolute(const char *path)
 static char *home_dir(void)
 {
     const char *home = environment_get("HOME");
-    char strings[ACCOUNT_BYTES_MAX];
-    struct passwd entry;
-    struct passwd *found = NULL;
+    AUTO(os_account_fini) struct os_account own = {0};
     if (home && *home)
         return places_absolute(home);
-    if (getpwuid_r(geteuid(), &entry, strings, sizeof(strings), &found) != 0 || !found)
+    if (os_account_find_uid(geteuid(), &own, NULL) != RC_OK)
         return NULL;
-    return *found->pw_dir == '/' ? places_absolute(found->pw_dir) : NULL;
+    return *own.home == '/' ? places_absolute(own.home) : NULL;
 }
 
 static char *xdg_dir(const char *variable, const char *below_home)

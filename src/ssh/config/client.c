@@ -3,13 +3,13 @@
 #include "ssh/config/client.h"
 
 #include "core/base/text.h"
+#include "core/os/account.h"
 #include "ssh/config/client_draft.h"
 #include "ssh/config/shell.h"
 #include "ssh/proto/key.h"
 
 #include <errno.h>
 #include <fcntl.h>
-#include <pwd.h>
 #include <stdlib.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -222,19 +222,16 @@ static enum rc read_all(struct reading *r, const char *file, struct err *err)
 
 static void meet_user(struct client_draft *d)
 {
-    char room[CLIENT_ACCOUNT_MAX];
-    struct passwd entry;
-    struct passwd *account = NULL;
-    (void)getpwuid_r(getuid(), &entry, room, sizeof(room), &account);
+    AUTO(os_account_fini) struct os_account own = {0};
+    bool known = os_account_find_uid(getuid(), &own, NULL) == RC_OK;
     /* NOLINTBEGIN(concurrency-mt-unsafe): nobody sets any */
     const char *home = getenv("HOME");
-    const char *name = account ? account->pw_name : getenv("USER");
+    const char *name = known ? own.name : getenv("USER");
     /* NOLINTEND(concurrency-mt-unsafe) */
     d->local_user = arena_printf(d->arena, "%s", name ? name : "nobody");
-    d->host.home = arena_printf(d->arena, "%s",
-                                home && *home ? home
-                                : account     ? account->pw_dir
-                                              : "");
+    if (!home || !*home)
+        home = known ? own.home : "";
+    d->host.home = arena_printf(d->arena, "%s", home);
 }
 
 /* For ssh, HOST:PORT is a name like any other, which only a Host block can make work. */

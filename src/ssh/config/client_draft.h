@@ -9,7 +9,6 @@
 
 #define CLIENT_KEYWORDS_MAX 80
 #define CLIENT_IGNORED_MAX  20
-#define CLIENT_ACCOUNT_MAX  16384 /* bytes for the strings of a passwd entry */
 
 enum client_canonicalize { CANONICALIZE_NO, CANONICALIZE_YES, CANONICALIZE_ALWAYS };
 

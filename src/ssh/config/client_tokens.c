@@ -1,11 +1,11 @@
 /* Expands %-tokens and ${NAME} in settings (ssh_config(5), TOKENS and ENVIRONMENT VARIABLES). */
 #include "core/base/must.h"
 #include "core/crypto/digest.h"
+#include "core/os/account.h"
 #include "ssh/config/client_draft.h"
 
 #include <ctype.h>
 #include <limits.h>
-#include <pwd.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -114,11 +114,9 @@ static const char *home_of(const struct client_draft *d, const char *user)
 {
     if (!*user)
         return d->host.home;
-    char room[CLIENT_ACCOUNT_MAX];
-    struct passwd entry;
-    struct passwd *account = NULL;
-    (void)getpwnam_r(user, &entry, room, sizeof(room), &account);
-    return account ? arena_string(d->arena, slice_str(account->pw_dir)) : NULL;
+    AUTO(os_account_fini) struct os_account a = {0};
+    return os_account_find(user, &a, NULL) == RC_OK ? arena_string(d->arena, slice_str(a.home))
+                                                    : NULL;
 }
 
 static void append_value(const char *value, unsigned how, struct buf *out)

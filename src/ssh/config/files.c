@@ -3,21 +3,18 @@
 #include "ssh/config/files.h"
 
 #include "core/base/mem.h"
+#include "core/os/account.h"
 #include "ssh/config/budget.h"
 #include "ssh/proto/wire.h"
 
 #include <errno.h>
 #include <fcntl.h>
-#include <grp.h>
 #include <limits.h>
-#include <pwd.h>
 #include <stdlib.h>
 #include <sys/stat.h>
-#include <threads.h>
 #include <unistd.h>
 
-#define PIECE     (16u << 10)
-#define ENTRY_MAX (16u << 10) /* bytes of an account's entry, or of a group's with one member */
+#define PIECE (16u << 10)
 
 enum kind { ANY_FILE, OWNED_FILE, GLOB, HOME };
 
@@ -50,44 +47,6 @@ static enum rc unreadable(const char *path, struct err *err)
     return err_set(err, rc_of_errno(errnum), "cannot read %s: %s", path, strerrordesc_np(errnum));
 }
 
-/* getpwent has one position for the whole process, and several threads may read files. */
-static mtx_t accounts_lock;
-static once_flag accounts_once = ONCE_FLAG_INIT;
-
-static void init_accounts_lock(void)
-{
-    (void)mtx_init(&accounts_lock, mtx_plain);
-}
-
-/* Has the file's group a member, and none but the user? A group without members usually belongs to
- * a setgid program. */
-static bool has_private_group(const struct stat *st, uid_t uid)
-{
-    AUTO(mem_free_at) char *room = mem_alloc(2 * (size_t)ENTRY_MAX);
-    struct group group;
-    struct group *found = NULL;
-    struct passwd account;
-    struct passwd *owner = NULL;
-    if (getgrgid_r(st->st_gid, &group, room, ENTRY_MAX, &found) != 0 || !found ||
-        getpwuid_r(st->st_uid, &account, room + ENTRY_MAX, ENTRY_MAX, &owner) != 0 || !owner)
-        return false;
-    bool has_member = group.gr_mem[0] != NULL;
-    bool is_shared =
-        has_member && (strcmp(group.gr_mem[0], owner->pw_name) != 0 || group.gr_mem[1]);
-    /* NOLINTBEGIN(concurrency-mt-unsafe): under the lock */
-    call_once(&accounts_once, init_accounts_lock);
-    (void)mtx_lock(&accounts_lock);
-    setpwent();
-    for (const struct passwd *entry; !is_shared && (entry = getpwent());) {
-        has_member = has_member || entry->pw_gid == st->st_gid;
-        is_shared = entry->pw_gid == st->st_gid && entry->pw_uid != uid;
-    }
-    endpwent();
-    (void)mtx_unlock(&accounts_lock);
-    /* NOLINTEND(concurrency-mt-unsafe) */
-    return has_member && !is_shared;
-}
-
 static bool others_can_write(struct sshconf_files *f, const struct stat *st, uid_t uid)
 {
     if (st->st_mode & S_IWOTH || !(st->st_mode & S_IWGRP))
@@ -95,7 +54,7 @@ static bool others_can_write(struct sshconf_files *f, const struct stat *st, uid
     if (!f->group.known || f->group.uid != uid || f->group.owner != st->st_uid ||
         f->group.gid != st->st_gid) {
         f->group.known = true;
-        f->group.is_private = has_private_group(st, uid);
+        f->group.is_private = os_group_is_private(st->st_gid, st->st_uid, uid);
         f->group.uid = uid;
         f->group.owner = st->st_uid;
         f->group.gid = st->st_gid;
@@ -228,13 +187,10 @@ enum rc sshconf_files_home(struct sshconf_files *f, const char *user, struct buf
     while (!recall(f, HOME, user, &rc, &home)) {
         if (f->replays)
             return RC_NOT_FOUND;
-        AUTO(mem_free_at) char *room = mem_alloc(ENTRY_MAX);
-        struct passwd entry;
-        struct passwd *found = NULL;
-        (void)(*user ? getpwnam_r(user, &entry, room, ENTRY_MAX, &found)
-                     : getpwuid_r(getuid(), &entry, room, ENTRY_MAX, &found));
-        remember(f, HOME, user, found ? RC_OK : RC_NOT_FOUND,
-                 slice_str(found ? found->pw_dir : ""));
+        AUTO(os_account_fini) struct os_account a = {0};
+        rc = *user ? os_account_find(user, &a, NULL) : os_account_find_uid(getuid(), &a, NULL);
+        remember(f, HOME, user, rc == RC_OK ? rc : RC_NOT_FOUND,
+                 slice_str(rc == RC_OK ? a.home : ""));
     }
     buf_append_slice(out, home);
     return rc;

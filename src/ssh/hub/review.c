@@ -1,5 +1,6 @@
 #include "ssh/hub/review.h"
 
+#include "core/os/account.h"
 #include "core/os/clock.h"
 #include "ssh/config/wrappers.h"
 #include "ssh/policy/lockout.h"
@@ -24,7 +25,7 @@ void hub_review_add_accounts(struct permit_survey *survey, const struct sshconf_
     attempt.local_port = server->n_listens > 0 ? server->listens[0].port : 0;
     attempt.now_s = (uint64_t)os_clock_wall_ms() / 1000;
     if (!only && geteuid() == 0)
-        permit_account_names(&names);
+        os_account_names(&names);
     else
         add_account(survey, server, only, &attempt);
     for (size_t at = 0; at < names.n; at += strlen((const char *)names.p + at) + 1)

@@ -1,93 +1,58 @@
 #include "ssh/policy/account.h"
 
 #include "core/base/mem.h"
-#include "core/os/nss.h"
+#include "core/os/account.h"
 #include "ssh/config/words.h"
 #include "ssh/policy/keys.h"
 #include "ssh/proto/pattern.h"
 #include "ssh/proto/wire.h"
 
-#include <grp.h>
-#include <pwd.h>
-#include <shadow.h>
+#include <errno.h>
 #include <unistd.h>
-
-#define ENTRY_MAX                                                                                  \
-    (4u << 20) /* bytes of an entry of the system's: a group lists all its members                 \
-                */
-#define DAY_S 86400u
 
 /* ---- The system's ---- */
 
-static enum rc find_groups(struct permit_account *a, char *room, struct err *err)
+static enum rc find_groups(struct permit_account *a, const struct os_account *found,
+                           struct err *err)
 {
     gid_t gids[PERMIT_GROUPS_MAX];
-    int n = PERMIT_GROUPS_MAX;
-    if (getgrouplist(a->name, a->gid, gids, &n) < 0)
+    a->n_groups = os_account_groups(found, gids, PERMIT_GROUPS_MAX);
+    if (a->n_groups == 0)
         return err_set(err, RC_LIMIT, "%s is in more than %u groups", a->name, PERMIT_GROUPS_MAX);
-    a->n_groups = (size_t)n;
     size_t size = a->n_groups * sizeof(*gids);
     const char **names = arena_alloc(&a->arena, a->n_groups * sizeof(*names));
     a->gids = memcpy(arena_alloc(&a->arena, size), gids, size);
     a->groups = names;
     for (size_t i = 0; i < a->n_groups; i++) {
-        struct group entry;
-        struct group *found = NULL;
-        int errnum = getgrgid_r(gids[i], &entry, room, ENTRY_MAX, &found);
-        if (errnum != 0 && rc_of_errno(errnum) != RC_NOT_FOUND) /* it may be one of DenyGroups */
-            return err_set(err, rc_of_errno(errnum), "cannot look up group %u of %s: %s", gids[i],
-                           a->name, strerrordesc_np(errnum));
-        names[i] = arena_string(&a->arena, slice_str(found ? found->gr_name : ""));
+        AUTO(mem_free_at) char *name = NULL;
+        enum rc rc = os_group_name(gids[i], &name);
+        if (rc != RC_OK && rc != RC_NOT_FOUND) /* it may be one of DenyGroups */
+            return err_set(err, rc, "cannot look up group %u of %s: %s", gids[i], a->name,
+                           strerrordesc_np(errno));
+        names[i] = arena_string(&a->arena, slice_str(name ? name : ""));
     }
     return RC_OK;
 }
 
-static uint64_t find_expiry_s(const char *name, char *room)
-{
-    struct spwd entry;
-    struct spwd *found = NULL;
-    if (getspnam_r(name, &entry, room, ENTRY_MAX, &found) != 0 || !found || found->sp_expire < 0)
-        return 0;
-    return found->sp_expire > 0 ? (uint64_t)found->sp_expire * DAY_S : 1;
-}
-
 enum rc permit_account_find(const char *name, struct permit_account *out, struct err *err)
 {
-    AUTO(mem_free_at) char *room = mem_alloc(ENTRY_MAX);
-    struct passwd entry;
-    struct passwd *found = NULL;
-    int errnum = name ? getpwnam_r(name, &entry, room, ENTRY_MAX, &found)
-                      : getpwuid_r(geteuid(), &entry, room, ENTRY_MAX, &found);
-    if (errnum != 0)
-        return err_set(err, rc_of_errno(errnum), "cannot look up accounts in /etc/passwd: %s",
-                       strerrordesc_np(errnum));
-    if (!found)
-        return name ? err_set(err, RC_NOT_FOUND, "there is no account %s%s", name,
-                              nss_account_hint())
-                    : err_set(err, RC_NOT_FOUND, "no account has the uid %u%s", geteuid(),
-                              nss_account_hint());
-    struct permit_account a = {.uid = entry.pw_uid, .gid = entry.pw_gid};
-    a.name = arena_string(&a.arena, slice_str(entry.pw_name));
-    a.home = arena_string(&a.arena, slice_str(entry.pw_dir));
-    a.shell = arena_string(&a.arena, slice_str(entry.pw_shell));
-    a.expiry_s = find_expiry_s(a.name, room);
-    enum rc rc = find_groups(&a, room, err);
+    AUTO(os_account_fini) struct os_account found = {0};
+    enum rc rc =
+        name ? os_account_find(name, &found, err) : os_account_find_uid(geteuid(), &found, err);
+    if (rc != RC_OK)
+        return rc;
+    struct permit_account a = {.uid = found.uid, .gid = found.gid};
+    a.name = arena_string(&a.arena, slice_str(found.name));
+    a.home = arena_string(&a.arena, slice_str(found.home));
+    a.shell = arena_string(&a.arena, slice_str(found.shell));
+    a.expiry_s = os_account_expiry_s(&found);
+    rc = find_groups(&a, &found, err);
     if (rc == RC_OK)
         *out = a;
     else
         permit_account_fini(&a);
     return rc;
 }
-
-/* NOLINTBEGIN(concurrency-mt-unsafe): nothing else walks the accounts */
-void permit_account_names(struct buf *out)
-{
-    setpwent();
-    for (const struct passwd *entry; (entry = getpwent());)
-        buf_append(out, entry->pw_name, strlen(entry->pw_name) + 1);
-    endpwent();
-}
-/* NOLINTEND(concurrency-mt-unsafe) */
 
 bool permit_lists_group(const struct permit_account *a, const struct sshconf_strings *list)
 {
@@ -97,15 +62,6 @@ bool permit_lists_group(const struct permit_account *a, const struct sshconf_str
                 ssh_pattern_matches(slice_str(list->values[i]), slice_str(a->groups[j]), false))
                 return true;
     return false;
-}
-
-bool permit_group_is_absent(const char *name)
-{
-    AUTO(mem_free_at) char *room = mem_alloc(ENTRY_MAX);
-    struct group entry;
-    struct group *found = NULL;
-    int errnum = getgrnam_r(name, &entry, room, ENTRY_MAX, &found);
-    return !found && (errnum == 0 || rc_of_errno(errnum) == RC_NOT_FOUND);
 }
 
 void permit_account_fini(struct permit_account *a)

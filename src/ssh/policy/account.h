@@ -27,11 +27,6 @@ struct permit_account { /* A zeroed struct is empty. The struct may be moved. */
 /* Look up an account in the system's user database, which may block. If `name` is NULL, look up the
  * account of this process. Returns RC_NOT_FOUND if there is no such account. */
 MUST_USE enum rc permit_account_find(const char *name, struct permit_account *out, struct err *err);
-/* Append the names of all accounts that the system can enumerate, each NUL-terminated. */
-void permit_account_names(struct buf *out);
-/* Return true if the system reports that the group does not exist. Returns false if the lookup
- * fails. */
-bool permit_group_is_absent(const char *name);
 /* Return true if a pattern in an AllowGroups or DenyGroups list matches one of the account's
  * groups. */
 bool permit_lists_group(const struct permit_account *a, const struct sshconf_strings *list);

@@ -1,6 +1,7 @@
 #include "ssh/policy/lockout.h"
 
 #include "core/base/mem.h"
+#include "core/os/account.h"
 #include "ssh/config/usable.h"
 #include "ssh/policy/account.h"
 #include "ssh/proto/krl.h"
@@ -138,7 +139,7 @@ static bool allows_no_group(struct search *s, const struct sshconf_rules *r)
 {
     const struct sshconf_strings *list = &r->allow_groups;
     for (size_t i = 0; i < list->n; i++)
-        if (strpbrk(list->values[i], "*?") || !permit_group_is_absent(list->values[i]))
+        if (strpbrk(list->values[i], "*?") || !os_group_is_absent(list->values[i]))
             return false;
     return list->n > 0 && blame(s, list->at, "AllowGroups names ", list->values[0],
                                 ", but there is no such group; create it, or correct the name");
