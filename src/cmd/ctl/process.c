@@ -7,10 +7,8 @@
 
 #include <ctype.h>
 #include <errno.h>
-#include <fcntl.h>
 #include <poll.h>
 #include <signal.h>
-#include <spawn.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -55,25 +53,6 @@ static char **environment(char *const *more)
     return all;
 }
 
-/* The program gets the signals that we block for ourselves. */
-static int start(char *const *argv, char **env, bool input, pid_t *pid)
-{
-    posix_spawn_file_actions_t files;
-    posix_spawnattr_t attr;
-    sigset_t none;
-    sigemptyset(&none);
-    posix_spawnattr_init(&attr);
-    posix_spawnattr_setsigmask(&attr, &none);
-    posix_spawnattr_setflags(&attr, POSIX_SPAWN_SETSIGMASK);
-    posix_spawn_file_actions_init(&files);
-    if (!input)
-        posix_spawn_file_actions_addopen(&files, STDIN_FILENO, "/dev/null", O_RDONLY, 0);
-    int failed = posix_spawnp(pid, argv[0], &files, &attr, argv, env);
-    posix_spawn_file_actions_destroy(&files);
-    posix_spawnattr_destroy(&attr);
-    return failed;
-}
-
 /* How it ended, as Go's os/exec says it. */
 static enum rc ended_with(int wait_status, int *status, struct err *err)
 {
@@ -104,8 +83,11 @@ static enum rc not_started(const char *program, int failed, struct err *err)
 enum rc ctl_spawn(char *const *argv, char *const *more, bool input, pid_t *pid, struct err *err)
 {
     char **env = environment(more);
+    const struct process_options opt = {
+        (const char *const *)argv, .env = env,
+        .fds = {input ? STDIN_FILENO : -1, STDOUT_FILENO, STDERR_FILENO}};
     fflush(stdout);
-    int failed = start(argv, env, input, pid);
+    int failed = process_spawn(&opt, pid);
     free(env);
     return failed ? not_started(argv[0], failed, err) : RC_OK;
 }

@@ -16,6 +16,7 @@
 #include <sys/resource.h>
 #include <sys/signalfd.h>
 #include <sys/stat.h>
+#include <sys/wait.h>
 #include <unistd.h>
 
 enum rc process_lock_memory(struct err *err)
@@ -237,36 +238,51 @@ static void redirect(posix_spawn_file_actions_t *files, int fd, int to, int mode
         must(posix_spawn_file_actions_addopen(files, to, "/dev/null", mode, 0) == 0);
 }
 
-static int spawn(const char *program, const char *const *argv, bool search, const int fds[3],
-                 pid_t *pid)
+int process_spawn(const struct process_options *opt, pid_t *pid)
 {
     /* NOLINTNEXTLINE(performance-no-int-to-ptr): the cast only drops a const */
-    char *const *words = (char *const *)(uintptr_t)argv;
+    char *const *words = (char *const *)(uintptr_t)opt->argv;
+    char *const *env = opt->env ? opt->env : environ;
     posix_spawn_file_actions_t files;
     posix_spawnattr_t attr;
     sigset_t signals;
     must(posix_spawn_file_actions_init(&files) == 0 && posix_spawnattr_init(&attr) == 0);
-    if (fds[2] != STDERR_FILENO)
-        redirect(&files, fds[2], STDERR_FILENO, O_WRONLY);
-    redirect(&files, fds[1], STDOUT_FILENO, O_WRONLY);
-    redirect(&files, fds[0], STDIN_FILENO, O_RDONLY);
+    if (opt->fds[2] != STDERR_FILENO)
+        redirect(&files, opt->fds[2], STDERR_FILENO, O_WRONLY);
+    redirect(&files, opt->fds[1], STDOUT_FILENO, O_WRONLY);
+    redirect(&files, opt->fds[0], STDIN_FILENO, O_RDONLY);
     sigemptyset(&signals);
     posix_spawnattr_setsigmask(&attr, &signals);
     sigaddset(&signals, SIGPIPE);
     posix_spawnattr_setsigdefault(&attr, &signals);
     posix_spawnattr_setflags(&attr, POSIX_SPAWN_SETSIGMASK | POSIX_SPAWN_SETSIGDEF);
-    int errnum = (search ? posix_spawnp : posix_spawn)(pid, program, &files, &attr, words, environ);
+    int errnum = opt->program ? posix_spawn(pid, opt->program, &files, &attr, words, env)
+                              : posix_spawnp(pid, words[0], &files, &attr, words, env);
     posix_spawnattr_destroy(&attr);
     posix_spawn_file_actions_destroy(&files);
     return errnum;
 }
 
-int process_spawn(const char *const *argv, bool search, int in, int out, pid_t *pid)
+int process_wait(pid_t pid)
 {
-    return spawn(argv[0], argv, search, (int[]){in, out, STDERR_FILENO}, pid);
+    int status = -1;
+    while (waitpid(pid, &status, 0) < 0 && errno == EINTR)
+        continue;
+    return status;
 }
 
-int process_spawn_self(const char *const *argv, const int fds[3], pid_t *pid)
+int process_spawn_piped(struct process_options opt, int *fd, pid_t *pid)
 {
-    return spawn("/proc/self/exe", argv, false, fds, pid);
+    int ends[2];
+    if (pipe2(ends, O_CLOEXEC) != 0)
+        return errno;
+    for (size_t i = 0; i < ARRAY_LEN(opt.fds); i++)
+        opt.fds[i] = opt.fds[i] == PROCESS_PIPE ? ends[1] : opt.fds[i];
+    int errnum = process_spawn(&opt, pid);
+    close(ends[1]);
+    if (errnum == 0)
+        *fd = ends[0];
+    else
+        close(ends[0]);
+    return errnum;
 }

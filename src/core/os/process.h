@@ -38,10 +38,22 @@ int process_catch_stop(void);
 bool process_take_stop(int fd); /* consumes its signals, and returns true if there were any */
 void process_mask_signal(int how, int signum); /* pthread_sigmask for one signal */
 
-/* Start a program, from PATH if `search` is set, with no signal blocked and SIGPIPE not ignored.
- * `in` and `out` are its standard input and output; -1 means /dev/null. Returns 0 or an errno. */
-int process_spawn(const char *const *argv, bool search, int in, int out, pid_t *pid);
-/* The same for the running program, with its standard input, output and error. */
-int process_spawn_self(const char *const *argv, const int fds[3], pid_t *pid);
+#define PROCESS_SELF "/proc/self/exe" /* the running program */
+#define PROCESS_PIPE (-2)
+
+struct process_options {
+    const char *const *argv;
+    const char *program; /* the file to run; if NULL, argv[0] is searched in PATH */
+    char *const *env;    /* NULL: the environment of this process */
+    int fds[3];          /* standard input, output and error; -1 means /dev/null */
+};
+
+/* Start a program with no signal blocked and SIGPIPE not ignored. Returns 0 or an errno. */
+int process_spawn(const struct process_options *opt, pid_t *pid);
+/* Wait for a child to end. Returns its status as in waitpid(2), or -1 if there is no such child. */
+int process_wait(pid_t pid);
+/* Start a program with a pipe in place of each PROCESS_PIPE in opt.fds. The caller reads from *fd,
+ * closes it, and waits for *pid. Returns 0 or an errno. */
+int process_spawn_piped(struct process_options opt, int *fd, pid_t *pid);
 
 #endif

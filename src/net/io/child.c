@@ -81,7 +81,8 @@ enum rc io_child_start(struct io_loop *loop, const char *const *argv,
     pid_t pid = 0;
     if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, pair) < 0)
         return cannot_run(argv[0], errno, err);
-    int errnum = process_spawn(argv, true, pair[1], pair[1], &pid);
+    int errnum = process_spawn(
+        &(struct process_options){argv, .fds = {pair[1], pair[1], STDERR_FILENO}}, &pid);
     close(pair[1]);
     if (errnum) {
         close(pair[0]);
@@ -211,7 +212,8 @@ struct io_capture *io_capture_start(struct io_loop *loop, const struct io_captur
                              .limit.fire = on_limit,
                              .poll_timer.fire = on_exit_poll};
     pid_t pid = 0;
-    int errnum = c->watch ? process_spawn(opt->argv, true, -1, ends[1], &pid) : EMFILE;
+    const struct process_options child = {opt->argv, .fds = {-1, ends[1], STDERR_FILENO}};
+    int errnum = c->watch ? process_spawn(&child, &pid) : EMFILE;
     close(ends[1]);
     if (errnum) {
         io_capture_cancel(c);

@@ -1,17 +1,17 @@
 #include "server/audit/source.h"
 
+#include "core/base/fd.h"
 #include "core/base/mem.h"
 #include "core/base/text.h"
 #include "core/os/chain_log.h"
+#include "core/os/process.h"
 #include "server/audit/lines.h"
 #include "server/audit/record.h"
 
 #include <errno.h>
 #include <fcntl.h>
-#include <spawn.h>
 #include <stdlib.h>
 #include <sys/stat.h>
-#include <sys/wait.h>
 #include <unistd.h>
 
 static const char *decompressor_of(int fd)
@@ -34,24 +34,11 @@ static const char *decompressor_of(int fd)
 /* Replace s->fd with the output of s->program. Returns an errno value, or 0. */
 static int decompress(struct audit_source *s)
 {
-    AUTO(mem_free_at) char *program = mem_strdup(s->program);
-    char option[] = "-dc";
-    char *argv[] = {program, option, NULL};
-    posix_spawn_file_actions_t actions;
-    int ends[2];
-    if (pipe2(ends, O_CLOEXEC) != 0)
-        return errno;
-    posix_spawn_file_actions_init(&actions);
-    posix_spawn_file_actions_adddup2(&actions, s->fd, STDIN_FILENO);
-    posix_spawn_file_actions_adddup2(&actions, ends[1], STDOUT_FILENO);
-    posix_spawn_file_actions_addopen(&actions, STDERR_FILENO, "/dev/null", O_WRONLY, 0);
-    int error = posix_spawnp(&s->pid, program, &actions, NULL, argv, environ);
-    posix_spawn_file_actions_destroy(&actions);
-    close(ends[1]);
-    close(s->fd);
-    s->fd = ends[0];
-    s->pid = error == 0 ? s->pid : 0;
-    return error;
+    AUTO(fd_close_at) int compressed = s->fd;
+    const char *const argv[] = {s->program, "-dc", NULL};
+    s->fd = -1;
+    return process_spawn_piped(
+        (struct process_options){argv, .fds = {compressed, PROCESS_PIPE, -1}}, &s->fd, &s->pid);
 }
 
 enum rc audit_source_open(struct audit_source *s, const char *path, struct err *err)
@@ -75,14 +62,12 @@ enum rc audit_source_open(struct audit_source *s, const char *path, struct err *
 
 enum rc audit_source_close(struct audit_source *s, const char *path, struct err *err)
 {
-    int status = 0;
     if (s->fd >= 0)
         close(s->fd);
-    while (s->pid > 0 && waitpid(s->pid, &status, 0) < 0 && errno == EINTR)
-        continue;
+    int status = s->pid > 0 ? process_wait(s->pid) : 0;
     s->fd = -1;
     s->pid = 0;
-    if (status == 0)
+    if (status <= 0) /* there is no status if SIGCHLD is ignored */
         return RC_OK;
     return err_set(err, RC_CORRUPT, "%s cannot decompress %s: the file is damaged or incomplete",
                    s->program, path);

@@ -147,11 +147,12 @@ static enum rc run_command(struct step *s, const char **argv, struct request_ans
     AUTO(fd_close_at) int output = memfd_create("output", MFD_CLOEXEC);
     AUTO(fd_close_at) int errors = memfd_create("errors", MFD_CLOEXEC);
     const char *passphrase = s->a->opt.passphrase ? s->a->opt.passphrase : "";
+    const struct process_options opt = {argv, PROCESS_SELF, .fds = {input, output, errors}};
     pid_t pid = 0;
     int status = 0;
     int errnum = output < 0 || errors < 0 || pwrite(input, passphrase, strlen(passphrase), 0) < 0
                      ? errno
-                     : process_spawn_self(argv, (int[]){input, output, errors}, &pid);
+                     : process_spawn(&opt, &pid);
     for (pid_t ended = 0; errnum == 0 && ended != pid;) { /* it may wait a minute for a lock */
         bool attending = heartbeat_send(s) == RC_OK &&
                          calls_pause(&s->a->loop, blocking_deadline(POLL_MS)) == RC_OK;

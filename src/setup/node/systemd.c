@@ -1,13 +1,12 @@
 #include "setup/node/systemd.h"
 
 #include "core/os/atomic_file.h"
+#include "core/os/process.h"
 
 #include <errno.h>
 #include <fcntl.h>
-#include <spawn.h>
 #include <stdlib.h>
 #include <sys/stat.h>
-#include <sys/wait.h>
 #include <unistd.h>
 
 #define ARGUMENTS_MAX    12
@@ -29,31 +28,22 @@ static void read_output(int fd, struct buf *out)
 /* Run a command line of blank-separated words, and collect both of its outputs. */
 static bool run(struct setup *s, const char *line, struct buf *out)
 {
-    char *argv[ARGUMENTS_MAX + 1] = {0};
+    const char *argv[ARGUMENTS_MAX + 1] = {0};
     struct slice rest = slice_str(line);
-    posix_spawn_file_actions_t files;
-    int ends[2];
-    int status = -1;
+    int fd;
     pid_t pid;
     for (size_t i = 0; i < ARGUMENTS_MAX && (i == 0 || rest.n > 0); i++)
         argv[i] = arena_string(&s->arena, slice_take_until(&rest, ' '));
-    if (pipe2(ends, O_CLOEXEC) != 0)
-        return false;
-    posix_spawn_file_actions_init(&files);
-    posix_spawn_file_actions_addopen(&files, STDIN_FILENO, "/dev/null", O_RDONLY, 0);
-    posix_spawn_file_actions_adddup2(&files, ends[1], STDOUT_FILENO);
-    posix_spawn_file_actions_adddup2(&files, ends[1], STDERR_FILENO);
-    int error = posix_spawnp(&pid, argv[0], &files, NULL, argv, environ);
-    if (error)
+    int error = process_spawn_piped(
+        (struct process_options){argv, .fds = {-1, PROCESS_PIPE, PROCESS_PIPE}}, &fd, &pid);
+    if (error) {
         buf_append_str(out,
                        error == ENOENT ? "the program is not installed" : strerrordesc_np(error));
-    posix_spawn_file_actions_destroy(&files);
-    close(ends[1]);
-    read_output(ends[0], out);
-    close(ends[0]);
-    while (!error && waitpid(pid, &status, 0) < 0 && errno == EINTR)
-        ;
-    return status == 0;
+        return false;
+    }
+    read_output(fd, out);
+    close(fd);
+    return process_wait(pid) == 0;
 }
 
 bool systemd_is_booted(void)

@@ -8,7 +8,6 @@
 #include "ssh/hub/admin.h"
 #include "ssh/hub/keygen.h"
 
-#include <sys/wait.h>
 #include <unistd.h>
 
 #define UNIT "moat-hub.service"
@@ -53,14 +52,13 @@ static enum rc start_process(struct setup *s, const struct hub_options *opt, con
                                 is_packaged ? "--policy=" HUB_SERVICE_POLICY : NULL,
                                 setup_text(s, "-oPidFile=%s/pid", dir),
                                 NULL};
-    int status = -1;
+    const struct process_options hub = {argv, PROCESS_SELF, .fds = {-1, -1, STDERR_FILENO}};
     pid_t pid;
     if (hub_options_make_state(opt, &s->err) != RC_OK ||
         (is_packaged && hub_keygen("/etc/moat/hub/host_key", &public_key, &s->err) != RC_OK) ||
         (access(config, F_OK) != 0 && local_hub_configure(s, dir, "Port 2200") != RC_OK))
         return s->err.rc;
-    if (process_spawn_self(argv, (const int[]){-1, -1, STDERR_FILENO}, &pid) != 0 ||
-        waitpid(pid, &status, 0) != pid || status != 0)
+    if (process_spawn(&hub, &pid) != 0 || process_wait(pid) != 0)
         return err_set(&s->err, RC_IO, "the hub did not start; its configuration is %s", config);
     *note = setup_text(
         s, "Started a background hub; `kill $(cat %s/pid)` stops it. After a reboot, run:",

@@ -3,15 +3,12 @@
 #include "core/base/mem.h"
 #include "core/base/must.h"
 #include "core/cli/prompt.h"
+#include "core/os/process.h"
 
-#include <errno.h>
-#include <fcntl.h>
-#include <spawn.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <strings.h>
-#include <sys/wait.h>
 #include <unistd.h>
 
 void user_notify(const struct user *u, bool show, const char *fmt, ...)
@@ -33,27 +30,16 @@ static const char *variable(const char *name)
 static enum rc ask_program(const char *question, char *answer, size_t *n)
 {
     const char *named = variable("SSH_ASKPASS");
-    AUTO(mem_free_at) char *program = mem_strdup(*named ? named : "ssh-askpass");
-    AUTO(mem_free_at) char *argument = mem_strdup(question);
-    posix_spawn_file_actions_t actions;
-    int ends[2];
+    const char *const argv[] = {*named ? named : "ssh-askpass", question, NULL};
+    const struct process_options opt = {argv, .fds = {-1, PROCESS_PIPE, STDERR_FILENO}};
+    int fd;
     pid_t child;
-    int status = -1;
-    if (pipe2(ends, O_CLOEXEC) != 0)
-        return RC_NO_FDS;
-    posix_spawn_file_actions_init(&actions);
-    posix_spawn_file_actions_adddup2(&actions, ends[1], STDOUT_FILENO);
-    posix_spawn_file_actions_addopen(&actions, STDIN_FILENO, "/dev/null", O_RDONLY, 0);
-    char *const argv[] = {program, argument, NULL};
-    bool runs = posix_spawnp(&child, program, &actions, NULL, argv, environ) == 0;
-    posix_spawn_file_actions_destroy(&actions);
-    close(ends[1]);
-    for (ssize_t got; (got = read(ends[0], answer + *n, USER_ANSWER_MAX - 1 - *n)) > 0;)
+    if (process_spawn_piped(opt, &fd, &child) != 0)
+        return RC_CANCELED;
+    for (ssize_t got; (got = read(fd, answer + *n, USER_ANSWER_MAX - 1 - *n)) > 0;)
         *n += (size_t)got;
-    close(ends[0]);
-    while (runs && waitpid(child, &status, 0) < 0 && errno == EINTR)
-        continue;
-    return status == 0 ? RC_OK : RC_CANCELED;
+    close(fd);
+    return process_wait(child) == 0 ? RC_OK : RC_CANCELED;
 }
 
 bool user_ask(const struct user *u, const char *question, bool secret, char answer[USER_ANSWER_MAX])

@@ -18,14 +18,13 @@ const char *sshconf_shell(void)
 
 enum rc sshconf_run(const char *const *argv, int *status, struct err *err)
 {
-    int how = -1;
+    const struct process_options opt = {argv, argv[0], .fds = {-1, -1, STDERR_FILENO}};
     pid_t pid = 0;
-    int errnum = process_spawn(argv, false, -1, -1, &pid);
+    int errnum = process_spawn(&opt, &pid);
     if (errnum)
         return err_set(err, rc_of_errno(errnum), "cannot run %s: %s", argv[0],
                        strerrordesc_np(errnum));
-    while (waitpid(pid, &how, 0) < 0 && errno == EINTR)
-        continue;
+    int how = process_wait(pid);
     if (!WIFEXITED(how))
         return err_set(err, RC_CANCELED, "%s exited abnormally", argv[0]);
     *status = WEXITSTATUS(how);
