@@ -1,13 +1,15 @@
 #include "access/ssh/directory.h"
 
 #include "access/ssh/inner.h"
+#include "core/base/fd.h"
 #include "core/base/mem.h"
 #include "core/base/text.h"
 #include "core/os/atomic_file.h"
+#include "core/os/dir_names.h"
 #include "ssh/config/words.h"
 
-#include <dirent.h>
 #include <errno.h>
+#include <fcntl.h>
 #include <stdlib.h>
 #include <sys/file.h>
 #include <sys/stat.h>
@@ -18,7 +20,7 @@
 struct writing {
     const struct access_ssh_rights *rights;
     const char *path;
-    DIR *dir; /* locked */
+    int dir; /* locked */
     struct atomic_file_set files;
     struct access_ssh_written result;
     struct err *err;
@@ -28,8 +30,7 @@ static void writing_fini(struct writing *w)
 {
     atomic_file_set_fini(&w->files);
     access_ssh_written_fini(&w->result);
-    if (w->dir)
-        closedir(w->dir);
+    fd_close_at(&w->dir);
 }
 
 static enum rc fail(const struct writing *w, const char *verb, const char *path)
@@ -60,10 +61,10 @@ static enum rc open_dir(struct writing *w)
             return fail(w, "create the directory", path);
         *slash = '/';
     }
-    w->dir = opendir(w->path);
-    if (!w->dir)
+    w->dir = open(w->path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    if (w->dir < 0)
         return fail(w, "open the directory", w->path);
-    (void)flock(dirfd(w->dir), LOCK_EX); /* not every file system has locks */
+    (void)flock(w->dir, LOCK_EX); /* not every file system has locks */
     return RC_OK;
 }
 
@@ -193,22 +194,22 @@ static bool is_obsolete(const struct access_ssh_rights *r, const char *name)
 
 static enum rc find_obsolete(struct writing *w)
 {
-    for (;;) {
+    AUTO(dir_names_fini) struct dir_names names = dir_names_read_at(w->dir, ".");
+    if (names.rc != RC_OK)
+        return fail(w, "list the directory", w->path);
+    for (size_t i = 0; i < names.n; i++) {
         AUTO(buf_fini) struct buf text = {0};
-        errno = 0;
-        const struct dirent *entry = readdir(w->dir); /* NOLINT(concurrency-mt-unsafe) */
-        if (!entry)
-            return errno ? fail(w, "list the directory", w->path) : RC_OK;
-        if (!is_obsolete(w->rights, entry->d_name))
+        if (!is_obsolete(w->rights, names.v[i]))
             continue;
-        enum rc rc = read_generated(w, entry->d_name, &text, w->err);
+        enum rc rc = read_generated(w, names.v[i], &text, w->err);
         if (rc == RC_OK)
-            record(w, entry->d_name, ACCESS_SSH_REMOVED);
+            record(w, names.v[i], ACCESS_SSH_REMOVED);
         else if (rc != RC_EXISTS && rc != RC_NOT_FOUND)
             return rc;
-        else if (rc == RC_EXISTS && strcmp(entry->d_name, ACCESS_SSH_POLICY) != 0)
-            record(w, entry->d_name, ACCESS_SSH_FOREIGN);
+        else if (rc == RC_EXISTS && strcmp(names.v[i], ACCESS_SSH_POLICY) != 0)
+            record(w, names.v[i], ACCESS_SSH_FOREIGN);
     }
+    return RC_OK;
 }
 
 static enum rc remove_obsolete(const struct writing *w)
@@ -219,13 +220,13 @@ static enum rc remove_obsolete(const struct writing *w)
         if (c->action == ACCESS_SSH_REMOVED && unlink(path) != 0)
             return fail(w, "remove", path);
     }
-    return fsync(dirfd(w->dir)) == 0 ? RC_OK : fail(w, "sync the directory", w->path);
+    return fsync(w->dir) == 0 ? RC_OK : fail(w, "sync the directory", w->path);
 }
 
 enum rc access_ssh_write(const struct access_ssh_rights *r, const char *dir, const char *server_dir,
                          struct access_ssh_written *out, struct err *err)
 {
-    AUTO(writing_fini) struct writing w = {r, dir, .err = err};
+    AUTO(writing_fini) struct writing w = {r, dir, .dir = -1, .err = err};
     enum rc rc = prepare_dir(&w, server_dir);
     if (rc == RC_OK)
         rc = check_server(&w);

@@ -8,12 +8,12 @@
 #include "core/base/text.h"
 #include "core/os/account.h"
 #include "core/os/atomic_file.h"
+#include "core/os/dir_names.h"
 #include "core/os/disk.h"
 #include "core/text/shell_quote.h"
 #include "setup/profile/places.h"
 #include "setup/profile/profile.h"
 
-#include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
@@ -106,31 +106,22 @@ static bool has_shared_parents(const struct backup_service *s, const char *path)
 }
 
 /* Hidden files count too: a home directory may have nothing else. */
-static bool is_empty(DIR *dir)
+static bool is_empty(int dir)
 {
-    /* NOLINTNEXTLINE(concurrency-mt-unsafe): no other thread uses this stream */
-    for (const struct dirent *e; (e = readdir(dir));)
-        if (strcmp(e->d_name, ".") != 0 && strcmp(e->d_name, "..") != 0 &&
-            strcmp(e->d_name, "lost+found") != 0)
-            return false;
-    return true;
+    AUTO(dir_names_fini) struct dir_names names = dir_names_read_at(dir, ".");
+    return names.rc == RC_OK &&
+           (names.n == 0 || (names.n == 1 && strcmp(names.v[0], "lost+found") == 0));
 }
 
 /* A symbolic link is not followed, because the service may own the parent directory. */
 static bool give_if_unused(const struct backup_service *s, const char *path)
 {
     struct stat st;
-    int fd = open(path, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
-    DIR *dir = fd >= 0 ? fdopendir(fd) : NULL;
+    AUTO(fd_close_at) int fd = open(path, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
     /* A shared directory such as /tmp is not the backup's own. */
-    bool given = dir && fstat(fd, &st) == 0 && (st.st_uid == 0 || st.st_uid == s->uid) &&
-                 !(st.st_mode & (S_IWGRP | S_IWOTH)) && is_empty(dir) &&
-                 fchown(fd, s->uid, s->gid) == 0 && fchmod(fd, DIRECTORY_MODE) == 0;
-    if (dir)
-        closedir(dir);
-    else if (fd >= 0)
-        close(fd);
-    return given;
+    return fd >= 0 && fstat(fd, &st) == 0 && (st.st_uid == 0 || st.st_uid == s->uid) &&
+           !(st.st_mode & (S_IWGRP | S_IWOTH)) && is_empty(fd) && fchown(fd, s->uid, s->gid) == 0 &&
+           fchmod(fd, DIRECTORY_MODE) == 0;
 }
 
 void backup_service_give_directory(const struct backup_service *s, struct backup_store *store)

@@ -6,6 +6,7 @@
 #include "backup/store/inner.h"
 #include "core/base/fd.h"
 #include "core/base/mem.h"
+#include "core/os/dir_names.h"
 #include "core/os/random.h"
 #include "core/text/shell_quote.h"
 
@@ -180,19 +181,14 @@ static void remove_stale_uploads(const struct upload *u)
 {
     struct stat now;
     struct stat st;
-    int fd = fstat(u->fd, &now) == 0 ? openat(u->top, ".", DIRECTORY_FLAGS) : -1;
-    DIR *dir = fd >= 0 ? fdopendir(fd) : NULL;
-    if (!dir) {
-        fd_close_at(&fd);
+    if (fstat(u->fd, &now) != 0)
         return;
-    }
-    /* NOLINTNEXTLINE(concurrency-mt-unsafe): no other thread uses this stream */
-    for (const struct dirent *e; (e = readdir(dir));)
-        if (slice_has_prefix(slice_str(e->d_name), SLICE_LIT(UPLOAD_PREFIX)) &&
-            fstatat(fd, e->d_name, &st, AT_SYMLINK_NOFOLLOW) == 0 &&
+    AUTO(dir_names_fini) struct dir_names names = dir_names_read_at(u->top, ".");
+    for (size_t i = 0; i < names.n; i++)
+        if (slice_has_prefix(slice_str(names.v[i]), SLICE_LIT(UPLOAD_PREFIX)) &&
+            fstatat(u->top, names.v[i], &st, AT_SYMLINK_NOFOLLOW) == 0 &&
             st.st_mtime < now.st_mtime - UPLOAD_STALE_S)
-            (void)unlinkat(fd, e->d_name, 0);
-    closedir(dir);
+            (void)unlinkat(u->top, names.v[i], 0);
 }
 
 /* A nameless file leaves nothing behind if the process is killed. It needs /proc to get a name, and

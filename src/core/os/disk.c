@@ -2,6 +2,7 @@
 
 #include "core/base/mem.h"
 #include "core/base/must.h"
+#include "core/os/dir_names.h"
 
 #include <dirent.h>
 #include <errno.h>
@@ -361,11 +362,6 @@ bool os_disk_is_secret_mount(const char *path)
 
 int os_disk_count_entries(int dir, const char *path)
 {
-    struct dirent **names;
-    int n = scandirat(dir, path, &names, NULL, NULL);
-    for (int i = 0; i < n; i++)
-        free(names[i]);
-    if (n >= 0)
-        free(names);
-    return n - 2;
+    AUTO(dir_names_fini) struct dir_names names = dir_names_read_at(dir, path);
+    return names.rc == RC_OK ? (int)names.n : -1;
 }

@@ -3,6 +3,7 @@ lib = static_library(folder.underscorify(), files(
   'atomic_file.c',
   'chain_log.c',
   'clock.c',
+  'dir_names.c',
   'disk.c',
   'journal.c',
   'notify.c',

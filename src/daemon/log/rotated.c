@@ -1,10 +1,10 @@
 #include "daemon/log/rotated.h"
 
 #include "core/base/mem.h"
+#include "core/os/dir_names.h"
 #include "core/os/time_zone.h"
 #include "daemon/log/gzip.h"
 
-#include <dirent.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -61,32 +61,6 @@ static bool is_backup(const char *name, const char *stem, const char *extension)
     return true;
 }
 
-static int newest_first(const void *a, const void *b)
-{
-    return -strcmp(*(char *const *)a, *(char *const *)b);
-}
-
-/* The names of rotated files, newest first, as the time in them sorts as text. If a file exists in
- * both forms, the compressed one comes first. */
-static char **list_backups(const char *dir, const char *stem, const char *extension, size_t *n)
-{
-    char **names = NULL;
-    DIR *d = opendir(dir);
-    *n = 0;
-    /* NOLINTNEXTLINE(concurrency-mt-unsafe): this stream is ours alone, which is enough */
-    for (const struct dirent *e; d && (e = readdir(d));) {
-        if (!is_backup(e->d_name, stem, extension))
-            continue;
-        names = mem_realloc(names, (*n + 1) * sizeof(*names));
-        names[(*n)++] = mem_strdup(e->d_name);
-    }
-    if (d)
-        closedir(d);
-    if (*n > 1)
-        qsort(names, *n, sizeof(*names), newest_first);
-    return names;
-}
-
 static bool is_compressed(const char *name)
 {
     size_t n = strlen(name);
@@ -110,28 +84,30 @@ void rotated_tidy(const struct rotated *b, struct timespec now, const atomic_boo
     size_t dir_len = slash ? (size_t)(slash - b->path) + 1 : 0;
     char *dir = dir_len ? mem_printf("%.*s", (int)dir_len, b->path) : mem_strdup("./");
     char *name = mem_printf("%.*s", (int)(stem - dir_len), b->path + dir_len);
-    size_t n = 0;
     size_t kept = 0;
-    char **files = list_backups(dir, name, b->path + stem, &n);
+    const char *newer = "";
+    AUTO(dir_names_fini) struct dir_names files = dir_names_read(dir);
     size_t stamp_at = strlen(name) + 1;
     now.tv_sec -= (time_t)b->days_max * DAY_S;
     write_stamp(b, now, oldest);
-    for (size_t i = 0; i < n; i++) {
-        const char *stamp = files[i] + stamp_at;
-        if (i == 0 || strncmp(files[i - 1] + stamp_at, stamp, STAMP_LEN) != 0)
+    /* Newest first, as the time in a name sorts as text. If a file exists in both forms, the
+     * compressed one comes first. */
+    for (size_t i = files.n; i-- > 0;) {
+        if (!is_backup(files.v[i], name, b->path + stem))
+            continue;
+        const char *stamp = files.v[i] + stamp_at;
+        if (strncmp(newer, stamp, STAMP_LEN) != 0)
             kept++;
+        newer = stamp;
         bool many = b->backups_max > 0 && kept > b->backups_max;
         bool old = b->days_max > 0 && strncmp(stamp, oldest, STAMP_LEN) < 0;
-        char *path = mem_printf("%s%s", dir, files[i]);
+        char *path = mem_printf("%s%s", dir, files.v[i]);
         if (many || old)
             (void)unlink(path);
-        else if (b->compress && !is_compressed(files[i]) && !atomic_load(stop))
+        else if (b->compress && !is_compressed(files.v[i]) && !atomic_load(stop))
             compress(path, stop);
         free(path);
     }
-    for (size_t i = 0; i < n; i++)
-        free(files[i]);
-    free(files);
     free(name);
     free(dir);
 }

@@ -1,11 +1,11 @@
 /* Finds the configurations of servers that are not running. */
 #include "core/base/mem.h"
+#include "core/os/dir_names.h"
 #include "core/text/yaml.h"
 #include "doctor/machine/inner.h"
 #include "setup/profile/places.h"
 #include "setup/profile/profile.h"
 
-#include <dirent.h>
 #include <errno.h>
 #include <stdlib.h>
 #include <sys/stat.h>
@@ -62,14 +62,10 @@ static void add_member_in(struct scan *s, const char *dir, const char *name)
 static void add_own_members(struct scan *s)
 {
     AUTO(mem_free_at) char *dir = places_state_dir();
-    struct dirent **names = NULL;
-    int n = dir ? scandir(dir, &names, NULL, alphasort) : 0;
-    for (int i = 0; i < n; i++) {
-        if (*names[i]->d_name != '.')
-            add_member_in(s, dir, names[i]->d_name);
-        free(names[i]);
-    }
-    free(names);
+    AUTO(dir_names_fini) struct dir_names names = dir ? dir_names_read(dir) : (struct dir_names){0};
+    for (size_t i = 0; i < names.n; i++)
+        if (*names.v[i] != '.')
+            add_member_in(s, dir, names.v[i]);
     AUTO(mem_free_at) char *ca = profile_find_ca(); /* `moat init --dir D` creates D/ca */
     if (ca && slice_has_suffix(slice_str(ca), SLICE_LIT("/ca"))) {
         *strrchr(ca, '/') = '\0';

@@ -1,6 +1,7 @@
 /* Recognizes moat's and etcd's programs, and finds those that are running. */
 #include "core/base/mem.h"
 #include "core/os/account.h"
+#include "core/os/dir_names.h"
 #include "core/os/disk.h"
 #include "core/os/process.h"
 #include "doctor/machine/inner.h"
@@ -205,15 +206,12 @@ int64_t program_started_ns(const struct program *p)
     AUTO(buf_fini) struct buf uptime = {0};
     struct timeval now;
     double first_s = 0;
-    DIR *tasks = opendir(path);
-    /* NOLINTNEXTLINE(concurrency-mt-unsafe): no other thread has this stream */
-    for (const struct dirent *e; tasks && (e = readdir(tasks));) {
-        long id = strtol(e->d_name, NULL, 10);
-        double at_s = id > 0 && id != p->origin.pid ? thread_start_s(p->origin.pid, e->d_name) : 0;
+    AUTO(dir_names_fini) struct dir_names tasks = dir_names_read(path);
+    for (size_t i = 0; i < tasks.n; i++) {
+        long id = strtol(tasks.v[i], NULL, 10);
+        double at_s = id != p->origin.pid ? thread_start_s(p->origin.pid, tasks.v[i]) : 0;
         first_s = at_s > 0 && (first_s <= 0 || at_s < first_s) ? at_s : first_s;
     }
-    if (tasks)
-        closedir(tasks);
     if (first_s <= 0 || origin_read("/proc/uptime", &uptime) != 0 || gettimeofday(&now, NULL) != 0)
         return INT64_MAX;
     buf_append_u8(&uptime, '\0');

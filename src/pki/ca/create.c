@@ -5,11 +5,11 @@
 #include "core/base/secret.h"
 #include "core/base/value.h"
 #include "core/os/atomic_file.h"
+#include "core/os/dir_names.h"
 #include "core/x509/seal.h"
 #include "pki/ca/names.h"
 #include "pki/ca/revoke.h"
 
-#include <dirent.h>
 #include <errno.h>
 #include <stdlib.h>
 #include <unistd.h>
@@ -181,16 +181,10 @@ static enum rc adopt(const struct create_options *opt, int64_t now_s, struct pen
 static enum rc check_directory(const char *dir, struct err *err)
 {
     AUTO(mem_free_at) char *record = mem_printf("%s/record", dir);
-    size_t names = 0;
-    DIR *d = opendir(dir);
-    if (!d && errno == ENOENT)
-        return RC_OK;
-    if (!d)
-        return err_set(err, rc_of_errno(errno), "read %s: %s", dir, rc_text(rc_of_errno(errno)));
-    while (readdir(d)) /* NOLINT(concurrency-mt-unsafe): the stream is our own */
-        names++;
-    closedir(d);
-    if (names <= 2 || access(record, F_OK) == 0)
+    AUTO(dir_names_fini) struct dir_names names = dir_names_read(dir);
+    if (names.rc != RC_OK && errno != ENOENT)
+        return err_set(err, names.rc, "read %s: %s", dir, rc_text(names.rc));
+    if (names.n == 0 || access(record, F_OK) == 0)
         return RC_OK;
     return err_set(err, RC_EXISTS, "%s is not empty: specify a new directory with --dir", dir);
 }

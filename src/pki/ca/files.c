@@ -1,14 +1,16 @@
 /* files - writes and exports the files that are derived from the CA's record file. */
 #include "pki/ca/ca.h"
 
+#include "core/base/fd.h"
 #include "core/base/mem.h"
 #include "core/base/secret.h"
 #include "core/os/atomic_file.h"
+#include "core/os/dir_names.h"
 #include "core/x509/pkcs12.h"
 #include "pki/ca/server_certs.h"
 #include "pki/ca/ssh.h"
 
-#include <dirent.h>
+#include <fcntl.h>
 #include <unistd.h>
 
 static enum rc first_error(enum rc before, enum rc now)
@@ -29,30 +31,23 @@ static enum rc write_if_changed(const char *path, struct slice want, struct err 
  * (core/os/atomic_file.h): nobody else writes here now. It may have a key in it. */
 static void remove_partial_files(const char *dir)
 {
-    DIR *d = opendir(dir);
-    const struct dirent *e;
-    while (d && (e = readdir(d))) { /* NOLINT(concurrency-mt-unsafe): the stream is our own */
-        const char *end = strrchr(e->d_name, '.');
-        if (end && strcmp(end, ".part") == 0)
-            unlinkat(dirfd(d), e->d_name, 0);
-    }
-    if (d)
-        closedir(d);
+    AUTO(fd_close_at) int fd = open(dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    AUTO(dir_names_fini) struct dir_names names = dir_names_read_at(fd, ".");
+    for (size_t i = 0; i < names.n; i++)
+        if (slice_has_suffix(slice_str(names.v[i]), SLICE_LIT(".part")))
+            unlinkat(fd, names.v[i], 0);
 }
 
 /* The same below a directory of ours, also where the record knows of nobody yet, or any more. */
 static void remove_partial_files_below(const struct ca_dir *a, const char *name)
 {
     AUTO(mem_free_at) char *path = ca_path(a, "%s", name);
-    DIR *d = opendir(path);
-    const struct dirent *e;
-    while (d && (e = readdir(d))) { /* NOLINT(concurrency-mt-unsafe): the stream is our own */
-        AUTO(mem_free_at) char *dir = mem_printf("%s/%s", path, e->d_name);
-        if (e->d_name[0] != '.')
+    AUTO(dir_names_fini) struct dir_names names = dir_names_read(path);
+    for (size_t i = 0; i < names.n; i++) {
+        AUTO(mem_free_at) char *dir = mem_printf("%s/%s", path, names.v[i]);
+        if (*names.v[i] != '.')
             remove_partial_files(dir);
     }
-    if (d)
-        closedir(d);
 }
 
 /* A key that was written down before its certificate was: if that is this one, it takes its place.

@@ -2,8 +2,8 @@
 
 #include "core/base/mem.h"
 #include "core/os/atomic_file.h"
+#include "core/os/dir_names.h"
 
-#include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <stdlib.h>
@@ -76,26 +76,24 @@ enum rc depot_write(const char *dir, const char *host, const struct depot_part *
     return rc;
 }
 
-static int is_hosts(const struct dirent *entry)
+static bool is_hosts(const char *name)
 {
-    size_t n = strlen(entry->d_name);
-    const char *end = n > ENDING_LEN ? entry->d_name + n - ENDING_LEN : "";
+    size_t n = strlen(name);
+    const char *end = n > ENDING_LEN ? name + n - ENDING_LEN : "";
     return strcmp(end, ".host.crt") == 0 || strcmp(end, ".host.csr") == 0;
 }
 
 enum rc depot_hosts(const char *dir, struct pki_list *out, struct err *err)
 {
-    struct dirent **entries = NULL;
-    int n = scandir(dir, &entries, is_hosts, alphasort);
-    if (n < 0)
-        return err_set(err, rc_of_errno(errno), "%s cannot be read: %s", dir,
-                       rc_text(rc_of_errno(errno)));
-    for (int i = 0; i < n; i++) {
-        struct slice name = slice_of(entries[i]->d_name, strlen(entries[i]->d_name) - ENDING_LEN);
+    AUTO(dir_names_fini) struct dir_names names = dir_names_read(dir);
+    if (names.rc != RC_OK)
+        return err_set(err, names.rc, "%s cannot be read: %s", dir, rc_text(names.rc));
+    for (size_t i = 0; i < names.n; i++) {
+        if (!is_hosts(names.v[i]))
+            continue;
+        struct slice name = slice_of(names.v[i], strlen(names.v[i]) - ENDING_LEN);
         if (out->n == 0 || !slice_eq(slice_str(out->v[out->n - 1].text), name))
             pki_list_add(out, 0, name);
-        free(entries[i]);
     }
-    free(entries);
     return RC_OK;
 }

@@ -1,8 +1,8 @@
 #include "server/audit/rotated.h"
 
 #include "core/base/mem.h"
+#include "core/os/dir_names.h"
 
-#include <dirent.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
@@ -27,17 +27,14 @@ void audit_rotated_names(const char *path, struct audit_names *out)
     const char *name = slash ? slash + 1 : path;
     size_t len = strlen(name);
     AUTO(mem_free_at) char *dir = mem_printf("%.*s.", (int)(name - path), path);
-    struct dirent **entries = NULL;
-    int n = scandir(dir, &entries, NULL, alphasort);
-    for (int i = 0; i < n; i++) {
-        const char *other = entries[i]->d_name;
+    AUTO(dir_names_fini) struct dir_names names = dir_names_read(dir);
+    for (size_t i = 0; i < names.n; i++) {
+        const char *other = names.v[i];
         if (len > 0 && strncmp(other, name, len) == 0 && other[len] && strchr(".-_", other[len])) {
             AUTO(mem_free_at) char *rotated = mem_printf("%s%s", path, other + len);
             struct stat st;
             if (stat(rotated, &st) == 0 && S_ISREG(st.st_mode))
                 audit_names_add(out, rotated);
         }
-        free(entries[i]);
     }
-    free(entries);
 }

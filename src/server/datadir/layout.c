@@ -1,10 +1,10 @@
 #include "server/datadir/layout.h"
 
 #include "core/base/mem.h"
+#include "core/os/dir_names.h"
 #include "db/lmdb/dbfile.h"
 #include "switch/datadir/datadir.h"
 
-#include <dirent.h>
 #include <fcntl.h>
 #include <string.h>
 #include <sys/stat.h>
@@ -34,17 +34,11 @@ static bool has(const char *data_dir, const char *below)
 static bool has_suffix_in(const char *data_dir, const char *below, const char *suffix)
 {
     AUTO(mem_free_at) char *path = mem_printf("%s/%s", data_dir, below);
-    DIR *dir = opendir(path);
-    bool found = false;
-    if (!dir)
-        return false;
-    /* NOLINTNEXTLINE(concurrency-mt-unsafe): no other thread has this stream */
-    for (const struct dirent *e; !found && (e = readdir(dir));) {
-        const char *dot = strrchr(e->d_name, '.');
-        found = dot && strcmp(dot, suffix) == 0;
-    }
-    closedir(dir);
-    return found;
+    AUTO(dir_names_fini) struct dir_names names = dir_names_read(path);
+    for (size_t i = 0; i < names.n; i++)
+        if (slice_has_suffix(slice_str(names.v[i]), slice_str(suffix)))
+            return true;
+    return false;
 }
 
 static bool is_bbolt(int fd)

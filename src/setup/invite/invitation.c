@@ -4,9 +4,9 @@
 #include "core/base/must.h"
 #include "core/base/secret.h"
 #include "core/os/atomic_file.h"
+#include "core/os/dir_names.h"
 #include "pki/ca/owner.h"
 
-#include <dirent.h>
 #include <errno.h>
 #include <stdlib.h>
 #include <unistd.h>
@@ -104,15 +104,13 @@ enum rc invitations_load(const char *dir, struct invitations *out, struct err *e
     CA_OWNER_SCOPE(dir);
     AUTO(mem_free_at) char *path = path_of(dir, "");
     *out = (struct invitations){0};
-    DIR *d = opendir(path);
-    enum rc rc = d || errno == ENOENT ? RC_OK : rc_of_errno(errno);
-    if (!d)
-        return rc == RC_OK ? rc : err_set(err, rc, "cannot read %s: %s", path, rc_text(rc));
-    const struct dirent *e;
-    while (rc == RC_OK && (e = readdir(d))) /* NOLINT(concurrency-mt-unsafe): our own stream */
-        if (is_id(e->d_name))
-            rc = load_one(dir, e->d_name, out, err);
-    closedir(d);
+    AUTO(dir_names_fini) struct dir_names names = dir_names_read(path);
+    if (names.rc != RC_OK && errno != ENOENT)
+        return err_set(err, names.rc, "cannot read %s: %s", path, rc_text(names.rc));
+    enum rc rc = RC_OK;
+    for (size_t i = 0; rc == RC_OK && i < names.n; i++)
+        if (is_id(names.v[i]))
+            rc = load_one(dir, names.v[i], out, err);
     if (out->n > 0)
         qsort(out->v, out->n, sizeof(*out->v), by_age);
     return rc;

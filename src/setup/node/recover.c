@@ -4,6 +4,7 @@
 #include "core/base/secret.h"
 #include "core/cli/prompt.h"
 #include "core/os/atomic_file.h"
+#include "core/os/dir_names.h"
 #include "core/os/disk.h"
 #include "pki/ca/owner.h"
 #include "setup/invite/attendant.h"
@@ -18,7 +19,6 @@
 #include "setup/node/systemd.h"
 #include "setup/profile/profile.h"
 
-#include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <sys/file.h>
@@ -83,13 +83,11 @@ static enum rc install_committed(struct recovery *r)
 {
     CA_OWNER_SCOPE(r->dir);
     enum rc rc = RC_OK;
-    DIR *d = authority_exists(r->dir) ? NULL : opendir(r->committed);
-    /* NOLINTNEXTLINE(concurrency-mt-unsafe): the stream is our own */
-    for (const struct dirent *e; d && rc == RC_OK && (e = readdir(d));)
-        if (e->d_name[0] != '.' && strcmp(e->d_name, CA_CLUSTER_FILE) != 0)
-            rc = move_up(r, e->d_name);
-    if (d) {
-        closedir(d);
+    AUTO(dir_names_fini) struct dir_names names = dir_names_read(r->committed);
+    if (names.rc == RC_OK && !authority_exists(r->dir)) {
+        for (size_t i = 0; rc == RC_OK && i < names.n; i++)
+            if (*names.v[i] != '.' && strcmp(names.v[i], CA_CLUSTER_FILE) != 0)
+                rc = move_up(r, names.v[i]);
         r->s->changed = true;
         rc = rc == RC_OK ? move_up(r, CA_CLUSTER_FILE) : rc;
     }

@@ -2,11 +2,11 @@
 
 #include "core/base/mem.h"
 #include "core/os/atomic_file.h"
+#include "core/os/dir_names.h"
 #include "core/os/disk.h"
 #include "setup/node/store.h"
 #include "setup/profile/places.h"
 
-#include <dirent.h>
 #include <fcntl.h>
 #include <stdlib.h>
 #include <sys/file.h>
@@ -14,21 +14,16 @@
 
 static void list_members(struct siblings *all, struct setup *s, const char *state)
 {
-    struct dirent **names;
-    int count = scandir(state, &names, NULL, alphasort);
-    if (count < 0)
-        return;
-    all->v = arena_zalloc(&s->arena, (size_t)count * sizeof(*all->v));
-    for (int i = 0; i < count; i++) {
+    AUTO(dir_names_fini) struct dir_names names = dir_names_read(state);
+    all->v = arena_zalloc(&s->arena, names.n * sizeof(*all->v));
+    for (size_t i = 0; i < names.n; i++) {
         struct sibling *next = &all->v[all->n];
-        next->dir_name = setup_text(s, "%s", names[i]->d_name);
-        free(names[i]);
+        next->dir_name = setup_text(s, "%s", names.v[i]);
         next->dir = setup_text(s, "%s/%s", state, next->dir_name);
         if (*next->dir_name != '.' && plan_load(s, next->dir, &next->plan, NULL) == RC_OK &&
             plan_exists(&next->plan))
             all->n++;
     }
-    free(names);
 }
 
 void siblings_open(struct siblings *all, struct setup *s)

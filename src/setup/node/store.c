@@ -2,11 +2,11 @@
 
 #include "core/base/mem.h"
 #include "core/os/atomic_file.h"
+#include "core/os/dir_names.h"
 #include "net/io/loop.h"
 #include "server/datadir/inspect.h"
 #include "server/datadir/recover.h"
 
-#include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <ftw.h>
@@ -131,29 +131,25 @@ enum rc store_examine_dir(const char *data, const char *wal, enum store_state *o
     return RC_OK;
 }
 
-static int is_other_file(const struct dirent *e)
+static bool is_other_file(const char *name)
 {
     static const char *const own[] = {
-        ".",         "..", "db", "db-lock", "db.unused", "db.unused-lock", "peer-addresses",
-        "peer-keys", "wal"};
+        "db", "db-lock", "db.unused", "db.unused-lock", "peer-addresses", "peer-keys", "wal"};
     for (size_t i = 0; i < ARRAY_LEN(own); i++)
-        if (strcmp(e->d_name, own[i]) == 0)
+        if (strcmp(name, own[i]) == 0)
             return false;
     return true;
 }
 
 const char *store_find_other_file(struct node *n)
 {
-    struct dirent **names;
-    int count = scandir(store_home(n), &names, is_other_file, alphasort);
-    if (count < 0)
-        return errno == ENOTDIR ? store_home(n) : NULL;
-    const char *first =
-        count > 0 ? setup_text(n->s, "%s/%s", store_home(n), names[0]->d_name) : NULL;
-    for (int i = 0; i < count; i++)
-        free(names[i]);
-    free(names);
-    return first;
+    AUTO(dir_names_fini) struct dir_names names = dir_names_read(store_home(n));
+    if (names.rc != RC_OK && errno == ENOTDIR)
+        return store_home(n);
+    for (size_t i = 0; i < names.n; i++)
+        if (is_other_file(names.v[i]))
+            return setup_text(n->s, "%s/%s", store_home(n), names.v[i]);
+    return NULL;
 }
 
 bool store_is_in_use(struct node *n)

@@ -6,6 +6,7 @@
 #include "core/crypto/digest.h"
 #include "core/os/atomic_file.h"
 #include "core/os/clock.h"
+#include "core/os/dir_names.h"
 #include "ssh/client/agent.h"
 #include "ssh/client/denial.h"
 #include "ssh/client/user.h"
@@ -16,7 +17,6 @@
 #include "ssh/proto/sign.h"
 #include "ssh/proto/wire.h"
 
-#include <dirent.h>
 #include <errno.h>
 #include <stdlib.h>
 #include <sys/stat.h>
@@ -293,15 +293,13 @@ static bool is_named(const struct sshconf_host *host, const char *path)
 static void add_scanned(struct keyring_offer *o)
 {
     AUTO(mem_free_at) char *directory = mem_printf("%s/.ssh", o->host->home);
-    AUTO(mem_free_at) struct dirent **entries = NULL;
-    int n = scandir(directory, &entries, NULL, alphasort);
-    for (int i = 0; i < n; i++) {
-        AUTO(mem_free_at) char *path = mem_printf("%s/%s", directory, entries[i]->d_name);
+    AUTO(dir_names_fini) struct dir_names names = dir_names_read(directory);
+    for (size_t i = 0; i < names.n; i++) {
+        AUTO(mem_free_at) char *path = mem_printf("%s/%s", directory, names.v[i]);
         AUTO(mem_free_at) char *pub = mem_printf("%s.pub", path);
-        if (strncmp(entries[i]->d_name, "id_", 3) == 0 && access(pub, F_OK) == 0 &&
+        if (strncmp(names.v[i], "id_", 3) == 0 && access(pub, F_OK) == 0 &&
             !is_named(o->host, path))
             add_file(o, path);
-        free(entries[i]);
     }
 }
 

@@ -3,9 +3,9 @@
 #include "core/base/fd.h"
 #include "core/base/mem.h"
 #include "core/os/atomic_file.h"
+#include "core/os/dir_names.h"
 #include "ssh/config/files.h"
 
-#include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <stdlib.h>
@@ -21,28 +21,26 @@ static enum rc failed(const struct enrol_store *s, const char *verb, struct err 
     return err_set(err, RC_IO, "cannot %s %s: %s", verb, s->dir_path, strerrordesc_np(errnum));
 }
 
-static int is_visible(const struct dirent *entry)
-{
-    return entry->d_name[0] != '.';
-}
-
 /* A backup copy such as ACCOUNT~ comes after the file. Any other file could be the one that the hub
  * reads, and a revocation in the wrong file would have no effect. */
 static enum rc find_account(const struct enrol_store *s, char **out, struct err *err)
 {
-    struct dirent **entries = NULL;
-    int n = scandirat(s->dir, ".", &entries, is_visible, alphasort);
-    enum rc rc = n < 0 ? failed(s, "read", err) : RC_OK;
-    if (n > 0 && slice_has_prefix(slice_str(entries[n - 1]->d_name), slice_str(entries[0]->d_name)))
-        *out = mem_strdup(entries[0]->d_name);
-    else if (n > 0)
-        rc = err_set(err, RC_CORRUPT,
-                     "%s contains both %s and %s; keep only the account's file there", s->dir_path,
-                     entries[0]->d_name, entries[n - 1]->d_name);
-    while (n > 0)
-        free(entries[--n]);
-    free((void *)entries);
-    return rc;
+    AUTO(dir_names_fini) struct dir_names names = dir_names_read_at(s->dir, ".");
+    const char *first = NULL;
+    const char *last = NULL;
+    if (names.rc != RC_OK)
+        return failed(s, "read", err);
+    for (size_t i = 0; i < names.n; i++)
+        if (*names.v[i] != '.') {
+            first = first ? first : names.v[i];
+            last = names.v[i];
+        }
+    if (first && !slice_has_prefix(slice_str(last), slice_str(first)))
+        return err_set(err, RC_CORRUPT,
+                       "%s contains both %s and %s; keep only the account's file there",
+                       s->dir_path, first, last);
+    *out = first ? mem_strdup(first) : NULL;
+    return RC_OK;
 }
 
 enum rc enrol_store_open(struct enrol_store *s, const char *dir_path, struct err *err)
