@@ -3,6 +3,7 @@
 
 #include "core/base/rd.h"
 #include "core/base/value.h"
+#include "core/text/time_text.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -120,18 +121,9 @@ struct backup_name backup_name_of_part(const struct backup_name *manifest, uint3
     return n;
 }
 
-static struct tm utc(int64_t time_ms)
-{
-    time_t seconds = (time_t)(time_ms / 1000);
-    struct tm tm = {0};
-    gmtime_r(&seconds, &tm);
-    return tm;
-}
-
 void backup_timeline_id(int64_t now_ms, uint16_t random, char out[BACKUP_TIMELINE_MAX])
 {
-    struct tm tm = utc(now_ms);
-    size_t n = strftime(out, BACKUP_TIMELINE_MAX, "%Y%m%dT%H%M%SZ", &tm);
+    size_t n = strlen(time_text(now_ms / 1000, "%Y%m%dT%H%M%SZ", out, BACKUP_TIMELINE_MAX));
     snprintf(out + n, BACKUP_TIMELINE_MAX - n, "-%04x", random);
 }
 
@@ -155,10 +147,7 @@ int64_t backup_timeline_began_ms(const char *id)
 
 const char *backup_time_text(int64_t time_ms, char out[BACKUP_TIME_MAX])
 {
-    struct tm tm = utc(time_ms);
-    if (strftime(out, BACKUP_TIME_MAX, "%Y-%m-%dT%H:%M:%SZ", &tm) == 0)
-        out[0] = '\0';
-    return out;
+    return time_text(time_ms / 1000, TIME_TEXT_RFC3339, out, BACKUP_TIME_MAX);
 }
 
 const char *backup_time_text_ms(int64_t time_ms, char out[BACKUP_TIME_MAX])

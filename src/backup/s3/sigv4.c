@@ -3,8 +3,7 @@
 #include "core/base/must.h"
 #include "core/base/secret.h"
 #include "core/crypto/digest.h"
-
-#include <time.h>
+#include "core/text/time_text.h"
 
 #define ALGORITHM "AWS4-HMAC-SHA256"
 #define DATE_LEN  8
@@ -58,10 +57,7 @@ void sigv4_hash(struct slice bytes, char out[SIGV4_HASH_SIZE])
 
 void sigv4_time(int64_t unix_s, char out[SIGV4_TIME_SIZE])
 {
-    const time_t when = unix_s;
-    struct tm tm;
-    if (!gmtime_r(&when, &tm) ||
-        strftime(out, SIGV4_TIME_SIZE, "%Y%m%dT%H%M%SZ", &tm) != SIGV4_TIME_SIZE - 1)
+    if (strlen(time_text(unix_s, "%Y%m%dT%H%M%SZ", out, SIGV4_TIME_SIZE)) != SIGV4_TIME_SIZE - 1)
         memcpy(out, "19700101T000000Z", SIGV4_TIME_SIZE); /* the server will report the skew */
 }
 

@@ -3,10 +3,10 @@
 #include "core/text/gotext.h"
 #include "core/text/json_write.h"
 #include "core/text/time_span.h"
+#include "core/text/time_text.h"
 
 #include <inttypes.h>
 #include <stdlib.h>
-#include <time.h>
 
 /* ---- Times ---- */
 
@@ -23,12 +23,9 @@ static void append_ago(const struct backup_status_report *r, int64_t time_ms, st
 
 static void append_date(int64_t time_ms, struct buf *out)
 {
-    time_t seconds = (time_t)(time_ms / 1000);
-    struct tm tm = {0};
-    char text[BACKUP_TIME_MAX];
-    gmtime_r(&seconds, &tm);
-    buf_printf(out, "%d ", tm.tm_mday);
-    buf_append(out, text, strftime(text, sizeof(text), "%b %H:%M UTC", &tm));
+    char text[TIME_TEXT_MAX];
+    time_text(time_ms / 1000, "%e %b %H:%M UTC", text, sizeof(text));
+    buf_append_str(out, text + (*text == ' '));
 }
 
 /* The timeline that the summary's revision and age refer to, or NULL. */

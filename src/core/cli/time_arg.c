@@ -4,6 +4,7 @@
 #include "core/base/value.h"
 #include "core/os/clock.h"
 #include "core/os/time_zone.h"
+#include "core/text/time_text.h"
 
 #include <stdio.h>
 #include <time.h>
@@ -122,11 +123,7 @@ enum rc time_arg_parse(const char *text, int64_t now_ms, int64_t *out_ms, struct
 
 static const char *utc_text(int64_t time_ms, char out[UTC_TEXT_MAX])
 {
-    time_t seconds = (time_t)(time_ms / 1000);
-    struct tm tm = {0};
-    if (!gmtime_r(&seconds, &tm) || strftime(out, UTC_TEXT_MAX, "%F %T UTC", &tm) == 0)
-        *out = '\0';
-    return out;
+    return time_text(time_ms / 1000, TIME_TEXT_PLAIN, out, UTC_TEXT_MAX);
 }
 
 static void print_meaning(const char *flag, int64_t time_ms, int64_t now_ms)

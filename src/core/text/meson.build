@@ -13,6 +13,7 @@ lib = static_library(folder.underscorify(), files(
   'percent.c',
   'shell_quote.c',
   'time_span.c',
+  'time_text.c',
   'url.c',
   'url_split.c',
   'utf8.c',

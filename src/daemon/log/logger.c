@@ -2,6 +2,7 @@
 
 #include "core/os/journal.h"
 #include "core/text/json_write.h"
+#include "core/text/time_text.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -48,11 +49,9 @@ static void append_text_value(struct buf *b, const struct log_value *v)
 static void append_time(struct buf *b)
 {
     struct timespec now;
-    struct tm utc;
-    char text[32];
+    char text[TIME_TEXT_MAX];
     clock_gettime(CLOCK_REALTIME, &now);
-    gmtime_r(&now.tv_sec, &utc);
-    strftime(text, sizeof(text), "%Y-%m-%dT%H:%M:%S", &utc);
+    time_text(now.tv_sec, "%FT%T", text, sizeof(text));
     buf_printf(b, "%s.%06ldZ", text, now.tv_nsec / 1000);
 }
 

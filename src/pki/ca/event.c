@@ -3,6 +3,7 @@
 #include "core/base/must.h"
 #include "core/text/json_lex.h"
 #include "core/text/json_write.h"
+#include "core/text/time_text.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -45,10 +46,7 @@ static const char *const kinds[EVENT_KINDS] = {
 
 void event_time(int64_t at_s, char out[EVENT_TIME_LEN + 1])
 {
-    time_t t = (time_t)at_s;
-    struct tm tm = {0};
-    gmtime_r(&t, &tm);
-    if (strftime(out, EVENT_TIME_LEN + 1, TIME_FORMAT, &tm) == 0)
+    if (!*time_text(at_s, TIME_FORMAT, out, EVENT_TIME_LEN + 1))
         snprintf(out, EVENT_TIME_LEN + 1, "?");
 }
 

@@ -6,6 +6,7 @@
 #include "core/base/value.h"
 #include "core/os/atomic_file.h"
 #include "core/text/json_write.h"
+#include "core/text/time_text.h"
 #include "core/x509/crl.h"
 #include "core/x509/extras.h"
 #include "pki/cfssl/commands.h"
@@ -13,7 +14,6 @@
 
 #include <stdio.h>
 #include <stdlib.h>
-#include <time.h>
 
 #define CRL_S (7 * 86400L) /* a list's life, if none is given */
 
@@ -69,10 +69,7 @@ static void print_name(struct json_writer *w, const char *which, const struct pk
 
 const char *cfssl_time(int64_t at_s, char out[CFSSL_TIME_MAX])
 {
-    struct tm tm;
-    time_t at = at_s;
-    out[strftime(out, CFSSL_TIME_MAX, "%Y-%m-%dT%H:%M:%SZ", gmtime_r(&at, &tm))] = '\0';
-    return out;
+    return time_text(at_s, TIME_TEXT_RFC3339, out, CFSSL_TIME_MAX);
 }
 
 void cfssl_put_time(struct json_writer *w, const char *name, int64_t at_s)

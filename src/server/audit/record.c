@@ -6,10 +6,10 @@
 #include "core/base/text.h"
 #include "core/text/json_lex.h"
 #include "core/text/json_write.h"
+#include "core/text/time_text.h"
 #include "core/text/utf8.h"
 
 #include <stddef.h>
-#include <time.h>
 
 #define BASE64_SUFFIX     "_base64"
 #define ESCAPE_BYTES_FREE 256u /* text stays text up to this many bytes more than base64 needs */
@@ -18,9 +18,8 @@
 struct slice audit_time_text(struct audit_clock *c, uint64_t ms)
 {
     if (!c->text[0] || c->second != ms / 1000) {
-        time_t seconds = (time_t)(ms / 1000);
         c->second = ms / 1000;
-        (void)strftime(c->text, sizeof(c->text), "%FT%T.000Z", gmtime_r(&seconds, &(struct tm){0}));
+        time_text((int64_t)c->second, "%FT%T.000Z", c->text, sizeof(c->text));
     }
     char *fraction = c->text + AUDIT_TIME_LEN - strlen("000Z");
     fraction[0] = (char)('0' + ms % 1000 / 100);

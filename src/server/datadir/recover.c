@@ -4,6 +4,7 @@
 #include "core/base/rd.h"
 #include "core/base/wr.h"
 #include "core/os/account.h"
+#include "core/text/time_text.h"
 #include "db/lmdb/store.h"
 #include "db/member/address.h"
 #include "db/member/lineage.h"
@@ -16,10 +17,7 @@
 
 #include <stdlib.h>
 #include <sys/stat.h>
-#include <time.h>
 #include <unistd.h>
-
-#define TIME_BYTES 32 /* 2026-01-31T23:59:59Z */
 
 /* The data of a stopped member. */
 struct site {
@@ -75,15 +73,13 @@ static enum rc open_store(struct site *s, struct err *err)
 
 /* ---- Report ---- */
 
-static struct slice time_text(struct arena *arena, uint64_t wall_ns)
+static struct slice wall_text(struct arena *arena, uint64_t wall_ns)
 {
-    time_t at = (time_t)(wall_ns / NS_PER_S);
-    struct tm tm;
-    char text[TIME_BYTES];
-    if (wall_ns == 0 || !gmtime_r(&at, &tm))
+    char text[TIME_TEXT_MAX];
+    if (wall_ns == 0)
         return (struct slice){0};
-    size_t n = strftime(text, sizeof(text), "%Y-%m-%dT%H:%M:%SZ", &tm);
-    return arena_copy(arena, slice_of((const uint8_t *)text, n));
+    time_text((int64_t)(wall_ns / NS_PER_S), TIME_TEXT_RFC3339, text, sizeof(text));
+    return arena_copy(arena, slice_str(text));
 }
 
 struct reading {
@@ -145,7 +141,7 @@ static enum rc read_store(struct site *s, struct reading *r, struct err *err)
         return err_set(err, RC_CORRUPT, "cannot read the member list stored in %s", s->dir.db);
     buf_append_slice(&r->conf, meta.conf);
     out->applied_index = meta.applied_index;
-    out->applied_at = time_text(r->arena, meta.applied_ns);
+    out->applied_at = wall_text(r->arena, meta.applied_ns);
     out->revision = meta.marks.revision;
     read_lineage(s, &meta, r);
     if (storage_get(s->storage, TABLE_META, SLICE_LIT(META_RECOVERED), &left) == RC_OK &&
@@ -239,7 +235,7 @@ enum rc recover_report(const struct recover_place *at, struct arena *arena,
         rc = read_log(&s, &r, err);
     if (rc == RC_OK) {
         list_voters(&r);
-        out->reported_at = time_text(arena, s.env->clock->wall_ns(s.env->clock));
+        out->reported_at = wall_text(arena, s.env->clock->wall_ns(s.env->clock));
     }
     buf_fini(&r.conf);
     leave(&s);

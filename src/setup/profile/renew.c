@@ -3,6 +3,7 @@
 #include "core/base/mem.h"
 #include "core/base/secret.h"
 #include "core/text/host_pattern.h"
+#include "core/text/time_text.h"
 #include "core/x509/signed_text.h"
 #include "etcd/client/client.h"
 #include "pki/ca/machines.h"
@@ -44,8 +45,7 @@ static void visit_fini(struct visit *v)
 
 static const char *date_text(int64_t at_s, char out[DATE_TEXT_MAX])
 {
-    struct tm tm;
-    if (!gmtime_r(&(time_t){(time_t)at_s}, &tm) || strftime(out, DATE_TEXT_MAX, "%F", &tm) == 0)
+    if (!*time_text(at_s, "%F", out, DATE_TEXT_MAX))
         snprintf(out, DATE_TEXT_MAX, "an unknown date");
     return out;
 }

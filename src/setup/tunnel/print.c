@@ -3,17 +3,15 @@
 #include "core/base/text.h"
 #include "core/os/clock.h"
 #include "core/text/json_write.h"
+#include "core/text/time_text.h"
 
 #include <sys/file.h>
-#include <time.h>
 
-static const char *time_text(struct setup *s, time_t at_s)
+static const char *date_text(struct setup *s, int64_t at_s)
 {
-    char text[32] = "";
-    struct tm utc;
-    if (at_s > 0 && gmtime_r(&at_s, &utc))
-        strftime(text, sizeof(text), "%Y-%m-%dT%H:%M:%SZ", &utc);
-    return setup_text(s, "%s", text);
+    char text[TIME_TEXT_MAX];
+    return at_s > 0 ? setup_text(s, "%s", time_text(at_s, TIME_TEXT_RFC3339, text, sizeof(text)))
+                    : "";
 }
 
 static const char *state_of(const struct enrol_record *r)
@@ -29,8 +27,8 @@ static void put_record(struct setup *s, struct json_writer *w, const struct enro
              STR(enrol_fingerprint(r->key, &s->arena)), "listen", I64(r->listen), "publish",
              BOOL(r->publishes), "share", BOOL(r->shares));
     json_put_strings(w, "reach", arena_slices(&s->arena, r->reach.v, r->reach.n), r->reach.n);
-    JSON_PUT(w, "expires", STR(time_text(s, *r->key ? 0 : r->expires_s)), "until",
-             STR(time_text(s, r->until_s)), "used", STR(time_text(s, r->used_s)), "from",
+    JSON_PUT(w, "expires", STR(date_text(s, *r->key ? 0 : r->expires_s)), "until",
+             STR(date_text(s, r->until_s)), "used", STR(date_text(s, r->used_s)), "from",
              STR(r->used_from));
 }
 
@@ -85,7 +83,7 @@ void print_invitation(struct inviter *v, const char *key_file)
     }
     setup_say("%s %s at the hub %s: %s%s%s.", key_file ? "Enrolled" : "Invited", r->name,
               v->token.hub.address, enrol_describe(r, &s->arena), r->until_s ? ", until " : "",
-              time_text(s, r->until_s));
+              date_text(s, r->until_s));
     if (key_file)
         printf("On the device, add this to ~/.ssh/known_hosts:\n\n%s\nThen run this, with the "
                "private key's path after -i.\n",
@@ -126,7 +124,7 @@ void print_records(struct setup *s, struct enrol_store *store)
         setup_say("%-20s %-9s %-28s %s%s%s%s%s", r->name, state_of(r), enrol_describe(r, &s->arena),
                   *r->key ? enrol_fingerprint(r->key, &s->arena) : "token",
                   *r->used_from ? " from " : "", r->used_from, end_s > 0 ? " valid until " : "",
-                  time_text(s, end_s));
+                  date_text(s, end_s));
     }
     output_finish(&w);
 }

@@ -2,11 +2,10 @@
 
 #include "core/base/must.h"
 #include "core/base/rd.h"
+#include "core/text/time_text.h"
 #include "ssh/config/words.h"
 #include "ssh/enrol/store.h"
 #include "ssh/proto/sign.h"
-
-#include <time.h>
 
 #define LABEL      "moat hub enrolment 1"
 #define KEY_PREFIX SLICE_LIT("\0\0\0\013ssh-ed25519\0\0\0\040")
@@ -107,10 +106,9 @@ static enum rc check_key_is_new(const struct change *c, struct err *err)
     return RC_OK;
 }
 
-static const char *utc_text(time_t at_s, char out[SSHCONF_DATE_MAX])
+static const char *utc_text(int64_t at_s, char out[SSHCONF_DATE_MAX])
 {
-    struct tm utc;
-    return gmtime_r(&at_s, &utc) && strftime(out, SSHCONF_DATE_MAX, "%F %T UTC", &utc) ? out : "?";
+    return *time_text(at_s, TIME_TEXT_PLAIN, out, SSHCONF_DATE_MAX) ? out : "?";
 }
 
 static enum rc join(const struct change *c, struct err *err)

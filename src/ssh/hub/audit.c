@@ -4,6 +4,7 @@
 #include "core/env/log_limit.h"
 #include "core/os/chain_log.h"
 #include "core/text/json_write.h"
+#include "core/text/time_text.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -11,7 +12,6 @@
 #include <stdlib.h>
 #include <sys/file.h>
 #include <sys/statvfs.h>
-#include <time.h>
 #include <unistd.h>
 
 /* An event has at most five texts, in which a byte may take six. */
@@ -153,10 +153,9 @@ static void add_count(struct json_writer *json, const char *name, uint64_t count
 static void describe(const struct audit *a, const struct kind *kind, const struct audit_event *e,
                      struct json_writer *json)
 {
-    char date[32];
+    char date[TIME_TEXT_MAX];
     uint64_t ms = a->env->clock->wall_ns(a->env->clock) / NS_PER_MS;
-    time_t seconds = (time_t)(ms / 1000);
-    (void)strftime(date, sizeof(date), "%FT%T", gmtime_r(&seconds, &(struct tm){0}));
+    time_text((int64_t)(ms / 1000), "%FT%T", date, sizeof(date));
     JSON_PUT_RAW(json, "time", "\"%s.%03" PRIu64 "Z\"", date, ms % 1000);
     add_text(json, "event", kind->name);
     add_count(json, "session", e->session);

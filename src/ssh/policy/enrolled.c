@@ -1,5 +1,6 @@
 #include "ssh/policy/enrolled.h"
 
+#include "core/text/time_text.h"
 #include "ssh/enrol/records.h"
 
 #include <time.h>
@@ -19,13 +20,10 @@ static void append_rights(struct enrol_records *all, const struct enrol_record *
                    r->reach.n > 0 ? enrol_target(all, r->reach.v[i], &all->arena) : "none");
 }
 
-static void append_expiry(time_t last_s, struct buf *out)
+static void append_expiry(int64_t last_s, struct buf *out)
 {
-    char text[32] = "";
-    struct tm utc;
-    if (gmtime_r(&last_s, &utc))
-        strftime(text, sizeof(text), "%Y%m%d%H%M%SZ", &utc);
-    buf_printf(out, ",expiry-time=\"%s\"", text);
+    char text[TIME_TEXT_MAX];
+    buf_printf(out, ",expiry-time=\"%s\"", time_text(last_s, "%Y%m%d%H%M%SZ", text, sizeof(text)));
 }
 
 static void append_line(struct permit_keys *k, struct enrol_records *all,
