@@ -6,12 +6,12 @@
 #include "core/base/text.h"
 #include "core/os/atomic_file.h"
 #include "core/os/dir_names.h"
+#include "core/os/lock.h"
 #include "ssh/config/words.h"
 
 #include <errno.h>
 #include <fcntl.h>
 #include <stdlib.h>
-#include <sys/file.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -64,7 +64,8 @@ static enum rc open_dir(struct writing *w)
     w->dir = open(w->path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     if (w->dir < 0)
         return fail(w, "open the directory", w->path);
-    (void)flock(w->dir, LOCK_EX); /* not every file system has locks */
+    (void)!lock_take(w->dir, w->path, LOCK_EXCLUSIVE, LOCK_TURN_MS,
+                     NULL); /* not every file system has locks */
     return RC_OK;
 }
 

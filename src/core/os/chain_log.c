@@ -3,17 +3,14 @@
 #include "core/base/fd.h"
 #include "core/base/mem.h"
 #include "core/crypto/digest.h"
+#include "core/os/lock.h"
 
 #include <errno.h>
 #include <fcntl.h>
-#include <poll.h>
 #include <stdio.h>
 #include <stdlib.h>
-#include <sys/file.h>
 #include <sys/stat.h>
 #include <unistd.h>
-
-#define TRY_AGAIN_MS 20
 
 static enum rc failed(const struct chain_log *r, const char *what, struct err *err)
 {
@@ -42,22 +39,6 @@ static void finish_hash(struct digest *d, char out[CHAIN_LOG_HASH_LEN + 1])
     for (size_t i = 0; i < sizeof(nibbles); i++)
         out[i] = hex_char(nibbles[i]);
     out[CHAIN_LOG_HASH_LEN] = '\0';
-}
-
-/* Several processes may have work; each has it done within moments. */
-static enum rc lock(const struct chain_log *r, int kind, struct err *err)
-{
-    for (int waited_ms = 0; flock(r->fd, kind | LOCK_NB) != 0; waited_ms += TRY_AGAIN_MS) {
-        if (errno != EWOULDBLOCK && errno != EINTR)
-            return failed(r, "lock", err);
-        if (waited_ms >= CHAIN_LOG_WAIT_MS)
-            return err_set(err, RC_LOCKED,
-                           "%s: another process has held the lock for %d seconds: stop that "
-                           "process, or try again later",
-                           r->path, CHAIN_LOG_WAIT_MS / 1000);
-        poll(NULL, 0, TRY_AGAIN_MS);
-    }
-    return RC_OK;
 }
 
 static enum rc read_all(const struct chain_log *r, int fd, struct buf *out, struct err *err)
@@ -128,7 +109,7 @@ enum rc chain_log_open(struct chain_log *r, const char *path, enum chain_log_mod
     enum rc rc = RC_OK;
     if (mode != CHAIN_LOG_READ) {
         r->fd = fd;
-        rc = lock(r, LOCK_EX, err);
+        rc = lock_take(fd, path, LOCK_EXCLUSIVE, CHAIN_LOG_WAIT_MS, err);
     }
     if (rc == RC_OK)
         rc = read_all(r, fd, &text, err);
@@ -141,11 +122,10 @@ enum rc chain_log_open(struct chain_log *r, const char *path, enum chain_log_mod
 
 int chain_log_lock_shared(const char *path)
 {
-    AUTO(mem_free_at) char *name = mem_strdup(path);
-    const struct chain_log r = {.path = name, .fd = open(path, O_RDONLY | O_NONBLOCK | O_CLOEXEC)};
-    if (r.fd >= 0 && lock(&r, LOCK_SH, NULL) == RC_OK)
-        return r.fd;
-    fd_close_at(&r.fd);
+    int fd = open(path, O_RDONLY | O_NONBLOCK | O_CLOEXEC);
+    if (fd >= 0 && lock_take(fd, path, LOCK_SHARED, CHAIN_LOG_WAIT_MS, NULL) == RC_OK)
+        return fd;
+    fd_close_at(&fd);
     return -1;
 }
 

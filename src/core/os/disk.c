@@ -3,6 +3,7 @@
 #include "core/base/mem.h"
 #include "core/base/must.h"
 #include "core/os/dir_names.h"
+#include "core/os/lock.h"
 
 #include <dirent.h>
 #include <errno.h>
@@ -11,7 +12,6 @@
 #include <linux/magic.h>
 #include <stdio.h>
 #include <stdlib.h>
-#include <sys/file.h>
 #include <sys/ioctl.h>
 #include <sys/stat.h>
 #include <sys/statvfs.h>
@@ -174,9 +174,7 @@ static enum rc posix_sync(struct file *f)
 
 static enum rc posix_lock(struct file *f)
 {
-    if (flock(fd_of(f), LOCK_EX | LOCK_NB) == 0)
-        return RC_OK;
-    return errno == EWOULDBLOCK ? RC_LOCKED : disk_rc(errno);
+    return lock_try(fd_of(f), LOCK_EXCLUSIVE);
 }
 
 static void posix_close(struct file *f)

@@ -6,6 +6,7 @@ lib = static_library(folder.underscorify(), files(
   'dir_names.c',
   'disk.c',
   'journal.c',
+  'lock.c',
   'notify.c',
   'nss.c',
   'process.c',

@@ -1,13 +1,13 @@
 #include "pki/etcdca/depot.h"
 
+#include "core/base/fd.h"
 #include "core/base/mem.h"
 #include "core/os/atomic_file.h"
 #include "core/os/dir_names.h"
+#include "core/os/lock.h"
 
 #include <errno.h>
-#include <fcntl.h>
 #include <stdlib.h>
-#include <sys/file.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -63,16 +63,13 @@ enum rc depot_write(const char *dir, const char *host, const struct depot_part *
         return rc;
     /* Others who write wait, so that what is not there now is not there in the end. On a file
      * system without locks only those who come at the same moment are not seen. */
-    int lock = open(dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    if (lock >= 0)
-        (void)flock(lock, LOCK_EX);
+    AUTO(fd_close_at) int lock = -1;
+    (void)!lock_take_dir(dir, LOCK_TURN_MS, &lock, NULL);
     for (size_t i = 0; i < n && rc == RC_OK; i++)
         rc = add_part(&files, dir, host, &parts[i], err);
     if (rc == RC_OK)
         rc = atomic_file_set_commit(&files, err);
     atomic_file_set_fini(&files);
-    if (lock >= 0)
-        close(lock);
     return rc;
 }
 

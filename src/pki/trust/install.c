@@ -1,11 +1,10 @@
 #include "pki/trust/install.h"
 
+#include "core/base/fd.h"
 #include "core/base/mem.h"
 #include "core/os/atomic_file.h"
+#include "core/os/lock.h"
 
-#include <errno.h>
-#include <fcntl.h>
-#include <sys/file.h>
 #include <unistd.h>
 
 static enum rc write_files(const char *dir, const struct trust_bundle *b, bool cas, struct err *err)
@@ -38,17 +37,11 @@ static enum rc install(const char *dir, const struct trust_bundle *b, bool appro
                        struct err *err)
 {
     bool new_cas = true;
-    int fd = open(dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    enum rc rc = fd >= 0 && flock(fd, LOCK_EX) == 0 ? RC_OK : rc_of_errno(errno);
-    if (rc != RC_OK)
-        rc = err_set(err, rc, "cannot lock %s: %s", dir, rc_text(rc));
+    AUTO(fd_close_at) int lock = -1;
+    enum rc rc = lock_take_dir(dir, LOCK_TURN_MS, &lock, err);
     if (rc == RC_OK && !approved)
         rc = check(dir, b, &new_cas, err);
-    if (rc == RC_OK)
-        rc = write_files(dir, b, new_cas, err);
-    if (fd >= 0)
-        close(fd);
-    return rc;
+    return rc == RC_OK ? write_files(dir, b, new_cas, err) : rc;
 }
 
 enum rc trust_install(const char *dir, const struct trust_bundle *b, struct err *err)

@@ -3,12 +3,12 @@
 #include "core/base/fd.h"
 #include "core/base/mem.h"
 #include "core/crypto/digest.h"
+#include "core/os/lock.h"
 #include "core/text/shell_quote.h"
 
 #include <errno.h>
 #include <fcntl.h>
 #include <stdlib.h>
-#include <sys/file.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -47,7 +47,7 @@ static enum rc open_locked(const char *path, int *out, struct err *err)
                      "a crash; give --audit-log a file, and forward that with `moat audit show "
                      "--follow`",
                      path);
-    else if (flock(fd, LOCK_EX | LOCK_NB) != 0 && errno == EWOULDBLOCK)
+    else if (lock_try(fd, LOCK_EXCLUSIVE) == RC_LOCKED)
         rc = err_set(err, RC_LOCKED,
                      "another server is writing to the audit log %s; give each member its own "
                      "--audit-log",

@@ -2,14 +2,13 @@
 
 #include "core/base/mem.h"
 #include "core/os/disk.h"
+#include "core/os/lock.h"
 #include "server/datadir/layout.h"
 #include "switch/datadir/inspect.h"
 
-#include <errno.h>
 #include <fcntl.h>
 #include <libgen.h>
 #include <stdlib.h>
-#include <sys/file.h>
 
 #define ACCEPT_LOSS "To accept the loss, copy the file db to another directory and use the copy"
 
@@ -95,7 +94,7 @@ enum rc etcd_source_check(struct env *env, const struct restore_options *opt,
             dir = data_dir_of(resolved);
         if (dir && !opt->etcd_wal_dir) /* a conversion already has the lock */
             *lock = open(opt->path, O_RDONLY | O_CLOEXEC);
-        if (*lock >= 0 && flock(*lock, LOCK_SH | LOCK_NB) != 0 && errno == EWOULDBLOCK)
+        if (*lock >= 0 && lock_try(*lock, LOCK_SHARED) == RC_LOCKED)
             return err_set(err, RC_LOCKED,
                            "the import may lose writes, because a server is running on %s. Stop "
                            "it, or import the file from `etcdctl snapshot save`. " ACCEPT_LOSS,

@@ -4,6 +4,7 @@
 #include "core/base/secret.h"
 #include "core/base/text.h"
 #include "core/os/atomic_file.h"
+#include "core/os/lock.h"
 #include "core/os/process.h"
 #include "pki/ca/revoke.h"
 #include "setup/invite/inner.h"
@@ -11,7 +12,6 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <signal.h>
-#include <sys/file.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -157,12 +157,10 @@ enum rc step_lock(struct step *s, bool wait)
         return check_present(s) != RC_OK
                    ? RC_NOT_FOUND
                    : err_set(s->err, rc, "cannot open %s: %s", path, rc_text(rc));
-    while (rc == RC_OK && flock(fd, LOCK_EX | LOCK_NB) != 0) {
-        if (errno != EWOULDBLOCK)
-            rc = err_set(s->err, RC_IO, "cannot lock %s: %s", path, rc_text(rc_of_errno(errno)));
-        else if (!wait)
-            rc = RC_LOCKED;
-        else if (blocking_now_ns() >= deadline_ns)
+    /* The loop must run during the wait, for the connections and for a signal to stop. */
+    while (rc == RC_OK &&
+           (rc = lock_take(fd, path, LOCK_EXCLUSIVE, LOCK_NO_WAIT, s->err)) == RC_LOCKED && wait) {
+        if (blocking_now_ns() >= deadline_ns)
             rc = err_set(s->err, RC_LOCKED,
                          "another process has locked %s for %u s: continue or end that process",
                          path, LOCK_WAIT_MS / 1000);

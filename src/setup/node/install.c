@@ -4,12 +4,12 @@
 #include "core/base/mem.h"
 #include "core/cli/environment.h"
 #include "core/os/atomic_file.h"
+#include "core/os/lock.h"
 #include "core/os/process.h"
 #include "setup/node/systemd.h"
 
 #include <errno.h>
 #include <fcntl.h>
-#include <sys/file.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -123,8 +123,8 @@ static enum rc put_services(struct setup *s)
 enum rc install_services(struct setup *s)
 {
     const char *path = environment_get("PATH");
-    AUTO(fd_close_at) int lock = open("/usr/local", O_RDONLY | O_CLOEXEC);
-    (void)flock(lock, LOCK_EX); /* two commands would write the same temporary files */
+    AUTO(fd_close_at) int lock = -1; /* two commands would write the same temporary files */
+    (void)!lock_take_dir("/usr/local", LOCK_TURN_MS, &lock, NULL);
     bool upgrades = is_marked(MAIN_UNIT);
     if (check_machine(s, upgrades) != RC_OK || put_program(s) != RC_OK || put_services(s) != RC_OK)
         return s->err.rc;

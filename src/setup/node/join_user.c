@@ -7,6 +7,7 @@
 #include "core/base/secret.h"
 #include "core/base/text.h"
 #include "core/os/atomic_file.h"
+#include "core/os/lock.h"
 #include "core/os/nss.h"
 #include "core/text/json_write.h"
 #include "core/text/url_split.h"
@@ -22,7 +23,6 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <stdlib.h>
-#include <sys/file.h>
 #include <unistd.h>
 
 #define USED_MARK "used\n"
@@ -157,7 +157,7 @@ static enum rc make_key(struct user_join *c)
     c->lock = open(c->pending, O_RDWR | O_CREAT | O_NOFOLLOW | O_CLOEXEC, 0600);
     if (c->lock < 0)
         return pending_failed(c);
-    if (flock(c->lock, LOCK_EX | LOCK_NB) != 0 && errno == EWOULDBLOCK)
+    if (lock_try(c->lock, LOCK_EXCLUSIVE) == RC_LOCKED)
         return err_set(err, RC_LOCKED,
                        "another `moat join` is already using this token for %s; let it finish",
                        c->dir);

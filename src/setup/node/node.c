@@ -4,6 +4,7 @@
 #include "core/base/secret.h"
 #include "core/os/atomic_file.h"
 #include "core/os/disk.h"
+#include "core/os/lock.h"
 #include "core/x509/pkcs8.h"
 #include "etcd/conf/value.h"
 #include "pki/trust/bundle.h"
@@ -16,13 +17,11 @@
 
 #include <errno.h>
 #include <fcntl.h>
-#include <sys/file.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
 /* The children of a killed command hold its lock for a moment. */
-#define LOCK_TRIES    60
-#define LOCK_PAUSE_MS 50
+#define LOCK_WAIT_MS 3000
 
 #define CLIENT_KEY_FILE "client-key.next" /* holds the key until its certificate is issued */
 
@@ -82,12 +81,9 @@ enum rc node_lock(struct node *n)
         return advise_other_dir(n, err_set(err, rc, "cannot write to %s: %s", n->dir,
                                            errno == ENOTDIR ? "not a directory" : rc_text(rc)));
     }
-    for (int i = 0; flock(n->lock, LOCK_EX | LOCK_NB) != 0 && errno == EWOULDBLOCK; i++) {
-        if (i == LOCK_TRIES) {
-            n->created = false;
-            return refuse_running(n);
-        }
-        setup_sleep_ms(LOCK_PAUSE_MS);
+    if (lock_take(n->lock, n->dir, LOCK_EXCLUSIVE, LOCK_WAIT_MS, NULL) == RC_LOCKED) {
+        n->created = false;
+        return refuse_running(n);
     }
     return RC_OK;
 }

@@ -6,6 +6,7 @@
 #include "core/os/atomic_file.h"
 #include "core/os/dir_names.h"
 #include "core/os/disk.h"
+#include "core/os/lock.h"
 #include "pki/ca/owner.h"
 #include "setup/invite/attendant.h"
 #include "setup/invite/authority.h"
@@ -21,7 +22,6 @@
 
 #include <errno.h>
 #include <fcntl.h>
-#include <sys/file.h>
 #include <unistd.h>
 
 #define NEW_CA "moat pki recover --new-ca --recovery-key new-" RECOVERY_KEY_FILE
@@ -101,7 +101,7 @@ static enum rc open_dir(struct recovery *r)
         return r->s->err.rc;
     close(r->lock);
     r->lock = open(r->dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    if (flock(r->lock, LOCK_EX | LOCK_NB) != 0 && errno == EWOULDBLOCK)
+    if (lock_try(r->lock, LOCK_EXCLUSIVE) == RC_LOCKED)
         return err_set(&r->s->err, RC_LOCKED, "another `moat pki recover` is running in %s",
                        r->dir);
     store_remove_tree(r->draft);

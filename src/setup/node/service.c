@@ -1,6 +1,7 @@
 #include "setup/node/service.h"
 
 #include "core/base/mem.h"
+#include "core/os/lock.h"
 #include "core/os/notify.h"
 #include "core/os/process.h"
 #include "pki/trust/sealed.h"
@@ -15,7 +16,6 @@
 
 #include <fcntl.h>
 #include <signal.h>
-#include <sys/file.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -122,7 +122,7 @@ static bool yield_to_leave(struct node *n)
     if (!is_leaving(n))
         return false;
     child_stop();
-    (void)flock(n->lock, LOCK_UN);
+    lock_release(n->lock);
     for (int i = 0; i < LEAVE_POLLS && is_leaving(n); i++)
         setup_sleep_ms(SERVICE_POLL_MS);
     setup_sleep_ms(4 * SERVICE_POLL_MS);

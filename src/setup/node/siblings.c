@@ -4,12 +4,11 @@
 #include "core/os/atomic_file.h"
 #include "core/os/dir_names.h"
 #include "core/os/disk.h"
+#include "core/os/lock.h"
 #include "setup/node/store.h"
 #include "setup/profile/places.h"
 
-#include <fcntl.h>
 #include <stdlib.h>
-#include <sys/file.h>
 #include <unistd.h>
 
 static void list_members(struct siblings *all, struct setup *s, const char *state)
@@ -34,9 +33,7 @@ void siblings_open(struct siblings *all, struct setup *s)
     AUTO(mem_free_at) char *state = places_state_dir();
     if (!state || atomic_file_make_dir(state, NULL) != RC_OK) /* node_open reports the cause */
         return;
-    all->lock = open(state, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    if (all->lock >= 0)
-        (void)flock(all->lock, LOCK_EX);
+    (void)!lock_take_dir(state, LOCK_TURN_MS, &all->lock, NULL);
     list_members(all, s, state);
 }
 

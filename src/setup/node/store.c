@@ -1,8 +1,10 @@
 #include "setup/node/store.h"
 
+#include "core/base/fd.h"
 #include "core/base/mem.h"
 #include "core/os/atomic_file.h"
 #include "core/os/dir_names.h"
+#include "core/os/lock.h"
 #include "net/io/loop.h"
 #include "server/datadir/inspect.h"
 #include "server/datadir/recover.h"
@@ -11,7 +13,6 @@
 #include <fcntl.h>
 #include <ftw.h>
 #include <stdlib.h>
-#include <sys/file.h>
 #include <unistd.h>
 
 #define UNLOCK_TRIES    200
@@ -232,9 +233,6 @@ enum rc store_set_aside(struct node *n, const char *path)
 
 bool store_path_is_locked(const char *path)
 {
-    int fd = open(path, O_RDONLY | O_NONBLOCK | O_CLOEXEC);
-    bool locked = fd >= 0 && flock(fd, LOCK_SH | LOCK_NB) != 0 && errno == EWOULDBLOCK;
-    if (fd >= 0)
-        close(fd);
-    return locked;
+    AUTO(fd_close_at) int fd = open(path, O_RDONLY | O_NONBLOCK | O_CLOEXEC);
+    return fd >= 0 && lock_try(fd, LOCK_SHARED) == RC_LOCKED;
 }

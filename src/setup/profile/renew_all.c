@@ -2,19 +2,19 @@
  *
  * The file client-dirs in the account's state directory lists the directories other than the
  * default one, with one absolute path on each line. */
+#include "core/base/fd.h"
 #include "core/base/mem.h"
 #include "core/base/text.h"
 #include "core/os/atomic_file.h"
+#include "core/os/lock.h"
 #include "core/x509/template.h"
 #include "setup/profile/inner.h"
 #include "setup/profile/places.h"
 #include "setup/profile/renew.h"
 
-#include <fcntl.h>
 #include <poll.h>
 #include <stdio.h>
 #include <stdlib.h>
-#include <sys/file.h>
 #include <unistd.h>
 
 #define LIST_FILE       "client-dirs"
@@ -87,13 +87,9 @@ enum rc renew_remember(const char *dir, struct err *err)
     enum rc rc = atomic_file_make_dir(state, err);
     if (rc != RC_OK)
         return rc;
-    int lock = open(state, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    if (lock >= 0)
-        (void)flock(lock, LOCK_EX);
-    rc = extend_list(state, path, err);
-    if (lock >= 0)
-        close(lock);
-    return rc;
+    AUTO(fd_close_at) int lock = -1;
+    (void)!lock_take_dir(state, LOCK_TURN_MS, &lock, NULL);
+    return extend_list(state, path, err);
 }
 
 bool renew_has_dirs(void)

@@ -7,6 +7,7 @@
 #include "core/base/secret.h"
 #include "core/os/atomic_file.h"
 #include "core/os/disk.h"
+#include "core/os/lock.h"
 #include "core/x509/chain.h"
 #include "pki/trust/bundle.h"
 #include "setup/profile/inner.h"
@@ -16,13 +17,11 @@
 #include <fcntl.h>
 #include <limits.h>
 #include <stdlib.h>
-#include <sys/file.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
 #define DIRECTORY_FLAGS (O_RDONLY | O_DIRECTORY | O_CLOEXEC)
-#define LOCK_TRIES      500
-#define LOCK_PAUSE_US   10000
+#define LOCK_WAIT_MS    5000
 
 struct locked_dir {
     const char *path;
@@ -51,11 +50,8 @@ static enum rc lock_open_dir(struct locked_dir *d, const char *path, int fd, str
     if (d->fd < 0 || fstat(d->fd, &d->st) != 0)
         return failed(path, "", err);
     /* Some network file systems cannot lock a directory. Each file is still replaced atomically. */
-    for (int i = 0; flock(d->fd, LOCK_EX | LOCK_NB) != 0 && errno == EWOULDBLOCK; i++) {
-        if (i == LOCK_TRIES)
-            return err_set(err, RC_LOCKED, "cannot write %s: another process has locked it", path);
-        usleep(LOCK_PAUSE_US);
-    }
+    if (lock_take(d->fd, path, LOCK_EXCLUSIVE, LOCK_WAIT_MS, NULL) == RC_LOCKED)
+        return err_set(err, RC_LOCKED, "cannot write %s: another process has locked it", path);
     return RC_OK;
 }
 

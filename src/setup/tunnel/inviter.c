@@ -5,6 +5,7 @@
 #include "core/env/env.h"
 #include "core/os/atomic_file.h"
 #include "core/os/clock.h"
+#include "core/os/lock.h"
 #include "setup/node/host.h"
 #include "setup/tunnel/local_hub.h"
 #include "setup/tunnel/rights.h"
@@ -13,8 +14,6 @@
 #include "ssh/hub/admin.h"
 #include "ssh/hub/audit.h"
 #include "ssh/proto/private.h"
-
-#include <sys/file.h>
 
 struct inviter inviter_of(struct setup *s, struct hub_options opt)
 {
@@ -277,7 +276,7 @@ enum rc inviter_commit(struct inviter *v)
         return v->s->err.rc;
     announce_revoked(v, &old);
     announce(v, v->given_key ? AUDIT_ENROL : AUDIT_INVITE, &v->record);
-    (void)flock(v->store.dir, LOCK_UN);
+    lock_release(v->store.dir);
     return RC_OK;
 }
 

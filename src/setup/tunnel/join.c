@@ -3,6 +3,7 @@
 #include "core/base/fd.h"
 #include "core/base/fnv.h"
 #include "core/os/atomic_file.h"
+#include "core/os/lock.h"
 #include "core/text/json_write.h"
 #include "setup/node/install.h"
 #include "setup/node/ports.h"
@@ -14,7 +15,6 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>
-#include <sys/file.h>
 #include <unistd.h>
 
 #define FIRST_USER_PORT 1024
@@ -208,8 +208,8 @@ static enum rc enrol(struct join *j)
     const char *dir = setup_text(s, "%s/.ssh/%s", d->home, j->token.id);
     const char *pending = setup_text(s, "%s/key", dir);
     struct pki_key *key = NULL;
-    AUTO(fd_close_at) int lock = open(d->home, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    if (flock(lock, LOCK_EX | LOCK_NB) != 0)
+    AUTO(fd_close_at) int lock = -1;
+    if (lock_take_dir(d->home, LOCK_NO_WAIT, &lock, NULL) != RC_OK)
         return err_set(&s->err, RC_LOCKED, "another `moat join` is setting up %s; let it finish",
                        d->name);
     bool is_new = access(pending, F_OK) != 0 && !j->is_repeated;

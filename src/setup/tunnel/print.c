@@ -2,10 +2,9 @@
 
 #include "core/base/text.h"
 #include "core/os/clock.h"
+#include "core/os/lock.h"
 #include "core/text/json_write.h"
 #include "core/text/time_text.h"
-
-#include <sys/file.h>
 
 static const char *date_text(struct setup *s, int64_t at_s)
 {
@@ -103,7 +102,7 @@ void print_records(struct setup *s, struct enrol_store *store)
     const struct enrol_records *all = &store->records;
     AUTO(buf_fini) struct buf json = {0};
     struct json_writer w = json_begin(&json, JSON_PROTO);
-    (void)flock(store->dir, LOCK_UN); /* a pager must not block enrolments and revocations */
+    lock_release(store->dir); /* a pager must not block enrolments and revocations */
     json_begin_array(&w, "invitations");
     if (all->damaged)
         setup_say("Warning: line %u of the hub's records is damaged; run `moat hub check`.",

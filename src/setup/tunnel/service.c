@@ -3,6 +3,7 @@
 #include "core/base/fd.h"
 #include "core/cli/environment.h"
 #include "core/os/atomic_file.h"
+#include "core/os/lock.h"
 #include "setup/node/systemd.h"
 #include "setup/tunnel/local_hub.h"
 #include "ssh/client/tunnel.h"
@@ -125,11 +126,11 @@ static enum rc stop_process(const struct device *d)
 {
     AUTO(fd_close_at) int fd = open_lock(d);
     for (unsigned i = 0; i < STOP_POLLS; i++) {
-        struct flock lock = {.l_type = F_WRLCK};
-        if (fcntl(fd, F_GETLK, &lock) != 0 || lock.l_type == F_UNLCK)
+        pid_t pid = 0;
+        if (lock_holder(fd, &pid) != RC_LOCKED)
             return RC_OK;
-        if (i == 0 && lock.l_pid > 0)
-            (void)kill(lock.l_pid, SIGTERM);
+        if (i == 0 && pid > 0)
+            (void)kill(pid, SIGTERM);
         setup_sleep_ms(POLL_MS);
     }
     return err_set(&d->s->err, RC_LOCKED,
@@ -161,7 +162,7 @@ static enum rc run_here(struct device *d, void (*ready)(void *arg), void *arg)
     struct setup *s = d->s;
     struct sshconf_host *host;
     pid_t hub = 0;
-    if (lock >= 0 && fcntl(lock, F_SETLK, &(struct flock){.l_type = F_WRLCK}) != 0) {
+    if (lock >= 0 && lock_try(lock, LOCK_POSIX) != RC_OK) {
         ready(arg); /* another process runs it */
         return RC_OK;
     }

@@ -6,6 +6,7 @@
 #include "core/base/must.h"
 #include "core/base/text.h"
 #include "core/os/atomic_file.h"
+#include "core/os/lock.h"
 #include "ssh/config/files.h"
 #include "ssh/config/utf16.h"
 #include "ssh/proto/algorithms.h"
@@ -20,7 +21,6 @@
 #include <openssl/hmac.h>
 #include <openssl/rand.h>
 #include <stdlib.h>
-#include <sys/file.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -301,7 +301,7 @@ static bool lock(int fd, const char *path)
 {
     struct stat held;
     struct stat named;
-    return (flock(fd, LOCK_EX | LOCK_NB) == 0 || errno != EWOULDBLOCK) && fstat(fd, &held) == 0 &&
+    return lock_try(fd, LOCK_EXCLUSIVE) != RC_LOCKED && fstat(fd, &held) == 0 &&
            stat(path, &named) == 0 && held.st_ino == named.st_ino;
 }
 

@@ -4,12 +4,12 @@
 #include "core/base/mem.h"
 #include "core/os/atomic_file.h"
 #include "core/os/dir_names.h"
+#include "core/os/lock.h"
 #include "ssh/config/files.h"
 
 #include <errno.h>
 #include <fcntl.h>
 #include <stdlib.h>
-#include <sys/file.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -47,8 +47,10 @@ enum rc enrol_store_open(struct enrol_store *s, const char *dir_path, struct err
 {
     AUTO(buf_fini) struct buf text = {0};
     *s = (struct enrol_store){open(dir_path, O_RDONLY | O_DIRECTORY | O_CLOEXEC), dir_path};
-    if (s->dir < 0 || flock(s->dir, LOCK_EX) != 0)
+    if (s->dir < 0)
         return errno == ENOENT ? RC_OK : failed(s, "open", err);
+    if (lock_take(s->dir, dir_path, LOCK_EXCLUSIVE, LOCK_TURN_MS, err) != RC_OK)
+        return RC_IO;
     AUTO(mem_free_at) char *account = NULL;
     enum rc rc = find_account(s, &account, err);
     if (!account)

@@ -3,6 +3,7 @@
 #include "core/base/mem.h"
 #include "core/env/log_limit.h"
 #include "core/os/chain_log.h"
+#include "core/os/lock.h"
 #include "core/text/json_write.h"
 #include "core/text/time_text.h"
 
@@ -10,7 +11,6 @@
 #include <fcntl.h>
 #include <inttypes.h>
 #include <stdlib.h>
-#include <sys/file.h>
 #include <sys/statvfs.h>
 #include <unistd.h>
 
@@ -58,7 +58,7 @@ static enum rc unusable(const struct audit *a, struct err *err)
 /* Only the end is read: damage further up must not keep the hub from starting. */
 static enum rc resume(struct audit *a, struct err *err)
 {
-    if (flock(a->fd, LOCK_EX | LOCK_NB) != 0 && errno == EWOULDBLOCK)
+    if (lock_try(a->fd, LOCK_EXCLUSIVE) == RC_LOCKED)
         return err_set(
             err, RC_LOCKED,
             "another hub is writing to %s; stop that hub, or use a different --state-dir", a->path);

@@ -2,10 +2,10 @@
 
 #include "core/base/fd.h"
 #include "core/base/mem.h"
+#include "core/os/lock.h"
 #include "core/text/shell_quote.h"
 #include "switch/datadir/inner.h"
 
-#include <errno.h>
 #include <fcntl.h>
 #include <stdlib.h>
 #include <sys/stat.h>
@@ -38,9 +38,7 @@ static bool wal_is_in_use(struct switch_dir *d)
             newest = (char *)names.p + at;
     AUTO(mem_free_at) char *path = mem_printf("%s/%s", d->source.paths.wal, newest);
     d->wal_lock = open(path, O_WRONLY | O_CLOEXEC);
-    return d->wal_lock >= 0 &&
-           fcntl(d->wal_lock, F_OFD_SETLK, &(struct flock){.l_type = F_WRLCK}) != 0 &&
-           errno == EAGAIN;
+    return d->wal_lock >= 0 && lock_try(d->wal_lock, LOCK_OFD) == RC_LOCKED;
 }
 
 /* A file that cannot be opened is reported when it is read. */

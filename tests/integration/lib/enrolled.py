@@ -3,6 +3,7 @@
 import base64
 import contextlib
 import fcntl
+import glob
 import json
 import os
 import re
@@ -45,14 +46,24 @@ def edit(name: str, path: Path = RECORDS, **fields: object) -> None:
     new.rename(path)
 
 
+def descriptors_of(path: Path) -> set[str]:
+    """Return the descriptors that any process has of a path."""
+    found = set()
+    for link in glob.glob("/proc/[0-9]*/fd/*"):
+        with contextlib.suppress(OSError):
+            if os.readlink(link) == str(path) and path.samefile(link):
+                found.add(link)
+    return found
+
+
 @contextlib.contextmanager
 def stalled_keeper():
     """Hold the lock of the records. Yields a function that waits until a request needs it."""
     fd = os.open(RECORDS.parent, os.O_RDONLY)
-    waiter = re.compile(rf"-> FLOCK .*:{os.fstat(fd).st_ino} ")
     try:
         fcntl.flock(fd, fcntl.LOCK_EX)
-        yield lambda: wait_for(lambda: waiter.search(Path("/proc/locks").read_text("ascii")), WAIT_S,
+        before = descriptors_of(RECORDS.parent)
+        yield lambda: wait_for(lambda: descriptors_of(RECORDS.parent) - before, WAIT_S,
                                "the keeper to wait for the lock")
     finally:
         os.close(fd)
