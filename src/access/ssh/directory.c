@@ -64,9 +64,7 @@ static enum rc open_dir(struct writing *w)
     w->dir = open(w->path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     if (w->dir < 0)
         return fail(w, "open the directory", w->path);
-    (void)!lock_take(w->dir, w->path, LOCK_EXCLUSIVE, LOCK_TURN_MS,
-                     NULL); /* not every file system has locks */
-    return RC_OK;
+    return lock_take(w->dir, w->path, LOCK_EXCLUSIVE, LOCK_TURN_MS, w->err);
 }
 
 /* sshd_config can quote spaces, but its parsers disagree about the other characters. */

@@ -123,9 +123,11 @@ enum rc chain_log_open(struct chain_log *r, const char *path, enum chain_log_mod
 int chain_log_lock_shared(const char *path)
 {
     int fd = open(path, O_RDONLY | O_NONBLOCK | O_CLOEXEC);
-    if (fd >= 0 && lock_take(fd, path, LOCK_SHARED, CHAIN_LOG_WAIT_MS, NULL) == RC_OK)
+    struct err why = {0};
+    if (fd < 0 || lock_take(fd, path, LOCK_SHARED, CHAIN_LOG_WAIT_MS, &why) == RC_OK)
         return fd;
-    fd_close_at(&fd);
+    fprintf(stderr, "warning: reading without a lock: %s\n", why.text);
+    close(fd);
     return -1;
 }
 

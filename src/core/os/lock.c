@@ -5,10 +5,14 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <poll.h>
+#include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/file.h>
 
 #define POLL_MS 10u
+
+_Static_assert(LOCK_NOTICE_MS % POLL_MS == 0, "a poll falls on the time of the notice");
 
 enum rc lock_take(int fd, const char *path, enum lock_kind kind, unsigned wait_ms, struct err *err)
 {
@@ -19,6 +23,9 @@ enum rc lock_take(int fd, const char *path, enum lock_kind kind, unsigned wait_m
                            "%s: another process has held the lock for %u seconds: stop that "
                            "process, or try again later",
                            path, wait_ms / 1000);
+        if (waited_ms == LOCK_NOTICE_MS)
+            fprintf(stderr, "Waiting up to %u s for another process to unlock %s.\n",
+                    wait_ms / 1000, path);
         (void)poll(NULL, 0, POLL_MS);
         rc = lock_try(fd, kind);
     }
@@ -72,5 +79,12 @@ enum rc lock_check(enum rc rc, const char *path, struct err *err)
 {
     if (rc == RC_OK || rc == RC_LOCKED)
         return rc;
-    return err_set(err, rc, "cannot lock %s: %s", path, strerrordesc_np(errno));
+    const char *override = secure_getenv(LOCK_OVERRIDE_VARIABLE);
+    if (override && strcmp(override, "1") == 0)
+        return RC_OK;
+    return err_set(
+        err, rc,
+        "cannot lock %s: %s; use a file system that supports locks, or set " LOCK_OVERRIDE_VARIABLE
+        "=1 if no other process uses that path",
+        path, strerrordesc_np(errno));
 }

@@ -1,7 +1,11 @@
 /* lock - advisory locks on files and directories.
  *
  * A lock ends when its descriptor is closed. etcd and earlier releases of moat take the same locks,
- * so the path and the kind of a lock must never change. */
+ * so the path and the kind of a lock must never change.
+ *
+ * A lock that fails for another reason than a holder is an error, because nothing would keep a
+ * second process out. If the operator has set LOCK_OVERRIDE_VARIABLE to 1, lock_take and lock_check
+ * succeed without the lock instead. */
 #ifndef MOAT_CORE_OS_LOCK_H
 #define MOAT_CORE_OS_LOCK_H
 
@@ -9,8 +13,12 @@
 
 #include <sys/types.h>
 
-#define LOCK_NO_WAIT 0u
-#define LOCK_TURN_MS (~0u)
+#define LOCK_OVERRIDE_VARIABLE "MOAT_ALLOW_UNLOCKED"
+#define LOCK_NO_WAIT           0u
+/* The wait for commands that take turns. The longest turn is that of a `moat join` that waits a
+ * minute for the cluster, and several commands may be in the queue. */
+#define LOCK_TURN_MS   600000u
+#define LOCK_NOTICE_MS 5000u /* a longer wait is announced on standard error */
 
 enum lock_kind {
     LOCK_SHARED,    /* flock(2) */

@@ -58,13 +58,10 @@ enum rc depot_write(const char *dir, const char *host, const struct depot_part *
                     struct err *err)
 {
     struct atomic_file_set files = {0};
-    enum rc rc = atomic_file_make_dir(dir, err);
-    if (rc != RC_OK)
-        return rc;
-    /* Others who write wait, so that what is not there now is not there in the end. On a file
-     * system without locks only those who come at the same moment are not seen. */
     AUTO(fd_close_at) int lock = -1;
-    (void)!lock_take_dir(dir, LOCK_TURN_MS, &lock, NULL);
+    enum rc rc = atomic_file_make_dir(dir, err);
+    if (rc == RC_OK) /* other writers wait, so a file that is absent now stays absent */
+        rc = lock_take_dir(dir, LOCK_TURN_MS, &lock, err);
     for (size_t i = 0; i < n && rc == RC_OK; i++)
         rc = add_part(&files, dir, host, &parts[i], err);
     if (rc == RC_OK)

@@ -47,7 +47,7 @@ static enum rc open_locked(const char *path, int *out, struct err *err)
                      "a crash; give --audit-log a file, and forward that with `moat audit show "
                      "--follow`",
                      path);
-    else if (lock_try(fd, LOCK_EXCLUSIVE) == RC_LOCKED)
+    else if ((rc = lock_take(fd, path, LOCK_EXCLUSIVE, LOCK_NO_WAIT, err)) == RC_LOCKED)
         rc = err_set(err, RC_LOCKED,
                      "another server is writing to the audit log %s; give each member its own "
                      "--audit-log",

@@ -2,6 +2,7 @@
 
 #include "core/base/mem.h"
 #include "core/os/disk.h"
+#include "core/os/lock.h"
 #include "server/datadir/layout.h"
 
 #include <errno.h>
@@ -126,8 +127,13 @@ enum rc convert_run(const struct conf *conf, const struct restore_options *opt,
     struct disk disk;
     struct file *db = NULL;
     os_disk_init(&disk);
-    enum rc rc = disk_open(&disk, opt->path, DISK_READ, &db, err);
-    if (rc == RC_OK && file_lock(db) == RC_LOCKED) /* the lock also keeps etcd from starting */
+    /* NFS grants an exclusive lock only on a descriptor that is open for writing. */
+    enum rc rc = disk_open(&disk, opt->path, 0, &db, NULL);
+    if (rc != RC_OK)
+        rc = disk_open(&disk, opt->path, DISK_READ, &db, err);
+    if (rc == RC_OK) /* the lock also keeps etcd from starting */
+        rc = lock_check(file_lock(db), opt->path, err);
+    if (rc == RC_LOCKED)
         rc = err_set(err, RC_LOCKED, "etcd is running on %s: stop it first", conf->data_dir);
     if (rc == RC_OK)
         rc = check_unused(conf->data_dir, err);

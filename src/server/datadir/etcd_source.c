@@ -94,13 +94,15 @@ enum rc etcd_source_check(struct env *env, const struct restore_options *opt,
             dir = data_dir_of(resolved);
         if (dir && !opt->etcd_wal_dir) /* a conversion already has the lock */
             *lock = open(opt->path, O_RDONLY | O_CLOEXEC);
-        if (*lock >= 0 && lock_try(*lock, LOCK_SHARED) == RC_LOCKED)
+        enum rc rc =
+            *lock < 0 ? RC_OK : lock_take(*lock, opt->path, LOCK_SHARED, LOCK_NO_WAIT, err);
+        if (rc == RC_LOCKED)
             return err_set(err, RC_LOCKED,
                            "the import may lose writes, because a server is running on %s. Stop "
                            "it, or import the file from `etcdctl snapshot save`. " ACCEPT_LOSS,
                            dir);
         if (dir)
-            return check_dir(env, opt, dir, err);
+            return rc == RC_OK ? check_dir(env, opt, dir, err) : rc;
         warn(opt, "a copy of etcd's database lacks any writes that were only in etcd's WAL, and "
                   "all writes since a swap to moat");
     }

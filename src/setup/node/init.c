@@ -52,10 +52,10 @@ static enum rc open_node(struct init *c)
     struct siblings all;
     const char *name;
     enum rc rc = host_choose_name(&c->s, &name);
+    if (rc == RC_OK)
+        rc = siblings_list(&all, &c->s);
     if (rc != RC_OK)
         return rc;
-    siblings_open(&all, &c->s);
-    siblings_close(&all);
     const struct sibling *first = siblings_find(&all, "");
     bool resumes = first && !c->s.options.name;
     return node_open(&c->n, &c->s, resumes ? first->dir_name : name);

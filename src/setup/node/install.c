@@ -120,11 +120,19 @@ static enum rc put_services(struct setup *s)
     return systemd_run(s, "daemon-reload");
 }
 
+static enum rc take_lock(struct setup *s, int *lock)
+{
+    if (mkdir("/usr/local", 0755) == 0)
+        (void)chmod("/usr/local", 0755); /* whatever the umask */
+    return lock_take_dir("/usr/local", LOCK_TURN_MS, lock, &s->err);
+}
+
 enum rc install_services(struct setup *s)
 {
     const char *path = environment_get("PATH");
     AUTO(fd_close_at) int lock = -1; /* two commands would write the same temporary files */
-    (void)!lock_take_dir("/usr/local", LOCK_TURN_MS, &lock, NULL);
+    if (is_possible() && take_lock(s, &lock) != RC_OK)
+        return s->err.rc;
     bool upgrades = is_marked(MAIN_UNIT);
     if (check_machine(s, upgrades) != RC_OK || put_program(s) != RC_OK || put_services(s) != RC_OK)
         return s->err.rc;

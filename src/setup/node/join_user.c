@@ -157,10 +157,13 @@ static enum rc make_key(struct user_join *c)
     c->lock = open(c->pending, O_RDWR | O_CREAT | O_NOFOLLOW | O_CLOEXEC, 0600);
     if (c->lock < 0)
         return pending_failed(c);
-    if (lock_try(c->lock, LOCK_EXCLUSIVE) == RC_LOCKED)
+    rc = lock_take(c->lock, c->pending, LOCK_EXCLUSIVE, LOCK_NO_WAIT, err);
+    if (rc == RC_LOCKED)
         return err_set(err, RC_LOCKED,
                        "another `moat join` is already using this token for %s; let it finish",
                        c->dir);
+    if (rc != RC_OK)
+        return rc;
     if (atomic_file_read(c->pending, &pem, NULL) == RC_OK &&
         pki_key_read(buf_slice(&pem), NULL, &c->key, NULL) == RC_OK)
         return RC_OK;
@@ -289,7 +292,7 @@ static void keep_renewed(struct user_join *c)
         /* NOLINTEND(concurrency-mt-unsafe) */
     }
     account_enter(&c->owner);
-    (void)!renew_remember(c->dir, &(struct err){0});
+    systemd_remember_dir(c->dir);
     account_leave(&c->owner);
     if (install_is_needed(c->s) && install_services(c->s) != RC_OK)
         setup_say("Warning: %s", c->s->err.text);

@@ -132,18 +132,20 @@ static enum rc check_cluster(struct leaving *c)
 
 /* An ordinary user's members share one CA directory. It belongs to the member that created it, or
  * else to the last member that leaves. */
-static const char *own_ca(struct leaving *c)
+static enum rc find_own_ca(struct leaving *c, const char **ca)
 {
     const struct plan *p = &c->n.plan;
     struct siblings all;
-    if (!*p->cluster) /* init was interrupted before it stored the cluster's identity */
-        return authority_exists(p->ca_dir) ? p->ca_dir : NULL;
-    siblings_open(&all, c->s);
-    siblings_close(&all);
+    if (!*p->cluster) { /* init was interrupted before it stored the cluster's identity */
+        *ca = authority_exists(p->ca_dir) ? p->ca_dir : NULL;
+        return RC_OK;
+    }
+    enum rc rc = siblings_list(&all, c->s);
+    *ca = node_find_ca(&c->n);
     for (size_t i = 0; i < all.n && !*p->ca_dir; i++)
         if (strcmp(all.v[i].plan.cluster, p->cluster) == 0 && strcmp(all.v[i].dir, c->n.dir) != 0)
-            return NULL;
-    return node_find_ca(&c->n);
+            *ca = NULL;
+    return rc;
 }
 
 /* Return true if the cluster ends, or has moved its CA to another directory. */
@@ -185,8 +187,10 @@ static enum rc remove_member(void *arg)
 {
     struct leaving *c = arg;
     struct plan *p = &c->n.plan;
-    const char *ca = own_ca(c);
-    enum rc rc = check_cluster(c);
+    const char *ca;
+    enum rc rc = find_own_ca(c, &ca);
+    if (rc == RC_OK)
+        rc = check_cluster(c);
     if (rc == RC_OK && ca && !is_obsolete(c, ca))
         rc = require_force(c, setup_text(c->s, "this machine has the cluster's CA in %s", ca),
                            "First move the CA. On another member, run: moat pki recover "
@@ -217,9 +221,9 @@ static enum rc stop_server(void *arg)
 {
     struct node *n = &((struct leaving *)arg)->n;
     service_stop(n);
-    for (int i = 0; i < UNLOCK_POLLS && store_path_is_locked(n->dir); i++)
+    for (int i = 0; i < UNLOCK_POLLS && store_check_lock(n->dir, NULL) == RC_LOCKED; i++)
         setup_sleep_ms(SERVICE_POLL_MS);
-    if (!store_path_is_locked(n->dir) && store_await_unlocked(n))
+    if (store_check_lock(n->dir, NULL) != RC_LOCKED && store_await_unlocked(n))
         return node_lock(n);
     setup_advise(n->s, "Stop that process, and repeat this command.");
     return err_set(&n->s->err, RC_LOCKED, "a server, `moat init` or `moat join` still uses %s",
@@ -255,7 +259,9 @@ static enum rc release_ca(void *arg)
     /* The copied plan names the original's CA, which is in use. Only a copy of it is obsolete. */
     if (is_beside_original(c))
         return leftovers_note(&c->n, c->n.places.ca);
-    const struct attendant_options opt = {.dir = own_ca(c), .stop_fd = -1};
+    struct attendant_options opt = {.stop_fd = -1};
+    if (find_own_ca(c, &opt.dir) != RC_OK)
+        return c->s->err.rc;
     bool obsolete = opt.dir && is_obsolete(c, opt.dir);
     if (opt.dir && c->n.managed)
         (void)systemd_try(c->s, "disable --now moat-ca.service");
@@ -406,8 +412,8 @@ static enum rc find_member(struct leaving *c)
     const char *dir_name = "";
     struct siblings all;
     size_t matches = 0;
-    siblings_open(&all, s);
-    siblings_close(&all);
+    if (siblings_list(&all, s) != RC_OK)
+        return s->err.rc;
     for (size_t i = 0; i < all.n; i++) {
         if (name && strcmp(all.v[i].plan.name, name) != 0)
             continue;
@@ -434,7 +440,8 @@ static enum rc find_member(struct leaving *c)
     if (!setup_can_write(s, c->n.dir))
         return err_set(&s->err, RC_PERMISSION, "cannot write to %s; run the command as its owner",
                        c->n.dir);
-    return RC_OK;
+    rc = store_check_lock(c->n.dir, &s->err); /* find a broken lock before the member is removed */
+    return rc == RC_LOCKED ? RC_OK : rc;
 }
 
 int leave_cluster(struct setup *s, bool yes, bool force,

@@ -81,11 +81,13 @@ enum rc node_lock(struct node *n)
         return advise_other_dir(n, err_set(err, rc, "cannot write to %s: %s", n->dir,
                                            errno == ENOTDIR ? "not a directory" : rc_text(rc)));
     }
-    if (lock_take(n->lock, n->dir, LOCK_EXCLUSIVE, LOCK_WAIT_MS, NULL) == RC_LOCKED) {
+    struct err why = {0};
+    rc = lock_take(n->lock, n->dir, LOCK_EXCLUSIVE, LOCK_WAIT_MS, &why);
+    if (rc == RC_LOCKED) {
         n->created = false;
         return refuse_running(n);
     }
-    return RC_OK;
+    return rc == RC_OK ? rc : err_set(err, rc, "%s", why.text);
 }
 
 enum rc node_find(struct node *n, struct setup *s, const char *name)
@@ -270,7 +272,7 @@ enum rc node_install(struct node *n, const struct message_answer *a, bool standb
     if (rc == RC_OK)
         rc = profile_write(n->client_dir, &contents, &s->err);
     if (rc == RC_OK && n->managed) /* the server's start triggers moat-renew.path */
-        (void)!renew_remember(n->client_dir, &(struct err){0});
+        systemd_remember_dir(n->client_dir);
     if (rc == RC_OK)
         (void)unlink(setup_text(s, "%s/" CLIENT_KEY_FILE, n->dir));
     return rc;
@@ -367,6 +369,6 @@ void node_share_client_dir(struct node *n, const char *replaced)
     }
     if (!n->managed)
         return;
-    (void)!renew_remember(n->client_dir, &why);
+    systemd_remember_dir(n->client_dir);
     systemd_keep_renewed(s, NULL, usable ? shared : n->client_dir);
 }

@@ -186,8 +186,8 @@ enum rc placement_find(struct joining *j, struct node *n)
     struct siblings all;
     if (geteuid() == 0 || *j->s.options.dir)
         return node_open(n, &j->s, "");
-    siblings_open(&all, &j->s);
-    siblings_close(&all);
+    if (siblings_list(&all, &j->s) != RC_OK)
+        return j->s.err.rc;
     const struct sibling *own = siblings_find(&all, j->token.id);
     return own ? node_open(n, &j->s, own->dir_name) : RC_OK;
 }
@@ -361,8 +361,9 @@ static enum rc place(struct placing *c, const char **replaced)
 enum rc placement_choose(struct joining *j, struct node *n, const char **replaced)
 {
     struct placing c = {.j = j, .s = &j->s, .n = n};
-    siblings_open(&c.siblings, c.s);
-    enum rc rc = place(&c, replaced);
+    enum rc rc = siblings_open(&c.siblings, c.s);
+    if (rc == RC_OK)
+        rc = place(&c, replaced);
     siblings_close(&c.siblings);
     if (rc != RC_OK && n->s)
         preflight_undo(n);
@@ -374,8 +375,9 @@ bool placement_choose_again(struct joining *j, struct node *n, bool name_taken)
     struct placing c = {.j = j, .s = &j->s, .n = n};
     struct plan *p = &n->plan;
     const struct plan before = *p;
-    siblings_open(&c.siblings, c.s);
-    enum rc rc = newcomer_list_members(j->newcomer, &c.s->arena, &c.members, &(struct err){0});
+    enum rc rc = siblings_open(&c.siblings, c.s);
+    if (rc == RC_OK)
+        rc = newcomer_list_members(j->newcomer, &c.s->arena, &c.members, &(struct err){0});
     if (rc == RC_OK && name_taken && !c.s->options.name)
         rc = choose_name(&c, before.name, &p->name);
     if (rc == RC_OK)

@@ -100,12 +100,14 @@ static enum rc open_dir(struct recovery *r)
     if (ca_home_make(&r->n) != RC_OK)
         return r->s->err.rc;
     close(r->lock);
-    r->lock = open(r->dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    if (lock_try(r->lock, LOCK_EXCLUSIVE) == RC_LOCKED)
+    enum rc rc = lock_take_dir(r->dir, LOCK_NO_WAIT, &r->lock, &r->s->err);
+    if (rc == RC_LOCKED)
         return err_set(&r->s->err, RC_LOCKED, "another `moat pki recover` is running in %s",
                        r->dir);
+    if (rc != RC_OK)
+        return rc;
     store_remove_tree(r->draft);
-    enum rc rc = install_committed(r);
+    rc = install_committed(r);
     if (rc != RC_OK || authority_is_of(r->dir, r->n.plan.cluster) ||
         os_disk_count_entries(r->lock, ".") == (faccessat(r->lock, "lost+found", F_OK, 0) == 0))
         return rc;

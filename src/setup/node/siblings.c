@@ -25,16 +25,18 @@ static void list_members(struct siblings *all, struct setup *s, const char *stat
     }
 }
 
-void siblings_open(struct siblings *all, struct setup *s)
+enum rc siblings_open(struct siblings *all, struct setup *s)
 {
     *all = (struct siblings){.lock = -1};
     if (geteuid() == 0 || *s->options.dir)
-        return;
+        return RC_OK;
     AUTO(mem_free_at) char *state = places_state_dir();
-    if (!state || atomic_file_make_dir(state, NULL) != RC_OK) /* node_open reports the cause */
-        return;
-    (void)!lock_take_dir(state, LOCK_TURN_MS, &all->lock, NULL);
-    list_members(all, s, state);
+    if (!state || atomic_file_make_dir(state, NULL) != RC_OK || access(state, X_OK) != 0)
+        return RC_OK; /* node_open reports the cause */
+    enum rc rc = lock_take_dir(state, LOCK_TURN_MS, &all->lock, &s->err);
+    if (rc == RC_OK)
+        list_members(all, s, state);
+    return rc;
 }
 
 void siblings_close(struct siblings *all)
@@ -42,6 +44,13 @@ void siblings_close(struct siblings *all)
     if (all->lock >= 0)
         close(all->lock);
     all->lock = -1;
+}
+
+enum rc siblings_list(struct siblings *all, struct setup *s)
+{
+    enum rc rc = siblings_open(all, s);
+    siblings_close(all);
+    return rc;
 }
 
 const struct sibling *siblings_find(const struct siblings *all, const char *invitation)
@@ -54,7 +63,7 @@ const struct sibling *siblings_find(const struct siblings *all, const char *invi
 
 bool siblings_is_running(const struct sibling *b)
 {
-    return store_path_is_locked(b->dir);
+    return store_check_lock(b->dir, NULL) != RC_OK;
 }
 
 enum rc siblings_check_new_data_dir(const char *data_dir, struct err *err)
@@ -85,8 +94,8 @@ enum rc siblings_list_members(struct setup *s, struct siblings *all)
     const char *dir = s->options.dir;
     const char *name = s->options.name;
     size_t kept = 0;
-    siblings_open(all, s);
-    siblings_close(all);
+    if (siblings_list(all, s) != RC_OK)
+        return s->err.rc;
     if (*dir || geteuid() == 0) {
         AUTO(mem_free_at) char *system_dir = os_disk_parent(PLACES_SYSTEM_CONFIG);
         all->v = arena_zalloc(&s->arena, sizeof(*all->v));

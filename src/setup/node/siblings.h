@@ -19,8 +19,9 @@ struct siblings {
 
 /* List the account's members; there are none for root and with --dir. Until siblings_close, other
  * commands of the account wait here, so that no two choose the same name or ports. */
-void siblings_open(struct siblings *all, struct setup *s);
-void siblings_close(struct siblings *all); /* the list stays valid */
+MUST_USE enum rc siblings_open(struct siblings *all, struct setup *s);
+void siblings_close(struct siblings *all);                             /* the list stays valid */
+MUST_USE enum rc siblings_list(struct siblings *all, struct setup *s); /* open, then close */
 
 /* Return the member that was set up with this invitation, or by `moat init` for "". */
 const struct sibling *siblings_find(const struct siblings *all, const char *invitation);

@@ -26,10 +26,11 @@ const char *store_home(struct node *n)
 }
 
 /* During a repair, a member has a WAL but no database. */
-static bool is_in_use(const struct datadir *dir)
+static enum rc check_locks(const struct datadir *dir, struct err *err)
 {
     AUTO(mem_free_at) char *wal_lock = mem_printf("%s/lock", dir->wal);
-    return store_path_is_locked(dir->db) || store_path_is_locked(wal_lock);
+    enum rc rc = store_check_lock(dir->db, err);
+    return rc == RC_OK ? store_check_lock(wal_lock, err) : rc;
 }
 
 /* A member that has its WAL repairs a missing database. */
@@ -59,15 +60,18 @@ static enum rc examine(const struct datadir *dir, struct env *env, enum store_st
                        struct err *err)
 {
     AUTO(inspect_close) struct inspection found = {0};
-    if (is_in_use(dir)) {
+    enum rc rc = check_locks(dir, err);
+    if (rc == RC_LOCKED) {
         *out = STORE_RUNNING;
         return RC_OK;
     }
+    if (rc != RC_OK)
+        return rc;
     if (dir->fresh) {
         *out = datadir_has_log(dir, env->disk) ? STORE_WRITTEN : STORE_NONE;
         return RC_OK;
     }
-    enum rc rc = inspect_open(&found, env, dir, dir->db, err);
+    rc = inspect_open(&found, env, dir, dir->db, err);
     bool unwritten = found.unwritten && found.single && dir->layout == LAYOUT_MOAT;
     *out = unwritten ? STORE_UNWRITTEN : STORE_WRITTEN;
     return rc;
@@ -156,8 +160,8 @@ const char *store_find_other_file(struct node *n)
 bool store_is_in_use(struct node *n)
 {
     struct datadir dir = {0};
-    bool locked =
-        datadir_find(n->places.data, "", &dir, &(struct err){0}) == RC_OK && is_in_use(&dir);
+    bool locked = datadir_find(n->places.data, "", &dir, &(struct err){0}) == RC_OK &&
+                  check_locks(&dir, NULL) != RC_OK;
     datadir_fini(&dir);
     return locked;
 }
@@ -231,8 +235,8 @@ enum rc store_set_aside(struct node *n, const char *path)
     return rc;
 }
 
-bool store_path_is_locked(const char *path)
+enum rc store_check_lock(const char *path, struct err *err)
 {
     AUTO(fd_close_at) int fd = open(path, O_RDONLY | O_NONBLOCK | O_CLOEXEC);
-    return fd >= 0 && lock_try(fd, LOCK_SHARED) == RC_LOCKED;
+    return fd < 0 ? RC_OK : lock_take(fd, path, LOCK_SHARED, LOCK_NO_WAIT, err);
 }

@@ -24,7 +24,7 @@ MUST_USE enum rc store_examine_dir(const char *data, const char *wal, enum store
  */
 const char *store_find_other_file(struct node *n);
 
-bool store_is_in_use(struct node *n); /* by a server */
+bool store_is_in_use(struct node *n); /* by a server; also true if that is unknown */
 /* Give the server of a killed command some time to exit. Returns false if it still runs. */
 bool store_await_unlocked(struct node *n);
 
@@ -37,6 +37,8 @@ MUST_USE enum rc store_rename(struct node *n, const char *from, const char *to);
 /* Rename a path, if it exists, to PATH.old or a similar free name, and say so. */
 MUST_USE enum rc store_set_aside(struct node *n, const char *path);
 
-bool store_path_is_locked(const char *path); /* exclusively, with flock */
+/* Return RC_LOCKED, without a message, if a process has locked the file or directory. Any other
+ * failure means that this is unknown. */
+MUST_USE enum rc store_check_lock(const char *path, struct err *err);
 
 #endif

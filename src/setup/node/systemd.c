@@ -2,6 +2,7 @@
 
 #include "core/os/atomic_file.h"
 #include "core/os/process.h"
+#include "setup/profile/renew.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -124,6 +125,14 @@ static bool enable_system_timer(struct setup *s, const struct account *owner, co
         return false;
     name_dir(s, owner, dir);
     return systemd_try(s, setup_text(s, "enable --now moat-renew@%s.timer", owner->name));
+}
+
+void systemd_remember_dir(const char *dir)
+{
+    struct err why = {0};
+    enum rc rc = renew_remember(dir, &why);
+    if (rc == RC_LOCKED || rc == RC_IO) /* a service's account often has no writable home */
+        setup_say("Warning: %s may not be renewed automatically: %s", dir, why.text);
 }
 
 void systemd_keep_renewed(struct setup *s, const struct account *owner, const char *dir)

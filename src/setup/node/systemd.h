@@ -20,6 +20,8 @@ MUST_USE enum rc systemd_check_requirements(struct setup *s);
 /* Add the last lines of a unit's journal to the advice. */
 void systemd_advise_log(struct setup *s, const char *unit);
 
+/* Add a client directory to those that the account's timer renews, or warn that this failed. */
+void systemd_remember_dir(const char *dir);
 /* Enable the timer that renews the client directory of `owner`, or of the caller if that is NULL.
  * If there is no such timer, print a line for crontab(5) instead. */
 void systemd_keep_renewed(struct setup *s, const struct account *owner, const char *dir);

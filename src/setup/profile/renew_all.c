@@ -84,12 +84,11 @@ enum rc renew_remember(const char *dir, struct err *err)
                        "cannot remember %s for renewal: the path contains a line break or ends "
                        "with a blank",
                        path);
-    enum rc rc = atomic_file_make_dir(state, err);
-    if (rc != RC_OK)
-        return rc;
     AUTO(fd_close_at) int lock = -1;
-    (void)!lock_take_dir(state, LOCK_TURN_MS, &lock, NULL);
-    return extend_list(state, path, err);
+    enum rc rc = atomic_file_make_dir(state, err);
+    if (rc == RC_OK)
+        rc = lock_take_dir(state, LOCK_TURN_MS, &lock, err);
+    return rc == RC_OK ? extend_list(state, path, err) : rc;
 }
 
 bool renew_has_dirs(void)

@@ -49,10 +49,7 @@ static enum rc lock_open_dir(struct locked_dir *d, const char *path, int fd, str
     *d = (struct locked_dir){.path = path, .fd = fd};
     if (d->fd < 0 || fstat(d->fd, &d->st) != 0)
         return failed(path, "", err);
-    /* Some network file systems cannot lock a directory. Each file is still replaced atomically. */
-    if (lock_take(d->fd, path, LOCK_EXCLUSIVE, LOCK_WAIT_MS, NULL) == RC_LOCKED)
-        return err_set(err, RC_LOCKED, "cannot write %s: another process has locked it", path);
-    return RC_OK;
+    return lock_take(d->fd, path, LOCK_EXCLUSIVE, LOCK_WAIT_MS, err);
 }
 
 static enum rc lock_dir(struct locked_dir *d, const char *path, struct err *err)

@@ -209,12 +209,15 @@ static enum rc enrol(struct join *j)
     const char *pending = setup_text(s, "%s/key", dir);
     struct pki_key *key = NULL;
     AUTO(fd_close_at) int lock = -1;
-    if (lock_take_dir(d->home, LOCK_NO_WAIT, &lock, NULL) != RC_OK)
+    enum rc rc = lock_take_dir(d->home, LOCK_NO_WAIT, &lock, &s->err);
+    if (rc == RC_LOCKED)
         return err_set(&s->err, RC_LOCKED, "another `moat join` is setting up %s; let it finish",
                        d->name);
+    if (rc != RC_OK)
+        return rc;
     bool is_new = access(pending, F_OK) != 0 && !j->is_repeated;
     bool is_pending = is_new || access(pending, F_OK) == 0;
-    enum rc rc = is_new ? put_key(d, NULL, pending) : RC_OK;
+    rc = is_new ? put_key(d, NULL, pending) : RC_OK;
     if (rc == RC_OK && is_pending && j->key.n > 0) {
         account_enter(&d->account);
         rc = atomic_file_write(pending, j->key, ATOMIC_FILE_SECRET, &s->err);

@@ -9,6 +9,7 @@
 #include "ssh/client/tunnel.h"
 #include "ssh/hub/admin.h"
 
+#include <errno.h>
 #include <fcntl.h>
 #include <signal.h>
 #include <sys/prctl.h>
@@ -113,11 +114,17 @@ static enum rc stop_unit(const struct device *d, const char *kind)
 /* ---- In the foreground ---- */
 
 /* The running process holds a lock on this file, from which the kernel reports its ID. */
+static const char *lock_path(const struct device *d)
+{
+    return setup_text(d->s, "%s/lock", d->home);
+}
+
+/* Returns the descriptor, or a negated errno. */
 static int open_lock(const struct device *d)
 {
     account_enter(&d->account);
-    int fd =
-        open(setup_text(d->s, "%s/lock", d->home), O_RDWR | O_CREAT | O_NOFOLLOW | O_CLOEXEC, 0600);
+    int fd = open(lock_path(d), O_RDWR | O_CREAT | O_NOFOLLOW | O_CLOEXEC, 0600);
+    fd = fd < 0 ? -errno : fd;
     account_leave(&d->account);
     return fd;
 }
@@ -127,8 +134,9 @@ static enum rc stop_process(const struct device *d)
     AUTO(fd_close_at) int fd = open_lock(d);
     for (unsigned i = 0; i < STOP_POLLS; i++) {
         pid_t pid = 0;
-        if (lock_holder(fd, &pid) != RC_LOCKED)
-            return RC_OK;
+        enum rc rc = fd < 0 ? RC_OK : lock_check(lock_holder(fd, &pid), lock_path(d), &d->s->err);
+        if (rc != RC_LOCKED)
+            return rc;
         if (i == 0 && pid > 0)
             (void)kill(pid, SIGTERM);
         setup_sleep_ms(POLL_MS);
@@ -162,10 +170,19 @@ static enum rc run_here(struct device *d, void (*ready)(void *arg), void *arg)
     struct setup *s = d->s;
     struct sshconf_host *host;
     pid_t hub = 0;
-    if (lock >= 0 && lock_try(lock, LOCK_POSIX) != RC_OK) {
+    if (lock < 0 &&
+        lock != -EROFS) /* a tunnel writes nothing, so it may run on a read-only mount */
+        return err_set(&s->err, rc_of_errno(-lock),
+                       "cannot open %s: %s; make it writable for the tunnel's account",
+                       lock_path(d), strerrordesc_np(-lock));
+    enum rc rc =
+        lock < 0 ? RC_OK : lock_take(lock, lock_path(d), LOCK_POSIX, LOCK_NO_WAIT, &s->err);
+    if (rc == RC_LOCKED) {
         ready(arg); /* another process runs it */
         return RC_OK;
     }
+    if (rc != RC_OK)
+        return rc;
     if (sshconf_host_resolve(&(struct sshconf_query){d->name, .file = d->config}, &s->arena, &host,
                              &s->err) != RC_OK)
         return s->err.rc;

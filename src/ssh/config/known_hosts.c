@@ -295,14 +295,16 @@ static enum rc unwritable(const char *path, struct err *err)
     return err_set(err, rc_of_errno(errno), "cannot write %s: %s", path, strerrordesc_np(errno));
 }
 
-/* Who had the lock before may have put another file in this one's place. A file system without
- * locks gets none. */
-static bool lock(int fd, const char *path)
+/* The previous holder of the lock may have replaced the file, which counts as RC_LOCKED. */
+static enum rc lock(int fd, const char *path, struct err *err)
 {
     struct stat held;
     struct stat named;
-    return lock_try(fd, LOCK_EXCLUSIVE) != RC_LOCKED && fstat(fd, &held) == 0 &&
-           stat(path, &named) == 0 && held.st_ino == named.st_ino;
+    enum rc rc = lock_take(fd, path, LOCK_EXCLUSIVE, LOCK_NO_WAIT, err);
+    if (rc == RC_OK &&
+        (fstat(fd, &held) != 0 || stat(path, &named) != 0 || held.st_ino != named.st_ino))
+        return RC_LOCKED;
+    return rc;
 }
 
 static enum rc change_begin(struct change *c, const char *path, const char *name, struct err *err)
@@ -312,13 +314,16 @@ static enum rc change_begin(struct change *c, const char *path, const char *name
         int fd = open(path, O_WRONLY | O_APPEND | O_CREAT | O_NONBLOCK | O_CLOEXEC, 0644);
         if (fd < 0)
             return unwritable(path, err);
-        if (lock(fd, path)) {
+        enum rc rc = lock(fd, path, err);
+        if (rc == RC_OK) {
             c->fd = fd;
-            enum rc rc = sshconf_files_read(&files, path, NULL, &c->text, err);
+            rc = sshconf_files_read(&files, path, NULL, &c->text, err);
             known_hosts_collect(&c->known, name, path, buf_slice(&c->text));
             return rc;
         }
         close(fd);
+        if (rc != RC_LOCKED)
+            return rc;
         usleep(LOCK_STEP_MS * 1000);
     }
     return err_set(err, RC_LOCKED, "cannot write %s: the file is locked by another process", path);

@@ -58,10 +58,13 @@ static enum rc unusable(const struct audit *a, struct err *err)
 /* Only the end is read: damage further up must not keep the hub from starting. */
 static enum rc resume(struct audit *a, struct err *err)
 {
-    if (lock_try(a->fd, LOCK_EXCLUSIVE) == RC_LOCKED)
+    enum rc rc = lock_take(a->fd, a->path, LOCK_EXCLUSIVE, LOCK_NO_WAIT, err);
+    if (rc == RC_LOCKED)
         return err_set(
             err, RC_LOCKED,
             "another hub is writing to %s; stop that hub, or use a different --state-dir", a->path);
+    if (rc != RC_OK)
+        return rc;
     off_t size = lseek(a->fd, 0, SEEK_END);
     off_t whole = chain_log_line_start(a->fd, size);
     if (whole < 0 || (whole < size && ftruncate(a->fd, whole) != 0) ||

@@ -27,18 +27,18 @@ enum rc switch_dir_check_root(const char *data_dir, struct err *err)
 
 /* etcd always holds the lock of the newest segment. Locks on the others would keep their disk space
  * in use after a checkpoint has deleted them. */
-static bool wal_is_in_use(struct switch_dir *d)
+static enum rc lock_wal(struct switch_dir *d, struct err *err)
 {
     AUTO(buf_fini) struct buf names = {0};
     const char *newest = "";
     if (switch_list(d->opt.env->disk, d->source.paths.wal, ".wal", &names, NULL) != RC_OK)
-        return false;
+        return RC_OK;
     for (size_t at = 0; at < names.n; at += strlen((char *)names.p + at) + 1)
         if (strcmp((char *)names.p + at, newest) > 0)
             newest = (char *)names.p + at;
     AUTO(mem_free_at) char *path = mem_printf("%s/%s", d->source.paths.wal, newest);
     d->wal_lock = open(path, O_WRONLY | O_CLOEXEC);
-    return d->wal_lock >= 0 && lock_try(d->wal_lock, LOCK_OFD) == RC_LOCKED;
+    return d->wal_lock < 0 ? RC_OK : lock_take(d->wal_lock, path, LOCK_OFD, LOCK_NO_WAIT, err);
 }
 
 /* A file that cannot be opened is reported when it is read. */
@@ -48,10 +48,13 @@ static enum rc take_locks(struct switch_dir *d, struct err *err)
     /* The clean-up moves etcd's database last. moat's own then keeps a second server out. */
     const char *db = d->locked && switch_path_exists(p->kept_db) ? p->kept_db : p->db;
     enum rc rc = disk_open(d->opt.env->disk, db, 0, &d->db_lock, NULL);
-    if ((rc == RC_OK && file_lock(d->db_lock) == RC_LOCKED) || wal_is_in_use(d))
+    rc = rc == RC_OK ? lock_check(file_lock(d->db_lock), db, err) : RC_OK;
+    if (rc == RC_OK)
+        rc = lock_wal(d, err);
+    if (rc == RC_LOCKED)
         return err_set(err, RC_LOCKED,
                        "%s is in use by another process: stop that etcd or moat first", p->member);
-    return RC_OK;
+    return rc;
 }
 
 static enum rc read_files(struct switch_dir *d, struct err *err)
