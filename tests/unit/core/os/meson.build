@@ -1,8 +1,11 @@
 foreach name : [
+  'account',
   'atomic_file',
   'chain_log',
   'clock',
+  'dir_names',
   'disk',
+  'lock',
   'notify',
   'process',
   'random',

@@ -12,6 +12,7 @@ foreach name : [
   'percent',
   'shell_quote',
   'time_span',
+  'time_text',
   'url',
   'url_split',
   'utf8',
