@@ -20,17 +20,17 @@
 #define OUTPUT_BYTES_MAX (1u << 20)
 #define LINKS_MAX        40 /* in one path, as in Linux */
 
-bool account_look_up(struct setup *s, const char *name, struct account *out)
+enum rc account_look_up(struct setup *s, const char *name, struct account *out, struct err *err)
 {
     AUTO(os_account_fini) struct os_account a = {0};
     size_t digits = strspn(name, "0123456789");
-    enum rc rc = os_account_find(name, &a, NULL);
+    enum rc rc = os_account_find(name, &a, err);
     if (rc != RC_OK && digits > 0 && digits < 10 && !name[digits])
-        rc = os_account_find_uid((uid_t)strtoul(name, NULL, 10), &a, NULL);
+        rc = os_account_find_uid((uid_t)strtoul(name, NULL, 10), &a, err);
     if (rc == RC_OK)
         *out = (struct account){a.uid, a.gid, setup_text(s, "%s", a.name),
                                 setup_text(s, "%s", a.home)};
-    return rc == RC_OK;
+    return rc;
 }
 
 /* Root of a user namespace, or without CAP_SETUID, cannot. */
@@ -46,7 +46,7 @@ static bool can_enter(const struct account *a)
 struct account account_for_service(struct setup *s, const char *name)
 {
     struct account a;
-    return account_look_up(s, name, &a) && can_enter(&a) ? a : (struct account){0};
+    return account_look_up(s, name, &a, NULL) == RC_OK && can_enter(&a) ? a : (struct account){0};
 }
 
 struct account account_owning(const char *path)

@@ -21,8 +21,9 @@ struct account { /* {0} is the caller's own account, for which nothing is switch
     const char *home;
 };
 
-/* Look up an account by its name or number. */
-bool account_look_up(struct setup *s, const char *name, struct account *out);
+/* Look up an account by its name or number. The results are those of os_account_find. */
+MUST_USE enum rc account_look_up(struct setup *s, const char *name, struct account *out,
+                                 struct err *err);
 /* Return a service's account if the caller is root and can switch to it, and otherwise {0}. */
 struct account account_for_service(struct setup *s, const char *name);
 /* Return the owner of a path if the caller is root, and otherwise {0}. */

@@ -48,9 +48,14 @@ static enum rc find_owner(struct user_join *c, const char *name)
 {
     struct setup *s = c->s;
     struct account found;
+    struct err why = {0};
     if (!name)
         return RC_OK;
-    if (!account_look_up(s, name, &found)) {
+    enum rc rc = account_look_up(s, name, &found, &why);
+    if (rc != RC_OK && rc != RC_NOT_FOUND)
+        return err_set(&s->err, rc, "--owner %s: %s; repeat the command when `getent passwd` works",
+                       name, why.text);
+    if (rc == RC_NOT_FOUND) {
         if (strncmp(name, "moat", 4) == 0 && install_is_needed(s))
             setup_advise(s, "To create moat's accounts, run: %s init --install-only",
                          setup_word(s, setup_program(s)));

@@ -138,7 +138,7 @@ void systemd_remember_dir(const char *dir)
 void systemd_keep_renewed(struct setup *s, const struct account *owner, const char *dir)
 {
     struct account root;
-    if (!owner && geteuid() == 0 && account_look_up(s, "0", &root))
+    if (!owner && geteuid() == 0 && account_look_up(s, "0", &root, NULL) == RC_OK)
         owner = &root;
     if (geteuid() == 0
             ? owner && enable_system_timer(s, owner, dir)

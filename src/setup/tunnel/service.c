@@ -92,7 +92,7 @@ static enum rc start_units(const struct device *d)
     if ((d->token.inner_port > 0 && start_unit(d, "share", hub) != RC_OK) ||
         start_unit(d, "tunnel", setup_text(s, "tunnel -F \"%s\" %s", d->config, d->name)) != RC_OK)
         return s->err.rc;
-    if (!d->is_system && account_look_up(s, setup_text(s, "%u", geteuid()), &user) &&
+    if (!d->is_system && account_look_up(s, setup_text(s, "%u", geteuid()), &user, NULL) == RC_OK &&
         access(setup_text(s, "/var/lib/systemd/linger/%s", user.name), F_OK) != 0)
         setup_say(
             "To keep the tunnel running while you are logged out, run: loginctl enable-linger %s",
