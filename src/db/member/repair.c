@@ -46,6 +46,11 @@ uint64_t member_repair_index(const struct member *m)
     return max_u64(wal_first_index(m->wal) - 1, LINEAGE_FOUNDING_ENTRIES);
 }
 
+bool member_needs_snapshot(const struct member *m, uint64_t index)
+{
+    return m->opt.repairs ? index >= member_repair_index(m) : index > state_applied(m->state);
+}
+
 /* The member list was in the database. The record of runs takes its place: it lists only current
  * members, and proves that a peer still has the history that this member has shared with it. */
 bool member_can_repair_from(const struct member *m, uint64_t id)

@@ -20,6 +20,9 @@
 /* Return what is wrong with the database, or NULL. May be called after member_open has failed. */
 const char *member_damage(const struct member *m);
 
+/* Return true if a peer's database that ends at this entry should replace the member's own. */
+bool member_needs_snapshot(const struct member *m, uint64_t index);
+
 /* The functions below require member_options.repairs. */
 
 enum repair_source {

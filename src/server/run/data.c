@@ -21,24 +21,11 @@
 #include "server/run/inner.h"
 #include "server/run/report_exchange.h"
 
-#define REMOVED_MS 500u /* for the answer to who has removed this member */
-
-void server_fail(void *arg, enum rc rc, const char *sentence)
-{
-    struct server *s = arg;
-    s->fatal = rc;
-    err_set(s->err, rc, "%s", sentence);
-    if (!membership_is_due(s))
-        log_error(s->env->log, "server.stopping", "why", STR(sentence));
-    io_loop_stop(s->loop);
-}
-
 static void on_damage(void *arg, bool midway)
 {
     struct server *s = arg;
     s->conns.muted = s->conns.muted || midway;
-    if (s->looping)
-        io_loop_stop(s->loop);
+    events_add(&s->events, LIFE_DAMAGED);
 }
 
 /* ---- The loop ---- */
@@ -46,16 +33,16 @@ static void on_damage(void *arg, bool midway)
 /* Programs wait for these lines, so each is logged when it has become true, and only once. */
 void server_announce(struct server *s)
 {
-    if ((s->published && s->ready) || member_service(s->member) != MEMBER_SERVES_ALL)
+    if ((s->published && s->ready) || member_service(s->open.member) != MEMBER_SERVES_ALL)
         return;
     const struct announce a = {s->conf,       s->id.member_id, s->id.cluster_id,
                                &s->listeners, s->dir.root,     s->program};
-    if (!s->published && member_is_published(s->member)) {
+    if (!s->published && member_is_published(s->open.member)) {
         s->published = true;
         announce_published(&a, s->env->log);
     }
     if (!s->ready) {
-        audit_log_advise(s->audit, member_state(s->member));
+        audit_log_advise(s->audit, member_state(s->open.member));
         announce_ready(&a, s->env->log);
     }
     s->ready = true;
@@ -65,10 +52,10 @@ void server_announce(struct server *s)
 static void on_turn(void *arg)
 {
     struct server *s = arg;
-    services_turn(&s->services);
+    services_turn(&s->open.services);
     if (!switching_before_turn(s))
         return;
-    if (member_turn(s->member))
+    if (member_turn(s->open.member))
         io_loop_again(s->loop);
     switching_after_turn(s);
     if (s->peer_transport.peers)
@@ -76,11 +63,11 @@ static void on_turn(void *arg)
     cluster_log_turn(&s->cluster_log);
     revocations_turn(&s->revocations);
     ca_feed_turn(&s->ca_feed);
-    repair_turn(&s->repair, s->member);
-    resident_turn(&s->resident, state_flushed(member_state(s->member)));
-    const struct kv *kv = state_kv(member_state(s->member));
+    repair_turn(&s->repair, s->open.member);
+    resident_turn(&s->open.resident, state_flushed(member_state(s->open.member)));
+    const struct kv *kv = state_kv(member_state(s->open.member));
     if (!kv_swept(kv, kv_compacted(kv)) && !kv_sweep_waits(kv))
-        resident_compacting(&s->resident);
+        resident_compacting(&s->open.resident);
     server_announce(s);
 }
 
@@ -100,28 +87,6 @@ static void on_snapshot(void *arg, uint64_t leader, uint64_t index)
         peers_fetch(s->peer_transport.peers, leader, index);
 }
 
-/* Nothing has failed: so, as an etcd, it ends with status 0, and is not started again. */
-static void stop_removed(struct timer *t)
-{
-    struct server *s = CONTAINER_OF(t, struct server, removed);
-    if (reconciling_is_on(&s->reconciling))
-        s->reconciling.action = RECONCILE_LEAVE;
-    else
-        log_warn(
-            s->env->log, "server.stopping", "why",
-            STR("the member has been permanently removed from the cluster, and its data cannot be "
-                "used again: to rejoin, run `member add` and start with an empty data directory"));
-    io_loop_stop(s->loop);
-}
-
-void server_on_removed(void *arg)
-{
-    struct server *s = arg;
-    s->removed.fire = stop_removed;
-    if (!timer_active(&s->removed))
-        env_after(s->env, &s->removed, REMOVED_MS * (uint64_t)NS_PER_MS);
-}
-
 /* ---- Start ---- */
 
 static enum rc open_store(struct server *s, struct err *err)
@@ -132,33 +97,33 @@ static enum rc open_store(struct server *s, struct err *err)
                                               .member_id = s->id.member_id,
                                               .quota_bytes = quota > 0 ? (uint64_t)quota : 0,
                                               .request_bytes = s->conf->max_request_bytes,
-                                              .defers_read_ahead = !s->peer_transport.received,
+                                              .defers_read_ahead = s->state != LIFE_INSTALLING,
                                               .log = s->env->log,
                                               .faults = s->env->faults},
-                      &s->storage, err);
+                      &s->open.storage, err);
 }
 
 static enum rc open_storage(void *arg, struct member_identity *id, struct storage **out,
                             struct err *err)
 {
     struct server *s = arg;
-    enum rc rc = s->storage ? RC_OK : open_store(s, err);
-    *out = s->storage;
+    enum rc rc = s->open.storage ? RC_OK : open_store(s, err);
+    *out = s->open.storage;
     if (rc != RC_OK)
         return rc;
-    store_owner(s->storage, &id->cluster, &id->member);
+    store_owner(s->open.storage, &id->cluster, &id->member);
     if (s->switching.dir) /* the first start after the switch pairs the database with its WAL */
         return RC_OK;
-    return pairing_check(s->env, &s->dir, s->storage, &s->pairing, err);
+    return pairing_check(s->env, &s->dir, s->open.storage, &s->open.pairing, err);
 }
 
 static enum rc loaded(void *arg, enum rc rc, uint64_t index, struct err *err)
 {
     struct server *s = arg;
-    store_on_row(s->storage, NULL, NULL); /* from here on the member has timers */
+    store_on_row(s->open.storage, NULL, NULL); /* from here on the member has timers */
     /* Loading the revisions has mapped their pages. */
     if (rc == RC_OK && !s->conf->memory_mlock)
-        store_trim_resident(s->storage);
+        store_trim_resident(s->open.storage);
     return rc == RC_OK && !s->switching.dir ? datadir_check_log(&s->dir, s->env->disk, index, err)
                                             : rc;
 }
@@ -189,7 +154,7 @@ static enum rc open_member(struct server *s, struct err *err)
                                  .on_damage = on_damage,
                                  .on_stop = server_fail};
     member_options_from_conf(s->conf, &opt);
-    enum rc rc = member_open(&opt, &s->member, err);
+    enum rc rc = member_open(&opt, &s->open.member, err);
     bootstrap_fini(&plan);
     return rc;
 }
@@ -197,10 +162,10 @@ static enum rc open_member(struct server *s, struct err *err)
 /* The stored data decide who this member is, whatever the flags say. */
 static void resolve_identity(struct server *s)
 {
-    const struct consensus *q = member_consensus(s->member);
-    struct member_identity id = member_identity(s->member);
+    const struct consensus *q = member_consensus(s->open.member);
+    struct member_identity id = member_identity(s->open.member);
     struct consensus_server voters[MEMBERS_MAX];
-    const struct members *members = state_members(member_state(s->member));
+    const struct members *members = state_members(member_state(s->open.member));
     size_t count = members->n ? members->n : consensus_servers(q, voters, MEMBERS_MAX);
     if (members->n && !members_find(members, id.member))
         count = 0; /* unknown, because the data is older than this member */
@@ -220,7 +185,7 @@ static void write_metrics(void *arg, struct buf *out)
         peers_metrics(s->peer_transport.peers, out);
     if (s->switching.transport)
         rafthttp_metrics(s->switching.transport, out);
-    learner_lag_metrics(&s->services.lag, out);
+    learner_lag_metrics(&s->open.services.lag, out);
     process_write_metrics(out);
 }
 
@@ -228,7 +193,7 @@ static void write_metrics(void *arg, struct buf *out)
 static const char *unhealthy_reason(void *arg)
 {
     const struct server *s = arg;
-    if (conflict_is_split(&s->first_start, s->member))
+    if (conflict_is_split(&s->first_start, s->open.member))
         return CONFLICT_REASON;
     return s->peer_transport.peers && peers_is_fetching(s->peer_transport.peers)
                ? "MEMBER LAGS BEHIND"
@@ -244,9 +209,9 @@ static void make_api(struct server *s)
     s->http_limits.ping_min_ms = durations_ms(c->grpc_keepalive_min_time_ns);
     struct services_options opt = {
         .api = {.env = s->env,
-                .member = s->member,
+                .member = s->open.member,
                 .cluster_id = s->id.cluster_id,
-                .storage = s->storage,
+                .storage = s->open.storage,
                 .self = {.id = s->id.member_id,
                          .name = c->name,
                          .peer_urls = (const char *const *)s->id.peer_urls,
@@ -266,14 +231,14 @@ static void make_api(struct server *s)
         opt.web.serve_report = report_exchange_serve;
         opt.web.report_arg = &s->reconciling;
     }
-    services_open(&s->services, &opt);
+    services_open(&s->open.services, &opt);
 }
 
 static enum rc reopen_member(struct server *s, struct err *err)
 {
-    struct member_identity was = member_identity(s->member);
-    member_free(s->member);
-    s->member = NULL;
+    struct member_identity was = member_identity(s->open.member);
+    member_free(s->open.member);
+    s->open.member = NULL;
     enum rc rc = first_start_resume(&s->first_start, was, err);
     return rc == RC_OK ? open_member(s, err) : rc;
 }
@@ -282,15 +247,15 @@ void server_open_peers(struct server *s)
 {
     s->peer_transport.id = &s->id;
     s->peer_transport.dir = &s->dir;
-    s->peer_transport.storage = s->storage;
-    s->peer_transport.member = s->member;
-    s->peer_transport.repairs = s->repair.fetching;
+    s->peer_transport.storage = s->open.storage;
+    s->peer_transport.member = s->open.member;
+    s->peer_transport.repairs = s->state == LIFE_REPAIRING;
     s->peer_transport.on_removed = server_on_removed;
     s->peer_transport.on_stop = server_fail;
     peer_transport_open(&s->peer_transport);
 }
 
-static enum rc open_data(struct server *s, struct err *err)
+static enum rc open_with_database(struct server *s, bool reconciles, struct err *err)
 {
     s->dir.request_bytes = s->conf->max_request_bytes;
     enum rc rc = s->switching.dir ? RC_OK : datadir_make(&s->dir, s->env->disk, err);
@@ -300,78 +265,43 @@ static enum rc open_data(struct server *s, struct err *err)
         return rc;
     if (rc == RC_OK)
         rc = open_member(s, err);
-    if (rc == RC_OK && first_start_was_interrupted(&s->first_start, s->member))
+    if (rc == RC_OK && first_start_was_interrupted(&s->first_start, s->open.member))
         rc = reopen_member(s, err);
     if (rc != RC_OK) {
         datadir_advise(err);
         return rc;
     }
     if (!s->switching.dir)
-        pairing_mark_log(s->env, &s->dir, s->pairing);
+        pairing_mark_log(s->env, &s->dir, s->open.pairing);
     resolve_identity(s);
     make_api(s);
     rc = peer_transport_load_tls(&s->peer_transport, &s->peers, err);
-    if (rc == RC_OK && reconciling_is_on(&s->reconciling))
+    if (rc == RC_OK && reconciles)
         rc = membership_check(s, err);
     else if (rc == RC_OK && !s->started)
-        rc = conflict_check(&s->first_start, s->member, err);
+        rc = conflict_check(&s->first_start, s->open.member, err);
     if (rc == RC_OK)
         rc = tls_config_begin(&s->clients, err);
     if (rc == RC_OK)
         rc = switching_start(s, err);
     if (rc == RC_OK) /* switching_start may have opened the WAL */
-        rc = audit_log_opened(s->audit, s->member, err);
+        rc = audit_log_opened(s->audit, s->open.member, err);
     if (rc != RC_OK)
         return rc;
-    revocations_follow(&s->revocations, state_kv(member_state(s->member)), &s->clients, &s->peers);
+    revocations_follow(&s->revocations, state_kv(member_state(s->open.member)), &s->clients,
+                       &s->peers);
     ca_feed_open(&s->ca_feed, s->conf, &s->revocations);
-    if (!member_delegate(s->member))
+    if (!member_delegate(s->open.member))
         server_open_peers(s);
-    cluster_log_follow(&s->cluster_log, s->member, s->env->log);
+    cluster_log_follow(&s->cluster_log, s->open.member, s->env->log);
     io_loop_on_turn(s->loop, on_turn, s);
     if (!s->conf->memory_mlock)
-        resident_begin(&s->resident, s->env, s->storage, RESIDENT_MAX);
+        resident_begin(&s->open.resident, s->env, s->open.storage, RESIDENT_MAX);
     repair_end(&s->repair);
     return RC_OK;
 }
 
-void server_disconnect(struct server *s)
-{
-    repair_stop_fetching(&s->repair);
-    reconciling_disconnect(&s->reconciling);
-    standalone_end(&s->first_start.standalone);
-    switching_disconnect(&s->switching);
-    peers_free(s->peer_transport.peers);
-    s->peer_transport.peers = NULL; /* the member may still have something to say */
-    io_loop_close_conns(s->loop);   /* a client that leaves the queue for a lock deletes its key */
-    resident_end(&s->resident);
-    revocations_pause(&s->revocations);
-}
-
-/* Close the member as a crash would. s->installing answers clients from now on. */
-static void close_member(struct server *s)
-{
-    server_disconnect(s);
-    io_loop_on_turn(s->loop, NULL, NULL);
-    if (s->services.api) {
-        member_refuse_all(s->member); /* calls outlive their connections */
-        services_close(&s->services);
-        audit_log_pause(s->audit, consensus_applied(member_consensus(s->member)));
-    }
-    switching_release_member(&s->switching);
-    member_free(s->member);
-    s->member = NULL;
-    s->conns.muted = false;
-}
-
 /* ---- A damaged or missing database ---- */
-
-void server_close_data(struct server *s)
-{
-    close_member(s);
-    storage_close(s->storage);
-    s->storage = NULL;
-}
 
 static enum rc open_placeholder(void *arg, struct member_identity *id, struct storage **out,
                                 struct err *err)
@@ -379,11 +309,11 @@ static enum rc open_placeholder(void *arg, struct member_identity *id, struct st
     struct server *s = arg;
     enum rc rc = identity_of_log(&s->id, s->env, &s->dir, err);
     *id = (struct member_identity){.cluster = s->id.cluster_id, .member = s->id.member_id};
-    *out = s->storage = map_storage_new();
+    *out = s->open.storage = map_storage_new();
     return rc;
 }
 
-static enum rc open_without_database(struct server *s, struct err *err)
+static enum rc open_wal(struct server *s, struct err *err)
 {
     const struct member_options opt = {.env = s->env,
                                        .address = s->id.address,
@@ -396,7 +326,7 @@ static enum rc open_without_database(struct server *s, struct err *err)
                                        .wake = on_peer_output,
                                        .on_stop = server_fail};
     enum rc rc = datadir_make(&s->dir, s->env->disk, err);
-    return rc == RC_OK ? member_open(&opt, &s->member, err) : rc;
+    return rc == RC_OK ? member_open(&opt, &s->open.member, err) : rc;
 }
 
 static void on_fetching_turn(void *arg)
@@ -404,21 +334,16 @@ static void on_fetching_turn(void *arg)
     peers_turn(((struct server *)arg)->peer_transport.peers);
 }
 
-enum rc server_rebuild(struct server *s, struct err *err)
+static enum rc open_for_repair(struct server *s, bool reconciles, struct err *err)
 {
-    server_close_data(s);
-    return open_data(s, err);
-}
-
-/* Rebuild the database from the WAL, or begin to fetch a peer's. Call repair_begin first. */
-static enum rc replace_damaged(struct server *s, struct err *err)
-{
-    server_close_data(s);
-    enum rc rc = datadir_has_log(&s->dir, s->env->disk) ? open_without_database(s, err) : RC_OK;
+    enum repair_source source = REPAIR_IMPOSSIBLE;
+    enum rc rc = datadir_has_log(&s->dir, s->env->disk) ? open_wal(s, err) : RC_OK;
     if (rc == RC_OK)
-        rc = repair_prepare(&s->repair, s->member, err);
-    if (rc == RC_OK && !s->repair.fetching)
-        return server_rebuild(s, err);
+        rc = repair_prepare(&s->repair, s->open.member, &source, err);
+    if (rc == RC_OK && source == REPAIR_FROM_WAL) {
+        events_add(&s->events, LIFE_REBUILD);
+        return RC_OK;
+    }
     if (rc == RC_OK)
         rc = peer_transport_load_tls(&s->peer_transport, &s->peers, err);
     if (rc == RC_OK)
@@ -427,65 +352,7 @@ static enum rc replace_damaged(struct server *s, struct err *err)
         return rc;
     server_open_peers(s);
     io_loop_on_turn(s->loop, on_fetching_turn, s);
-    /* No peer connects to a member that was removed or is foreign; only reports reveal that. */
-    return reconciling_is_on(&s->reconciling) ? membership_check(s, err) : RC_OK;
-}
-
-enum rc server_reopen_switching(struct server *s, struct err *err)
-{
-    const char *found = member_damage(s->member);
-    AUTO(mem_free_at) char *damage = found ? mem_strdup(found) : NULL;
-    s->conns.muted = damage;
-    server_disconnect(s);
-    member_stop(s->member);
-    server_close_data(s);
-    enum rc rc = switching_reopen(s, damage, err);
-    if (rc == RC_OK && damage && !s->switching.dir) {
-        repair_begin(&s->repair, s->storage, damage);
-        return replace_damaged(s, err);
-    }
-    if (rc == RC_OK)
-        rc = open_data(s, err);
-    http_conns_shutdown(&s->conns); /* opened meanwhile */
-    return rc;
-}
-
-enum rc server_open_data(struct server *s, struct err *err)
-{
-    repair_init(&s->repair, s->env, &s->dir, &s->peer_transport);
-    if (s->dir.fresh && datadir_has_log(&s->dir, s->env->disk)) {
-        repair_begin(&s->repair, s->storage, "the file is missing or empty");
-        enum rc rc = s->switching.dir ? switching_reopen(s, NULL, err) : RC_OK;
-        return rc == RC_OK ? replace_damaged(s, err) : rc;
-    }
-    enum rc rc = open_data(s, err);
-    if (!s->member || !member_damage(s->member) || s->fatal != RC_OK)
-        return rc;
-    *err = (struct err){0};
-    if (s->switching.dir)
-        return server_reopen_switching(s, err);
-    repair_begin(&s->repair, s->storage, member_damage(s->member));
-    return replace_damaged(s, err);
-}
-
-static bool follows(void *arg)
-{
-    return !consensus_is_leader(member_consensus(((const struct server *)arg)->member));
-}
-
-/* Let another member lead, so that the others need not find out that this one is gone. */
-void server_transfer_leadership(struct server *s)
-{
-    if (member_transfer(s->member, 0) == RC_OK)
-        io_loop_run_until(s->loop, (uint32_t)s->conf->election_timeout_ms, follows, s);
-}
-
-enum rc server_repair(struct server *s, struct err *err)
-{
-    repair_begin(&s->repair, s->storage, member_damage(s->member));
-    s->conns.muted = true;
-    server_transfer_leadership(s);
-    return replace_damaged(s, err);
+    return reconciles ? membership_check(s, err) : RC_OK;
 }
 
 /* ---- A snapshot from a peer ---- */
@@ -494,24 +361,65 @@ enum rc server_repair(struct server *s, struct err *err)
 static enum rc replace_store(void *arg, struct err *err)
 {
     struct server *s = arg;
-    storage_close(s->storage);
-    s->storage = NULL;
+    storage_close(s->open.storage);
+    s->open.storage = NULL;
     enum rc rc = install_replace_db(s->peer_transport.received, s->env->disk, &s->dir, err);
     return rc == RC_OK ? open_store(s, err) : rc;
 }
 
 enum rc server_install(struct server *s, struct err *err)
 {
-    close_member(s);
     enum rc rc = installing_await(&s->installing, replace_store, s, err);
-    if (rc != RC_OK)
-        return rc;
-    store_on_row(s->storage, installing_yield, &s->installing);
-    rc = open_data(s, err);
-    http_conns_shutdown(&s->conns); /* opened during the installation */
     if (rc == RC_OK)
+        store_on_row(s->open.storage, installing_yield, &s->installing);
+    return rc;
+}
+
+/* ---- Opening and closing ---- */
+
+enum rc server_open(struct server *s, const struct life_step *step, struct err *err)
+{
+    if (step->action == LIFE_REPAIR)
+        return open_for_repair(s, step->reconciles, err);
+    bool installed = s->open.storage;
+    enum rc rc = open_with_database(s, step->reconciles, err);
+    http_conns_shutdown(&s->conns); /* s->installing has answered these */
+    if (rc == RC_OK && installed)
         log_info(s->env->log, "server.state_installed", "revision",
-                 I64(kv_revision(state_kv(member_state(s->member)))), "what",
+                 I64(kv_revision(state_kv(member_state(s->open.member)))), "what",
                  STR("applied snapshot"));
     return rc;
+}
+
+void server_disconnect(struct server *s)
+{
+    repair_stop_fetching(&s->repair);
+    reconciling_disconnect(&s->reconciling);
+    standalone_end(&s->first_start.standalone);
+    switching_disconnect(&s->switching);
+    peers_free(s->peer_transport.peers);
+    s->peer_transport.peers = NULL; /* the member may still have something to say */
+    io_loop_close_conns(s->loop);   /* a client that leaves the queue for a lock deletes its key */
+    resident_end(&s->open.resident);
+    revocations_pause(&s->revocations);
+}
+
+void server_close(struct server *s, const struct life_step *step)
+{
+    server_disconnect(s);
+    if (s->open.member && step->close == LIFE_CLOSE_FLUSH)
+        member_stop(s->open.member);
+    io_loop_on_turn(s->loop, NULL, NULL);
+    if (s->open.services.api) {
+        member_refuse_all(s->open.member); /* calls outlive their connections */
+        services_close(&s->open.services);
+        audit_log_pause(s->audit, consensus_applied(member_consensus(s->open.member)));
+    }
+    switching_release_member(&s->switching);
+    member_free(s->open.member);
+    s->conns.muted = false;
+    bool installs = step->action == LIFE_INSTALL; /* replace_store then closes the database */
+    if (!installs)
+        storage_close(s->open.storage);
+    s->open = (struct open_member){.storage = installs ? s->open.storage : NULL};
 }

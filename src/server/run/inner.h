@@ -17,22 +17,33 @@
 #include "server/run/revocations.h"
 #include "server/run/switching.h"
 
+/* What exists from server_open until server_close. */
+struct open_member {
+    struct storage *storage; /* also open between LIFE_INSTALL and the next server_open */
+    uint64_t pairing;        /* of the storage and the log */
+    struct member *member;
+    struct services services; /* closed during a repair */
+    struct resident resident;
+};
+
 struct server {
     struct conf *conf;
     struct daemon daemon;
     struct io_loop *loop;
     struct env *env;
+    enum life_state state;
+    struct events events;
+    enum rc failure; /* the cause of LIFE_EVENTS_FATAL, which `err` describes */
+    struct err *err; /* server_run's */
+    char *damage;    /* describes the last LIFE_DAMAGED */
+    struct open_member open;
     struct datadir dir;
     struct identity id;
     struct first_start first_start;
-    struct storage *storage;
-    uint64_t pairing; /* of the storage and the log */
-    struct member *member;
     struct audit_log *audit; /* NULL without --audit-log */
     struct peer_transport peer_transport;
     struct cluster_log cluster_log;
     struct examiner examiner;
-    struct services services;     /* closed while a snapshot is installed */
     struct installing installing; /* answers clients while the services are closed */
     struct repair repair;
     struct switching switching;
@@ -49,56 +60,57 @@ struct server {
     struct listeners listeners;
     struct timer removed;     /* runs when this member was removed from the cluster */
     const char **client_urls; /* texts, for the member list */
-    struct resident resident;
-    const char *program; /* server_run's */
-    bool started; /* start has returned, so the member is opened for an installation or a repair */
-    bool looping; /* the main event loop is running, not a nested one */
-    bool published; /* the log says so */
-    bool ready;     /* likewise */
-    enum rc fatal;
-    struct err *err; /* server_run's */
+    const char *program;      /* server_run's */
+    bool started;             /* the listeners accept connections, and signals are caught */
+    bool published;           /* the log says so */
+    bool ready;               /* likewise */
 };
+
+static inline bool server_has_failed(const struct server *s)
+{
+    return s->events.pending & LIFE_EVENTS_FATAL;
+}
 
 /* Bind the server's addresses, and choose the handler for each kind of listener (listen.c). */
 MUST_USE enum rc server_listen(struct server *s, struct err *err);
 
-/* The functions below are in data.c. */
+/* The functions below are in lifecycle.c. */
 
 /* Log why nothing can be written safely any more, and stop. Acknowledged writes are on disk. */
 void server_fail(void *arg, enum rc rc, const char *sentence);
 /* Stop soon, because this member was removed from the cluster. */
 void server_on_removed(void *arg);
+/* Call this when s->dir and s->id describe the member that is to be opened. */
+void server_adopt_data(struct server *s);
+/* Execute steps until the server must stop, and return s->failure. Before s->started is set, return
+ * instead of running the event loop. */
+MUST_USE enum rc server_advance(struct server *s);
+/* Execute the last step, which closes the member. rc is the server's result so far. */
+void server_stop(struct server *s, enum rc rc);
+
+/* The functions below are in data.c. The first two may run the event loop. */
+
+/* Execute LIFE_OPEN or LIFE_REPAIR. After a failure, the member must still be closed. */
+MUST_USE enum rc server_open(struct server *s, const struct life_step *step, struct err *err);
+MUST_USE enum rc server_install(struct server *s, struct err *err);
+/* Close the connections, the member and its database. s->installing answers clients from now on. */
+void server_close(struct server *s, const struct life_step *step);
 /* Connect to the other members in moat's peer protocol. */
 void server_open_peers(struct server *s);
-
-/* The following functions may run the event loop, except server_announce. */
-
-/* Open the member and its services. If the database is damaged or missing, begin its repair. */
-MUST_USE enum rc server_open_data(struct server *s, struct err *err);
-/* Begin the repair of damage that the running member has found. */
-MUST_USE enum rc server_repair(struct server *s, struct err *err);
-/* Stop waiting for a peer's database, and rebuild the database from the WAL. */
-MUST_USE enum rc server_rebuild(struct server *s, struct err *err);
-/* During the switch from etcd, close the member and open it again. */
-MUST_USE enum rc server_reopen_switching(struct server *s, struct err *err);
-/* Replace the database with the received snapshot, and open the member again. */
-MUST_USE enum rc server_install(struct server *s, struct err *err);
-/* Log that the server is ready, once it is. */
-void server_announce(struct server *s);
-void server_transfer_leadership(struct server *s);
 /* Close all connections to clients and peers. */
 void server_disconnect(struct server *s);
-/* Close the member and its database, as a crash would. */
-void server_close_data(struct server *s);
+/* Log that the server is ready, once it is. */
+void server_announce(struct server *s);
 
 /* The functions below are in membership.c, for --members-file. */
 
-/* Open the stored member, or begin to wait without one. */
+/* Start the reconciler, and adopt the stored member if there is one. */
 MUST_USE enum rc membership_start(struct server *s, struct err *err);
 /* Pass the opened member to the reconciler. Returns RC_FOREIGN if it is not this server's. */
 MUST_USE enum rc membership_check(struct server *s, struct err *err);
-/* After the event loop has stopped: is there a step for membership_change? */
-bool membership_is_due(const struct server *s);
-MUST_USE enum rc membership_change(struct server *s, struct err *err);
+/* These execute the actions of the same names. */
+void membership_leave(struct server *s, enum server_state waits_as);
+MUST_USE enum rc membership_retire(struct server *s, struct err *err);
+MUST_USE enum rc membership_adopt(struct server *s, struct err *err);
 
 #endif

@@ -27,27 +27,31 @@ static struct layer *serve(struct server *s, struct http_handler *handler,
 static struct layer *on_client(void *arg, const struct http_peer *peer)
 {
     struct server *s = arg;
-    return serve(s, s->services.api ? api_handler(s->services.api, RPC_PROTOCOLS_ALL) : NULL, peer);
+    return serve(s,
+                 s->open.services.api ? api_handler(s->open.services.api, RPC_PROTOCOLS_ALL) : NULL,
+                 peer);
 }
 
 static struct layer *on_grpc_client(void *arg, const struct http_peer *peer)
 {
     struct server *s = arg;
-    return serve(s, s->services.api ? api_handler(s->services.api, RPC_PROTOCOLS_GRPC) : NULL,
-                 peer);
+    return serve(
+        s, s->open.services.api ? api_handler(s->open.services.api, RPC_PROTOCOLS_GRPC) : NULL,
+        peer);
 }
 
 static struct layer *on_http_client(void *arg, const struct http_peer *peer)
 {
     struct server *s = arg;
-    return serve(s, s->services.api ? api_handler(s->services.api, RPC_PROTOCOLS_HTTP) : NULL,
-                 peer);
+    return serve(
+        s, s->open.services.api ? api_handler(s->open.services.api, RPC_PROTOCOLS_HTTP) : NULL,
+        peer);
 }
 
 static struct layer *on_metrics(void *arg, const struct http_peer *peer)
 {
     struct server *s = arg;
-    return serve(s, s->services.api ? web_metrics_handler(&s->services.web) : NULL, peer);
+    return serve(s, s->open.services.api ? web_metrics_handler(&s->open.services.web) : NULL, peer);
 }
 
 static struct layer *on_peer_client(void *arg, const struct http_peer *peer)
@@ -56,8 +60,9 @@ static struct layer *on_peer_client(void *arg, const struct http_peer *peer)
     if (reconciling_waits(&s->reconciling))
         return serve(s, rpc_server_handler(s->reconciling.rpc, RPC_PROTOCOLS_ALL), peer);
     if (s->switching.transport)
-        return rafthttp_accept(s->switching.transport, web_peer_handler(&s->services.web), peer);
-    return serve(s, s->services.api ? web_peer_handler(&s->services.web) : NULL, peer);
+        return rafthttp_accept(s->switching.transport, web_peer_handler(&s->open.services.web),
+                               peer);
+    return serve(s, s->open.services.api ? web_peer_handler(&s->open.services.web) : NULL, peer);
 }
 
 static struct layer *on_probe(void *arg)

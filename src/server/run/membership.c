@@ -1,10 +1,9 @@
-/* With --members-file, a server outlives its members. This file opens and closes them as the
- * reconciler decides. */
+/* With --members-file, a server outlives its members. This file has the lifecycle's actions that
+ * adopt a member and leave it. */
 #include "core/base/mem.h"
 #include "core/env/metrics.h"
 #include "core/os/clock.h"
 #include "core/os/disk.h"
-#include "db/member/conflict.h"
 #include "server/audit/log.h"
 #include "server/datadir/ids.h"
 #include "server/datadir/volume.h"
@@ -12,7 +11,6 @@
 
 #include <errno.h>
 #include <inttypes.h>
-#include <stdlib.h>
 #include <unistd.h>
 
 /* ---- Opening ---- */
@@ -30,13 +28,12 @@ static void take_identity(struct server *s, uint64_t cluster_to_join)
 }
 
 /* If a crash has left an empty log, only the cluster's founder may begin that log. */
-static enum rc open_stored(struct server *s, struct err *err)
+static void take_stored_identity(struct server *s)
 {
     const struct inspection *found = &s->first_start.inspection;
     take_identity(s, 0);
     if (!found->unowned && !(found->single && found->empty_log))
         s->conf->initial_cluster_state = CONF_CLUSTER_EXISTING;
-    return server_open_data(s, err);
 }
 
 static bool has_url(const struct identity *id, const char *url)
@@ -50,7 +47,7 @@ static bool has_url(const struct identity *id, const char *url)
 static bool is_own_data(const struct server *s, const char *listed)
 {
     const struct pb_member *self =
-        members_find(state_members(member_state(s->member)), s->id.member_id);
+        members_find(state_members(member_state(s->open.member)), s->id.member_id);
     if (listed && has_url(&s->id, listed))
         return true;
     if (identity_is_chosen(s->conf))
@@ -62,9 +59,9 @@ enum rc membership_check(struct server *s, struct err *err)
 {
     struct reconciler *r = &s->reconciling.reconciler;
     const char *listed = members_file_url(&r->file, r->name);
-    reconciler_set_member(r, s->member);
+    reconciler_set_member(r, s->open.member);
     reconciling_resume(&s->reconciling);
-    if (s->repair.fetching || is_own_data(s, listed)) /* the database has the member's URL */
+    if (s->state == LIFE_REPAIRING || is_own_data(s, listed)) /* the URL is in the database */
         return RC_OK;
     return err_set(err, RC_FOREIGN,
                    "%s belongs to member %" PRIx64 " of cluster %" PRIx64 ", whose peer URL is %s, "
@@ -76,41 +73,27 @@ enum rc membership_check(struct server *s, struct err *err)
 
 /* ---- Closing ---- */
 
-static void close_member(struct server *s, enum server_state state, const char *fault)
+void membership_leave(struct server *s, enum server_state waits_as)
 {
     timer_stop(s->env->timers, &s->removed);
-    server_close_data(s);
-    free(s->peer_transport.received);
-    s->peer_transport.received = NULL;
     audit_log_close(s->audit);
     s->audit = NULL;
     cluster_log_fini(&s->cluster_log);
     s->cluster_log = (struct cluster_log){0};
-    s->services = (struct services){0};
     s->published = s->ready = false;
     repair_fini(&s->repair);
     s->repair.active = false;
     env_gauge(s->env, db_damaged, 0);
-    reconciler_set_state(&s->reconciling.reconciler, state, fault);
+    reconciler_set_state(&s->reconciling.reconciler, waits_as, s->err->text);
     reconciling_resume(&s->reconciling);
-}
-
-/* Wait instead of exiting if the member's data conflicts with the cluster. */
-static enum rc absorb_conflict(struct server *s, enum rc rc, struct err *err)
-{
-    struct reconciler *r = &s->reconciling.reconciler;
-    bool lost = s->member && member_has_lost_data(s->member);
-    if (rc != RC_FOREIGN || !(lost || r->member))
-        return rc;
-    reconciler_set_member(r, s->member);
-    close_member(s, lost ? SERVER_LOST : SERVER_BLOCKED, err->text);
-    s->fatal = RC_OK;
-    *err = (struct err){0};
-    return RC_OK;
+    if (server_has_failed(s))
+        return;
+    s->failure = RC_OK;
+    *s->err = (struct err){0};
 }
 
 /* One rename moves the database and the WAL, so a crash leaves both or neither. */
-static enum rc retire(struct server *s, struct err *err)
+enum rc membership_retire(struct server *s, struct err *err)
 {
     struct reconciler *r = &s->reconciling.reconciler;
     AUTO(mem_free_at)
@@ -128,7 +111,7 @@ static enum rc retire(struct server *s, struct err *err)
     return RC_OK;
 }
 
-/* ---- Interface ---- */
+/* ---- Adopting a member ---- */
 
 enum rc membership_start(struct server *s, struct err *err)
 {
@@ -139,8 +122,10 @@ enum rc membership_start(struct server *s, struct err *err)
         return rc;
     reconciling_start(&s->reconciling, &s->peer_transport, &s->budget);
     s->installing.reconciling = &s->reconciling;
-    if (!s->first_start.empty)
-        return absorb_conflict(s, open_stored(s, err), err);
+    if (!s->first_start.empty) {
+        take_stored_identity(s);
+        return RC_OK;
+    }
     reconciling_resume(&s->reconciling);
     /* A server that cannot store data must fail now, and not each time that it was added. */
     rc = os_disk_make_path(s->env->disk, s->dir.data, err);
@@ -152,25 +137,8 @@ enum rc membership_start(struct server *s, struct err *err)
     return rc;
 }
 
-bool membership_is_due(const struct server *s)
+enum rc membership_adopt(struct server *s, struct err *err)
 {
-    if (!reconciling_is_on(&s->reconciling) || s->daemon.stopping)
-        return false;
-    return s->fatal != RC_OK ? s->fatal == RC_FOREIGN : s->reconciling.action != RECONCILE_WAIT;
-}
-
-enum rc membership_change(struct server *s, struct err *err)
-{
-    enum reconcile_action action = s->reconciling.action;
-    if (s->fatal != RC_OK)
-        return absorb_conflict(s, s->fatal, err);
-    if (action == RECONCILE_RETIRE)
-        return retire(s, err);
-    if (action == RECONCILE_LEAVE) {
-        reconciler_set_member(&s->reconciling.reconciler, s->member);
-        close_member(s, SERVER_REMOVED, "");
-        return RC_OK;
-    }
     /* Another process may have restored a backup there while this server was waiting. */
     server_disconnect(s);
     datadir_fini(&s->dir);
@@ -180,8 +148,11 @@ enum rc membership_change(struct server *s, struct err *err)
         rc = first_start_prepare(&s->first_start, err);
     if (rc != RC_OK)
         return rc;
-    if (!s->first_start.empty)
-        return absorb_conflict(s, open_stored(s, err), err);
-    take_identity(s, action == RECONCILE_JOIN ? s->reconciling.cluster : 0);
-    return server_open_data(s, err);
+    if (s->first_start.empty)
+        take_identity(s, s->reconciling.cluster);
+    else
+        take_stored_identity(s);
+    s->first_start.empty = false;
+    server_adopt_data(s);
+    return RC_OK;
 }

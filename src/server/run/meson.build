@@ -13,6 +13,7 @@ lib = static_library(folder.underscorify(), files(
   'join.c',
   'jwt_load.c',
   'learner_lag.c',
+  'lifecycle.c',
   'listen.c',
   'membership.c',
   'peer_transport.c',

@@ -118,9 +118,10 @@ static enum rc adopt(void *arg, const char *path, uint64_t *index, struct err *e
 static void on_state(void *arg, const char *path, uint64_t index)
 {
     struct peer_transport *o = arg;
+    free(o->received);
     o->received = mem_strdup(path);
     o->received_index = index;
-    io_loop_stop(o->loop);
+    events_add(o->events, LIFE_SNAPSHOT);
 }
 
 static void on_removed(void *arg)

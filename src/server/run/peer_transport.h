@@ -10,9 +10,11 @@
 #include "server/datadir/datadir.h"
 #include "server/datadir/identity.h"
 #include "server/peer/peers.h"
+#include "server/run/events.h"
 
 struct peer_transport {
     struct io_loop *loop;
+    struct events *events; /* the server's */
     const struct conf *conf;
     const struct identity *id;
     const struct datadir *dir;
@@ -31,9 +33,8 @@ struct peer_transport {
     void (*on_stop)(void *arg, enum rc rc, const char *sentence);
     void (*on_foreign)(void *arg, uint64_t cluster, uint64_t to, struct slice urls);
     void *foreign_arg; /* first argument of on_foreign; on_foreign may be NULL */
-    /* When a snapshot from the leader has arrived, `received` and `received_index` are set and the
-     * event loop is stopped, so that the server can install the snapshot. */
-    char *received;          /* path of the snapshot, or NULL; the server frees it */
+    /* These two describe the last LIFE_SNAPSHOT. */
+    char *received;          /* path of the snapshot; the server frees it when it stops */
     uint64_t received_index; /* index of the snapshot's last entry */
 };
 

@@ -61,13 +61,16 @@ static void on_step(struct timer *t)
 {
     struct reconciling *g = CONTAINER_OF(t, struct reconciling, step);
     struct reconciler *r = &g->reconciler;
-    if (g->action == RECONCILE_WAIT)
-        g->action = reconciler_step(r, &g->cluster);
-    if (g->action != RECONCILE_WAIT)
-        io_loop_stop(g->transport->loop);
+    uint64_t cluster = 0;
+    enum reconcile_action action = reconciler_step(r, &cluster);
     log_reason(g);
-    env_after(r->env, t,
-              (uint64_t)(r->settled ? CONTACTS_RETRY_MS : RECONCILER_STEP_MS) * NS_PER_MS);
+    if (action == RECONCILE_WAIT) {
+        env_after(r->env, t,
+                  (uint64_t)(r->settled ? CONTACTS_RETRY_MS : RECONCILER_STEP_MS) * NS_PER_MS);
+        return;
+    }
+    g->cluster = action == RECONCILE_JOIN ? cluster : 0;
+    events_add(g->transport->events, life_event_of(action));
 }
 
 /* ---- Start and stop ---- */
@@ -112,7 +115,6 @@ void reconciling_start(struct reconciling *g, const struct peer_transport *trans
 
 void reconciling_resume(struct reconciling *g)
 {
-    g->action = RECONCILE_WAIT;
     env_after(g->reconciler.env, &g->step, 0);
 }
 

@@ -15,9 +15,7 @@ struct reconciling { /* {0} without --members-file */
     struct reconciler reconciler;
     const struct peer_transport *transport;
     struct rpc_server *rpc; /* serves the peer port while the server has no member */
-    /* An action on the server itself stops the event loop, and is pending until it is reset. */
-    enum reconcile_action action;
-    uint64_t cluster; /* for RECONCILE_JOIN */
+    uint64_t cluster;       /* with LIFE_ADMITTED: the cluster to join, or 0 to create one */
 
     struct arena arena;
     struct timer step;
@@ -37,7 +35,7 @@ struct reconciling { /* {0} without --members-file */
 /* Read the file. Decisions begin with reconciling_resume. */
 void reconciling_start(struct reconciling *g, const struct peer_transport *transport,
                        struct http_budget *budget);
-/* Reset the pending action, and decide again. */
+/* Decide again. Each lifecycle event of the reconciler suspends the decisions until this call. */
 void reconciling_resume(struct reconciling *g);
 /* Stop deciding, before the member or the connections are closed. */
 void reconciling_disconnect(struct reconciling *g);

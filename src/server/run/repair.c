@@ -158,16 +158,13 @@ static void on_poll(struct timer *t)
     struct repair *r = CONTAINER_OF(t, struct repair, poll);
     struct member *m = r->transport->member;
     struct err no_room = {0};
-    env_after(r->env, t, REPAIR_POLL_MS * (uint64_t)NS_PER_MS);
-    if (!r->rebuilds && is_rebuild_due(r)) {
-        r->rebuilds = true;
+    if (is_rebuild_due(r)) {
         log_warn(r->env->log, "storage.repairing", "source", STR("wal"), "why",
                  STR("no other member has sent an intact database"));
-    }
-    if (r->rebuilds) {
-        io_loop_stop(r->transport->loop);
+        events_add(r->transport->events, LIFE_REBUILD);
         return;
     }
+    env_after(r->env, t, REPAIR_POLL_MS * (uint64_t)NS_PER_MS);
     if (peers_is_fetching(r->transport->peers)) {
         complain_after(r, REPAIR_WAIT_S);
         return;
@@ -222,7 +219,8 @@ void repair_begin(struct repair *r, struct storage *storage, const char *what)
               STR("this member serves no requests until its database is repaired"));
 }
 
-enum rc repair_prepare(struct repair *r, const struct member *m, struct err *err)
+enum rc repair_prepare(struct repair *r, const struct member *m, enum repair_source *out,
+                       struct err *err)
 {
     const struct datadir *d = r->dir;
     /* If the damaged file stays, the next start must verify all rows instead of serving it. */
@@ -243,20 +241,20 @@ enum rc repair_prepare(struct repair *r, const struct member *m, struct err *err
     if (rc != RC_OK)
         return rc;
     on_measure(&r->measure);
-    r->fetching = source == REPAIR_FROM_PEER;
-    log_warn(r->env->log, "storage.repairing", "source", STR(r->fetching ? "peer" : "wal"));
-    if (r->fetching)
+    bool fetches = source == REPAIR_FROM_PEER;
+    log_warn(r->env->log, "storage.repairing", "source", STR(fetches ? "peer" : "wal"));
+    if (fetches)
         env_after(r->env, &r->poll, 0);
     r->rebuild_ns = env_now_ns(r->env) + REPAIR_PEER_WAIT_S * (uint64_t)NS_PER_S;
     complain_after(r, REPAIR_WAIT_S);
+    *out = source;
     return RC_OK;
 }
 
 void repair_stop_fetching(struct repair *r)
 {
-    if (r->fetching)
+    if (r->env)
         timer_stop(r->env->timers, &r->poll);
-    r->fetching = r->rebuilds = false;
 }
 
 void repair_end(struct repair *r)

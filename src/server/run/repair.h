@@ -23,8 +23,6 @@ struct repair {
     const struct datadir *dir;
     const struct peer_transport *transport;
     bool active;              /* from repair_begin until repair_end */
-    bool fetching;            /* the member is open without a database, and waits for a peer's */
-    bool rebuilds;            /* no peer has helped; the loop was stopped for a rebuild */
     bool outdated;            /* the file db.repairing exists (member_options.repaired) */
     uint64_t damaged_index;   /* last entry in the damaged database; 0 if unknown */
     uint64_t caught_up_index; /* last applied entry when the repaired member began to serve */
@@ -43,10 +41,11 @@ void repair_fini(struct repair *r);
 /* Log and count the damage, which `what` describes. storage is NULL if it could not be opened. */
 void repair_begin(struct repair *r, struct storage *storage, const char *what);
 /* Choose the source of the new database and set the damaged one aside, which must be closed. m was
- * opened with member_options.repairs, or is NULL if there is no WAL. If r->fetching is set
- * afterwards, open the peer transport; otherwise open the member again with a new database. On
- * failure, err says what the operator can do. */
-MUST_USE enum rc repair_prepare(struct repair *r, const struct member *m, struct err *err);
+ * opened with member_options.repairs, or is NULL if there is no WAL. For REPAIR_FROM_PEER, open the
+ * peer transport next; LIFE_SNAPSHOT or LIFE_REBUILD then ends the wait. On failure, err says what
+ * the operator can do. */
+MUST_USE enum rc repair_prepare(struct repair *r, const struct member *m, enum repair_source *out,
+                                struct err *err);
 /* Call this before the peer transport is closed. */
 void repair_stop_fetching(struct repair *r);
 /* Log that the member has a database again, if a repair was in progress. */

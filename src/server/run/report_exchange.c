@@ -187,9 +187,9 @@ void report_exchange_serve(void *reconciling, struct rpc_http_request *req)
     }
     if (slice_is(req->path, SERVER_BOOTSTRAP_PATH) && !req->foreign)
         reconciler_permit(&g->reconciler);
-    if (g->action == RECONCILE_WAIT)
+    if (timer_active(&g->step))
         reconciler_report(&g->reconciler, q, &out.body);
-    else /* the report would be false in a moment */
+    else /* a lifecycle event is pending, so the report would be false in a moment */
         out.status = 503;
     rpc_http_answer(req, &out);
 }

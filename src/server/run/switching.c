@@ -123,29 +123,52 @@ static enum rc clean_up(struct server *s, struct err *err)
     return RC_OK;
 }
 
-static enum rc discard_database(struct server *s, const char *damage, struct err *err)
+/* ---- The lifecycle's actions ---- */
+
+enum life_switch switching_progress(const struct server *s)
 {
-    struct switching *w = &s->switching;
-    bool locked = switch_dir_is_locked(w->dir);
-    if (locked || w->rebuilt)
-        return err_set(err, RC_CORRUPT, "%s is damaged: %s; check the disk, and %s", s->dir.db,
-                       damage, locked ? "replace this member" : "start moat or etcd again");
-    w->rebuilt = true;
-    log_warn(s->env->log, "switch.rebuilding", "file", STR(s->dir.db), "why", STR(damage));
-    return switch_dir_discard(w->dir, err);
+    const struct switching *w = &s->switching;
+    if (!w->dir)
+        return LIFE_SWITCH_NONE;
+    if (!switch_dir_is_locked(w->dir))
+        return w->rebuilt ? LIFE_SWITCH_REBUILT : LIFE_SWITCH_CACHED;
+    return datadir_has_log(&s->dir, s->env->disk) ? LIFE_SWITCH_TAKEN_OVER : LIFE_SWITCH_LOCKED;
 }
 
-enum rc switching_reopen(struct server *s, const char *damage, struct err *err)
+enum rc switching_reread(struct server *s, struct err *err)
 {
     struct switching *w = &s->switching;
-    w->reopens = false;
-    if (switch_dir_is_locked(w->dir) && datadir_has_log(&s->dir, s->env->disk))
-        return clean_up(s, err);
-    enum rc rc = damage ? discard_database(s, damage, err) : RC_OK;
     switching_fini(w);
-    if (rc == RC_OK)
-        rc = open_dir(s, err);
+    enum rc rc = open_dir(s, err);
     return rc == RC_OK && w->dir ? switch_dir_prepare(w->dir, err) : rc;
+}
+
+enum rc switching_discard_cache(struct server *s, struct err *err)
+{
+    s->switching.rebuilt = true;
+    log_warn(s->env->log, "switch.rebuilding", "file", STR(s->dir.db), "why", STR(s->damage));
+    enum rc rc = switch_dir_discard(s->switching.dir, err);
+    return rc == RC_OK ? switching_reread(s, err) : rc;
+}
+
+enum rc switching_end(struct server *s, struct err *err)
+{
+    struct err why = {0};
+    switching_disconnect(&s->switching);
+    switching_release_member(&s->switching);
+    if (!s->open.member)
+        return clean_up(s, err);
+    if (clean_up(s, &why) != RC_OK) /* a running member does not need the clean-up */
+        log_warn(s->env->log, "switch.clean_up_failed", "why", STR(why.text), "note",
+                 STR("the next start of this member moves etcd's remaining files"));
+    return RC_OK;
+}
+
+enum rc switching_give_up(struct server *s, struct err *err)
+{
+    bool locked = switch_dir_is_locked(s->switching.dir);
+    return err_set(err, RC_CORRUPT, "%s is damaged: %s; check the disk, and %s", s->dir.db,
+                   s->damage, locked ? "replace this member" : "start moat or etcd again");
 }
 
 /* ---- The engine's callbacks ---- */
@@ -208,15 +231,9 @@ static enum rc lock_out(void *arg, struct err *err)
     if (rc != RC_OK)
         return rc;
     end_checkpoints(&s->switching);
-    rc = switch_dir_lock_out(s->switching.dir, s->storage, err);
+    rc = switch_dir_lock_out(s->switching.dir, s->open.storage, err);
     update_database_path(s);
     return rc;
-}
-
-static void request_reopen(struct server *s)
-{
-    s->switching.reopens = true;
-    io_loop_stop(s->loop);
 }
 
 static void on_snapshot(void *arg, const struct raftpb_snapshot *snapshot)
@@ -227,7 +244,7 @@ static void on_snapshot(void *arg, const struct raftpb_snapshot *snapshot)
     enum rc rc = switch_store_snapshot(s->env, s->dir.root, switch_dir_wal(s->switching.dir),
                                        snapshot, &err);
     if (rc == RC_OK)
-        request_reopen(s);
+        events_add(&s->events, LIFE_REOPEN);
     else
         server_fail(s, rc, err.text);
 }
@@ -256,18 +273,18 @@ struct member_delegate *switching_new_delegate(struct server *s)
 enum rc switching_start(struct server *s, struct err *err)
 {
     struct switching *w = &s->switching;
-    enum rc rc = w->engine ? switch_start(w->engine, s->member, err) : RC_OK;
+    enum rc rc = w->engine ? switch_start(w->engine, s->open.member, err) : RC_OK;
     if (rc != RC_OK || !w->engine)
         return rc;
-    s->peer_transport.member = s->member; /* for conflict_check */
-    s->peer_transport.id = &s->id;        /* for the examiner */
-    w->suspended = *member_conflict(s->member);
+    s->peer_transport.member = s->open.member; /* for conflict_check */
+    s->peer_transport.id = &s->id;             /* for the examiner */
+    w->suspended = *member_conflict(s->open.member);
     w->transport =
         rafthttp_new(&(struct rafthttp_options){.loop = s->loop,
                                                 .port = &w->port,
                                                 .engine = w->engine,
-                                                .member = s->member,
-                                                .storage = s->storage,
+                                                .member = s->open.member,
+                                                .storage = s->open.storage,
                                                 .tls = s->peer_transport.tls,
                                                 .tls_only = conf_peers_need_certificates(s->conf),
                                                 .snap_dir = s->dir.root,
@@ -283,9 +300,9 @@ enum rc switching_start(struct server *s, struct err *err)
                                             .arg = s,
                                             .done = on_probed});
     if (!switch_dir_is_locked(w->dir))
-        w->checkpoints = switch_checkpoints_new(
-            &(struct switch_checkpoints_options){s->env, s->dir.root, switch_dir_wal(w->dir),
-                                                 s->member, s->storage, s->conf->snapshot_count});
+        w->checkpoints = switch_checkpoints_new(&(struct switch_checkpoints_options){
+            s->env, s->dir.root, switch_dir_wal(w->dir), s->open.member, s->open.storage,
+            s->conf->snapshot_count});
     return RC_OK;
 }
 
@@ -295,18 +312,12 @@ bool switching_before_turn(struct server *s)
     if (!w->engine)
         return true;
     switch_turn(w->engine);
-    if (s->fatal != RC_OK)
+    if (server_has_failed(s))
         return false;
-    if (!member_delegate(s->member) && !s->peer_transport.peers)
+    if (!member_delegate(s->open.member) && !s->peer_transport.peers)
         server_open_peers(s);
-    if (switch_phase(w->engine) != SWITCH_FINISHED)
-        return true;
-    struct err err = {0};
-    switching_disconnect(w);
-    switching_release_member(w);
-    if (clean_up(s, &err) != RC_OK)
-        log_warn(s->env->log, "switch.clean_up_failed", "why", STR(err.text), "note",
-                 STR("the next start of this member moves etcd's remaining files"));
+    if (switch_phase(w->engine) == SWITCH_FINISHED)
+        events_add(&s->events, LIFE_SWITCHED);
     return true;
 }
 
@@ -315,17 +326,17 @@ void switching_after_turn(struct server *s)
     struct switching *w = &s->switching;
     if (!w->transport)
         return;
-    bool suspended = member_delegate(s->member) && *member_conflict(s->member);
+    bool suspended = member_delegate(s->open.member) && *member_conflict(s->open.member);
     rafthttp_turn(w->transport);
     if (w->checkpoints) {
         switch_checkpoints_turn(w->checkpoints, suspended ? 0 : rafthttp_verified(w->transport));
         rafthttp_verify(w->transport, switch_checkpoints_waiting(w->checkpoints));
     }
-    if (suspended || member_service(s->member) != MEMBER_SERVES_NOTHING)
+    if (suspended || member_service(s->open.member) != MEMBER_SERVES_NOTHING)
         daemon_notify_ready(&s->daemon);
     /* Open watches would silently miss all later events. */
     if (suspended && !w->suspended)
-        request_reopen(s);
+        events_add(&s->events, LIFE_REOPEN);
     w->suspended = suspended;
 }
 

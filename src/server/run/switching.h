@@ -1,10 +1,12 @@
 /* switching - runs the server on etcd's data directory, until the switch from etcd has finished
  * (src/switch/README.md).
  *
- * Unless switching_begin has found such a directory, all functions do nothing. */
+ * Unless switching_begin has found such a directory, the functions that are not lifecycle actions
+ * do nothing. */
 #ifndef MOAT_SERVER_RUN_SWITCHING_H
 #define MOAT_SERVER_RUN_SWITCHING_H
 
+#include "server/life/life.h"
 #include "switch/transport/rafthttp.h"
 
 struct server;
@@ -16,8 +18,7 @@ struct switching {
     struct rafthttp_port port;
     struct probes *probes; /* exists together with the transport */
     struct switch_checkpoints *checkpoints;
-    bool reopens;   /* the member must be closed and opened again */
-    bool suspended; /* its clients have been disconnected for that reason */
+    bool suspended; /* the member is suspended, and its clients have been disconnected */
     bool rebuilt;   /* a damaged database has been discarded */
 };
 
@@ -39,8 +40,11 @@ void switching_disconnect(struct switching *w);
 /* Call this before member_free. */
 void switching_release_member(struct switching *w);
 
-/* Read the data directory again while the member is closed. `damage` describes the damage of moat's
- * database, or is NULL. After the takeover, this ends the switch, so that a repair can follow. */
-MUST_USE enum rc switching_reopen(struct server *s, const char *damage, struct err *err);
+enum life_switch switching_progress(const struct server *s);
+/* These execute the lifecycle's actions. Only switching_end may be called with an open member. */
+MUST_USE enum rc switching_reread(struct server *s, struct err *err);
+MUST_USE enum rc switching_discard_cache(struct server *s, struct err *err);
+MUST_USE enum rc switching_end(struct server *s, struct err *err);
+MUST_USE enum rc switching_give_up(struct server *s, struct err *err);
 
 #endif
