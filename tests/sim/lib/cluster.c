@@ -1,6 +1,7 @@
 #include "sim/lib/cluster.h"
 
 #include "core/base/mem.h"
+#include "db/member/conflict.h"
 #include "sim/lib/cluster_inner.h"
 #include "wire/raft_request.h"
 
@@ -112,9 +113,30 @@ static void site_step(struct site *s, enum worker_queue queue)
     else if (queue != QUEUE_COUNT)
         schedule_step(&s->schedule, &s->node.workers, queue);
     else if (s->fetch_ns != 0 && s->fetch_ns <= c->now_ns)
-        site_install(s);
+        site_receive_snapshot(s);
     else
         timers_run(&s->node.timers, c->now_ns);
+}
+
+/* Report the events of this turn. Returns true if the member does not serve any more. */
+static bool follow_lifecycle(struct site *s)
+{
+    const struct sim_process *p = s->process;
+    if (sim_disk_dead(s->disk))
+        site_stop(s, true);
+    else if (s->node.stopped)
+        site_notify(s, member_has_lost_data(s->node.member) ? LIFE_LOST_DATA : LIFE_FAILED);
+    else if (s->node.left)
+        site_leave(s);
+    else if (p->state == LIFE_REPAIRING)
+        damage_continue_repair(s);
+    else if (s->node.damaged)
+        damage_found(s);
+    else if (p->events != 0) /* the step waits for a transfer of the leadership */
+        site_notify(s, 0);
+    else
+        return false;
+    return true;
 }
 
 void cluster_end_turns(struct cluster *c)
@@ -125,16 +147,7 @@ void cluster_end_turns(struct cluster *c)
         s->busy = false;
         if (!s->node.stopped && !sim_disk_dead(s->disk))
             s->busy = node_turn(&s->node);
-        if (sim_disk_dead(s->disk) || s->node.stopped) {
-            site_stop(s, sim_disk_dead(s->disk) || rng_chance(&c->rng, 500000));
-            continue;
-        }
-        if (s->node.left) {
-            site_leave(s);
-            continue;
-        }
-        if (s->damage.missing || s->node.damaged) {
-            damage_turn(s);
+        if (follow_lifecycle(s)) {
             if (s->up)
                 net_pump(s);
             continue;

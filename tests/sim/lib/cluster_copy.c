@@ -34,6 +34,5 @@ bool operator_excuse(struct site *s, enum rc rc)
         return false;
     cluster_say(s->c, "member %zu refuses to start, because it has lost data", s->at);
     s->c->out->refused_starts++;
-    s->start_ns = UINT64_MAX;
     return true;
 }

@@ -1,5 +1,5 @@
-/* cluster_damage - damages the disks of leaders and followers, and repairs them in the server's
- * steps (server/run/repair.h). All other faults continue meanwhile.
+/* cluster_damage - damages the disks of leaders and followers, and asks peers for a database as
+ * server/run/repair.c does. All other faults continue meanwhile.
  *
  * Only a minority is damaged at a time, and no member is removed meanwhile, so that an intact copy
  * always remains. These choices use a separate random generator. */
@@ -15,7 +15,6 @@
 #define AGAIN_PPM      200000u /* of the installed databases */
 #define GIVE_UP_PPM    50000u  /* of the turns in which a member waits for a peer's database */
 #define WAL_DAMAGE_NS  (4 * (uint64_t)NS_PER_S)
-#define TRANSFER_NS    ((uint64_t)NS_PER_S)
 #define WAL_USED_BYTES 16384u
 
 /* ---- A flipped bit in a row ---- */
@@ -145,13 +144,12 @@ static void restore_wal(struct site *s)
 
 /* ---- The repair ---- */
 
-static void set_aside(struct site *s)
+void damage_set_aside(struct site *s)
 {
     damage_forget_row(s);
     storage_close(s->storage);
     s->storage = map_storage_new();
     s->damage.missing = true;
-    s->damage.transfer_until_ns = 0;
 }
 
 static void note_found(struct site *s)
@@ -167,7 +165,6 @@ bool damage_excuse(struct site *s, enum rc rc)
         return false;
     if (s->node.damaged) {
         note_found(s);
-        set_aside(s);
     } else {
         restore_wal(s);
         s->damage.segment[0] = '\0';
@@ -187,8 +184,20 @@ void damage_installed(struct site *s)
         c->out->damages[DAMAGE_REPAIR] += flip_row(s);
 }
 
-/* Returns true if the member must be restarted. */
-static bool continue_repair(struct site *s)
+void damage_rebuilt(struct site *s)
+{
+    s->damage.missing = false;
+    s->c->out->rebuilds++;
+}
+
+void damage_found(struct site *s)
+{
+    if (!(s->process->events & LIFE_DAMAGED))
+        note_found(s);
+    site_notify(s, LIFE_DAMAGED);
+}
+
+void damage_continue_repair(struct site *s)
 {
     struct member *m = s->node.member;
     enum repair_source source = member_repair_source(m);
@@ -197,33 +206,12 @@ static bool continue_repair(struct site *s)
     bool gives_up =
         s->fetch_ns == 0 && member_can_rebuild(m) && rng_chance(&s->c->damage_rng, GIVE_UP_PPM);
     if (source == REPAIR_FROM_WAL || gives_up) {
-        s->damage.missing = false;
-        s->c->out->rebuilds++;
-        return true;
+        site_notify(s, LIFE_REBUILD);
+        return;
     }
     uint64_t peer = s->fetch_ns == 0 ? member_repair_next_peer(m) : 0;
     if (peer != 0)
         s->links.on_snapshot(s, peer, member_repair_index(m));
-    return false;
-}
-
-void damage_turn(struct site *s)
-{
-    struct cluster *c = s->c;
-    if (s->damage.missing) {
-        if (continue_repair(s))
-            site_stop(s, false);
-        return;
-    }
-    if (s->damage.transfer_until_ns == 0) {
-        note_found(s);
-        c->out->damaged_leaders += member_transfer(s->node.member, 0) == RC_OK;
-        s->damage.transfer_until_ns = c->now_ns + TRANSFER_NS;
-    }
-    if (consensus_is_leader(s->node.consensus) && c->now_ns < s->damage.transfer_until_ns)
-        return;
-    site_stop(s, false);
-    set_aside(s);
 }
 
 /* ---- Injecting damage ---- */
@@ -270,7 +258,7 @@ bool damage_inject(struct site *s)
     if (kind == DAMAGE_MISSING) {
         cluster_say(c, "member %zu loses its database", s->at);
         site_stop(s, true);
-        set_aside(s);
+        damage_set_aside(s);
     } else if (!(kind == DAMAGE_ROW ? flip_row(s) : flip_wal(s))) {
         return false;
     }

@@ -2,7 +2,8 @@
  *
  * cluster_run.c       the phases of a run
  * cluster.c           advances simulated time
- * cluster_site.c      starts, stops and observes a member
+ * cluster_life.c      executes the server's lifecycle
+ * cluster_site.c      opens, closes and observes a member
  * cluster_net.c       connections between members
  * cluster_clients.c   client requests
  * cluster_admin.c     membership changes
@@ -15,6 +16,7 @@
 #include "sim/lib/checker.h"
 #include "sim/lib/cluster.h"
 #include "sim/lib/node.h"
+#include "sim/lib/process.h"
 #include "sim/lib/promises.h"
 #include "sim/lib/schedule.h"
 #include "sim/lib/watchers.h"
@@ -43,12 +45,15 @@ struct pipe {
 /* A simulated machine, which runs at most one member. */
 struct site {
     struct cluster *c;
-    size_t at; /* index in cluster.sites */
-    bool up;
-    bool busy;     /* the member had an event in this turn of the event loop */
-    bool lost;     /* the member's data is permanently lost */
-    bool fails;    /* one of the next disk writes will fail */
-    bool alone;    /* the next start uses --force-new-cluster */
+    size_t at;                   /* index in cluster.sites */
+    struct sim_process *process; /* own_process, unless a cluster_manager has its own */
+    struct sim_process own_process;
+    uint64_t transfer_until_ns; /* 0 unless a step waits for a transfer of the leadership */
+    bool up;                    /* the member is open */
+    bool busy;                  /* the member had an event in this turn of the event loop */
+    bool lost;                  /* the member's data is permanently lost */
+    bool fails;                 /* one of the next disk writes will fail */
+    bool alone;                 /* the next start uses --force-new-cluster */
     bool installs; /* the next start is the first after installing the leader's snapshot */
     bool stranded; /* the member is kept down while the others recover */
     /* the member runs an old release and so prevents a level raise (cluster_level.c) */
@@ -63,9 +68,8 @@ struct site {
         struct storage_view *view; /* keeps the damaged row in memory; NULL if there is none */
         uint8_t *byte;
         uint8_t bit;
-        bool missing;               /* the member has no database */
-        uint64_t transfer_until_ns; /* 0 until the member has found the damage */
-        char segment[40];           /* the WAL segment that was damaged last, or "" */
+        bool missing;     /* the member has no database */
+        char segment[40]; /* the WAL segment that was damaged last, or "" */
         uint64_t offset;
         uint8_t original;
         uint64_t until_ns; /* when the segment is restored; 0 if it is not damaged */
@@ -102,7 +106,7 @@ struct site {
     /* how many more times the leader's messages are held back until this member times out */
     unsigned stalls;
     uint64_t stall_ns; /* when the leader's messages are next held back */
-    uint64_t start_ns; /* when the member restarts, if it is down */
+    uint64_t start_ns; /* when the member is opened again, if it is down */
     uint64_t fetch_ns; /* when the leader's snapshot arrives; 0 if none is being fetched */
     struct site *fetch_from;
     uint64_t fetch_index;
@@ -160,10 +164,11 @@ struct errand {
 /* Replaces the administrator and the operator, if the servers manage the membership themselves
  * (tests/sim/reconcile). */
 struct cluster_manager {
-    /* Called after each attempt to open a member. Returns true if it has handled a failure. */
-    bool (*opened)(struct site *s, enum rc rc);
+    void (*started)(struct site *s); /* a new process */
+    void (*opened)(struct site *s);  /* only if life_step.reconciles is set */
     void (*closed)(struct site *s);
-    void (*removed)(struct site *s); /* must stop the member */
+    void (*left)(struct site *s, enum server_state waits_as); /* executes LIFE_LEAVE */
+    void (*ended)(struct site *s);                            /* the process */
     /* Called when a successful membership change is applied for the first time. */
     void (*changed)(struct cluster *c, uint32_t field, const struct pb_member *m);
     uint64_t client_pause_ns; /* added between two client requests */
@@ -247,15 +252,23 @@ struct site *cluster_pick(struct cluster *c, bool up);
 /* Defined in cluster_site.c. */
 void site_make(struct site *s, uint64_t id, const struct consensus_bootstrap *beginning,
                bool joins);
-void site_start(struct site *s);
-void site_stop(struct site *s, bool power_loss);
-void site_free(struct site *s);  /* destroys the member and its disk */
-void site_leave(struct site *s); /* call when the member learns of its removal */
+/* Open the member as the process's state requires. Returns the event of a failure, or 0. */
+unsigned site_open(struct site *s);
+void site_close(struct site *s, bool power_loss);
+void site_free(struct site *s); /* destroys the member and its disk */
 /* Randomly schedule a power loss during the member's next start. */
 void site_endanger_start(struct site *s);
-void site_install(struct site *s);
 struct site *site_of(struct cluster *c, uint64_t member); /* NULL if there is no such member */
 bool site_is_still(const struct site *s);
+
+/* Defined in cluster_life.c. */
+void site_start(struct site *s); /* call at s->start_ns */
+/* Record lifecycle events, and execute the steps that follow. This may close or free the site. */
+void site_notify(struct site *s, unsigned events);
+void site_receive_snapshot(struct site *s);      /* call at s->fetch_ns */
+void site_leave(struct site *s);                 /* call when the member learns of its removal */
+void site_stop(struct site *s, bool power_loss); /* kills the process of an open member */
+void site_end_process(struct site *s);           /* kills the process of a closed member */
 
 /* Return the first site after s that has a member, or the first of all if s is NULL. This is inline
  * because every step calls it dozens of times. */
@@ -320,9 +333,12 @@ void trouble_strand_minority(struct cluster *c);
 bool damage_inject(struct site *s); /* returns false if it has done nothing */
 bool site_is_damaged(const struct site *s);
 size_t damage_count(struct cluster *c); /* of the damaged members */
-/* Call after each event loop turn of a member that has found damage or has no database. */
-void damage_turn(struct site *s);
-/* Return whether damage explains a failed start. If so, prepare the next start. */
+/* Call these after each event loop turn of a member that has found damage, or has no database. */
+void damage_found(struct site *s);
+void damage_continue_repair(struct site *s);
+void damage_set_aside(struct site *s);
+void damage_rebuilt(struct site *s);
+/* Return whether damage explains a failed start. If the WAL is damaged, restore it. */
 bool damage_excuse(struct site *s, enum rc rc);
 void damage_installed(struct site *s);
 void damage_forget_row(struct site *s); /* call before the site's storage is closed */
@@ -364,8 +380,7 @@ void operator_watch(struct site *s); /* call after each event loop turn */
 void operator_copy(struct site *s);
 void operator_drop_copy(struct site *s);
 void operator_note_stop(struct site *s);
-/* Return whether rc is the expected refusal to start of a member that has lost data. If so, the
- * member stays down. */
+/* Return whether rc is the expected refusal to start of a member that has lost data. */
 bool operator_excuse(struct site *s, enum rc rc);
 
 /* Defined in cluster_mistakes.c. */

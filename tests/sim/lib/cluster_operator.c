@@ -75,6 +75,7 @@ void operator_replace(struct site *s, enum loss_kind kind, struct storage *backu
     s->said = s->applied_term = s->term = 0;
     s->hung_until_ns = s->full_until_ns = s->still_until_ns = 0;
     s->installs = false;
+    site_end_process(s);
     s->start_ns = c->now_ns + rng_below(&c->rng, 1500 * (uint64_t)NS_PER_MS);
     c->losses.has_erred = true;
 }

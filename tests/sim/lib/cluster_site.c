@@ -1,7 +1,5 @@
 #include "core/base/mem.h"
-#include "core/base/must.h"
 #include "db/mvcc/map_storage.h"
-#include "db/state/meta.h"
 #include "sim/lib/cluster_inner.h"
 
 #include <stdio.h>
@@ -121,16 +119,16 @@ static void end(struct site *s)
     clients_gone(s);
     node_crash(&s->node);
     s->schedule = (struct schedule){0};
-    s->fetch_ns = s->configured = s->settled = s->damage.transfer_until_ns = 0;
+    s->fetch_ns = s->configured = s->settled = s->transfer_until_ns = 0;
     s->known = s->guests = 0;
     if (s->c->manager)
         s->c->manager->closed(s);
 }
 
-void site_stop(struct site *s, bool power_loss)
+void site_close(struct site *s, bool power_loss)
 {
     struct cluster *c = s->c;
-    cluster_say(c, "member %zu %s", s->at, power_loss ? "loses power" : "is killed");
+    cluster_say(c, "member %zu %s", s->at, power_loss ? "loses power" : "is closed or killed");
     c->out->crashes++;
     cluster_trace(c, 5, s->at);
     end(s);
@@ -165,7 +163,25 @@ static void check_start(struct site *s)
     cluster_say(c, "member %zu starts: applied %llu", s->at, (unsigned long long)index);
 }
 
-void site_start(struct site *s)
+/* Return the lifecycle event of a failed open. Only an injected fault may be its cause. */
+static unsigned explain_failure(struct site *s, enum rc rc, const struct err *err)
+{
+    struct cluster *c = s->c;
+    if (operator_excuse(s, rc))
+        return LIFE_LOST_DATA;
+    bool finds_damage = rc == RC_CORRUPT && s->node.damaged && !sim_disk_dead(s->disk);
+    if (damage_excuse(s, rc) || sim_disk_dead(s->disk) || s->fails || s->full_until_ns != 0 ||
+        levels_excuse(s, rc)) {
+        lose_disk(s, sim_disk_dead(s->disk)); /* again */
+    } else {
+        c->losses.unjudged = false;
+        cluster_fail(c, "member %zu does not start: %s", s->at,
+                     err->text[0] ? err->text : s->node.why);
+    }
+    return finds_damage ? LIFE_DAMAGED : LIFE_FAILED;
+}
+
+unsigned site_open(struct site *s)
 {
     struct cluster *c = s->c;
     struct err err = {0};
@@ -174,7 +190,7 @@ void site_start(struct site *s)
                                      .now_ns = c->now_ns,
                                      .seed = rng_u64(&c->rng),
                                      .alone = s->alone,
-                                     .repairs = s->damage.missing,
+                                     .repairs = s->process->state == LIFE_REPAIRING,
                                      .scrubs = c->opt.damage != 0,
                                      .long_log = c->opt.damage != 0 && c->opt.seed % 7 == 0,
                                      .byte_limit = c->calm_delay_ns == 0 && c->opt.seed % 7 == 3,
@@ -188,21 +204,11 @@ void site_start(struct site *s)
     uint64_t applied_before = c->checker.applied;
     enum rc rc = node_start(&s->node, &place, &err);
     c->out->broken_installs += s->installs && rc != RC_OK;
-    bool handled = c->manager && c->manager->opened(s, rc);
     s->installs = false;
-    if (handled || operator_excuse(s, rc))
-        return;
-    if (rc != RC_OK && (damage_excuse(s, rc) || sim_disk_dead(s->disk) || s->fails ||
-                        s->full_until_ns != 0 || levels_excuse(s, rc))) {
-        lose_disk(s, sim_disk_dead(s->disk)); /* again */
-        return;
-    }
-    if (rc != RC_OK) {
-        c->losses.unjudged = false;
-        cluster_fail(c, "member %zu does not start: %s", s->at,
-                     err.text[0] ? err.text : s->node.why);
-        return;
-    }
+    if (rc != RC_OK)
+        return explain_failure(s, rc, &err);
+    if (s->process->reconciles)
+        c->manager->opened(s);
     s->up = true;
     s->alone = s->alone && (s->node.stopped || sim_disk_dead(s->disk));
     s->known_seen = UINT64_MAX;
@@ -216,6 +222,7 @@ void site_start(struct site *s)
         check_start(s);
         watchers_begin(&s->watchers, state_kv(s->node.state));
     }
+    return 0;
 }
 
 void site_endanger_start(struct site *s)
@@ -223,61 +230,6 @@ void site_endanger_start(struct site *s)
     struct cluster *c = s->c;
     if (!c->healing && rng_chance(&c->rng, 300000))
         sim_disk_die_at(s->disk, sim_disk_effects(s->disk) + rng_below(&c->rng, START_EFFECTS));
-}
-
-/* As install_adopt of app: a marked copy of the leader's data. NULL: there is none of use. */
-static struct storage *adopt(const struct site *s)
-{
-    struct site *from = s->fetch_from;
-    const struct storage_op mark = {TABLE_META, STORAGE_PUT, SLICE_LIT(META_INSTALLED),
-                                    SLICE_LIT("y")};
-    uint64_t index = from && from->up ? state_flushed(from->node.state) : 0;
-    if (index < s->fetch_index || index <= state_applied(s->node.state))
-        return NULL;
-    if (from->damage.view && !damage_verify(from->storage)) {
-        from->busy = true;
-        return NULL;
-    }
-    struct storage *copy = map_storage_copy(from->storage);
-    enum rc rc = storage_commit(copy, &mark, 1);
-    if (rc == RC_OK)
-        rc = storage_sync(copy);
-    must(rc == RC_OK);
-    storage_refresh(copy);
-    return copy;
-}
-
-/* The snapshot is here. In the server's steps: the member ends, the new data get the name of the
- * old, that is synced, and a start fits the log to them. Power may be lost anywhere in between. */
-void site_install(struct site *s)
-{
-    struct cluster *c = s->c;
-    if (s->hung_until_ns > c->now_ns) {
-        s->fetch_ns = s->hung_until_ns;
-        return;
-    }
-    struct storage *copy = adopt(s);
-    s->fetch_ns = 0;
-    if (!copy)
-        return;
-    bool power_loss = !c->healing && rng_chance(&c->rng, 200000);
-    cluster_say(c, "member %zu installs the snapshot of member %zu", s->at, s->fetch_from->at);
-    if (c->losses.unjudged)
-        mistakes_before_install(s);
-    site_stop(s, power_loss);
-    c->out->broken_installs += power_loss;
-    if (power_loss && rng_chance(&c->rng, 500000)) { /* before the name was durable */
-        storage_close(copy);
-        return;
-    }
-    damage_forget_row(s);
-    storage_close(s->storage);
-    s->storage = copy;
-    damage_installed(s);
-    s->installs = true;
-    s->start_ns = c->now_ns;
-    c->out->snapshots++;
-    site_endanger_start(s);
 }
 
 void site_make(struct site *s, uint64_t id, const struct consensus_bootstrap *beginning, bool joins)
@@ -288,7 +240,7 @@ void site_make(struct site *s, uint64_t id, const struct consensus_bootstrap *be
         c->sites[i].guests &= ~(1u << s->at);
         c->sites[i].known_seen = UINT64_MAX;
     }
-    *s = (struct site){.c = c, .at = s->at, .name = "member"};
+    *s = (struct site){.c = c, .at = s->at, .name = "member", .process = &s->own_process};
     c->existing |= 1u << s->at;
     snprintf(s->address, sizeof(s->address), "http://10.0.0.%llu:2380", (unsigned long long)id);
     s->links = (struct node_links){.id = id,
@@ -306,19 +258,6 @@ void site_make(struct site *s, uint64_t id, const struct consensus_bootstrap *be
     sim_disk_lie(s->disk, c->opt.lies);
     s->storage = map_storage_new();
     s->start_ns = c->now_ns + rng_below(&c->rng, 200 * (uint64_t)NS_PER_MS);
-}
-
-void site_leave(struct site *s)
-{
-    struct cluster *c = s->c;
-    cluster_say(c, "member %zu learns that it was removed", s->at);
-    if (roster_has(&c->checker.roster, s->links.id))
-        cluster_fail(c, "member %zu is told that it was removed, and was not", s->at);
-    c->out->left++;
-    if (c->manager)
-        c->manager->removed(s);
-    else
-        site_free(s);
 }
 
 void site_free(struct site *s)

@@ -13,7 +13,7 @@ needs = [sim_disk, folders['switch/wal']]
 lib = static_library('sim_etcd_wal', 'etcd_wal.c', dependencies: needs)
 sim_etcd_wal = declare_dependency(link_with: lib, dependencies: needs)
 
-needs = [sim_disk, folders['db/member']]
+needs = [sim_disk, folders['db/member'], folders['server/life']]
 lib = static_library('sim', files(
   'auth_model.c',
   'calm.c',
@@ -27,6 +27,7 @@ lib = static_library('sim', files(
   'cluster_copy.c',
   'cluster_damage.c',
   'cluster_level.c',
+  'cluster_life.c',
   'cluster_log.c',
   'cluster_mistakes.c',
   'cluster_net.c',

@@ -1,4 +1,4 @@
-/* A server's process. It drives the reconciler as src/server/run/membership.c does. */
+/* A server's process. It runs the reconciler, and the lifecycle's steps while it has no member. */
 #include "core/base/must.h"
 #include "sim/reconcile/sim.h"
 
@@ -64,7 +64,7 @@ void pod_mount(struct pod *p, size_t list)
     cluster_say(p->sim->cluster, "%s gets the list %02x", p->name,
                 list < LISTS ? p->sim->lists[list] : 0);
     p->mounted = list;
-    if (p->running)
+    if (p->process.running)
         read_file(p);
 }
 
@@ -78,9 +78,10 @@ static void on_delivery(struct timer *t)
 
 static void end_process(struct pod *p)
 {
-    if (p->running)
+    if (p->reconciler.env)
         reconciler_fini(&p->reconciler);
-    p->running = p->opening = false;
+    p->reconciler = (struct reconciler){0};
+    p->process = (struct sim_process){0};
     timer_stop(&p->sim->timers, &p->step);
 }
 
@@ -96,7 +97,7 @@ static void begin_process(struct pod *p)
                             .may_create = p->sim->state_new,
                             .contacts = {.ask = reports_ask, .release = reports_release}};
     reconciler_init(&p->reconciler);
-    p->running = true;
+    p->process.running = true;
     p->loaded = LISTS;
     read_file(p);
     sim_after(p->sim, &p->step, 0);
@@ -150,9 +151,7 @@ void pod_wipe(struct pod *p)
 
 bool pod_responds(const struct pod *p)
 {
-    const struct reconciler *r = &p->reconciler;
-    return p->running && !p->opening &&
-           (r->state != SERVER_MEMBER || (r->member && !site_is_still(p->site)));
+    return p->process.state == LIFE_WAITING || (p->reconciler.member && !site_is_still(p->site));
 }
 
 bool pod_serves(const struct pod *p)
@@ -167,40 +166,42 @@ static struct pod *pod_of(const struct site *s)
     return &CONTAINER_OF(s->c->manager, struct sim, manager)->pods[s->at];
 }
 
-/* The cluster simulation restarts a crashed member by itself, which means a new process. */
-static bool on_opened(struct site *s, enum rc rc)
+static void on_started(struct site *s)
 {
-    struct pod *p = pod_of(s);
-    must(p->site == s && !p->stopped);
-    if (!p->running || !(p->opening || s->installs))
-        begin_process(p);
-    p->opening = false;
-    if (rc == RC_OK) {
-        reconciler_set_member(&p->reconciler, s->node.member);
-    } else if (rc == RC_FOREIGN && s->lost) {
-        p->reconciler.known_cluster = p->reconciler.cluster_id = s->links.cluster;
-        p->reconciler.member_id = s->links.id;
-        reconciler_set_state(&p->reconciler, SERVER_LOST, "the member has lost data");
-        close_member(s, false);
-        return true;
-    } else {
-        end_process(p);
-    }
-    return false;
+    must(pod_of(s)->site == s && !pod_of(s)->stopped);
+    begin_process(pod_of(s));
+}
+
+static void on_opened(struct site *s)
+{
+    reconciler_set_member(&pod_of(s)->reconciler, s->node.member);
 }
 
 static void on_closed(struct site *s)
 {
-    reconciler_set_member(&pod_of(s)->reconciler, NULL);
+    if (pod_of(s)->process.running)
+        reconciler_set_member(&pod_of(s)->reconciler, NULL);
 }
 
-static void on_removed(struct site *s)
+static void on_left(struct site *s, enum server_state waits_as)
 {
-    close_member(s, false);
-    reconciler_set_state(&pod_of(s)->reconciler, SERVER_REMOVED, "");
+    struct reconciler *r = &pod_of(s)->reconciler;
+    r->known_cluster = r->cluster_id = s->links.cluster;
+    r->member_id = s->links.id;
+    reconciler_set_state(r, waits_as, waits_as == SERVER_LOST ? "the member has lost data" : "");
 }
 
-const struct cluster_manager pod_manager = {on_opened, on_closed, on_removed, check_change,
+static void on_ended(struct site *s)
+{
+    end_process(pod_of(s));
+}
+
+const struct cluster_manager pod_manager = {.started = on_started,
+                                            .opened = on_opened,
+                                            .closed = on_closed,
+                                            .left = on_left,
+                                            .ended = on_ended,
+                                            .changed = check_change,
                                             .client_pause_ns = 80 * (uint64_t)NS_PER_MS};
 
 static void make_member(struct pod *p, bool joins)
@@ -213,30 +214,48 @@ static void make_member(struct pod *p, bool joins)
     s->links.raises_new_cluster = true;
     p->site = s;
     p->volume_ns = sim_now(p->sim);
-    p->opening = true;
+    s->process = &p->process;
     site_endanger_start(s);
 }
 
 /* ---- Steps ---- */
 
-static void carry_out(struct pod *p, enum reconcile_action action, uint64_t cluster)
+static void adopt(struct pod *p, uint64_t cluster)
 {
     struct sim *sim = p->sim;
-    if (action == RECONCILE_CREATE) {
-        if (sim->cluster_id != 0)
-            sim_replace_cluster(sim);
+    bool joins = p->action == RECONCILE_JOIN;
+    if (joins && cluster != sim->cluster_id)
+        SIM_FAIL(sim, "%s joins another cluster", p->name);
+    if (!joins && sim->cluster_id != 0)
+        sim_replace_cluster(sim);
+    if (!joins)
         sim->cluster_id = rng_u64(&sim->rng);
-        make_member(p, false);
-    } else if (action == RECONCILE_JOIN) {
-        if (cluster != sim->cluster_id)
-            SIM_FAIL(sim, "%s joins another cluster", p->name);
-        make_member(p, true);
-    } else if (action == RECONCILE_LEAVE) {
-        site_leave(p->site);
-    } else if (action == RECONCILE_RETIRE) {
+    make_member(p, joins);
+}
+
+/* Execute a step of a server without an open member. cluster_life.c executes all others. */
+static void notify(struct pod *p, unsigned events, uint64_t cluster)
+{
+    const struct life_facts facts = {.has_members_file = true, .empty = !p->site};
+    const struct life_step step = life_next(p->process.state, events, &facts);
+    sim_process_enter(&p->process, &step);
+    if (step.action == LIFE_ADOPT) {
+        adopt(p, cluster);
+    } else if (step.action == LIFE_RETIRE) {
         drop_volume(p);
         reconciler_set_state(&p->reconciler, SERVER_EMPTY, "");
+    } else if (step.action != LIFE_RUN) {
+        SIM_FAIL(p->sim, "%s gets the impossible action %u", p->name, step.action);
     }
+}
+
+static void carry_out(struct pod *p, enum reconcile_action action, uint64_t cluster)
+{
+    unsigned event = life_event_of(action);
+    if (event == LIFE_REMOVED)
+        site_leave(p->site);
+    else if (event != 0)
+        notify(p, event, cluster);
 }
 
 /* A leader's change is lost, or reaches only some disks. */
@@ -277,11 +296,13 @@ static void step(struct pod *p)
 static void on_step(struct timer *t)
 {
     struct pod *p = CONTAINER_OF(t, struct pod, step);
-    if (!p->running)
+    if (!p->process.running) { /* with a volume, site_start begins the process */
         begin_process(p);
+        notify(p, 0, 0);
+    }
     if (pod_responds(p))
         step(p);
-    if (p->running)
+    if (p->process.running)
         sim_after(p->sim, t, p->reconciler.settled ? CONTACTS_RETRY_MS : RECONCILER_STEP_MS);
 }
 

@@ -121,7 +121,7 @@ static void end_faults(struct sim *sim)
     }
     trouble_end(c);
     EACH_POD (p, sim) /* trouble_end would also open the members that were closed on purpose */
-        if (p->site && (p->stopped || (p->running && p->reconciler.state > SERVER_MEMBER)))
+        if (p->site && (p->stopped || (p->process.running && p->reconciler.state > SERVER_MEMBER)))
             p->site->start_ns = UINT64_MAX;
     if (sim->cluster_id == 0)
         operator_install(sim);

@@ -65,11 +65,10 @@ struct pod {
     size_t at;
     char name[8];
     char url[32];
-    struct site *site;  /* NULL if the volume is empty */
-    uint64_t volume_ns; /* when the pod got that site */
-    bool stopped;       /* by the operator */
-    bool running;       /* `reconciler` is initialized */
-    bool opening;       /* the running process is about to open its member */
+    struct site *site;          /* NULL if the volume is empty */
+    uint64_t volume_ns;         /* when the pod got that site */
+    bool stopped;               /* by the operator */
+    struct sim_process process; /* `reconciler` is initialized while it runs */
     struct reconciler reconciler;
     struct env env;
     struct clock clock;
