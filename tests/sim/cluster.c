@@ -1,17 +1,19 @@
 /* moat-cluster - run seeds of the simulated cluster, each twice, and say which fail.
  *
  *     moat-cluster [--seed N] [--seeds COUNT] [--seconds N] [--verbose] [--once] [--stop]
- *                  [--resume FILE] [--damage KINDS]
- *     moat-cluster --calm
+ *                  [--resume FILE] [--damage KINDS] [--set NAME=VALUE]...
+ *     moat-cluster --calm | --list
  *
  * Without --seeds, the environment's MOAT_CLUSTER_SEEDS says how many, else it is 40.
  * --once: do not run a seed a second time to see that it is repeatable. --stop: at the first
  * failure. --resume: the file says with which seed to begin, and is kept up to date.
  * --damage: none, or a comma-separated list of row, missing, wal and repair; the default is all.
+ * --set: change one of the odds and durations that --list prints (sim/lib/odds.def).
  * --calm: no trouble; print what more members and more distance cost (sim/lib/calm.h).
  */
 #include "sim/lib/cluster.h"
 
+#include "core/base/buf.h"
 #include "sim/lib/calm.h"
 
 #include <inttypes.h>
@@ -26,11 +28,14 @@ struct options {
     uint64_t first;
     uint64_t count;
     struct cluster_options cluster;
+    struct odds odds;
+    struct buf settings; /* the --set arguments, for the command that repeats a seed */
     const char *resume;
     const char *damage;
     bool once;
     bool stop;
     bool calm;
+    bool list;
 };
 
 /* ---- Where an earlier run has stopped ---- */
@@ -75,6 +80,16 @@ static unsigned parse_damage(const char *list)
     return kinds & DAMAGE_ALL;
 }
 
+static void parse_setting(const char *setting, struct options *o)
+{
+    struct err err = {0};
+    if (odds_set(&o->odds, setting, &err) != RC_OK) {
+        fprintf(stderr, "--set: %s\n", err.text);
+        exit(2);
+    }
+    buf_printf(&o->settings, " --set %s", setting);
+}
+
 static void parse(int argc, char **argv, struct options *o)
 {
     for (int i = 1; i < argc; i++) {
@@ -86,6 +101,7 @@ static void parse(int argc, char **argv, struct options *o)
                      : strcmp(argv[i], "--once") == 0  ? &o->once
                      : strcmp(argv[i], "--stop") == 0  ? &o->stop
                      : strcmp(argv[i], "--calm") == 0  ? &o->calm
+                     : strcmp(argv[i], "--list") == 0  ? &o->list
                                                        : NULL;
         if (number && i + 1 < argc) {
             *number = strtoull(argv[++i], NULL, 10);
@@ -95,10 +111,12 @@ static void parse(int argc, char **argv, struct options *o)
             o->resume = argv[++i];
         } else if (strcmp(argv[i], "--damage") == 0 && i + 1 < argc) {
             o->damage = argv[++i];
+        } else if (strcmp(argv[i], "--set") == 0 && i + 1 < argc) {
+            parse_setting(argv[++i], o);
         } else {
-            fprintf(stderr,
-                    "usage: moat-cluster [--seed N] [--seeds COUNT] [--seconds N] "
-                    "[--verbose] [--once] [--stop] [--resume FILE] [--damage KINDS] | --calm\n");
+            fprintf(stderr, "usage: moat-cluster [--seed N] [--seeds COUNT] [--seconds N] "
+                            "[--verbose] [--once] [--stop] [--resume FILE] [--damage KINDS] "
+                            "[--set NAME=VALUE]... | --calm | --list\n");
             exit(2);
         }
     }
@@ -177,6 +195,7 @@ static bool run(const struct options *o, uint64_t seed, struct cluster_result *s
     struct cluster_result first;
     struct cluster_result again;
     opt.seed = seed;
+    opt.odds = &o->odds;
     opt.limits = seed % 4 == 0;
     cluster_run(&opt, &first);
     add(sum, &first);
@@ -193,8 +212,9 @@ static bool run(const struct options *o, uint64_t seed, struct cluster_result *s
     }
     if (!ok)
         printf("  repeat: moat-cluster --seed %" PRIu64 " --seeds 1 --seconds %" PRIu64
-               " --damage %s --verbose\n",
-               seed, opt.seconds, o->damage);
+               " --damage %s%.*s --verbose\n",
+               seed, opt.seconds, o->damage, (int)o->settings.n,
+               o->settings.n > 0 ? (const char *)o->settings.p : "");
     return ok;
 }
 
@@ -202,6 +222,7 @@ int main(int argc, char **argv)
 {
     const char *seeds = getenv("MOAT_CLUSTER_SEEDS");
     struct options o = {.first = 1,
+                        .odds = odds_defaults,
                         .damage = "row,missing,wal,repair",
                         .count = seeds ? strtoull(seeds, NULL, 10) : SEEDS_DEFAULT,
                         .cluster = {.seconds = 30}};
@@ -210,6 +231,10 @@ int main(int argc, char **argv)
     setvbuf(stdout, NULL, _IOLBF, 0); /* what fails is seen at once */
     parse(argc, argv, &o);
     o.cluster.damage = parse_damage(o.damage);
+    if (o.list) {
+        odds_print(&o.odds, stdout);
+        return 0;
+    }
     if (o.calm)
         return !print_costs();
     if (o.resume)
@@ -243,5 +268,6 @@ int main(int argc, char **argv)
     printf("%.1f s of CPU, %.0f times real time\n", cpu_seconds(),
            (o.once ? 1 : 2) * (double)sum.sim_ns / 1e9 / cpu_seconds());
     printf("%" PRIu64 " passed, %" PRIu64 " failed\n", s - o.first - failed, failed);
+    buf_fini(&o.settings);
     return failed != 0;
 }

@@ -32,8 +32,9 @@ static void note_term(struct site *s)
 {
     struct cluster *c = s->c;
     uint64_t term = consensus_term(s->node.consensus);
-    if (term != s->term && !c->healing && rng_chance(&c->rng, 100000))
-        sim_disk_die_at(s->disk, sim_disk_effects(s->disk) + rng_below(&c->rng, 3));
+    if (term != s->term && !c->healing && rng_chance(&c->rng, c->odds.term_power_loss_ppm))
+        sim_disk_die_at(s->disk, sim_disk_effects(s->disk) +
+                                     rng_below(&c->rng, c->odds.term_power_loss_ops));
     s->term = term;
 }
 
@@ -243,6 +244,7 @@ struct cluster *cluster_new(const struct cluster_options *opt, struct cluster_re
     struct cluster *c = mem_zalloc(sizeof(*c));
     *out = (struct cluster_result){.trace = 0xcbf29ce484222325u};
     c->opt = *opt;
+    c->odds = opt->odds ? *opt->odds : odds_defaults;
     c->out = out;
     c->now_ns = NS_PER_S;
     c->next_id = 100;

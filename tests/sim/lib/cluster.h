@@ -33,9 +33,7 @@
 #ifndef MOAT_SIM_LIB_CLUSTER_H
 #define MOAT_SIM_LIB_CLUSTER_H
 
-#include <stdbool.h>
-#include <stddef.h>
-#include <stdint.h>
+#include "sim/lib/odds.h"
 
 #define CLUSTER_MEMBERS_MAX 7u
 #define CLUSTER_HEAL_S      30u
@@ -61,6 +59,7 @@ struct cluster_options {
     bool mixed_levels; /* force members to run different releases; otherwise the seed decides */
     bool limits;       /* give the clients users, limits and tenants, unless the releases differ */
     bool verbose;      /* log events to standard error */
+    const struct odds *odds; /* NULL means odds_defaults */
 };
 
 struct cluster_result {

@@ -4,8 +4,6 @@
 #include <stdio.h>
 
 #define LEARNERS_MAX 2u
-#define AGAIN_MS     300u
-#define PAUSE_MS     4000u
 
 /* ---- What is wanted ---- */
 
@@ -88,22 +86,27 @@ static void lose_one(struct cluster *c)
 
 static void choose(struct cluster *c)
 {
-    uint64_t kind = rng_below(&c->rng, 10);
+    enum { PROMOTE, REMOVE_LEARNER, REMOVE_VOTER, LOSE_DISK, ADD, KINDS };
+    const uint32_t weights[KINDS] = {c->odds.promote_weight, c->odds.remove_learner_weight,
+                                     c->odds.remove_voter_weight, c->odds.lose_disk_weight,
+                                     c->odds.add_weight};
+    size_t kind = odds_choose(&c->rng, weights, KINDS);
     if (damage_count(c) > 0) { /* another voter could leave the cluster without a quorum */
-        if (kind >= 6 && has_place(c))
+        if (kind == ADD && has_place(c))
             want(c, RAFT_REQUEST_MEMBER_ADD, c->next_member++, true);
         return;
     }
-    if (kind < 2)
+    if (kind == PROMOTE)
         want(c, RAFT_REQUEST_MEMBER_PROMOTE, pick_member(c, ROSTER_LEARNER), false);
-    else if (kind < 3)
+    else if (kind == REMOVE_LEARNER)
         want(c, RAFT_REQUEST_MEMBER_REMOVE, pick_member(c, ROSTER_LEARNER), false);
-    else if (kind < 5 && voters(c) > 1)
+    else if (kind == REMOVE_VOTER && voters(c) > 1)
         want(c, RAFT_REQUEST_MEMBER_REMOVE, pick_member(c, ROSTER_VOTER), false);
-    else if (kind < 6)
+    else if (kind == REMOVE_VOTER || kind == LOSE_DISK)
         lose_one(c);
-    else if (has_place(c))
-        want(c, RAFT_REQUEST_MEMBER_ADD, c->next_member++, rng_chance(&c->rng, 400000));
+    else if (kind == ADD && has_place(c))
+        want(c, RAFT_REQUEST_MEMBER_ADD, c->next_member++,
+             rng_chance(&c->rng, c->odds.learner_ppm));
 }
 
 /* ---- How it is done ---- */
@@ -148,8 +151,8 @@ void admin_step(struct cluster *c)
                  (c->checker.roster.n == 0 || roster_has(&c->checker.roster, s->links.id));
     if (e->field != 0 && !e->busy && there)
         ask(c, s);
-    uint64_t pause = e->field != 0 ? AGAIN_MS : PAUSE_MS;
-    c->admin_ns = c->now_ns + 1 + rng_below(&c->rng, pause * NS_PER_MS);
+    uint32_t pause_ms = e->field != 0 ? c->odds.change_retry_ms : c->odds.change_pause_ms;
+    c->admin_ns = c->now_ns + 1 + odds_within_ms(&c->rng, pause_ms);
 }
 
 /* ---- What comes of it ---- */
@@ -171,10 +174,11 @@ static void hurry(struct cluster *c)
     struct site *s = cluster_pick(c, true);
     if (c->healing)
         return;
-    if (rng_chance(&c->rng, 400000))
-        c->admin_ns = c->now_ns + rng_below(&c->rng, 5 * (uint64_t)NS_PER_MS);
-    if (s && rng_chance(&c->rng, 200000))
-        sim_disk_die_at(s->disk, sim_disk_effects(s->disk) + rng_between(&c->rng, 1, 20));
+    if (rng_chance(&c->rng, c->odds.quick_change_ppm))
+        c->admin_ns = c->now_ns + odds_within_ms(&c->rng, c->odds.quick_change_ms);
+    if (s && rng_chance(&c->rng, c->odds.change_power_loss_ppm))
+        sim_disk_die_at(s->disk, sim_disk_effects(s->disk) +
+                                     rng_between(&c->rng, 1, c->odds.change_power_loss_ops));
 }
 
 void admin_applied(struct cluster *c, struct slice body, const struct state_reply *reply)

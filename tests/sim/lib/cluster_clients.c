@@ -3,10 +3,6 @@
 #include "sim/lib/cluster_inner.h"
 #include "wire/raft_request.h"
 
-#define WRITES_A_SECOND  200u
-#define AUTH_MODEL_PPM   90000u /* of the writes in a limited cluster: about users and roles */
-#define LIMITS_MODEL_PPM 20000u /* of the writes in a limited cluster: new limits */
-
 /* ---- Writes ---- */
 
 static void done(struct member_proposal *p, struct state_reply *reply, enum member_why why)
@@ -68,9 +64,9 @@ static uint32_t make_write(struct site *s)
 {
     struct cluster *c = s->c;
     const struct kv *kv = state_kv(s->node.state);
-    if (c->limited && rng_chance(&c->rng, LIMITS_MODEL_PPM))
+    if (c->limited && rng_chance(&c->rng, c->odds.limits_write_ppm))
         return limits_model_write(&c->checker.limits, &c->rng, s->node.state, &c->scratch);
-    if (c->limited && rng_chance(&c->rng, AUTH_MODEL_PPM))
+    if (c->limited && rng_chance(&c->rng, c->odds.auth_write_ppm))
         return auth_model_write(&c->rng, &c->checker.auth, true, &c->scratch);
     return client_write(&c->rng, ++c->next_id, kv_revision(kv), kv_compacted(kv), &c->arena,
                         &c->scratch);
@@ -80,7 +76,8 @@ static uint32_t make_write(struct site *s)
 static struct auth_who somebody(struct site *s)
 {
     struct rng *rng = &s->c->rng;
-    size_t user = rng_chance(rng, 600000) ? AUTH_MODEL_ROOT : rng_below(rng, AUTH_MODEL_MAX);
+    size_t user =
+        rng_chance(rng, s->c->odds.root_ppm) ? AUTH_MODEL_ROOT : rng_below(rng, AUTH_MODEL_MAX);
     return (struct auth_who){auth_model_user(user), auth_revision(state_auth(s->node.state))};
 }
 
@@ -241,13 +238,14 @@ void clients_step(struct cluster *c)
         s->busy = true;
     if (there)
         write_once(s);
-    if (there && rng_chance(&c->rng, 300000))
+    if (there && rng_chance(&c->rng, c->odds.read_ppm))
         read_once(s);
-    if (there && rng_chance(&c->rng, 50000))
+    if (there && rng_chance(&c->rng, c->odds.renewal_ppm))
         renew_once(s);
-    if (there && rng_chance(&c->rng, 100000))
+    if (there && rng_chance(&c->rng, c->odds.watch_ppm))
         watch(s);
-    c->client_ns = c->now_ns + rng_below(&c->rng, 2 * NS_PER_S / WRITES_A_SECOND);
+    c->client_ns =
+        c->now_ns + rng_below(&c->rng, c->odds.client_pause_us * (uint64_t)(NS_PER_MS / 1000));
     if (c->manager)
         c->client_ns += c->manager->client_pause_ns;
 }

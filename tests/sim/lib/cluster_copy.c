@@ -3,8 +3,6 @@
 #include "db/mvcc/map_storage.h"
 #include "sim/lib/cluster_inner.h"
 
-#define COPY_PPM 300000u /* of the stops */
-
 void operator_drop_copy(struct site *s)
 {
     sim_disk_free(s->copy.disk);
@@ -24,7 +22,7 @@ void operator_copy(struct site *s)
 void operator_note_stop(struct site *s)
 {
     if (!s->lost && !site_is_damaged(s) && s->c->voter_n >= 3 && s->was_among_three &&
-        rng_chance(&s->c->rng, COPY_PPM))
+        rng_chance(&s->c->rng, s->c->odds.copy_ppm))
         operator_copy(s);
 }
 

@@ -11,9 +11,6 @@
 
 #include <stdio.h>
 
-#define DAMAGE_PPM     400000u /* of the steps that inject a fault */
-#define AGAIN_PPM      200000u /* of the installed databases */
-#define GIVE_UP_PPM    50000u  /* of the turns in which a member waits for a peer's database */
 #define WAL_DAMAGE_NS  (4 * (uint64_t)NS_PER_S)
 #define WAL_USED_BYTES 16384u
 
@@ -180,7 +177,7 @@ void damage_installed(struct site *s)
     s->damage.missing = false;
     c->out->repairs++;
     if ((c->opt.damage >> DAMAGE_REPAIR & 1) && !c->healing &&
-        rng_chance(&c->damage_rng, AGAIN_PPM))
+        rng_chance(&c->damage_rng, c->odds.damaged_repair_ppm))
         c->out->damages[DAMAGE_REPAIR] += flip_row(s);
 }
 
@@ -203,8 +200,8 @@ void damage_continue_repair(struct site *s)
     enum repair_source source = member_repair_source(m);
     if (source == REPAIR_IMPOSSIBLE)
         cluster_fail(s->c, "member %zu has forgotten that it has peers", s->at);
-    bool gives_up =
-        s->fetch_ns == 0 && member_can_rebuild(m) && rng_chance(&s->c->damage_rng, GIVE_UP_PPM);
+    bool gives_up = s->fetch_ns == 0 && member_can_rebuild(m) &&
+                    rng_chance(&s->c->damage_rng, s->c->odds.rebuild_ppm);
     if (source == REPAIR_FROM_WAL || gives_up) {
         site_notify(s, LIFE_REBUILD);
         return;
@@ -253,7 +250,8 @@ bool damage_inject(struct site *s)
     struct cluster *c = s->c;
     enum damage_kind kind = (enum damage_kind)rng_below(&c->damage_rng, DAMAGE_REPAIR + 1);
     kind = kind == DAMAGE_REPAIR ? DAMAGE_ROW : kind; /* damage_installed injects that kind */
-    if (!(c->opt.damage >> kind & 1) || !rng_chance(&c->damage_rng, DAMAGE_PPM) || !may_damage(s))
+    if (!(c->opt.damage >> kind & 1) || !rng_chance(&c->damage_rng, c->odds.damage_ppm) ||
+        !may_damage(s))
         return false;
     if (kind == DAMAGE_MISSING) {
         cluster_say(c, "member %zu loses its database", s->at);

@@ -177,6 +177,7 @@ struct cluster_manager {
 struct cluster {
     struct cluster_manager *manager; /* may be NULL */
     struct cluster_options opt;
+    struct odds odds;
     struct cluster_result *out;
     struct rng rng;
     struct rng damage_rng;

@@ -10,8 +10,6 @@
 #include "db/state/entry.h"
 #include "sim/lib/cluster_inner.h"
 
-#define PAUSE_MS_MAX 1500u
-
 static bool is_old(const struct site *s)
 {
     return s->links.level_max == LEVEL_BASE;
@@ -44,7 +42,8 @@ void levels_choose(struct site *s)
     struct levels *l = &s->c->levels;
     if (!l->mixed)
         return;
-    s->links.level_max = rng_chance(&l->rng, 400000) ? LEVEL_BASE : LEVEL_NEWEST;
+    s->links.level_max =
+        rng_chance(&l->rng, s->c->odds.old_release_ppm) ? LEVEL_BASE : LEVEL_NEWEST;
     s->links.raises_new_cluster = true;
     s->holds_level = is_old(s) && !s->links.joins;
 }
@@ -93,7 +92,7 @@ void levels_step(struct cluster *c)
     struct levels *l = &c->levels;
     struct site *s = cluster_pick(c, false);
     uint64_t choice = rng_below(&l->rng, 20);
-    l->due_ns = c->now_ns + 1 + rng_below(&l->rng, PAUSE_MS_MAX * (uint64_t)NS_PER_MS);
+    l->due_ns = c->now_ns + 1 + odds_within_ms(&l->rng, c->odds.level_pause_ms);
     if (!s || c->healing)
         return;
     if (choice < 8 && is_old(s))

@@ -40,7 +40,7 @@ static struct storage *copy_snapshot(const struct site *from)
 static bool prepare_install(struct site *s)
 {
     struct cluster *c = s->c;
-    bool power_loss = !c->healing && rng_chance(&c->rng, 200000);
+    bool power_loss = !c->healing && rng_chance(&c->rng, c->odds.install_power_loss_ppm);
     cluster_say(c, "member %zu installs the snapshot of member %zu", s->at, s->fetch_from->at);
     if (c->losses.unjudged)
         mistakes_before_install(s);
@@ -51,7 +51,8 @@ static bool prepare_install(struct site *s)
 static void install(struct site *s, bool power_loss)
 {
     struct cluster *c = s->c;
-    if (power_loss && rng_chance(&c->rng, 500000)) /* before the new name was durable */
+    if (power_loss &&
+        rng_chance(&c->rng, c->odds.install_undone_ppm)) /* before the new name was durable */
         return;
     damage_forget_row(s);
     storage_close(s->storage);
@@ -87,7 +88,8 @@ static void exit_process(struct site *s)
     if (events & LIFE_REMOVED && !c->manager)
         site_free(s);
     else if (s->up)
-        site_stop(s, events & LIFE_EVENTS_FATAL && rng_chance(&c->rng, 500000));
+        site_stop(s, events & LIFE_EVENTS_FATAL &&
+                         rng_chance(&c->rng, c->odds.failure_power_loss_ppm));
     else
         site_end_process(s);
 }

@@ -113,7 +113,7 @@ static void check(struct cluster *c)
 
 static void cut_at_random(struct cluster *c)
 {
-    uint64_t side = rng_chance(&c->rng, 700000) ? rng_u64(&c->rng) : 0;
+    uint64_t side = rng_chance(&c->rng, c->odds.mistake_partition_ppm) ? rng_u64(&c->rng) : 0;
     for (struct site *a = site_after(c, NULL); a; a = site_after(c, a))
         for (struct site *b = site_after(c, NULL); b; b = site_after(c, b)) {
             c->pipes[a->at][b->at].cut = (side >> a->at & 1) != (side >> b->at & 1);
@@ -127,7 +127,7 @@ static void cut_at_random(struct cluster *c)
 static void copy_some(struct cluster *c)
 {
     for (struct site *s = site_after(c, NULL); s; s = site_after(c, s))
-        if (s->up && s->was_among_three && rng_chance(&c->rng, 700000))
+        if (s->up && s->was_among_three && rng_chance(&c->rng, c->odds.mistake_copy_ppm))
             operator_copy(s);
 }
 
@@ -137,10 +137,11 @@ static void replace_some(struct cluster *c)
     uint64_t victims = rng_u64(&c->rng);
     /* A restore with the flags from before the cluster grew names fewer members. Then both
      * histories can have a quorum. */
-    uint64_t named = rng_chance(&c->rng, 500000) ? victims | rng_u64(&c->rng) : UINT64_MAX;
+    uint64_t named =
+        rng_chance(&c->rng, c->odds.mistake_subset_ppm) ? victims | rng_u64(&c->rng) : UINT64_MAX;
     struct storage *backup = source ? operator_back_up(source, named) : NULL;
     /* The wrong state gives another cluster ID, which keeps the member out before any of this. */
-    enum loss_kind kind = rng_chance(&c->rng, 400000)
+    enum loss_kind kind = rng_chance(&c->rng, c->odds.mistake_old_copy_ppm)
                               ? LOSS_TO_COPY
                               : (enum loss_kind)rng_below(&c->rng, LOSS_WITH_WRONG_STATE);
     for (struct site *s = site_after(c, NULL); s; s = site_after(c, s)) {
@@ -148,9 +149,9 @@ static void replace_some(struct cluster *c)
             operator_replace(s, kind, backup);
             memset(s->checkpoints, 0, sizeof(s->checkpoints));
             s->kept_key = 0;
-        } else if (s->up && rng_chance(&c->rng, 600000)) {
+        } else if (s->up && rng_chance(&c->rng, c->odds.mistake_kill_ppm)) {
             site_stop(s, false);
-            s->start_ns = c->now_ns + rng_below(&c->rng, 5 * (uint64_t)NS_PER_S);
+            s->start_ns = c->now_ns + odds_within_ms(&c->rng, c->odds.long_down_ms);
         }
     }
     if (backup)
@@ -173,7 +174,7 @@ void mistakes_run(struct cluster *c)
     for (unsigned round = 0; round < ROUNDS; round++) {
         cut_at_random(c);
         copy_some(c);
-        pass(c, rng_below(&c->rng, 2500), true);
+        pass(c, rng_below(&c->rng, c->odds.mistake_pause_ms), true);
         replace_some(c);
         cut_at_random(c);
         pass(c, 5000, true);

@@ -5,11 +5,9 @@
 
 #include <stdlib.h>
 
-#define EMIT_BYTES     4096u
-#define RECONNECT_MS   300u
-#define REFUSAL_MS     15u
-#define CUT_NOTICED_MS 1500u
-#define FRAME_MAX      ((1u << 20) + (32u << 10)) /* entries are split at a MiB (R10) */
+#define EMIT_BYTES   4096u
+#define DELAY_NS_MIN 50000u
+#define FRAME_MAX    ((1u << 20) + (32u << 10)) /* entries are split at a MiB (R10) */
 
 static void forget_chunks(struct pipe *p)
 {
@@ -36,8 +34,10 @@ void net_wake(void *arg, uint64_t to)
 
 static void send(struct cluster *c, struct pipe *p, struct buf *bytes)
 {
-    uint64_t delay =
-        50000 + rng_below(&c->rng, rng_chance(&c->rng, 20000) ? 200 * NS_PER_MS : NS_PER_MS);
+    bool slow = rng_chance(&c->rng, c->odds.slow_message_ppm);
+    uint64_t most_ns = slow ? c->odds.slow_message_ms * (uint64_t)NS_PER_MS
+                            : c->odds.delay_us * (uint64_t)(NS_PER_MS / 1000);
+    uint64_t delay = DELAY_NS_MIN + rng_below(&c->rng, most_ns);
     uint64_t last = p->chunk_n > 0 ? p->chunks[p->chunk_n - 1].due_ns : 0;
     uint64_t due = c->now_ns + (c->calm_delay_ns != 0 ? c->calm_delay_ns : delay);
     if (p->chunk_n == p->chunk_cap) {
@@ -54,7 +54,7 @@ static void lose(struct cluster *c, size_t from, size_t to)
     struct site *s = &c->sites[from];
     bool was = p->up;
     p->up = p->refused = false;
-    p->due_ns = c->now_ns + rng_below(&c->rng, RECONNECT_MS * (uint64_t)NS_PER_MS);
+    p->due_ns = c->now_ns + odds_within_ms(&c->rng, c->odds.reconnect_ms);
     forget_chunks(p);
     s->busy = true;
     if (was && s->up)
@@ -111,7 +111,8 @@ void net_pump(struct site *s)
     look_who_is_there(s);
     for (struct site *o = site_after(s->c, NULL); o; o = site_after(s->c, o)) {
         struct pipe *p = pipe_of(s->c, s->at, o->at);
-        if (p->up && p->woken && !s->c->healing && rng_chance(&s->c->rng, 100))
+        if (p->up && p->woken && !s->c->healing &&
+            rng_chance(&s->c->rng, s->c->odds.torn_message_ppm))
             tear(s, o);
         while (p->up && p->woken && s->up) {
             struct buf bytes = {0};
@@ -189,14 +190,14 @@ void net_refuse(struct site *from, struct site *to)
     net_lose(from, to);
     net_lose(to, from);
     p->refused = true;
-    p->due_ns = c->now_ns + c->calm_delay_ns + rng_below(&c->rng, REFUSAL_MS * (uint64_t)NS_PER_MS);
+    p->due_ns = c->now_ns + c->calm_delay_ns + odds_within_ms(&c->rng, c->odds.refusal_ms);
 }
 
 void net_storm(struct cluster *c)
 {
     for (size_t i = 0; i < CLUSTER_MEMBERS_MAX; i++)
         for (size_t k = 0; k < CLUSTER_MEMBERS_MAX; k++)
-            if (c->pipes[i][k].up && rng_chance(&c->rng, 600000))
+            if (c->pipes[i][k].up && rng_chance(&c->rng, c->odds.storm_link_ppm))
                 lose(c, i, k);
 }
 

@@ -9,8 +9,6 @@
 #include "db/mvcc/map_storage.h"
 #include "sim/lib/cluster_inner.h"
 
-#define REMOVAL_MS_MAX 6000u /* until the operator removes a member that has lost its data */
-
 static const char *const loss_names[LOSS_KINDS] = {
     [LOSS_OF_DISK] = "an empty disk",
     [LOSS_TO_COPY] = "an older copy of its disk",
@@ -76,7 +74,7 @@ void operator_replace(struct site *s, enum loss_kind kind, struct storage *backu
     s->hung_until_ns = s->full_until_ns = s->still_until_ns = 0;
     s->installs = false;
     site_end_process(s);
-    s->start_ns = c->now_ns + rng_below(&c->rng, 1500 * (uint64_t)NS_PER_MS);
+    s->start_ns = c->now_ns + odds_within_ms(&c->rng, c->odds.return_ms);
     c->losses.has_erred = true;
 }
 
@@ -115,12 +113,12 @@ void operator_err(struct site *s)
     if (backup)
         storage_close(backup);
     s->lost = true;
-    if (leader->up && rng_chance(&c->rng, 700000)) {
+    if (leader->up && rng_chance(&c->rng, c->odds.loss_kills_leader_ppm)) {
         site_stop(leader, false);
-        leader->start_ns = c->now_ns + rng_below(&c->rng, 5 * (uint64_t)NS_PER_S);
+        leader->start_ns = c->now_ns + odds_within_ms(&c->rng, c->odds.long_down_ms);
     }
     admin_remove(c, s->links.id);
-    c->admin_ns = c->now_ns + rng_below(&c->rng, REMOVAL_MS_MAX * (uint64_t)NS_PER_MS);
+    c->admin_ns = c->now_ns + odds_within_ms(&c->rng, c->odds.removal_ms);
 }
 
 void operator_watch(struct site *s)

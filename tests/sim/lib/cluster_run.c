@@ -90,8 +90,10 @@ static void heal(struct cluster *c, enum healed healed)
 
 static void begin(struct cluster *c)
 {
-    uint64_t kind = rng_below(&c->rng, 10);
-    c->changes = rng_chance(&c->rng, 600000);
+    const uint32_t weights[] = {c->odds.one_member_weight, c->odds.three_members_weight,
+                                c->odds.five_members_weight};
+    size_t kind = odds_choose(&c->rng, weights, ARRAY_LEN(weights));
+    c->changes = rng_chance(&c->rng, c->odds.changes_ppm);
     c->client_ns = c->admin_ns = c->now_ns;
     c->trouble_ns = c->now_ns + 3 * (uint64_t)NS_PER_S;
     levels_begin(c);
@@ -100,7 +102,7 @@ static void begin(struct cluster *c)
         c->changes = true;
         site_make(&c->sites[0], c->next_member++, NULL, false);
     } else {
-        cluster_bootstrap(c, kind < 7 ? 3 : 5);
+        cluster_bootstrap(c, kind == 2 ? 5 : 3);
     }
 }
 
@@ -115,7 +117,7 @@ void cluster_run(const struct cluster_options *opt, struct cluster_result *out)
         heal(c, EVERYTHING);
     heal(c, MAJORITY);
     heal(c, EVERYTHING);
-    if (rng_chance(&c->rng, 600000))
+    if (rng_chance(&c->rng, c->odds.mistakes_ppm))
         mistakes_run(c);
     cluster_free(c);
 }

@@ -5,9 +5,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#define DOWN_MS_MAX   3000u
-#define START_EFFECTS 24u /* on the disk, about, of a start that begins a log */
-
 struct site *site_of(struct cluster *c, uint64_t member)
 {
     for (struct site *s = site_after(c, NULL); s; s = site_after(c, s))
@@ -42,7 +39,7 @@ static void note_applied_term(struct site *s, uint64_t term)
         return;
     s->applied_term = term;
     if (s->up && s->hung_until_ns + 10 * (uint64_t)NS_PER_MS > c->now_ns &&
-        rng_chance(&c->rng, 700000))
+        rng_chance(&c->rng, c->odds.after_hang_power_loss_ppm))
         sim_disk_die_at(s->disk, 0);
 }
 
@@ -92,7 +89,7 @@ static void on_snapshot(void *arg, uint64_t leader, uint64_t index)
         return;
     s->fetch_from = site_of(s->c, leader);
     s->fetch_index = index;
-    s->fetch_ns = s->c->now_ns + 1 + rng_below(&s->c->rng, 600 * (uint64_t)NS_PER_MS);
+    s->fetch_ns = s->c->now_ns + 1 + odds_within_ms(&s->c->rng, s->c->odds.snapshot_ms);
 }
 
 /* ---- Life and death ---- */
@@ -105,10 +102,11 @@ static void lose_disk(struct site *s, bool power_loss)
     else
         sim_disk_restart(s->disk);
     s->fails = false;
-    map_storage_power_loss(s->storage, power_loss && rng_chance(&c->rng, 500000));
-    uint64_t most =
-        rng_chance(&c->rng, 300000) ? 5u : DOWN_MS_MAX; /* it is started again at once */
-    s->start_ns = c->now_ns + rng_below(&c->rng, most * NS_PER_MS);
+    map_storage_power_loss(s->storage,
+                           power_loss && rng_chance(&c->rng, c->odds.commit_undone_ppm));
+    bool quick = rng_chance(&c->rng, c->odds.quick_restart_ppm);
+    s->start_ns =
+        c->now_ns + odds_within_ms(&c->rng, quick ? c->odds.quick_restart_ms : c->odds.down_ms);
 }
 
 static void end(struct site *s)
@@ -228,8 +226,9 @@ unsigned site_open(struct site *s)
 void site_endanger_start(struct site *s)
 {
     struct cluster *c = s->c;
-    if (!c->healing && rng_chance(&c->rng, 300000))
-        sim_disk_die_at(s->disk, sim_disk_effects(s->disk) + rng_below(&c->rng, START_EFFECTS));
+    if (!c->healing && rng_chance(&c->rng, c->odds.start_power_loss_ppm))
+        sim_disk_die_at(s->disk, sim_disk_effects(s->disk) +
+                                     rng_below(&c->rng, c->odds.start_power_loss_ops));
 }
 
 void site_make(struct site *s, uint64_t id, const struct consensus_bootstrap *beginning, bool joins)
@@ -257,7 +256,7 @@ void site_make(struct site *s, uint64_t id, const struct consensus_bootstrap *be
     s->disk = sim_disk_new(&s->disk_rng);
     sim_disk_lie(s->disk, c->opt.lies);
     s->storage = map_storage_new();
-    s->start_ns = c->now_ns + rng_below(&c->rng, 200 * (uint64_t)NS_PER_MS);
+    s->start_ns = c->now_ns + odds_within_ms(&c->rng, c->odds.first_start_ms);
 }
 
 void site_free(struct site *s)

@@ -1,6 +1,27 @@
 #include "db/mvcc/map_storage.h"
 #include "sim/lib/cluster_inner.h"
 
+/* odds.def describes each kind. */
+enum fault {
+    FAULT_PARTITION,
+    FAULT_HEAL,
+    FAULT_KILL,
+    FAULT_POWER_LOSS,
+    FAULT_PAUSE,
+    FAULT_HANG,
+    FAULT_CLOCK,
+    FAULT_DISK_ERROR,
+    FAULT_FULL_DISK,
+    FAULT_STORM,
+    FAULT_DISASTER,
+    FAULT_ISOLATION,
+    FAULT_LATE_LEADER,
+    FAULT_DATA_LOSS,
+    FAULT_RESET,
+    FAULT_TRANSFER,
+    FAULTS
+};
+
 static uint64_t some_ms(struct cluster *c, uint64_t most)
 {
     return rng_below(&c->rng, most) * NS_PER_MS;
@@ -15,13 +36,13 @@ static void cut(struct cluster *c, size_t from, size_t to, bool cut)
         return;
     p->cut = cut;
     if (p->up && cut)
-        p->due_ns = c->now_ns + 500 * (uint64_t)NS_PER_MS + some_ms(c, 1500);
+        p->due_ns = c->now_ns + 500 * (uint64_t)NS_PER_MS + some_ms(c, c->odds.cut_noticed_ms);
 }
 
 /* Members on two sides of a cut, or one direction alone. */
 static void cut_some(struct cluster *c)
 {
-    bool one_way = rng_chance(&c->rng, 300000);
+    bool one_way = rng_chance(&c->rng, c->odds.one_way_ppm);
     uint64_t side = rng_u64(&c->rng);
     c->out->cuts++;
     cluster_say(c, "a cut%s: %llx", one_way ? " in one direction" : "",
@@ -42,7 +63,7 @@ static void heal(struct cluster *c)
 /* One loses sight of all others, which see each other. */
 static void cut_off(struct cluster *c, const struct site *s)
 {
-    bool hears = rng_chance(&c->rng, 300000);
+    bool hears = rng_chance(&c->rng, c->odds.one_way_ppm);
     cluster_say(c, "member %zu is cut off%s", s->at, hears ? ", and hears the others" : "");
     c->out->cuts++;
     heal(c);
@@ -57,7 +78,7 @@ static void reset_connections(struct cluster *c, struct site *s)
 {
     cluster_say(c, "connections of member %zu are reset and refused", s->at);
     for (struct site *o = site_after(c, NULL); o; o = site_after(c, o))
-        if (o != s && o->up && rng_chance(&c->rng, 700000))
+        if (o != s && o->up && rng_chance(&c->rng, c->odds.reset_link_ppm))
             net_refuse(o, s);
 }
 
@@ -85,10 +106,11 @@ static void hang(struct site *s, uint64_t ns)
 static void fill(struct site *s)
 {
     struct cluster *c = s->c;
-    sim_disk_set_capacity(s->disk, sim_disk_used(s->disk) + rng_below(&c->rng, 40000));
-    if (rng_chance(&c->rng, 500000))
+    sim_disk_set_capacity(s->disk, sim_disk_used(s->disk) +
+                                       rng_below(&c->rng, c->odds.full_disk_room_bytes));
+    if (rng_chance(&c->rng, c->odds.full_database_ppm))
         map_storage_set_capacity(s->storage, 1);
-    s->full_until_ns = c->now_ns + 1 + some_ms(c, 3000);
+    s->full_until_ns = c->now_ns + 1 + some_ms(c, c->odds.full_disk_ms);
     c->out->full_disks++;
     cluster_say(c, "the disk of member %zu is full for a while", s->at);
 }
@@ -117,7 +139,7 @@ static void lose_majority(struct cluster *c, struct site *s)
 static struct site *pick(struct cluster *c)
 {
     struct site *any = cluster_pick(c, false);
-    if (rng_chance(&c->rng, 600000))
+    if (rng_chance(&c->rng, c->odds.any_victim_ppm))
         return any;
     for (struct site *s = site_after(c, NULL); s; s = site_after(c, s))
         if (s->up && consensus_is_leader(s->node.consensus))
@@ -146,96 +168,115 @@ static void disaster(struct cluster *c, struct site *s)
 {
     if (c->manager || damage_count(c) > 0)
         return;
-    if (c->changes && rng_chance(&c->rng, 400000))
+    if (c->changes && rng_chance(&c->rng, c->odds.forced_start_ppm))
         lose_majority(c, s);
-    else if (rng_chance(&c->rng, 400000))
+    else if (rng_chance(&c->rng, c->odds.restore_ppm))
         cluster_restore(s);
 }
 
 static void pause_member(struct cluster *c, struct site *s)
 {
-    s->still_until_ns = c->now_ns + some_ms(c, 4000);
+    s->still_until_ns = c->now_ns + some_ms(c, c->odds.pause_ms);
     c->out->pauses++;
     cluster_say(c, "member %zu stands still", s->at);
 }
 
 static void fail_disk_soon(struct cluster *c, struct site *s)
 {
-    sim_disk_fail_at(s->disk, sim_disk_effects(s->disk) + rng_between(&c->rng, 1, 40), RC_IO);
+    sim_disk_fail_at(s->disk,
+                     sim_disk_effects(s->disk) + rng_between(&c->rng, 1, c->odds.disk_error_ops),
+                     RC_IO);
     s->fails = true;
     c->out->disk_errors++;
 }
 
-void trouble_step(struct cluster *c)
+static void inject(struct cluster *c, struct site *s, enum fault fault)
 {
-    struct site *s = pick(c);
-    c->trouble_ns = c->now_ns + some_ms(c, 1500);
-    if (!s || s->lost || damage_inject(s))
-        return;
-    s->busy = true;
-    uint64_t effects = sim_disk_effects(s->disk);
-    switch (rng_below(&c->rng, 25)) {
-    case 0:
-    case 1:
+    switch (fault) {
+    case FAULT_PARTITION:
         cut_some(c);
         return;
-    case 2:
-    case 3:
-    case 4:
+    case FAULT_HEAL:
         heal(c);
         return;
-    case 5:
-    case 6:
+    case FAULT_KILL:
         if (s->up)
             site_stop(s, false);
         return;
-    case 7:
-    case 8:
-        sim_disk_die_at(s->disk, effects + rng_between(&c->rng, 1, 60));
+    case FAULT_POWER_LOSS:
+        sim_disk_die_at(s->disk, sim_disk_effects(s->disk) +
+                                     rng_between(&c->rng, 1, c->odds.power_loss_ops));
         return;
-    case 9:
+    case FAULT_PAUSE:
         pause_member(c, s);
         return;
-    case 10:
-        hang(s, some_ms(c, 4000));
+    case FAULT_HANG:
+        hang(s, some_ms(c, c->odds.hang_ms));
         return;
-    case 11:
+    case FAULT_CLOCK:
         s->node.wall_ns = rng_u64(&c->rng);
         return;
-    case 12:
+    case FAULT_DISK_ERROR:
         fail_disk_soon(c, s);
         return;
-    case 13:
+    case FAULT_FULL_DISK:
         fill(s);
         return;
-    case 14:
+    case FAULT_STORM:
         cluster_say(c, "a storm on the network");
         net_storm(c);
         return;
-    case 15:
+    case FAULT_DISASTER:
         disaster(c, s);
         return;
-    case 16:
-    case 17:
+    case FAULT_ISOLATION:
         cut_off(c, s);
         return;
-    case 18:
-    case 19:
+    case FAULT_LATE_LEADER:
         estrange(c, s);
         return;
-    case 20:
-    case 21:
+    case FAULT_DATA_LOSS:
         operator_err(s);
         return;
-    case 22:
-    case 23:
+    case FAULT_RESET:
         reset_connections(c, s);
         return;
-    default:
+    case FAULT_TRANSFER:
         if (s->up && member_transfer(s->node.member, 0) == RC_OK)
             cluster_say(c, "member %zu gives the lead away", s->at);
         return;
+    case FAULTS: /* all weights are 0 */
+        return;
     }
+}
+
+void trouble_step(struct cluster *c)
+{
+    const struct odds *o = &c->odds;
+    const uint32_t weights[FAULTS] = {
+        [FAULT_PARTITION] = o->partition_weight,
+        [FAULT_HEAL] = o->heal_weight,
+        [FAULT_KILL] = o->kill_weight,
+        [FAULT_POWER_LOSS] = o->power_loss_weight,
+        [FAULT_PAUSE] = o->pause_weight,
+        [FAULT_HANG] = o->hang_weight,
+        [FAULT_CLOCK] = o->clock_weight,
+        [FAULT_DISK_ERROR] = o->disk_error_weight,
+        [FAULT_FULL_DISK] = o->full_disk_weight,
+        [FAULT_STORM] = o->storm_weight,
+        [FAULT_DISASTER] = o->disaster_weight,
+        [FAULT_ISOLATION] = o->isolation_weight,
+        [FAULT_LATE_LEADER] = o->late_leader_weight,
+        [FAULT_DATA_LOSS] = o->data_loss_weight,
+        [FAULT_RESET] = o->reset_weight,
+        [FAULT_TRANSFER] = o->transfer_weight,
+    };
+    struct site *s = pick(c);
+    c->trouble_ns = c->now_ns + some_ms(c, o->fault_pause_ms);
+    if (!s || s->lost || damage_inject(s))
+        return;
+    s->busy = true;
+    inject(c, s, (enum fault)odds_choose(&c->rng, weights, FAULTS));
 }
 
 /* The leader loses power, and only the witness has heard its last words. */
@@ -262,10 +303,10 @@ void trouble_change(struct site *leader)
             return;
         }
     struct site *slow = cluster_pick(c, true);
-    if (slow == leader || !rng_chance(&c->rng, 200000))
+    if (slow == leader || !rng_chance(&c->rng, c->odds.change_hang_ppm))
         return;
     hang(slow, 4 * (uint64_t)NS_PER_S);
-    c->admin_ns = c->now_ns + some_ms(c, 50);
+    c->admin_ns = c->now_ns + some_ms(c, c->odds.change_hang_next_ms);
 }
 
 void trouble_end(struct cluster *c)

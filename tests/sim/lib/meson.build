@@ -41,6 +41,7 @@ lib = static_library('sim', files(
   'majority.c',
   'model.c',
   'node.c',
+  'odds.c',
   'promises.c',
   'rebuild.c',
   'rights.c',
