@@ -139,11 +139,12 @@ static struct life_step after_serving(unsigned events, const struct life_facts *
 
 static struct life_step after_repairing(unsigned events, const struct life_facts *f)
 {
-    if (events & LIFE_REBUILD) {
-        struct life_step step = open_member(f);
-        step.close = LIFE_CLOSE_ABORT;
-        return step;
-    }
+    if (events & LIFE_REBUILD)
+        return (struct life_step){.close = LIFE_CLOSE_ABORT,
+                                  .handled = MEMBER_EVENTS,
+                                  .next = LIFE_SERVING,
+                                  .action = LIFE_OPEN,
+                                  .reconciles = f->has_members_file};
     return events & LIFE_SNAPSHOT ? install(LIFE_REPAIRING, f) : keep_running(LIFE_REPAIRING);
 }
 
@@ -175,12 +176,7 @@ static struct life_step decide(enum life_state state, unsigned events, const str
 
 struct life_step life_next(enum life_state state, unsigned events, const struct life_facts *f)
 {
-    /* Without a members file, any other step takes precedence over a removal, and drops it. */
-    unsigned removal = f->has_members_file ? 0 : events & LIFE_REMOVED;
-    struct life_step step = decide(state, events & ~removal, f);
-    if (removal && step.action == LIFE_RUN)
-        step = stop(events);
-    step.handled |= removal;
+    struct life_step step = decide(state, events, f);
     must(step.next == state || step.next == LIFE_STOPPING || (successors[state] >> step.next & 1));
     return step;
 }

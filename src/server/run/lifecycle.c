@@ -179,8 +179,6 @@ static enum rc act(struct server *s, const struct life_step *step, struct err *e
 
 static void execute(struct server *s, const struct life_step *step)
 {
-    bool is_first_open = step->action == LIFE_OPEN && s->state == LIFE_STARTING &&
-                         !s->switching.rebuilt && (!s->started || step->reconciles);
     prepare(s, step);
     if (step->close != LIFE_CLOSE_NONE)
         server_close(s, step);
@@ -189,11 +187,6 @@ static void execute(struct server *s, const struct life_step *step)
     enum rc rc = act(s, step, s->err);
     if (rc == RC_OK)
         return;
-    if (!is_first_open) {
-        s->failure = rc;
-        events_add(&s->events, LIFE_FAILED);
-        return;
-    }
     /* An open that finds damage has not failed, because the next step replaces the database. */
     if (step->action == LIFE_OPEN && s->open.member && member_damage(s->open.member) &&
         !server_has_failed(s))

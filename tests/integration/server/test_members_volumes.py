@@ -1,5 +1,8 @@
 """--members-file: volumes that are outdated, or belong to another member or cluster."""
 
+import os
+
+from damaged import database
 from harness import check, has, same, test
 from stateful_set import Load, StatefulSet
 
@@ -71,6 +74,19 @@ def swapped(scratch):
     db.put(second, "a", "1")
     third.replace_volume()
     same(db.settled()["m1"], members["m1"])
+
+
+@test("a server that repairs another member's volume waits afterwards, and does not exit", tier="ci")
+def repaired_copy(scratch):
+    db = StatefulSet(scratch, 3)
+    members = db.install()
+    _, second, third = db.pods
+    second.stop()
+    third.replace_volume(second.copy_volume())
+    os.remove(database(third))
+    third.spawn().waits("belongs to member " + members["m1"])
+    third.logs("storage.repairing")
+    third.stop()
 
 
 def meet_foreign_volumes(scratch, size):
