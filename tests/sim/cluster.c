@@ -163,6 +163,7 @@ static void add(struct cluster_result *sum, const struct cluster_result *r)
     sum->reads += r->reads;
     sum->elections += r->elections;
     sum->crashes += r->crashes;
+    sum->shutdowns += r->shutdowns;
     sum->cuts += r->cuts;
     sum->pauses += r->pauses;
     sum->snapshots += r->snapshots;
@@ -253,8 +254,9 @@ int main(int argc, char **argv)
            sum.acknowledged, sum.reads, sum.elections, sum.crashes, sum.cuts, sum.pauses,
            sum.disk_errors, sum.full_disks, sum.snapshots, sum.changes, sum.left, sum.forced,
            sum.renewals, sum.watched, sum.messages, (double)sum.sim_ns / 1e9);
-    printf("installs broken off %" PRIu64 ", restores %" PRIu64 ", voters left down %" PRIu64 "\n",
-           sum.broken_installs, sum.restores, sum.stranded);
+    printf("installs broken off %" PRIu64 ", restores %" PRIu64 ", voters left down %" PRIu64
+           ", shutdowns %" PRIu64 "\n",
+           sum.broken_installs, sum.restores, sum.stranded, sum.shutdowns);
     printf("empty disks %" PRIu64 ", older copies %" PRIu64 ", restored members %" PRIu64
            ", wrong cluster states %" PRIu64 ", starts refused %" PRIu64
            ", conflicts reported %" PRIu64 "\n",

@@ -5,7 +5,9 @@ test('sim/cluster', moat_cluster, timeout: 300, suite: 'sim')
 moat_switch = executable('moat-switch', files(
   'switch/checks.c',
   'switch/clients.c',
+  'switch/damage.c',
   'switch/host.c',
+  'switch/life.c',
   'switch/main.c',
   'switch/net.c',
   'switch/operator.c',

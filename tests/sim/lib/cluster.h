@@ -71,6 +71,7 @@ struct cluster_result {
     uint64_t reads;
     uint64_t elections; /* terms that had a leader */
     uint64_t crashes;
+    uint64_t shutdowns; /* after a signal */
     uint64_t cuts;
     uint64_t pauses;
     uint64_t disk_errors;

@@ -3,7 +3,6 @@
  *
  * Only a minority is damaged at a time, and no member is removed meanwhile, so that an intact copy
  * always remains. These choices use a separate random generator. */
-#include "core/base/must.h"
 #include "db/member/conflict.h"
 #include "db/member/repair.h"
 #include "db/mvcc/map_storage.h"
@@ -16,88 +15,12 @@
 
 /* ---- A flipped bit in a row ---- */
 
-struct choice {
-    struct rng *rng;
-    uint64_t seen;
-    struct slice key;
-    struct slice value;
-};
-
-static bool consider_row(void *arg, struct slice key, struct slice value)
+bool damage_flip_row(struct site *s)
 {
-    struct choice *c = arg;
-    if (rng_below(c->rng, ++c->seen) == 0) {
-        c->key = key;
-        c->value = value;
-    }
-    return true;
-}
-
-static void toggle_bit(struct site *s)
-{
-    if (s->damage.view)
-        *s->damage.byte ^= s->damage.bit;
-}
-
-/* Copies of a storage share their rows, so the row is first replaced with a private one. */
-static bool flip_row(struct site *s)
-{
-    const struct storage_ops *ops = s->storage->ops;
-    struct choice c = {.rng = &s->c->damage_rng};
-    struct storage_view *before = ops->view_open(s->storage);
-    enum rc rc = ops->view_scan(before, TABLE_KEY, (struct slice){0}, consider_row, &c);
-    const struct storage_op put = {TABLE_KEY, STORAGE_PUT, c.key, c.value};
-    if (rc == RC_OK && c.seen > 0 && storage_commit(s->storage, &put, 1) == RC_OK) {
-        s->damage.view = ops->view_open(s->storage);
-        rc = ops->view_get(s->damage.view, TABLE_KEY, c.key, &c.value);
-        must(rc == RC_OK);
-        const uint8_t *byte = c.value.p + rng_below(c.rng, c.value.n);
-        memcpy(&s->damage.byte, &byte, sizeof(byte)); /* drops const */
-        s->damage.bit = (uint8_t)(1u << rng_below(c.rng, 8));
-        toggle_bit(s);
+    bool flipped = bit_flip_inject(&s->damage.row, s->storage, &s->c->damage_rng);
+    if (flipped)
         cluster_say(s->c, "a bit flips in the database of member %zu", s->at);
-    }
-    ops->view_close(before);
-    return s->damage.view;
-}
-
-void damage_forget_row(struct site *s)
-{
-    toggle_bit(s);
-    if (s->damage.view)
-        s->storage->ops->view_close(s->damage.view);
-    s->damage.view = NULL;
-}
-
-uint64_t damage_intact_hash(struct site *s, struct state *state)
-{
-    toggle_bit(s);
-    uint64_t hash = state_hash(state);
-    toggle_bit(s);
-    return hash;
-}
-
-bool damage_verify(struct storage *storage)
-{
-    struct storage_check *check;
-    enum rc rc = storage->ops->check_open(storage, &check);
-    must(rc == RC_OK);
-    do
-        rc = storage->ops->check_step(check, 1u << 20);
-    while (rc == RC_AGAIN);
-    storage->ops->check_close(check);
-    return rc == RC_OK;
-}
-
-/* A compaction or a power loss may remove the row before anything has read it. */
-static void forget_row_if_gone(struct site *s)
-{
-    if (!s->damage.view || storage_damage(s->storage))
-        return;
-    struct storage *copy = map_storage_copy(s->storage);
-    if (damage_verify(copy))
-        damage_forget_row(s);
-    storage_close(copy);
+    return flipped;
 }
 
 /* ---- A flipped bit in the WAL ---- */
@@ -143,7 +66,7 @@ static void restore_wal(struct site *s)
 
 void damage_set_aside(struct site *s)
 {
-    damage_forget_row(s);
+    bit_flip_undo(&s->damage.row, s->storage);
     storage_close(s->storage);
     s->storage = map_storage_new();
     s->damage.missing = true;
@@ -152,7 +75,7 @@ void damage_set_aside(struct site *s)
 static void note_found(struct site *s)
 {
     cluster_say(s->c, "member %zu finds damage: %s", s->at, s->node.why);
-    if (!s->damage.view && !s->c->losses.unjudged)
+    if (!s->damage.row.view && !s->c->losses.unjudged)
         cluster_fail(s->c, "member %zu reports damage that is not there: %s", s->at, s->node.why);
 }
 
@@ -178,7 +101,7 @@ void damage_installed(struct site *s)
     c->out->repairs++;
     if ((c->opt.damage >> DAMAGE_REPAIR & 1) && !c->healing &&
         rng_chance(&c->damage_rng, c->odds.damaged_repair_ppm))
-        c->out->damages[DAMAGE_REPAIR] += flip_row(s);
+        c->out->damages[DAMAGE_REPAIR] += damage_flip_row(s);
 }
 
 void damage_rebuilt(struct site *s)
@@ -189,15 +112,22 @@ void damage_rebuilt(struct site *s)
 
 void damage_found(struct site *s)
 {
-    if (!(s->process->events & LIFE_DAMAGED))
+    struct cluster *c = s->c;
+    bool is_new = !(s->process->events & LIFE_DAMAGED);
+    if (is_new)
         note_found(s);
-    site_notify(s, LIFE_DAMAGED);
+    bool stops = is_new && !c->healing && rng_chance(&c->damage_rng, c->odds.damage_stop_ppm);
+    site_notify(s, LIFE_DAMAGED | (stops ? LIFE_STOP : 0));
 }
 
 void damage_continue_repair(struct site *s)
 {
     struct member *m = s->node.member;
     enum repair_source source = member_repair_source(m);
+    if (source == REPAIR_IMPOSSIBLE && s->c->manager) {
+        s->c->manager->unrepairable(s);
+        return;
+    }
     if (source == REPAIR_IMPOSSIBLE)
         cluster_fail(s->c, "member %zu has forgotten that it has peers", s->at);
     bool gives_up = s->fetch_ns == 0 && member_can_rebuild(m) &&
@@ -215,14 +145,14 @@ void damage_continue_repair(struct site *s)
 
 bool site_is_damaged(const struct site *s)
 {
-    return s->damage.view || s->damage.missing || s->damage.until_ns != 0;
+    return s->damage.row.view || s->damage.missing || s->damage.until_ns != 0;
 }
 
 size_t damage_count(struct cluster *c)
 {
     size_t n = 0;
     for (struct site *s = site_after(c, NULL); s; s = site_after(c, s)) {
-        forget_row_if_gone(s);
+        bit_flip_undo_if_gone(&s->damage.row, s->storage);
         if (s->damage.until_ns != 0 && s->damage.until_ns <= c->now_ns)
             restore_wal(s);
         n += site_is_damaged(s);
@@ -245,6 +175,13 @@ static bool may_damage(struct site *s)
     return true;
 }
 
+void damage_lose_database(struct site *s)
+{
+    cluster_say(s->c, "member %zu loses its database", s->at);
+    site_stop(s, true);
+    damage_set_aside(s);
+}
+
 bool damage_inject(struct site *s)
 {
     struct cluster *c = s->c;
@@ -253,13 +190,10 @@ bool damage_inject(struct site *s)
     if (!(c->opt.damage >> kind & 1) || !rng_chance(&c->damage_rng, c->odds.damage_ppm) ||
         !may_damage(s))
         return false;
-    if (kind == DAMAGE_MISSING) {
-        cluster_say(c, "member %zu loses its database", s->at);
-        site_stop(s, true);
-        damage_set_aside(s);
-    } else if (!(kind == DAMAGE_ROW ? flip_row(s) : flip_wal(s))) {
+    if (kind == DAMAGE_MISSING)
+        damage_lose_database(s);
+    else if (!(kind == DAMAGE_ROW ? damage_flip_row(s) : flip_wal(s)))
         return false;
-    }
     c->out->damages[kind]++;
     return true;
 }

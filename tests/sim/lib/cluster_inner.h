@@ -13,6 +13,7 @@
 #define MOAT_SIM_LIB_CLUSTER_INNER_H
 
 #include "core/base/frames.h"
+#include "sim/lib/bit_flip.h"
 #include "sim/lib/checker.h"
 #include "sim/lib/cluster.h"
 #include "sim/lib/node.h"
@@ -65,9 +66,7 @@ struct site {
         struct storage *storage;
     } copy;
     struct site_damage {
-        struct storage_view *view; /* keeps the damaged row in memory; NULL if there is none */
-        uint8_t *byte;
-        uint8_t bit;
+        struct bit_flip row;
         bool missing;     /* the member has no database */
         char segment[40]; /* the WAL segment that was damaged last, or "" */
         uint64_t offset;
@@ -169,6 +168,7 @@ struct cluster_manager {
     void (*closed)(struct site *s);
     void (*left)(struct site *s, enum server_state waits_as); /* executes LIFE_LEAVE */
     void (*ended)(struct site *s);                            /* the process */
+    void (*unrepairable)(struct site *s);                     /* must stop the member */
     /* Called when a successful membership change is applied for the first time. */
     void (*changed)(struct cluster *c, uint32_t field, const struct pb_member *m);
     uint64_t client_pause_ns; /* added between two client requests */
@@ -342,10 +342,9 @@ void damage_rebuilt(struct site *s);
 /* Return whether damage explains a failed start. If the WAL is damaged, restore it. */
 bool damage_excuse(struct site *s, enum rc rc);
 void damage_installed(struct site *s);
-void damage_forget_row(struct site *s); /* call before the site's storage is closed */
-/* Return the state's hash without letting the member find its damage. */
-uint64_t damage_intact_hash(struct site *s, struct state *state);
-bool damage_verify(struct storage *storage); /* returns true if the storage is intact */
+/* These two inject damage even if that leaves no intact copy. */
+bool damage_flip_row(struct site *s);      /* returns false if it has done nothing */
+void damage_lose_database(struct site *s); /* of an open member */
 
 /* Return true if the running member must not get requests, because it is being repaired. */
 static inline bool site_needs_repair(const struct site *s)

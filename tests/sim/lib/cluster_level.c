@@ -33,7 +33,7 @@ static const struct site *find_holder(struct cluster *c)
 void levels_begin(struct cluster *c)
 {
     rng_seed(&c->levels.rng, ~c->opt.seed);
-    c->levels.mixed = c->opt.mixed_levels || rng_below(&c->levels.rng, 3) == 0;
+    c->levels.mixed = c->opt.mixed_levels || rng_chance(&c->levels.rng, c->odds.mixed_ppm);
     c->levels.due_ns = c->levels.mixed ? c->now_ns : UINT64_MAX;
 }
 
@@ -91,16 +91,13 @@ void levels_step(struct cluster *c)
 {
     struct levels *l = &c->levels;
     struct site *s = cluster_pick(c, false);
-    uint64_t choice = rng_below(&l->rng, 20);
     l->due_ns = c->now_ns + 1 + odds_within_ms(&l->rng, c->odds.level_pause_ms);
     if (!s || c->healing)
         return;
-    if (choice < 8 && is_old(s))
-        install(s, LEVEL_NEWEST);
-    else if (choice < 2)
-        install(s, LEVEL_BASE);
+    if (rng_chance(&l->rng, is_old(s) ? c->odds.upgrade_ppm : c->odds.downgrade_ppm))
+        install(s, is_old(s) ? LEVEL_NEWEST : LEVEL_BASE);
     else
-        ask(s, choice % 2 == 0);
+        ask(s, rng_chance(&l->rng, c->odds.raise_ppm));
 }
 
 /* ---- Old members that are shut out ---- */

@@ -16,7 +16,7 @@ void site_receive_snapshot(struct site *s)
     s->fetch_ns = s->hung_until_ns > s->c->now_ns ? s->hung_until_ns : 0;
     if (s->fetch_ns != 0 || !from || !from->up || state_flushed(from->node.state) < s->fetch_index)
         return;
-    if (from->damage.view && !damage_verify(from->storage))
+    if (from->damage.row.view && !bit_flip_verify(from->storage))
         from->busy = true;
     else
         site_notify(s, LIFE_SNAPSHOT);
@@ -54,7 +54,7 @@ static void install(struct site *s, bool power_loss)
     if (power_loss &&
         rng_chance(&c->rng, c->odds.install_undone_ppm)) /* before the new name was durable */
         return;
-    damage_forget_row(s);
+    bit_flip_undo(&s->damage.row, s->storage);
     storage_close(s->storage);
     s->storage = copy_snapshot(s->fetch_from);
     damage_installed(s);
@@ -81,23 +81,29 @@ static bool hand_over(struct site *s)
 }
 
 /* A service manager starts the server again, unless its member was removed. */
-static void exit_process(struct site *s)
+static void exit_process(struct site *s, const struct life_step *step)
 {
     struct cluster *c = s->c;
     unsigned events = s->process->events;
-    if (events & LIFE_REMOVED && !c->manager)
+    if (events & LIFE_REMOVED && !c->manager) {
         site_free(s);
-    else if (s->up)
-        site_stop(s, events & LIFE_EVENTS_FATAL &&
-                         rng_chance(&c->rng, c->odds.failure_power_loss_ppm));
-    else
+    } else if (!s->up) {
         site_end_process(s);
+    } else if (events & LIFE_EVENTS_FATAL) {
+        site_stop(s, rng_chance(&c->rng, c->odds.failure_power_loss_ppm));
+    } else {
+        cluster_say(c, "member %zu shuts down", s->at);
+        c->out->shutdowns++;
+        if (step->close == LIFE_CLOSE_FLUSH)
+            member_stop(s->node.member);
+        site_stop(s, sim_disk_dead(s->disk));
+    }
 }
 
 static void execute(struct site *s, const struct life_step *step)
 {
     if (step->action == LIFE_EXIT) {
-        exit_process(s);
+        exit_process(s, step);
         return;
     }
     bool rebuilds = s->process->state == LIFE_REPAIRING && step->action == LIFE_OPEN;

@@ -58,8 +58,8 @@ static void applied(struct member_observer *o, struct state *state, const struct
     if (s->foreign && e->index <= 2) /* it writes these by itself */
         return;
     levels_applied(s, state, body, first);
-    const char *wrong =
-        checker_entry(&c->checker, e->index, body, reply, damage_intact_hash(s, state));
+    const char *wrong = checker_entry(&c->checker, e->index, body, reply,
+                                      bit_flip_intact_hash(&s->damage.row, state));
     if (!wrong)
         wrong = checker_v2(&c->checker, e->index, state);
     if (!wrong)
@@ -145,7 +145,7 @@ static void check_start(struct site *s)
     uint64_t index = state_applied(s->node.state);
     const char *wrong =
         index <= c->checker.applied
-            ? checker_state(&c->checker, index, damage_intact_hash(s, s->node.state))
+            ? checker_state(&c->checker, index, bit_flip_intact_hash(&s->damage.row, s->node.state))
             : NULL;
     if (wrong)
         cluster_fail(c, "member %zu after a start at entry %llu: %s", s->at,
@@ -263,7 +263,7 @@ void site_free(struct site *s)
 {
     if (s->up)
         end(s);
-    damage_forget_row(s);
+    bit_flip_undo(&s->damage.row, s->storage);
     storage_close(s->storage);
     sim_disk_free(s->disk);
     operator_drop_copy(s);

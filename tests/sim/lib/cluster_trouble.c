@@ -6,6 +6,7 @@ enum fault {
     FAULT_PARTITION,
     FAULT_HEAL,
     FAULT_KILL,
+    FAULT_STOP,
     FAULT_POWER_LOSS,
     FAULT_PAUSE,
     FAULT_HANG,
@@ -203,6 +204,10 @@ static void inject(struct cluster *c, struct site *s, enum fault fault)
         if (s->up)
             site_stop(s, false);
         return;
+    case FAULT_STOP:
+        if (s->up && !site_is_still(s) && !s->node.stopped)
+            site_notify(s, LIFE_STOP);
+        return;
     case FAULT_POWER_LOSS:
         sim_disk_die_at(s->disk, sim_disk_effects(s->disk) +
                                      rng_between(&c->rng, 1, c->odds.power_loss_ops));
@@ -257,6 +262,7 @@ void trouble_step(struct cluster *c)
         [FAULT_PARTITION] = o->partition_weight,
         [FAULT_HEAL] = o->heal_weight,
         [FAULT_KILL] = o->kill_weight,
+        [FAULT_STOP] = o->stop_weight,
         [FAULT_POWER_LOSS] = o->power_loss_weight,
         [FAULT_PAUSE] = o->pause_weight,
         [FAULT_HANG] = o->hang_weight,

@@ -16,6 +16,7 @@ sim_etcd_wal = declare_dependency(link_with: lib, dependencies: needs)
 needs = [sim_disk, folders['db/member'], folders['server/life']]
 lib = static_library('sim', files(
   'auth_model.c',
+  'bit_flip.c',
   'calm.c',
   'checker.c',
   'client.c',

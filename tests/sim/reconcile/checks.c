@@ -135,7 +135,8 @@ void check_change(struct cluster *c, uint32_t field, const struct pb_member *m)
 
 /* ---- After the faults ---- */
 
-/* A configuration takes effect before it is committed, so the newer ones need a quorum, too. */
+/* A configuration takes effect before it is committed, so the newer ones need a quorum, too. A
+ * member without a database does not count, because a peer's may be too old to repair it. */
 bool sim_has_quorum(struct sim *sim)
 {
     bool found = false;
@@ -145,7 +146,8 @@ bool sim_has_quorum(struct sim *sim)
         if (!q || consensus_configuration_index(q) < sim->cluster->configured)
             continue;
         EACH_POD (o, sim)
-            n += has_data(o) && !o->stopped && consensus_is_voter(q, o->site->links.id);
+            n += has_data(o) && !o->stopped && !o->site->damage.missing &&
+                 consensus_is_voter(q, o->site->links.id);
         if (n < consensus_quorum(q).needed)
             return false;
         found = true;

@@ -79,7 +79,7 @@ static bool may_lose(struct pod *p)
 {
     size_t others = 0;
     EACH_POD (o, p->sim)
-        others += o != p && pod_is_voter(o);
+        others += o != p && pod_is_voter(o) && !site_is_damaged(o->site);
     return !pod_is_voter(p) || others > p->sim->voters / 2 || sim_faults(p->sim, 5);
 }
 
@@ -104,6 +104,20 @@ static void restore_older_copy(struct sim *sim)
         s->lost = true;
         sim->out->events[EVENT_OLDER_COPY]++;
     }
+}
+
+/* The cluster simulation damages only the members of a settled cluster. Here, the member may be
+ * joining, or its removal may be in progress. */
+static void damage_database(struct pod *p)
+{
+    struct site *s = p->site;
+    if (!s || !s->up || s->node.stopped || s->lost || pod_is_foreign(p) || site_is_damaged(s) ||
+        !may_lose(p))
+        return;
+    if (sim_faults(p->sim, 50))
+        damage_lose_database(s);
+    else
+        (void)damage_flip_row(s);
 }
 
 /* Only one at a time: a quorum of another cluster's volumes is that cluster. */
@@ -149,6 +163,8 @@ static void on_fault(struct timer *t)
     if (percent < 22) {
         sim->out->events[EVENT_NEW_LIST]++;
         operator_publish(sim, (sim->list + 1 + rng_below(&sim->rng, LISTS - 1)) % LISTS);
+        if (!pod_is_in(p, sim->list) && sim_faults(sim, 30))
+            damage_database(p);
     } else if (percent < 32) {
         spoil_file(p);
     } else if (percent < 36) {
@@ -157,6 +173,8 @@ static void on_fault(struct timer *t)
         pod_restart(p);
     } else if (percent < 54) {
         skip_a_minute(sim);
+    } else if (percent < 60) {
+        damage_database(p);
     } else if (percent < 78) {
         restore_older_copy(sim);
     } else if (percent < 87) {

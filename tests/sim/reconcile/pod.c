@@ -188,6 +188,7 @@ static void on_left(struct site *s, enum server_state waits_as)
     struct reconciler *r = &pod_of(s)->reconciler;
     r->known_cluster = r->cluster_id = s->links.cluster;
     r->member_id = s->links.id;
+    pod_of(s)->sim->out->events[EVENT_LEFT_IN_REPAIR] += s->damage.missing;
     reconciler_set_state(r, waits_as, waits_as == SERVER_LOST ? "the member has lost data" : "");
 }
 
@@ -196,11 +197,20 @@ static void on_ended(struct site *s)
     end_process(pod_of(s));
 }
 
+/* The server exits with advice, and the operator gives it an empty volume. */
+static void on_unrepairable(struct site *s)
+{
+    struct pod *p = pod_of(s);
+    pod_wipe(p);
+    pod_start(p);
+}
+
 const struct cluster_manager pod_manager = {.started = on_started,
                                             .opened = on_opened,
                                             .closed = on_closed,
                                             .left = on_left,
                                             .ended = on_ended,
+                                            .unrepairable = on_unrepairable,
                                             .changed = check_change,
                                             .client_pause_ns = 80 * (uint64_t)NS_PER_MS};
 

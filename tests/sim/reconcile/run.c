@@ -13,7 +13,8 @@
 
 static void open_cluster(struct sim *sim, uint64_t now_ns)
 {
-    const struct cluster_options opt = {.seed = rng_u64(&sim->rng), .verbose = sim->verbose};
+    const struct cluster_options opt = {
+        .seed = rng_u64(&sim->rng), .damage = DAMAGE_ALL, .verbose = sim->verbose};
     struct cluster *c = cluster_new(&opt, mem_alloc(sizeof(struct cluster_result)));
     c->manager = &sim->manager;
     c->now_ns = c->client_ns = now_ns;
@@ -34,6 +35,8 @@ static void close_cluster(struct sim *sim, struct cluster *c)
     sim->out->events[EVENT_CRASH] += r->crashes - r->snapshots - r->left;
     sim->out->events[EVENT_PARTITION] += r->cuts;
     sim->out->events[EVENT_SNAPSHOT] += r->snapshots;
+    sim->out->events[EVENT_REPAIR] += r->repairs;
+    sim->out->events[EVENT_REBUILD] += r->rebuilds;
     free(r);
 }
 

@@ -1,6 +1,7 @@
 /* sim - simulates servers with --members-file: the real reconciler manages the members of the
  * cluster simulation (sim/lib/cluster.h), with its faults, clients and invariants. In addition,
- * files change, reports go astray, and volumes are lost or replaced. These invariants must hold:
+ * files change, reports go astray, and volumes are damaged, lost or replaced. These invariants must
+ * hold:
  *
  * - A cluster is created only with permission, and only if no listed server has data.
  * - A volume of another cluster neither serves nor grows while a listed server has the right data.
@@ -40,6 +41,9 @@ enum event {
     EVENT_ALL_DISKS,
     EVENT_OLDER_COPY,
     EVENT_FOREIGN_DISK,
+    EVENT_REPAIR,
+    EVENT_REBUILD,
+    EVENT_LEFT_IN_REPAIR,
     EVENT_SILENT_LEARNER,
     EVENT_PERMISSION,
     EVENT_DEADLINE,

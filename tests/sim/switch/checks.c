@@ -28,7 +28,8 @@ void check_applied(struct member_observer *o, struct state *state, const struct 
             host_fail(h, "applies entry %" PRIu64 ", whose term decreases", e->index);
         s->applied_term = e->term;
     }
-    const char *wrong = checker_entry(&s->checker, e->index, body, reply, state_hash(state));
+    const char *wrong =
+        checker_entry(&s->checker, e->index, body, reply, bit_flip_intact_hash(&h->flip, state));
     if (wrong)
         host_fail(h, "applies entry %" PRIu64 ": %s", e->index, wrong);
     /* etcd does not store which entry has granted a lease. */
@@ -38,6 +39,7 @@ void check_applied(struct member_observer *o, struct state *state, const struct 
     if (entry_raises_to(body) != 0) {
         host_say(h, "applies the takeover entry %" PRIu64, e->index);
         check_all_locked(h, state);
+        operator_note_takeover(h);
         operator_note_step(s);
     }
     clients_note_applied(p, e->index);
@@ -50,7 +52,8 @@ void check_start(struct host *h)
     h->checked_index = 0;
     if (index == 0 || h->differs || host_is_suspended(h))
         return;
-    const char *wrong = checker_state(&h->sim->checker, index, state_hash(h->node.state));
+    const char *wrong =
+        checker_state(&h->sim->checker, index, bit_flip_intact_hash(&h->flip, h->node.state));
     if (wrong)
         host_fail(h, "starts at entry %" PRIu64 ": %s", index, wrong);
 }
@@ -96,6 +99,8 @@ static void check_own_entries(struct host *h)
 void check_turn(struct host *h)
 {
     uint64_t term = consensus_term(h->node.consensus);
+    if (h->process.state == LIFE_REPAIRING) /* it takes no part in Raft */
+        return;
     if (term < h->term)
         host_fail(h, "goes back from term %" PRIu64 " to %" PRIu64, h->term, term);
     if (term != h->term)

@@ -91,7 +91,7 @@ void clients_on_timer(struct timer *t)
     struct sim *s = CONTAINER_OF(t, struct sim, client);
     struct host *h = sim_pick(s);
     timer_start(&s->timers, t, sim_within(s, sim_chance(s, 60) ? 3 * MS : 80 * MS));
-    if (h->differs || !host_wake(h) || host_is_suspended(h))
+    if (h->differs || !host_wake_serving(h) || host_is_suspended(h))
         return;
     if (sim_chance(s, 50))
         write_once(h);

@@ -1,11 +1,11 @@
-/* Starts, runs and stops one member, with the calls that src/server/run/switching.c makes. */
+/* Opens, runs and closes one member, with the calls that src/server/run/switching.c makes. */
 #include "core/base/must.h"
 #include "db/member/delegate.h"
+#include "db/member/repair.h"
 #include "db/mvcc/map_storage.h"
 #include "db/state/meta.h"
 #include "sim/switch/sim.h"
 
-#include <inttypes.h>
 #include <stdio.h>
 
 #define LOCK_FILE     "/locked"
@@ -36,11 +36,13 @@ static enum rc sync_storage(struct storage *storage)
     return count_operation(h) ? h->sim->imported->ops->sync(storage) : RC_IO;
 }
 
-/* Give the host a copy of a database, with one more row unless `row` is NULL. */
-static void replace_database(struct host *h, struct storage *source, const struct storage_op *row)
+void host_replace_database(struct host *h, struct storage *source, const struct storage_op *row)
 {
+    bit_flip_undo(&h->flip, h->storage);
+    struct storage *copy = map_storage_copy(source);
     storage_close(h->storage);
-    h->storage = map_storage_copy(source);
+    h->storage = copy;
+    h->missing = false;
     must(storage_commit(h->storage, row, row != NULL) == RC_OK);
     must(storage_sync(h->storage) == RC_OK);
     storage_refresh(h->storage);
@@ -55,7 +57,7 @@ void host_import(struct host *h)
     const uint64_t revision = 9;
     const struct storage_op difference = {TABLE_META, STORAGE_PUT, SLICE_LIT(META_AUTH_REVISION),
                                           slice_of(&revision, sizeof(revision))};
-    replace_database(h, h->sim->imported, h->differs ? &difference : NULL);
+    host_replace_database(h, h->sim->imported, h->differs ? &difference : NULL);
 }
 
 static enum rc open_lock(struct host *h, unsigned flags, struct err *err)
@@ -101,7 +103,34 @@ static enum rc clean_up(struct host *h, struct err *err)
     return rc;
 }
 
-/* ---- Start and stop ---- */
+static void note_segment(void *found, const char *name)
+{
+    *(bool *)found |= slice_has_suffix(slice_str(name), SLICE_LIT(".seg"));
+}
+
+bool host_has_wal(const struct host *h)
+{
+    bool found = false;
+    return disk_list(sim_disk_env(h->disk), "/wal", note_segment, &found, NULL) == RC_OK && found;
+}
+
+static void free_engine(struct host *h)
+{
+    switch_free(h->engine);
+    etcd_wal_close(h->wal);
+    h->engine = NULL;
+    h->wal = NULL;
+}
+
+enum rc host_end_switch(struct host *h, struct err *err)
+{
+    host_say(h, "cleans up");
+    free_engine(h);
+    h->finished = count_operation(h);
+    return clean_up(h, err);
+}
+
+/* ---- Opening and closing ---- */
 
 static void on_output(void *arg, uint64_t to)
 {
@@ -132,10 +161,20 @@ struct host *host_add(struct sim *s, enum program program)
     return h;
 }
 
-static enum rc start(struct host *h, struct err *err)
+enum rc host_open(struct host *h, struct err *err)
 {
+    bool repairs = h->process.state == LIFE_REPAIRING;
+    if (repairs) {
+        h->placeholder = map_storage_new();
+    } else if (h->missing) { /* the server creates an empty database */
+        struct storage *empty = map_storage_new();
+        host_replace_database(h, empty, NULL);
+        storage_close(empty);
+    }
     struct node_place place = {.disk = h->disk,
-                               .storage = h->storage,
+                               .storage = repairs ? h->placeholder : h->storage,
+                               .repairs = repairs,
+                               .scrubs = h->sim->opt.voters == 0,
                                .now_ns = h->sim->now_ns,
                                .seed = rng_u64(&h->sim->rng),
                                .usual_limits = h->sim->opt.seed % 2,
@@ -148,7 +187,7 @@ static enum rc start(struct host *h, struct err *err)
     h->up = true;
     h->schedule = (struct schedule){.steady = h->sim->opt.voters != 0};
     h->blocks &= h->differs || h->program != RUNS_MOAT;
-    if (h->finished)
+    if (h->process.state != LIFE_SWITCHING)
         return clean_up(h, err) == RC_OK ? node_open(&h->node, &place, err) : RC_IO;
     enum rc rc = etcd_wal_open(&h->node.env, SIM_ETCD_WAL, &h->wal, err);
     if (rc != RC_OK)
@@ -165,53 +204,40 @@ static enum rc start(struct host *h, struct err *err)
                                                     .lock_out = lock_out});
     place.delegate = switch_delegate(h->engine);
     rc = node_open(&h->node, &place, err);
-    return rc == RC_OK ? switch_start(h->engine, h->node.member, err) : rc;
+    if (rc == RC_OK)
+        rc = switch_start(h->engine, h->node.member, err);
+    h->suspended = host_is_suspended(h);
+    return rc;
 }
 
-static void free_engine(struct host *h)
-{
-    switch_free(h->engine);
-    etcd_wal_close(h->wal);
-    h->engine = NULL;
-    h->wal = NULL;
-}
-
-void host_stop(struct host *h, bool power_loss)
+void host_close(struct host *h, bool power_loss)
 {
     struct sim *s = h->sim;
-    if (!h->up)
-        return;
-    host_say(h, power_loss ? "loses power" : "is killed");
-    s->out->crashes++;
-    s->out->takeover_crashes += h->locked && !h->finished;
+    bool was_up = h->up;
     h->up = false;
     h->snapshot_source = NULL;
     sim_disk_die_at(h->disk, 0);
     net_disconnect(h);
     free_engine(h);
-    node_crash(&h->node);
+    if (was_up)
+        node_crash(&h->node);
+    storage_close(h->placeholder);
+    h->placeholder = NULL;
     if (power_loss)
         sim_disk_crash(h->disk, &s->rng);
     else
         sim_disk_restart(h->disk);
     map_storage_power_loss(h->storage, power_loss && sim_chance(s, 70));
     (void)open_lock(h, DISK_READ, NULL); /* an interrupted lock-out may have succeeded */
-    h->paused_until_ns = h->hung_until_ns = 0;
-    h->due_ns = sim_within(s, sim_chance(s, 50) ? 10 * MS : 2000 * MS) + 2 * MS;
-}
-
-void host_leave(struct host *h)
-{
-    host_say(h, "leaves for good");
-    host_stop(h, false);
-    h->gone = true;
+    h->paused_until_ns = h->hung_until_ns = h->transfer_until_ns = 0;
+    h->due_ns = sim_within(s, MS);
 }
 
 /* ---- Running ---- */
 
 static bool has_failed(const struct host *h)
 {
-    return h->node.stopped || h->node.damaged || sim_disk_dead(h->disk);
+    return h->node.stopped || sim_disk_dead(h->disk);
 }
 
 bool host_wake(struct host *h)
@@ -222,71 +248,33 @@ bool host_wake(struct host *h)
     return h->paused_until_ns <= h->sim->now_ns && !has_failed(h);
 }
 
-static void crash(struct host *h, const char *why)
+bool host_wake_serving(struct host *h)
 {
-    struct sim *s = h->sim;
-    if (!sim_disk_dead(h->disk) && h->full_until_ns == 0)
-        host_fail(h, "stops: %s", why);
-    EACH_HOST (o, s)
-        if (o == h || s->opt.victim == VICTIM_ALL)
-            host_stop(o, s->opt.voters ? s->opt.power_loss : sim_chance(s, 70));
+    return host_wake(h) && !h->missing && !member_damage(h->node.member);
 }
 
-static void install_snapshot(struct host *h)
+unsigned host_turn(struct host *h)
 {
-    const struct storage_op mark = {TABLE_META, STORAGE_PUT, SLICE_LIT(META_INSTALLED),
-                                    SLICE_LIT("y")};
-    const struct host *source = h->snapshot_source;
-    h->snapshot_source = NULL;
-    if (!source->up || state_flushed(source->node.state) <= state_applied(h->node.state))
-        return;
-    host_say(h, "installs a snapshot of member %" PRIu64, source->id);
-    host_stop(h, false);
-    replace_database(h, source->storage, &mark);
-    h->finished = true;
-    h->due_ns = sim_within(h->sim, MS);
-}
-
-static void turn(struct host *h)
-{
+    if (has_failed(h))
+        return LIFE_FAILED;
     timers_run(&h->node.timers, h->sim->now_ns);
     if (h->engine)
         switch_turn(h->engine);
-    if (h->engine && switch_phase(h->engine) == SWITCH_FINISHED) {
-        host_say(h, "cleans up");
-        free_engine(h);
-        h->finished = count_operation(h);
-        (void)clean_up(h, NULL);
-    }
-    if (node_turn(&h->node))
+    if (!h->node.stopped && node_turn(&h->node))
         host_wake(h);
-}
-
-void host_step(struct host *h)
-{
-    static const char *const names[] = {"etcd", "moat, and holds the takeover", "moat"};
-    struct err err = {0};
-    h->due_ns = UINT64_MAX;
-    if (!h->up) {
-        host_say(h, "starts %s", names[h->program]);
-        if (start(h, &err) != RC_OK) {
-            crash(h, err.text);
-            return;
-        }
-        check_start(h);
-    }
-    if (!has_failed(h))
-        turn(h);
-    if (has_failed(h)) {
-        crash(h, h->node.why);
-        return;
-    }
-    check_turn(h);
-    net_send_streams(h);
-    if (h->node.left)
-        host_leave(h);
-    else if (h->snapshot_source)
-        install_snapshot(h);
+    if (has_failed(h))
+        return LIFE_FAILED;
+    if (h->process.state == LIFE_REPAIRING)
+        return damage_continue_repair(h);
+    unsigned events = h->node.left ? LIFE_REMOVED : 0;
+    if (member_damage(h->node.member))
+        events |= LIFE_DAMAGED;
+    if (host_is_suspended(h) && !h->suspended)
+        events |= LIFE_REOPEN;
+    if (h->engine && switch_phase(h->engine) == SWITCH_FINISHED)
+        events |= LIFE_SWITCHED;
+    h->suspended = host_is_suspended(h);
+    return events;
 }
 
 bool host_uses_libraft(const struct host *h)

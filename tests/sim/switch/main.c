@@ -61,6 +61,8 @@ static bool run(struct series *s, struct sim_options opt)
     s->sum.takeover_crashes += r.takeover_crashes;
     s->sum.changes += r.changes;
     s->sum.supplied += r.supplied;
+    for (size_t i = 0; i < ARRAY_LEN(r.actions); i++)
+        s->sum.actions[i] += r.actions[i];
     if (r.failure.rc != RC_OK)
         printf("seed %" PRIu64 ": %s\n  repeat: moat-switch --seed %" PRIu64
                " --seeds 1 --verbose%s\n",
@@ -108,6 +110,10 @@ int main(int argc, char **argv)
            ", membership changes %" PRIu64 ", batches supplied after the end %" PRIu64 "\n",
            s.runs, s.sum.writes, s.sum.reads, s.sum.elections, s.sum.crashes,
            s.sum.takeover_crashes, s.sum.changes, s.sum.supplied);
+    printf("suspensions %" PRIu64 ", damaged caches %" PRIu64 ", exits for damage %" PRIu64
+           ", repairs %" PRIu64 ", snapshots installed %" PRIu64 "\n",
+           s.sum.actions[LIFE_REREAD_ETCD], s.sum.actions[LIFE_DISCARD_CACHE],
+           s.sum.actions[LIFE_GIVE_UP], s.sum.actions[LIFE_REPAIR], s.sum.actions[LIFE_INSTALL]);
     printf("%" PRIu64 " passed, %" PRIu64 " failed\n", done - failed, failed);
     return failed != 0;
 }

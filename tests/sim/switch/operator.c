@@ -53,9 +53,28 @@ void operator_on_trouble(struct timer *t)
     } else if (kind < 88 && host_wake(h)) {
         host_say(h, "is paused");
         h->paused_until_ns = until_ns;
-    } else if (host_wake(h) && member_transfer(h->node.member, sim_pick(s)->id) == RC_OK) {
+    } else if (host_wake_serving(h) && member_transfer(h->node.member, sim_pick(s)->id) == RC_OK) {
         host_say(h, "transfers the leadership");
     }
+}
+
+void operator_on_damage(struct timer *t)
+{
+    struct sim *s = CONTAINER_OF(t, struct sim, damage);
+    damage_inject(s->to_damage ? s->to_damage : pick_victim(s));
+    s->to_damage = NULL;
+    if (!s->calm)
+        timer_start(&s->timers, t, sim_within(s, 15000 * MS));
+}
+
+/* The time between the takeover and the clean-up is usually short. */
+void operator_note_takeover(struct host *h)
+{
+    struct sim *s = h->sim;
+    if (s->calm || !sim_chance(s, 10))
+        return;
+    s->to_damage = h;
+    timer_start(&s->timers, &s->damage, sim_within(s, 100 * MS));
 }
 
 void operator_note_step(struct sim *s)
@@ -112,7 +131,7 @@ static void change_members(struct host *h)
     const struct roster *roster = &s->checker.roster;
     if (sim_chance(s, 50)) {
         bool promotes = roster_count(roster, ROSTER_LEARNER) > 0 || s->host_n == HOSTS_MAX;
-        if (host_wake(h) && !h->finished)
+        if (host_wake_serving(h) && !h->finished)
             propose_voter(h, s->host_n + !promotes, promotes);
     } else if (!s->to_remove && roster_count(roster, ROSTER_VOTER) > 2) {
         host_say(h, "is to be removed");
@@ -123,6 +142,25 @@ static void change_members(struct host *h)
     }
 }
 
+/* A member that has ended its switch for a repair supplies no entries of etcd's log. If that is
+ * true of all that have taken over, a lagging member's log tells the operator to replace it. */
+static struct host *find_stranded(struct sim *s)
+{
+    struct host *lagging = NULL;
+    size_t ended = 0;
+    EACH_HOST (h, s) {
+        if (!roster_has(&s->checker.roster, h->id))
+            continue;
+        if (h->ended_early)
+            ended++;
+        else if (host_has_wal(h))
+            return NULL;
+        else
+            lagging = h;
+    }
+    return ended > roster_count(&s->checker.roster, ROSTER_VOTER) / 2 ? lagging : NULL;
+}
+
 static void follow_changes(struct sim *s)
 {
     struct host *via = sim_pick(s);
@@ -130,7 +168,10 @@ static void follow_changes(struct sim *s)
         host_import(host_add(s, RUNS_ETCD));
     if (s->to_remove && !roster_has(&s->checker.roster, s->to_remove->id))
         s->to_remove = NULL;
-    if (s->to_remove && (s->calm || !s->to_remove->differs) && !via->differs && host_wake(via))
+    if (!s->to_remove && s->calm)
+        s->to_remove = find_stranded(s);
+    if (s->to_remove && (s->calm || !s->to_remove->differs) && !via->differs &&
+        host_wake_serving(via))
         propose_removal(via, s->to_remove->id);
 }
 
@@ -145,7 +186,7 @@ static void swap(struct host *h, enum program program)
     if (program == RUNS_ETCD && h->locked)
         return;
     h->program = program;
-    if (rebuilds)
+    if (rebuilds || (program == RUNS_ETCD && h->flip.view)) /* etcd has its own database */
         host_import(h);
 }
 
@@ -158,7 +199,7 @@ static void act(struct host *h)
         swap(h, sim_chance(s, 50) ? RUNS_ETCD : RUNS_MOAT_HOLDING);
     } else if (sim_chance(s, 10) && s->opt.seed % 3 == 0) {
         change_members(h);
-    } else if (sim_chance(s, 1) && !h->locked && host_wake(h)) {
+    } else if (sim_chance(s, 1) && !h->locked && host_wake_serving(h)) {
         host_say(h, "is suspended");
         switch_suspend(h->engine, "its hash differs");
     }

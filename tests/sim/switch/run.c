@@ -148,7 +148,7 @@ static bool has_served(const struct host *h)
 /* The checker has compared the state after each entry, so the final states are then equal. */
 static bool has_caught_up(const struct host *h)
 {
-    return h->up && state_applied(h->node.state) == h->sim->checker.applied;
+    return h->up && !h->missing && state_applied(h->node.state) == h->sim->checker.applied;
 }
 
 static struct host *find_lacking(struct sim *s, bool (*condition)(const struct host *h))
@@ -217,6 +217,7 @@ void sim_run(const struct sim_options *opt, struct sim_result *out)
                       .connect.fire = net_on_connect,
                       .client.fire = clients_on_timer,
                       .trouble.fire = operator_on_trouble,
+                      .damage.fire = operator_on_damage,
                       .operate.fire = operator_on_timer};
     rng_seed(&s->rng, opt->seed);
     list_init(&s->packets);
@@ -226,11 +227,13 @@ void sim_run(const struct sim_options *opt, struct sim_result *out)
     timer_start(&s->timers, &s->client, 0);
     timer_start(&s->timers, &s->trouble, sim_within(s, 4000 * MS));
     timer_start(&s->timers, &s->operate, sim_within(s, 4000 * MS));
+    timer_start(&s->timers, &s->damage, sim_within(s, 15000 * MS));
     play(s);
     *out = result;
     s->opt.verbose = false;
     EACH_HOST (h, s) {
         host_stop(h, false);
+        bit_flip_undo(&h->flip, h->storage);
         storage_close(h->storage);
         sim_disk_free(h->disk);
     }

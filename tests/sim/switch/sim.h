@@ -1,16 +1,18 @@
 /* sim - simulates the switch from etcd, from a mixed cluster until libraft runs everywhere.
  *
- * Each host runs the real member, engine and both WALs. A host that "runs etcd" has the same code,
- * but its peers see it as etcd, and it exchanges no takeover messages. Locking etcd out is modeled
- * by a file. checks.c and clients.c have the invariants. */
+ * Each host runs the real lifecycle, member, engine and both WALs. A host that "runs etcd" has the
+ * same code, but its peers see it as etcd, and it exchanges no takeover messages. Locking etcd out
+ * is modeled by a file. checks.c and clients.c have the invariants. */
 #ifndef MOAT_SIM_SWITCH_SIM_H
 #define MOAT_SIM_SWITCH_SIM_H
 
 #include "core/base/compare.h"
 #include "core/base/frames.h"
+#include "sim/lib/bit_flip.h"
 #include "sim/lib/checker.h"
 #include "sim/lib/etcd.h"
 #include "sim/lib/node.h"
+#include "sim/lib/process.h"
 #include "sim/lib/schedule.h"
 #include "switch/engine/engine.h"
 
@@ -39,6 +41,7 @@ struct sim_result {
     struct err failure;
     uint64_t trace;
     uint64_t writes, reads, elections, crashes, takeover_crashes, changes, supplied;
+    uint64_t actions[LIFE_EXIT + 1];
 };
 
 enum program { RUNS_ETCD, RUNS_MOAT_HOLDING, RUNS_MOAT };
@@ -51,16 +54,26 @@ struct host {
     struct storage *storage;
     struct storage_ops storage_ops; /* makes commits and syncs count as disk operations */
     enum program program;
-    bool differs;  /* its data is not the cluster's */
-    bool blocks;   /* it has been an obstacle to the takeover ever since the beginning */
-    bool locked;   /* durably */
-    bool finished; /* etcd's files are gone */
-    bool gone;     /* it was removed, or is lost */
+    bool differs;     /* its data is not the cluster's */
+    bool blocks;      /* it has been an obstacle to the takeover ever since the beginning */
+    bool locked;      /* durably */
+    bool finished;    /* etcd's files are gone */
+    bool ended_early; /* for a repair, before all members had taken over */
+    bool gone;        /* it was removed, or is lost */
     uint64_t durable_term;
     uint64_t full_until_ns;
+    struct bit_flip flip;
+    bool missing; /* the database is lost or set aside; `storage` is what the operator can put back
+                   */
 
-    bool up;
-    uint64_t due_ns; /* of the start, or of the next event loop iteration */
+    struct sim_process process;
+    bool rebuilt;               /* this process has discarded a damaged database */
+    uint64_t transfer_until_ns; /* 0 unless a step waits for a transfer of the leadership */
+
+    bool up;                     /* the member is open */
+    bool suspended;              /* as of the last turn */
+    struct storage *placeholder; /* the member's storage during a repair */
+    uint64_t due_ns;             /* of the start, or of the next event loop iteration */
     uint64_t paused_until_ns;
     uint64_t hung_until_ns; /* the disk completes no job before this time */
     struct node node;
@@ -71,7 +84,7 @@ struct host {
     struct switch_engine *engine;
     uint64_t term;
     uint64_t checked_index;
-    struct host *snapshot_source; /* libraft's leader, if it has offered a snapshot */
+    struct host *snapshot_source; /* the member whose snapshot arrives in this turn */
 
     struct write {
         struct member_proposal proposal;
@@ -105,7 +118,8 @@ struct sim {
     struct rng rng;
     uint64_t now_ns;
     struct timers timers;
-    struct timer connect, client, trouble, operate;
+    struct timer connect, client, trouble, operate, damage;
+    struct host *to_damage; /* when the timer `damage` fires; NULL means any host */
     struct host hosts[HOSTS_MAX];
     size_t host_n;
     struct storage *imported; /* the database that every member starts from */
@@ -148,13 +162,32 @@ static inline struct host *sim_pick(struct sim *s)
 struct host *host_add(struct sim *s, enum program program);
 /* Replace the database of a stopped host with the initial one. */
 void host_import(struct host *h);
-void host_stop(struct host *h, bool power_loss);
-void host_leave(struct host *h);
+/* Replace the database of a stopped host with a copy, with one more row unless `row` is NULL. */
+void host_replace_database(struct host *h, struct storage *source, const struct storage_op *row);
+bool host_has_wal(const struct host *h); /* moat's */
+enum rc host_end_switch(struct host *h, struct err *err);
+enum rc host_open(struct host *h, struct err *err);
+void host_close(struct host *h, bool power_loss);
 /* Return true if the host can handle an event now, and schedule the end of that iteration. */
 bool host_wake(struct host *h);
-void host_step(struct host *h);
+/* Like host_wake, but also return false while the database is damaged or missing. */
+bool host_wake_serving(struct host *h);
+/* Run one event loop iteration, and return its lifecycle events. */
+unsigned host_turn(struct host *h);
 bool host_uses_libraft(const struct host *h);
 bool host_is_suspended(const struct host *h);
+
+/* life.c */
+void host_step(struct host *h);
+void host_stop(struct host *h, bool power_loss); /* kills the process */
+void host_leave(struct host *h);
+
+/* damage.c */
+void damage_inject(struct host *h);
+/* The operator puts an intact copy of the database back, while the host is stopped. */
+void damage_undo(struct host *h);
+/* Choose the source of a repair, and return the resulting lifecycle event or 0. */
+unsigned damage_continue_repair(struct host *h);
 
 /* net.c */
 void net_send_raft(void *host, const struct raftpb_message *m);
@@ -173,8 +206,10 @@ void clients_note_applied(struct member_proposal *p, uint64_t index);
 /* operator.c */
 void operator_on_timer(struct timer *t);
 void operator_on_trouble(struct timer *t);
+void operator_on_damage(struct timer *t);
 /* A step of the takeover has happened. Random faults would rarely hit these milliseconds. */
 void operator_note_step(struct sim *s);
+void operator_note_takeover(struct host *h);
 void operator_note_first_leader(struct host *leader);
 
 /* checks.c */

@@ -18,6 +18,7 @@ foreach name : [
   'limits_model',
   'majority',
   'model',
+  'odds',
   'promises',
   'rights',
   'roster',
