@@ -32,6 +32,7 @@ struct member {
     struct member_identity id;
     struct env *env;
     char *address;
+    char *logged_address; /* from an entry that was not applied at the start, or NULL */
     struct consensus_bootstrap beginning; /* first log entries for restored data */
     struct unmarked unmarked;
     struct arena arena;
@@ -278,6 +279,15 @@ void trim_turn(struct member *m);
 /* Return the index up to which the first trim_log will trim the log. The start need not read these
  * entries, which can be gigabytes. */
 uint64_t trim_first_index(const struct member *m, uint64_t stored);
+
+/* own_address.c */
+void own_address_set(struct member *m, char *address); /* takes ownership */
+/* Take the URLs from the member list. Returns false if the list does not have this member. */
+bool own_address_take_listed(struct member *m);
+/* Call this for each entry that the start reads. An added member whose database is new, or was
+ * rebuilt, has its URLs only in the WAL. */
+void own_address_load(struct member *m, const struct wal_entry *e);
+void own_address_resolve(struct member *m); /* when all data is read */
 
 /* v2.c: on the leader, propose the removal of expired v2 nodes. */
 void expiry_step(struct member *m);

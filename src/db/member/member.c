@@ -109,6 +109,7 @@ static void on_log_room(void *arg)
 static void load_entry(void *arg, const struct wal_entry *e)
 {
     struct member *m = arg;
+    own_address_load(m, e);
     if (e->index <= m->unmarked.applied)
         unmarked_load(&m->unmarked, e);
     else
@@ -192,32 +193,6 @@ static void on_storage(void *arg, enum rc rc)
         return;
     }
     note_space(m, &m->storage_full, rc == RC_NO_SPACE ? m->opt.storage_name : NULL);
-}
-
-/* ---- Who it is ---- */
-
-static void take_address(struct member *m, char *address)
-{
-    free(m->address);
-    m->address = address;
-    m->id.address = address;
-}
-
-/* The members have the current peer URLs, which may differ from those of the first start. */
-static bool take_noted_address(struct member *m)
-{
-    const struct pb_member *noted = members_find(state_members(m->state), m->id.member);
-    if (noted)
-        take_address(m, address_join(noted->peer_urls, noted->peer_urls_n));
-    return noted;
-}
-
-/* All data are read. */
-static void resolve_address(struct member *m)
-{
-    const char *first = consensus_address(m->consensus, m->id.member);
-    if (!take_noted_address(m) && first)
-        take_address(m, mem_strdup(first));
 }
 
 /* ---- Start ---- */
@@ -397,7 +372,7 @@ enum rc member_open_log(struct member *m, const struct state_restored *restored,
     if (rc == RC_OK && restored->restored)
         rc = record_log_exists(m, err);
     if (rc == RC_OK)
-        resolve_address(m);
+        own_address_resolve(m);
     if (rc == RC_OK && m->opt.alone)
         rc = forget_others(m, err);
     return rc;
@@ -450,7 +425,7 @@ enum rc member_open(const struct member_options *opt, struct member **out, struc
     if (opt->delegate) /* the takeover moves the database */
         m->opt.storage_name = "moat's database";
     m->opt.level_max = opt->level_max ? opt->level_max : LEVEL_NEWEST;
-    take_address(m, mem_strdup(opt->address));
+    own_address_set(m, mem_strdup(opt->address));
     m->overdue.fire = time_out_overdue;
     m->next_id = rng_u64(opt->env->rng);
     waiting_init(&m->waiting, opt->waiting ? opt->waiting : &waiting_defaults);
@@ -473,7 +448,7 @@ enum rc member_open(const struct member_options *opt, struct member **out, struc
         rc =
             changes_observe(m->state, opt->changes, &restored, opt->repaired || opt->delegate, err);
     if (rc == RC_OK) {
-        (void)take_noted_address(m);
+        (void)own_address_take_listed(m);
         if (restored.restored)
             take_beginning(m);
         m->conflict = conflict_new(m, restored.restored, stop_for);
@@ -590,6 +565,7 @@ void member_free(struct member *m)
     map_fini(&m->forwarded);
     buf_fini(&m->lost_check.proposals);
     free(m->address);
+    free(m->logged_address);
     arena_fini(&m->arena);
     free(m);
 }

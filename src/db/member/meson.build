@@ -13,6 +13,7 @@ lib = static_library(folder.underscorify(), files(
   'lineage.c',
   'member.c',
   'messages.c',
+  'own_address.c',
   'peer_stats.c',
   'propose.c',
   'publish.c',

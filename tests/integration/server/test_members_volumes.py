@@ -84,9 +84,25 @@ def repaired_copy(scratch):
     second.stop()
     third.replace_volume(second.copy_volume())
     os.remove(database(third))
-    third.spawn().waits("belongs to member " + members["m1"])
+    third.spawn().waits(f"belongs to member {members['m1']}")
+    third.logs("whose peer URL is https://" + second.host)
     third.logs("storage.repairing")
     third.stop()
+
+
+@test("servers that all rebuild their databases from the WAL keep their members", tier="ci")
+def rebuilt(scratch):
+    db = StatefulSet(scratch, 3)
+    members = db.install()
+    first, _, third = db.pods
+    db.put(first, "a", "kept")
+    db.settled()
+    for pod in db.pods:
+        pod.stop()
+        os.remove(database(pod))
+    third.spawn().logs("storage.repaired")
+    same(db.settled(), members)
+    has(third.ctl("get", "a"), "kept")
 
 
 def meet_foreign_volumes(scratch, size):
