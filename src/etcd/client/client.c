@@ -468,11 +468,6 @@ enum rc client_renew_next(struct client *c, unsigned since, struct client_status
     return c->logins == since ? client_login_next(c, status) : RC_OK;
 }
 
-struct slice client_token(const struct client *c)
-{
-    return buf_slice(&c->token);
-}
-
 unsigned client_logins(const struct client *c)
 {
     return c->logins;

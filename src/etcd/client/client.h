@@ -80,8 +80,6 @@ MUST_USE enum rc client_login_next(struct client *c, struct client_status *statu
  * concurrent calls do not each log in. */
 MUST_USE enum rc client_renew_next(struct client *c, unsigned since, struct client_status *status);
 unsigned client_logins(const struct client *c);
-/* Return the auth token, which is empty if there is none. It is valid until the next login. */
-struct slice client_token(const struct client *c);
 
 struct client_request {
     enum wire_method_id method;
