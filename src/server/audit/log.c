@@ -46,6 +46,7 @@ struct audit_log {
     uint64_t next_write_ns;
     uint64_t covered; /* see audit_resume */
     bool started;
+    bool resumed; /* the last start has succeeded; unlike `started`, this outlasts a pause */
 };
 
 struct write_job {
@@ -187,7 +188,7 @@ static enum rc start(struct changes_observer *o, const struct changes_start *at,
     if (o->failure.rc != RC_OK)
         return err_set(err, o->failure.rc, "%s", o->failure.text);
     enum rc rc = audit_resume(&a->file, at, a->covered, err);
-    a->started = rc == RC_OK;
+    a->started = a->resumed = rc == RC_OK;
     return rc;
 }
 
@@ -255,9 +256,8 @@ void audit_log_close(struct audit_log *a)
 {
     if (!a)
         return;
-    bool started = a->started;
     drain(a);
-    if (started && a->observer.failure.rc == RC_OK)
+    if (a->resumed && a->observer.failure.rc == RC_OK)
         log_info(a->env->log, "audit.closed", "path", STR(a->file.path), "last_hash",
                  STR(a->file.end.hash));
     audit_file_close(&a->file);

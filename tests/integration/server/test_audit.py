@@ -285,6 +285,15 @@ def rotation(scratch):
     has(out, "audit.log.1:1: the line does not continue the previous file")
 
 
+@test("a server that stops logs the hash of the last line")
+def last_hash(scratch):
+    server, client, path = everybody(scratch)
+    client.put(b"/last", b"v")
+    server.stop()
+    same(keys_of(path), ["/last"])
+    server.logs("audit.closed", Path(path).read_bytes().splitlines()[-1].split(b" ")[0].decode())
+
+
 @test("a period without the flag, a shortened file, older data and a restore each leave a gap line")
 def gap_lines(scratch):
     server, client, path = everybody(scratch)
