@@ -21,13 +21,6 @@
 #include "server/run/inner.h"
 #include "server/run/report_exchange.h"
 
-static void on_damage(void *arg, bool midway)
-{
-    struct server *s = arg;
-    s->conns.muted = s->conns.muted || midway;
-    events_add(&s->events, LIFE_DAMAGED);
-}
-
 /* ---- The loop ---- */
 
 /* Programs wait for these lines, so each is logged when it has become true, and only once. */
@@ -151,7 +144,7 @@ static enum rc open_member(struct server *s, struct err *err)
                                  .wake = on_peer_output,
                                  .on_snapshot = on_snapshot,
                                  .on_removed = server_on_removed,
-                                 .on_damage = on_damage,
+                                 .on_damage = server_on_damage,
                                  .on_stop = server_fail};
     member_options_from_conf(s->conf, &opt);
     enum rc rc = member_open(&opt, &s->open.member, err);

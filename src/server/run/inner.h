@@ -78,6 +78,8 @@ MUST_USE enum rc server_listen(struct server *s, struct err *err);
 
 /* Log why nothing can be written safely any more, and stop. Acknowledged writes are on disk. */
 void server_fail(void *arg, enum rc rc, const char *sentence);
+/* For member_options.on_damage. */
+void server_on_damage(void *arg, bool midway);
 /* Stop soon, because this member was removed from the cluster. */
 void server_on_removed(void *arg);
 /* Call this when s->dir and s->id describe the member that is to be opened. */

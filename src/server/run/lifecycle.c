@@ -59,6 +59,14 @@ void server_fail(void *arg, enum rc rc, const char *sentence)
     io_loop_stop(s->loop); /* also during a step, because nothing may be written any more */
 }
 
+/* Copy the description now, because damage can be found while the member is being closed. */
+void server_on_damage(void *arg, bool midway)
+{
+    struct server *s = arg;
+    s->conns.muted = s->conns.muted || midway;
+    note_damage(s, member_damage(s->open.member));
+}
+
 /* Nothing has failed, so the server exits with status 0 and is not restarted, like etcd. */
 static void on_removal_answered(struct timer *t)
 {
