@@ -7,6 +7,7 @@ import (
 
 	"go.etcd.io/etcd/tests/v3/robustness/failpoint"
 	"go.etcd.io/etcd/tests/v3/robustness/scenarios"
+	"go.etcd.io/etcd/tests/v3/robustness/traffic"
 )
 
 type scenario struct {
@@ -52,13 +53,17 @@ func allScenarios(t *testing.T) (all []scenario) {
 
 func combine(base scenarios.TestScenario, faults ...fault) (combined []scenario) {
 	base.Cluster.GoFailEnabled = false
-	// A minimal rate would fail on a busy machine. awaitTraffic and requireTraffic count requests instead.
-	keyValue := *base.Profile.KeyValue
-	keyValue.MinimalQPS = 0
-	base.Profile.KeyValue = &keyValue
 	for _, f := range faults {
+		// A minimal rate would fail on a busy machine. awaitTraffic and requireTraffic count requests instead.
+		keyValue := *base.Profile.KeyValue
+		keyValue.MinimalQPS = 0
+		// A switch of three members lasts half a minute. At the high rate, its validation would take minutes.
+		if f.name == switching.name && base.Cluster.ClusterSize > 1 {
+			keyValue.MaximalQPS = traffic.KeyValueMedium.MaximalQPS
+		}
 		s := scenario{TestScenario: base, fault: f}
 		s.Name += "/" + f.name
+		s.Profile.KeyValue = &keyValue
 		combined = append(combined, s)
 	}
 	return combined
