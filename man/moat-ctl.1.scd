@@ -164,7 +164,8 @@ whatever the state of the cluster.
 ## Cluster maintenance
 
 Commands accept a unique member name instead of an ID, unless the program is named *etcdctl*. With
-*--cluster*, the *endpoint* commands query every member.
+*--cluster*, the *endpoint* commands query every member. As in etcdctl, *--cluster* sends the password or token to every
+advertised client URL, including *http* URLs, even if the endpoints use TLS.
 
 *alarm disarm*
 	Clears all alarms.
