@@ -104,6 +104,12 @@ A link named *etcdutl*, *etcd-ca*, *cfssl* or *cfssljson* runs the command of th
 *help* [_COMMAND_], *--help*, *-h*
 	Print help.
 
+# ENVIRONMENT
+
+*MOAT\_ALLOW\_UNLOCKED*
+	If *1*, commands and servers continue without a lock when the file system cannot lock a file. Set it only if no other
+	process uses the same files. A server's database and WAL always need their locks. See docs/reference/operations.md.
+
 # EXIT STATUS
 
 Unless documented otherwise, commands exit with 0 on success, 1 on failure, and 2 for an
