@@ -35,6 +35,7 @@ void leased_key_prefetch(const struct leased_key *k)
 
 void leases_init(struct leases *ls, struct rng *rng)
 {
+    *ls = (struct leases){0};
     map_init(&ls->ids, rng);
     map_init(&ls->keys, rng);
     ls->owners = ls->ids; /* empty, with the same hash key */
