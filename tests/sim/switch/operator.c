@@ -125,6 +125,22 @@ static void propose_voter(struct host *via, uint64_t id, bool promotes)
                                                          .entries = &e, .entry_n = 1});
 }
 
+/* A repair uses up the cluster's tolerance for one failure, until all members have taken over. */
+static bool is_weakened(struct sim *s)
+{
+    bool ended_early = false;
+    bool lags = false;
+    EACH_HOST (h, s) {
+        if (h->gone)
+            continue;
+        if (h->flip.view || h->missing)
+            return true;
+        ended_early |= h->ended_early;
+        lags |= !host_has_wal(h);
+    }
+    return ended_early && lags;
+}
+
 static void change_members(struct host *h)
 {
     struct sim *s = h->sim;
@@ -133,7 +149,7 @@ static void change_members(struct host *h)
         bool promotes = roster_count(roster, ROSTER_LEARNER) > 0 || s->host_n == HOSTS_MAX;
         if (host_wake_serving(h) && !h->finished)
             propose_voter(h, s->host_n + !promotes, promotes);
-    } else if (!s->to_remove && roster_count(roster, ROSTER_VOTER) > 2) {
+    } else if (!s->to_remove && roster_count(roster, ROSTER_VOTER) > 2 && !is_weakened(s)) {
         host_say(h, "is to be removed");
         s->to_remove = h;
         /* During another change, the loss of a voter could end the quorum for good. */
