@@ -197,7 +197,7 @@ def hub(scratch):
     daemon = root.start(f"hub -De -f /etc/hub.conf --state-dir /hub --strict-openssh -p {port}", "listening")
     daemon.logs("seccomp=1")
     tunnel = f"tunnel -v -N -i /etc/key -o UserKnownHostsFile=/etc/known_hosts --reconnect=false -p {port}"
-    root.start(f"{tunnel} -L {local}:dns.example:{port} tenant@localhost", "listening")
+    root.start(f"{tunnel} -L {local}:dns.example:{port} tenant@localhost", "listening on 127.0.0.1")
     with socket.create_connection(("127.0.0.1", local)) as connection:
         same(connection.recv(8), b"SSH-2.0-")
     root.run(f"{tunnel} in-ldap@localhost", fails=True)
