@@ -64,6 +64,7 @@ struct member_options {
     bool initial_auth; /* --initial-auth */
     bool no_pre_vote;  /* --pre-vote=false */
     bool patient;      /* --initial-election-tick-advance=false */
+    int32_t leader_priority; /* --leader-priority */
     /* The highest feature level that this member supports; 0 means LEVEL_NEWEST. */
     unsigned level_max;
     /* If this member bootstraps a new cluster, raise the cluster to the highest feature level that

@@ -1,0 +1,102 @@
+/* condition - the state of a member's disk and links, as that member reports it to the others
+ * (docs/internals/formats/peer.md, Condition).
+ *
+ * Reports choose the leader (placement.h) and inform the operator. Safety never depends on them. */
+#ifndef MOAT_DB_MEMBER_CONDITION_H
+#define MOAT_DB_MEMBER_CONDITION_H
+
+#include "core/base/buf.h"
+#include "core/base/rc.h"
+#include "db/state/members.h"
+
+#define CONDITION_PROTOCOL 3u /* the first peer protocol version that has reports */
+
+/* The range of --leader-priority. The default is 0, and a higher priority is preferred. */
+#define CONDITION_PRIORITY_MIN (-1000)
+#define CONDITION_PRIORITY_MAX 1000
+
+/* The values of these enums are sent to peers. */
+enum disk_state { DISK_OK, DISK_SLOW, DISK_FULL, DISK_HUNG, DISK_DAMAGED, DISK_STATE_COUNT };
+
+enum link_state {
+    LINK_UP,      /* messages arrive in both directions */
+    LINK_ONE_WAY, /* the peer's messages arrive, but the peer receives none from this member */
+    LINK_DOWN,    /* no messages arrive from the peer */
+    LINK_STATE_COUNT
+};
+
+enum move_reason {
+    MOVE_NONE,
+    MOVE_OPERATOR, /* move-leader */
+    MOVE_LEAVING,  /* the leader stops, is repaired, or is about to be removed */
+    MOVE_DISK_FULL,
+    MOVE_DISK_HUNG,
+    MOVE_LINK_DOWN, /* the new leader reaches more voters */
+    MOVE_PRIORITY,
+    MOVE_DISK_SLOW,
+    MOVE_LINK_SLOW,
+    MOVE_REASON_COUNT
+};
+
+/* The traffic on a link, which may delay reports although the link is good. */
+enum link_load { LOAD_LIGHT, LOAD_STEADY, LOAD_BULK, LOAD_COUNT };
+
+struct condition_link {
+    uint64_t peer;
+    enum link_state state;
+    uint32_t rtt_us; /* the median of the recent round trips; 0 if there are none */
+    /* Their 95th percentile, without the delays that the members' own traffic or busy processors
+     * can explain. A value far above rtt_us indicates packet loss. */
+    uint32_t rtt_high_us;
+};
+
+/* A leadership transfer. */
+struct leader_move {
+    enum move_reason reason;
+    uint64_t term; /* the term of the new leader */
+    uint64_t from;
+    uint64_t to;
+    uint64_t peer; /* for MOVE_LINK_DOWN and MOVE_LINK_SLOW, the bad link joins `from` and `peer` */
+    uint32_t age_ms;
+    uint8_t streak; /* the number of automatic moves since the last hour without one */
+};
+
+struct condition {
+    enum disk_state disk;
+    bool tight;       /* the disk is nearly full */
+    bool unready;     /* the member starts or stops, or cannot apply entries */
+    int32_t priority; /* --leader-priority */
+    uint32_t sync_us; /* the typical duration of the recent WAL syncs; 0 if there are none */
+    uint32_t late_us; /* how late the member's timers fire, which shows a busy processor */
+    size_t link_n;
+    /* Peers that run an earlier release are not listed. */
+    struct condition_link links[MEMBERS_MAX];
+};
+
+/* The part of a report that measures the round trip. The two clocks are never compared. */
+struct condition_ping {
+    uint64_t sent_ns;    /* the sender's clock */
+    uint64_t echo_ns;    /* sent_ns of the receiver's oldest unanswered report, or 0 */
+    uint32_t held_us;    /* the time since that report arrived */
+    enum link_load load; /* of the traffic from the receiver */
+};
+
+struct condition_report {
+    struct condition_ping ping;
+    struct leader_move move; /* the latest transfer that the sender knows of */
+    struct condition condition;
+};
+
+void condition_encode(const struct condition_report *report, struct buf *out);
+/* Returns RC_MALFORMED for any input that condition_encode cannot produce. */
+MUST_USE enum rc condition_decode(struct slice in, struct condition_report *out);
+
+/* Return the link to a peer, or NULL if the peer is not listed. */
+const struct condition_link *condition_link_to(const struct condition *c, uint64_t peer);
+
+/* Stable names for logs, metrics and JSON, such as "full", "one_way" and "link_down". */
+const char *disk_state_name(enum disk_state state);
+const char *link_state_name(enum link_state state);
+const char *move_reason_name(enum move_reason reason);
+
+#endif
