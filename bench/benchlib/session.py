@@ -27,11 +27,12 @@ Subject = TypeVar("Subject", bound=Named)
 
 
 def parser(description: Optional[str], seconds: float = 3, rounds: int = 3) -> argparse.ArgumentParser:
-    """Return a parser with the common options."""
+    """Return a parser with the common options. With seconds=0, the rows have fixed lengths."""
     p = argparse.ArgumentParser(description=description, allow_abbrev=False,
                                 formatter_class=argparse.RawDescriptionHelpFormatter)
     p.add_argument("--rounds", type=positive, default=rounds, help=f"rounds of each row ({rounds})")
-    p.add_argument("--seconds", type=float, default=seconds, help=f"length of a load ({seconds})")
+    if seconds:
+        p.add_argument("--seconds", type=float, default=seconds, help=f"length of a load ({seconds})")
     p.add_argument("--rows", default="", help="only rows with one of these comma-separated words")
     p.add_argument("--skip", default="", help="no rows with one of these comma-separated words")
     p.add_argument("--moat", default=MOAT, help="the program to measure (build/moat)")
@@ -159,7 +160,8 @@ def main(args: argparse.Namespace, *parts: Callable[[Session], None]) -> int:
             table.data["complete"] = True
         except KeyboardInterrupt:
             say("interrupted; the table is incomplete")
-    print(f"Medians of {args.rounds} rounds of {args.seconds:g} s; {os.cpu_count()} cores; "
+    length = f" of {args.seconds:g} s" if "seconds" in args else ""
+    print(f"Medians of {args.rounds} rounds{length}; {os.cpu_count()} cores; "
           f"load average {load_before:.1f} before the run.\n\n{table.render()}")
     if args.json:
         args.json.write_text(json.dumps(table.data), "utf-8")

@@ -6,7 +6,7 @@ from .load import Figures
 
 FAILED = "FAILED"
 FLOOR = "echo"  # the column of bench/echo.c
-# Lower is better for every figure except the rate.
+# Lower is better for every figure except the rate and the share of prompt requests.
 LABELS = {
     "rate": "operations/s", "cpu_us": "CPU µs/operation", "p50_ms": "p50 ms", "p99_ms": "p99 ms",
     "ms": "ms", "worst_ms": "worst ms", "cpu_ms": "CPU ms",
@@ -21,9 +21,13 @@ LABELS = {
     "writes": "writes", "cpu_s": "CPU s", "written_mb": "MB written", "payload_mb": "MB of payload (floor)",
     "probe_ms": "probe's put, p99 ms", "store_ms": "store's update, mean ms",
     "api_ms": "API request, p99 ms", "compactions": "compactions", "mean_mb": "mean VmRSS MB",
+    "prompt": "% prompt", "last_slow_s": "last slow request at s", "failures": "failed requests",
+    "p50_before_ms": "p50 ms before", "p90_ms": "p90 ms", "sent_ratio": "bytes sent ÷ data",
+    "leases_lost": "leases lost", "pause_ms": "longest pause ms", "exits": "members that exited",
+    "idle_ms": "CPU ms/s",
 }
 # One bad round must show in these figures, so a cell is their maximum instead of their median.
-MAXIMA = ("worst_ms", "longest_ms", "elections")
+MAXIMA = ("worst_ms", "longest_ms", "elections", "failures", "leases_lost", "pause_ms", "exits")
 
 
 def number(value: float) -> str:
