@@ -177,6 +177,10 @@ static void add(struct cluster_result *sum, const struct cluster_result *r)
     sum->watched += r->watched;
     sum->disk_errors += r->disk_errors;
     sum->full_disks += r->full_disks;
+    sum->slow_disks += r->slow_disks;
+    sum->bad_links += r->bad_links;
+    sum->applied_ahead += r->applied_ahead;
+    sum->power_losses_ahead += r->power_losses_ahead;
     for (size_t i = 0; i < LOSS_KINDS; i++)
         sum->losses[i] += r->losses[i];
     for (size_t i = 0; i < DAMAGE_KINDS; i++)
@@ -257,6 +261,9 @@ int main(int argc, char **argv)
     printf("installs broken off %" PRIu64 ", restores %" PRIu64 ", voters left down %" PRIu64
            ", shutdowns %" PRIu64 "\n",
            sum.broken_installs, sum.restores, sum.stranded, sum.shutdowns);
+    printf("bad links %" PRIu64 ", slow disks %" PRIu64
+           ", entries applied ahead of the WAL %" PRIu64 ", power failures meanwhile %" PRIu64 "\n",
+           sum.bad_links, sum.slow_disks, sum.applied_ahead, sum.power_losses_ahead);
     printf("empty disks %" PRIu64 ", older copies %" PRIu64 ", restored members %" PRIu64
            ", wrong cluster states %" PRIu64 ", starts refused %" PRIu64
            ", conflicts reported %" PRIu64 "\n",

@@ -85,19 +85,21 @@ static uint64_t site_due(struct site *s, enum worker_queue *queue)
     if (!s->up)
         return s->start_ns;
     uint64_t due = timers_next(&s->node.timers);
-    uint64_t timer = due;
     enum worker_queue next =
         schedule_next(&s->schedule, &s->node.workers, &c->rng, c->now_ns, &due);
-    if (next != QUEUE_COUNT && s->hung_until_ns > c->now_ns && next != QUEUE_POOL) {
-        next = s->hung_until_ns < timer ? next : QUEUE_COUNT;
-        due = s->hung_until_ns < timer ? s->hung_until_ns : timer;
-    }
     if (s->fetch_ns != 0 && s->fetch_ns < due) {
         due = s->fetch_ns;
         next = QUEUE_COUNT;
     }
     *queue = next;
     return s->still_until_ns > due ? s->still_until_ns : due;
+}
+
+static void run_job(struct site *s, enum worker_queue queue)
+{
+    schedule_step(&s->schedule, &s->node.workers, queue);
+    if (queue == QUEUE_STORE) /* the log is trimmed after a commit */
+        durable_note(s);
 }
 
 static void site_step(struct site *s, enum worker_queue queue)
@@ -107,12 +109,12 @@ static void site_step(struct site *s, enum worker_queue queue)
     trouble_pass(s);
     s->busy = true;
     s->still_until_ns = 0;
-    if (stood && s->up && !site_needs_repair(s))
+    if (stood && s->up && c->client_ns != UINT64_MAX && !site_needs_repair(s))
         clients_meanwhile(s);
     else if (!s->up)
         site_start(s);
     else if (queue != QUEUE_COUNT)
-        schedule_step(&s->schedule, &s->node.workers, queue);
+        run_job(s, queue);
     else if (s->fetch_ns != 0 && s->fetch_ns <= c->now_ns)
         site_receive_snapshot(s);
     else

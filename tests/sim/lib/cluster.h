@@ -7,8 +7,9 @@
  *
  * - Every entry is identical on all members and leads to the same state. No request is applied
  *   twice, and every response matches the model (checker.h).
- * - A member applies only entries that are on its disk, and never drops a committed
- *   configuration.
+ * - An entry is applied only after a quorum has synced it, and nothing that a member stores or
+ *   promises is ahead of its own WAL (cluster_durable.c).
+ * - A member never drops a committed configuration.
  * - Each term has at most one leader, and a late vote does not start a new term.
  * - All requests have one order that agrees with real time (strict serializability). Whatever a
  *   client has seen, in a write's response or in a read, precedes all later requests. Every read
@@ -28,8 +29,9 @@
  * At the end the faults stop, but the largest possible minority of voting members stays down.
  * Within CLUSTER_HEAL_S seconds, each remaining member must accept a write and serve a read. Then
  * all members run and must do the same again. Removed members must have left, and the state and the
- * Raft configuration must list the same members everywhere. Finally, the simulated operator may
- * replace the data of any set of members (cluster_mistakes.c). */
+ * Raft configuration must list the same members everywhere. Next, one link or one disk is bad, and
+ * every member must still serve. Finally, the simulated operator may replace the data of any set of
+ * members (cluster_mistakes.c). */
 #ifndef MOAT_SIM_LIB_CLUSTER_H
 #define MOAT_SIM_LIB_CLUSTER_H
 
@@ -76,8 +78,12 @@ struct cluster_result {
     uint64_t pauses;
     uint64_t disk_errors;
     uint64_t full_disks;
-    uint64_t snapshots;       /* snapshots installed */
-    uint64_t broken_installs; /* snapshot installations interrupted by a crash */
+    uint64_t slow_disks;
+    uint64_t bad_links;
+    uint64_t applied_ahead;      /* entries that a member applied before it had synced them */
+    uint64_t power_losses_ahead; /* power failures of members that had such entries */
+    uint64_t snapshots;          /* snapshots installed */
+    uint64_t broken_installs;    /* snapshot installations interrupted by a crash */
     uint64_t restores;
     uint64_t stranded;             /* voting members kept down while the others had to serve */
     uint64_t changes;              /* membership changes */

@@ -8,6 +8,8 @@
  * cluster_clients.c   client requests
  * cluster_admin.c     membership changes
  * cluster_trouble.c   fault injection
+ * cluster_degrade.c   bad links and slow disks
+ * cluster_durable.c   checks what depends on a sync
  * cluster_restore.c   restores the cluster from a backup */
 #ifndef MOAT_SIM_LIB_CLUSTER_INNER_H
 #define MOAT_SIM_LIB_CLUSTER_INNER_H
@@ -20,9 +22,16 @@
 #include "sim/lib/process.h"
 #include "sim/lib/promises.h"
 #include "sim/lib/schedule.h"
+#include "sim/lib/tcp.h"
 #include "sim/lib/watchers.h"
 
-#define CLUSTER_FLIGHTS 48u /* maximum number of writes in flight */
+#define CLUSTER_FLIGHTS        48u /* maximum number of writes in flight */
+#define CLUSTER_FOUNDING_INDEX 2u  /* every founder writes the entries up to here by itself */
+
+/* The queues that a disk fault affects. With --wal-dir, the WAL has a disk of its own. */
+#define SITE_WAL      (1u << QUEUE_WAL)
+#define SITE_DATABASE (1u << QUEUE_STORE)
+#define SITE_DISK     (SITE_WAL | SITE_DATABASE)
 
 struct cluster;
 
@@ -34,13 +43,11 @@ struct pipe {
     bool refused; /* the next connection attempt is refused, and the sender learns that */
     /* time of the next connection attempt, or when a partition breaks the connection */
     uint64_t due_ns;
+    uint64_t writable_ns; /* when the sender may write again; 0 if it does not wait */
+    uint64_t bytes;       /* total that was sent */
+    struct frames out;    /* splits what is sent, for durable_sent */
     struct frames in;
-    struct chunk {
-        uint64_t due_ns;
-        struct buf bytes;
-    } * chunks;
-    size_t chunk_n;
-    size_t chunk_cap;
+    struct tcp tcp;
 };
 
 /* A simulated machine, which runs at most one member. */
@@ -59,6 +66,7 @@ struct site {
     bool stranded; /* the member is kept down while the others recover */
     /* the member runs an old release and so prevents a level raise (cluster_level.c) */
     bool holds_level;
+    bool lacks_reports;   /* the member's release has peer protocol 2 at most */
     bool foreign;         /* the member's first log entries differ from the cluster's */
     bool was_among_three; /* the member's stored configuration has at least three voting members */
     struct site_copy {
@@ -73,6 +81,12 @@ struct site {
         uint8_t original;
         uint64_t until_ns; /* when the segment is restored; 0 if it is not damaged */
     } damage;
+    struct site_durable { /* as last observed; it stays while the member is down */
+        uint64_t index;   /* the last synced entry */
+        uint64_t index_term;
+        uint64_t term;          /* the synced hard state's term */
+        uint64_t promised_term; /* the highest term of a vote or acknowledgement that was sent */
+    } durable;
     struct checkpoint {
         uint64_t index;
         uint64_t hash; /* hash of the state */
@@ -96,12 +110,12 @@ struct site {
     struct storage *storage;
     struct schedule schedule;
     struct member_observer observer;
-    unsigned known;          /* bit set of the sites that this member wants to connect to */
-    unsigned guests;         /* bit set of the sites that have connected to this member */
-    uint64_t known_seen;     /* member_peers_version when `known` was computed */
-    uint64_t still_until_ns; /* the process is paused until this time */
-    uint64_t hung_until_ns;  /* the disk hangs until this time */
-    uint64_t full_until_ns;  /* the disk is full until this time; 0 if it is not full */
+    struct changes_observer *audit; /* for the next start; may be NULL */
+    unsigned known;                 /* bit set of the sites that this member wants to connect to */
+    unsigned guests;                /* bit set of the sites that have connected to this member */
+    uint64_t known_seen;            /* member_peers_version when `known` was computed */
+    uint64_t still_until_ns;        /* the process is paused until this time */
+    uint64_t full_until_ns;         /* the disk is full until this time; 0 if it is not full */
     /* how many more times the leader's messages are held back until this member times out */
     unsigned stalls;
     uint64_t stall_ns; /* when the leader's messages are next held back */
@@ -127,7 +141,7 @@ struct site {
     uint64_t configured; /* index of the member's configuration, as last observed */
     /* index of a committed configuration that a newer one follows in the member's log */
     uint64_t settled;
-    uint64_t applied_term; /* highest term of any entry that the member has applied */
+    uint64_t applied_term; /* highest term of any synced entry that the member has applied */
     uint64_t said;         /* term in which the member last sent a message */
     struct consensus_view {
         uint64_t configured; /* index of the last configuration change in the member's log */
@@ -197,6 +211,7 @@ struct cluster {
     uint64_t next_member; /* ID for the next new member */
     bool changes;         /* this run adds and removes members */
     bool limited;         /* clients have users, limits and tenants (sim/lib/limits_model.h) */
+    bool prioritized;     /* members have random leader priorities */
     bool healing;
     uint64_t healed_ns;
     /* fixed delay of every message in a run without faults (calm.h); otherwise 0 */
@@ -230,6 +245,8 @@ struct cluster {
     } led[64];           /* the leaders of recent terms, indexed by term */
     struct arena arena;
     struct buf scratch;
+    struct buf emitted; /* for net_pump */
+    struct buf arrived; /* for net_step */
 };
 
 /* Defined in cluster.c. */
@@ -260,7 +277,11 @@ void site_free(struct site *s); /* destroys the member and its disk */
 /* Randomly schedule a power loss during the member's next start. */
 void site_endanger_start(struct site *s);
 struct site *site_of(struct cluster *c, uint64_t member); /* NULL if there is no such member */
-bool site_is_still(const struct site *s);
+
+static inline bool site_is_still(const struct site *s)
+{
+    return s->still_until_ns > s->c->now_ns;
+}
 
 /* Defined in cluster_life.c. */
 void site_start(struct site *s); /* call at s->start_ns */
@@ -290,6 +311,9 @@ void net_lose(struct site *from, const struct site *to); /* drops one connection
 void net_storm(struct cluster *c);                       /* drops many random connections */
 /* Drop both connections between two members, and refuse the next attempt of `from` to connect. */
 void net_refuse(struct site *from, struct site *to);
+/* Cut or restore one direction of a link. The connection breaks only after a while. */
+void net_cut(struct cluster *c, size_t from, size_t to, bool cut);
+void net_set_link(struct site *from, const struct site *to, struct tcp_link link);
 void net_free(struct cluster *c);
 
 /* Defined in cluster_clients.c. */
@@ -322,6 +346,8 @@ bool admission_is_complete(const struct site *s);
 
 /* Defined in cluster_trouble.c. */
 void trouble_step(struct cluster *c);
+struct site *trouble_pick(struct cluster *c); /* returns a victim, which is often the leader */
+void trouble_hang(struct site *s, unsigned queues, uint64_t ns);
 void trouble_pass(struct site *s); /* End the member's full-disk fault if its time is over. */
 /* Possibly inject a fault when the leader has a new configuration that it has not yet sent or
  * written. */
@@ -329,6 +355,20 @@ void trouble_change(struct site *leader);
 void trouble_end(struct cluster *c);
 /* Keep a minority of the voting members down until trouble_end. */
 void trouble_strand_minority(struct cluster *c);
+
+/* Defined in cluster_degrade.c. */
+void degrade_links(struct site *s); /* makes one or all of its links slow, distant or lossy */
+void degrade_cut_link(struct site *s);
+unsigned degrade_pick_queues(struct cluster *c); /* returns SITE_WAL, SITE_DATABASE or both */
+void degrade_disk(struct site *s);
+/* Inject one fault, until trouble_end, with which every member must still serve. */
+void degrade_one(struct site *s);
+
+/* Defined in cluster_durable.c. */
+uint64_t durable_index(const struct site *s); /* of an open member */
+void durable_note(struct site *s);            /* checks commits and trims, and updates s->durable */
+void durable_applied(struct site *s, const struct wal_entry *e, bool first);
+void durable_sent(struct site *s, struct slice message);
 
 /* Defined in cluster_damage.c. */
 bool damage_inject(struct site *s); /* returns false if it has done nothing */
@@ -354,7 +394,8 @@ static inline bool site_needs_repair(const struct site *s)
 
 /* Defined in cluster_level.c. */
 void levels_begin(struct cluster *c);
-void levels_choose(struct site *s); /* chooses the release that a new member runs */
+void levels_choose(struct site *s);             /* chooses the release that a new member runs */
+unsigned levels_protocol(const struct site *s); /* the newest peer protocol of its release */
 void levels_step(struct cluster *c);
 /* Exchange supported feature levels, as two members do when they connect. Returns false if one
  * member is too old; that member has then been stopped. */

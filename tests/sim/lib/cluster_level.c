@@ -5,6 +5,8 @@
  *
  * A member that joins or is downgraded while a raise may be in progress can be rejected as too old,
  * and is then upgraded. Every other old member prevents the raise, and must never be rejected. */
+#include "core/base/compare.h"
+#include "db/member/condition.h"
 #include "db/member/conflict.h"
 #include "db/member/level.h"
 #include "db/state/entry.h"
@@ -46,6 +48,14 @@ void levels_choose(struct site *s)
         rng_chance(&l->rng, s->c->odds.old_release_ppm) ? LEVEL_BASE : LEVEL_NEWEST;
     s->links.raises_new_cluster = true;
     s->holds_level = is_old(s) && !s->links.joins;
+    s->lacks_reports = rng_chance(&l->rng, s->c->odds.old_protocol_ppm);
+}
+
+unsigned levels_protocol(const struct site *s)
+{
+    if (is_old(s))
+        return 1;
+    return s->lacks_reports ? MEMBER_PROTOCOL_LINEAGE : CONDITION_PROTOCOL;
 }
 
 /* ---- The operator ---- */
@@ -115,7 +125,7 @@ static bool introduce(struct site *s, const struct site *to)
 {
     struct err err = {0};
     struct member_support support = member_support(s->node.member, s->links.id);
-    support.protocol = is_old(s) || is_old(to) ? 1 : MEMBER_PROTOCOL_LINEAGE;
+    support.protocol = (unsigned)min_u64(levels_protocol(s), levels_protocol(to));
     enum rc rc = member_check_support(to->node.member, s->links.id, support.level, &err);
     if (rc == RC_OK)
         member_set_support(to->node.member, s->links.id, support);

@@ -13,7 +13,7 @@
 void site_receive_snapshot(struct site *s)
 {
     struct site *from = s->fetch_from;
-    s->fetch_ns = s->hung_until_ns > s->c->now_ns ? s->hung_until_ns : 0;
+    s->fetch_ns = s->schedule.hung_until_ns > s->c->now_ns ? s->schedule.hung_until_ns : 0;
     if (s->fetch_ns != 0 || !from || !from->up || state_flushed(from->node.state) < s->fetch_index)
         return;
     if (from->damage.row.view && !bit_flip_verify(from->storage))

@@ -12,9 +12,8 @@
 
 #include <stdio.h>
 
-#define ROUNDS         2u
-#define WRITE_MS       40u /* between two writes */
-#define FOUNDING_INDEX 2u  /* every founder writes the entries up to here by itself */
+#define ROUNDS   2u
+#define WRITE_MS 40u /* between two writes */
 
 /* ---- Clients ---- */
 
@@ -94,7 +93,7 @@ static void compare(struct cluster *c, struct site *a, struct site *b)
     c->out->conflicts += both_say;
     if (a->reading.answered && b->reading.answered && !(comparable && p->hash == q->hash))
         mistakes_fail(c, "report healthy, and differ", a, b);
-    if (comparable && p->hash != q->hash && index > FOUNDING_INDEX && !both_say)
+    if (comparable && p->hash != q->hash && index > CLUSTER_FOUNDING_INDEX && !both_say)
         mistakes_fail(c, "differ, and do not both say so", a, b);
 }
 

@@ -1,20 +1,18 @@
-#include "core/base/mem.h"
+#include "core/base/compare.h"
 #include "db/raft/message.h"
 #include "db/state/members.h"
 #include "sim/lib/cluster_inner.h"
-
-#include <stdlib.h>
 
 #define EMIT_BYTES   4096u
 #define DELAY_NS_MIN 50000u
 #define FRAME_MAX    ((1u << 20) + (32u << 10)) /* entries are split at a MiB (R10) */
 
-static void forget_chunks(struct pipe *p)
+static void forget_bytes(struct pipe *p)
 {
-    for (size_t i = 0; i < p->chunk_n; i++)
-        buf_fini(&p->chunks[i].bytes);
-    p->chunk_n = 0;
+    tcp_reset(&p->tcp);
+    frames_fini(&p->out);
     frames_fini(&p->in);
+    p->writable_ns = 0;
 }
 
 static struct pipe *pipe_of(struct cluster *c, size_t from, size_t to)
@@ -32,20 +30,27 @@ void net_wake(void *arg, uint64_t to)
         pipe_of(s->c, s->at, other->at)->woken = true;
 }
 
-static void send(struct cluster *c, struct pipe *p, struct buf *bytes)
+static uint64_t pick_delay_ns(struct cluster *c)
 {
+    if (c->calm_delay_ns != 0)
+        return c->calm_delay_ns;
     bool slow = rng_chance(&c->rng, c->odds.slow_message_ppm);
     uint64_t most_ns = slow ? c->odds.slow_message_ms * (uint64_t)NS_PER_MS
                             : c->odds.delay_us * (uint64_t)(NS_PER_MS / 1000);
-    uint64_t delay = DELAY_NS_MIN + rng_below(&c->rng, most_ns);
-    uint64_t last = p->chunk_n > 0 ? p->chunks[p->chunk_n - 1].due_ns : 0;
-    uint64_t due = c->now_ns + (c->calm_delay_ns != 0 ? c->calm_delay_ns : delay);
-    if (p->chunk_n == p->chunk_cap) {
-        p->chunk_cap = p->chunk_cap ? p->chunk_cap * 2 : 8;
-        p->chunks = mem_realloc(p->chunks, p->chunk_cap * sizeof(*p->chunks));
-    }
-    p->chunks[p->chunk_n++] = (struct chunk){due > last ? due : last, *bytes};
-    *bytes = (struct buf){0};
+    return DELAY_NS_MIN + rng_below(&c->rng, most_ns);
+}
+
+static void send(struct site *s, struct pipe *p, struct slice bytes)
+{
+    struct cluster *c = s->c;
+    struct slice message;
+    tcp_write(&p->tcp, bytes, &c->rng, c->now_ns, pick_delay_ns(c));
+    uint64_t writable_ns = tcp_writable_ns(&p->tcp);
+    p->writable_ns = writable_ns > c->now_ns ? writable_ns : 0;
+    p->bytes += bytes.n;
+    p->out.max = SIZE_MAX;
+    while (bytes.n > 0 && frames_next(&p->out, &bytes, &message) == RC_OK)
+        durable_sent(s, message);
 }
 
 static void lose(struct cluster *c, size_t from, size_t to)
@@ -55,7 +60,7 @@ static void lose(struct cluster *c, size_t from, size_t to)
     bool was = p->up;
     p->up = p->refused = false;
     p->due_ns = c->now_ns + odds_within_ms(&c->rng, c->odds.reconnect_ms);
-    forget_chunks(p);
+    forget_bytes(p);
     s->busy = true;
     if (was && s->up)
         member_connected(s->node.member, c->sites[to].links.id, false);
@@ -114,13 +119,14 @@ void net_pump(struct site *s)
         if (p->up && p->woken && !s->c->healing &&
             rng_chance(&s->c->rng, s->c->odds.torn_message_ppm))
             tear(s, o);
-        while (p->up && p->woken && s->up) {
-            struct buf bytes = {0};
-            member_emit(s->node.member, o->links.id, &bytes, EMIT_BYTES);
-            p->woken = bytes.n > 0;
-            if (bytes.n > 0) {
+        while (p->up && p->woken && s->up && p->writable_ns == 0) {
+            struct buf *bytes = &s->c->emitted;
+            buf_clear(bytes);
+            member_emit(s->node.member, o->links.id, bytes, EMIT_BYTES);
+            p->woken = bytes->n > 0;
+            if (bytes->n > 0) {
                 s->said = s->damage.missing ? s->said : consensus_term(s->node.consensus);
-                send(s->c, p, &bytes);
+                send(s, p, buf_slice(bytes));
                 if (is_stalled(s) && consensus_leader(s->node.consensus) == 0)
                     end_stall(s);
             }
@@ -153,19 +159,17 @@ static void deliver(struct cluster *c, size_t from, size_t to)
 {
     struct pipe *p = pipe_of(c, from, to);
     struct site *s = &c->sites[to];
-    struct buf bytes = p->chunks[0].bytes;
-    struct slice in = buf_slice(&bytes);
+    buf_clear(&c->arrived);
+    tcp_read(&p->tcp, &c->arrived);
+    struct slice in = buf_slice(&c->arrived);
     struct slice message;
     enum rc rc = RC_OK;
-    p->chunk_n--;
-    memmove(p->chunks, p->chunks + 1, p->chunk_n * sizeof(*p->chunks));
     p->in.max = FRAME_MAX;
     s->busy = true;
     while (s->up && !s->node.stopped && (rc = frames_next(&p->in, &in, &message)) == RC_OK)
         receive(s, &c->sites[from], message);
     if (rc == RC_LIMIT)
         cluster_fail(c, "member %zu sends what is too long for a message", from);
-    buf_fini(&bytes);
 }
 
 /* ---- Connections ---- */
@@ -193,8 +197,27 @@ void net_refuse(struct site *from, struct site *to)
     p->due_ns = c->now_ns + c->calm_delay_ns + odds_within_ms(&c->rng, c->odds.refusal_ms);
 }
 
+void net_cut(struct cluster *c, size_t from, size_t to, bool cut)
+{
+    struct pipe *p = pipe_of(c, from, to);
+    if (p->up && cut && !p->cut)
+        p->due_ns =
+            c->now_ns + 500 * (uint64_t)NS_PER_MS + odds_within_ms(&c->rng, c->odds.cut_noticed_ms);
+    p->cut = cut;
+}
+
+void net_set_link(struct site *from, const struct site *to, struct tcp_link link)
+{
+    struct cluster *c = from->c;
+    struct pipe *p = pipe_of(c, from->at, to->at);
+    tcp_set_link(&p->tcp, link, &c->rng, c->now_ns);
+    if (p->writable_ns != 0)
+        p->writable_ns = max_u64(tcp_writable_ns(&p->tcp), c->now_ns);
+}
+
 void net_storm(struct cluster *c)
 {
+    cluster_say(c, "a storm on the network");
     for (size_t i = 0; i < CLUSTER_MEMBERS_MAX; i++)
         for (size_t k = 0; k < CLUSTER_MEMBERS_MAX; k++)
             if (c->pipes[i][k].up && rng_chance(&c->rng, c->odds.storm_link_ppm))
@@ -216,16 +239,17 @@ static uint64_t pipe_due(const struct site *from, const struct site *to)
         return !p->cut && may_connect(from, to) ? p->due_ns : UINT64_MAX;
     if (p->cut)
         return p->due_ns;
-    if (site_is_still(to))
-        return UINT64_MAX;
     if (is_stalled(to) && consensus_is_leader(from->node.consensus))
         return UINT64_MAX;
-    return p->chunks[0].due_ns;
+    uint64_t due = tcp_due_ns(&p->tcp);
+    if (site_is_still(to)) /* after the step with which the pause ends */
+        due = max_u64(due, to->still_until_ns + 1);
+    return p->writable_ns != 0 ? min_u64(due, p->writable_ns) : due;
 }
 
 static bool is_idle(const struct pipe *p)
 {
-    return p->up && !p->cut && p->chunk_n == 0;
+    return p->up && !p->cut && p->tcp.n == 0;
 }
 
 uint64_t net_due(struct cluster *c, struct pipe **which)
@@ -269,6 +293,12 @@ static void refuse(struct site *from, const struct site *to)
     member_unreachable(from->node.member, to->links.id);
 }
 
+static void resume_sending(struct site *from, size_t to)
+{
+    pipe_of(from->c, from->at, to)->writable_ns = 0;
+    from->busy = true;
+}
+
 void net_step(struct cluster *c, const struct pipe *p)
 {
     size_t at = (size_t)(p - c->pipes[0]);
@@ -278,6 +308,8 @@ void net_step(struct cluster *c, const struct pipe *p)
         refuse(&c->sites[from], &c->sites[to]);
     else if (p->up && p->cut)
         lose(c, from, to);
+    else if (p->writable_ns != 0 && p->writable_ns <= c->now_ns)
+        resume_sending(&c->sites[from], to);
     else if (p->up)
         deliver(c, from, to);
     else
@@ -287,8 +319,8 @@ void net_step(struct cluster *c, const struct pipe *p)
 void net_free(struct cluster *c)
 {
     for (size_t i = 0; i < CLUSTER_MEMBERS_MAX; i++)
-        for (size_t k = 0; k < CLUSTER_MEMBERS_MAX; k++) {
-            forget_chunks(&c->pipes[i][k]);
-            free(c->pipes[i][k].chunks);
-        }
+        for (size_t k = 0; k < CLUSTER_MEMBERS_MAX; k++)
+            forget_bytes(&c->pipes[i][k]);
+    buf_fini(&c->emitted);
+    buf_fini(&c->arrived);
 }

@@ -71,7 +71,8 @@ void operator_replace(struct site *s, enum loss_kind kind, struct storage *backu
     if (kind == LOSS_WITH_WRONG_STATE)
         invert_state(s);
     s->said = s->applied_term = s->term = 0;
-    s->hung_until_ns = s->full_until_ns = s->still_until_ns = 0;
+    s->durable = (struct site_durable){0};
+    s->schedule.hung_until_ns = s->full_until_ns = s->still_until_ns = 0;
     s->installs = false;
     site_end_process(s);
     s->start_ns = c->now_ns + odds_within_ms(&c->rng, c->odds.return_ms);

@@ -1,4 +1,5 @@
-/* cluster_run - the phases of one run: fault injection, recovery, and the operator's mistakes. */
+/* cluster_run - the phases of one run: fault injection, recovery, one lasting fault, and the
+ * operator's mistakes. */
 #include "sim/lib/cluster_inner.h"
 
 /* ---- The end: everything works again ---- */
@@ -59,6 +60,14 @@ static void end_strangers(struct cluster *c)
 
 enum healed { MAJORITY, EVERYTHING };
 
+/* Only requests from now on count for lacking_service. */
+static void forget_service(struct cluster *c)
+{
+    c->healed_ns = c->now_ns;
+    for (struct site *s = site_after(c, NULL); s; s = site_after(c, s))
+        s->written = s->reading.answered = 0;
+}
+
 static void heal(struct cluster *c, enum healed healed)
 {
     uint64_t until = c->now_ns + CLUSTER_HEAL_S * (uint64_t)NS_PER_S;
@@ -72,10 +81,8 @@ static void heal(struct cluster *c, enum healed healed)
     if (healed == MAJORITY)
         trouble_strand_minority(c);
     c->healing = true;
-    c->healed_ns = c->now_ns;
     c->trouble_ns = UINT64_MAX;
-    for (struct site *s = site_after(c, NULL); s; s = site_after(c, s))
-        s->written = s->reading.answered = 0;
+    forget_service(c);
     while (!c->out->failed && c->now_ns < until && lack) {
         cluster_step(c, until);
         if (healed == EVERYTHING)
@@ -86,6 +93,30 @@ static void heal(struct cluster *c, enum healed healed)
         cluster_fail(c, "%u s after %s was healed: %s (%zu)", CLUSTER_HEAL_S, what, lack, at);
 }
 
+/* With any one bad link or slow disk, every member serves. The load is light, because steady load
+ * hides some faults, and a slow link could not carry it. */
+static void check_progress(struct cluster *c)
+{
+    uint64_t until = c->now_ns + NS_PER_S;
+    const char *lack = "";
+    size_t at = 0;
+    if (c->out->failed)
+        return;
+    c->odds.client_pause_us = c->odds.light_pause_us;
+    degrade_one(trouble_pick(c));
+    while (!c->out->failed && c->now_ns < until)
+        cluster_step(c, until);
+    forget_service(c);
+    until = c->now_ns + CLUSTER_HEAL_S * (uint64_t)NS_PER_S;
+    while (!c->out->failed && c->now_ns < until && lack) {
+        cluster_step(c, until);
+        lack = lacking_service(c, &at);
+    }
+    if (lack)
+        cluster_fail(c, "after %u s with one bad link or slow disk: %s (%zu)", CLUSTER_HEAL_S, lack,
+                     at);
+}
+
 /* ---- A run ---- */
 
 static void begin(struct cluster *c)
@@ -94,6 +125,9 @@ static void begin(struct cluster *c)
                                 c->odds.five_members_weight};
     size_t kind = odds_choose(&c->rng, weights, ARRAY_LEN(weights));
     c->changes = rng_chance(&c->rng, c->odds.changes_ppm);
+    if (rng_chance(&c->rng, c->odds.light_load_ppm))
+        c->odds.client_pause_us = c->odds.light_pause_us;
+    c->prioritized = rng_chance(&c->rng, c->odds.priorities_ppm);
     c->client_ns = c->admin_ns = c->now_ns;
     c->trouble_ns = c->now_ns + 3 * (uint64_t)NS_PER_S;
     levels_begin(c);
@@ -117,6 +151,10 @@ void cluster_run(const struct cluster_options *opt, struct cluster_result *out)
         heal(c, EVERYTHING);
     heal(c, MAJORITY);
     heal(c, EVERYTHING);
+    if (rng_chance(&c->rng, c->odds.progress_ppm)) {
+        check_progress(c);
+        heal(c, EVERYTHING);
+    }
     if (rng_chance(&c->rng, c->odds.mistakes_ppm))
         mistakes_run(c);
     cluster_free(c);

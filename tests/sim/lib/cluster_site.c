@@ -23,14 +23,9 @@ struct site *cluster_pick(struct cluster *c, bool up)
     return n > 0 ? found[rng_below(&c->rng, n)] : NULL;
 }
 
-bool site_is_still(const struct site *s)
-{
-    return s->still_until_ns > s->c->now_ns;
-}
-
 /* ---- What it says ---- */
 
-/* An entry is on the disk before it is applied (R2, R3), and so is its term. That is most in doubt
+/* If the WAL reports an entry as durable, its term is on the disk too (R2). That is most in doubt
  * when the disk has just come back: a loss of power shows it (check_start). */
 static void note_applied_term(struct site *s, uint64_t term)
 {
@@ -38,7 +33,7 @@ static void note_applied_term(struct site *s, uint64_t term)
     if (term <= s->applied_term)
         return;
     s->applied_term = term;
-    if (s->up && s->hung_until_ns + 10 * (uint64_t)NS_PER_MS > c->now_ns &&
+    if (s->up && s->schedule.hung_until_ns + 10 * (uint64_t)NS_PER_MS > c->now_ns &&
         rng_chance(&c->rng, c->odds.after_hang_power_loss_ppm))
         sim_disk_die_at(s->disk, 0);
 }
@@ -55,8 +50,9 @@ static void applied(struct member_observer *o, struct state *state, const struct
         mistakes_applied(s, state, e->index);
         return;
     }
-    if (s->foreign && e->index <= 2) /* it writes these by itself */
+    if (s->foreign && e->index <= CLUSTER_FOUNDING_INDEX)
         return;
+    durable_applied(s, e, first);
     levels_applied(s, state, body, first);
     const char *wrong = checker_entry(&c->checker, e->index, body, reply,
                                       bit_flip_intact_hash(&s->damage.row, state));
@@ -78,7 +74,8 @@ static void applied(struct member_observer *o, struct state *state, const struct
         admin_applied(c, body, reply);
     if (first && e->kind == WAL_CHANGE)
         admin_configured(c, e);
-    note_applied_term(s, e->term);
+    if (e->index <= durable_index(s))
+        note_applied_term(s, e->term);
     clients_applied(s, p, e);
 }
 
@@ -116,7 +113,7 @@ static void end(struct site *s)
     net_down(s);
     clients_gone(s);
     node_crash(&s->node);
-    s->schedule = (struct schedule){0};
+    memset(s->schedule.v, 0, sizeof(s->schedule.v));
     s->fetch_ns = s->configured = s->settled = s->transfer_until_ns = 0;
     s->known = s->guests = 0;
     if (s->c->manager)
@@ -129,6 +126,8 @@ void site_close(struct site *s, bool power_loss)
     cluster_say(c, "member %zu %s", s->at, power_loss ? "loses power" : "is closed or killed");
     c->out->crashes++;
     cluster_trace(c, 5, s->at);
+    durable_note(s);
+    c->out->power_losses_ahead += power_loss && state_applied(s->node.state) > s->durable.index;
     end(s);
     for (struct site *o = site_after(c, NULL); o; o = site_after(c, o))
         if (o->up && !power_loss) /* its kernel still answers */
@@ -150,9 +149,9 @@ static void check_start(struct site *s)
     if (wrong)
         cluster_fail(c, "member %zu after a start at entry %llu: %s", s->at,
                      (unsigned long long)index, wrong);
-    if (consensus_term(s->node.consensus) < s->said)
+    if (consensus_term(s->node.consensus) < s->durable.promised_term)
         cluster_fail(c, "member %zu has spoken in term %llu, and forgets it", s->at,
-                     (unsigned long long)s->said);
+                     (unsigned long long)s->durable.promised_term);
     if (consensus_term(s->node.consensus) < consensus_applied_term(s->node.consensus))
         cluster_fail(c, "member %zu is in an earlier term than its database", s->at);
     if (consensus_term(s->node.consensus) < s->applied_term)
@@ -196,6 +195,7 @@ unsigned site_open(struct site *s)
                                      .usual_segments = c->calm_delay_ns != 0,
                                      .checkpoints = c->calm_delay_ns == 0,
                                      .observer = &s->observer,
+                                     .changes = s->audit,
                                      .links = &s->links,
                                      .name = s->name,
                                      .client_url = s->address};
@@ -250,6 +250,8 @@ void site_make(struct site *s, uint64_t id, const struct consensus_bootstrap *be
                                    .wake = net_wake,
                                    .on_snapshot = on_snapshot};
     levels_choose(s);
+    if (c->prioritized)
+        s->links.leader_priority = (int32_t)rng_below(&c->rng, 3) - 1;
     s->observer = (struct member_observer){.applied = applied, .answers = true};
     watchers_init(&s->watchers, &c->checker.model);
     rng_seed(&s->disk_rng, rng_u64(&c->rng));

@@ -20,6 +20,9 @@ enum fault {
     FAULT_DATA_LOSS,
     FAULT_RESET,
     FAULT_TRANSFER,
+    FAULT_BAD_LINK,
+    FAULT_CUT_LINK,
+    FAULT_SLOW_DISK,
     FAULTS
 };
 
@@ -29,16 +32,6 @@ static uint64_t some_ms(struct cluster *c, uint64_t most)
 }
 
 /* ---- The network ---- */
-
-static void cut(struct cluster *c, size_t from, size_t to, bool cut)
-{
-    struct pipe *p = &c->pipes[from][to];
-    if (p->cut == cut)
-        return;
-    p->cut = cut;
-    if (p->up && cut)
-        p->due_ns = c->now_ns + 500 * (uint64_t)NS_PER_MS + some_ms(c, c->odds.cut_noticed_ms);
-}
 
 /* Members on two sides of a cut, or one direction alone. */
 static void cut_some(struct cluster *c)
@@ -51,14 +44,16 @@ static void cut_some(struct cluster *c)
     for (size_t i = 0; i < CLUSTER_MEMBERS_MAX; i++)
         for (size_t k = 0; k < CLUSTER_MEMBERS_MAX; k++)
             if ((side >> i & 1) != (side >> k & 1) && (!one_way || (side >> i & 1)))
-                cut(c, i, k, true);
+                net_cut(c, i, k, true);
 }
 
 static void heal(struct cluster *c)
 {
     for (size_t i = 0; i < CLUSTER_MEMBERS_MAX; i++)
-        for (size_t k = 0; k < CLUSTER_MEMBERS_MAX; k++)
-            cut(c, i, k, false);
+        for (size_t k = 0; k < CLUSTER_MEMBERS_MAX; k++) {
+            net_cut(c, i, k, false);
+            net_set_link(&c->sites[i], &c->sites[k], (struct tcp_link){0});
+        }
 }
 
 /* One loses sight of all others, which see each other. */
@@ -69,8 +64,8 @@ static void cut_off(struct cluster *c, const struct site *s)
     c->out->cuts++;
     heal(c);
     for (size_t i = 0; i < CLUSTER_MEMBERS_MAX; i++) {
-        cut(c, s->at, i, i != s->at);
-        cut(c, i, s->at, i != s->at && !hears);
+        net_cut(c, s->at, i, i != s->at);
+        net_cut(c, i, s->at, i != s->at && !hears);
     }
 }
 
@@ -98,10 +93,19 @@ void trouble_pass(struct site *s)
         give_room(s);
 }
 
-static void hang(struct site *s, uint64_t ns)
+void trouble_hang(struct site *s, unsigned queues, uint64_t ns)
 {
-    s->hung_until_ns = s->c->now_ns + ns;
-    cluster_say(s->c, "the disk of member %zu hangs", s->at);
+    s->schedule.hung_queues = queues;
+    s->schedule.hung_until_ns = s->c->now_ns + ns;
+    cluster_say(s->c, "the disk of member %zu hangs for %llu ms:%s%s", s->at,
+                (unsigned long long)(ns / NS_PER_MS), queues & SITE_WAL ? " WAL" : "",
+                queues & SITE_DATABASE ? " database" : "");
+}
+
+static void hang(struct cluster *c, struct site *s)
+{
+    unsigned queues = degrade_pick_queues(c);
+    trouble_hang(s, queues, some_ms(c, c->odds.hang_ms));
 }
 
 static void fill(struct site *s)
@@ -118,13 +122,13 @@ static void fill(struct site *s)
 
 /* ---- The majority ---- */
 
-/* All members but one are gone for good. That one has everything that was applied, and goes on
- * alone. */
+/* All members but one are gone for good. That one has synced everything that was applied, and goes
+ * on alone. */
 static void lose_majority(struct cluster *c, struct site *s)
 {
     const struct roster_row *row = roster_lookup(&c->checker.roster, s->links.id);
     if (!s->up || s->node.stopped || !row || row->role != ROSTER_VOTER ||
-        state_applied(s->node.state) != c->checker.applied)
+        state_applied(s->node.state) != c->checker.applied || durable_index(s) < c->checker.applied)
         return;
     cluster_say(c, "all are gone but member %zu, which is forced to go on", s->at);
     for (struct site *o = site_after(c, NULL); o; o = site_after(c, o))
@@ -137,7 +141,7 @@ static void lose_majority(struct cluster *c, struct site *s)
 }
 
 /* Trouble is worst for whoever leads. */
-static struct site *pick(struct cluster *c)
+struct site *trouble_pick(struct cluster *c)
 {
     struct site *any = cluster_pick(c, false);
     if (rng_chance(&c->rng, c->odds.any_victim_ppm))
@@ -160,8 +164,8 @@ static void estrange(struct cluster *c, struct site *s)
     cluster_say(c, "nobody hears member %zu", s->at);
     heal(c);
     for (size_t i = 0; i < CLUSTER_MEMBERS_MAX; i++)
-        cut(c, s->at, i, i != s->at);
-    hang(s, 2500 * (uint64_t)NS_PER_MS);
+        net_cut(c, s->at, i, i != s->at);
+    trouble_hang(s, SITE_DISK, 2500 * (uint64_t)NS_PER_MS);
     c->trouble_ns += NS_PER_S;
 }
 
@@ -180,6 +184,12 @@ static void pause_member(struct cluster *c, struct site *s)
     s->still_until_ns = c->now_ns + some_ms(c, c->odds.pause_ms);
     c->out->pauses++;
     cluster_say(c, "member %zu stands still", s->at);
+}
+
+static void lose_power_soon(struct cluster *c, struct site *s)
+{
+    sim_disk_die_at(s->disk,
+                    sim_disk_effects(s->disk) + rng_between(&c->rng, 1, c->odds.power_loss_ops));
 }
 
 static void fail_disk_soon(struct cluster *c, struct site *s)
@@ -208,15 +218,23 @@ static void inject(struct cluster *c, struct site *s, enum fault fault)
         if (s->up && !site_is_still(s) && !s->node.stopped)
             site_notify(s, LIFE_STOP);
         return;
+    case FAULT_BAD_LINK:
+        degrade_links(s);
+        return;
+    case FAULT_CUT_LINK:
+        degrade_cut_link(s);
+        return;
+    case FAULT_SLOW_DISK:
+        degrade_disk(s);
+        return;
     case FAULT_POWER_LOSS:
-        sim_disk_die_at(s->disk, sim_disk_effects(s->disk) +
-                                     rng_between(&c->rng, 1, c->odds.power_loss_ops));
+        lose_power_soon(c, s);
         return;
     case FAULT_PAUSE:
         pause_member(c, s);
         return;
     case FAULT_HANG:
-        hang(s, some_ms(c, c->odds.hang_ms));
+        hang(c, s);
         return;
     case FAULT_CLOCK:
         s->node.wall_ns = rng_u64(&c->rng);
@@ -228,7 +246,6 @@ static void inject(struct cluster *c, struct site *s, enum fault fault)
         fill(s);
         return;
     case FAULT_STORM:
-        cluster_say(c, "a storm on the network");
         net_storm(c);
         return;
     case FAULT_DISASTER:
@@ -276,8 +293,11 @@ void trouble_step(struct cluster *c)
         [FAULT_DATA_LOSS] = o->data_loss_weight,
         [FAULT_RESET] = o->reset_weight,
         [FAULT_TRANSFER] = o->transfer_weight,
+        [FAULT_BAD_LINK] = o->bad_link_weight,
+        [FAULT_CUT_LINK] = o->cut_link_weight,
+        [FAULT_SLOW_DISK] = o->slow_disk_weight,
     };
-    struct site *s = pick(c);
+    struct site *s = trouble_pick(c);
     c->trouble_ns = c->now_ns + some_ms(c, o->fault_pause_ms);
     if (!s || s->lost || damage_inject(s))
         return;
@@ -303,7 +323,7 @@ void trouble_change(struct site *leader)
 {
     struct cluster *c = leader->c;
     for (struct site *s = site_after(c, NULL); s; s = site_after(c, s))
-        if (s != leader && s->up && s->hung_until_ns > c->now_ns &&
+        if (s != leader && s->up && s->schedule.hung_until_ns > c->now_ns &&
             s->configured > consensus_applied(s->node.consensus)) {
             die_before_witness(leader, s);
             return;
@@ -311,7 +331,7 @@ void trouble_change(struct site *leader)
     struct site *slow = cluster_pick(c, true);
     if (slow == leader || !rng_chance(&c->rng, c->odds.change_hang_ppm))
         return;
-    hang(slow, 4 * (uint64_t)NS_PER_S);
+    trouble_hang(slow, SITE_DISK, 4 * (uint64_t)NS_PER_S);
     c->admin_ns = c->now_ns + some_ms(c, c->odds.change_hang_next_ms);
 }
 
@@ -319,7 +339,7 @@ void trouble_end(struct cluster *c)
 {
     heal(c);
     for (struct site *s = site_after(c, NULL); s; s = site_after(c, s)) {
-        s->still_until_ns = s->hung_until_ns = 0;
+        s->still_until_ns = s->schedule.hung_until_ns = s->schedule.slow.until_ns = 0;
         sim_disk_die_at(s->disk, UINT64_MAX);
         give_room(s);
         s->stalls = 0;

@@ -13,7 +13,7 @@ needs = [sim_disk, folders['switch/wal']]
 lib = static_library('sim_etcd_wal', 'etcd_wal.c', dependencies: needs)
 sim_etcd_wal = declare_dependency(link_with: lib, dependencies: needs)
 
-needs = [sim_disk, folders['db/member'], folders['server/life']]
+needs = [sim_disk, folders['db/member'], folders['server/life'], raft]
 lib = static_library('sim', files(
   'auth_model.c',
   'bit_flip.c',
@@ -27,6 +27,8 @@ lib = static_library('sim', files(
   'cluster_clients.c',
   'cluster_copy.c',
   'cluster_damage.c',
+  'cluster_degrade.c',
+  'cluster_durable.c',
   'cluster_level.c',
   'cluster_life.c',
   'cluster_log.c',
@@ -49,6 +51,7 @@ lib = static_library('sim', files(
   'roster.c',
   'rounds.c',
   'schedule.c',
+  'tcp.c',
   'v2_model.c',
   'watchers.c',
   'world.c',

@@ -14,6 +14,7 @@
 #define NODE_CHECKPOINT (900 * (uint64_t)NS_PER_MS) /* leases live a few seconds here */
 #define NODE_SCRUB_NS   (2 * (uint64_t)NS_PER_S)
 #define USUAL_TRAILING  5000u
+#define USUAL_ENTRY     (1536u << 10)
 
 /* Small limits, so that some writes have to wait although there are few. */
 static const struct waiting_limits waiting = {.bytes_max = 4000,
@@ -132,6 +133,7 @@ enum rc node_open(struct node *n, const struct node_place *place, struct err *er
                                  .joins = links && links->joins,
                                  .level_max = links ? links->level_max : 0,
                                  .raises_new_cluster = links && links->raises_new_cluster,
+                                 .leader_priority = links ? links->leader_priority : 0,
                                  .wake = on_wake,
                                  .on_snapshot = on_snapshot,
                                  .on_removed = on_removed,
@@ -140,7 +142,8 @@ enum rc node_open(struct node *n, const struct node_place *place, struct err *er
                                  .trim_step = NODE_TRIM_STEP,
                                  .trailing = long_log ? USUAL_TRAILING : NODE_TRAILING,
                                  .log_bytes = place->byte_limit ? NODE_SEGMENT : 0,
-                                 .entry_bytes_max = NODE_ENTRY,
+                                 .entry_bytes_max =
+                                     place->usual_segments ? USUAL_ENTRY : NODE_ENTRY,
                                  .waiting = place->usual_limits ? NULL : &waiting,
                                  .token_ttl_ns = NODE_TOKEN_NS,
                                  .keys_at_once = 1 + rng_below(&n->rng, 4),
@@ -150,6 +153,7 @@ enum rc node_open(struct node *n, const struct node_place *place, struct err *er
                                  .on_damage = on_damage,
                                  .lease_checkpoint_ns = NODE_CHECKPOINT,
                                  .observer = place->observer,
+                                 .changes = place->changes,
                                  .delegate = place->delegate,
                                  .name = place->name,
                                  .client_urls = &n->client_url,

@@ -25,6 +25,7 @@ struct node_links {
     bool joins;
     unsigned level_max; /* as in member_options */
     bool raises_new_cluster;
+    int32_t leader_priority;
     void *arg;
     void (*wake)(void *arg, uint64_t to);
     void (*on_snapshot)(void *arg, uint64_t leader, uint64_t index);
@@ -64,9 +65,10 @@ struct node_place {
     bool byte_limit; /* trim the log by its size, not by the number of entries */
     /* use the normal limits on pending writes and log length instead of tiny ones */
     bool usual_limits;
-    bool usual_segments; /* the WAL's segments, and so its batches, have a real server's sizes */
+    bool usual_segments; /* the WAL's segments, batches and entries have a real server's sizes */
     bool checkpoints;    /* write checkpoints of the index, often and in tiny steps */
     struct member_observer *observer; /* may be NULL */
+    struct changes_observer *changes; /* may be NULL */
     struct member_delegate *delegate; /* may be NULL */
     const struct node_links *links;   /* NULL for a standalone node */
     const char *name;                 /* the name that the member publishes; NULL for none */

@@ -14,9 +14,12 @@ static uint64_t due(struct schedule *l, const struct sim_workers *w, struct rng 
         bool slow = !l->steady && rng_chance(rng, 20000);
         uint64_t most = slow ? 300 * (uint64_t)NS_PER_MS : 2 * (uint64_t)NS_PER_MS;
         c->begin_ns = now_ns + 1 + rng_below(rng, most);
+        if (l->slow.queues >> queue & 1 && now_ns < l->slow.until_ns)
+            c->begin_ns += l->slow.ns;
         c->end_ns = c->begin_ns + rng_below(rng, NS_PER_MS);
     }
-    return w->queues[queue].ran ? c->end_ns : c->begin_ns;
+    uint64_t at = w->queues[queue].ran ? c->end_ns : c->begin_ns;
+    return at < l->hung_until_ns && l->hung_queues >> queue & 1 ? l->hung_until_ns : at;
 }
 
 enum worker_queue schedule_next(struct schedule *l, const struct sim_workers *w, struct rng *rng,

@@ -10,7 +10,16 @@ struct schedule {
         uint64_t begin_ns; /* when the queue's next job runs; 0 if not decided yet */
         uint64_t end_ns;   /* when that job finishes */
     } v[QUEUE_COUNT];
-    bool steady; /* no job takes more than 3 ms */
+    bool steady; /* no job takes more than 3 ms, unless its queue is slow or hung */
+    /* Until until_ns, each job of these queues (a bit set) takes ns longer. */
+    struct schedule_delay {
+        unsigned queues;
+        uint64_t ns;
+        uint64_t until_ns;
+    } slow;
+    /* No job of these queues (a bit set) begins or ends before hung_until_ns. */
+    unsigned hung_queues;
+    uint64_t hung_until_ns;
 };
 
 /* If some queue has a step before *due_ns, return the queue with the earliest step and set *due_ns

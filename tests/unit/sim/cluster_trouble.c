@@ -109,7 +109,7 @@ static uint64_t add_learner(void)
 static void a_change_that_is_given_up_leaves_the_one_before(void **state)
 {
     (void)state;
-    stage.follower->hung_until_ns = stage.c->now_ns + 60 * (uint64_t)NS_PER_S;
+    trouble_hang(stage.follower, SITE_DISK, 60 * (uint64_t)NS_PER_S);
     uint64_t first = add_learner();
     stage.c->healing = false; /* trouble_change strikes */
     uint64_t second = add_learner();
