@@ -62,6 +62,10 @@ the next command to run.
 *--client-port* _PORT_, *--peer-port* _PORT_
 	The ports for clients and for the other members. The defaults are 2379 and 2380.
 
+*--leader-priority* _N_
+	The preference for this member as the leader, from -1000 to 1000. The default is 0, and a higher priority is
+	preferred. To change it later, set _leader-priority_ in _moat.yaml_, and restart the member.
+
 *--dir* _DIR_
 	Keep the member's files and the CA in _DIR_. The system's service is not touched, even for root.
 

@@ -93,6 +93,9 @@ directory, and into those that the account has written with *--dir*. *moat-pki*(
 	The defaults are 2379 and 2380. If another member of the cluster uses them on this machine, the
 	defaults are 22379 and 22380, then 32379 and 32380, and so on. A port that any other program uses is an error.
 
+*--leader-priority* _N_
+	As in *moat-init*(1). A member that is replaced in its own directory keeps its priority by default.
+
 ## For a client
 
 *--owner* _ACCOUNT_

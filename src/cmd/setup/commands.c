@@ -34,6 +34,7 @@ const char setup_leave_about[] =
     {"address", FLAG_STRING, NULL, "IP address or host name by which others reach this member"},   \
     {"behind-nat", FLAG_BOOL, NULL, "accept an --address that is forwarded to this machine"},      \
     {"client-port", FLAG_UINT, "2379", "port for clients"},                                        \
+    {"leader-priority", FLAG_INT, "0", "preference for this member as the leader: -1000 to 1000"}, \
     {"peer-port", FLAG_UINT, "2380", "port for the other members"},                                \
     {"ssh-hostkey", FLAG_STRING, NULL, "public key of the SSH host (default: use known_hosts)"},   \
     {"ssh-id", FLAG_STRING, NULL, "private key file for --ssh-url (default: ~/.ssh)"},             \
@@ -118,9 +119,11 @@ struct setup_options setup_options_of(const struct flag_values *flags)
                                   .ssh_hostkey = flag_string(flags, "ssh-hostkey"),
                                   .client_port = flag_uint(flags, "client-port"),
                                   .peer_port = flag_uint(flags, "peer-port"),
+                                  .leader_priority = flag_int(flags, "leader-priority"),
                                   .behind_nat = flag_bool(flags, "behind-nat"),
                                   .has_ssh_url = flag_changed(flags, "ssh-url"),
                                   .has_client_port = flag_changed(flags, "client-port"),
                                   .has_peer_port = flag_changed(flags, "peer-port"),
+                                  .has_leader_priority = flag_changed(flags, "leader-priority"),
                                   .has_behind_nat = flag_changed(flags, "behind-nat")};
 }

@@ -13,8 +13,8 @@
 #include <signal.h>
 #include <unistd.h>
 
-static const char *const member_flags[] = {"address", "behind-nat", "client-port",
-                                           "name",    "peer-port",  NULL};
+static const char *const member_flags[] = {
+    "address", "behind-nat", "client-port", "leader-priority", "name", "peer-port", NULL};
 
 static const char *const tunnel_flags[] = {"listen", "to", NULL};
 
@@ -147,9 +147,9 @@ static enum rc check_flags(struct joining *j)
 
 static enum rc join_tunnel(struct setup *s, const struct tunnel_token *token)
 {
-    static const char *const cluster_flags[] = {"address", "behind-nat", "client-port",
-                                                "owner",   "peer-port",  "ssh-hostkey",
-                                                "ssh-id",  "ssh-url",    NULL};
+    static const char *const cluster_flags[] = {
+        "address",   "behind-nat",  "client-port", "leader-priority", "owner",
+        "peer-port", "ssh-hostkey", "ssh-id",      "ssh-url",         NULL};
     const struct flag_value *listen = flag_strings(&s->cli->flags, "listen");
     const struct tunnel_join_options opt = {flag_given(&s->cli->flags, "to"),
                                             {(const char *const *)listen->list, listen->list_n}};
@@ -163,9 +163,10 @@ static enum rc join_tunnel(struct setup *s, const struct tunnel_token *token)
 
 static int join_through_hub(struct joining *j, const struct tunnel_token *token)
 {
-    static const char *const others[] = {"address",   "behind-nat",  "client-port",
-                                         "peer-port", "ssh-hostkey", "ssh-id",
-                                         "ssh-url",   "to",          NULL};
+    static const char *const others[] = {
+        "address",   "behind-nat",  "client-port", "leader-priority",
+        "peer-port", "ssh-hostkey", "ssh-id",      "ssh-url",
+        "to",        NULL};
     struct setup *s = &j->s;
     const struct flag_value *listen = flag_strings(&s->cli->flags, "listen");
     if (first_given(s->cli, others))
@@ -186,6 +187,8 @@ static int start_again(struct cli *cli)
     int status = flag_changed(&cli->flags, "owner") ? JOIN_NO_MEMBER : join_again(&s);
     if (status != JOIN_NO_MEMBER)
         return status;
+    if (flag_changed(&cli->flags, "leader-priority"))
+        return cli_usage_error(cli, "--leader-priority needs a member's token");
     s = (struct setup){.options = setup_options_of(&cli->flags), .cli = cli};
     enum rc rc = tunnel_join_again(&s);
     if (rc != RC_NOT_FOUND || s.err.rc != RC_OK)

@@ -22,6 +22,9 @@
 #define CONF_REQUEST_BYTES_MAX (32 << 20)
 /* Maximum number of startup messages that are kept; further messages are only counted. */
 #define CONF_NOTES_MAX 64
+/* The range of --leader-priority. */
+#define CONF_PRIORITY_MIN (-1000)
+#define CONF_PRIORITY_MAX 1000
 
 enum conf_action { CONF_RUN, CONF_VERSION, CONF_HELP };
 enum conf_cluster_state { CONF_CLUSTER_NEW, CONF_CLUSTER_EXISTING };
@@ -223,6 +226,7 @@ struct conf {
     uint64_t snapshot_send_rate; /* bytes per second; 0 means no limit */
     bool initial_election_tick_advance;
     bool pre_vote;
+    int64_t leader_priority;
     struct conf_gates gates;
 
     struct conf_proxy proxy;
@@ -301,6 +305,8 @@ void conf_as_etcd(struct conf *conf);
  * --initial-advertise-peer-urls. Call this only if the member has no data yet, so that an outdated
  * flag does not prevent a restart (VerifyBootstrap in etcd's server/config). */
 MUST_USE enum rc conf_check_bootstrap(const struct conf *conf, struct err *err);
+/* Check the range of --leader-priority. */
+MUST_USE enum rc conf_check_priority(int64_t priority, struct err *err);
 
 int conf_exit_status(enum rc rc); /* Return 0 for RC_OK, 2 for RC_MALFORMED, and 1 otherwise. */
 

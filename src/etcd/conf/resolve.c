@@ -299,6 +299,14 @@ static enum rc check_ticks(const struct conf *conf, struct err *err)
     return RC_OK;
 }
 
+enum rc conf_check_priority(int64_t priority, struct err *err)
+{
+    if (priority < CONF_PRIORITY_MIN || priority > CONF_PRIORITY_MAX)
+        return err_set(err, RC_INVALID, "--leader-priority must be between %d and %d (set to %lld)",
+                       CONF_PRIORITY_MIN, CONF_PRIORITY_MAX, (long long)priority);
+    return RC_OK;
+}
+
 /* On the command line etcd requires both; in a file it silently keeps the default, so we log it. */
 static enum rc check_advertise(struct conf_values *values, const struct conf *conf, struct err *err)
 {
@@ -519,6 +527,8 @@ enum rc conf_resolve(struct conf_values *values, struct conf *out, struct err *e
         rc = check_outgoing(values, err);
     if (rc == RC_OK)
         rc = check_ticks(out, err);
+    if (rc == RC_OK)
+        rc = conf_check_priority(out->leader_priority, err);
     if (rc == RC_OK && out->proxy.mode == CONF_PROXY_OFF)
         conf_resolve_advertised(values, out);
     if (rc == RC_OK && !conf_may_be_proxy(out))

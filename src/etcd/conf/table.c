@@ -218,6 +218,9 @@ const struct conf_flag conf_flags[] = {
      "token that distinguishes clusters with the same configuration; the member IDs and cluster ID "
      "are derived from it",
      .since = "3.4"},
+    {"leader-priority", CONF_CLUSTER, CONF_INT, CONF_WORKS, "0", FIELD(leader_priority),
+     "preference for this member as the leader, from -1000 to 1000; among equally healthy voting "
+     "members, the one with the highest priority leads", .since = "moat"},
     {"max-learners", CONF_CLUSTER, CONF_INT, CONF_WORKS, "1", FIELD(max_learners),
      "maximum number of learners (non-voting members) in the cluster", .since = "3.6"},
     {"members-file", CONF_CLUSTER, CONF_PATH, CONF_WORKS, "", FIELD(members_file),
@@ -509,7 +512,8 @@ const struct conf_flag conf_flags[] = {
 
     {"force-new-cluster", CONF_UNSAFE, CONF_BOOL, CONF_WORKS, "false", FIELD(force_new_cluster),
      "remove all other members at startup, and continue as a single-member cluster with the "
-     "existing data", .since = "3.4"},
+     "existing data; an acknowledged write is on a quorum, but may be missing here, even if this "
+     "member answered it", .since = "3.4"},
     {"unsafe-no-fsync", CONF_UNSAFE, CONF_BOOL, CONF_NO_EFFECT, "false", NONE,
      "disable fsync", .why = "moat always syncs a write to disk before acknowledging it",
      .since = "3.4"},

@@ -1,11 +1,14 @@
 #include "server/run/api_options.h"
 
+#include "db/member/condition.h"
 #include "etcd/conf/durations.h"
 #include "etcd/conf/peers.h"
 
 _Static_assert((int)CONF_V2_LOCAL == V2_ON_LOCAL && (int)CONF_V2_TLS == V2_ON_TLS &&
                    (int)CONF_V2_PLAIN == V2_ON_PLAIN,
                "a set of the one is a set of the other");
+_Static_assert(CONF_PRIORITY_MIN == CONDITION_PRIORITY_MIN, "peers must accept every priority");
+_Static_assert(CONF_PRIORITY_MAX == CONDITION_PRIORITY_MAX, "peers must accept every priority");
 
 void api_options_from_conf(const struct conf *c, struct services_options *out)
 {
@@ -53,6 +56,7 @@ void member_options_from_conf(const struct conf *c, struct member_options *out)
                                           (uint64_t)(c->max_learners > 0 ? c->max_learners : 0)};
     out->election_ms = (uint32_t)c->election_timeout_ms;
     out->heartbeat_ms = (uint32_t)c->heartbeat_interval_ms;
+    out->leader_priority = (int32_t)c->leader_priority;
     out->initial_auth = c->initial_auth;
     out->no_pre_vote = !c->pre_vote;
     out->patient = !c->initial_election_tick_advance;

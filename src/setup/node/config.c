@@ -1,10 +1,13 @@
 #include "setup/node/config.h"
 
 #include "core/base/ip.h"
+#include "core/base/text.h"
+#include "core/base/value.h"
 #include "core/os/atomic_file.h"
 #include "core/text/host_url.h"
 #include "core/text/json_write.h"
 #include "core/text/yaml.h"
+#include "etcd/conf/conf.h"
 #include "setup/node/host.h"
 
 #include <errno.h>
@@ -14,7 +17,7 @@
 #define LEARNERS_MAX 9
 #define MEMBERS_KEY  "\ninitial-cluster: " /* the last line of the file */
 
-/* ---- The package's file ---- */
+/* ---- An existing file ---- */
 
 static bool is_packaged_setting(const struct yml_node *key, const struct yml_node *value)
 {
@@ -44,6 +47,27 @@ bool config_is_packaged(const char *path)
         same = is_packaged_setting(root->keys[i], root->values[i]);
     yml_fini(&r);
     return same;
+}
+
+const char *config_read_priority(struct setup *s, const char *path)
+{
+    AUTO(buf_fini) struct buf text = {0};
+    const struct yml_node *root = NULL;
+    struct yml_reader r;
+    const char *found = "0";
+    if (atomic_file_read(path, &text, NULL) != RC_OK || text.n == 0)
+        return found;
+    yml_init(&r, buf_slice(&text));
+    bool valid = yml_read(&r, &root) && root && root->kind == YML_MAPPING;
+    for (size_t i = 0; valid && i < root->n; i++) {
+        int64_t priority;
+        if (slice_is(root->keys[i]->text, "leader-priority") &&
+            value_int(root->values[i]->text, VALUE_ONES, &priority, NULL) == RC_OK &&
+            conf_check_priority(priority, NULL) == RC_OK)
+            found = setup_text(s, "%lld", (long long)priority);
+    }
+    yml_fini(&r);
+    return found;
 }
 
 /* ---- The new file ---- */
@@ -149,6 +173,11 @@ static void format(const struct node *n, const char *initial_cluster, struct buf
     if (n->plan.quota_bytes > 0)
         buf_printf(out, "quota-backend-bytes: %lld\n", (long long)n->plan.quota_bytes);
     buf_printf(out, "# New members and standbys are learners.\nmax-learners: %d\n", LEARNERS_MAX);
+    if (text_is_set(p->leader_priority) && strcmp(p->leader_priority, "0") != 0)
+        buf_printf(out,
+                   "# The healthy voter with the highest priority leads. The default is 0.\n"
+                   "leader-priority: %s\n",
+                   p->leader_priority);
     put_log(n, out);
     buf_append_str(out, "\n# These settings matter only if the member has no data. \"existing\" "
                         "keeps it from starting\n# a new, empty cluster without authentication.\n"

@@ -7,6 +7,9 @@
 /* Return true if the file has exactly the settings that the Debian package installs. */
 bool config_is_packaged(const char *path);
 
+/* Return the file's leader-priority in decimal, or "0" if the file has no valid one. */
+const char *config_read_priority(struct setup *s, const char *path);
+
 /* Write moat.yaml. initial_cluster is NULL for the first member. An existing file that differs in
  * more than its list of members is kept under another name. */
 MUST_USE enum rc config_write(struct node *n, const char *initial_cluster);

@@ -1,6 +1,7 @@
 #include "setup/node/placement.h"
 
 #include "core/text/url_split.h"
+#include "setup/node/config.h"
 #include "setup/node/host.h"
 #include "setup/node/leftovers.h"
 #include "setup/node/preflight.h"
@@ -315,6 +316,8 @@ static enum rc make_plan(struct placing *c, struct plan *p)
                        .ssh_id = "",
                        .ssh_hostkey = "",
                        .ca_dir = is_of_cluster(c, was) ? was->ca_dir : ""};
+    if (is_of_cluster(c, was)) /* a member that is replaced on its machine stays in its site */
+        p->leader_priority = config_read_priority(c->s, c->n->places.config);
     enum rc rc = plan_apply_flags(c->s, p);
     if (rc == RC_OK && !p->name && *t->name) /* the name of the member that is replaced */
         p->name = t->name;

@@ -1,8 +1,11 @@
 #include "setup/node/plan.h"
 
 #include "core/base/ip.h"
+#include "core/base/text.h"
 #include "core/os/atomic_file.h"
 #include "core/text/fields.h"
+#include "etcd/conf/conf.h"
+#include "setup/node/config.h"
 #include "setup/node/host.h"
 #include "setup/node/setup.h"
 #include "setup/profile/places.h"
@@ -29,6 +32,7 @@ static const struct field plan_fields[] = {
     {"ssh_url", FIELD_TEXT, offsetof(struct plan, ssh_url)},
     {"ssh_id", FIELD_TEXT, offsetof(struct plan, ssh_id)},
     {"ssh_hostkey", FIELD_TEXT, offsetof(struct plan, ssh_hostkey)},
+    {"leader_priority", FIELD_TEXT, offsetof(struct plan, leader_priority)},
     {"member_id", FIELD_ID, offsetof(struct plan, member_id)},
     {"cluster_token", FIELD_TEXT, offsetof(struct plan, cluster_token)},
     {"ca_dir", FIELD_TEXT, offsetof(struct plan, ca_dir)},
@@ -137,7 +141,11 @@ enum rc plan_apply_flags(struct setup *s, struct plan *p)
         AUTO(mem_free_at) char *path = places_absolute(o->ssh_id);
         p->ssh_id = setup_text(s, "%s", path);
     }
-    if (o->has_client_port)
+    if (o->has_leader_priority) {
+        rc = conf_check_priority(o->leader_priority, &s->err);
+        p->leader_priority = setup_text(s, "%lld", (long long)o->leader_priority);
+    }
+    if (rc == RC_OK && o->has_client_port)
         rc = apply_port(s, "client-port", o->client_port, &p->client_port);
     if (rc == RC_OK && o->has_peer_port)
         rc = apply_port(s, "peer-port", o->peer_port, &p->peer_port);
@@ -146,6 +154,21 @@ enum rc plan_apply_flags(struct setup *s, struct plan *p)
     if (rc == RC_OK && o->address)
         rc = host_check_address(s, o->address, p->behind_nat, &p->address);
     return rc;
+}
+
+/* The original command must keep working after an edit of moat.yaml, and so must an updated one. */
+static enum rc check_priority(struct setup *s, const char *config, const struct plan *p,
+                              const char *given)
+{
+    const char *planned = text_is_set(p->leader_priority) ? p->leader_priority : "0";
+    if (strcmp(given, planned) == 0 || strcmp(given, config_read_priority(s, config)) == 0)
+        return RC_OK;
+    setup_advise(s, "Leave the flag out. To change the priority, set this line in that file, and "
+                    "restart the member:");
+    setup_advise(s, "  leader-priority: %s", given);
+    return err_set(&s->err, RC_EXISTS,
+                   "the member %s is already set up in %s, and --leader-priority cannot change it",
+                   p->name, config);
 }
 
 enum rc plan_check_flags(struct setup *s, const char *config, const struct plan *p)
@@ -174,6 +197,8 @@ enum rc plan_check_flags(struct setup *s, const char *config, const struct plan 
         if (plan_has_lost_address(p) || strcmp(p->address, now.address) != 0)
             plan_advise_move(s, p);
     }
+    if (rc == RC_OK && s->options.has_leader_priority)
+        rc = check_priority(s, config, p, now.leader_priority);
     return rc;
 }
 

@@ -39,7 +39,8 @@ struct plan {               /* no string of a loaded plan is NULL */
     const char *ssh_url;
     const char *ssh_id;
     const char *ssh_hostkey;
-    uint64_t member_id; /* for join: the ID that the data belongs to */
+    const char *leader_priority; /* in decimal; NULL or "" for the default */
+    uint64_t member_id;          /* for join: the ID that the data belongs to */
     /* For init: */
     const char *cluster_token;
     const char *ca_dir;

@@ -252,6 +252,15 @@ static void test_ticks(void **state)
                   "--election-timeout[50001ms] is too long, and should be set less than 50000ms");
 }
 
+static void test_the_leader_priority_has_a_range(void **state)
+{
+    (void)state;
+    check_refused("--leader-priority 1001", RC_INVALID,
+                  "--leader-priority must be between -1000 and 1000 (set to 1001)");
+    check_refused("--leader-priority -1001", RC_INVALID,
+                  "--leader-priority must be between -1000 and 1000 (set to -1001)");
+}
+
 static void test_choices_with_words_of_their_own(void **state)
 {
     (void)state;
@@ -499,6 +508,7 @@ int main(void)
         cmocka_unit_test(test_urls_that_are_listened_on),
         cmocka_unit_test(test_urls_that_are_advertised),
         cmocka_unit_test(test_ticks),
+        cmocka_unit_test(test_the_leader_priority_has_a_range),
         cmocka_unit_test(test_choices_with_words_of_their_own),
         cmocka_unit_test(test_logging),
         cmocka_unit_test(test_limits),
