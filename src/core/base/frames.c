@@ -57,6 +57,12 @@ enum rc frames_next(struct frames *f, struct slice *in, struct slice *message)
     return RC_OK;
 }
 
+struct slice frames_part(const struct frames *f)
+{
+    return f->part.n > FRAME_HEAD_BYTES ? slice_skip(buf_slice(&f->part), FRAME_HEAD_BYTES)
+                                        : (struct slice){0};
+}
+
 size_t frame_begin(struct buf *out)
 {
     buf_append_u32(out, 0);

@@ -20,6 +20,8 @@ void frames_fini(struct frames *f);
 /* Read the next message and advance *in past it. Returns RC_AGAIN, with *in fully consumed, if the
  * message is incomplete. *message points into *in or f, and is valid until the next call. */
 MUST_USE enum rc frames_next(struct frames *f, struct slice *in, struct slice *message);
+/* After RC_AGAIN, return the beginning of the incomplete message, which may be empty. */
+struct slice frames_part(const struct frames *f);
 
 /* To write a message, call frame_begin, append the message, and pass the result of frame_begin to
  * frame_end. */

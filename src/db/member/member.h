@@ -18,6 +18,10 @@
 /* Request timeout, as in etcd: 5 s plus two election timeouts. */
 #define MEMBER_WAIT_MS_MAX 7000u
 
+/* Each piece of this size in a large message counts as contact with the sender. A leader that
+ * delivers less in an election timeout is replaced. */
+#define MEMBER_CONTACT_BYTES (16u << 10)
+
 struct changes_observer;
 struct member;
 struct member_delegate;
@@ -60,10 +64,10 @@ struct member_options {
     uint64_t compare_ns;          /* interval of the corruption check; 0 disables it */
     /* Interval of the compaction hash check; 0 disables it. */
     uint64_t compare_compactions_ns;
-    uint64_t scrub_ns; /* interval of the scrub (scrub.h); 0 disables it */
-    bool initial_auth; /* --initial-auth */
-    bool no_pre_vote;  /* --pre-vote=false */
-    bool patient;      /* --initial-election-tick-advance=false */
+    uint64_t scrub_ns;       /* interval of the scrub (scrub.h); 0 disables it */
+    bool initial_auth;       /* --initial-auth */
+    bool no_pre_vote;        /* --pre-vote=false */
+    bool patient;            /* --initial-election-tick-advance=false */
     int32_t leader_priority; /* --leader-priority */
     /* The highest feature level that this member supports; 0 means LEVEL_NEWEST. */
     unsigned level_max;
@@ -297,6 +301,9 @@ bool member_has_output(const struct member *m, uint64_t to);
  * order. A failure means that the two members cannot work together; err gives the reason. */
 MUST_USE enum rc member_receive(struct member *m, uint64_t from, struct slice message,
                                 struct err *err);
+/* Report that `bytes` bytes of a member's stream have been handled. `part` is the beginning of the
+ * message that is still incomplete, and may be empty. */
+void member_receiving(struct member *m, uint64_t from, size_t bytes, struct slice part);
 
 /* Send a caller-defined message to a member. Its first byte must be a kind that this module does
  * not use, such as 0. The message is dropped if the member is not connected. */

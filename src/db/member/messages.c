@@ -1,8 +1,10 @@
 /* The member's interface to the peer transport: emits outgoing messages and dispatches incoming
  * ones. */
+#include "core/base/compare.h"
 #include "core/base/rd.h"
 #include "db/member/conflict.h"
 #include "db/member/corrupt_check.h"
+#include "db/raft/message.h"
 #include "db/state/members.h"
 
 /* Above this size, a new member receives a snapshot. Replaying the log would write all data twice,
@@ -37,6 +39,22 @@ enum rc member_receive(struct member *m, uint64_t from, struct slice message, st
                ? rc
                : err_set(err, rc, "member %llx sent a message of type %u that %s",
                          (unsigned long long)from, kind, why.text[0] ? why.text : "cannot be read");
+}
+
+void member_receiving(struct member *m, uint64_t from, size_t bytes, struct slice part)
+{
+    size_t before = part.n - min_u64(bytes, part.n);
+    bool advances = part.n / MEMBER_CONTACT_BYTES > before / MEMBER_CONTACT_BYTES;
+    if (m->stopped[0] || !conflict_admits(m->conflict, from))
+        return;
+    uint64_t term = message_peek_term(part);
+    if (term == 0)
+        return;
+    if (part.p[0] == MESSAGE_APPEND && advances)
+        consensus_heard_leader(m->consensus, from, term);
+    /* Many small writes can fill the link too. If `before` is 0, one of them has just ended. */
+    if (part.p[0] == MEMBER_MESSAGE_FORWARD && (advances || before == 0))
+        consensus_heard_follower(m->consensus, from, term);
 }
 
 void member_connected(struct member *m, uint64_t to, bool up)

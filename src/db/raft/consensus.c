@@ -4,6 +4,7 @@
 #include "core/base/mem.h"
 #include "core/base/must.h"
 #include "db/raft/configuration.h"
+#include "db/raft/contact.h"
 #include "db/raft/driver.h"
 #include "db/raft/membership.h"
 #include "db/raft/progress.h"
@@ -331,6 +332,7 @@ static void on_timeout(struct timer *t)
     count_late_heartbeats(q);
     if (!excuses_pause(q))
         leave_lead_if_stuck(q);
+    contact_widen_window(q, t->due_ns);
     forget_lost_leader(q);
     end_failed_election(q);
     /* R8, when an election timeout makes a sole voter leader: a fake vote request for the next

@@ -2,7 +2,7 @@
  *
  * This module drives the core of libraft 0.22.1. The core, raft_step(), takes an event and returns
  * an update; it does no I/O and has no clock. Only this folder calls raft_* functions, and only
- * driver.c calls raft_step(). The core is safe only if the rules R1 to R17 are followed. Each rule
+ * driver.c calls raft_step(). The core is safe only if the rules R1 to R18 are followed. Each rule
  * prevents a bug that was reproduced in simulation. The rules are cited next to the code that
  * enforces them and are listed in docs/internals/architecture.md (Consensus).
  *
@@ -185,6 +185,11 @@ void consensus_send(struct consensus *q, uint64_t to, struct slice message);
  * contains an entry that this member cannot apply. */
 MUST_USE enum rc consensus_receive(struct consensus *q, uint64_t from, struct slice message,
                                    struct err *err);
+/* Report that entries from the leader of `term` are arriving. That counts as a heartbeat. */
+void consensus_heard_leader(struct consensus *q, uint64_t from, uint64_t term);
+/* Report that a member is forwarding writes for `term`. Its responses wait behind those writes, so
+ * that counts as a response. */
+void consensus_heard_follower(struct consensus *q, uint64_t from, uint64_t term);
 
 /* Transfer leadership to member `to`, or to the most up-to-date voter if `to` is 0. Proposals are
  * dropped during the transfer. Returns RC_NOT_LEADER if this member is not the leader, and

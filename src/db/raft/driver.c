@@ -99,6 +99,7 @@ static void note_state(struct consensus *q)
     const struct cached_entry *e = entry_cache_at(&q->entry_cache, last);
     q->lacks_barrier = !driver_sole_voter(q) && !(e && e->term == q->raft.current_term);
     q->leader_since = last + q->lacks_barrier;
+    q->elected_ms = q->raft.now;
 }
 
 static void send(struct consensus *q, struct raft_message *m)
@@ -170,6 +171,15 @@ void driver_step(struct consensus *q, struct raft_event *event)
         put_mark(q, &barrier);
         driver_submit(q, WAL_BARRIER, &barrier);
     }
+}
+
+void driver_receive(struct consensus *q, struct raft_message *m, enum answer answer)
+{
+    struct raft_event event = {.type = RAFT_RECEIVE};
+    event.receive.message = m;
+    q->answer = answer;
+    driver_step(q, &event);
+    q->answer = ANSWER_GIVEN;
 }
 
 void driver_submit(struct consensus *q, enum wal_entry_kind kind, struct buf *body)

@@ -18,6 +18,9 @@
 /* Later versions of libraft change the ownership of entry memory; earlier versions lose data. */
 _Static_assert(RAFT_VERSION_NUMBER == 2201, "the driver fits libraft 0.22.1 only");
 
+/* libraft keeps a server's address, but does not use it. */
+#define NO_ADDRESS "-"
+
 struct progress;
 
 struct proposal {
@@ -85,6 +88,8 @@ struct consensus {
     bool excused; /* `timeout` last fired late, so the leader did not check its disk */
     /* Since when the others have committed entries that this leader is still writing, or 0. */
     uint64_t lagging_since_ns;
+    uint64_t elected_ms;     /* when this member last became leader */
+    uint64_t next_answer_ns; /* the earliest time for the next response of contact.h */
     struct election election;
     struct traffic traffic;
 };
@@ -92,6 +97,9 @@ struct consensus {
 /* Pass one event to libraft and carry out the resulting update, in the order that rule R1
  * requires. */
 void driver_step(struct consensus *q, struct raft_event *event);
+
+/* Pass a message to libraft. */
+void driver_receive(struct consensus *q, struct raft_message *m, enum answer answer);
 
 /* Check that this member can apply an entry that came from a peer or from the WAL at startup. An
  * entry that cannot be applied would stop every member that has it in its log. The text in err

@@ -1,6 +1,7 @@
 lib = static_library(folder.underscorify(), files(
   'configuration.c',
   'consensus.c',
+  'contact.c',
   'delegate.c',
   'driver.c',
   'election.c',

@@ -238,6 +238,14 @@ enum rc message_decode(struct slice in, struct raft_message *out)
     return RC_MALFORMED;
 }
 
+uint64_t message_peek_term(struct slice part)
+{
+    struct rd r = {.in = part};
+    rd_u8(&r);
+    uint64_t term = take_term(&r);
+    return r.failed ? 0 : term;
+}
+
 enum rc message_decode_pair(struct slice in, struct message_pair *out)
 {
     struct rd r = {.in = in};

@@ -49,6 +49,8 @@ void message_encode_pair(enum message_kind kind, struct message_pair pair, struc
 /* Decode a libraft message. The entries borrow from `in`; the caller must free their array. A
  * snapshot message carries only an index and a term. Returns RC_MALFORMED for invalid input. */
 MUST_USE enum rc message_decode(struct slice in, struct raft_message *out);
+/* Return the term that follows the kind of a possibly incomplete message, or 0 if it is invalid. */
+uint64_t message_peek_term(struct slice part);
 MUST_USE enum rc message_decode_pair(struct slice in, struct message_pair *out);
 
 #endif

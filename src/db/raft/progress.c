@@ -61,6 +61,11 @@ static void queue_append(struct progress *l, const struct raft_append_entries *a
     size_t after = l->plain.n - l->plain_at;
     for (size_t i = 0; i < l->append_n; i++)
         after -= l->appends[i].after;
+    struct append *last = l->append_n > 0 ? &l->appends[l->append_n - 1] : NULL;
+    if (last && after == 0 && last->term == a->term && last->prev + last->n == a->prev_log_index) {
+        last->n += a->n_entries;
+        return;
+    }
     if (l->append_n == l->append_cap) {
         l->append_cap = l->append_cap ? l->append_cap * 2 : 8;
         l->appends = mem_realloc(l->appends, l->append_cap * sizeof(*l->appends));
@@ -176,7 +181,7 @@ void progress_confirmed(struct consensus *q, uint64_t from,
 static void log_read_run(struct job *job)
 {
     struct log_read *f = CONTAINER_OF(job, struct log_read, job);
-    f->rc = wal_read(f->wal, f->first, PROGRESS_APPEND_BYTES, &f->read);
+    f->rc = wal_read(f->wal, f->first, PROGRESS_READ_BYTES, &f->read);
 }
 
 static void log_read_done(struct job *job)
@@ -336,12 +341,22 @@ static bool send_plain_first(struct progress *l)
     return l->appends[0].after > 0;
 }
 
+static bool emit_batch(struct progress *l, struct buf *out)
+{
+    if (!emit_append(l, out))
+        return send_plain_first(l);
+    /* Other messages go between the batches, but TimeoutNow is ignored before the last entry. */
+    if (l->append_n > 0 && consensus_transferee(l->consensus) != l->id)
+        (void)send_plain_first(l);
+    return true;
+}
+
 static bool emit_next(struct progress *l, struct buf *out, size_t max)
 {
     size_t plain = l->append_n > 0 ? l->appends[0].after : l->plain.n - l->plain_at;
     size_t n = plain < max ? plain : max;
     if (plain == 0)
-        return l->append_n > 0 && (emit_append(l, out) || send_plain_first(l));
+        return l->append_n > 0 && emit_batch(l, out);
     buf_append(out, l->plain.p + l->plain_at, n);
     l->plain_at += n;
     if (l->append_n > 0)

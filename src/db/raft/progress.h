@@ -13,9 +13,11 @@
 #include "db/raft/driver.h"
 #include "db/raft/message.h"
 
-#define PROGRESS_APPEND_BYTES                                                                      \
-    (1u << 20) /* Maximum entry bytes in one message (rule R10). A message always holds at least   \
-                  one entry. */
+/* A message ends with the entry that reaches this size (rule R10), so that other messages need not
+ * wait long on a slow link. */
+#define PROGRESS_APPEND_BYTES (64u << 10)
+#define PROGRESS_READ_BYTES   (1u << 20) /* bytes of old entries that are read from the WAL at once \
+                                          */
 /* Maximum bytes sent to a follower and not yet acknowledged. */
 #define PROGRESS_WINDOW_BYTES (16u << 20)
 

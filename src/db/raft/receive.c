@@ -1,22 +1,11 @@
 /* Validates messages from other members and passes them to libraft. libraft trusts its input, so
  * this file enforces the rules R5, R6, R7, R12 to R14, and R16. */
 #include "core/base/must.h"
+#include "db/raft/contact.h"
 #include "db/raft/progress.h"
 #include "db/raft/reads.h"
 
 #include <stdlib.h>
-
-/* The core keeps a server's address, and uses it for nothing. */
-#define NO_ADDRESS "-"
-
-static void step_with_message(struct consensus *q, struct raft_message *m, enum answer answer)
-{
-    struct raft_event event = {.type = RAFT_RECEIVE};
-    event.receive.message = m;
-    q->answer = answer;
-    driver_step(q, &event);
-    q->answer = ANSWER_GIVEN;
-}
 
 static enum rc report_conflict(const struct consensus *q, uint64_t from,
                                enum consensus_conflict kind)
@@ -107,7 +96,7 @@ static void append_piece(struct consensus *q, struct raft_message *m, enum answe
         a->entries[0].batch = raft_malloc(1);
         must(a->entries[0].batch);
     }
-    step_with_message(q, m, answer);
+    driver_receive(q, m, answer);
 }
 
 /* R6: a change of the configuration is to be the first entry of its message: the core notes it
@@ -167,6 +156,8 @@ static enum rc receive_append(struct consensus *q, struct raft_message *m, bool 
     if (a->term == raft_current_term(&q->raft)) {
         q->led_term = a->term;
         election_heard_leader(q);
+        if (a->n_entries > 0)
+            contact_answer_if_slow(q, m->server_id);
     }
     return RC_OK;
 }
@@ -197,14 +188,14 @@ static void vote(struct consensus *q, struct raft_message *m)
         votes =
             votes || (own.servers[i].id == q->opt.member_id && own.servers[i].role == RAFT_VOTER);
     if (votes || consensus_is_leader(q)) {
-        step_with_message(q, m, ANSWER_GIVEN);
+        driver_receive(q, m, ANSWER_GIVEN);
         return;
     }
     raft_configuration_init(&q->raft.configuration);
     int rv =
         raft_configuration_add(&q->raft.configuration, q->opt.member_id, NO_ADDRESS, RAFT_VOTER);
     must(rv == 0); /* only memory can be missing */
-    step_with_message(q, m, ANSWER_GIVEN);
+    driver_receive(q, m, ANSWER_GIVEN);
     raft_configuration_close(&q->raft.configuration);
     q->raft.configuration = own;
 }
@@ -259,7 +250,7 @@ void driver_take_lead(struct consensus *q)
         return;
     q->invitation.server_id = 0;
     if (!driver_sole_voter(q)) /* R8: on_timeout makes it lead, in a term of its own */
-        step_with_message(q, &m, ANSWER_GIVEN);
+        driver_receive(q, &m, ANSWER_GIVEN);
 }
 
 /* ---- Each message ---- */
@@ -314,7 +305,7 @@ static enum rc receive_core(struct consensus *q, struct raft_message *m, bool an
             vote(q, m);
         return RC_OK;
     }
-    step_with_message(q, m, ANSWER_GIVEN);
+    driver_receive(q, m, ANSWER_GIVEN);
     return RC_OK;
 }
 

@@ -551,6 +551,12 @@ int io_conn_fd(const struct io_conn *c)
     return c->fd;
 }
 
+void io_conn_limit_unsent(struct io_conn *c, uint32_t bytes)
+{
+    /* A socket that refuses only queues more. */
+    (void)setsockopt(c->fd, IPPROTO_TCP, TCP_NOTSENT_LOWAT, &bytes, sizeof(bytes));
+}
+
 struct layer_below *io_conn_below(struct io_conn *c)
 {
     return &c->below;

@@ -52,6 +52,8 @@ void io_conn_abort(struct io_conn *c);
 struct io_sockaddr io_conn_local(const struct io_conn *c);
 struct io_sockaddr io_conn_remote(const struct io_conn *c);
 int io_conn_fd(const struct io_conn *c); /* for socket options */
+/* Limit the bytes that wait unsent in the kernel, where later messages cannot overtake them. */
+void io_conn_limit_unsent(struct io_conn *c, uint32_t bytes);
 
 struct layer_below *io_conn_below(struct io_conn *c);
 struct slice io_conn_peer(const struct io_conn *c);

@@ -23,6 +23,7 @@ struct receiver {
     bool feeding;
     bool over;             /* refused, or replaced: nothing of it counts any more */
     struct timer deadline; /* for its hello */
+    uint64_t replied_ns;   /* when this end last sent a message */
     struct frames in;
     struct buf out;
 };
@@ -208,6 +209,7 @@ static enum rc take_hello(struct receiver *i, struct slice message, bool may_wai
     }
     timer_stop(p->env->timers, &i->deadline);
     i->from = h.from;
+    i->replied_ns = env_now_ns(p->env);
     i->for_state = h.for_state;
     replace(i);
     if (i->for_state)
@@ -331,10 +333,27 @@ static void limit_strangers(struct receiver *sending)
     }
 }
 
+/* On a slow link, pings and heartbeats wait behind large messages. */
+static void report_progress(struct receiver *i, size_t bytes)
+{
+    static const uint8_t empty_echo = PEER_PING;
+    struct peers *p = i->peers;
+    struct slice part = frames_part(&i->in);
+    if (env_now_ns(p->env) - i->replied_ns >= RECEIVER_PROGRESS_MS * (uint64_t)NS_PER_MS &&
+        i->out.n == 0)
+        receiver_reply(i, slice_of(&empty_echo, 1));
+    if (i->for_state || !i->has_message)
+        return;
+    if (part.n == 0 || !identity_is_stranger(p, i->from) ||
+        (may_stay(i) && is_open_to_strangers(i, part)))
+        member_receiving(p->opt.member, i->from, bytes, part);
+}
+
 static enum rc receiver_feed(struct layer *l, struct slice in)
 {
     struct receiver *i = receiver_of(l);
     struct slice message;
+    size_t bytes = in.n;
     if (i->from != 0)
         peer_stats_of(&i->peers->peer_stats_table, i->from)->received += in.n;
     enum rc rc = RC_OK;
@@ -347,6 +366,8 @@ static enum rc receiver_feed(struct layer *l, struct slice in)
         if (rc != RC_OK)
             break;
     }
+    if (rc == RC_AGAIN && i->from != 0)
+        report_progress(i, bytes);
     i->feeding = false;
     if (rc != RC_AGAIN) /* the connection ends, but its last answer may wait long to be read */
         frames_fini(&i->in);
@@ -410,6 +431,7 @@ void receiver_reply(struct receiver *i, struct slice message)
     size_t begun = frame_begin(&i->out);
     buf_append_slice(&i->out, message);
     frame_end(&i->out, begun);
+    i->replied_ns = env_now_ns(i->peers->env);
     i->layer.below->wake(i->layer.below);
 }
 

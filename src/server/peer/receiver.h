@@ -19,6 +19,8 @@
 
 /* Maximum bytes of replies that the other member may leave unread. */
 #define RECEIVER_UNREAD_MAX (256u << 10)
+/* While bytes arrive, the sender gets a reply at least this often. */
+#define RECEIVER_PROGRESS_MS 2000u
 
 struct layer *receiver_new(struct peers *p, struct slice address, struct x509_st *certificate);
 /* Send a reply on the incoming connection. */

@@ -24,10 +24,10 @@
  * is 5 to 6 s after the last contact. The connection also ends if the socket accepts no bytes for
  * 5 s. Raft's election timeout, 1 s by default, runs independently of both.
  *
- * Slow link. Pings and heartbeats share one ordered stream with the entries, whose messages have up
- * to 1 MiB, or one larger entry. Partly delivered messages do not count as contact. So if a message
- * takes longer than the election timeout, the follower starts an election, and if it delays a ping
- * for 5 s, the sender closes a connection that works. A snapshot uses a second connection.
+ * Slow link. Pings and heartbeats share one ordered stream with the entries, and are sent between
+ * batches of about 64 KiB, or after one larger entry. While bytes arrive, the receiver replies
+ * every 2 s, and a partly delivered message counts as contact for Raft (member_receiving). A
+ * snapshot uses a second connection.
  *
  * Slow disk. Raft emits nothing, not even pings, while its term or vote is not yet on disk. If that
  * takes 5 s, the sender treats the peer as silent.
@@ -233,6 +233,8 @@ static struct layer *on_connect(void *arg, struct io_conn *c, struct slice addre
     const struct conf_url *url = sender_url(o);
     if (c) /* else an SSH host has looked the name up */
         sender_log_address(o, url, address);
+    if (c && !o->snapshot_send)
+        io_conn_limit_unsent(c, SENDER_UNSENT_MAX);
     o->dial = NULL;
     sender_start_timer(o, SENDER_DIAL_MS);
     if (!conf_url_is_tls(url))

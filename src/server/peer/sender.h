@@ -13,8 +13,9 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#define SENDER_PING_MS   1000u
-#define SENDER_SILENT_MS 5000u
+#define SENDER_PING_MS    1000u
+#define SENDER_SILENT_MS  5000u
+#define SENDER_UNSENT_MAX (64u << 10) /* bytes that may wait in the kernel */
 /* Timeout for connecting to a peer, including the TLS handshake and the peer's answer to the hello
  * message. */
 #define SENDER_DIAL_MS        5000u

@@ -371,9 +371,8 @@ static struct layer *on_connect(void *arg, struct io_conn *c, struct slice peer)
         snprintf(l->peer, sizeof(l->peer), "%.*s", (int)peer.n, (const char *)peer.p);
     l->dial = NULL;
     l->conn = c;
-    if (l->opt.unsent_max) /* a kernel that refuses only queues more */
-        (void)setsockopt(io_conn_fd(c), IPPROTO_TCP, TCP_NOTSENT_LOWAT, &l->opt.unsent_max,
-                         sizeof(l->opt.unsent_max));
+    if (l->opt.unsent_max)
+        io_conn_limit_unsent(c, l->opt.unsent_max);
     if (!l->opt.host->proxy_url)
         return log_in(l);
     return proxy_connect_new(&l->proxy, &l->addr,

@@ -1,0 +1,67 @@
+#include "db/raft/contact.h"
+
+#include "core/base/compare.h"
+#include "db/raft/progress.h"
+
+static uint64_t heartbeat_ns(const struct consensus *q)
+{
+    return (uint64_t)q->raft.heartbeat_timeout * NS_PER_MS;
+}
+
+static struct raft_message empty_response(const struct consensus *q, uint64_t peer)
+{
+    struct raft_message m = {
+        .type = RAFT_APPEND_ENTRIES_RESULT, .server_id = peer, .server_address = NO_ADDRESS};
+    m.append_entries_result = (struct raft_append_entries_result){
+        .version = 1, .term = q->raft.current_term, .features = 1, .capacity = UINT16_MAX};
+    return m;
+}
+
+/* Returns true at most once per heartbeat interval. */
+static bool is_answer_due(struct consensus *q)
+{
+    uint64_t now = env_now_ns(q->env);
+    if (now < q->next_answer_ns)
+        return false;
+    q->next_answer_ns = now + heartbeat_ns(q);
+    return true;
+}
+
+/* R18: libraft sends entries only once per heartbeat to a follower that has not responded since the
+ * previous timeout, which may have been a millisecond ago. Give followers one election timeout. It
+ * is counted back from the due time, because a paused process could not receive responses. */
+void contact_widen_window(struct consensus *q, uint64_t due_ns)
+{
+    uint64_t due_ms = due_ns / NS_PER_MS;
+    if (consensus_is_leader(q))
+        q->raft.election_timer_start =
+            max_u64(q->elected_ms, due_ms - min_u64(due_ms, q->raft.election_timeout));
+}
+
+void contact_answer_if_slow(struct consensus *q, uint64_t leader)
+{
+    if (wal_writing_ns(q->wal) < heartbeat_ns(q) || !is_answer_due(q))
+        return;
+    const struct raft_message m = empty_response(q, leader);
+    progress_queue(q, &m);
+}
+
+void consensus_heard_leader(struct consensus *q, uint64_t from, uint64_t term)
+{
+    if (q->phase != CONSENSUS_RUNNING || term < q->raft.current_term || consensus_is_leader(q))
+        return;
+    struct raft_message m = {
+        .type = RAFT_APPEND_ENTRIES, .server_id = from, .server_address = NO_ADDRESS};
+    m.append_entries = (struct raft_append_entries){.version = 1, .term = term};
+    driver_receive(q, &m, is_answer_due(q) ? ANSWER_GIVEN : ANSWER_NONE);
+    q->led_term = term;
+    election_heard_leader(q);
+}
+
+void consensus_heard_follower(struct consensus *q, uint64_t from, uint64_t term)
+{
+    if (q->phase != CONSENSUS_RUNNING || term != q->raft.current_term || !consensus_is_leader(q))
+        return;
+    struct raft_message m = empty_response(q, from);
+    driver_receive(q, &m, ANSWER_GIVEN);
+}

@@ -1,0 +1,17 @@
+/* contact - keeps a leader and a follower in contact while their link or the follower's disk is
+ * slow. Private to this folder.
+ *
+ * libraft counts only a complete AppendEntries message and its response as contact. This module
+ * adds heartbeats and responses for index 0, which every log has. They acknowledge no entry, are
+ * never rejected, and confirm no read. */
+#ifndef MOAT_DB_RAFT_CONTACT_H
+#define MOAT_DB_RAFT_CONTACT_H
+
+#include "db/raft/driver.h"
+
+/* Call this before libraft handles a timeout that was due at due_ns (rule R18). */
+void contact_widen_window(struct consensus *q, uint64_t due_ns);
+/* Call this after entries from the current leader. libraft responds only when they are durable. */
+void contact_answer_if_slow(struct consensus *q, uint64_t leader);
+
+#endif
