@@ -104,11 +104,10 @@ static bool propose_lease_entry(void *arg, struct lessor_proposal *of, uint32_t 
  * every lease by one election timeout. */
 void background_lead(struct member *m, bool leads)
 {
-    uint64_t election_ms = m->opt.election_ms ? m->opt.election_ms : CONSENSUS_ELECTION_MS;
     const struct lessor_ops ops = {.propose = propose_lease_entry,
                                    .arg = m,
                                    .checkpoint_ns = m->opt.lease_checkpoint_ns,
-                                   .extension_ns = election_ms * NS_PER_MS};
+                                   .extension_ns = member_election_ns(m)};
     if (leads)
         lessor_lead(state_lessor(m->state), &ops);
     else

@@ -11,6 +11,10 @@
 
 #define CONDITION_PROTOCOL 3u /* the first peer protocol version that has reports */
 
+/* A write counts as hung only if it takes this many times as long as a typical sync. On a disk that
+ * is merely slow, a write may wait for the syncs of several other files. */
+#define CONDITION_HUNG_SYNCS 8u
+
 /* The range of --leader-priority. The default is 0, and a higher priority is preferred. */
 #define CONDITION_PRIORITY_MIN (-1000)
 #define CONDITION_PRIORITY_MAX 1000
@@ -37,9 +41,6 @@ enum move_reason {
     MOVE_LINK_SLOW,
     MOVE_REASON_COUNT
 };
-
-/* The traffic on a link, which may delay reports although the link is good. */
-enum link_load { LOAD_LIGHT, LOAD_STEADY, LOAD_BULK, LOAD_COUNT };
 
 struct condition_link {
     uint64_t peer;
@@ -69,16 +70,16 @@ struct condition {
     uint32_t sync_us; /* the typical duration of the recent WAL syncs; 0 if there are none */
     uint32_t late_us; /* how late the member's timers fire, which shows a busy processor */
     size_t link_n;
-    /* Peers that run an earlier release are not listed. */
+    /* Sorted by peer. Peers that run an earlier release are not listed. */
     struct condition_link links[MEMBERS_MAX];
 };
 
 /* The part of a report that measures the round trip. The two clocks are never compared. */
 struct condition_ping {
-    uint64_t sent_ns;    /* the sender's clock */
-    uint64_t echo_ns;    /* sent_ns of the receiver's oldest unanswered report, or 0 */
-    uint32_t held_us;    /* the time since that report arrived */
-    enum link_load load; /* of the traffic from the receiver */
+    uint64_t sent_ns; /* the sender's clock */
+    uint64_t echo_ns; /* sent_ns of the receiver's oldest unanswered report, or 0 */
+    uint32_t held_us; /* the time since that report arrived */
+    bool loaded; /* the receiver has sent so much that its traffic may have delayed that report */
 };
 
 struct condition_report {

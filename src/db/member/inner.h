@@ -8,6 +8,7 @@
 #include "db/member/delegate.h"
 #include "db/member/level.h"
 #include "db/member/member.h"
+#include "db/member/monitor_inner.h"
 #include "db/member/serving.h"
 #include "db/member/unmarked.h"
 #include "db/state/members.h"
@@ -45,6 +46,7 @@ struct member {
     struct corrupt_check *corrupt_check;
     struct scrub *scrub;
     struct conflict *conflict;
+    struct monitor monitor;
     struct list observers;
 
     struct waiting waiting; /* proposals that wait until the log has room */
@@ -146,6 +148,11 @@ static inline uint64_t member_due(struct member *m)
     return env_now_ns(m->env) + (uint64_t)MEMBER_WAIT_MS_MAX * NS_PER_MS;
 }
 
+static inline uint64_t member_election_ns(const struct member *m)
+{
+    return (uint64_t)(m->opt.election_ms ? m->opt.election_ms : CONSENSUS_ELECTION_MS) * NS_PER_MS;
+}
+
 static inline bool member_is_suspended(const struct member *m)
 {
     return m->delegate && *m->delegate->suspension;
@@ -236,7 +243,8 @@ enum member_message {
     MEMBER_MESSAGE_ANSWER,
     MEMBER_MESSAGE_HASH, /* corrupt_check.h */
     MEMBER_MESSAGE_HASHED,
-    MEMBER_MESSAGE_LINEAGE /* lineage.h */
+    MEMBER_MESSAGE_LINEAGE,  /* lineage.h */
+    MEMBER_MESSAGE_CONDITION /* condition.h */
 };
 
 /* level.c */

@@ -17,8 +17,6 @@
 #include <stdlib.h>
 
 #define NOBODY_TOLD UINT64_MAX
-/* The other half of its time is left to a write that waits, for the next leader. */
-#define STORAGE_HANGS_NS ((uint64_t)MEMBER_WAIT_MS_MAX / 2 * NS_PER_MS)
 
 /* ---- Time limits ---- */
 
@@ -474,19 +472,6 @@ void member_observe(struct member *m, struct member_observer *o)
         o->led(o, m->leader);
 }
 
-/* Storage can hang while the log works (--wal-dir), which is all that consensus sees. Then a leader
- * would keep everybody's writes waiting. A large batch takes its time on a sound disk, too. */
-static void leave_lead_if_storage_hangs(struct member *m)
-{
-    uint64_t now = env_now_ns(m->env);
-    if (!state_is_flushing(m->state))
-        m->stored_ns = now;
-    if (!waiting_empty(&m->waiting) && now - m->stored_ns >= STORAGE_HANGS_NS) {
-        enum rc rc = consensus_transfer(m->consensus, 0); /* tried again in the next turn */
-        (void)rc;
-    }
-}
-
 /* The end of a turn: first start the disk's next batch, then continue a long entry, then sweep. */
 bool member_turn(struct member *m)
 {
@@ -506,9 +491,11 @@ bool member_turn(struct member *m)
     expiry_step(m);
     scrub_turn(m->scrub);
     background_renew_tokens(m);
+    if (m->filled) /* before writes are refused that the next leader could accept */
+        handover_consider(m);
     propose_waiting(m);
     consensus_flush(m->consensus);
-    leave_lead_if_storage_hangs(m);
+    monitor_turn(m);
     trim_turn(m);
     bool began_serving = serving_step(m);
     return state_turn(m->state) || began_serving || storage_damage(m->storage);
@@ -554,6 +541,7 @@ void member_free(struct member *m)
     member_refuse_all(m);
     timer_stop(m->env->timers, &m->overdue);
     timer_stop(m->env->timers, &m->expiry.poll);
+    monitor_fini(m);
     compactor_free(m->compactor);
     corrupt_check_free(m->corrupt_check);
     conflict_halt(m->conflict);

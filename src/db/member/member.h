@@ -9,6 +9,7 @@
 #define MOAT_DB_MEMBER_MEMBER_H
 
 #include "core/base/map.h"
+#include "db/member/condition.h"
 #include "db/member/waiting.h"
 #include "db/raft/consensus.h"
 #include "db/state/etcd_version.h"
@@ -318,8 +319,11 @@ uint64_t member_peers_version(const struct member *m);
  * Returns false while the member is still in the Raft configuration, because changing the
  * configuration may need its vote. */
 bool member_has_left(const struct member *m, uint64_t id);
-/* Transfer leadership; see consensus_transfer. */
-MUST_USE enum rc member_transfer(struct member *m, uint64_t to);
+/* Transfer leadership to member `to`, or to the best-placed voter if `to` is 0; see
+ * consensus_transfer. The reason is MOVE_OPERATOR or MOVE_LEAVING. A member that is about to close
+ * passes 0 and MOVE_LEAVING even as a follower, so that no leader chooses it. If `to` is this
+ * leader, it stays as the operator's choice. */
+MUST_USE enum rc member_transfer(struct member *m, uint64_t to, enum move_reason reason);
 
 /* ---- Observe ---- */
 

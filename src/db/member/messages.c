@@ -27,6 +27,8 @@ enum rc member_receive(struct member *m, uint64_t from, struct slice message, st
         return consensus_receive(m->consensus, from, message, err);
     if (kind == MEMBER_MESSAGE_LINEAGE)
         rc = conflict_receive(m->conflict, from, r.in);
+    else if (kind == MEMBER_MESSAGE_CONDITION)
+        rc = monitor_receive(m, from, r.in);
     else if (m->opt.repairs || storage_damage(m->storage))
         rc = RC_OK; /* the sender repeats its request to the next leader */
     else if (kind == MEMBER_MESSAGE_FORWARD || kind == MEMBER_MESSAGE_REFUSED)
@@ -47,6 +49,7 @@ void member_receiving(struct member *m, uint64_t from, size_t bytes, struct slic
     bool advances = part.n / MEMBER_CONTACT_BYTES > before / MEMBER_CONTACT_BYTES;
     if (m->stopped[0] || !conflict_admits(m->conflict, from))
         return;
+    monitor_heard(m, from, bytes, advances || before == 0);
     uint64_t term = message_peek_term(part);
     if (term == 0)
         return;
@@ -108,9 +111,4 @@ uint64_t member_peers_version(const struct member *m)
     uint64_t configured =
         consensus_configuration_index(m->consensus) * 2 + consensus_is_changing(m->consensus);
     return state_members(m->state)->changes << 40 ^ configured;
-}
-
-enum rc member_transfer(struct member *m, uint64_t to)
-{
-    return consensus_transfer(m->consensus, to);
 }

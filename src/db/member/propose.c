@@ -101,6 +101,19 @@ bool member_has_room(const struct member *m)
     return !m->log_full && !m->storage_full;
 }
 
+/* libraft accepts no entries during a leadership transfer, so writes wait for its result. */
+static bool is_handing_over(const struct member *m)
+{
+    return !m->delegate && consensus_transferee(m->consensus) != 0;
+}
+
+static bool lacks_room_for(const struct member *m, const struct member_proposal *p)
+{
+    if (p->new_bytes == 0 || (member_has_room(m) && !m->monitor.quorum_full))
+        return false;
+    return !p->remote || !is_handing_over(m); /* the sender will ask the next leader */
+}
+
 /* Only a state with every acknowledged write may refuse a request for its user's limits: the user
  * may just have deleted keys. On other members, the check when the entry is applied is enough. */
 static bool has_all_writes(const struct member *m)
@@ -148,7 +161,7 @@ static enum etcd_error refusal(struct member *m, const struct member_proposal *p
         *why = MEMBER_WHY_ERROR;
         return unsupported;
     }
-    if (new_bytes > 0 && !member_has_room(m)) {
+    if (lacks_room_for(m, p)) {
         *why = MEMBER_WHY_DISK_FULL;
         return ETCD_NO_SPACE;
     }
@@ -223,7 +236,7 @@ static void propose(struct member *m, struct member_proposal *p)
 static void propose_or_queue(struct member *m, struct member_proposal *p)
 {
     p->due_ns = member_due(m);
-    if (may_pass(m, p->waiter.entry.n))
+    if (may_pass(m, p->waiter.entry.n) && !is_handing_over(m))
         propose(m, p);
     else
         waiting_add(&m->waiting, &p->waiter, p->origin);
@@ -314,11 +327,13 @@ static bool needs_room(struct waiter *waiter)
 void propose_waiting(struct member *m)
 {
     struct waiter *w;
-    while (m->filled && (w = waiting_pick(&m->waiting, needs_room)))
+    while (m->filled && !is_handing_over(m) && (w = waiting_pick(&m->waiting, needs_room)))
         fail(proposal_of(w), ETCD_NO_SPACE, MEMBER_WHY_DISK_FULL); /* it would wait in vain */
     m->filled = false;
     while ((w = waiting_excess(&m->waiting)))
         fail(proposal_of(w), ETCD_REQUEST_TOO_MANY_REQUESTS, MEMBER_WHY_SLOW_DISK);
+    if (is_handing_over(m))
+        return;
     for (struct waiter *next; consensus_connected_leader(m->consensus) != 0 &&
                               (next = waiting_next(&m->waiting, load_of(m)));) {
         struct member_proposal *p = proposal_of(next);

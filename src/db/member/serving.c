@@ -65,10 +65,9 @@ bool serving_step(struct member *m)
 
 static bool finds_no_leader(const struct member *m)
 {
-    uint64_t election_ms = m->opt.election_ms ? m->opt.election_ms : CONSENSUS_ELECTION_MS;
     uint64_t waited_ns = env_now_ns(m->env) - m->serving.leaderless_ns;
     return consensus_leader(m->consensus) == 0 &&
-           waited_ns >= SERVING_LEADERLESS_MAX * election_ms * NS_PER_MS;
+           waited_ns >= SERVING_LEADERLESS_MAX * member_election_ns(m);
 }
 
 static enum member_service possible_service(const struct member *m)

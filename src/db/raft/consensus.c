@@ -16,8 +16,6 @@
 #define CONSENSUS_KEPT       10000u
 #define CONSENSUS_KEPT_BYTES (8u << 20) /* … and bytes of them */
 
-#define HUNG_TIMEOUTS 5u /* a log write that takes this many election timeouts counts as hung */
-
 /* The synthetic candidate of R8: an ID no member can have by chance (a member ID is a hash). */
 #define NOBODY 1u
 
@@ -250,62 +248,6 @@ void driver_apply(struct consensus *q)
         reads_step(q);
 }
 
-/* A pause of this process also pauses its log write, which then needs a moment to finish. A process
- * that is late every time is excused only every second time. */
-static bool excuses_pause(struct consensus *q)
-{
-    uint64_t heartbeat_ns = (uint64_t)q->raft.heartbeat_timeout * NS_PER_MS;
-    q->excused = !q->excused && env_now_ns(q->env) > q->timeout.due_ns + heartbeat_ns;
-    return q->excused;
-}
-
-/* Return for how long the other members have committed entries that the log write in progress has
- * not stored here. The time is counted from the first call that saw such entries. */
-static uint64_t measure_disk_lag(struct consensus *q)
-{
-    uint64_t now = env_now_ns(q->env);
-    uint64_t writing_ns = wal_writing_ns(q->wal);
-    if (!consensus_is_leader(q) || writing_ns == 0 || q->raft.commit_index <= q->raft.last_stored) {
-        q->lagging_since_ns = 0;
-        return 0;
-    }
-    if (q->lagging_since_ns == 0 || q->lagging_since_ns < now - writing_ns)
-        q->lagging_since_ns = now;
-    return now - q->lagging_since_ns;
-}
-
-/* Return true if the connected voters form a quorum without this member, and one of them has stored
- * an entry that this member has not. A voter whose disk hangs looks like one that lags. */
-static bool others_can_take_over(const struct consensus *q)
-{
-    uint64_t ids[READ_INDEX_VOTERS_MAX];
-    size_t n = driver_voters(q, ids);
-    size_t connected = 0;
-    bool faster = false;
-    for (size_t i = 0; i < n; i++) {
-        if (ids[i] == q->opt.member_id || !progress_is_connected(q, ids[i]))
-            continue;
-        connected++;
-        faster = faster || consensus_match(q, ids[i]) > q->raft.last_stored;
-    }
-    return faster && connected > n / 2;
-}
-
-/* A leader whose disk hangs can commit what the others have stored, but cannot apply it, so another
- * member should lead. If the other disks are as slow, as on overloaded shared storage, a transfer
- * would only add a pause. But a follower may also be slow because it needs old entries from this
- * disk, so the leader does not wait for that follower without limit. If the others cannot take
- * over, it stays, because it still serves reads and could not store its vote in an election. */
-static void leave_lead_if_stuck(struct consensus *q)
-{
-    uint64_t timeout_ns = (uint64_t)q->raft.election_timeout * NS_PER_MS;
-    bool hung = consensus_is_leader(q) && wal_writing_ns(q->wal) >= HUNG_TIMEOUTS * timeout_ns;
-    if ((measure_disk_lag(q) < timeout_ns / 2 && !hung) || !others_can_take_over(q))
-        return;
-    enum rc rc = consensus_transfer(q, 0); /* tried again at the next heartbeat */
-    (void)rc;
-}
-
 /* R13: who does not vote by its own log never becomes a candidate, and the core would never forget
  * a leader that is gone. It would refuse its vote to every other. */
 static void forget_lost_leader(struct consensus *q)
@@ -330,8 +272,6 @@ static void on_timeout(struct timer *t)
 {
     struct consensus *q = CONTAINER_OF(t, struct consensus, timeout);
     count_late_heartbeats(q);
-    if (!excuses_pause(q))
-        leave_lead_if_stuck(q);
     contact_widen_window(q, t->due_ns);
     forget_lost_leader(q);
     end_failed_election(q);
@@ -410,26 +350,12 @@ void consensus_accepted(struct consensus *q, uint64_t from)
     election_connected(q);
 }
 
-/* The voter whose log is the longest, of those that are connected. */
-static uint64_t furthest(const struct consensus *q)
-{
-    uint64_t ids[READ_INDEX_VOTERS_MAX];
-    size_t n = driver_voters(q, ids);
-    uint64_t best = 0;
-    for (size_t i = 0; i < n; i++)
-        if (ids[i] != q->opt.member_id && progress_is_connected(q, ids[i]) &&
-            (best == 0 || consensus_match(q, ids[i]) > consensus_match(q, best)))
-            best = ids[i];
-    return best;
-}
-
 enum rc consensus_transfer(struct consensus *q, uint64_t to)
 {
     if (q->delegate)
         return q->delegate->transfer(q->delegate, to);
     if (!consensus_is_leader(q) || raft_transferee(&q->raft))
         return RC_NOT_LEADER;
-    to = to ? to : furthest(q);
     if (to == 0)
         return RC_NOT_FOUND;
     struct raft_event event = {.type = RAFT_TRANSFER};

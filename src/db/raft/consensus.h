@@ -191,9 +191,9 @@ void consensus_heard_leader(struct consensus *q, uint64_t from, uint64_t term);
  * that counts as a response. */
 void consensus_heard_follower(struct consensus *q, uint64_t from, uint64_t term);
 
-/* Transfer leadership to member `to`, or to the most up-to-date voter if `to` is 0. Proposals are
- * dropped during the transfer. Returns RC_NOT_LEADER if this member is not the leader, and
- * RC_NOT_FOUND if the target is not a voter or there is no other voter. */
+/* Transfer leadership to member `to`. Proposals are dropped during the transfer. Returns
+ * RC_NOT_LEADER if this member is not the leader or is already transferring, and RC_NOT_FOUND if
+ * the target is not a voter. Only a delegate chooses a target if `to` is 0. */
 MUST_USE enum rc consensus_transfer(struct consensus *q, uint64_t to);
 /* Return the target of the leadership transfer in progress, or 0 if there is none. */
 uint64_t consensus_transferee(const struct consensus *q);
@@ -261,6 +261,8 @@ consensus_connected_leader(const struct consensus *q);
 uint64_t consensus_term(const struct consensus *q);
 uint64_t consensus_applied(const struct consensus *q);
 uint64_t consensus_committed(const struct consensus *q);
+/* Return true if committed entries are not applied because this member's disk is behind. */
+bool consensus_awaits_disk(const struct consensus *q);
 /* Return the total size of the proposals that are not yet applied. */
 size_t consensus_pending_bytes(const struct consensus *q);
 

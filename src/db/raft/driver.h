@@ -64,6 +64,7 @@ struct consensus {
     size_t waiting_bytes;           /* size of the cached entries that are not yet applied */
     uint64_t applied;
     uint64_t applied_term;
+    uint64_t leader_commit; /* the commit index that the leader last announced */
     uint64_t led_term;      /* the latest term known to have had a leader */
     uint64_t transfer_term; /* the latest term started by a leadership transfer */
     /* The last log index at the time when this member became leader. Linearizable reads wait until
@@ -85,9 +86,6 @@ struct consensus {
     size_t peer_n;
     size_t peer_cap;
     struct timer timeout;
-    bool excused; /* `timeout` last fired late, so the leader did not check its disk */
-    /* Since when the others have committed entries that this leader is still writing, or 0. */
-    uint64_t lagging_since_ns;
     uint64_t elected_ms;     /* when this member last became leader */
     uint64_t next_answer_ns; /* the earliest time for the next response of contact.h */
     struct election election;

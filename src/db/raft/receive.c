@@ -155,6 +155,7 @@ static enum rc receive_append(struct consensus *q, struct raft_message *m, bool 
     append(q, m, answer);
     if (a->term == raft_current_term(&q->raft)) {
         q->led_term = a->term;
+        q->leader_commit = a->leader_commit;
         election_heard_leader(q);
         if (a->n_entries > 0)
             contact_answer_if_slow(q, m->server_id);

@@ -151,6 +151,14 @@ uint64_t consensus_committed(const struct consensus *q)
     return q->raft.commit_index;
 }
 
+bool consensus_awaits_disk(const struct consensus *q)
+{
+    const struct raft *r = &q->raft;
+    return q->phase == CONSENSUS_RUNNING && !q->unfinished && q->applied >= r->last_stored &&
+           r->last_stored < consensus_last_index(q) &&
+           (q->applied < r->commit_index || q->applied < q->leader_commit);
+}
+
 size_t consensus_pending_bytes(const struct consensus *q)
 {
     return q->proposal_bytes + q->waiting_bytes;

@@ -8,6 +8,7 @@
 #include "db/wal/recover.h"
 #include "db/wal/segment.h"
 #include "db/wal/terms.h"
+#include "db/wal/write_times.h"
 
 #include <stdlib.h>
 
@@ -58,6 +59,7 @@ struct wal {
     struct batch *flying;
     struct batch *unused; /* kept for its memory; may be NULL */
     uint64_t flying_since_ns;
+    struct write_times times;
 
     struct task write;                       /* flying */
     uint64_t write_begun_ns, write_ended_ns; /* of it, on the queue */
@@ -383,6 +385,11 @@ uint64_t wal_writing_ns(const struct wal *w)
     return w->flying ? env_now_ns(w->env) - w->flying_since_ns : 0;
 }
 
+uint64_t wal_typical_write_ns(const struct wal *w, uint64_t age_ns)
+{
+    return env_now_ns(w->env) - w->times.ended_ns <= age_ns ? write_times_median(&w->times) : 0;
+}
+
 bool wal_is_tight(const struct wal *w)
 {
     return w->state == WAL_TIGHT || w->state == WAL_NO_ROOM;
@@ -504,6 +511,7 @@ static void write_done(struct job *job)
         return;
     }
     count_write(w);
+    write_times_add(&w->times, w->write_begun_ns, w->write_ended_ns);
     bool news = w->flying->entries || w->flying->hard_changed;
     if (w->flying->entries)
         w->durable_index = w->flying->last_index;

@@ -203,6 +203,8 @@ uint64_t wal_durable_index(const struct wal *w);
 uint64_t wal_term(const struct wal *w, uint64_t index);
 /* Return how long the current batch write has been running, or 0 if none is running. */
 uint64_t wal_writing_ns(const struct wal *w);
+/* Return the typical duration of the last writes, or 0 if they ended more than age_ns ago. */
+uint64_t wal_typical_write_ns(const struct wal *w, uint64_t age_ns);
 /* Return true while the disk has no space for another segment (from on_tight until on_room). */
 bool wal_is_tight(const struct wal *w);
 /* Return the total size of all segment files, including spares. */

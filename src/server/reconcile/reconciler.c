@@ -332,7 +332,7 @@ static bool act_as_leader(struct reconciler *r, const struct reconcile_decision 
     if (d->action != RECONCILE_TRANSFER)
         return false;
     r->retry_ns = after_ms(r, RETRY_MS);
-    return member_transfer(r->member, d->id) == RC_OK;
+    return member_transfer(r->member, d->id, MOVE_LEAVING) == RC_OK;
 }
 
 enum reconcile_action reconciler_step(struct reconciler *r, uint64_t *cluster)

@@ -110,7 +110,7 @@ static bool has_no_clients(void *arg)
 /* Let another member lead, so that the others need not find out that this one is gone. */
 static void transfer_leadership(struct server *s)
 {
-    if (member_transfer(s->open.member, 0) == RC_OK)
+    if (member_transfer(s->open.member, 0, MOVE_LEAVING) == RC_OK)
         io_loop_run_until(s->loop, (uint32_t)s->conf->election_timeout_ms, follows, s);
 }
 

@@ -246,8 +246,11 @@ void serve_move_leader(void *arg, struct rpc_call *call, struct slice message)
         rpc_fail_etcd(call, ETCD_NOT_LEADER, NULL);
         return;
     }
-    if (r.target_id != a->opt.self.id && member_transfer(a->member, r.target_id) != RC_OK) {
-        rpc_fail_etcd(call, ETCD_BAD_LEADER_TRANSFEREE, "no voting member has this ID");
+    enum rc rc = member_transfer(a->member, r.target_id, MOVE_OPERATOR);
+    if (rc != RC_OK) {
+        rpc_fail_etcd(call, ETCD_BAD_LEADER_TRANSFEREE,
+                      rc == RC_NOT_LEADER ? "another leadership transfer is in progress; try again"
+                                          : "no voting member has this ID");
         return;
     }
     *m = (struct move){.poll_timer.fire = on_move_poll, .api = a, .call = call, .to = r.target_id};

@@ -73,7 +73,7 @@ static bool hand_over(struct site *s)
     if (!s->up || s->process->events & LIFE_REMOVED)
         return true;
     if (s->transfer_until_ns == 0) {
-        bool transfers = member_transfer(s->node.member, 0) == RC_OK;
+        bool transfers = member_transfer(s->node.member, 0, MOVE_LEAVING) == RC_OK;
         c->out->damaged_leaders += transfers && s->node.damaged;
         s->transfer_until_ns = c->now_ns + TRANSFER_NS;
     }

@@ -264,7 +264,7 @@ static void inject(struct cluster *c, struct site *s, enum fault fault)
         reset_connections(c, s);
         return;
     case FAULT_TRANSFER:
-        if (s->up && member_transfer(s->node.member, 0) == RC_OK)
+        if (s->up && member_transfer(s->node.member, 0, MOVE_OPERATOR) == RC_OK)
             cluster_say(c, "member %zu gives the lead away", s->at);
         return;
     case FAULTS: /* all weights are 0 */

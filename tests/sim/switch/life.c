@@ -59,7 +59,7 @@ static bool hand_over(struct host *h)
 {
     if (!h->up || h->process.events & LIFE_REMOVED)
         return true;
-    if (h->transfer_until_ns == 0 && member_transfer(h->node.member, 0) == RC_OK)
+    if (h->transfer_until_ns == 0 && member_transfer(h->node.member, 0, MOVE_LEAVING) == RC_OK)
         h->transfer_until_ns = h->sim->now_ns + TRANSFER_NS;
     return !consensus_is_leader(h->node.consensus) || h->sim->now_ns >= h->transfer_until_ns;
 }

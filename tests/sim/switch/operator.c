@@ -53,7 +53,8 @@ void operator_on_trouble(struct timer *t)
     } else if (kind < 88 && host_wake(h)) {
         host_say(h, "is paused");
         h->paused_until_ns = until_ns;
-    } else if (host_wake_serving(h) && member_transfer(h->node.member, sim_pick(s)->id) == RC_OK) {
+    } else if (host_wake_serving(h) &&
+               member_transfer(h->node.member, sim_pick(s)->id, MOVE_OPERATOR) == RC_OK) {
         host_say(h, "transfers the leadership");
     }
 }

@@ -187,7 +187,8 @@ static void deafen_first_candidate(struct stage *s)
         if (site->links.id < deaf->links.id)
             deaf = site;
     if (deaf != leader_of(s))
-        assert_int_equal(member_transfer(leader_of(s)->node.member, deaf->links.id), RC_OK);
+        assert_int_equal(member_transfer(leader_of(s)->node.member, deaf->links.id, MOVE_OPERATOR),
+                         RC_OK);
     pass_ms(s, 500);
     assert_ptr_equal(leader_of(s), deaf);
     for (unsigned ms = 0; !leader_of(s) || leader_of(s) == deaf; ms += 200) {
@@ -221,7 +222,7 @@ static struct site *begin_transfer(struct stage *s)
     size_t n = s->c->beginning.server_n;
     struct site *to = &s->c->sites[(leader->at + 1 + rng_below(&s->c->rng, n - 1)) % n];
     uint64_t until = s->c->now_ns + NS_PER_S;
-    assert_int_equal(member_transfer(leader->node.member, to->links.id), RC_OK);
+    assert_int_equal(member_transfer(leader->node.member, to->links.id, MOVE_OPERATOR), RC_OK);
     cluster_end_turns(s->c);
     while (to->node.consensus->raft.state != RAFT_CANDIDATE) {
         assert_true(s->c->now_ns < until && !s->result.failed);

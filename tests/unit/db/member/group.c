@@ -120,7 +120,8 @@ void group_lead(struct group *g, size_t i)
     size_t leader = group_elect(g, 0, GROUP_N);
     group_pass_ms(g, 500); /* they know each other */
     if (leader != i)
-        assert_int_equal(member_transfer(g->m[leader].node.member, GROUP_FIRST + i), RC_OK);
+        assert_int_equal(member_transfer(g->m[leader].node.member, GROUP_FIRST + i, MOVE_OPERATOR),
+                         RC_OK);
     group_pass_ms(g, 500);
     assert_true(consensus_is_leader(g->m[i].node.consensus));
 }

@@ -1,0 +1,266 @@
+/* Starts every leadership transfer. It collects the facts for placement.h, waits until the advice
+ * has lasted long enough, and tells the other members why the leader moves. */
+#include "core/base/compare.h"
+#include "db/member/inner.h"
+#include "db/member/placement.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+
+#define HUNG_TIMEOUTS 5u /* a WAL write that takes this many election timeouts always counts */
+#define RETRY_TIMEOUTS                                                                             \
+    3u /* writes wait during a transfer, so a failed one is not repeated at once */
+#define RECENT_SYNC_NS ((uint64_t)PLACEMENT_PREFERENCE_MS / 2 * NS_PER_MS)
+
+/* ---- The record of moves ---- */
+
+static struct leader_move with_age(const struct member *m, struct leader_move move, uint64_t at_ns)
+{
+    uint64_t age_ms = move.age_ms + (env_now_ns(m->env) - at_ns) / NS_PER_MS;
+    move.age_ms = (uint32_t)min_u64(age_ms, UINT32_MAX);
+    return move;
+}
+
+static bool has_made_leader(const struct member *m, const struct leader_move *move)
+{
+    return move->reason != MOVE_NONE && move->term == consensus_term(m->consensus) &&
+           move->to == consensus_leader(m->consensus);
+}
+
+static void note_success(struct member *m)
+{
+    struct handover *h = &m->monitor.handover;
+    if (!has_made_leader(m, &h->latest) || h->made.term == h->latest.term)
+        return;
+    h->made = h->latest;
+    h->made_ns = h->latest_ns;
+    /* A record with an age came from a peer, so an earlier process has made that move. */
+    h->counts[h->made.reason] += h->made.from == m->id.member && h->made.age_ms == 0;
+}
+
+static void record(struct member *m, const struct leader_move *move)
+{
+    note_success(m);
+    m->monitor.handover.latest = *move;
+    m->monitor.handover.latest_ns = env_now_ns(m->env);
+}
+
+struct leader_move handover_latest(const struct member *m)
+{
+    return with_age(m, m->monitor.handover.latest, m->monitor.handover.latest_ns);
+}
+
+/* A leader may try several transfers in one term, and its own report has the last one. */
+void handover_learn(struct member *m, uint64_t from, const struct leader_move *move)
+{
+    uint64_t known = m->monitor.handover.latest.term;
+    if (move->term <= consensus_term(m->consensus) + 1 &&
+        (move->term > known || (move->term == known && move->from == from)))
+        record(m, move);
+}
+
+struct leader_move member_last_move(const struct member *m)
+{
+    const struct handover *h = &m->monitor.handover;
+    if (has_made_leader(m, &h->latest))
+        return handover_latest(m);
+    return has_made_leader(m, &h->made) ? with_age(m, h->made, h->made_ns)
+                                        : (struct leader_move){0};
+}
+
+uint64_t member_move_count(const struct member *m, enum move_reason reason)
+{
+    return m->monitor.handover.counts[reason];
+}
+
+/* An election since the last move counts too, because a flapping link can also cause elections. */
+static unsigned streak_of(const struct member *m)
+{
+    const struct leader_move last = handover_latest(m);
+    if (last.streak == 0 || last.age_ms >= PLACEMENT_STREAK_MS)
+        return 0;
+    return last.streak + (last.term < consensus_term(m->consensus) ? 1u : 0u);
+}
+
+/* ---- Moving ---- */
+
+static void log_move(const struct member *m, const struct placement *p)
+{
+    static const char *const texts[MOVE_REASON_COUNT] = {
+        [MOVE_OPERATOR] = "a client has requested the transfer (move-leader)",
+        [MOVE_LEAVING] = "this member is stopping, being repaired or being removed",
+        [MOVE_DISK_FULL] = "this member's disk is full",
+        [MOVE_DISK_HUNG] = "a write to this member's disk does not finish",
+        [MOVE_LINK_DOWN] = "this member has no working link to member",
+        [MOVE_PRIORITY] = "the other member has a higher --leader-priority",
+        [MOVE_DISK_SLOW] = "this member's disk is slow",
+        [MOVE_LINK_SLOW] = "this member has a slow or lossy link to member",
+    };
+    char with_peer[ERR_TEXT_MAX];
+    snprintf(with_peer, sizeof(with_peer), "%s %" PRIx64, texts[p->reason], p->peer);
+    log_info(m->env->log, "leader.moving", "to", HEX64(p->to), "reason",
+             STR(move_reason_name(p->reason)), "why", STR(p->peer ? with_peer : texts[p->reason]));
+}
+
+static enum rc start_transfer(struct member *m, const struct placement *p)
+{
+    struct handover *h = &m->monitor.handover;
+    bool requested = p->reason == MOVE_OPERATOR || p->reason == MOVE_LEAVING;
+    const struct leader_move move = {
+        .reason = p->reason,
+        .term = consensus_term(m->consensus) + 1,
+        .from = m->id.member,
+        .to = p->to,
+        .peer = p->peer,
+        .streak = requested ? 0 : (uint8_t)min_u64(streak_of(m) + 1, UINT8_MAX)};
+    enum rc rc = consensus_transfer(m->consensus, p->to);
+    if (rc != RC_OK)
+        return rc;
+    h->reach_ms = h->outranked_ms = 0;
+    h->retry_ns = env_now_ns(m->env) + RETRY_TIMEOUTS * member_election_ns(m);
+    record(m, &move);
+    log_move(m, p);
+    monitor_report(m);
+    return RC_OK;
+}
+
+/* ---- The facts ---- */
+
+/* Return the duration of the WAL write in progress if it counts as hung, and otherwise 0. It does
+ * when the others have been ahead of it for half an election timeout. But a follower may be unable
+ * to get ahead because it needs old entries from this disk, so the wait for that is limited. */
+static uint64_t measure_wal_hang(struct member *m)
+{
+    struct handover *h = &m->monitor.handover;
+    uint64_t now = env_now_ns(m->env);
+    uint64_t writing_ns = m->wal ? wal_writing_ns(m->wal) : 0;
+    if (writing_ns == 0 || consensus_committed(m->consensus) <= wal_durable_index(m->wal))
+        h->lagging_since_ns = 0;
+    else if (h->lagging_since_ns == 0 || h->lagging_since_ns < now - writing_ns)
+        h->lagging_since_ns = now;
+    bool lags = h->lagging_since_ns != 0 && now - h->lagging_since_ns >= member_election_ns(m) / 2;
+    return lags || writing_ns >= HUNG_TIMEOUTS * member_election_ns(m) ? writing_ns : 0;
+}
+
+/* The leader's disk is a reason to move only while it delays writes. */
+static enum disk_state disk_as_leader(const struct member *m, enum disk_state state, bool wal_hangs)
+{
+    bool storage_hangs =
+        !waiting_empty(&m->waiting) &&
+        monitor_disk_committing_ns(m) >= (uint64_t)MONITOR_STORAGE_HUNG_MS * NS_PER_MS;
+    if (state == DISK_FULL && !m->delegate)
+        return state;
+    if (wal_hangs || storage_hangs)
+        return DISK_HUNG;
+    return state == DISK_SLOW && wal_typical_write_ns(m->wal, RECENT_SYNC_NS) > 0 ? state : DISK_OK;
+}
+
+static struct placement_voter describe_voter(const struct member *m, uint64_t id)
+{
+    return (struct placement_voter){.id = id,
+                                    .condition = monitor_report_of(m, id),
+                                    .stored = consensus_match(m->consensus, id),
+                                    .older = monitor_is_older(m, id),
+                                    .connected = consensus_is_connected(m->consensus, id),
+                                    .lags = monitor_lags(m, id),
+                                    .removed = members_was_removed(state_members(m->state), id)};
+}
+
+static struct placement choose(struct member *m, bool leaving)
+{
+    const struct consensus *q = m->consensus;
+    struct consensus_server servers[MEMBERS_MAX];
+    struct condition own;
+    struct placement_view view = {.n = 1,
+                                  .wal_hung_us = samples_us(measure_wal_hang(m)),
+                                  .leaving = leaving,
+                                  .pinned = member_last_move(m).reason == MOVE_OPERATOR ||
+                                            m->monitor.handover.pinned_term == consensus_term(q)};
+    member_condition(m, m->id.member, &own);
+    own.disk = disk_as_leader(m, own.disk, view.wal_hung_us > 0);
+    view.voters[0] = (struct placement_voter){
+        .id = m->id.member, .condition = &own, .stored = m->wal ? wal_durable_index(m->wal) : 0};
+    size_t n = consensus_servers(q, servers, ARRAY_LEN(servers));
+    for (size_t i = 0; i < n; i++)
+        if (servers[i].id != m->id.member && consensus_is_voter(q, servers[i].id))
+            view.voters[view.n++] = describe_voter(m, servers[i].id);
+    return placement_choose(&view);
+}
+
+/* ---- When to move ---- */
+
+/* A short gap in the evidence, as is usual with packet loss, does not restart the wait. */
+static uint32_t accumulate(uint32_t ms, bool holds, uint32_t limit_ms)
+{
+    return (uint32_t)(holds ? min_u64(ms + MONITOR_TICK_MS, limit_ms)
+                            : ms - min_u64(ms, 2ull * MONITOR_TICK_MS));
+}
+
+static bool is_due(const struct member *m, enum move_reason reason)
+{
+    const struct handover *h = &m->monitor.handover;
+    if (reason == MOVE_NONE || env_now_ns(m->env) < h->retry_ns ||
+        handover_latest(m).age_ms < placement_pause_ms(reason, streak_of(m)))
+        return false;
+    if (reason == MOVE_DISK_FULL || reason == MOVE_DISK_HUNG)
+        return true;
+    return (reason == MOVE_LINK_DOWN && h->reach_ms >= PLACEMENT_REACH_MS) ||
+           h->outranked_ms >= PLACEMENT_PREFERENCE_MS;
+}
+
+static void move_if_due(struct member *m, const struct placement *p)
+{
+    if (is_due(m, p->reason))
+        (void)start_transfer(m, p); /* the next tick tries again */
+}
+
+void handover_tick(struct member *m, bool late)
+{
+    struct handover *h = &m->monitor.handover;
+    note_success(m);
+    if (!consensus_is_leader(m->consensus)) {
+        h->reach_ms = h->outranked_ms = 0;
+        h->retry_ns = h->lagging_since_ns = 0;
+        return;
+    }
+    /* A pause of this process also pauses its WAL write, which then needs a moment to finish. A
+     * process that is late every time is excused only every second time. */
+    h->excused = late && !h->excused;
+    if (h->excused)
+        return;
+    const struct placement p = choose(m, false);
+    h->reach_ms = accumulate(h->reach_ms, p.reason == MOVE_LINK_DOWN, PLACEMENT_REACH_MS);
+    h->outranked_ms = accumulate(h->outranked_ms, p.reason != MOVE_NONE, PLACEMENT_PREFERENCE_MS);
+    move_if_due(m, &p);
+}
+
+void handover_consider(struct member *m)
+{
+    if (!consensus_is_leader(m->consensus))
+        return;
+    const struct placement p = choose(m, false);
+    move_if_due(m, &p);
+}
+
+enum rc member_transfer(struct member *m, uint64_t to, enum move_reason reason)
+{
+    struct handover *h = &m->monitor.handover;
+    if (to == 0 && reason == MOVE_LEAVING && !h->leaving) {
+        h->leaving = true;
+        monitor_report(m);
+    }
+    if (!consensus_is_leader(m->consensus))
+        return RC_NOT_LEADER;
+    if (to == m->id.member) {
+        h->pinned_term = consensus_term(m->consensus);
+        return RC_OK;
+    }
+    if (m->delegate)
+        return consensus_transfer(m->consensus, to);
+    /* The caller waits for the end of a transfer that is already under way. */
+    uint64_t transferee = consensus_transferee(m->consensus);
+    if (transferee != 0 && (to == 0 || to == transferee))
+        return RC_OK;
+    const struct placement p = {.reason = reason, .to = to ? to : choose(m, true).to};
+    return start_transfer(m, &p);
+}

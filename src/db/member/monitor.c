@@ -1,0 +1,111 @@
+#include "db/member/monitor.h"
+
+#include "core/base/wr.h"
+#include "db/member/inner.h"
+
+#include <stdlib.h>
+
+static void describe(const struct member *m, struct condition *out)
+{
+    const struct monitor *o = &m->monitor;
+    monitor_disk_describe(m, out);
+    out->unready = o->handover.leaving || m->stopped[0] || !m->serving.all || member_is_stalled(m);
+    out->priority = m->opt.leader_priority;
+    out->late_us = o->late_us;
+    out->link_n = 0;
+    for (size_t i = 0; i < o->link_n; i++)
+        if (!monitor_is_older(m, o->links[i]->own.peer))
+            out->links[out->link_n++] = o->links[i]->own;
+}
+
+bool member_condition(const struct member *m, uint64_t id, struct condition *out)
+{
+    if (id == m->id.member) {
+        describe(m, out);
+        return true;
+    }
+    const struct condition *report = monitor_report_of(m, id);
+    if (report)
+        *out = *report;
+    return report;
+}
+
+void monitor_report(struct member *m)
+{
+    AUTO(buf_fini) struct buf message = {0};
+    struct condition_report report;
+    describe(m, &report.condition);
+    report.move = handover_latest(m);
+    for (size_t i = 0; i < m->monitor.link_n; i++) {
+        struct monitor_link *l = m->monitor.links[i];
+        if (member_support(m, l->own.peer).protocol < CONDITION_PROTOCOL)
+            continue;
+        report.ping = round_trip_ping(&l->round_trip, env_now_ns(m->env));
+        buf_clear(&message);
+        buf_append_u8(&message, MEMBER_MESSAGE_CONDITION);
+        condition_encode(&report, &message);
+        consensus_send(m->consensus, l->own.peer, buf_slice(&message));
+    }
+}
+
+enum rc monitor_receive(struct member *m, uint64_t from, struct slice body)
+{
+    struct monitor_link *l = monitor_link_to(m, from);
+    struct condition_report report;
+    if (condition_decode(body, &report) != RC_OK)
+        return RC_MALFORMED;
+    if (!l) /* the sender is not yet known as a member */
+        return RC_OK;
+    l->report = report.condition;
+    l->reported = true;
+    monitor_heard(m, from, 0, true);
+    round_trip_receive(&l->round_trip, &report.ping, env_now_ns(m->env));
+    handover_learn(m, from, &report.move);
+    return RC_OK;
+}
+
+/* Further writes would use up the space that the full members keep for deletes. */
+static bool is_quorum_full(const struct member *m)
+{
+    const struct consensus_quorum quorum = consensus_quorum(m->consensus);
+    size_t full = 0;
+    for (size_t i = 0; i < m->monitor.link_n; i++) {
+        uint64_t id = m->monitor.links[i]->own.peer;
+        const struct condition *c = monitor_report_of(m, id);
+        full += c && c->disk == DISK_FULL && consensus_is_voter(m->consensus, id);
+    }
+    return consensus_is_leader(m->consensus) && full + quorum.needed > quorum.voters;
+}
+
+static void on_tick(struct timer *t)
+{
+    struct member *m = CONTAINER_OF(t, struct member, monitor.tick);
+    uint64_t late_ns = env_now_ns(m->env) - t->due_ns;
+    samples_add(&m->monitor.lateness, samples_us(late_ns));
+    m->monitor.ticks++;
+    monitor_links_tick(m);
+    if (late_ns <= MONITOR_TICK_NS) /* a pause of this process also pauses its writes */
+        monitor_disk_tick(m);
+    m->monitor.quorum_full = is_quorum_full(m);
+    monitor_report(m);
+    handover_tick(m, late_ns > MONITOR_TICK_NS);
+}
+
+/* A single member has no use for the timer, and stays asleep while it is idle. */
+void monitor_turn(struct member *m)
+{
+    struct monitor *o = &m->monitor;
+    if (!state_is_flushing(m->state))
+        m->stored_ns = env_now_ns(m->env);
+    if (timer_active(&o->tick) || (state_members(m->state)->n <= 1 && o->link_n == 0))
+        return;
+    o->tick.fire = on_tick;
+    env_after(m->env, &o->tick, MONITOR_TICK_NS);
+}
+
+void monitor_fini(struct member *m)
+{
+    timer_stop(m->env->timers, &m->monitor.tick);
+    for (size_t i = 0; i < m->monitor.link_n; i++)
+        free(m->monitor.links[i]);
+}

@@ -1,0 +1,149 @@
+/* Tracks the state and the round trip of the link to each other member (monitor.h). */
+#include "core/base/compare.h"
+#include "core/base/mem.h"
+#include "db/member/inner.h"
+#include "db/member/placement.h"
+
+#include <stdlib.h>
+
+#define REVIEW_TICKS    10u /* the statistics are updated once in this many ticks */
+#define LOAD_TICKS      3u  /* a load counts for this long, so that the next report mentions it */
+#define LATE_PERCENTILE 97u /* ignores one late tick */
+
+struct monitor_link *monitor_link_to(const struct member *m, uint64_t id)
+{
+    for (size_t i = 0; i < m->monitor.link_n; i++)
+        if (m->monitor.links[i]->own.peer == id)
+            return m->monitor.links[i];
+    return NULL;
+}
+
+bool monitor_is_older(const struct member *m, uint64_t id)
+{
+    unsigned protocol = member_support(m, id).protocol;
+    return m->delegate || (protocol != 0 && protocol < CONDITION_PROTOCOL);
+}
+
+const struct condition *monitor_report_of(const struct member *m, uint64_t id)
+{
+    const struct monitor_link *l = monitor_link_to(m, id);
+    return l && l->reported && l->heard_ticks > 0 && !monitor_is_older(m, id) ? &l->report : NULL;
+}
+
+bool monitor_lags(const struct member *m, uint64_t id)
+{
+    return consensus_match(m->consensus, id) < m->monitor.committed[0];
+}
+
+static void note_load(const struct member *m, struct monitor_link *l)
+{
+    l->round_trip.loaded_ns = env_now_ns(m->env) + LOAD_TICKS * MONITOR_TICK_NS;
+}
+
+void monitor_heard(struct member *m, uint64_t from, size_t bytes, bool contact)
+{
+    struct monitor_link *l = monitor_link_to(m, from);
+    if (!l)
+        return;
+    if (contact)
+        l->heard_ticks =
+            max_u64(member_election_ns(m) / MONITOR_TICK_NS, MONITOR_SILENT_MS / MONITOR_TICK_MS);
+    if (l->bytes < MONITOR_LOAD_BYTES && l->bytes + bytes >= MONITOR_LOAD_BYTES)
+        note_load(m, l);
+    l->bytes += bytes;
+}
+
+/* ---- Each tick ---- */
+
+static void follow_members(struct member *m)
+{
+    const struct members *ms = state_members(m->state);
+    struct monitor *o = &m->monitor;
+    struct monitor_link *next[MEMBERS_MAX];
+    size_t n = 0;
+    for (size_t i = 0; i < ms->n; i++) {
+        uint64_t id = ms->v[i]->m.id;
+        if (id == m->id.member)
+            continue;
+        struct monitor_link *l = monitor_link_to(m, id);
+        if (!l) {
+            l = mem_zalloc(sizeof(*l));
+            l->own = (struct condition_link){.peer = id, .state = LINK_DOWN};
+        }
+        next[n++] = l;
+    }
+    for (size_t i = 0; i < o->link_n; i++)
+        if (!members_find(ms, o->links[i]->own.peer))
+            free(o->links[i]);
+    for (o->link_n = 0; o->link_n < n; o->link_n++)
+        o->links[o->link_n] = next[o->link_n];
+}
+
+static enum link_state classify(const struct member *m, uint64_t peer)
+{
+    const struct condition *report = monitor_report_of(m, peer);
+    if (!report)
+        return LINK_DOWN;
+    const struct condition_link *back = condition_link_to(report, m->id.member);
+    return back && back->state != LINK_DOWN ? LINK_UP : LINK_ONE_WAY;
+}
+
+static void set_state(const struct member *m, struct monitor_link *l, enum link_state state)
+{
+    if (l->own.state == LINK_UP && state != LINK_UP && !monitor_is_older(m, l->own.peer)) {
+        log_warn(m->env->log, "peer.link_down", "remote-peer-id", HEX64(l->own.peer), "what",
+                 STR(state == LINK_DOWN ? "no messages arrive from the peer"
+                                        : "this member's messages do not reach the peer"));
+        l->warned = true;
+    } else if (state == LINK_UP && l->warned) {
+        log_info(m->env->log, "peer.link_up", "remote-peer-id", HEX64(l->own.peer));
+        l->warned = false;
+    }
+    l->own.state = state;
+}
+
+/* Return true if a link carries the leader's entries without a delay. */
+static bool is_load_harmless(const struct member *m)
+{
+    for (size_t i = 0; i < m->monitor.link_n; i++) {
+        const struct monitor_link *l = m->monitor.links[i];
+        if (l->own.state == LINK_UP && l->round_trip.sends_load &&
+            l->own.rtt_us < (uint64_t)l->round_trip.base_us + PLACEMENT_GAIN_US)
+            return consensus_is_leader(m->consensus);
+    }
+    return false;
+}
+
+static void update_round_trip(const struct member *m, struct monitor_link *l)
+{
+    const struct round_trip *r = &l->round_trip;
+    l->own.rtt_us = samples_percentile(&r->all, 50);
+    l->own.rtt_high_us = round_trip_high_us(r, (uint64_t)m->monitor.late_us + l->report.late_us);
+    /* All followers get the same entries, so they cannot explain a constant delay on one link. */
+    bool only_entries = env_now_ns(m->env) >= r->loaded_ns && !monitor_lags(m, l->own.peer);
+    if (only_entries && is_load_harmless(m))
+        l->own.rtt_high_us = (uint32_t)max_u64(l->own.rtt_high_us, samples_percentile(&r->all, 0));
+}
+
+void monitor_links_tick(struct member *m)
+{
+    struct monitor *o = &m->monitor;
+    bool reviews = o->ticks % REVIEW_TICKS == 0;
+    follow_members(m);
+    if (reviews) {
+        o->late_us = samples_percentile(&o->lateness, LATE_PERCENTILE);
+        o->committed[0] = o->committed[1];
+        o->committed[1] = consensus_committed(m->consensus);
+    }
+    for (size_t i = 0; i < o->link_n; i++) {
+        struct monitor_link *l = o->links[i];
+        l->bytes = 0;
+        l->heard_ticks -= l->heard_ticks > 0;
+        l->reported = l->reported && l->heard_ticks > 0;
+        if (m->hold_n > 0) /* a snapshot has its own connection, but shares the network */
+            note_load(m, l);
+        set_state(m, l, classify(m, l->own.peer));
+        if (reviews || l->own.rtt_us == 0)
+            update_round_trip(m, l);
+    }
+}

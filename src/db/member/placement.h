@@ -1,0 +1,55 @@
+/* placement - decides which voter should lead. The functions are pure.
+ *
+ * Voters are ranked by:
+ * 1. a disk that responds, is undamaged and has room;
+ * 2. the number of voters that they reach in both directions;
+ * 3. their priority;
+ * 4. the expected latency of a write, averaged over the voters.
+ *
+ * Raft permits any leadership transfer, so a wrong decision costs only time. */
+#ifndef MOAT_DB_MEMBER_PLACEMENT_H
+#define MOAT_DB_MEMBER_PLACEMENT_H
+
+#include "db/member/condition.h"
+
+/* A latency is better only if it is at most half as long, and shorter by this much. */
+#define PLACEMENT_GAIN_US 10000u
+/* How long another voter must rank higher by the voters reached, or by priority or latency. */
+#define PLACEMENT_REACH_MS      2000u
+#define PLACEMENT_PREFERENCE_MS 10000u
+/* After this many automatic moves in a row, the leader moves only away from a failure. */
+#define PLACEMENT_STREAK_MAX 5u
+#define PLACEMENT_STREAK_MS  3600000u /* this time without a move ends a streak */
+
+struct placement_voter {
+    uint64_t id;
+    const struct condition *condition; /* NULL if the voter is silent or `older` */
+    uint64_t stored;                   /* the last entry that is known to be on its disk */
+    bool older;                        /* it runs a release that sends no reports */
+    bool connected;                    /* the leader can send to it */
+    bool lags;                         /* it lacks entries that were committed some time ago */
+    bool removed;                      /* it is about to lose its vote */
+};
+
+/* What the leader knows. voters[0] is the leader, whose condition is not NULL. */
+struct placement_view {
+    struct placement_voter voters[MEMBERS_MAX + 1];
+    size_t n;
+    uint64_t wal_hung_us; /* for how long the leader's WAL has hung, or 0 */
+    bool leaving;         /* the leader needs a successor in any case */
+    bool pinned;          /* an operator has chosen the leader, so only criteria 1 and 2 apply */
+};
+
+struct placement {
+    enum move_reason reason; /* MOVE_NONE if the leader should stay */
+    uint64_t to;
+    uint64_t peer; /* see leader_move */
+};
+
+struct placement placement_choose(const struct placement_view *view);
+
+/* Return the time that must have passed since the last move, which ended a streak of this length.
+ */
+uint32_t placement_pause_ms(enum move_reason reason, unsigned streak);
+
+#endif

@@ -1,0 +1,44 @@
+/* round_trip - estimates the delay of a link from the pings in condition reports (condition.h).
+ *
+ * The leader's links carry the most traffic, and its processor is the busiest. Delays from these
+ * causes would follow the leadership to any member, so the estimate excludes them. */
+#ifndef MOAT_DB_MEMBER_ROUND_TRIP_H
+#define MOAT_DB_MEMBER_ROUND_TRIP_H
+
+#include "db/member/condition.h"
+
+/* At ten samples per second, a single delay is forgotten before it can move the leader. */
+#define SAMPLES_MAX 64u
+
+/* The most recent durations, in microseconds. */
+struct samples {
+    uint32_t us[SAMPLES_MAX];
+    uint64_t added;
+};
+
+/* Convert nanoseconds to microseconds, up to UINT32_MAX. */
+uint32_t samples_us(uint64_t ns);
+void samples_add(struct samples *s, uint32_t us);
+/* percent is below 100. Returns 0 if there are no samples. */
+uint32_t samples_percentile(const struct samples *s, unsigned percent);
+
+struct round_trip {
+    struct samples all;
+    struct samples
+        unloaded;        /* as `all`, but with base_us for each sample that was taken under load */
+    uint32_t base_us;    /* the shortest round trip ever, which shows the distance */
+    uint64_t first_ns;   /* when the first ping was sent */
+    uint64_t echo_ns;    /* the peer's clock in its oldest unanswered ping, or 0 */
+    uint64_t arrived_ns; /* when that ping arrived */
+    uint64_t loaded_ns;  /* the traffic from the peer counts as heavy until this time */
+    bool sends_load;     /* the peer has reported heavy traffic from this member */
+};
+
+/* Return the next ping for the peer. */
+struct condition_ping round_trip_ping(struct round_trip *r, uint64_t now_ns);
+void round_trip_receive(struct round_trip *r, const struct condition_ping *ping, uint64_t now_ns);
+
+/* Return condition_link.rtt_high_us. late_us is the sum of both members' condition.late_us. */
+uint32_t round_trip_high_us(const struct round_trip *r, uint64_t late_us);
+
+#endif
