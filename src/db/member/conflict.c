@@ -71,6 +71,12 @@ static void describe(const struct conflict *c, struct lineage *out)
         out->unused = true;
         return;
     }
+    /* The others take this index as proof of what is on this member's disk (note_sighting). */
+    const struct wal *wal = c->member->wal;
+    if (wal && wal_durable_index(wal) < out->applied) {
+        out->applied = wal_durable_index(wal);
+        out->applied_term = wal_term(wal, out->applied);
+    }
     uint64_t last = c->history.n > 0 ? c->history.marks[c->history.n - 1].index : 0;
     consensus_each_mark(q, last + 1, add_mark, &out->history);
 }

@@ -55,6 +55,7 @@ static void on_fatal(void *arg, const char *sentence)
 static void on_durable(void *arg, uint64_t index)
 {
     struct member *m = arg;
+    state_logged(m->state, index);
     m->holds_back = !consensus_is_leader(m->consensus) && state_congested(m->state);
     consensus_durable(m->consensus, m->holds_back ? 0 : index);
 }
@@ -119,6 +120,17 @@ static void load_entry(void *arg, const struct wal_entry *e)
 static bool on_apply(void *arg, const struct wal_entry *e, void *ctx)
 {
     return propose_applied(arg, e, ctx);
+}
+
+/* A member that restarts without a quorum serves what its own disk has, so changes of members and
+ * permissions must be there first. On a nearly full disk, the WAL needs database commits to get
+ * space, and those commits must not in turn wait for the WAL. */
+static bool may_apply_early(void *arg, struct slice body)
+{
+    const struct member *m = arg;
+    if (state_congested(m->state) || state_is_tight(m->state) || wal_is_tight(m->wal))
+        return false;
+    return body.n == 0 || entry_changes_only_data(body);
 }
 
 static void on_drop(void *arg, void *ctx, struct buf *body, uint64_t term)
@@ -267,6 +279,7 @@ static struct consensus *make_consensus(struct member *m)
                                                      .patient = m->opt.patient,
                                                      .arg = m,
                                                      .on_apply = on_apply,
+                                                     .may_apply_early = may_apply_early,
                                                      .on_drop = on_drop,
                                                      .check = check_entry,
                                                      .removes = voters_removed_by,

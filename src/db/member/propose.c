@@ -390,7 +390,7 @@ static bool is_observed(const struct member *m)
     return false;
 }
 
-/*~ 7. The entry is committed and on this disk (db/raft/consensus.c, driver_apply): apply it, then
+/*~ 7. The entry is committed (db/raft/consensus.c, driver_apply): apply it, then
  * tell its proposer. p is NULL for entries that were in the log when the process started. */
 bool propose_applied(struct member *m, const struct wal_entry *e, struct member_proposal *p)
 {
@@ -407,6 +407,8 @@ bool propose_applied(struct member *m, const struct wal_entry *e, struct member_
     if (p && p->ops->begin)
         p->ops->begin(p, &reply);
     reply.skip_body = reply.skip_body && !observed;
+    if (m->wal && !m->delegate && e->index > wal_durable_index(m->wal))
+        state_await_log(m->state, e->index);
     uint64_t begun_ns = env_now_ns(m->env);
     m->repair.applying = true;
     bool finished = state_apply(m->state, e->index, e->term, body, needs_reply ? &reply : NULL);

@@ -82,7 +82,7 @@ static enum member_service possible_service(const struct member *m)
     if (*member_conflict(m))
         return member_has_joined(m) ? MEMBER_SERVES_LOCAL_READS : MEMBER_SERVES_NOTHING;
     if (m->serving.all)
-        return MEMBER_SERVES_ALL;
+        return member_is_stalled(m) ? MEMBER_SERVES_LOCAL_READS : MEMBER_SERVES_ALL;
     return member_has_joined(m) && finds_no_leader(m) ? MEMBER_SERVES_LOCAL_READS
                                                       : MEMBER_SERVES_NOTHING;
 }
@@ -102,6 +102,11 @@ void member_restrict(struct member *m, enum member_service most, const char *rea
 
 const char *member_restriction(const struct member *m)
 {
+    if (member_is_stalled(m))
+        return member_has_room(m) ? "this member cannot apply writes because its disk does not "
+                                    "respond; use another member, and check the disk"
+                                  : "this member cannot apply writes because its disk is full; use "
+                                    "another member, and free disk space";
     return m->serving.restricted || consensus_leader(m->consensus) == 0 ? m->serving.reason : NULL;
 }
 

@@ -26,12 +26,13 @@ enum member_service {
 };
 
 /* Return what the member may serve now. The result changes to MEMBER_SERVES_ALL in member_open, or
- * in a member_turn that returns true. After that, only a conflict with another member (conflict.h)
- * or damage (repair.h) interrupts the service. */
+ * in a member_turn that returns true. After that, only a conflict with another member (conflict.h),
+ * damage (repair.h) or a stalled disk (monitor.h) interrupts the service. */
 enum member_service member_service(const struct member *m);
 /* Serve no more than `most`. The reason is borrowed, and may be NULL. */
 void member_restrict(struct member *m, enum member_service most, const char *reason);
-/* Return that reason while the member is restricted or has no leader, and otherwise NULL. */
+/* Return that reason while the member is restricted or has no leader, the reason for a stall, or
+ * NULL. */
 const char *member_restriction(const struct member *m);
 
 /* Return true if the state contains this member's addition to the cluster and every write that was

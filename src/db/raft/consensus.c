@@ -29,6 +29,7 @@ static void count_late_heartbeats(struct consensus *q)
 }
 
 static void on_timeout(struct timer *t);
+static void on_slow_sync(struct timer *t);
 
 struct consensus *consensus_new(const struct consensus_options *opt)
 {
@@ -46,6 +47,7 @@ struct consensus *consensus_new(const struct consensus_options *opt)
                                opt->heartbeat_ms ? opt->heartbeat_ms : CONSENSUS_HEARTBEAT_MS);
     raft_set_max_inflight_entries(&q->raft, CONSENSUS_INFLIGHT_MAX); /* R10 */
     q->timeout.fire = on_timeout;
+    q->slow_sync.fire = on_slow_sync;
     reads_init(q);
     election_init(q);
     return q;
@@ -56,6 +58,7 @@ void consensus_free(struct consensus *q)
     if (!q)
         return;
     timer_stop(q->env->timers, &q->timeout);
+    timer_stop(q->env->timers, &q->slow_sync);
     election_fini(q);
     reads_fini(q);
     progress_free_all(q);
@@ -171,6 +174,8 @@ void consensus_durable(struct consensus *q, uint64_t index)
      * not concern it. */
     if (q->phase == CONSENSUS_LOADING || q->failed)
         return;
+    if (wal_hard_is_durable(q->wal))
+        progress_release_votes(q);
     progress_wake_all(q); /* hard state may have held them back */
     if (index <= q->raft.last_stored)
         return;
@@ -193,18 +198,47 @@ void driver_commit_change(struct consensus *q, uint64_t index)
     driver_step(q, &event);
 }
 
-/* R3: a follower's commit index may be ahead of its disk: apply only what is committed and on
- * disk. */
-static bool has_more(const struct consensus *q)
+static void on_slow_sync(struct timer *t)
 {
-    return q->applied < raft_commit_index(&q->raft) && q->applied < q->raft.last_stored;
+    driver_apply(CONTAINER_OF(t, struct consensus, slow_sync));
 }
 
-/* Entries that are applied stay in memory for a while if there are others, who may need them. */
+/* If the write in progress is not slow yet, a timer checks it again when it would be. */
+static bool is_disk_slow(struct consensus *q)
+{
+    const uint64_t slow_ns = (uint64_t)CONSENSUS_SLOW_SYNC_MS * NS_PER_MS;
+    uint64_t writing_ns = wal_writing_ns(q->wal);
+    if (writing_ns >= slow_ns || wal_typical_write_ns(q->wal, UINT64_MAX) >= slow_ns)
+        return true;
+    if (!timer_active(&q->slow_sync))
+        env_after(q->env, &q->slow_sync, slow_ns - writing_ns);
+    return false;
+}
+
+static bool may_apply_early(struct consensus *q)
+{
+    const struct cached_entry *e = entry_cache_at(&q->entry_cache, q->applied + 1);
+    if (!e || !q->opt.may_apply_early || q->phase != CONSENSUS_RUNNING || !is_disk_slow(q))
+        return false;
+    if (e->kind == WAL_CHANGE || q->entry_cache.bytes - q->waiting_bytes >= CONSENSUS_AHEAD_BYTES)
+        return false;
+    return q->opt.may_apply_early(q->opt.arg,
+                                  e->kind == WAL_COMMAND ? buf_slice(&e->body) : (struct slice){0});
+}
+
+/* R3: a committed entry is durable on a quorum, but perhaps not yet on this member. */
+static bool has_more(struct consensus *q)
+{
+    return q->applied < raft_commit_index(&q->raft) &&
+           (q->applied < q->raft.last_stored || may_apply_early(q));
+}
+
+/* Entries that are applied stay in memory for a while if there are others, who may need them. An
+ * entry that is not durable cannot be read from the WAL, so it stays in any case. */
 static void forget_applied(struct consensus *q)
 {
     bool alone = q->raft.configuration.n <= 1;
-    while (q->entry_cache.first <= q->applied &&
+    while (q->entry_cache.first <= q->applied && q->entry_cache.first <= q->raft.last_stored &&
            (alone || q->entry_cache.bytes - q->waiting_bytes > CONSENSUS_KEPT_BYTES ||
             q->applied - q->entry_cache.first >= CONSENSUS_KEPT))
         entry_cache_pop_first(&q->entry_cache);
@@ -213,6 +247,7 @@ static void forget_applied(struct consensus *q)
 static void apply_entries(struct consensus *q)
 {
     q->applying = true;
+    forget_applied(q); /* entries that were applied early may be durable by now */
     while (!q->failed && !q->halted && (q->unfinished || has_more(q))) {
         uint64_t index = q->applied + 1;
         const struct cached_entry *e = entry_cache_at(&q->entry_cache, index);
@@ -314,7 +349,8 @@ void consensus_trim(struct consensus *q, uint64_t index, uint64_t trailing)
     const struct raft_trail *t = &q->raft.trail;
     if (q->phase == CONSENSUS_LOADING) /* consensus_start has failed */
         return;
-    if (index == 0 || index < t->snapshot.index || index > q->applied)
+    if (index == 0 || index < t->snapshot.index || index > q->applied ||
+        index > q->raft.last_stored)
         return;
     if (index > t->snapshot.index || index > t->offset + trailing) /* it cannot remove nothing */
         core_trim(q, index, trailing);
@@ -326,7 +362,8 @@ void consensus_prefer_snapshot(struct consensus *q, uint64_t stored)
     /* The core forgets only entry 1, so it still sends entries to every other member. */
     const struct raft_trail *t = &q->raft.trail;
     uint64_t index = t->snapshot.index > 2 ? t->snapshot.index : 2;
-    if (q->phase == CONSENSUS_RUNNING && t->offset == 0 && index <= stored)
+    if (q->phase == CONSENSUS_RUNNING && t->offset == 0 && index <= stored &&
+        index <= q->raft.last_stored)
         core_trim(q, index, index - 1);
 }
 
@@ -369,6 +406,6 @@ void consensus_check(const struct consensus *q)
     if (q->phase == CONSENSUS_LOADING)
         return;
     must(q->applied <= q->raft.commit_index);
-    must(q->applied <= q->raft.last_stored);
+    must(q->entry_cache.first <= q->raft.last_stored + 1);
     must(q->entry_cache.first <= q->applied + 1);
 }

@@ -18,8 +18,11 @@
 
 #define CONSENSUS_ELECTION_MS  1000u
 #define CONSENSUS_HEARTBEAT_MS 100u
-#define CONSENSUS_INFLIGHT_MAX 4096u /* maximum entries in flight to one follower (rule R10) */
-#define CONSENSUS_SUBMIT_MAX   4096u /* maximum proposals passed to libraft in one step */
+#define CONSENSUS_INFLIGHT_MAX 32768u /* maximum entries in flight to one follower (rule R10) */
+#define CONSENSUS_SUBMIT_MAX   4096u  /* maximum proposals passed to libraft in one step */
+/* While WAL writes take this long, committed entries are applied before they are durable here. */
+#define CONSENSUS_SLOW_SYNC_MS 50u
+#define CONSENSUS_AHEAD_BYTES  (16u << 20) /* maximum total size of such entries */
 
 struct consensus;
 
@@ -69,6 +72,10 @@ struct consensus_options {
      * borrowed. Return false if the entry needs more time: each consensus_flush then calls on_apply
      * again for the same entry, and later entries wait. */
     bool (*on_apply)(void *arg, const struct wal_entry *e, void *ctx);
+    /* Return true if a committed command may be applied now, although it is not yet durable on this
+     * member (rule R3). The body is empty for a barrier. If NULL, every entry waits for the disk.
+     */
+    bool (*may_apply_early)(void *arg, struct slice body);
     /* Called when a proposal is dropped because this member is not the leader. The callee may take
      * ownership of the body. If term is 0, the proposal never entered a log. Otherwise a new leader
      * has overwritten it in this member's log, and it may still be committed until an entry with a

@@ -1,5 +1,6 @@
 #include "db/raft/driver.h"
 
+#include "core/base/compare.h"
 #include "core/base/mem.h"
 #include "core/base/must.h"
 #include "core/base/wr.h"
@@ -78,8 +79,8 @@ static void keep_entries(struct consensus *q, const struct raft_update *u, bool 
         q->opt.on_mark(q->opt.arg);
 }
 
-/* R1: a new term or vote goes into the log before the entries that come with it, and no message
- * leaves before it is on disk (consensus_emit). The loop waits for nothing. */
+/* R1: a new term or vote goes into the log before the entries that come with it, and no vote
+ * leaves before it is on disk (progress_queue). The loop waits for nothing. */
 static void keep_hard_state(struct consensus *q)
 {
     wal_set_hard_state(
@@ -100,6 +101,7 @@ static void note_state(struct consensus *q)
     q->lacks_barrier = !driver_sole_voter(q) && !(e && e->term == q->raft.current_term);
     q->leader_since = last + q->lacks_barrier;
     q->elected_ms = q->raft.now;
+    q->muted = !wal_hard_is_durable(q->wal); /* a sole voter has not waited for any vote */
 }
 
 static void send(struct consensus *q, struct raft_message *m)
@@ -118,6 +120,10 @@ static void send(struct consensus *q, struct raft_message *m)
         r->rejected = UINT64_MAX;
         r->last_log_index = 0;
     }
+    /* R1: after a crash that undoes the new term, an earlier leader could still replace entries
+     * that are not committed. So this member does not acknowledge them yet. */
+    if (m->type == RAFT_APPEND_ENTRIES_RESULT && r->rejected == 0 && !wal_hard_is_durable(q->wal))
+        r->last_log_index = min_u64(r->last_log_index, q->raft.commit_index);
     progress_queue(q, m);
 }
 

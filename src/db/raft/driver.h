@@ -56,6 +56,7 @@ struct consensus {
     bool failed; /* on_fatal was called, and consensus has stopped (rule R11) */
     /* This member is a new leader and has not yet appended the first entry of its term. */
     bool lacks_barrier;
+    bool muted;         /* this member became leader in a term that is not yet durable (rule R1) */
     enum answer answer; /* applies to the message being received */
     /* A TimeoutNow message that is deferred until the log is durable. server_id is 0 if there is
      * none. */
@@ -86,6 +87,7 @@ struct consensus {
     size_t peer_n;
     size_t peer_cap;
     struct timer timeout;
+    struct timer slow_sync;  /* fires when the WAL write in progress begins to count as slow */
     uint64_t elected_ms;     /* when this member last became leader */
     uint64_t next_answer_ns; /* the earliest time for the next response of contact.h */
     struct election election;
@@ -119,7 +121,7 @@ void driver_commit_change(struct consensus *q, uint64_t index);
 /* Start the election that the leader requested with TimeoutNow, if the whole log is now durable. */
 void driver_take_lead(struct consensus *q);
 
-/* Apply the entries that are committed and locally durable (rule R3), then complete the reads that
+/* Apply the committed entries that rule R3 allows, then complete the reads that
  * waited for them. */
 void driver_apply(struct consensus *q);
 

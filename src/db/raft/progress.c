@@ -34,6 +34,7 @@ static bool is_empty(const struct progress *l)
 static void forget(struct progress *l)
 {
     buf_fini(&l->plain);
+    buf_fini(&l->votes);
     l->plain_at = l->append_n = 0;
     l->older = l->newer = (struct inflight){0};
     l->term = l->sent = l->sent_term = l->sent_index = l->sent_commit = 0;
@@ -121,9 +122,11 @@ void progress_queue(struct consensus *q, const struct raft_message *m)
             note_sent(l, a->term, a->prev_log_index, a->prev_log_term);
         l->sent_commit = a->leader_commit;
     }
-    size_t begun = frame_begin(&l->plain);
-    message_encode(m, &l->plain);
-    frame_end(&l->plain, begun);
+    bool is_vote = m->type == RAFT_REQUEST_VOTE || m->type == RAFT_REQUEST_VOTE_RESULT;
+    struct buf *queue = is_vote && !wal_hard_is_durable(q->wal) ? &l->votes : &l->plain; /* R1 */
+    size_t begun = frame_begin(queue);
+    message_encode(m, queue);
+    frame_end(queue, begun);
     wake(l);
 }
 
@@ -374,7 +377,7 @@ void consensus_emit(struct consensus *q, uint64_t to, struct buf *out, size_t ma
 {
     struct progress *l = find_progress(q, to);
     size_t end = out->n + max;
-    if (!l || !l->up || q->failed || !wal_hard_is_durable(q->wal)) /* R1 */
+    if (!l || !l->up || q->failed || q->muted) /* R1 */
         return;
     while (out->n < end && emit_next(l, out, end - out->n))
         continue;
@@ -387,7 +390,7 @@ void consensus_emit(struct consensus *q, uint64_t to, struct buf *out, size_t ma
 bool consensus_has_output(const struct consensus *q, uint64_t to)
 {
     const struct progress *l = find_progress(q, to);
-    return l && l->up && !q->failed && !is_empty(l) && wal_hard_is_durable(q->wal);
+    return l && l->up && !q->failed && !is_empty(l) && !q->muted;
 }
 
 /* ---- Connections ---- */
@@ -428,6 +431,18 @@ uint64_t consensus_connected_leader(const struct consensus *q)
 {
     uint64_t leader = consensus_leader(q);
     return leader == q->opt.member_id || consensus_is_connected(q, leader) ? leader : 0;
+}
+
+void progress_release_votes(struct consensus *q)
+{
+    q->muted = false;
+    for (size_t i = 0; i < q->peer_n; i++) {
+        struct progress *l = q->peers[i];
+        if (l->votes.n == 0)
+            continue;
+        buf_append_slice(&l->plain, buf_slice(&l->votes));
+        buf_fini(&l->votes);
+    }
 }
 
 void progress_wake_all(struct consensus *q)

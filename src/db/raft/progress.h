@@ -16,8 +16,9 @@
 /* A message ends with the entry that reaches this size (rule R10), so that other messages need not
  * wait long on a slow link. */
 #define PROGRESS_APPEND_BYTES (64u << 10)
-#define PROGRESS_READ_BYTES   (1u << 20) /* bytes of old entries that are read from the WAL at once \
-                                          */
+#define PROGRESS_READ_BYTES                                                                        \
+    (1u << 20) /* bytes of old entries that are read from the WAL at once                          \
+                */
 /* Maximum bytes sent to a follower and not yet acknowledged. */
 #define PROGRESS_WINDOW_BYTES (16u << 20)
 
@@ -52,6 +53,7 @@ struct progress {
     bool up;
     struct buf plain; /* framed messages other than appends */
     size_t plain_at;  /* bytes of `plain` already emitted */
+    struct buf votes; /* framed votes and vote requests that wait for the disk (rule R1) */
     struct append *appends;
     size_t append_n;
     size_t append_cap;
@@ -76,6 +78,8 @@ void progress_send_pair(struct consensus *q, uint64_t to, enum message_kind kind
 void progress_confirmed(struct consensus *q, uint64_t from,
                         const struct raft_append_entries_result *r);
 
+/* Queue the messages that have waited for the term and vote to become durable. */
+void progress_release_votes(struct consensus *q);
 /* Signal that all peers may have new output, for example a new commit index. */
 void progress_wake_all(struct consensus *q);
 bool progress_is_connected(const struct consensus *q, uint64_t id);

@@ -423,6 +423,18 @@ void changes_seal(struct state *s)
                                                       {s->changes.row, CHANGES_ROW_BYTES}});
 }
 
+void changes_hold(struct state *s, bool held)
+{
+    if (s->changes.observer && s->changes.observer->hold)
+        s->changes.observer->hold(s->changes.observer, held);
+}
+
+void changes_release(struct state *s)
+{
+    if (s->changes.observer && s->changes.observer->release)
+        s->changes.observer->release(s->changes.observer);
+}
+
 bool changes_persist(struct state *s)
 {
     struct changes *c = &s->changes;

@@ -56,12 +56,17 @@ struct changes_observer {
     /* An entry that reported changes is finished. If `valid` is false, the database failed in the
      * middle of the entry, and its changes must be discarded. */
     void (*applied)(struct changes_observer *o, uint64_t index, int64_t revision, bool valid);
-    /* A batch with all finished entries is about to be submitted to QUEUE_STORE. */
+    /* A batch with all finished entries has been built. */
     void (*seal)(struct changes_observer *o);
     /* Called on QUEUE_STORE before the batch that ends with entry `index` is committed. Make the
      * changes durable, and fill in the row that is stored with the batch. To stop the member
      * without committing, set `failure` and return false. */
     bool (*persist)(struct changes_observer *o, uint64_t index, uint8_t row[CHANGES_ROW_BYTES]);
+    /* Called with true before an entry is applied that the WAL does not have yet, and with false
+     * when the WAL has caught up. In between, only released changes may be written. May be NULL. */
+    void (*hold)(struct changes_observer *o, bool held);
+    /* The sealed batch is in the WAL, and is about to be submitted to QUEUE_STORE. May be NULL. */
+    void (*release)(struct changes_observer *o);
     struct err failure;
 };
 
@@ -105,6 +110,8 @@ void changes_watch_v2(struct state *s, struct v2_request *r);
 void changes_v2(struct state *s, const struct v2_request *r, const struct v2_outcome *outcome);
 /* Add the observer's row to the batch that is being built. */
 void changes_seal(struct state *s);
+void changes_hold(struct state *s, bool held);
+void changes_release(struct state *s);
 /* Call on QUEUE_STORE. Returns false if the batch must not be committed. */
 bool changes_persist(struct state *s);
 

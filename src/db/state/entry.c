@@ -140,6 +140,32 @@ enum rc entry_check(struct slice body, unsigned level, struct err *err)
                                  rc_text(rc));
 }
 
+bool entry_changes_only_data(struct slice body)
+{
+    struct raft_request r;
+    struct v2_request v2;
+    if (raft_request_parse(body, &r) != RC_OK)
+        return false;
+    switch (r.field) {
+    case RAFT_REQUEST_PUT:
+    case RAFT_REQUEST_DELETE_RANGE:
+    case RAFT_REQUEST_TXN:
+    case RAFT_REQUEST_COMPACTION:
+    case RAFT_REQUEST_LEASE_GRANT:
+    case RAFT_REQUEST_LEASE_REVOKE:
+    case RAFT_REQUEST_LEASE_EXPIRE:
+    case RAFT_REQUEST_LEASE_REMAINING:
+    case RAFT_REQUEST_ALARM:
+    case RAFT_REQUEST_AUTHENTICATE:
+    case RAFT_REQUEST_TOKEN_RENEW:
+        return true;
+    case RAFT_REQUEST_V2:
+        return v2_request_decode(r.body, &v2) == RC_OK && v2.root == V2_KEYS;
+    default:
+        return false;
+    }
+}
+
 const struct wire_message *entry_message(uint32_t field)
 {
     return kind_of(field).message;

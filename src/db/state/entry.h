@@ -14,6 +14,10 @@
  * err begins with a verb, because the caller prints it after words such as "entry 12 ". */
 MUST_USE enum rc entry_check(struct slice body, unsigned level, struct err *err);
 
+/* Return true if a command changes only keys, leases, alarms or login tokens, and not members,
+ * permissions, limits or the feature level. */
+bool entry_changes_only_data(struct slice body);
+
 /* Return the message of a kind of entry, or NULL if the kind is unknown or not protobuf. */
 const struct wire_message *entry_message(uint32_t field);
 

@@ -35,13 +35,24 @@ static void run(struct job *job)
     s->flush.shrink_more = shrink(s);
 }
 
+/* A start needs a WAL that reaches the database's last entry, so a batch must not get ahead of it.
+ * Checkpoints of the index and trims of the WAL follow the batches, and therefore wait too. */
+static void release_if_logged(struct state *s)
+{
+    s->flush.held = min_u64(s->flush.index, s->flush.early) > s->flush.logged;
+    if (s->flush.held)
+        return;
+    changes_release(s);
+    worker_submit(s->env->workers, QUEUE_STORE, &s->flush.job);
+}
+
 static void submit(struct state *s)
 {
     s->flush.out = true;
     s->flush.syncing = s->flush.sync_wanted || s->flush.low;
     s->flush.sync_wanted = false;
     s->flush.shrinking = s->flush.shrink == SHRINK_ON;
-    worker_submit(s->env->workers, QUEUE_STORE, &s->flush.job);
+    release_if_logged(s);
 }
 
 /*~ 11. Long after the answer: everything applied since the last batch goes to storage, in one
@@ -256,7 +267,7 @@ void flush_init(struct state *s)
 
 void flush_fini(struct state *s)
 {
-    must(!s->flush.out);
+    must(!s->flush.out || s->flush.held);
     timer_stop(s->env->timers, &s->flush.timer);
     kv_flush_fini(&s->flush.batch);
     buf_fini(&s->flush.meta);
@@ -281,6 +292,22 @@ void flush_hurry(struct state *s)
     s->flush.sync_wanted = true;
     if (!s->flush.out && !s->flush.retry)
         env_after(s->env, &s->flush.timer, 0);
+}
+
+void state_await_log(struct state *s, uint64_t index)
+{
+    s->flush.early = index;
+    changes_hold(s, true);
+}
+
+void state_logged(struct state *s, uint64_t index)
+{
+    bool catches_up = s->flush.logged < s->flush.early && index >= s->flush.early;
+    s->flush.logged = index;
+    if (s->flush.held)
+        release_if_logged(s);
+    if (catches_up)
+        changes_hold(s, false);
 }
 
 void state_request_sync(struct state *s)
@@ -363,6 +390,8 @@ enum rc state_sync(struct state *s)
     worker_drain(s->env->workers, QUEUE_STORE);
     if (s->flush.broken)
         return RC_IO;
+    if (s->flush.early > s->flush.logged)
+        return RC_AGAIN;
     if (s->flush.retry) {
         retry_batch(s);
         worker_drain(s->env->workers, QUEUE_STORE);

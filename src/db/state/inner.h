@@ -55,6 +55,7 @@ struct state {
         struct job job;
         uint64_t ns;      /* duration of the last job */
         bool out;         /* the job is in progress */
+        bool held;        /* the job counts as in progress, but waits for the WAL */
         bool retry;       /* the disk was full, so the same batch must be written again */
         bool refill;      /* release free pages only until the reserved disk space is restored */
         bool tight;       /* the database cannot get more space from the disk */
@@ -85,6 +86,8 @@ struct state {
         uint64_t index;      /* applied index when the batch began */
         uint64_t kept;       /* applied index of the previous batch */
         uint64_t safe;       /* entries up to this index survive a power loss */
+        uint64_t early;      /* the last entry that was applied before it was in the WAL */
+        uint64_t logged;     /* the WAL is durable up to this index */
     } flush;
     struct previous previous;
     struct ending ending;

@@ -134,6 +134,11 @@ struct state_reply {
  * unchanged. */
 bool state_apply(struct state *s, uint64_t index, uint64_t term, struct slice body,
                  struct state_reply *reply);
+/* Call this before state_apply if the entry at index is not yet durable in this member's WAL. Its
+ * changes then reach neither the database nor the audit log until state_logged covers it. */
+void state_await_log(struct state *s, uint64_t index);
+/* Report that the WAL is durable up to index. */
+void state_logged(struct state *s, uint64_t index);
 /* Return true if an entry has been started but is not finished. */
 bool state_is_applying(const struct state *s);
 
@@ -187,7 +192,7 @@ bool state_is_shrinking(const struct state *s);
 bool state_is_tight(const struct state *s);
 
 /* Flush all remaining changes and sync them, so that they survive a power loss. Blocks. Call this
- * before state_free at a clean shutdown. */
+ * before state_free at a clean shutdown. Returns RC_AGAIN if changes still wait for the WAL. */
 MUST_USE enum rc state_sync(struct state *s);
 /* Complete a checkpoint of the index that is due or in progress. Blocks. Call this after state_sync
  * at a clean shutdown. */

@@ -39,6 +39,8 @@ struct audit_log {
     struct env *env;
     struct audit_file file; /* belongs to QUEUE_STORE while that has jobs */
     struct buf queue;
+    struct buf sealed;         /* the entries of a database batch that waits for the WAL */
+    bool held;                 /* `queue` may have entries that the WAL lacks */
     struct buf spare;          /* an empty queue; reusing its memory avoids page faults */
     size_t entry_at;           /* offset in `queue` of the entry that is being applied */
     struct queued_entry entry; /* that entry; `parts` is 0 between entries */
@@ -156,14 +158,20 @@ static struct buf take_finished(struct audit_log *a)
     return finished;
 }
 
-static void submit(struct audit_log *a, bool syncs)
+/* Takes ownership of the queue. */
+static void submit_queue(struct audit_log *a, struct buf queue, bool syncs)
 {
     struct write_job *w = mem_alloc(sizeof(*w));
-    *w = (struct write_job){{write_run, write_done}, a, take_finished(a), syncs};
+    *w = (struct write_job){{write_run, write_done}, a, queue, syncs};
     uint64_t interval_ms = w->queue.n >= AUDIT_BUSY_BYTES ? AUDIT_BUSY_WRITE_MS : AUDIT_WRITE_MS;
     a->next_write_ns = env_now_ns(a->env) + interval_ms * NS_PER_MS;
     timer_stop(a->env->timers, &a->due);
     worker_submit(a->env->workers, QUEUE_STORE, &w->job);
+}
+
+static void submit(struct audit_log *a, bool syncs)
+{
+    submit_queue(a, a->held ? (struct buf){0} : take_finished(a), syncs);
 }
 
 static void on_due(struct timer *t)
@@ -184,6 +192,8 @@ static enum rc start(struct changes_observer *o, const struct changes_start *at,
     struct audit_log *a = log_of(o);
     drain(a);
     buf_clear(&a->queue); /* an entry that the previous state machine did not finish */
+    buf_fini(&a->sealed);
+    a->held = false;
     a->entry.parts = 0;
     if (o->failure.rc != RC_OK)
         return err_set(err, o->failure.rc, "%s", o->failure.text);
@@ -224,7 +234,7 @@ static void applied(struct changes_observer *o, uint64_t index, int64_t revision
     a->entry.parts = 0;
     if (!valid)
         a->queue.n = a->entry_at;
-    if (timer_active(&a->due))
+    if (a->held || timer_active(&a->due))
         return;
     if (a->next_write_ns <= env_now_ns(a->env))
         submit(a, false);
@@ -235,15 +245,34 @@ static void applied(struct changes_observer *o, uint64_t index, int64_t revision
 static void seal(struct changes_observer *o)
 {
     struct audit_log *a = log_of(o);
-    if (a->queue.n > 0)
+    if (a->queue.n > 0 && a->held)
+        a->sealed = take_finished(a);
+    else if (a->queue.n > 0)
         submit(a, false);
+}
+
+static void hold(struct changes_observer *o, bool held)
+{
+    struct audit_log *a = log_of(o);
+    a->held = held;
+    if (!held && a->queue.n > 0)
+        submit(a, false);
+}
+
+static void release(struct changes_observer *o)
+{
+    struct audit_log *a = log_of(o);
+    if (a->sealed.cap > 0)
+        submit_queue(a, a->sealed, false);
+    a->sealed = (struct buf){0};
 }
 
 enum rc audit_log_open(struct env *env, const char *path, struct audit_log **out, struct err *err)
 {
     struct audit_log *a = mem_alloc(sizeof(*a));
-    *a = (struct audit_log){
-        .observer = {start, changed, applied, seal, persist}, .env = env, .due.fire = on_due};
+    *a = (struct audit_log){.observer = {start, changed, applied, seal, persist, hold, release},
+                            .env = env,
+                            .due.fire = on_due};
     enum rc rc = audit_file_open(&a->file, env, path, err);
     if (rc == RC_OK)
         *out = a;
@@ -262,6 +291,7 @@ void audit_log_close(struct audit_log *a)
                  STR(a->file.end.hash));
     audit_file_close(&a->file);
     buf_fini(&a->queue);
+    buf_fini(&a->sealed);
     buf_fini(&a->spare);
     free(a);
 }
@@ -280,8 +310,8 @@ enum rc audit_log_opened(struct audit_log *a, struct member *m, struct err *err)
     worker_drain(a->env->workers, QUEUE_STORE);
     if (a->observer.failure.rc != RC_OK)
         return err_set(err, a->observer.failure.rc, "%s", a->observer.failure.text);
-    /* An entry is in the WAL before it is applied. So the data directory was replaced by an older
-     * copy, and the indexes of the last lines will be used again for other changes. */
+    /* An entry is in the WAL before its lines are written. So the data directory was replaced by an
+     * older copy, and the indexes of the last lines will be used again for other changes. */
     if (a->file.end.at.index <= consensus_last_index(member_consensus(m)))
         return RC_OK;
     const struct audit_record gap = {
@@ -308,7 +338,8 @@ void audit_log_pause(struct audit_log *a, uint64_t applied)
     if (!a)
         return;
     drain(a);
-    a->covered = applied;
+    if (!a->held) /* otherwise the last changes were not written */
+        a->covered = applied;
 }
 
 void audit_log_reopen(struct audit_log *a)

@@ -29,11 +29,10 @@
  * every 2 s, and a partly delivered message counts as contact for Raft (member_receiving). A
  * snapshot uses a second connection.
  *
- * Slow disk. Raft emits nothing, not even pings, while its term or vote is not yet on disk. If that
- * takes 5 s, the sender treats the peer as silent.
+ * Slow disk. Votes wait until they are on disk. Pings and other messages do not.
  *
  * Full queue. The queue is in db/raft/progress.c, and drops nothing while the connection is up.
- * Entries wait there as ranges of the log, and at most 4,096 entries or 16 MiB are sent without an
+ * Entries wait there as ranges of the log, and at most 32,768 entries or 16 MiB are sent without an
  * acknowledgement. Other messages are copied, without a limit other than the timeouts above.
  *
  * Lost connection. Everything that is queued is dropped, and so is every message until the next

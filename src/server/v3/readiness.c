@@ -1,6 +1,7 @@
 #include "server/v3/readiness.h"
 
 #include "db/member/conflict.h"
+#include "db/member/monitor.h"
 #include "db/state/check.h"
 #include "server/v3/access.h"
 #include "server/v3/inner.h"
@@ -89,6 +90,12 @@ const char *readiness_explain(struct api *a)
 
 /* ---- Waiting ---- */
 
+/* Waiting would not help, so the client should try another member at once. */
+static bool refuses_at_once(const struct api *a)
+{
+    return *member_conflict(a->member) || member_is_stalled(a->member);
+}
+
 static void retry_later(struct api *a)
 {
     if (!timer_active(&a->readiness.retry))
@@ -112,8 +119,7 @@ bool readiness_defers(void *arg, struct rpc_call *call, struct slice message, ui
         retry_later(a);
         return true;
     }
-    if (a->readiness.all || a->readiness.stopping || waited_ns >= WAIT_NS_MAX ||
-        *member_conflict(a->member))
+    if (a->readiness.all || a->readiness.stopping || waited_ns >= WAIT_NS_MAX || refuses_at_once(a))
         return false;
     if (allows_call(a, call, message) ||
         (call->needs_leader && consensus_leader(a->consensus) == 0))
@@ -127,7 +133,7 @@ static enum etcd_error error_for(const struct api *a, const struct rpc_call *cal
                                  struct slice message)
 {
     const struct wire_method *spec = call->method->spec;
-    if ((spec->leader && consensus_leader(a->consensus) == 0) || *member_conflict(a->member))
+    if ((spec->leader && consensus_leader(a->consensus) == 0) || refuses_at_once(a))
         return ETCD_NO_LEADER;
     bool reads = spec->repeatable || spec->leader || is_local_read(call, message);
     return reads ? ETCD_TIMEOUT : ETCD_NOT_PROPOSED;
@@ -164,7 +170,7 @@ static void retry_waiter(struct api *a, struct readiness_waiter *w)
         w->done(w, ETCD_OK);
     } else if (a->readiness.stopping) {
         w->done(w, ETCD_STOPPED);
-    } else if (*member_conflict(a->member)) {
+    } else if (refuses_at_once(a)) {
         w->done(w, ETCD_NO_LEADER);
     } else if (env_now_ns(a->opt.env) - w->since_ns >= WAIT_NS_MAX) {
         w->done(w, ETCD_TIMEOUT);
@@ -201,8 +207,8 @@ void readiness_turn(struct api *a)
     a->readiness.all = member_service(a->member) == MEMBER_SERVES_ALL;
     if (a->readiness.all && !before)
         retry_all(a);
-    if (before &&
-        readiness_is_suspended(a)) /* otherwise its watches would silently miss all events */
+    /* Otherwise its watches would silently miss all events. */
+    if (before && (readiness_is_suspended(a) || member_is_stalled(a->member)))
         rpc_end_streams(a->rpc, ETCD_STOPPED);
 }
 
