@@ -84,7 +84,7 @@ static unsigned streak_of(const struct member *m)
 
 /* ---- Moving ---- */
 
-static void log_move(const struct member *m, const struct placement *p)
+static void log_move(const struct member *m, const struct leader_choice *p)
 {
     static const char *const texts[MOVE_REASON_COUNT] = {
         [MOVE_OPERATOR] = "a client has requested the transfer (move-leader)",
@@ -102,7 +102,7 @@ static void log_move(const struct member *m, const struct placement *p)
              STR(move_reason_name(p->reason)), "why", STR(p->peer ? with_peer : texts[p->reason]));
 }
 
-static enum rc start_transfer(struct member *m, const struct placement *p)
+static enum rc start_transfer(struct member *m, const struct leader_choice *p)
 {
     struct handover *h = &m->monitor.handover;
     bool requested = p->reason == MOVE_OPERATOR || p->reason == MOVE_LEAVING;
@@ -166,7 +166,7 @@ static struct placement_voter describe_voter(const struct member *m, uint64_t id
                                     .removed = members_was_removed(state_members(m->state), id)};
 }
 
-static struct placement choose(struct member *m, bool leaving)
+static struct leader_choice choose(struct member *m, bool leaving)
 {
     const struct consensus *q = m->consensus;
     struct consensus_server servers[MEMBERS_MAX];
@@ -184,7 +184,7 @@ static struct placement choose(struct member *m, bool leaving)
     for (size_t i = 0; i < n; i++)
         if (servers[i].id != m->id.member && consensus_is_voter(q, servers[i].id))
             view.voters[view.n++] = describe_voter(m, servers[i].id);
-    return placement_choose(&view);
+    return placement_choose_leader(&view);
 }
 
 /* ---- When to move ---- */
@@ -208,7 +208,7 @@ static bool is_due(const struct member *m, enum move_reason reason)
            h->outranked_ms >= PLACEMENT_PREFERENCE_MS;
 }
 
-static void move_if_due(struct member *m, const struct placement *p)
+static void move_if_due(struct member *m, const struct leader_choice *p)
 {
     if (is_due(m, p->reason))
         (void)start_transfer(m, p); /* the next tick tries again */
@@ -228,7 +228,7 @@ void handover_tick(struct member *m, bool late)
     h->excused = late && !h->excused;
     if (h->excused)
         return;
-    const struct placement p = choose(m, false);
+    const struct leader_choice p = choose(m, false);
     h->reach_ms = accumulate(h->reach_ms, p.reason == MOVE_LINK_DOWN, PLACEMENT_REACH_MS);
     h->outranked_ms = accumulate(h->outranked_ms, p.reason != MOVE_NONE, PLACEMENT_PREFERENCE_MS);
     move_if_due(m, &p);
@@ -238,7 +238,7 @@ void handover_consider(struct member *m)
 {
     if (!consensus_is_leader(m->consensus))
         return;
-    const struct placement p = choose(m, false);
+    const struct leader_choice p = choose(m, false);
     move_if_due(m, &p);
 }
 
@@ -261,6 +261,6 @@ enum rc member_transfer(struct member *m, uint64_t to, enum move_reason reason)
     uint64_t transferee = consensus_transferee(m->consensus);
     if (transferee != 0 && (to == 0 || to == transferee))
         return RC_OK;
-    const struct placement p = {.reason = reason, .to = to ? to : choose(m, true).to};
+    const struct leader_choice p = {.reason = reason, .to = to ? to : choose(m, true).to};
     return start_transfer(m, &p);
 }

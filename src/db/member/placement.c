@@ -175,10 +175,10 @@ static uint64_t worst_peer(const struct placement_view *view, const struct place
     return worst;
 }
 
-struct placement placement_choose(const struct placement_view *view)
+struct leader_choice placement_choose_leader(const struct placement_view *view)
 {
     const struct rank leader = rank_of(view, &view->voters[0]);
-    struct placement choice = {0};
+    struct leader_choice choice = {0};
     struct rank best = {0};
     for (const struct placement_voter *v = view->voters + 1; v < view->voters + view->n; v++) {
         const struct rank r = rank_of(view, v);
@@ -187,7 +187,7 @@ struct placement placement_choose(const struct placement_view *view)
             continue;
         best = r;
         bool by_link = reason == MOVE_LINK_DOWN || reason == MOVE_LINK_SLOW;
-        choice = (struct placement){reason, v->id, by_link ? worst_peer(view, v) : 0};
+        choice = (struct leader_choice){reason, v->id, by_link ? worst_peer(view, v) : 0};
     }
     return choice;
 }

@@ -40,13 +40,13 @@ struct placement_view {
     bool pinned;          /* an operator has chosen the leader, so only criteria 1 and 2 apply */
 };
 
-struct placement {
+struct leader_choice {
     enum move_reason reason; /* MOVE_NONE if the leader should stay */
     uint64_t to;
     uint64_t peer; /* see leader_move */
 };
 
-struct placement placement_choose(const struct placement_view *view);
+struct leader_choice placement_choose_leader(const struct placement_view *view);
 
 /* Return the time that must have passed since the last move, which ended a streak of this length.
  */

@@ -511,7 +511,7 @@ static void write_done(struct job *job)
         return;
     }
     count_write(w);
-    write_times_add(&w->times, w->write_begun_ns, w->write_ended_ns);
+    write_times_add(&w->times, w->flying_since_ns, w->write_ended_ns);
     bool news = w->flying->entries || w->flying->hard_changed;
     if (w->flying->entries)
         w->durable_index = w->flying->last_index;
@@ -544,12 +544,6 @@ static void submit_task(struct wal *w, struct task *t)
     worker_submit(w->env->workers, QUEUE_WAL, &t->job);
 }
 
-static void submit_write(struct wal *w)
-{
-    must(w->flying);
-    submit_task(w, &w->write);
-}
-
 static void chore_run(struct job *job)
 {
     struct task *t = CONTAINER_OF(job, struct task, job);
@@ -574,7 +568,7 @@ static void chore_done(struct job *job)
     if (w->needs_spare)
         fail(w, t);
     else if (w->flying && !w->write.busy)
-        submit_write(w);
+        submit_task(w, &w->write);
     uint64_t pause_ns = w->chore_ns * WAL_REMOVAL_PAUSE_FACTOR;
     uint64_t pause_max_ns = (uint64_t)WAL_REMOVAL_PAUSE_MS_MAX * NS_PER_MS;
     if (w->chore_again && w->state != WAL_DEAD)

@@ -15,7 +15,6 @@
 #include "ssh/proto/client.h"
 #include "ssh/proto/request.h"
 
-#include <netinet/tcp.h>
 #include <stdio.h>
 #include <stdlib.h>
 
