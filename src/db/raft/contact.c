@@ -8,7 +8,7 @@ static uint64_t heartbeat_ns(const struct consensus *q)
     return (uint64_t)q->raft.heartbeat_timeout * NS_PER_MS;
 }
 
-static struct raft_message empty_response(const struct consensus *q, uint64_t peer)
+struct raft_message contact_empty_response(const struct consensus *q, uint64_t peer)
 {
     struct raft_message m = {
         .type = RAFT_APPEND_ENTRIES_RESULT, .server_id = peer, .server_address = NO_ADDRESS};
@@ -17,8 +17,7 @@ static struct raft_message empty_response(const struct consensus *q, uint64_t pe
     return m;
 }
 
-/* Returns true at most once per heartbeat interval. */
-static bool is_answer_due(struct consensus *q)
+bool contact_is_answer_due(struct consensus *q)
 {
     uint64_t now = env_now_ns(q->env);
     if (now < q->next_answer_ns)
@@ -40,28 +39,8 @@ void contact_widen_window(struct consensus *q, uint64_t due_ns)
 
 void contact_answer_if_slow(struct consensus *q, uint64_t leader)
 {
-    if (wal_writing_ns(q->wal) < heartbeat_ns(q) || !is_answer_due(q))
+    if (wal_writing_ns(q->wal) < heartbeat_ns(q) || !contact_is_answer_due(q))
         return;
-    const struct raft_message m = empty_response(q, leader);
+    const struct raft_message m = contact_empty_response(q, leader);
     progress_queue(q, &m);
-}
-
-void consensus_heard_leader(struct consensus *q, uint64_t from, uint64_t term)
-{
-    if (q->phase != CONSENSUS_RUNNING || term < q->raft.current_term || consensus_is_leader(q))
-        return;
-    struct raft_message m = {
-        .type = RAFT_APPEND_ENTRIES, .server_id = from, .server_address = NO_ADDRESS};
-    m.append_entries = (struct raft_append_entries){.version = 1, .term = term};
-    driver_receive(q, &m, is_answer_due(q) ? ANSWER_GIVEN : ANSWER_NONE);
-    q->led_term = term;
-    election_heard_leader(q);
-}
-
-void consensus_heard_follower(struct consensus *q, uint64_t from, uint64_t term)
-{
-    if (q->phase != CONSENSUS_RUNNING || term != q->raft.current_term || !consensus_is_leader(q))
-        return;
-    struct raft_message m = empty_response(q, from);
-    driver_receive(q, &m, ANSWER_GIVEN);
 }

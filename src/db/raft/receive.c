@@ -343,3 +343,25 @@ enum rc consensus_receive(struct consensus *q, uint64_t from, struct slice messa
     driver_apply(q);
     return RC_OK;
 }
+
+/* ---- Incomplete messages (contact.h) ---- */
+
+void consensus_heard_leader(struct consensus *q, uint64_t from, uint64_t term)
+{
+    if (q->phase != CONSENSUS_RUNNING || term < q->raft.current_term || consensus_is_leader(q))
+        return;
+    struct raft_message m = {
+        .type = RAFT_APPEND_ENTRIES, .server_id = from, .server_address = NO_ADDRESS};
+    m.append_entries = (struct raft_append_entries){.version = 1, .term = term};
+    driver_receive(q, &m, contact_is_answer_due(q) ? ANSWER_GIVEN : ANSWER_NONE);
+    q->led_term = term;
+    election_heard_leader(q);
+}
+
+void consensus_heard_follower(struct consensus *q, uint64_t from, uint64_t term)
+{
+    if (q->phase != CONSENSUS_RUNNING || term != q->raft.current_term || !consensus_is_leader(q))
+        return;
+    struct raft_message m = contact_empty_response(q, from);
+    driver_receive(q, &m, ANSWER_GIVEN);
+}
