@@ -297,6 +297,7 @@ void flush_hurry(struct state *s)
 void state_await_log(struct state *s, uint64_t index)
 {
     s->flush.early = index;
+    s->flush.logged = min_u64(s->flush.logged, index - 1); /* the WAL may have been truncated */
     changes_hold(s, true);
 }
 
