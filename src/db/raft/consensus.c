@@ -46,6 +46,10 @@ struct consensus *consensus_new(const struct consensus_options *opt)
     raft_set_heartbeat_timeout(&q->raft,
                                opt->heartbeat_ms ? opt->heartbeat_ms : CONSENSUS_HEARTBEAT_MS);
     raft_set_max_inflight_entries(&q->raft, CONSENSUS_INFLIGHT_MAX); /* R10 */
+    /* R18: once the leader has trimmed its log again, libraft ignores the rejections of a follower
+     * that needs a snapshot, until this timeout. Repeating the offer does not restart a transfer.
+     */
+    raft_set_install_snapshot_timeout(&q->raft, 2 * q->raft.heartbeat_timeout);
     q->timeout.fire = on_timeout;
     q->slow_sync.fire = on_slow_sync;
     reads_init(q);
