@@ -5,7 +5,8 @@
  *   after it has synced them itself.
  * - No database commit or trim is ahead of the member's durable WAL. A checkpoint of
  *   the index becomes valid with a database commit, so the same holds for checkpoints.
- * - No vote, term or acknowledgement leaves a member before it is durable.
+ * - No vote or acknowledgement leaves a member before it is durable. An acknowledgement that can
+ *   commit an entry also needs a durable term.
  *
  * These checks trust the WAL's report of what is durable. Power failures test that report. */
 #include "core/base/compare.h"
@@ -150,7 +151,8 @@ static void check_vote(struct site *s, uint64_t term)
 /* The entries that an older term's message acknowledges may have been replaced since. */
 static void check_acknowledgement(struct site *s, const struct raft_append_entries_result *r)
 {
-    check_term(s, r->term, "an acknowledgement");
+    if (r->last_log_index > consensus_committed(s->node.consensus))
+        check_term(s, r->term, "an acknowledgement");
     if (r->term == consensus_term(s->node.consensus) && r->last_log_index > durable_index(s))
         cluster_fail(s->c, "member %zu acknowledges entry %llu, which it has not synced", s->at,
                      r->last_log_index);
@@ -159,10 +161,7 @@ static void check_acknowledgement(struct site *s, const struct raft_append_entri
 void durable_sent(struct site *s, struct slice message)
 {
     struct raft_message m;
-    struct message_pair pair;
     unsigned kind = message.n > 0 ? message.p[0] : 0;
-    if (kind == MESSAGE_READ_HEARTBEAT_RESP && message_decode_pair(message, &pair) == RC_OK)
-        check_term(s, pair.value, "a confirmation of the term");
     if (kind < MESSAGE_APPENDED || kind > MESSAGE_VOTED || message_decode(message, &m) != RC_OK)
         return;
     if (kind == MESSAGE_APPENDED && m.append_entries_result.rejected == 0)

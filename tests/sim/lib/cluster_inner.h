@@ -212,6 +212,7 @@ struct cluster {
     bool changes;         /* this run adds and removes members */
     bool limited;         /* clients have users, limits and tenants (sim/lib/limits_model.h) */
     bool prioritized;     /* members have random leader priorities */
+    bool usual_leases;    /* see node_place */
     bool healing;
     uint64_t healed_ns;
     /* fixed delay of every message in a run without faults (calm.h); otherwise 0 */

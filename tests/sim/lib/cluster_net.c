@@ -168,6 +168,9 @@ static void deliver(struct cluster *c, size_t from, size_t to)
     s->busy = true;
     while (s->up && !s->node.stopped && (rc = frames_next(&p->in, &in, &message)) == RC_OK)
         receive(s, &c->sites[from], message);
+    if (rc == RC_AGAIN)
+        member_receiving(s->node.member, c->sites[from].links.id, c->arrived.n,
+                         frames_part(&p->in));
     if (rc == RC_LIMIT)
         cluster_fail(c, "member %zu sends what is too long for a message", from);
 }

@@ -193,6 +193,7 @@ unsigned site_open(struct site *s)
                                      .byte_limit = c->calm_delay_ns == 0 && c->opt.seed % 7 == 3,
                                      .usual_limits = c->calm_delay_ns != 0,
                                      .usual_segments = c->calm_delay_ns != 0,
+                                     .usual_leases = c->usual_leases,
                                      .checkpoints = c->calm_delay_ns == 0,
                                      .observer = &s->observer,
                                      .changes = s->audit,

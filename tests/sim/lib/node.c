@@ -151,7 +151,7 @@ enum rc node_open(struct node *n, const struct node_place *place, struct err *er
                                  .repairs = place->repairs,
                                  .scrub_ns = place->scrubs ? NODE_SCRUB_NS : 0,
                                  .on_damage = on_damage,
-                                 .lease_checkpoint_ns = NODE_CHECKPOINT,
+                                 .lease_checkpoint_ns = place->usual_leases ? 0 : NODE_CHECKPOINT,
                                  .observer = place->observer,
                                  .changes = place->changes,
                                  .delegate = place->delegate,

@@ -66,6 +66,7 @@ struct node_place {
     /* use the normal limits on pending writes and log length instead of tiny ones */
     bool usual_limits;
     bool usual_segments; /* the WAL's segments, batches and entries have a real server's sizes */
+    bool usual_leases;   /* record the remaining time of leases as seldom as a real server */
     bool checkpoints;    /* write checkpoints of the index, often and in tiny steps */
     struct member_observer *observer; /* may be NULL */
     struct changes_observer *changes; /* may be NULL */

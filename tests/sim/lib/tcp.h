@@ -12,7 +12,7 @@
 #include "core/env/env.h"
 
 #define TCP_PACKET_BYTES 1448u
-#define TCP_UNSENT_BYTES (32u << 10) /* the sender should not write while this much is unsent */
+#define TCP_UNSENT_BYTES (64u << 10) /* the sender should not write while this much is unsent */
 #define TCP_TIMEOUT_MS   200u        /* the first retransmission timeout, without the round trip */
 
 struct tcp_link {         /* {0} is a perfect link */

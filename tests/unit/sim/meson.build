@@ -24,6 +24,7 @@ foreach name : [
   'roster',
   'rounds',
   'schedule',
+  'tcp',
   'v2_model',
   'watchers',
   'workers',
@@ -33,4 +34,12 @@ foreach name : [
     executable('test_' + name, name + '.c',
       dependencies: [folders['db/state'], raft, sim, cmocka]),
     timeout: 120, suite: name in many_seeds ? 'unsanitized' : '', kwargs: tap)
+endforeach
+
+scenario = static_library('sim_scenario', 'scenario.c', dependencies: [sim, cmocka])
+foreach name : ['cluster_ahead', 'cluster_disks', 'cluster_links', 'cluster_placement']
+  test(folder / name,
+    executable('test_' + name, name + '.c', link_with: scenario,
+      dependencies: [folders['server/audit'], sim, cmocka]),
+    timeout: 300, suite: name == 'cluster_ahead' ? '' : 'unsanitized', kwargs: tap)
 endforeach
