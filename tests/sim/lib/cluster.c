@@ -98,7 +98,7 @@ static uint64_t site_due(struct site *s, enum worker_queue *queue)
 static void run_job(struct site *s, enum worker_queue queue)
 {
     schedule_step(&s->schedule, &s->node.workers, queue);
-    if (queue == QUEUE_STORE) /* the log is trimmed after a commit */
+    if (SITE_DISK >> queue & 1)
         durable_note(s);
 }
 

@@ -131,11 +131,10 @@ void durable_applied(struct site *s, const struct wal_entry *e, bool first)
 
 /* ---- Messages ---- */
 
-static void check_term(struct site *s, uint64_t term, const char *what)
+/* A message of an older term has waited in the queue. The next start checks that term. */
+static void check_term(struct site *s, uint64_t term, bool durable, const char *what)
 {
-    if (term > s->durable.term)
-        durable_note(s);
-    if (term > s->durable.term)
+    if (term == consensus_term(s->node.consensus) && !durable)
         cluster_fail(s->c, "member %zu sends %s before term %" PRIu64 " is durable", s->at, what,
                      term);
     s->durable.promised_term = max_u64(s->durable.promised_term, term);
@@ -143,16 +142,16 @@ static void check_term(struct site *s, uint64_t term, const char *what)
 
 static void check_vote(struct site *s, uint64_t term)
 {
-    check_term(s, term, "a vote");
-    if (term == consensus_term(s->node.consensus) && !wal_hard_is_durable(wal_of(s)))
-        cluster_fail(s->c, "member %zu sends a vote that is not durable", s->at);
+    check_term(s, term, wal_hard_is_durable(wal_of(s)), "a vote");
 }
 
 /* The entries that an older term's message acknowledges may have been replaced since. */
 static void check_acknowledgement(struct site *s, const struct raft_append_entries_result *r)
 {
+    /* A vote may follow in a term that is already durable. */
+    bool durable = wal_hard_is_durable(wal_of(s)) || r->term <= s->durable.term;
     if (r->last_log_index > consensus_committed(s->node.consensus))
-        check_term(s, r->term, "an acknowledgement");
+        check_term(s, r->term, durable, "an acknowledgement");
     if (r->term == consensus_term(s->node.consensus) && r->last_log_index > durable_index(s))
         cluster_fail(s->c, "member %zu acknowledges entry %llu, which it has not synced", s->at,
                      r->last_log_index);

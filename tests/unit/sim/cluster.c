@@ -27,7 +27,7 @@ static void one_seed_is_one_history(void **state)
 static bool has_rare_events(const struct cluster_result *sum)
 {
     return sum->forced > 0 && sum->broken_installs > 5 && sum->restores > 0 && sum->stranded > 10 &&
-           sum->pauses > 5;
+           sum->pauses > 5 && sum->power_losses_ahead > 5;
 }
 
 /* Every change to the protocol changes what a seed does, so rare events get further seeds. */
@@ -45,6 +45,9 @@ static void much_happens(void **state)
         sum.pauses += r.pauses;
         sum.disk_errors += r.disk_errors;
         sum.full_disks += r.full_disks;
+        sum.bad_links += r.bad_links;
+        sum.slow_disks += r.slow_disks;
+        sum.power_losses_ahead += r.power_losses_ahead;
         sum.snapshots += r.snapshots;
         sum.broken_installs += r.broken_installs;
         sum.restores += r.restores;
@@ -58,6 +61,7 @@ static void much_happens(void **state)
     }
     assert_true(sum.crashes > 30 && sum.cuts > 10);
     assert_true(sum.disk_errors > 5 && sum.full_disks > 5 && sum.snapshots > 20);
+    assert_true(sum.bad_links > 20 && sum.slow_disks > 20);
     assert_true(sum.changes > 20 && sum.left > 5);
     assert_true(has_rare_events(&sum));
     assert_true(sum.renewals > 100 && sum.watched > 1000 && sum.v2_expired > 100);
