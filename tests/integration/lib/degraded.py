@@ -125,3 +125,9 @@ class RenewedLease:
 
     def exists(self, client: Client) -> bool:
         return client.call(LEASE + "TimeToLive", id=self.id).ttl >= 0
+
+
+def outlast_lease(client: Client, ttl_s: int) -> None:
+    """Wait until a new lease expires. An older lease with this TTL then exists only if it was renewed."""
+    client.put(b"unrenewed", lease=client.call(LEASE + "Grant", ttl=ttl_s).id)
+    wait_for(lambda: not client.range(b"unrenewed", serializable=True).kvs, ttl_s + WAIT_S, "an expiry")

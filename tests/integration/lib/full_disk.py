@@ -10,7 +10,7 @@ NO_SPACE = ("RESOURCE_EXHAUSTED", "etcdserver: mvcc: database space exceeded")
 def fill_disk(root):
     """Take all the room there is; return the file to remove."""
     path = os.path.join(root, "filler")
-    with open(path, "wb", buffering=0) as f:
+    with open(path, "ab", buffering=0) as f:
         for size in (1 << 20, 4096):
             try:
                 while True:

@@ -1,0 +1,91 @@
+"""A member whose disk is full does not lead while another member has room."""
+
+import os
+import time
+
+from cluster import Cluster
+from full_disk import NO_SPACE, can_put, fill_disk, must_hold
+from harness import WAIT_S, check, same, test, wait_for
+
+VALUE = os.urandom(200000)
+
+
+def on_volumes(scratch):
+    cluster = Cluster(scratch)
+    for member in cluster.members:
+        member.volume = scratch.tmpfs(member.name, "size=300m")
+        member.data = member.volume + "/data"
+    return cluster.start()
+
+
+def put(client, acknowledged, errors=(NO_SPACE,)):
+    """Return False if the put fails with one of these errors."""
+    key = b"k/%06d" % len(acknowledged)
+    try:
+        acknowledged[key] = client.put(key, VALUE).header.revision
+    except client.grpc.RpcError as error:
+        check((error.code().name, error.details()) in errors, error)
+    return key in acknowledged
+
+
+def write(client, acknowledged, megabytes):
+    for _ in range(megabytes * 1000000 // len(VALUE)):
+        wait_for(lambda: put(client, acknowledged), WAIT_S, f"put number {len(acknowledged)}")
+
+
+def fill_until_refused(members, client, acknowledged):
+    """Like a runaway log, also take the space that the members free."""
+    # The put that exhausts a follower's space is already in the leader's log, so it can only time out.
+    while put(client, acknowledged, (NO_SPACE, ("UNAVAILABLE", "etcdserver: request timed out"))):
+        check(len(acknowledged) < 1000, "puts are accepted although no quorum has room")
+        for member in members:
+            fill_disk(member.volume)
+
+
+@test("writes continue after the leader's disk is full, and that member catches up once it has room")
+def leader_full(scratch):
+    cluster = on_volumes(scratch)
+    full, client, acknowledged = cluster.leader(), cluster.client(cluster.follower()), {}
+    filler = fill_disk(full.volume)
+    write(client, acknowledged, 40)  # more than the space that the member has reserved
+    cluster.leader(but=full)
+    os.remove(filler)
+    cluster.caught_up(full)
+    must_hold(cluster.client(full), acknowledged, VALUE)
+    cluster.same_data()
+
+
+@test("a follower that was stopped while the leader's disk filled up returns, and writes continue")
+def stopped_follower(scratch):
+    cluster = on_volumes(scratch)
+    full, stopped, acknowledged = cluster.leader(), cluster.follower(), {}
+    stopped.stop()
+    client = cluster.client(cluster.follower())
+    write(client, acknowledged, 20)
+    fill_until_refused([full], client, acknowledged)
+    wait_for(lambda: not put(client, acknowledged), WAIT_S, "a refusal")
+    cluster.start_member(stopped)
+    write(client, acknowledged, 10)
+    must_hold(cluster.client(stopped), acknowledged, VALUE)
+
+
+@test("with all disks full, the leadership does not circle, deletes work, and room brings puts back",
+      tier="ci")
+def all_full(scratch):
+    cluster = on_volumes(scratch)
+    client, acknowledged = cluster.client(cluster.follower()), {}
+    write(client, acknowledged, 4)
+    first_term = client.status().raft_term
+    fillers = [fill_disk(member.volume) for member in cluster.members]
+    fill_until_refused(cluster.members, client, acknowledged)
+    for key, member in zip(list(acknowledged), cluster.members * 4):
+        time.sleep(0.5)  # gives the leadership time to circle
+        same(cluster.client(member).delete(key).deleted, 1)
+        del acknowledged[key]
+    # The members notice their full disks one after another, so each may lead once.
+    moves = client.status().raft_term - first_term
+    check(moves <= 2, "the leader moved", moves, "times")
+    for filler in fillers:
+        os.remove(filler)
+    wait_for(lambda: can_put(client), WAIT_S, "a put")
+    must_hold(client, acknowledged, VALUE)

@@ -1,0 +1,113 @@
+"""A member whose syncs are blocked serves its clients, and loses nothing if it is killed meanwhile."""
+
+import audited
+from auth_session import CHEAP, KV, Session, move_in
+from degraded import LEASE, Degraded
+from full_disk import can_put
+from harness import WAIT_S, check, run, same, test, wait_for
+from limits import set_limits
+
+KEYS = [b"public/%02d" % n for n in range(20)]
+
+
+def serve_while_hung(cluster, member, session, user=None):
+    """Block the member's syncs, and use it. Return the keys that it has acknowledged."""
+    lease = session.good(user, LEASE + "Grant", ttl=600).id
+    others = [other for other in cluster.members if other is not member]
+    elsewhere = Session(others[0].address)
+    elsewhere.tokens = session.tokens
+    member.disk.hang()
+    session.good(user, KV + "Put", key=b"first")
+    sync = member.disk.blocked_sync()
+    wait_for(lambda: any(map(leads, others)), WAIT_S, "a leader with a working disk")
+    for key in KEYS:
+        session.good(user, KV + "Put", key=key, lease=lease)
+        elsewhere.good(user, KV + "Put", key=b"latest", value=key)
+        same(session.good(user, KV + "Range", key=b"latest").kvs[0].value, key)
+        same(session.good(user, LEASE + "KeepAlive", id=lease).ttl, 600)
+    same(member.disk.blocked_sync(), sync, "the blocked sync")
+    return contents(session, user)
+
+
+def leads(member):
+    return b"\netcd_server_is_leader 1" in run(["curl", "-s", member.url + "/metrics"])[1]
+
+
+def contents(session, user=None):
+    kvs = session.good(user, KV + "Range", key=b"public/", range_end=b"public0").kvs
+    same([(kv.key, kv.version) for kv in kvs], [(key, 1) for key in KEYS])
+    return kvs
+
+
+def crash(cluster, member, login=None):
+    """The entries behind the blocked sync were never written, so the restarted member lacks them."""
+    member.kill()
+    member.disk.heal()
+    cluster.start_member(member, login=login)
+    return Session(member.address)
+
+
+def survives(cluster, member):
+    before = serve_while_hung(cluster, member, Session(member.address))
+    same(contents(crash(cluster, member)), before)
+    cluster.same_data()
+    same(len(cluster.alive()), 3)
+
+
+@test("a follower with a blocked sync serves puts, linearizable gets and renewals, and survives kill -9")
+def follower(scratch):
+    cluster = Degraded(scratch).start()
+    survives(cluster, cluster.follower())
+
+
+@test("a leader with a blocked sync hands over, keeps serving, and survives kill -9")
+def leader(scratch):
+    cluster = Degraded(scratch).start()
+    survives(cluster, cluster.leader())
+
+
+@test("the audit log has each put once after a blocked sync and kill -9", tier="ci")
+def with_audit_log(scratch):
+    cluster = Degraded(scratch)
+    for member in cluster.members:
+        member.flags += ["--audit-log", member.data + ".audit"]
+    member = cluster.start().leader()
+    client, path = cluster.client(member), member.data + ".audit"
+    wait_for(lambda: client.call("/moatpb.Limits/Get").level >= 4, WAIT_S, "feature level 4")
+    set_limits(client.call, audit=True)
+    before = serve_while_hung(cluster, member, Session(member.address))
+    check("latest" not in audited.keys_of(path), "the audit log is ahead of the WAL")
+    same(contents(crash(cluster, member)), before)
+    audited.logged(path, KEYS[-1])
+    same([key.encode() for key in audited.keys_of(path) if key.startswith("public/")], KEYS)
+    same(audited.gaps(path), [])
+
+
+@test("a member with a blocked sync accepts logins and checks permissions, and survives kill -9", tier="ci")
+def with_authentication(scratch):
+    cluster = Degraded(scratch, CHEAP).start()
+    member, root = cluster.leader(), ("root", "root-pw")
+    session = Session(member.address)
+    move_in(session)
+    same(session.login(*root), ("OK", None))
+    cluster.caught_up(*cluster.members, login=root)
+    before = serve_while_hung(cluster, member, session, "root")
+    same(session.login("alice", "alice-pw"), ("OK", None))
+    same(contents(session, "alice"), before)
+    same(session("alice", KV + "Put", key=KEYS[0])[0], "PERMISSION_DENIED")
+    session = crash(cluster, member, root)
+    same(session.login(*root), ("OK", None))
+    same(contents(session, "root"), before)
+
+
+@test("no put is acknowledged while the syncs of two members of three are blocked", tier="ci")
+def no_quorum(scratch):
+    cluster = Degraded(scratch).start()
+    hung = cluster.roles()[:2]
+    for member in hung:
+        member.disk.hang()
+    for client in map(cluster.client, cluster.members):
+        client.refused(client.put, b"unsynced", timeout=1)
+    hung[1].disk.heal()
+    for client in map(cluster.client, cluster.members):
+        wait_for(lambda c=client: can_put(c), WAIT_S, "a put with two working disks")
