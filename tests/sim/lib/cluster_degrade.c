@@ -108,24 +108,31 @@ void degrade_disk(struct site *s)
 
 /* ---- The progress check ---- */
 
-/* A cut link needs a third voter that can lead, and reports from all members. */
-static bool can_avoid_cut(struct cluster *c)
+static bool is_voter(const struct site *s)
+{
+    return s && consensus_is_voter(s->node.consensus, s->links.id);
+}
+
+/* A cut link needs a third voter that can lead, and reports from all members. The leadership does
+ * not move for a learner, which serves its clients only local reads. */
+static bool can_avoid_cut(struct cluster *c, const struct site *a, const struct site *b)
 {
     for (struct site *s = site_after(c, NULL); s; s = site_after(c, s))
         if (levels_protocol(s) < CONDITION_PROTOCOL)
             return false;
-    return c->voter_n >= 3;
+    return c->voter_n >= 3 && is_voter(a) && is_voter(b);
 }
 
 void degrade_one(struct site *s)
 {
     enum { CUT, LINK, DISK, KINDS };
     struct cluster *c = s->c;
-    const uint32_t weights[KINDS] = {can_avoid_cut(c) ? c->odds.cut_link_weight : 0,
+    struct site *peer = pick_peer(s);
+    const uint32_t weights[KINDS] = {can_avoid_cut(c, s, peer) ? c->odds.cut_link_weight : 0,
                                      c->odds.bad_link_weight, c->odds.slow_disk_weight};
     size_t kind = odds_choose(&c->rng, weights, KINDS);
     if (kind == CUT)
-        degrade_cut_link(s);
+        in_some_directions(s, peer, cut_direction);
     else if (kind == LINK)
         degrade_links(s);
     else if (kind == DISK)
