@@ -1,6 +1,5 @@
 /* The limits of applying entries ahead of the WAL that random seeds do not reach. */
 #include "db/member/conflict.h"
-#include "db/member/level.h"
 #include "server/audit/log.h"
 #include "unit/sim/scenario.h"
 
@@ -80,8 +79,12 @@ static void applying_ahead_stops_at_its_memory_limit(void **state)
     get_ahead(&s, ahead);
     s.pause_ms = 0;
     for (size_t i = 0; i < PUTS; i++) {
+        if (i == PUTS / 2) /* one leader alone would stop at its limit of unacknowledged bytes */
+            assert_int_equal(
+                member_transfer(s.leader->node.member, s.followers[1]->links.id, MOVE_OPERATOR),
+                RC_OK);
         scenario_put(&s, s.leader, MEGABYTE);
-        scenario_pass(&s, 50);
+        scenario_pass(&s, 200);
     }
     assert_int_equal(scenario_failures(&s), 0);
     assert_in_range(state_unflushed_bytes(ahead->node.state), MEGABYTE,

@@ -155,6 +155,26 @@ static void hung_disks_on_all_members_cause_no_move(void **state)
     scenario_run(3, hang_all);
 }
 
+static void applying_ahead_stops_at_the_limit_of_the_write_buffer(void **state)
+{
+    (void)state;
+    struct scenario s;
+    scenario_init(&s, 3, 1);
+    scenario_start(&s);
+    struct site *slow = s.followers[0];
+    s.pause_ms = 0;
+    scenario_slow_disk(slow, SITE_WAL, SLOW_MS);
+    trouble_hang(slow, SITE_DATABASE, MS(600000));
+    for (size_t i = 0; i < STATE_UNFLUSHED_MAX / MEGABYTE + 8; i++) {
+        scenario_put(&s, s.leader, MEGABYTE);
+        scenario_pass(&s, SLOW_MS);
+    }
+    assert_int_equal(scenario_failures(&s), 0);
+    assert_in_range(state_unflushed_bytes(slow->node.state), STATE_UNFLUSHED_MAX,
+                    STATE_UNFLUSHED_MAX + 2 * MEGABYTE);
+    scenario_fini(&s);
+}
+
 /* ---- Full disks ---- */
 
 /* Only the database's reserve is left. The member notices that at its next commits. */
@@ -233,6 +253,7 @@ int main(void)
         cmocka_unit_test(a_leader_with_a_hung_disk_stays_prompt_and_keeps_its_lease),
         cmocka_unit_test(a_follower_with_a_hung_disk_stays_prompt_and_keeps_its_lease),
         cmocka_unit_test(hung_disks_on_all_members_cause_no_move),
+        cmocka_unit_test(applying_ahead_stops_at_the_limit_of_the_write_buffer),
         cmocka_unit_test(writes_continue_within_three_seconds_if_the_leader_has_no_room),
         cmocka_unit_test(full_disks_on_all_members_cause_no_move_and_allow_deletes),
     };
