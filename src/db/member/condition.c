@@ -37,6 +37,7 @@ void condition_encode(const struct condition_report *report, struct buf *out)
         buf_append_u8(out, (uint8_t)l->state);
         buf_append_u32(out, l->rtt_us);
         buf_append_u32(out, l->rtt_high_us);
+        buf_append_u32(out, l->rtt_peak_us);
     }
 }
 
@@ -90,6 +91,7 @@ enum rc condition_decode(struct slice in, struct condition_report *out)
         l->state = (enum link_state)take_below(&r, LINK_STATE_COUNT);
         l->rtt_us = rd_u32(&r);
         l->rtt_high_us = rd_u32(&r);
+        l->rtt_peak_us = rd_u32(&r);
         require(&r, l->peer > previous);
         previous = l->peer;
     }

@@ -49,6 +49,7 @@ struct condition_link {
     /* Their 95th percentile, without the delays that the members' own traffic or busy processors
      * can explain. A value far above rtt_us indicates packet loss. */
     uint32_t rtt_high_us;
+    uint32_t rtt_peak_us; /* like rtt_high_us, but it also shows rare delays, and for longer */
 };
 
 /* A leadership transfer. */
@@ -65,7 +66,7 @@ struct leader_move {
 struct condition {
     enum disk_state disk;
     bool tight;       /* the disk is nearly full */
-    bool unready;     /* the member starts or stops, or cannot apply entries */
+    bool unready;     /* the member starts or stops, or its database does not keep up */
     int32_t priority; /* --leader-priority */
     uint32_t sync_us; /* the typical duration of the recent WAL syncs; 0 if there are none */
     uint32_t late_us; /* how late the member's timers fire, which shows a busy processor */
@@ -74,7 +75,7 @@ struct condition {
     struct condition_link links[MEMBERS_MAX];
 };
 
-/* The part of a report that measures the round trip. The two clocks are never compared. */
+/* The part of a report that measures the round trip. The two clocks need not agree. */
 struct condition_ping {
     uint64_t sent_ns; /* the sender's clock */
     uint64_t echo_ns; /* sent_ns of the receiver's oldest unanswered report, or 0 */

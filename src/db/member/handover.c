@@ -82,6 +82,16 @@ static unsigned streak_of(const struct member *m)
     return last.streak + (last.term < consensus_term(m->consensus) ? 1u : 0u);
 }
 
+/* Failed attempts and failing disks must not delay the escape from a cut link. */
+static uint8_t streak_after(const struct member *m, enum move_reason reason)
+{
+    bool repeats = m->monitor.handover.latest.term > consensus_term(m->consensus);
+    if (reason == MOVE_OPERATOR || reason == MOVE_LEAVING)
+        return 0;
+    return (uint8_t)min_u64(
+        streak_of(m) + 1, reason == MOVE_LINK_DOWN && !repeats ? UINT8_MAX : PLACEMENT_STREAK_MAX);
+}
+
 /* ---- Moving ---- */
 
 static void log_move(const struct member *m, const struct leader_choice *p)
@@ -105,15 +115,14 @@ static void log_move(const struct member *m, const struct leader_choice *p)
 static enum rc start_transfer(struct member *m, const struct leader_choice *p)
 {
     struct handover *h = &m->monitor.handover;
-    bool requested = p->reason == MOVE_OPERATOR || p->reason == MOVE_LEAVING;
-    const struct leader_move move = {
-        .reason = p->reason,
-        .term = consensus_term(m->consensus) + 1,
-        .from = m->id.member,
-        .to = p->to,
-        .peer = p->peer,
-        .streak = requested ? 0 : (uint8_t)min_u64(streak_of(m) + 1, UINT8_MAX)};
-    enum rc rc = consensus_transfer(m->consensus, p->to);
+    const struct leader_move move = {.reason = p->reason,
+                                     .term = consensus_term(m->consensus) + 1,
+                                     .from = m->id.member,
+                                     .to = p->to,
+                                     .peer = p->peer,
+                                     .streak = streak_after(m, p->reason)};
+    bool under_way = p->to != 0 && p->to == consensus_transferee(m->consensus);
+    enum rc rc = under_way ? RC_OK : consensus_transfer(m->consensus, p->to);
     if (rc != RC_OK)
         return rc;
     h->reach_ms = h->outranked_ms = 0;
@@ -157,10 +166,12 @@ static enum disk_state disk_as_leader(const struct member *m, enum disk_state st
 
 static struct placement_voter describe_voter(const struct member *m, uint64_t id)
 {
+    const struct monitor_link *l = monitor_link_to(m, id);
     return (struct placement_voter){.id = id,
                                     .condition = monitor_report_of(m, id),
                                     .stored = consensus_match(m->consensus, id),
                                     .older = monitor_is_older(m, id),
+                                    .unreported = l && l->heard_ticks > 0 && !l->reported,
                                     .connected = consensus_is_connected(m->consensus, id),
                                     .lags = monitor_lags(m, id),
                                     .removed = members_was_removed(state_members(m->state), id)};
@@ -251,16 +262,14 @@ enum rc member_transfer(struct member *m, uint64_t to, enum move_reason reason)
     }
     if (!consensus_is_leader(m->consensus))
         return RC_NOT_LEADER;
+    uint64_t transferee = consensus_transferee(m->consensus);
     if (to == m->id.member) {
         h->pinned_term = consensus_term(m->consensus);
-        return RC_OK;
+        return transferee == 0 ? RC_OK : RC_NOT_LEADER;
     }
     if (m->delegate)
         return consensus_transfer(m->consensus, to);
-    /* The caller waits for the end of a transfer that is already under way. */
-    uint64_t transferee = consensus_transferee(m->consensus);
-    if (transferee != 0 && (to == 0 || to == transferee))
-        return RC_OK;
+    to = to ? to : transferee;
     const struct leader_choice p = {.reason = reason, .to = to ? to : choose(m, true).to};
     return start_transfer(m, &p);
 }

@@ -9,7 +9,8 @@ static void describe(const struct member *m, struct condition *out)
 {
     const struct monitor *o = &m->monitor;
     monitor_disk_describe(m, out);
-    out->unready = o->handover.leaving || m->stopped[0] || !m->serving.all || member_is_stalled(m);
+    out->unready = o->handover.leaving || m->stopped[0] || !m->serving.all ||
+                   member_is_stalled(m) || env_now_ns(m->env) < o->struggles_until_ns;
     out->priority = m->opt.leader_priority;
     out->late_us = o->late_us;
     out->link_n = 0;

@@ -63,6 +63,10 @@ void monitor_disk_tick(struct member *m)
     struct monitor *o = &m->monitor;
     enum disk_state state = classify(m);
     log_change(m, state);
+    /* If all databases are this slow, each leader in turn would otherwise hand over. */
+    const uint64_t hung_ns = (uint64_t)MONITOR_STORAGE_HUNG_MS * NS_PER_MS;
+    if (monitor_disk_committing_ns(m) >= hung_ns / 2)
+        o->struggles_until_ns = env_now_ns(m->env) + hung_ns;
     uint64_t applied = consensus_applied(m->consensus);
     if (applied != o->applied || !consensus_awaits_disk(m->consensus))
         o->stalled_ms = 0;

@@ -22,6 +22,7 @@ struct monitor_link {
     struct condition_link own; /* what this member reports about the link */
     struct condition report;   /* the peer's last report */
     bool reported;
+    bool caught_up;       /* the peer has caught up with this leader since it was last away */
     bool warned;          /* peer.link_down was the last event that was logged */
     uint64_t heard_ticks; /* the link is down when this many more ticks pass in silence */
     size_t bytes;         /* received during this tick */
@@ -53,9 +54,10 @@ struct monitor {
     uint32_t late_us;
     uint64_t committed[2]; /* the commit index at the last two reviews, oldest first */
     enum disk_state logged_disk;
-    uint64_t applied;    /* at the last tick */
-    uint32_t stalled_ms; /* for how long the disk has kept this member from applying */
-    bool quorum_full;    /* this member leads, and the voters with disk space form no quorum */
+    uint64_t struggles_until_ns; /* a database commit has recently taken long */
+    uint64_t applied;            /* at the last tick */
+    uint32_t stalled_ms;         /* for how long the disk has kept this member from applying */
+    bool quorum_full; /* this member leads, and the voters with disk space form no quorum */
     struct handover handover;
 };
 

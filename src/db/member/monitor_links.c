@@ -2,7 +2,6 @@
 #include "core/base/compare.h"
 #include "core/base/mem.h"
 #include "db/member/inner.h"
-#include "db/member/placement.h"
 
 #include <stdlib.h>
 
@@ -102,27 +101,40 @@ static void set_state(const struct member *m, struct monitor_link *l, enum link_
     l->own.state = state;
 }
 
-/* Return true if a link carries the leader's entries without a delay. */
-static bool is_load_harmless(const struct member *m)
+/* Return true if a link has carried only the entries that this leader sends to every follower. */
+static bool is_comparable(const struct member *m, const struct monitor_link *l)
 {
+    uint64_t loaded_ns = l->round_trip.loaded_ns;
+    return l->caught_up &&
+           (loaded_ns == 0 || env_now_ns(m->env) >= loaded_ns + SAMPLES_MAX * MONITOR_TICK_NS);
+}
+
+/* Traffic does not excuse a link if another link carries the same traffic much faster. But if the
+ * leader has already moved for this peer, the bottleneck is at the peer, and no move will help. */
+static uint32_t compare_with_others(const struct member *m, const struct monitor_link *l,
+                                    uint64_t late_us)
+{
+    const struct leader_move *made = &m->monitor.handover.made;
+    uint64_t excess_us = 0;
+    if (!is_comparable(m, l) || (made->reason == MOVE_LINK_SLOW && made->peer == l->own.peer))
+        return 0;
     for (size_t i = 0; i < m->monitor.link_n; i++) {
-        const struct monitor_link *l = m->monitor.links[i];
-        if (l->own.state == LINK_UP && l->round_trip.sends_load &&
-            l->own.rtt_us < (uint64_t)l->round_trip.base_us + PLACEMENT_GAIN_US)
-            return consensus_is_leader(m->consensus);
+        const struct monitor_link *other = m->monitor.links[i];
+        if (other != l && other->caught_up)
+            excess_us = max_u64(excess_us,
+                                round_trip_excess_us(&l->round_trip, &other->round_trip, late_us));
     }
-    return false;
+    return (uint32_t)excess_us;
 }
 
 static void update_round_trip(const struct member *m, struct monitor_link *l)
 {
-    const struct round_trip *r = &l->round_trip;
+    struct round_trip *r = &l->round_trip;
+    uint64_t late_us = (uint64_t)m->monitor.late_us + l->report.late_us;
     l->own.rtt_us = samples_percentile(&r->all, 50);
-    l->own.rtt_high_us = round_trip_high_us(r, (uint64_t)m->monitor.late_us + l->report.late_us);
-    /* All followers get the same entries, so they cannot explain a constant delay on one link. */
-    bool only_entries = env_now_ns(m->env) >= r->loaded_ns && !monitor_lags(m, l->own.peer);
-    if (only_entries && is_load_harmless(m))
-        l->own.rtt_high_us = (uint32_t)max_u64(l->own.rtt_high_us, samples_percentile(&r->all, 0));
+    l->own.rtt_high_us =
+        (uint32_t)max_u64(round_trip_high_us(r, late_us), compare_with_others(m, l, late_us));
+    l->own.rtt_peak_us = round_trip_end_period(r, late_us);
 }
 
 void monitor_links_tick(struct member *m)
@@ -143,7 +155,10 @@ void monitor_links_tick(struct member *m)
         if (m->hold_n > 0) /* a snapshot has its own connection, but shares the network */
             note_load(m, l);
         set_state(m, l, classify(m, l->own.peer));
-        if (reviews || l->own.rtt_us == 0)
+        l->caught_up = consensus_is_leader(m->consensus) && l->own.state == LINK_UP &&
+                       l->report.disk <= DISK_SLOW &&
+                       (l->caught_up || !monitor_lags(m, l->own.peer));
+        if (reviews || (l->own.rtt_us == 0 && l->round_trip.all.added > 0))
             update_round_trip(m, l);
     }
 }

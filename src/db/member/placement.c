@@ -12,7 +12,7 @@ struct rank {
     const struct placement_voter *voter;
     bool ready;
     enum storing storing;
-    /* The remaining fields are 0 unless every voter's release sends reports. */
+    /* The remaining fields are 0 while a voter is running but sends no reports. */
     size_t reach;
     int32_t priority;
     uint64_t latency_us;
@@ -56,9 +56,12 @@ static void rank_links(const struct placement_view *view, struct rank *r)
         const struct condition_link *l = v == r->voter ? NULL : working_link(r->voter, v);
         if (!l)
             continue;
-        synced_us[r->reach++] =
-            (uint64_t)l->rtt_high_us + (v->condition ? v->condition->sync_us : 0);
-        travel_us += l->rtt_high_us;
+        /* If all links lose a few packets, one of them looks good now and then. So a link that the
+         * next leader would newly depend on must have been good for longer. */
+        bool is_new = v != view->voters && r->voter != view->voters;
+        uint64_t rtt_us = max_u64(l->rtt_high_us, is_new ? l->rtt_peak_us : 0);
+        synced_us[r->reach++] = rtt_us + (v->condition ? v->condition->sync_us : 0);
+        travel_us += rtt_us;
     }
     qsort(synced_us, r->reach, sizeof(*synced_us), compare_u64);
     uint64_t commit_us = r->reach > view->n / 2 ? synced_us[view->n / 2] : UINT32_MAX;
@@ -66,10 +69,10 @@ static void rank_links(const struct placement_view *view, struct rank *r)
         max_u64(commit_us, has_slow_disk(r->voter) ? own->sync_us : 0) + travel_us / r->reach;
 }
 
-static bool has_older_voter(const struct placement_view *view)
+static bool lacks_reports(const struct placement_view *view)
 {
     for (size_t i = 0; i < view->n; i++)
-        if (view->voters[i].older)
+        if (view->voters[i].older || view->voters[i].unreported)
             return true;
     return false;
 }
@@ -80,7 +83,7 @@ static struct rank rank_of(const struct placement_view *view, const struct place
     bool willing = c ? !c->unready && working_link(&view->voters[0], v) : v->older;
     struct rank r = {
         .voter = v, .ready = willing && !v->lags && !v->removed, .storing = storing_of(c)};
-    if (c && !has_older_voter(view)) {
+    if (c && !lacks_reports(view)) {
         r.priority = c->priority;
         rank_links(view, &r);
     }

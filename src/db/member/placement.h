@@ -26,9 +26,10 @@ struct placement_voter {
     const struct condition *condition; /* NULL if the voter is silent or `older` */
     uint64_t stored;                   /* the last entry that is known to be on its disk */
     bool older;                        /* it runs a release that sends no reports */
-    bool connected;                    /* the leader can send to it */
-    bool lags;                         /* it lacks entries that were committed some time ago */
-    bool removed;                      /* it is about to lose its vote */
+    bool unreported; /* its messages arrive, but it does not report to this leader yet */
+    bool connected;  /* the leader can send to it */
+    bool lags;       /* it lacks entries that were committed some time ago */
+    bool removed;    /* it is about to lose its vote */
 };
 
 /* What the leader knows. voters[0] is the leader, whose condition is not NULL. */

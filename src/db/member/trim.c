@@ -142,6 +142,9 @@ void trim_turn(struct member *m)
         return;
     renew_holds(m);
     record_new_segment(m);
+    /* The next commit waits for the WAL, so it cannot be the one that gives the WAL space. */
+    if (wal_is_tight(m->wal) && state_applied(m->state) > wal_durable_index(m->wal))
+        trim_log(m, m->safe_index);
     /* On a full disk, a commit may release the reserve. One segment must not take all of it. */
     wal_set_small(m->wal, state_reserve_shift(m->state) > 0);
     if (is_trim_due(m, state_applied(m->state)))

@@ -121,7 +121,7 @@ static void send(struct consensus *q, struct raft_message *m)
         r->last_log_index = 0;
     }
     /* R1: after a crash that undoes the new term, an earlier leader could still replace entries
-     * that are not committed. So this member does not acknowledge them yet. */
+     * here. So no commit may depend on this acknowledgement. */
     if (m->type == RAFT_APPEND_ENTRIES_RESULT && r->rejected == 0 && !wal_hard_is_durable(q->wal))
         r->last_log_index = min_u64(r->last_log_index, q->raft.commit_index);
     progress_queue(q, m);

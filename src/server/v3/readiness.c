@@ -58,6 +58,9 @@ static bool is_exempt(const struct api *a, const struct rpc_call *call)
     if (call_is_method(call, METHOD_STATUS))
         return member_has_joined(a->member) || readiness_is_founding(a) ||
                *member_conflict(a->member);
+    if (call_is_method(call, METHOD_DEFRAGMENT) || call_is_method(call, METHOD_MOVE_LEADER))
+        return member_is_stalled(a->member) &&
+               !*member_conflict(a->member);    /* these may end the stall */
     if (call_is_method(call, METHOD_LEVEL_GET)) /* reports the state of a switch from etcd */
         return state_etcd_version(a->state) != 0;
     if (call_is_method(call, METHOD_DIAGNOSE))

@@ -48,8 +48,9 @@ static void carry(struct group *g, size_t from, size_t to)
 
 static void greet(struct group *g, size_t from, size_t to)
 {
-    member_set_support(g->m[to].node.member, GROUP_FIRST + from,
-                       member_support(g->m[from].node.member, GROUP_FIRST + from));
+    struct member_support support = member_support(g->m[from].node.member, GROUP_FIRST + from);
+    support.protocol = g->protocol;
+    member_set_support(g->m[to].node.member, GROUP_FIRST + from, support);
 }
 
 void group_connect(struct group *g, size_t i, bool up)

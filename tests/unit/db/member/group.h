@@ -17,6 +17,7 @@ struct group {
     bool up[GROUP_N][GROUP_N];     /* connections, from and to */
     bool silent[GROUP_N][GROUP_N]; /* … on which nothing arrives for now */
     bool stalled[GROUP_N];         /* the member's database commits nothing for now */
+    unsigned protocol;             /* the peer protocol version of new connections */
     unsigned carried;              /* messages */
 };
 

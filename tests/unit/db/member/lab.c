@@ -54,7 +54,8 @@ void lab_close(struct lab *l)
 void lab_turn(struct lab *l)
 {
     node_turn(&l->node);
-    worker_drain(l->node.env.workers, QUEUE_WAL);
+    if (!l->wal_hangs)
+        worker_drain(l->node.env.workers, QUEUE_WAL);
 }
 
 void lab_run(struct lab *l)

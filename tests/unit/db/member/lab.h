@@ -14,6 +14,7 @@ struct lab {
     const struct node_links *links; /* NULL: it is alone */
     const char *name;               /* what it says of itself from the next start on; or NULL */
     const char *client_url;
+    bool wal_hangs;   /* lab_turn does not write the WAL */
     size_t new_bytes; /* the space that the next requests say they need */
 };
 

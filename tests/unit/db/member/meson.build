@@ -6,6 +6,7 @@ foreach name : [
   'conflict',
   'corrupt_check',
   'forward',
+  'handover',
   'leader_rpc',
   'level',
   'lineage',

@@ -73,6 +73,8 @@ static void only_a_much_better_latency_moves_the_leader(void **state)
     assert_true(stays(&c));
     set_link(&c, A, B, LINK_UP, 150);
     assert_true(moves(&c, MOVE_LINK_SLOW, C));
+    c.of[C].links[B].rtt_peak_us = 150000; /* that link was as bad a moment ago */
+    assert_true(stays(&c));
     set_link(&c, A, C, LINK_UP, 60);
     set_link(&c, B, C, LINK_UP, 60);
     assert_true(stays(&c));

@@ -46,6 +46,9 @@ static void traffic_and_late_timers_explain_delays_but_not_the_distance(void **s
     exchange(&e, SAMPLES_MAX, 100);
     assert_int_equal(round_trip_high_us(&e.own, 500000), 40000);
     e.peer.loaded_ns = UINT64_MAX;
+    exchange(&e, SAMPLES_MAX, 100); /* the way back is not loaded, so its 80 ms count */
+    assert_in_range(round_trip_high_us(&e.own, 0), 110000, 120000);
+    e.own.loaded_ns = UINT64_MAX;
     exchange(&e, SAMPLES_MAX, 100);
     assert_int_equal(round_trip_high_us(&e.own, 0), 40000);
     assert_int_equal(round_trip_high_us(&e.peer, 0), 40000);

@@ -273,112 +273,6 @@ static void who_has_a_learner_reads_what_is_committed(void **state)
     lab_fini(l);
 }
 
-/* Return a leader of three that has begun a log write which does not finish. */
-static struct lab *leader_with_a_stuck_write(void)
-{
-    struct lab *l = lab_one_of_three(&lab);
-    consensus_connected(l->consensus, LAB_MEMBER + 1, true);
-    consensus_connected(l->consensus, LAB_MEMBER + 2, true);
-    lab_lead(l);
-    lab_run(l);
-    for (uint64_t idle = 0; idle < 2 * CONSENSUS_ELECTION_MS; idle += CONSENSUS_HEARTBEAT_MS) {
-        lab_confirm(l, 1, wal_next_index(l->wal) - 1);
-        lab_pass_ms(l, CONSENSUS_HEARTBEAT_MS);
-    }
-    lab_propose(l, "x", NULL);
-    consensus_flush(l->consensus); /* and no worker writes it */
-    return l;
-}
-
-/* The first `fast` followers have stored the last entry, and the others have not. Return the time
- * until the leader begins a transfer, or 0 if it does not within limit_ms. */
-static uint64_t ms_until_transfer(struct lab *l, unsigned fast, uint64_t limit_ms)
-{
-    for (uint64_t ms = CONSENSUS_HEARTBEAT_MS; ms <= limit_ms; ms += CONSENSUS_HEARTBEAT_MS) {
-        for (unsigned from = 1; from <= 2; from++)
-            lab_confirm(l, from, wal_next_index(l->wal) - (from <= fast ? 1 : 2));
-        lab_pass_ms(l, CONSENSUS_HEARTBEAT_MS);
-        if (consensus_transferee(l->consensus) != 0)
-            return ms;
-    }
-    return 0;
-}
-
-static void a_leader_whose_disk_hangs_hands_over(void **state)
-{
-    (void)state;
-    struct lab *l = leader_with_a_stuck_write();
-    struct lab_talk t;
-    bool asked = false;
-    assert_in_range(ms_until_transfer(l, 2, CONSENSUS_ELECTION_MS), CONSENSUS_ELECTION_MS / 2,
-                    CONSENSUS_ELECTION_MS);
-    lab_hear(l, (unsigned)(consensus_transferee(l->consensus) - LAB_MEMBER), 4096, &t);
-    for (size_t i = 0; i < t.n; i++)
-        asked = asked || t.v[i].kind == MESSAGE_TIMEOUT_NOW;
-    lab_forget(&t);
-    assert_true(asked);
-    lab_run(l);
-    lab_fini(l);
-}
-
-static void a_leader_stays_while_the_other_disks_are_as_slow(void **state)
-{
-    (void)state;
-    struct lab *l = leader_with_a_stuck_write();
-    assert_int_equal(ms_until_transfer(l, 0, 2 * CONSENSUS_ELECTION_MS), 0);
-    assert_int_equal(ms_until_transfer(l, 1, 2 * CONSENSUS_ELECTION_MS), 0);
-    /* The leader's disk may finish a little later than the others. */
-    assert_int_equal(ms_until_transfer(l, 2, CONSENSUS_ELECTION_MS / 2), 0);
-    lab_run(l);
-    assert_int_equal(ms_until_transfer(l, 2, 2 * CONSENSUS_ELECTION_MS), 0);
-    assert_true(consensus_is_leader(l->consensus));
-    lab_fini(l);
-}
-
-static void a_leader_whose_disk_hangs_does_not_wait_for_a_lagging_follower_forever(void **state)
-{
-    (void)state;
-    struct lab *l = leader_with_a_stuck_write();
-    assert_in_range(ms_until_transfer(l, 1, 6 * CONSENSUS_ELECTION_MS), 5 * CONSENSUS_ELECTION_MS,
-                    6 * CONSENSUS_ELECTION_MS);
-    assert_int_equal(consensus_transferee(l->consensus), LAB_MEMBER + 1);
-    lab_run(l);
-    lab_fini(l);
-}
-
-static void a_leader_stays_if_all_disks_hang(void **state)
-{
-    (void)state;
-    struct lab *l = leader_with_a_stuck_write();
-    assert_int_equal(ms_until_transfer(l, 0, 8 * CONSENSUS_ELECTION_MS), 0);
-    assert_true(consensus_is_leader(l->consensus));
-    lab_run(l);
-    lab_fini(l);
-}
-
-static void stays_after_a_follower_is_lost(bool had_stored)
-{
-    struct lab *l = leader_with_a_stuck_write();
-    if (had_stored)
-        lab_confirm(l, 2, wal_next_index(l->wal) - 1);
-    consensus_connected(l->consensus, LAB_MEMBER + 2, false);
-    for (uint64_t ms = 0; ms < 8 * CONSENSUS_ELECTION_MS; ms += CONSENSUS_HEARTBEAT_MS) {
-        lab_confirm(l, 1, wal_next_index(l->wal) - 1);
-        lab_pass_ms(l, CONSENSUS_HEARTBEAT_MS);
-        assert_int_equal(consensus_transferee(l->consensus), 0);
-    }
-    assert_true(consensus_is_leader(l->consensus));
-    lab_run(l);
-    lab_fini(l);
-}
-
-static void a_leader_whose_disk_hangs_stays_if_the_others_lack_a_quorum(void **state)
-{
-    (void)state;
-    stays_after_a_follower_is_lost(false);
-    stays_after_a_follower_is_lost(true);
-}
-
 static void a_start_finishes_what_takes_long(void **state)
 {
     (void)state;
@@ -470,11 +364,6 @@ int main(void)
         cmocka_unit_test(reads_see_what_was_acknowledged_before),
         cmocka_unit_test(an_entry_may_take_several_turns),
         cmocka_unit_test(who_has_a_learner_reads_what_is_committed),
-        cmocka_unit_test(a_leader_whose_disk_hangs_hands_over),
-        cmocka_unit_test(a_leader_stays_while_the_other_disks_are_as_slow),
-        cmocka_unit_test(a_leader_whose_disk_hangs_does_not_wait_for_a_lagging_follower_forever),
-        cmocka_unit_test(a_leader_stays_if_all_disks_hang),
-        cmocka_unit_test(a_leader_whose_disk_hangs_stays_if_the_others_lack_a_quorum),
         cmocka_unit_test(a_start_finishes_what_takes_long),
         cmocka_unit_test(who_does_not_lead_drops),
         cmocka_unit_test(a_log_that_fails_applies_nothing_more),

@@ -293,8 +293,13 @@ static void small_messages_pass_entries_that_must_wait(void **state)
     consensus_send(l->consensus, LAB_MEMBER + 2, SLICE_LIT("\x41 second"));
     lab_hear(l, 2, 100000, &t);
     assert_int_equal(t.entries, window);
-    assert_int_equal(t.v[t.n - 2].kind, 0x40);
-    assert_int_equal(t.v[t.n - 1].kind, 0x41);
+    assert_int_equal(t.v[1].kind, 0x40); /* after the first batch */
+    assert_int_equal(t.v[2].kind, 0x41);
+    lab_forget(&t);
+    consensus_send(l->consensus, LAB_MEMBER + 2, SLICE_LIT("\x42 while the window is full"));
+    lab_hear(l, 2, 100000, &t);
+    assert_int_equal(t.n, 1);
+    assert_int_equal(t.v[0].kind, 0x42);
     lab_forget(&t);
     lab_confirm(l, 2, 11 + window);
     lab_hear(l, 2, 100000, &t);
