@@ -191,6 +191,7 @@ advertised client URL, including *http* URLs, even if the endpoints use TLS.
 
 *move-leader* <memberID | name>
 	Transfers leadership to another member.
+	Priorities and latency do not move that leader again, but a failed disk or link does.
 
 *member add* <memberName>
 	Adds a member.

@@ -59,6 +59,7 @@ Fixes never contain the password.
 	_rule_, _fix_, and possibly _cis_. Without a subcommand, the object also has the lists _checked_ and _not\_checked_
 	(_what_, _why_), _connection_ (_source_, _endpoints_) and _backups_.
 
+	If the leadership was handed over, _leader\_move_ has the sentence that says why.
 	The object _switch_ has _details_ and a _state_: _unchecked_, _possible_, _refused_, _reversible_, _irreversible_ or _finished_.
 
 	Each backup has _id_, _target_, _source_ (_report_ or _bucket_), _oldest\_revision_, _newest\_revision_,
@@ -137,7 +138,13 @@ _member-isolated_, _member-lag_ (error)
 	A member has no leader, its reads time out, or it lags by 5000 entries.
 
 _peer-link-down_ (warning)
-	Two followers cannot connect to each other.
+	The link between two working members is down in one or both directions. A member's links are not checked in its first 10 seconds.
+
+_peer-link-lossy_, _peer-link-slow_ (warning)
+	A link loses packets, or takes over twice as long as the route through a third member. Distance alone is not reported.
+
+_disk-hung_ (error), _disk-slow_ (warning)
+	A write to a member's disk has been running for an election timeout, or its syncs take 100 ms or more.
 
 _member-unreachable_, _member-url-wrong_, _client-url-dead_ (warning)
 	A running member cannot be reached at its advertised client URL.

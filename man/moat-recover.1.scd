@@ -13,6 +13,9 @@ moat-recover - recover a cluster that has permanently lost its quorum
 Run *report --stop* on every member that still has its disk, and *compare* the reports. Run *take* on the member with
 the newest data, and add the others as new members.
 
+An acknowledged write is on the disks of a quorum, but perhaps not on the disk of the member that answered.
+Do not choose a member for *take* or *--force-new-cluster* because clients used it; compare the reports.
+
 *report* and *take* find this machine's member as *moat-doctor*(1) does, including one that runs as etcd.service. They need
 *--data-dir* only if no service or usual configuration names the directory, or if the machine has several members. If root
 runs them, they switch to the account that owns the data. They refuse if a directory or link on the way to the data belongs to an

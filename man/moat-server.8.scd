@@ -132,7 +132,8 @@ Peer URLs serve */members* and */version*.
 
 */livez*, */readyz*
 	200 or 503. *?verbose* lists the checks, and *?exclude=NAME* skips one. */readyz/*_NAME_ and
-	*/livez/serializable\_read* run a single check.
+	*/livez/serializable\_read* run a single check. */readyz* and */health* fail while the
+	member applies no writes because its disk has fallen too far behind.
 
 */metrics*
 	Prometheus metrics, under etcd's names or with the prefix moat\_.

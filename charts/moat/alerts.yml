@@ -15,7 +15,7 @@ groups:
         annotations: {summary: "{{ $labels.instance }} has no leader and cannot accept writes. Check that a quorum of members is running and reachable."}
       - alert: MoatNoSpace
         expr: moat_no_space > 0
-        annotations: {summary: "{{ $labels.instance }} rejects writes because its disk is full or its database quota is exceeded. See docs/howto/troubleshooting.md."}
+        annotations: {summary: "{{ $labels.instance }} rejects writes because its disk is full or its database quota is exceeded. If only its disk is full, the other members still accept writes. See docs/howto/troubleshooting.md."}
       - alert: MoatQuotaNearlyUsed
         expr: etcd_mvcc_db_total_size_in_use_in_bytes / etcd_server_quota_backend_bytes > 0.8
         for: 5m
@@ -83,6 +83,31 @@ groups:
       - alert: MoatScrubOverdue
         expr: time() - (moat_scrub_last_completion_timestamp_seconds > 0 or process_start_time_seconds) > (moat_scrub_interval_seconds > 0) + 86400
         annotations: {summary: "{{ $labels.instance }} has not verified its data for {{ $value | humanizeDuration }}. A full disk and defragmentation postpone the scrub."}
+
+  # Each member reports the links and disks of all members that it hears, so these rules combine the reports.
+  # The labels hold member IDs, and the summaries look up each member's instance.
+  - name: moat-placement
+    rules:
+      - alert: MoatLinkDown
+        expr: max without (instance, pod) (moat_link_state{state="down"} unless on (link) moat_link_state{state="one_way"})
+        for: 1m
+        annotations: {summary: "The link between the members {{ $labels.from }}{{ range printf `etcd_server_id{server_id='%s'}` $labels.from | query }} ({{ .Labels.instance }}){{ end }} and {{ $labels.to }}{{ range printf `etcd_server_id{server_id='%s'}` $labels.to | query }} ({{ .Labels.instance }}){{ end }} is down. Run moat doctor."}
+      - alert: MoatLinkOneWay
+        expr: max without (instance, pod) (moat_link_state{state="one_way"})
+        for: 1m
+        annotations: {summary: "Messages from member {{ $labels.from }}{{ range printf `etcd_server_id{server_id='%s'}` $labels.from | query }} ({{ .Labels.instance }}){{ end }} do not reach member {{ $labels.to }}{{ range printf `etcd_server_id{server_id='%s'}` $labels.to | query }} ({{ .Labels.instance }}){{ end }}, but the other direction works. Check the firewalls."}
+      # Loss comes in bursts, so this rule does not require it in every scrape.
+      - alert: MoatLinkDegraded
+        expr: max without (instance, pod) (max_over_time(moat_link_state{state=~"lossy|slow"}[3m]))
+        for: 10m
+        annotations: {summary: "The link between the members {{ $labels.from }}{{ range printf `etcd_server_id{server_id='%s'}` $labels.from | query }} ({{ .Labels.instance }}){{ end }} and {{ $labels.to }}{{ range printf `etcd_server_id{server_id='%s'}` $labels.to | query }} ({{ .Labels.instance }}){{ end }} is {{ $labels.state }}. Run moat doctor."}
+      - alert: MoatDiskHung
+        expr: max without (instance, pod) (moat_member_disk_state{state="hung"})
+        for: 1m
+        annotations: {summary: "The disk of member {{ $labels.member }}{{ range printf `etcd_server_id{server_id='%s'}` $labels.member | query }} ({{ .Labels.instance }}){{ end }} does not respond. Read that machine's kernel log."}
+      - alert: MoatLeaderMoved
+        expr: increase(moat_leader_moves_total{reason=~"disk_.*|link_down"}[15m]) > 0
+        annotations: {summary: "{{ $labels.instance }} has handed over the leadership because of a fault: {{ $labels.reason }}. Run moat doctor."}
 
   # The standby and the leader both report the lag, so the alert fires in either site.
   - name: moat-standby

@@ -70,6 +70,7 @@ def states(scratch):
         browser.shows("title", "Healthy")
         browser.shows("#members", "Leader")
         browser.shows("#members tbody th b", "m1\nm2\nm3")
+        browser.shows("#links td:first-child", "m1 \u2013 m2\nm1 \u2013 m3\nm2 \u2013 m3")
         looks_right(browser, web, "healthy")
 
         if scratch.kind == "moat":  # etcd reports no key names

@@ -109,7 +109,8 @@ def alerts(scratch):
         pages = backup_metrics(scratch) + fetch(server.url + "/metrics")
         pages += fetch(f"http://localhost:{port}/metrics")
     # Only a cluster from `moat init` has an attendant; tests/integration/setup checks that series.
-    same(asked - set(re.findall(r"(?m)^(\w+)", pages)), {"moat_ca_attended"})
+    # A link needs two running members; test_doctor_faults.py checks that series.
+    same(asked - set(re.findall(r"(?m)^(\w+)", pages)), {"moat_ca_attended", "moat_link_state"})
 
 
 def expiring(kind, days):
@@ -137,8 +138,25 @@ def scrubbed(at, hours, started=1):
             "process_start_time_seconds": f"{started}+0x51"}
 
 
+def link(state, values="1+0x30", instance="a", ends=(1, 2)):
+    labels = f'instance="{instance}",link="1-2",from="{ends[0]}",to="{ends[1]}",state="{state}"'
+    return {f"moat_link_state{{{labels}}}": values}
+
+
 # Series with a sample each minute, and all alerts that fire after half an hour.
 SITUATIONS = [
+    (link("up"), []),
+    (link("down", "_x30 1"), []),
+    (link("down") | link("down", instance="b"), ["MoatLinkDown"]),
+    (link("down") | link("one_way", instance="b", ends=(2, 1)), ["MoatLinkOneWay"]),
+    (link("lossy", "_x25 1+0x5"), []),
+    (link("lossy", "1 stale " * 16), ["MoatLinkDegraded"]),
+    (link("slow") | link("slow", instance="b"), ["MoatLinkDegraded"]),
+    ({'moat_member_disk_state{member="1",state="ok"}': "1+0x30"}, []),
+    ({'moat_member_disk_state{member="1",state="hung"}': "1+0x30"}, ["MoatDiskHung"]),
+    ({'moat_leader_moves_total{reason="priority"}': "0+0x25 1+0x5"}, []),
+    ({'moat_leader_moves_total{reason="disk_full"}': "0 1+0x30"}, []),
+    ({'moat_leader_moves_total{reason="disk_full"}': "0+0x25 1+0x5"}, ["MoatLeaderMoved"]),
     (expiring("certificate", 8), []),
     (expiring("certificate", 6), ["MoatCertificateEnds"]),
     (expiring("certificate", -1), ["MoatCertificateEnds", "MoatCertificateExpired"]),
@@ -245,7 +263,7 @@ def run_cases(scratch, cases, interval):
     check(status == 0, out.decode(), err.decode())
 
 
-@test("each alert for certificates, storage, backups, the standby and the hub fires only when it should")
+@test("each alert for certificates, storage, links, backups, standbys and hubs fires only when it should")
 def alerts_fire(scratch):
     with open(ALERTS, encoding="utf-8") as file:
         rules = file.read().partition("- name: moat-certificates")[2]
@@ -253,6 +271,20 @@ def alerts_fire(scratch):
     same(tested, set(re.findall(r"alert: (\w+)", rules)))
     simulate(scratch, SITUATIONS, "1m", "30m")
     simulate(scratch, LONG_SITUATIONS, "1h", "51h")
+
+
+@test("an alert about a link gives the IDs of both ends, and the instance of each end that is scraped")
+def link_is_named(scratch):
+    series = link("one_way", ends=(2, 1)) | {'etcd_server_id{instance="a",server_id="2"}': "1+0x30"}
+    summary = ("Messages from member 2 (a) do not reach member 1, but the other direction works. "
+               "Check the firewalls.")
+    alert = {"exp_labels": {"link": "1-2", "from": "2", "to": "1", "state": "one_way"},
+             "exp_annotations": {"summary": summary}}
+    run_cases(scratch, [{
+        "interval": "1m",
+        "input_series": [{"series": name, "values": values} for name, values in series.items()],
+        "alert_rule_test": [{"alertname": "MoatLinkOneWay", "eval_time": "5m", "exp_alerts": [alert]}],
+    }], "1m")
 
 
 @test("MoatStandbyLags names the standby, or gives its ID if it has never started")

@@ -21,5 +21,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     must(metric_find_count(text, "a") >= 0);
     metric_histogram_find(text, "a", &histogram);
     (void)metric_quantile(&histogram, NULL, 0.99);
+    struct slice rest = text;
+    for (struct metric_line line; metric_next_line(&rest, "a", &line);)
+        must(line.value >= 0 && metric_line_label(&line, "b").n <= line.labels.n);
     return 0;
 }

@@ -26,12 +26,13 @@ static void check_escaped(struct slice text, size_t max)
     }
 }
 
-static size_t count_tags(struct slice text, double number)
+static size_t count_tags(struct slice text, double number, size_t members)
 {
     static struct view view;
     AUTO(buf_fini) struct buf page = {0};
     size_t tags = 0;
     full_view(text, number, &view);
+    view.members_n = members;
     for (size_t i = 0; i < view.findings_n && text.n > 100; i++)
         view.findings[i].fix.n = 100; /* a longer fix may be replaced by other elements */
     page_render(&view, PAGE_LIVE, FULL_VIEW_TIME, &page);
@@ -50,6 +51,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     const struct slice text = slice_skip(slice_of(data, size), sizeof(number));
     check_escaped(text, data[0]);
     check_escaped(text, SIZE_MAX / 2);
-    must(count_tags(text, number) == count_tags(SLICE_LIT("a"), number));
+    size_t members = VIEW_MEMBERS_MAX - data[1] % VIEW_MEMBERS_MAX;
+    must(count_tags(text, number, members) == count_tags(SLICE_LIT("a"), number, members));
     return 0;
 }

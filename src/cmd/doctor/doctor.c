@@ -15,6 +15,7 @@
 #include "setup/connect/flags.h"
 #include "setup/invite/invitation.h"
 
+#include <stdlib.h>
 #include <unistd.h>
 
 /* An election or a change of members passes in a moment. If a survey that took less than QUICK_MS
@@ -56,6 +57,7 @@ struct doctor {
     struct switch_summary summary;
     const char *data_dir; /* may be NULL */
     int64_t now_s;
+    char *leader_move; /* may be NULL */
     bool unexamined;
 };
 
@@ -137,7 +139,8 @@ static bool may_pass(const struct survey_result *r, const struct cluster_context
     bool passing = false;
     cluster_examine(r, context, &trial);
     for (size_t i = 0; i < trial.n; i++)
-        passing |= (trial.v[i].rule->about & (CLUSTER_RULE_STATE | CLUSTER_RULE_TRANSIENT)) != 0;
+        passing |= (trial.v[i].rule->about &
+                    (CLUSTER_RULE_STATE | CLUSTER_RULE_MEASURED | CLUSTER_RULE_TRANSIENT)) != 0;
     rule_report_fini(&trial);
     return passing && r->reference;
 }
@@ -204,6 +207,7 @@ static const struct survey_result *examine_cluster(struct doctor *d)
     } else {
         cluster_examine(r, &d->context, &d->report);
         d->unexamined = !r->reference;
+        d->leader_move = cluster_describe_move(r);
     }
     ca_close(&ca);
     d->context.ca = NULL;
@@ -265,6 +269,8 @@ static void print_report(const struct cli *cli, const struct doctor *d)
         doctor_write_summary_json(&d->report, &used, &w);
         if (d->machine.note)
             JSON_PUT(&w, "note", STR(d->machine.note));
+        if (d->leader_move)
+            JSON_PUT(&w, "leader_move", STR(d->leader_move));
         backups_write_json(&d->backups, &w);
         switch_summary_write_json(&d->summary, &w);
         json_finish_line(&w);
@@ -272,6 +278,8 @@ static void print_report(const struct cli *cli, const struct doctor *d)
         AUTO(buf_fini) struct buf facts = {0};
         if (d->machine.note)
             buf_printf(&facts, "Note: %s\n", d->machine.note);
+        if (d->leader_move)
+            buf_printf(&facts, "%s\n", d->leader_move);
         backups_print(&d->backups, &facts);
         switch_summary_print(&d->summary, &facts);
         doctor_print_summary(&d->report, &used, buf_slice(&facts), &out);
@@ -320,6 +328,7 @@ int moat_doctor(struct cli *cli)
     }
     bucket_free(d.bucket);
     switch_summary_fini(&d.summary);
+    free(d.leader_move);
     survey_free(d.survey);
     connect_close(&d.connection);
     machine_fini(&d.machine);

@@ -88,20 +88,24 @@ static void describe_use(const struct exam *e, const struct survey_member *m, st
 
 static bool has_full_disk(const void *subject, struct rule_values *w)
 {
-    const struct exam *e = exam_of(subject);
-    for (size_t i = 0; i < e->r->members_n; i++) {
-        const struct survey_member *m = &e->r->members[i];
-        for (size_t k = 0; m->answered && k < m->server->status.errors_n; k++) {
-            if (!slice_is(m->server->status.errors[k], etcd_error_text(ETCD_NO_SPACE)))
-                continue;
-            WORD(w->who, "%s", say_name(e, m->listed));
-            w->fix = mem_printf("%s  # then free space on the disk of the data directory",
-                                say_on_host(e, m, "df -h"));
-            return true;
-        }
+    const struct subject *s = subject;
+    for (size_t k = 0; s->member->answered && k < s->server->status.errors_n; k++) {
+        if (!slice_is(s->server->status.errors[k], etcd_error_text(ETCD_NO_SPACE)))
+            continue;
+        WORD(w->who, "%s", say_name(s->e, s->member->listed));
+        w->fix = mem_strdup(say_on_host(s->e, s->member, "df -h"));
+        return true;
     }
     return false;
 }
+
+static const struct diag_rule full_disk_rule = {
+    "disk-full",
+    has_full_disk,
+    "the disk of member {who} is full, so it rejects writes",
+    DISK_FULL_RULE,
+    "{fix}" DISK_FULL_ADVICE,
+    STATE};
 
 #define IF_STILL_FULL                                                                              \
     "  # discards old revisions; if that is not enough, delete keys or raise "                     \
@@ -149,8 +153,6 @@ static bool is_never_compacted(const void *subject, struct rule_values *w)
 }
 
 static const struct diag_rule space_rules[] = {
-    {"disk-full", has_full_disk, "the disk of member {who} is full, so it rejects writes",
-     "a member needs free disk space for its log and database", "{fix}", STATE, .last = true},
     {"alarm-nospace", has_space_alarm,
      "the NOSPACE alarm is raised, so the cluster rejects writes; {got}",
      "the database must stay below --quota-backend-bytes", "{fix}", STATE, .last = true},
@@ -344,7 +346,14 @@ void examine_data(struct exam *e)
 {
     const struct subject cluster = {.e = e};
     const char *where = say_cluster(e);
-    (void)rule_apply(space_rules, ARRAY_LEN(space_rules), e->about, &cluster, where, e->report);
+    bool has_room = true;
+    for (size_t i = 0; i < e->r->members_n; i++) {
+        const struct survey_member *m = &e->r->members[i];
+        has_room &= rule_apply(&full_disk_rule, 1, e->about, &(struct subject){e, m, m->server},
+                               where, e->report);
+    }
+    if (has_room)
+        (void)rule_apply(space_rules, ARRAY_LEN(space_rules), e->about, &cluster, where, e->report);
     if (!e->split)
         (void)rule_apply(consistency_rules, ARRAY_LEN(consistency_rules), e->about, &cluster, where,
                          e->report);

@@ -2,6 +2,7 @@
 #ifndef MOAT_DOCTOR_CLUSTER_INNER_H
 #define MOAT_DOCTOR_CLUSTER_INNER_H
 
+#include "doctor/cluster/conditions.h"
 #include "doctor/cluster/rules.h"
 
 #include <stdio.h>
@@ -10,10 +11,14 @@
 
 /* The values of diag_rule.about. */
 #define STATE    CLUSTER_RULE_STATE
+#define MEASURED CLUSTER_RULE_MEASURED
 #define THOROUGH 1u
 
 #define PEER_REFUSED_RULE                                                                          \
     "all members must accept each other's peer certificates and belong to one cluster"
+#define PEER_LINK_RULE   "every member must be able to reach the peer URLs of the others"
+#define DISK_FULL_RULE   "a member needs free disk space for its log and database"
+#define DISK_FULL_ADVICE "  # then free space on the disk of the data directory"
 
 struct exam {
     const struct survey_result *r;
@@ -23,6 +28,7 @@ struct exam {
     unsigned about;      /* the rules that the survey's depth allows */
     size_t earlier_n;    /* the findings about this machine, at the start of the report */
     bool has_quorum;
+    struct conditions conditions;
     /* Set by earlier rules, so that later ones do not report the consequences. */
     bool split;          /* the endpoints are in different clusters, or have different histories */
     bool member_trouble; /* a finding, here or about this machine, concerns the members */
@@ -56,6 +62,14 @@ void examine_custody(struct exam *e);      /* custody_rules.c */
 
 /* Return the member whose swap would start the takeover, or NULL. level may be NULL. */
 const struct pb_level_member *switch_last_etcd(const struct pb_level_response *level);
+
+/* ---- condition_rules.c ---- */
+
+const struct disk_facts *exam_disk(const struct exam *e, const struct survey_member *m);
+void examine_disks(const struct exam *e);
+/* failed says for each member whether its own fault explains the state of its links. */
+void examine_links(const struct exam *e, const bool *failed);
+void exam_record_conditions(const struct exam *e);
 
 /* ---- peer_refusal.c ---- */
 

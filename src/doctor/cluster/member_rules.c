@@ -7,8 +7,6 @@
 
 /* etcd rejects requests when a member is this far behind (maxGapBetweenApplyAndCommitIndex). */
 #define LAG_ENTRIES_MAX 5000u
-/* Members that have run for less time may still be connecting to each other. */
-#define SETTLE_S 10
 
 /* Return true if a member that has answered is connected to m. */
 static bool is_seen_by_peers(const struct exam *e, const struct survey_member *m)
@@ -147,6 +145,7 @@ static bool is_behind(const void *subject, struct rule_values *w)
 {
     const struct subject *s = subject;
     if (!s->member->answered || s->server->reads == SURVEY_YES ||
+        exam_disk(s->e, s->member)->state == SEEN_DISK_HUNG ||
         (s->server->reads != SURVEY_NO && s->member->lag < LAG_ENTRIES_MAX))
         return false;
     const char *error = say_link_error(s->e, s->member);
@@ -167,10 +166,10 @@ static bool has_settled(const struct exam *e, const struct survey_member *m)
 {
     int64_t started_s =
         m->answered ? metric_find_count(m->server->metrics, "process_start_time_seconds") : 0;
-    return started_s > 0 && e->r->now_s - started_s > SETTLE_S && m->server->has_leader;
+    return started_s > 0 && e->r->now_s - started_s > CONDITIONS_SETTLE_S && m->server->has_leader;
 }
 
-/* The cluster works as long as neither end of the broken link is the leader. */
+/* For members of earlier releases; condition_rules.c has the links that the members measure. */
 static bool has_broken_link(const void *subject, struct rule_values *w)
 {
     const struct subject *s = subject;
@@ -178,6 +177,9 @@ static bool has_broken_link(const void *subject, struct rule_values *w)
         const struct survey_member *other = &s->e->r->members[i];
         const struct pb_peer_link *link = peer_link_of(s->member, other->listed->id);
         const struct pb_peer_link *back = peer_link_of(other, s->member->listed->id);
+        size_t own = (size_t)(s->member - s->e->r->members);
+        if (conditions_link(&s->e->conditions, own, i)->state >= SEEN_LINK_DOWN)
+            continue;
         if (!link || link->connected || link->error.n == 0 || !has_settled(s->e, other) ||
             (other < s->member && back && !back->connected))
             continue;
@@ -232,15 +234,13 @@ static const struct diag_rule member_rules[] = {
      "a member serves clients only after it has caught up with the leader", "{fix}", STATE,
      .last = true},
     {"member-isolated", is_isolated,
-     "the member has no leader, although the other members have one{got}",
-     "every member must be able to reach the peer URLs of the others", "{fix}", STATE,
-     .last = true},
+     "the member has no leader, although the other members have one{got}", PEER_LINK_RULE, "{fix}",
+     STATE, .last = true},
     {"member-lag", is_behind, "{want}the member lags behind the leader by {who} entries{got}",
      "a member must keep up with the leader to serve reads and to take over", "{fix}", STATE,
      .last = true},
     {"peer-link-down", has_broken_link, "the member cannot connect to member {who}: {got}",
-     "every member must be able to reach the peer URLs of the others", "{fix}", THOROUGH,
-     .warning = true},
+     PEER_LINK_RULE, "{fix}", THOROUGH, .warning = true},
     {"learner-not-promoted", is_idle_learner,
      "the member is a learner and has not been promoted, so it does not vote",
      "a learner adds no fault tolerance until it is promoted", "{fix}",
@@ -318,12 +318,15 @@ static bool is_exempt(const struct exam *e, const struct survey_member *m)
 void examine_members(struct exam *e)
 {
     size_t before = e->report->n;
+    bool *failed = arena_zalloc(e->texts, e->r->members_n * sizeof(*failed));
     for (size_t i = 0; i < e->r->members_n; i++) {
         const struct survey_member *m = &e->r->members[i];
         if (!is_exempt(e, m))
-            (void)rule_apply(member_rules, ARRAY_LEN(member_rules), e->about,
-                             &(struct subject){e, m, m->server}, say_place(e, m), e->report);
+            failed[i] = !rule_apply(member_rules, ARRAY_LEN(member_rules), e->about,
+                                    &(struct subject){e, m, m->server}, say_place(e, m), e->report);
+        failed[i] |= exam_disk(e, m)->state == SEEN_DISK_UNKNOWN; /* no member hears it */
     }
+    examine_links(e, failed);
     if (e->report->n == before)
         (void)rule_apply(size_rules, ARRAY_LEN(size_rules), e->about, &(struct subject){.e = e},
                          say_cluster(e), e->report);

@@ -3,6 +3,8 @@ lib = static_library(folder.underscorify(), files(
   'answers.c',
   'backup_rules.c',
   'backups.c',
+  'condition_rules.c',
+  'conditions.c',
   'custody_rules.c',
   'damage_rules.c',
   'data_rules.c',

@@ -38,15 +38,38 @@ struct slice metric_find_label(struct slice page, const char *name, const char *
         struct slice line = slice_take_until(&page, '\n');
         if (!slice_has_prefix(line, want) || line.n == want.n || line.p[want.n] != '{')
             continue;
-        line = slice_skip(line, want.n + 1);
-        while (line.n > 0) {
-            struct slice key = slice_take_until(&line, '=');
-            (void)slice_take_until(&line, '"');
-            struct slice value = slice_take_until(&line, '"');
-            if (slice_is(key, label))
-                return value;
-            (void)slice_take_until(&line, ',');
+        const struct metric_line found = {.labels = slice_skip(line, want.n + 1)};
+        struct slice value = metric_line_label(&found, label);
+        if (value.n > 0)
+            return value;
+    }
+    return SLICE_LIT("");
+}
+
+bool metric_next_line(struct slice *page, const char *prefix, struct metric_line *out)
+{
+    while (page->n > 0) {
+        struct slice rest = slice_take_until(page, '\n');
+        if (!slice_has_prefix(rest, slice_str(prefix)))
+            continue;
+        struct metric_line line = {.name = slice_take_until(&rest, '{')};
+        line.labels = slice_take_until(&rest, '}');
+        if (metric_find(rest, "", &line.value) == RC_OK && line.value >= 0 && line.value <= 1e12) {
+            *out = line;
+            return true;
         }
+    }
+    return false;
+}
+
+struct slice metric_line_label(const struct metric_line *line, const char *label)
+{
+    for (struct slice rest = line->labels; rest.n > 0; (void)slice_take_until(&rest, ',')) {
+        struct slice key = slice_take_until(&rest, '=');
+        (void)slice_take_until(&rest, '"');
+        struct slice value = slice_take_until(&rest, '"');
+        if (slice_is(key, label))
+            return value;
     }
     return SLICE_LIT("");
 }

@@ -19,6 +19,19 @@ int64_t metric_find_count(struct slice page, const char *name);
 /* Get the value of a label in the first series of that name, or an empty slice. */
 struct slice metric_find_label(struct slice page, const char *name, const char *label);
 
+/* A sample that has labels. The slices point into the page. */
+struct metric_line {
+    struct slice name;
+    struct slice labels;
+    double value;
+};
+
+/* Advance *page past the next labelled sample whose name has this prefix and whose value is between
+ * 0 and 1e12. Returns false if there is none. */
+bool metric_next_line(struct slice *page, const char *prefix, struct metric_line *out);
+/* Get the value of a label, or an empty slice. Escapes are not supported. */
+struct slice metric_line_label(const struct metric_line *line, const char *label);
+
 #define METRIC_BUCKETS_MAX 64u
 
 /* The buckets of a histogram, summed over all its labels. */

@@ -139,6 +139,7 @@ static void record_scope(const struct exam *e)
         rule_report_checked(e->report, "the members' clocks");
     else
         rule_report_skipped(e->report, "the members' clocks", "no member reported its time");
+    exam_record_conditions(e);
     record_hashes(e);
     record_other_clusters(e);
     if (r->auth != SURVEY_UNKNOWN)
@@ -170,14 +171,17 @@ void cluster_examine(const struct survey_result *r, const struct cluster_context
                      .context = context,
                      .report = report,
                      .texts = &texts,
-                     .about = r->depth == SURVEY_THOROUGH ? STATE | THOROUGH : STATE,
+                     .about = STATE | (r->depth >= SURVEY_METRICS ? MEASURED : 0) |
+                              (r->depth == SURVEY_THOROUGH ? THOROUGH : 0),
                      .earlier_n = report->n,
-                     .has_quorum = has_quorum(r)};
+                     .has_quorum = has_quorum(r),
+                     .conditions = conditions_read(r, &texts)};
     if (r->servers_n == 0)
         return;
     examine_access(&e);
     examine_damage(&e);
     examine_switch(&e);
+    examine_disks(&e);
     examine_availability(&e);
     examine_endpoints(&e);
     examine_learners(&e);

@@ -14,6 +14,8 @@
 #define CLUSTER_RULE_STATE (1u << 16)
 /* A bit in diag_rule.about: normal operation violates the rule for a fraction of a second. */
 #define CLUSTER_RULE_TRANSIENT (1u << 17)
+/* A bit in diag_rule.about: like CLUSTER_RULE_STATE, but the rule needs the members' metrics. */
+#define CLUSTER_RULE_MEASURED (1u << 18)
 
 #define CLUSTER_OWN_FINDINGS_MAX 100u /* findings that are taken from one member */
 
@@ -51,5 +53,10 @@ struct cluster_context {
 /* Add the findings, and what was or was not checked, to report. */
 void cluster_examine(const struct survey_result *r, const struct cluster_context *context,
                      struct rule_report *report);
+
+/* Return a sentence that says why the leader last moved, or NULL after an ordinary election. This
+ * is not a finding, because the cause may have ended, or may not be a fault. The caller frees it.
+ */
+char *cluster_describe_move(const struct survey_result *r);
 
 #endif

@@ -4,6 +4,8 @@ lib = static_library(folder.underscorify(), files(
   'chart.c',
   'html.c',
   'inspector.c',
+  'links_reader.c',
+  'links_section.c',
   'page.c',
   'rights_reader.c',
   'rights_section.c',

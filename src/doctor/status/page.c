@@ -3,6 +3,7 @@
 #include "doctor/status/backup_section.h"
 #include "doctor/status/chart.h"
 #include "doctor/status/html.h"
+#include "doctor/status/links_section.h"
 #include "doctor/status/rights_section.h"
 #include "doctor/status/sections.h"
 #include "doctor/status/style.h"
@@ -116,6 +117,7 @@ void page_render(const struct view *v, enum page_mode mode, int64_t now_s, struc
         section_errors(v, out);
         section_members(v, out);
         section_warnings(v, mode == PAGE_LIVE, out);
+        section_links(v, out);
         append_charts(v, mode, out);
         buf_append_str(out, "<div class=details>\n");
         section_space(&v->space, out);

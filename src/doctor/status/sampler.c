@@ -3,6 +3,7 @@
 #include "core/base/mem.h"
 #include "doctor/status/backup_reader.h"
 #include "doctor/status/inspector.h"
+#include "doctor/status/links_reader.h"
 #include "doctor/status/rights_reader.h"
 #include "doctor/status/tracker.h"
 
@@ -16,8 +17,8 @@ struct sampler {
     struct inspector inspector;
     struct rights_reader rights;
     struct backup_reader backups;
-    struct rule_report examination; /* of the last thorough run */
-    struct rule_report current;     /* of the last run */
+    struct rule_report reports[SURVEY_THOROUGH + 1]; /* of the last run of each depth */
+    enum survey_depth measured;                      /* of the last run that read the metrics */
     uint64_t next_ns;
     uint64_t metrics_ns; /* when the next run of this depth is due */
     uint64_t examine_ns;
@@ -48,8 +49,8 @@ void sampler_free(struct sampler *s)
     inspector_fini(&s->inspector);
     rights_reader_fini(&s->rights);
     backup_reader_fini(&s->backups);
-    rule_report_fini(&s->examination);
-    rule_report_fini(&s->current);
+    for (size_t i = 0; i < ARRAY_LEN(s->reports); i++)
+        rule_report_fini(&s->reports[i]);
     free(s);
 }
 
@@ -58,13 +59,13 @@ const struct view *sampler_view(const struct sampler *s)
     return &s->view;
 }
 
-static void show_findings(const struct rule_report *report, bool state, bool warnings,
+static void show_findings(const struct rule_report *report, unsigned kind, bool warnings,
                           struct view *v)
 {
     for (size_t i = 0; i < report->n; i++) {
         const struct rule_finding *f = &report->v[i];
-        bool about_state = f->rule->about & CLUSTER_RULE_STATE;
-        if (f->rule->warning != warnings || about_state != state)
+        unsigned about = f->rule->about & (CLUSTER_RULE_STATE | CLUSTER_RULE_MEASURED);
+        if (f->rule->warning != warnings || about != kind)
             continue;
         v->warnings += warnings;
         v->errors += !warnings;
@@ -74,23 +75,26 @@ static void show_findings(const struct rule_report *report, bool state, bool war
     }
 }
 
-/* Findings about the present state come from the last run, and the others from the last thorough
- * run. */
+/* Each finding comes from the last run that was deep enough for its rule. */
 static void examine(struct sampler *s, const struct survey_result *r)
 {
     bool thorough = r->depth == SURVEY_THOROUGH;
-    struct rule_report *report = thorough ? &s->examination : &s->current;
+    struct rule_report *report = &s->reports[r->depth];
     struct view *v = &s->view;
     rule_report_fini(report);
     cluster_examine(r, s->context, report);
-    if (r->depth != SURVEY_STATUS)
+    if (r->depth != SURVEY_STATUS) {
+        s->measured = r->depth;
+        links_reader_update(r, &v->network);
         backup_reader_update(&s->backups, r, s->context, &v->backups);
+    }
     v->examined = thorough ? r->has_leader : v->examined;
     v->findings_n = v->errors = v->warnings = 0;
     for (int warnings = 0; warnings <= 1; warnings++) {
-        show_findings(report, true, warnings, v);
-        show_findings(&s->backups.findings, false, warnings, v);
-        show_findings(&s->examination, false, warnings, v);
+        show_findings(report, CLUSTER_RULE_STATE, warnings, v);
+        show_findings(&s->reports[s->measured], CLUSTER_RULE_MEASURED, warnings, v);
+        show_findings(&s->backups.findings, 0, warnings, v);
+        show_findings(&s->reports[SURVEY_THOROUGH], 0, warnings, v);
     }
 }
 

@@ -207,6 +207,30 @@ void section_warnings(const struct view *v, bool live, struct buf *out)
 
 /* ---- Members ---- */
 
+static const struct {
+    const char *name;
+    enum verdict_level level;
+} roles[] = {
+    [VIEW_UNREACHABLE] = {"Unreachable", VERDICT_BAD},
+    [VIEW_NOT_STARTED] = {"Not started", VERDICT_WARNING},
+    [VIEW_SUSPENDED] = {"Suspended", VERDICT_BAD},
+    [VIEW_NO_LEADER] = {"No leader", VERDICT_WARNING},
+    [VIEW_LEADER] = {"Leader", VERDICT_GOOD},
+    [VIEW_FOLLOWER] = {"Follower", VERDICT_GOOD},
+    [VIEW_LEARNER] = {"Learner", VERDICT_GOOD},
+    [VIEW_STANDBY] = {"Standby", VERDICT_GOOD},
+};
+
+const char *section_role_name(enum view_role role)
+{
+    return roles[role].name;
+}
+
+enum verdict_level section_role_level(enum view_role role)
+{
+    return roles[role].level;
+}
+
 static void append_measurements(const struct view_member *m, struct buf *out)
 {
     buf_append_str(out, "<td class=release>");
@@ -237,19 +261,6 @@ static void append_cause(const struct view_member *m, int64_t now_s, struct buf 
 
 static void append_member(const struct view_member *m, int64_t now_s, struct buf *out)
 {
-    static const struct {
-        const char *name;
-        enum verdict_level level;
-    } roles[] = {
-        [VIEW_UNREACHABLE] = {"Unreachable", VERDICT_BAD},
-        [VIEW_NOT_STARTED] = {"Not started", VERDICT_WARNING},
-        [VIEW_SUSPENDED] = {"Suspended", VERDICT_BAD},
-        [VIEW_NO_LEADER] = {"No leader", VERDICT_WARNING},
-        [VIEW_LEADER] = {"<b>Leader</b>", VERDICT_GOOD},
-        [VIEW_FOLLOWER] = {"Follower", VERDICT_GOOD},
-        [VIEW_LEARNER] = {"Learner", VERDICT_GOOD},
-        [VIEW_STANDBY] = {"Standby", VERDICT_GOOD},
-    };
     enum verdict_level level = roles[m->role].level;
     buf_printf(out, "<tr class=%s><th scope=row><b>", section_class(level));
     append_element("bdi", m->name, SECTION_NAME_MAX, out);
@@ -258,7 +269,7 @@ static void append_member(const struct view_member *m, int64_t now_s, struct buf
     buf_append_str(out, "</th><td>");
     if (level == VERDICT_GOOD) {
         section_icon(level, out);
-        buf_append_str(out, roles[m->role].name);
+        buf_printf(out, m->role == VIEW_LEADER ? "<b>%s</b>" : "%s", roles[m->role].name);
     } else {
         append_label(level, roles[m->role].name, out);
     }

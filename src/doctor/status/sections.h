@@ -24,6 +24,9 @@ void section_icon_url(enum verdict_level level, struct buf *out);
 void section_errors(const struct view *v, struct buf *out);
 void section_warnings(const struct view *v, bool live, struct buf *out);
 
+const char *section_role_name(enum view_role role);
+enum verdict_level section_role_level(enum view_role role);
+
 void section_members(const struct view *v, struct buf *out);
 void section_space(const struct view_space *s, struct buf *out);
 void section_hot_prefixes(const struct view_activity *a, struct buf *out);

@@ -115,6 +115,21 @@ static const char charts[] =
     ".axis{display:flex;justify-content:space-between;font-size:.75rem;color:var(--dim)}\n"
     ".axis:first-of-type{justify-content:end;margin-top:-.25rem}\n";
 
+static const char links[] =
+    ".network{display:flex;flex-wrap:wrap;align-items:center;justify-content:center;gap:1rem "
+    "3rem}\n"
+    ".network>div{flex:1 1 22rem}\n"
+    ".network p{margin-top:.5rem}\n"
+    ".map{max-width:100%;font-size:12px;text-anchor:middle;fill:var(--dim)}\n"
+    ".map path{stroke:var(--data);stroke-width:1.5}\n"
+    ".map path.warn,.map path.bad{stroke:var(--tone);stroke-width:2;stroke-dasharray:6 5}\n"
+    ".map>text{stroke:var(--card);stroke-width:10;stroke-linejoin:round;paint-order:stroke}\n"
+    ".map text.warn,.map text.bad,.map g:not(.good){fill:var(--tone);font-weight:600}\n"
+    ".map rect{fill:var(--tint);stroke:var(--tone)}\n"
+    ".map .good rect{fill:var(--page);stroke:var(--line)}\n"
+    ".map .leader rect{stroke:var(--tone);stroke-width:2}\n"
+    ".map .name{fill:var(--text);font-size:13px;font-weight:600}\n";
+
 static const char backups[] =
     "dl{display:grid;grid-template-columns:2.5fr 1fr 1.5fr 1.5fr 1.5fr;gap:.375rem 1rem;"
     "padding:.5rem 0;border-top:1px solid var(--line)}\n"
@@ -170,8 +185,8 @@ static const char narrow[] =
 
 void style_sheet(struct buf *out)
 {
-    static const char *const parts[] = {colors, base,    verdict, tables,
-                                        charts, backups, graph,   narrow};
+    static const char *const parts[] = {colors, base,    verdict, tables, charts,
+                                        links,  backups, graph,   narrow};
     for (size_t i = 0; i < ARRAY_LEN(parts); i++)
         buf_append_str(out, parts[i]);
     buf_printf(out,

@@ -71,6 +71,21 @@ static struct verdict degraded(const struct view *v)
     return out;
 }
 
+/* Every member answers, but the cluster tolerates fewer failures than their number suggests. */
+static struct verdict impaired(const struct view *v)
+{
+    struct verdict out = counted(v, VERDICT_WARNING, "Degraded", "");
+    size_t disks = v->network.failed_disks;
+    size_t links = v->network.broken_links;
+    if (disks > 0)
+        snprintf(out.consequence, sizeof(out.consequence), "%zu member%s cannot store writes.",
+                 disks, html_plural(disks));
+    else
+        snprintf(out.consequence, sizeof(out.consequence), "%zu %s down.", links,
+                 links == 1 ? "link is" : "links are");
+    return out;
+}
+
 struct verdict verdict_of(const struct view *v)
 {
     if (v->sampled_s == 0)
@@ -88,5 +103,7 @@ struct verdict verdict_of(const struct view *v)
         return failing(v, "Out of space", "The NOSPACE alarm is active.");
     if (v->voters == 0)
         return counted(v, VERDICT_UNKNOWN, "Serving", "The cluster has a leader.");
-    return v->unreachable > 0 || v->voters_working < v->voters ? degraded(v) : healthy(v);
+    if (v->unreachable > 0 || v->voters_working < v->voters)
+        return degraded(v);
+    return v->network.failed_disks + v->network.broken_links > 0 ? impaired(v) : healthy(v);
 }

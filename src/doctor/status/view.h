@@ -7,6 +7,7 @@
 #define MOAT_DOCTOR_STATUS_VIEW_H
 
 #include "core/base/slice.h"
+#include "doctor/cluster/states.h"
 #include "doctor/status/series.h"
 
 #define VIEW_MEMBERS_MAX      16
@@ -40,6 +41,31 @@ struct view_member {
     double sync_s;
     double round_trip_s;
     double db_bytes;
+};
+
+/* Members are given by their IDs. */
+struct view_network {
+    struct view_link {
+        uint64_t from; /* for SEEN_LINK_ONE_WAY, the member whose messages are lost */
+        uint64_t to;
+        enum seen_link state;
+        double round_trip_s;
+        double high_s;
+    } links[VIEW_MEMBERS_MAX * (VIEW_MEMBERS_MAX - 1) / 2];
+    size_t links_n;
+    struct view_disk {
+        uint64_t member;
+        enum seen_disk state;
+    } disks[VIEW_MEMBERS_MAX];
+    size_t broken_links; /* down in one or both directions */
+    size_t failed_disks; /* full, hung or damaged */
+    struct view_move {
+        const char *why; /* as in struct move_facts; not foreign text */
+        uint64_t from;
+        uint64_t to;
+        uint64_t peer; /* 0 if there is none */
+        uint64_t age_s;
+    } move;
 };
 
 struct view_finding {
@@ -174,6 +200,7 @@ struct view {
 
     struct view_member members[VIEW_MEMBERS_MAX];
     size_t members_n;
+    struct view_network network;
     struct view_finding findings[VIEW_FINDINGS_MAX];
     size_t findings_n;
     size_t errors; /* findings, including those beyond VIEW_FINDINGS_MAX */

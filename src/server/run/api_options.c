@@ -7,6 +7,7 @@
 _Static_assert((int)CONF_V2_LOCAL == V2_ON_LOCAL && (int)CONF_V2_TLS == V2_ON_TLS &&
                    (int)CONF_V2_PLAIN == V2_ON_PLAIN,
                "a set of the one is a set of the other");
+/* NOLINTNEXTLINE(misc-redundant-expression): the two limits are defined separately */
 _Static_assert(CONF_PRIORITY_MIN == CONDITION_PRIORITY_MIN, "peers must accept every priority");
 _Static_assert(CONF_PRIORITY_MAX == CONDITION_PRIORITY_MAX, "peers must accept every priority");
 

@@ -198,6 +198,7 @@ void api_free(struct api *a)
     throttle_fini(&a->throttle);
     buf_fini(&a->space.text);
     buf_fini(&a->missing);
+    buf_fini(&a->full_disks);
     token_cache_free(a);
     log_limit_fini(&a->denials);
     log_limit_fini(&a->failed_logins);

@@ -56,8 +56,9 @@ struct api {
     struct {
         struct buf text; /* zero-terminated; empty until first computed */
         uint64_t computed_ns;
-    } space;            /* cached result of api_explain_space */
-    struct buf missing; /* zero-terminated result of api_explain_voters */
+    } space;               /* cached result of api_explain_space */
+    struct buf missing;    /* zero-terminated result of api_explain_voters */
+    struct buf full_disks; /* zero-terminated result of api_explain_full_disks */
     struct api_moment {
         uint64_t mono_ns, wall_ns;
     } started, led; /* when the api was created, and when the leader last changed */
@@ -116,6 +117,8 @@ void api_propose_then(struct api *a, struct rpc_call *call, uint32_t field, stru
  * known. call may be NULL. */
 const char *api_explain_refusal(struct api *a, struct rpc_call *call, enum member_why why);
 const char *api_explain_late(struct api *a, enum member_why why);
+/* Name the members whose disks are full. The text is valid until the next call. */
+const char *api_explain_full_disks(struct api *a);
 
 /* Run fn as soon as the read may be served: immediately for a serializable read, and for a
  * linearizable read when this member has confirmed that it is up to date. fn must answer the

@@ -7,6 +7,7 @@ lib = static_library(folder.underscorify(), files(
   'cluster.c',
   'diagnose.c',
   'election.c',
+  'full_disks.c',
   'health_rpc.c',
   'inspect.c',
   'internal_call.c',

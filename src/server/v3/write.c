@@ -29,7 +29,7 @@ const char *api_explain_refusal(struct api *a, struct rpc_call *call, enum membe
     case MEMBER_WHY_STOPPED:
         return member_stopped(a->member);
     case MEMBER_WHY_DISK_FULL:
-        return "the disk is full: free some space; compactions and deletes are still accepted";
+        return api_explain_full_disks(a);
     case MEMBER_WHY_DELETES:
         return "there is not enough disk space to delete this many keys: compact, or delete fewer "
                "keys at once";

@@ -18,5 +18,7 @@ void serve_to_users(struct web *w, struct rpc_http_request *req,
 bool health_lacks_space(const struct api *a);
 /* Append the result counters of each health check in the Prometheus text format. */
 void health_metrics(const struct web *w, struct buf *out);
+/* Append the metrics about disks, links and moves of the leader. */
+void condition_metrics(const struct api *a, struct buf *out);
 
 #endif

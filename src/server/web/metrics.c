@@ -176,6 +176,7 @@ void serve_metrics(void *arg, struct rpc_http_request *req)
     }
     write_words(a, &out.body);
     write_known_peers(a, &out.body);
+    condition_metrics(a, &out.body);
     if (w->api->opt.members_file)
         write_flag(&out.body, "moat_members_file", true,
                    "1 if --members-file manages the members.");

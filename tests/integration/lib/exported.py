@@ -13,6 +13,9 @@ from proxies import ask
 OPEN_LABELS = {"Local", "Remote", "To", "From", "server_id", "file", "endpoint", "reason", "grpc_code"}
 OPEN_LABELS |= {"learner", "learner_id"}
 OPEN_LABELS |= {"limit"}  # test_rates.py has the kinds of limits
+# test_doctor_faults.py has the states of disks and links.
+OPEN_LABELS |= {"member", "link", "from", "to", "peer"}
+STATES = ("moat_member_disk_state", "moat_link_state")
 # Each method has its own series of grpc_server_started_total; in the other families any method will do.
 METHOD_LABELS = {"grpc_method", "grpc_service", "grpc_type"}
 LEVELS = ("gauge", "untyped")
@@ -22,6 +25,7 @@ def kind_of(series):
     """The series without what OPEN_LABELS and METHOD_LABELS leave open; a histogram is its count."""
     name, _, text = series.partition("{")
     ignored = OPEN_LABELS | (set() if name == "grpc_server_started_total" else METHOD_LABELS)
+    ignored |= {"state"} if name in STATES else set()
     labels = [f"{k}={v}" for k, v in re.findall(r'(\w+)="((?:[^"\\]|\\.)*)"', text) if k not in ignored]
     return " ".join([name, *labels])
 

@@ -247,6 +247,25 @@ def promotion(seen, scratch):
     return cluster
 
 
+def moved_leader(seen, scratch):
+    """The leader hears of a new member with a priority, and hands over to it."""
+    cluster = Cluster(scratch, 1, *QUICK).start()
+    first = cluster.leader()
+    seen.scrape(first)
+    second = cluster.add(cluster.ctl())
+    second.kill()
+    second.flags += ["--leader-priority=1"]
+    cluster.start_member(second)
+    for name in ("moat_member_leader_priority", "moat_link_round_trip_high_seconds"):
+        seen.until(first, name)
+    leader = cluster.leader()
+    cluster.client(leader).call(MAINTENANCE + "MoveLeader", target=cluster.member_id(cluster.follower()))
+    seen.until(leader, "moat_leader_move_age_seconds")
+    seen.until(first, "moat_leader_move_age_seconds")
+    first.kill()
+    second.kill()
+
+
 def lose_quorum(seen, cluster):
     """Returns the member that is left, and its calls, which will time out."""
     left, other = cluster.leader(), cluster.follower()
@@ -285,6 +304,7 @@ def of_server(scratch):
     state_in_transit(seen, scratch)
     damaged_wal(seen, left)
     damaged_database(seen, scratch)
+    moved_leader(seen, scratch)
     limited_user(seen, scratch)
     server = single_server(seen, scratch)
     for call in calls:

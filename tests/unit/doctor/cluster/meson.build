@@ -1,5 +1,6 @@
 foreach name : [
   'answers',
+  'conditions',
   'metric',
   'words',
 ]

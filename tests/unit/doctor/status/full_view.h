@@ -22,9 +22,14 @@ static inline void full_view(struct slice text, double number, struct view *v)
     v->space.total = (struct view_prefix_size){.keys = UINT64_MAX, .bytes = UINT64_MAX};
     while (v->members_n < VIEW_MEMBERS_MAX) {
         enum view_role role = v->members_n == 0 ? VIEW_LEADER : VIEW_UNREACHABLE;
-        v->members[v->members_n++] = (struct view_member){1,    text,   text,   role,   text,  1,
+        uint64_t id = v->members_n + 1;
+        for (uint64_t other = 1; other < id; other++)
+            v->network.links[v->network.links_n++] =
+                (struct view_link){other, id, SEEN_LINK_LOSSY, number, number};
+        v->members[v->members_n++] = (struct view_member){id,   text,   text,   role,   text,  1,
                                                           text, number, number, number, number};
     }
+    v->network.move = (struct view_move){"of the link to", 1, 2, 3, UINT64_MAX};
     /* The longest fix that is still shown is the worst case, so the fixes get shorter. */
     for (size_t n = text.n; v->findings_n<VIEW_FINDINGS_MAX; n = n> 1200 ? 1200 : n)
         v->findings[v->findings_n++] = (struct view_finding){false, text, text, {text.p, n}};

@@ -37,8 +37,10 @@ static void the_largest_page_is_within_the_limit(void **state)
     for (const char *c = "a<\"\xff\n"; *c; c++) {
         memset(text, *c, sizeof(text));
         full_view(slice_of(text, sizeof(text)), 0, &view);
-        render(PAGE_LIVE, 0);
-        assert_in_range(page.n, 10000, PAGE_BYTES_MAX);
+        for (; view.members_n > 0; view.members_n--) { /* only smaller clusters are drawn */
+            render(PAGE_LIVE, 0);
+            assert_in_range(page.n, 10000, PAGE_BYTES_MAX);
+        }
     }
 }
 
@@ -49,6 +51,9 @@ static void no_text_becomes_markup(void **state)
     render(PAGE_LIVE, 0);
     assert_true(has("&quot;&gt;&lt;script&gt;"));
     assert_false(has("<script"));
+    view.members_n = 3;
+    render(PAGE_LIVE, 0);
+    assert_true(has("<svg class=map") && !has("<script"));
 }
 
 static void a_fix_is_shown_completely_or_not_at_all(void **state)

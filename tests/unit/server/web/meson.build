@@ -1,5 +1,6 @@
 foreach name : [
   'health',
+  'link_health',
   'metrics',
   'routes',
 ]
