@@ -101,6 +101,19 @@ static void set_state(const struct member *m, struct monitor_link *l, enum link_
     l->own.state = state;
 }
 
+static void note_catch_up(const struct member *m, struct monitor_link *l)
+{
+    const struct consensus *q = m->consensus;
+    uint64_t id = l->own.peer;
+    if (!consensus_is_leader(q) || !consensus_is_connected(q, id) || l->own.state != LINK_UP ||
+        l->report.disk > DISK_SLOW) {
+        l->caught_up = false;
+        l->missed = consensus_last_index(q);
+    } else if (consensus_match(q, id) >= l->missed && !monitor_lags(m, id)) {
+        l->caught_up = true;
+    }
+}
+
 /* Return true if a link has carried only the entries that this leader sends to every follower. */
 static bool is_comparable(const struct member *m, const struct monitor_link *l)
 {
@@ -155,9 +168,7 @@ void monitor_links_tick(struct member *m)
         if (m->hold_n > 0) /* a snapshot has its own connection, but shares the network */
             note_load(m, l);
         set_state(m, l, classify(m, l->own.peer));
-        l->caught_up = consensus_is_leader(m->consensus) && l->own.state == LINK_UP &&
-                       l->report.disk <= DISK_SLOW &&
-                       (l->caught_up || !monitor_lags(m, l->own.peer));
+        note_catch_up(m, l);
         if (reviews || (l->own.rtt_us == 0 && l->round_trip.all.added > 0))
             update_round_trip(m, l);
     }

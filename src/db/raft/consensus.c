@@ -49,7 +49,7 @@ struct consensus *consensus_new(const struct consensus_options *opt)
     /* R18: once the leader has trimmed its log again, libraft ignores the rejections of a follower
      * that needs a snapshot, until this timeout. Repeating the offer does not restart a transfer.
      */
-    raft_set_install_snapshot_timeout(&q->raft, 2 * q->raft.heartbeat_timeout);
+    raft_set_install_snapshot_timeout(&q->raft, q->raft.election_timeout);
     q->timeout.fire = on_timeout;
     q->slow_sync.fire = on_slow_sync;
     reads_init(q);
