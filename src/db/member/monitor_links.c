@@ -144,10 +144,11 @@ static void update_round_trip(const struct member *m, struct monitor_link *l)
 {
     struct round_trip *r = &l->round_trip;
     uint64_t late_us = (uint64_t)m->monitor.late_us + l->report.late_us;
-    l->own.rtt_us = samples_percentile(&r->all, 50);
+    l->own.rtt_us = samples_percentile(&r->all.recent, 50);
     l->own.rtt_high_us =
         (uint32_t)max_u64(round_trip_high_us(r, late_us), compare_with_others(m, l, late_us));
-    l->own.rtt_peak_us = round_trip_end_period(r, late_us);
+    l->own.rtt_peak_us = round_trip_peak_us(r, late_us);
+    round_trip_end_period(r);
 }
 
 void monitor_links_tick(struct member *m)
@@ -169,7 +170,7 @@ void monitor_links_tick(struct member *m)
             note_load(m, l);
         set_state(m, l, classify(m, l->own.peer));
         note_catch_up(m, l);
-        if (reviews || (l->own.rtt_us == 0 && l->round_trip.all.added > 0))
+        if (reviews || (l->own.rtt_us == 0 && l->round_trip.all.recent.added > 0))
             update_round_trip(m, l);
     }
 }

@@ -16,6 +16,7 @@ struct rank {
     size_t reach;
     int32_t priority;
     uint64_t latency_us;
+    uint64_t travel_us; /* the part of latency_us between a client's member and the leader */
 };
 
 /* ---- Ranking ---- */
@@ -65,8 +66,8 @@ static void rank_links(const struct placement_view *view, struct rank *r)
     }
     qsort(synced_us, r->reach, sizeof(*synced_us), compare_u64);
     uint64_t commit_us = r->reach > view->n / 2 ? synced_us[view->n / 2] : UINT32_MAX;
-    r->latency_us =
-        max_u64(commit_us, has_slow_disk(r->voter) ? own->sync_us : 0) + travel_us / r->reach;
+    r->travel_us = travel_us / r->reach;
+    r->latency_us = max_u64(commit_us, has_slow_disk(r->voter) ? own->sync_us : 0) + r->travel_us;
 }
 
 static bool lacks_reports(const struct placement_view *view)
@@ -90,9 +91,18 @@ static struct rank rank_of(const struct placement_view *view, const struct place
     return r;
 }
 
+static bool is_shorter(uint64_t us, unsigned factor, uint64_t other_us)
+{
+    return us * factor <= other_us && us + PLACEMENT_GAIN_US <= other_us;
+}
+
+/* If all links to one member lose packets, their round trips differ widely by chance. So a gain
+ * that does not speed up commits must be larger. */
 static bool is_much_faster(const struct rank *a, const struct rank *b)
 {
-    return a->latency_us * 2 <= b->latency_us && a->latency_us + PLACEMENT_GAIN_US <= b->latency_us;
+    bool commits_sooner = is_shorter(a->latency_us - a->travel_us, 1, b->latency_us - b->travel_us);
+    return is_shorter(a->latency_us, 2, b->latency_us) &&
+           (commits_sooner || a->travel_us * 4 <= b->travel_us);
 }
 
 static bool is_better(const struct rank *a, const struct rank *b)

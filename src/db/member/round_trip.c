@@ -4,6 +4,8 @@
 
 #define NS_PER_US       1000u
 #define HIGH_PERCENTILE 95u
+#define HIGH_PERIODS    4u /* a high round trip was reached in at least this many periods */
+#define PEAK_PERIODS    2u
 #define DRIFT_NS        50000u /* the most that two clocks drift apart between two pings */
 #define QUEUE_SPREAD    4u     /* the queues of equal links can differ by this factor */
 
@@ -17,17 +19,50 @@ void samples_add(struct samples *s, uint32_t us)
     s->us[s->added++ % SAMPLES_MAX] = us;
 }
 
-uint32_t samples_percentile(const struct samples *s, unsigned percent)
+/* Return the value at this position in ascending order, or 0 if n is 0. */
+static uint32_t select_value(const uint32_t *values, size_t n, size_t position)
 {
     uint32_t sorted[SAMPLES_MAX] = {0};
-    size_t n = min_u64(s->added, SAMPLES_MAX);
     for (size_t i = 0; i < n; i++) {
         size_t at = i;
-        for (; at > 0 && sorted[at - 1] > s->us[i]; at--)
+        for (; at > 0 && sorted[at - 1] > values[i]; at--)
             sorted[at] = sorted[at - 1];
-        sorted[at] = s->us[i];
+        sorted[at] = values[i];
     }
-    return sorted[n * percent / 100];
+    return sorted[position];
+}
+
+uint32_t samples_percentile(const struct samples *s, unsigned percent)
+{
+    size_t n = min_u64(s->added, SAMPLES_MAX);
+    return select_value(s->us, n, n * percent / 100);
+}
+
+static void delays_add(struct delays *d, uint32_t us)
+{
+    samples_add(&d->recent, us);
+    d->maxima_us[0] = (uint32_t)max_u64(d->maxima_us[0], us);
+}
+
+/* A period lasts until it has a sample. */
+static void delays_end_period(struct delays *d)
+{
+    if (d->maxima_us[0] == 0)
+        return;
+    memmove(d->maxima_us + 1, d->maxima_us, sizeof(d->maxima_us) - sizeof(d->maxima_us[0]));
+    d->maxima_us[0] = 0;
+}
+
+static uint32_t delays_reached_in(const struct delays *d, size_t periods)
+{
+    _Static_assert(ROUND_TRIP_PERIODS <= SAMPLES_MAX, "select_value can sort the periods");
+    return select_value(d->maxima_us, ROUND_TRIP_PERIODS, ROUND_TRIP_PERIODS - periods);
+}
+
+static uint64_t delays_high_us(const struct delays *d)
+{
+    return min_u64(samples_percentile(&d->recent, HIGH_PERCENTILE),
+                   delays_reached_in(d, HIGH_PERIODS));
 }
 
 struct condition_ping round_trip_ping(struct round_trip *r, uint64_t now_ns)
@@ -69,14 +104,19 @@ void round_trip_receive(struct round_trip *r, const struct condition_ping *ping,
     uint32_t us = total_us > ping->held_us ? total_us - ping->held_us : 1;
     if (r->base_us == 0 || us < r->base_us)
         r->base_us = us;
-    samples_add(&r->all, us);
+    delays_add(&r->all, us);
     uint32_t inbound_us = measure_inbound_delay(r, now_ns - ping->sent_ns, us);
     if (ping->echo_ns < r->loaded_ns)
         us = r->base_us;
     else if (ping->loaded)
         us = (uint32_t)min_u64(us, (uint64_t)r->base_us + inbound_us);
-    samples_add(&r->unloaded, us);
-    r->peaks_us[0] = (uint32_t)max_u64(r->peaks_us[0], us);
+    delays_add(&r->unloaded, us);
+}
+
+void round_trip_end_period(struct round_trip *r)
+{
+    delays_end_period(&r->all);
+    delays_end_period(&r->unloaded);
 }
 
 /* Each member may be late both when it sends and when it receives. */
@@ -87,26 +127,18 @@ static uint32_t without_lateness(const struct round_trip *r, uint64_t us, uint64
 
 uint32_t round_trip_high_us(const struct round_trip *r, uint64_t late_us)
 {
-    return without_lateness(r, samples_percentile(&r->unloaded, HIGH_PERCENTILE), late_us);
+    return without_lateness(r, delays_high_us(&r->unloaded), late_us);
 }
 
-uint32_t round_trip_end_period(struct round_trip *r, uint64_t late_us)
+uint32_t round_trip_peak_us(const struct round_trip *r, uint64_t late_us)
 {
-    uint64_t highest = 0;
-    uint64_t second = 0; /* a single delay says little about the link */
-    r->peaks_us[0] = without_lateness(r, r->peaks_us[0], late_us);
-    for (size_t i = ROUND_TRIP_PEAKS; i-- > 0;) {
-        second = max_u64(second, min_u64(highest, r->peaks_us[i]));
-        highest = max_u64(highest, r->peaks_us[i]);
-        r->peaks_us[i] = i > 0 ? r->peaks_us[i - 1] : 0;
-    }
-    return (uint32_t)second;
+    return without_lateness(r, delays_reached_in(&r->unloaded, PEAK_PERIODS), late_us);
 }
 
 uint32_t round_trip_excess_us(const struct round_trip *r, const struct round_trip *other,
                               uint64_t late_us)
 {
-    uint64_t own_us = samples_percentile(&r->all, HIGH_PERCENTILE);
-    uint64_t queue_us = samples_percentile(&other->all, HIGH_PERCENTILE) - other->base_us;
+    uint64_t own_us = delays_high_us(&r->all);
+    uint64_t queue_us = samples_percentile(&other->all.recent, HIGH_PERCENTILE) - other->base_us;
     return without_lateness(r, own_us - min_u64(own_us, QUEUE_SPREAD * queue_us), late_us);
 }

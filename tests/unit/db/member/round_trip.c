@@ -12,6 +12,7 @@
 struct ends {
     struct round_trip own, peer;
     uint64_t now_ns;
+    bool one_period;
 };
 
 static void exchange(struct ends *e, unsigned times, uint64_t one_way_ms)
@@ -21,6 +22,10 @@ static void exchange(struct ends *e, unsigned times, uint64_t one_way_ms)
         round_trip_receive(&e->peer, &ping, PEER_CLOCK_NS + (e->now_ns += one_way_ms * MS));
         ping = round_trip_ping(&e->peer, PEER_CLOCK_NS + (e->now_ns += 30 * MS));
         round_trip_receive(&e->own, &ping, e->now_ns += one_way_ms * MS);
+        if (e->one_period)
+            continue;
+        round_trip_end_period(&e->own);
+        round_trip_end_period(&e->peer);
     }
 }
 
@@ -33,9 +38,20 @@ static void repeated_delays_count_until_they_are_old(void **state)
     assert_int_equal(round_trip_high_us(&e.own, 0), 2000);
     exchange(&e, 1, 100);
     assert_int_equal(round_trip_high_us(&e.own, 0), 200000);
-    assert_int_equal(samples_percentile(&e.own.all, 50), 2000);
+    assert_int_equal(samples_percentile(&e.own.all.recent, 50), 2000);
     exchange(&e, SAMPLES_MAX, 1);
     assert_int_equal(round_trip_high_us(&e.own, 0), 2000);
+}
+
+static void a_single_stall_does_not_count(void **state)
+{
+    (void)state;
+    struct ends e = {0};
+    exchange(&e, SAMPLES_MAX, 1);
+    e.one_period = true;
+    exchange(&e, 10, 400);
+    assert_int_equal(round_trip_high_us(&e.own, 0), 2000);
+    assert_int_equal(round_trip_peak_us(&e.own, 0), 2000);
 }
 
 static void traffic_and_late_timers_explain_delays_but_not_the_distance(void **state)
@@ -68,6 +84,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(repeated_delays_count_until_they_are_old),
+        cmocka_unit_test(a_single_stall_does_not_count),
         cmocka_unit_test(traffic_and_late_timers_explain_delays_but_not_the_distance),
         cmocka_unit_test(an_echo_for_an_earlier_process_is_ignored),
     };
