@@ -2,6 +2,7 @@
 
 #include "core/base/mem.h"
 #include "db/member/conflict.h"
+#include "db/member/monitor.h"
 #include "sim/lib/cluster_inner.h"
 #include "wire/raft_request.h"
 
@@ -72,7 +73,8 @@ static void note_leader(struct site *s)
     c->led[at].term = term;
     c->led[at].leader = id;
     c->out->elections++;
-    cluster_say(c, "member %zu leads in term %llu", s->at, (unsigned long long)term);
+    cluster_say(c, "member %zu leads in term %llu (transfer: %s)", s->at, (unsigned long long)term,
+                move_reason_name(member_last_move(s->node.member).reason));
 }
 
 /* ---- Time ---- */
