@@ -15,7 +15,7 @@ groups:
         annotations: {summary: "{{ $labels.instance }} has no leader and cannot accept writes. Check that a quorum of members is running and reachable."}
       - alert: MoatNoSpace
         expr: moat_no_space > 0
-        annotations: {summary: "{{ $labels.instance }} rejects writes because its disk is full or its database quota is exceeded. If only its disk is full, the other members still accept writes. See docs/howto/troubleshooting.md."}
+        annotations: {summary: "{{ $labels.instance }} cannot store writes because its disk is full or its database quota is exceeded. If only its disk is full, the other members still accept writes. See docs/howto/troubleshooting.md."}
       - alert: MoatQuotaNearlyUsed
         expr: etcd_mvcc_db_total_size_in_use_in_bytes / etcd_server_quota_backend_bytes > 0.8
         for: 5m

@@ -70,12 +70,15 @@ static bool is_quorum_full(const struct member *m)
 {
     const struct consensus_quorum quorum = consensus_quorum(m->consensus);
     size_t full = 0;
+    size_t silent = 0;
     for (size_t i = 0; i < m->monitor.link_n; i++) {
         uint64_t id = m->monitor.links[i]->own.peer;
         const struct condition *c = monitor_report_of(m, id);
         full += c && c->disk == DISK_FULL && consensus_is_voter(m->consensus, id);
+        silent += !c && !monitor_is_older(m, id) && consensus_is_voter(m->consensus, id);
     }
-    return consensus_is_leader(m->consensus) && full + quorum.needed > quorum.voters;
+    return consensus_is_leader(m->consensus) && full > 0 &&
+           full + silent + quorum.needed > quorum.voters;
 }
 
 static void on_tick(struct timer *t)

@@ -58,6 +58,26 @@ static void log_change(struct member *m, enum disk_state state)
         log_info(m->env->log, "disk.recovered");
 }
 
+static void detect_stall(struct member *m, enum disk_state state)
+{
+    struct monitor *o = &m->monitor;
+    uint64_t applied = consensus_applied(m->consensus);
+    if (applied != o->applied || !consensus_awaits_disk(m->consensus)) {
+        o->applied = applied;
+        o->stalled_ms = 0;
+        o->stalled = false;
+    } else if ((state == DISK_HUNG || state == DISK_FULL) && !o->stalled) {
+        o->stalled_ms += MONITOR_TICK_MS;
+        o->stalled =
+            o->stalled_ms >= (state == DISK_FULL ? MONITOR_STALLED_FULL_MS : MONITOR_STALLED_MS);
+        if (o->stalled) { /* the clients that already wait should also try another member */
+            uint64_t due = member_due(m) - 1; /* spares the requests that the callbacks repeat */
+            propose_time_out(m, due);
+            read_time_out(m, due);
+        }
+    }
+}
+
 void monitor_disk_tick(struct member *m)
 {
     struct monitor *o = &m->monitor;
@@ -67,16 +87,10 @@ void monitor_disk_tick(struct member *m)
     const uint64_t hung_ns = (uint64_t)MONITOR_STORAGE_HUNG_MS * NS_PER_MS;
     if (monitor_disk_committing_ns(m) >= hung_ns / 2)
         o->struggles_until_ns = env_now_ns(m->env) + hung_ns;
-    uint64_t applied = consensus_applied(m->consensus);
-    if (applied != o->applied || !consensus_awaits_disk(m->consensus))
-        o->stalled_ms = 0;
-    else if ((state == DISK_HUNG || state == DISK_FULL) && o->stalled_ms < MONITOR_STALLED_MS)
-        o->stalled_ms += MONITOR_TICK_MS;
-    o->applied = applied;
+    detect_stall(m, state);
 }
 
 bool member_is_stalled(const struct member *m)
 {
-    return m->monitor.stalled_ms >= MONITOR_STALLED_MS &&
-           consensus_applied(m->consensus) == m->monitor.applied;
+    return m->monitor.stalled && consensus_applied(m->consensus) == m->monitor.applied;
 }

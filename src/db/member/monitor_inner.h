@@ -17,6 +17,7 @@
 /* A write that waits for the database keeps the other half of its time for the next leader. */
 #define MONITOR_STORAGE_HUNG_MS (MEMBER_WAIT_MS_MAX / 2)
 #define MONITOR_STALLED_MS      3000u
+#define MONITOR_STALLED_FULL_MS 1000u
 
 struct monitor_link {
     struct condition_link own; /* what this member reports about the link */
@@ -58,6 +59,7 @@ struct monitor {
     uint64_t struggles_until_ns; /* a database commit has recently taken long */
     uint64_t applied;            /* at the last tick */
     uint32_t stalled_ms;         /* for how long the disk has kept this member from applying */
+    bool stalled;
     bool quorum_full; /* this member leads, and the voters with disk space form no quorum */
     struct handover handover;
 };

@@ -107,9 +107,18 @@ static bool is_handing_over(const struct member *m)
     return !m->delegate && consensus_transferee(m->consensus) != 0;
 }
 
+/* A full member leaves the decision to a leader, or to its own successor, that has room. */
+static bool relies_on_leader(const struct member *m)
+{
+    uint64_t leader = is_handing_over(m) ? consensus_transferee(m->consensus)
+                                         : consensus_connected_leader(m->consensus);
+    const struct condition *c = monitor_report_of(m, leader);
+    return c && c->disk != DISK_FULL;
+}
+
 static bool lacks_room_for(const struct member *m, const struct member_proposal *p)
 {
-    if (p->new_bytes == 0 || (member_has_room(m) && !m->monitor.quorum_full))
+    if (p->new_bytes == 0 || (member_has_room(m) && !m->monitor.quorum_full) || relies_on_leader(m))
         return false;
     return !p->remote || !is_handing_over(m); /* the sender will ask the next leader */
 }
@@ -195,6 +204,9 @@ static enum etcd_error refusal(struct member *m, const struct member_proposal *p
 
 static struct waiting_load load_of(const struct member *m)
 {
+    /* The buffers of a full member may never drain, so its clients must not wait for that. */
+    if (!member_has_room(m) && relies_on_leader(m))
+        return (struct waiting_load){m->forwarded_bytes, 0};
     size_t withheld = state_is_tight(m->state) ? m->waiting.limits->withheld : 0;
     /* What is accepted must fit into the reserve. One burst can reach the limits for a small
      * reserve, so they leave half of it for the requests that cross them, and for deletes. */
@@ -327,7 +339,8 @@ static bool needs_room(struct waiter *waiter)
 void propose_waiting(struct member *m)
 {
     struct waiter *w;
-    while (m->filled && !is_handing_over(m) && (w = waiting_pick(&m->waiting, needs_room)))
+    while (m->filled && !is_handing_over(m) && !relies_on_leader(m) &&
+           (w = waiting_pick(&m->waiting, needs_room)))
         fail(proposal_of(w), ETCD_NO_SPACE, MEMBER_WHY_DISK_FULL); /* it would wait in vain */
     m->filled = false;
     while ((w = waiting_excess(&m->waiting)))

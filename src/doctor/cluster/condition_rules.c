@@ -62,7 +62,7 @@ static const struct diag_rule disk_rules[] = {
     {"disk-hung", is_hung, "the disk of member {who} does not respond{want}",
      "a member that cannot store writes does not count towards the quorum",
      "{fix}  # shows I/O errors; repair the disk, or replace the member", MEASURED},
-    {"disk-full", is_full, "the disk of member {who} is full, so it rejects writes{want}",
+    {"disk-full", is_full, "the disk of member {who} is full, so it cannot store writes{want}",
      DISK_FULL_RULE, "{fix}" DISK_FULL_ADVICE, MEASURED},
     {"disk-slow", is_slow, "the disk of member {who} is slow: a sync takes {got}{want}",
      "writes wait for a slow disk whenever the quorum needs its member",

@@ -52,6 +52,7 @@ struct gateway {
     enum response_state response;
     bool answered; /* the service has ended the call */
     bool ended;    /* nothing is sent after the queued response data */
+    bool resets;   /* an error is sent as a reset */
     bool torn;     /* after the queued response data, abort the body instead of ending it */
 };
 

@@ -394,8 +394,8 @@ static void send_end(void *transport, enum grpc_code code, const char *text, con
     struct gateway *g = transport;
     g->torn = code != GRPC_OK && is_torn(g);
     finish(g);
-    if (g->response ==
-        RESPONSE_MID_MESSAGE) { /* half of a message is out: only a reset tells the client */
+    /* After half of a message, only a reset can report the error. */
+    if (g->resets || g->response == RESPONSE_MID_MESSAGE) {
         g->ended = true;
         http_stream_reset(g->exchange.stream, HTTP_RESET_INTERNAL);
     } else if (code != GRPC_OK) {
@@ -404,6 +404,13 @@ static void send_end(void *transport, enum grpc_code code, const char *text, con
         g->ended = true;
         begin(g, GRPC_OK, "", -1);
     }
+}
+
+void rpc_fail_or_reset(struct rpc_call *call, enum etcd_error error, const char *explain)
+{
+    if (!rpc_gone(call) && call->in.ops == &gateway_transport)
+        ((struct gateway *)call->in.transport)->resets = true;
+    rpc_fail_etcd(call, error, explain);
 }
 
 static void consumed(void *transport, size_t n)

@@ -191,6 +191,9 @@ void rpc_source_break(struct rpc_source *src);
  * must not parse. */
 void rpc_fail(struct rpc_call *call, enum grpc_code code, const char *text, const char *explain);
 void rpc_fail_etcd(struct rpc_call *call, enum etcd_error error, const char *explain);
+/* Like rpc_fail_etcd, but a JSON call gets a reset instead of a response, which in HTTP/1 closes
+ * the connection. */
+void rpc_fail_or_reset(struct rpc_call *call, enum etcd_error error, const char *explain);
 /* Send the error now but keep the call. The method must still finish the call with rpc_reply or
  * rpc_fail, which then only frees it. Use it for requests that time out but cannot be cancelled. */
 void rpc_fail_early(struct rpc_call *call, enum etcd_error error, const char *explain);

@@ -120,6 +120,8 @@ static void released(struct readiness_waiter *w, enum etcd_error e)
     call->user = NULL;
     if (e == ETCD_OK)
         admit(call, call->route);
+    else if (readiness_disconnects(call->api))
+        v2_call_end(call, false);
     else if (call->route->serve == v2_keys_serve)
         v2_keys_refuse(call, (struct v2_refusal){V2_RAFT_INTERNAL, etcd_error_text(e), explain});
     else
@@ -137,6 +139,8 @@ static void held_closed(struct v2_call *call)
 static void admit_when_ready(struct v2_call *call, const struct v2_route *route)
 {
     bool local = call->method == V2_CALL_GET || call->method == V2_CALL_HEAD;
+    if (route->serve == v2_keys_serve && readiness_disconnects(call->api))
+        local = false;
     if (readiness_allows(call->api, local)) {
         admit(call, route);
         return;

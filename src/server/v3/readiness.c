@@ -30,6 +30,12 @@ bool readiness_is_suspended(const struct api *a)
     return state_etcd_version(a->state) != 0 && *member_conflict(a->member);
 }
 
+bool readiness_disconnects(const struct api *a)
+{
+    return member_is_stalled(a->member) && consensus_leader(a->consensus) != 0 &&
+           !consensus_is_leader(a->consensus);
+}
+
 static bool is_local_read(const struct rpc_call *call, struct slice message)
 {
     AUTO(arena_fini) struct arena arena = {0};
@@ -75,6 +81,9 @@ static bool allows_call(const struct api *a, const struct rpc_call *call, struct
     if (readiness_is_suspended(a) &&
         call_is_method(call, METHOD_MEMBER_LIST)) /* leads to the other members */
         service = MEMBER_SERVES_LOCAL_READS;
+    /* Patroni's reads are serializable, so it would stay with this member's stale data. */
+    if (call->json && call_is_method(call, METHOD_RANGE) && readiness_disconnects(a))
+        return false;
     return service == MEMBER_SERVES_ALL || is_exempt(a, call) ||
            (service == MEMBER_SERVES_LOCAL_READS && is_local_read(call, message));
 }
@@ -150,6 +159,8 @@ bool readiness_admit(struct api *a, struct rpc_call *call, struct slice message)
         rpc_fail_etcd(call, ETCD_STOPPED, NULL);
     else if (readiness_is_suspended(a)) /* etcd's clients do not show the trailer */
         rpc_fail(call, GRPC_UNAVAILABLE, member_conflict(a->member), NULL);
+    else if (readiness_disconnects(a))
+        rpc_fail_or_reset(call, ETCD_NO_LEADER, readiness_explain(a));
     else
         rpc_fail_etcd(call, error_for(a, call, message), readiness_explain(a));
     return false;

@@ -60,5 +60,9 @@ const char *readiness_explain(struct api *a);
  * partly replayed log. */
 bool readiness_is_founding(const struct api *a);
 bool readiness_is_suspended(const struct api *a); /* during a switch from etcd */
+/* Return true if a refused JSON or v2 request should lose its connection, because this member's
+ * disk has stalled it while another member leads. Patroni and python-etcd change their endpoint
+ * only after a connection error. */
+bool readiness_disconnects(const struct api *a);
 
 #endif

@@ -5,13 +5,14 @@ import time
 
 from cluster import Cluster
 from full_disk import NO_SPACE, can_put, fill_disk, must_hold
-from harness import WAIT_S, check, same, test, wait_for
+from harness import WAIT_S, check, run, same, test, wait_for
 
 VALUE = os.urandom(200000)
+CURL_HTTP_ERROR, CURL_EMPTY_REPLY = 22, 52
 
 
-def on_volumes(scratch):
-    cluster = Cluster(scratch)
+def on_volumes(scratch, *flags):
+    cluster = Cluster(scratch, 3, *flags)
     for member in cluster.members:
         member.volume = scratch.tmpfs(member.name, "size=300m")
         member.data = member.volume + "/data"
@@ -53,6 +54,31 @@ def leader_full(scratch):
     cluster.caught_up(full)
     must_hold(cluster.client(full), acknowledged, VALUE)
     cluster.same_data()
+
+
+@test("a full follower forwards puts while it can apply them, and then sends its clients to other members")
+def follower_full(scratch):
+    cluster = on_volumes(scratch, "--enable-v2=true")
+    full, client, acknowledged = cluster.follower(), cluster.client(cluster.leader()), {}
+
+    def write_until(condition):
+        while not condition():
+            check(len(acknowledged) < 1000, "the full member still stores")
+            fill_disk(full.volume)
+            write(client, acknowledged, 1)
+
+    def curl(path, *options):
+        return run(["curl", "-sf", *options, full.url + path])[0]
+
+    write_until(lambda: "store.no_space" in full.log())
+    cluster.client(full).put(b"forwarded")
+    write_until(lambda: curl("/readyz") == CURL_HTTP_ERROR)
+    wait_for(lambda: curl("/v3/kv/put", "-d", '{"key":"YQ=="}') == CURL_EMPTY_REPLY, WAIT_S, "a disconnect")
+    same(curl("/v2/keys/a", "-XPUT"), CURL_EMPTY_REPLY)
+    same(curl("/v2/keys/a"), CURL_EMPTY_REPLY)
+    same(curl("/v3/kv/range", "-d", '{"key":"YQ==","serializable":true}'), CURL_EMPTY_REPLY)
+    same(curl("/v3/maintenance/status", "-d", "{}"), 0)
+    same(client.refused(cluster.client(full).put, b"a")[0], "UNAVAILABLE")
 
 
 @test("a follower that was stopped while the leader's disk filled up returns, and writes continue")

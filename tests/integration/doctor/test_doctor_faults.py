@@ -115,7 +115,8 @@ def bad_disk(scratch: Scratch) -> None:
 
 def await_refusal(member: Member, *texts: str) -> None:
     def refused() -> bool:
-        said = run([MOAT, "ctl", "--endpoints", member.url, "put", "a"], input=os.urandom(200000))[2].decode()
+        value = os.urandom(1400000)
+        said = run([MOAT, "ctl", "--endpoints", member.url, "put", "a"], input=value)[2].decode()
         return all(text in said for text in texts)
 
     wait_for(refused, 60, texts)
@@ -127,7 +128,7 @@ def full_disks(scratch: Scratch) -> None:
     doctor, web = observers(scratch, cluster)
     leader, one, other = cluster.roles()
     fill_disk(one.volume)
-    await_refusal(one, f"({one.name}): use another member's endpoint")
+    await_refusal(one, "its disk is full; use another member")
     has(doctor.finds("disk-full")["cause"], one.name)
     fill_disk(other.volume)
     await_refusal(leader, f"({one.name})", f"({other.name})", "no quorum has room")

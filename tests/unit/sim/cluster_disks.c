@@ -194,17 +194,13 @@ static void await_full(struct scenario *s, const struct site *site)
 
 static void fill_leader(struct scenario *s)
 {
-    const struct tally *own = &s->clients[s->leader->at].writes;
     fill(s->leader);
     await_full(s, s->leader);
     scenario_pass(s, 3000);
     scenario_forget(s);
     scenario_pass(s, 20000);
-    assert_int_equal(own->failed, own->sent); /* none of them waits */
-    assert_int_equal(own->error, ETCD_NO_SPACE);
     scenario_await(s);
-    for (size_t i = 0; i < s->n - 1; i++)
-        assert_int_equal(scenario_prompt_percent(s, s->followers[i]), 100);
+    assert_int_equal(scenario_worst_percent(s), 100); /* the full member forwards its writes */
     assert_int_equal(member_move_count(s->leader->node.member, MOVE_DISK_FULL), 1);
     assert_int_equal(scenario_new_terms(s), 1);
 }
