@@ -9,7 +9,7 @@ import threading
 import time
 from functools import partial
 from types import SimpleNamespace
-from typing import Any, Callable, Dict, List, NamedTuple
+from typing import Any, Callable, Dict, Iterator, List, NamedTuple
 
 from . import trickle
 from .kube_api import ApiServer, Request
@@ -128,6 +128,45 @@ def leader_links(cluster: Any, **link: float) -> Figures:
     return observe(cluster, followers, 20)
 
 
+@contextlib.contextmanager
+def steady_puts(member: Any, count: int, size: int, every_s: float) -> Iterator[None]:
+    """Send a put at each interval, unless `count` puts are unanswered."""
+    over, slots = threading.Event(), threading.Semaphore(count)
+    request = harness.pb.PUT.encode(key=b"steady", value=os.urandom(size))
+
+    def send(method: Any) -> None:
+        calls = []  # gRPC cancels a call that has no reference
+        due = time.monotonic()
+        while not over.wait(max(0, due - time.monotonic())):
+            due += every_s
+            if slots.acquire(blocking=False):
+                calls.append(method.future(request, timeout=TIMEOUT_S))
+                calls[-1].add_done_callback(lambda _: slots.release())
+
+    with member.client() as client:
+        thread = threading.Thread(target=send, args=[client.method("/etcdserverpb.KV/Put")])
+        thread.start()
+        try:
+            yield
+        finally:
+            over.set()
+            thread.join()
+
+
+def busy_leader_links(cluster: Any, **link: float) -> Figures:
+    """Like leader_links, while a follower gets another 300 puts per second."""
+    with steady_puts(cluster.follower(), 500, 256, 1 / 300):
+        return leader_links(cluster, **link)
+
+
+def saturated_links(cluster: Any) -> Figures:
+    """Keep eight puts of 50 kB in flight at the leader. No member is better placed."""
+    leader = cluster.leader()
+    cluster.link(*cluster.members, mbit=5)
+    with steady_puts(leader, 8, 50000, 0.02):
+        return {"p50_ms": observe(cluster, cluster.members, 0, 40)["p50_ms"]}
+
+
 def slow_disk(role: int, cluster: Any) -> Figures:
     """Delay each sync of one member."""
     cluster.roles()[role].disk.delay(300)
@@ -221,6 +260,9 @@ ROWS: Dict[str, Row] = {
     "slow link (150 ms) between the leader and a follower, after 20 s": Row(slow_link),
     "distant leader (150 ms), at the others after 20 s": Row(partial(leader_links, delay_ms=75)),
     "8% loss on the leader's links, at the others after 20 s": Row(partial(leader_links, loss=0.08)),
+    "distant leader under a steady 300 puts/s": Row(partial(busy_leader_links, delay_ms=75), alone=True),
+    "8% loss under a steady 300 puts/s": Row(partial(busy_leader_links, loss=0.08), alone=True),
+    "equal links of 5 Mbit/s, saturated for 40 s": Row(saturated_links),
     "a follower's syncs take 300 ms": Row(partial(slow_disk, 1)),
     "the leader's syncs take 300 ms": Row(partial(slow_disk, 0)),
     "the leader's disk hangs for 10 s": Row(hung_disk),
