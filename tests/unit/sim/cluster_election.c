@@ -1,4 +1,5 @@
 /* A cluster elects a leader as soon as it needs one, and only then. All times are simulated. */
+#include "db/member/monitor.h"
 #include "db/raft/driver.h"
 #include "sim/lib/cluster_inner.h"
 #include "unit/seeds.h"
@@ -147,8 +148,11 @@ static void refuse_minority(struct stage *s)
     }
     pass_ms(s, 200);
     assert_int_equal(consensus_leader(s->c->sites[(leader->at + 1) % n].node.consensus), 0);
-    pass_ms(s, 3000);
+    pass_ms(s, 2000);
     assert_int_equal(term_of_leader(s), term);
+    pass_ms(s, 3000); /* the leader then hands over to a member that reaches everybody */
+    assert_int_equal(term_of_leader(s), term + 1);
+    assert_int_equal(member_move_count(leader->node.member, MOVE_LINK_DOWN), 1);
 }
 
 static void followers_with_a_broken_link_do_not_depose_the_leader(void **state)
