@@ -246,7 +246,7 @@ class Row(NamedTuple):
 
     measure: Callable[[Any], Figures]
     volume_mb: int = 0
-    alone: bool = False  # it needs so much CPU time that it would disturb other rows
+    jobs_max: int = sys.maxsize  # limits --jobs for a row that needs much CPU time
 
 
 ROWS: Dict[str, Row] = {
@@ -260,14 +260,14 @@ ROWS: Dict[str, Row] = {
     "slow link (150 ms) between the leader and a follower, after 20 s": Row(slow_link),
     "distant leader (150 ms), at the others after 20 s": Row(partial(leader_links, delay_ms=75)),
     "8% loss on the leader's links, at the others after 20 s": Row(partial(leader_links, loss=0.08)),
-    "distant leader under a steady 300 puts/s": Row(partial(busy_leader_links, delay_ms=75), alone=True),
-    "8% loss under a steady 300 puts/s": Row(partial(busy_leader_links, loss=0.08), alone=True),
+    "distant leader under a steady 300 puts/s": Row(partial(busy_leader_links, delay_ms=75), jobs_max=2),
+    "8% loss under a steady 300 puts/s": Row(partial(busy_leader_links, loss=0.08), jobs_max=2),
     "equal links of 5 Mbit/s, saturated for 40 s": Row(saturated_links),
     "a follower's syncs take 300 ms": Row(partial(slow_disk, 1)),
     "the leader's syncs take 300 ms": Row(partial(slow_disk, 0)),
     "the leader's disk hangs for 10 s": Row(hung_disk),
     "the leader's disk is full": Row(full_leader, volume_mb=250),
-    "kube-apiserver at a follower that needs 300 ms per sync": Row(api_servers, alone=True),
+    "kube-apiserver at a follower that needs 300 ms per sync": Row(api_servers, jobs_max=1),
     "no fault": Row(lambda cluster: observe(cluster, cluster.members, 0)),
     "idle": Row(idle),
 }

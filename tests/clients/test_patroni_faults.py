@@ -5,31 +5,33 @@ import os
 import re
 import time
 from pathlib import Path
+from typing import Iterator
 
-from degraded import Degraded, outlast_lease
+from degraded import Degraded, Member, outlast_lease
 from full_disk import fill_disk
-from harness import MOAT, WAIT_S, check, peer, same, test, wait_for
+from harness import MOAT, WAIT_S, Client, check, peer, same, test, wait_for
 from patroni_node import START_S_MAX, Node, can_run, ctl
+from setting import Scratch
 
 TTL_S = 20  # of Patroni's leader key
 LOCAL = ", use_proxies: true"  # Patroni does not discover the other members
 WRITE = "select pg_logical_emit_message(true, '', '')"  # Patroni puts each new WAL position
 
 
-def started(scratch):
+def started(scratch: Scratch) -> Degraded:
     can_run()
     program = [MOAT, "server"] if scratch.kind == "moat" else [peer(f"{scratch.kind}/etcd")]
     return Degraded(scratch, program=program, volume_mb=400).start()
 
 
-def only_moat(scratch):
+def only_moat(scratch: Scratch) -> None:
     if "MOAT_PATRONI_CONTROL" not in os.environ:
         for kind in ("etcd-3.4", "etcd-3.7"):
             scratch.not_on(kind, "lets Patroni demote its primary; set MOAT_PATRONI_CONTROL=1 to see that")
 
 
 @contextlib.contextmanager
-def no_failover(cluster, hosts, options="", retry_s=8):
+def no_failover(cluster: Degraded, hosts: list[str], options: str = "", retry_s: int = 8) -> Iterator[Node]:
     """Run a primary and a replica with these endpoints. The primary must stay until after the block."""
     primary, replica = (Node(cluster.scratch, endpoints, name, options)
                         for name, endpoints in zip(("one", "two"), hosts))
@@ -37,7 +39,7 @@ def no_failover(cluster, hosts, options="", retry_s=8):
     text = settings.read_text("ascii").replace("retry_timeout: 5", f"retry_timeout: {retry_s}")
     settings.write_text(text, "ascii")
 
-    def lasting():
+    def lasting() -> tuple:
         log = Path(primary.folder, "log").read_text("utf-8", "replace")
         demoted = log.lower().find("demot")
         check(demoted < 0, "the primary was demoted:\n" + log[:demoted + 200][-6000:])
@@ -60,7 +62,7 @@ def no_failover(cluster, hosts, options="", retry_s=8):
 
 
 @test("a primary that uses only its local member stays when that member's link to the leader is cut")
-def cut_link(scratch):
+def cut_link(scratch: Scratch) -> None:
     only_moat(scratch)
     cluster = started(scratch)
     leader, follower, third = cluster.roles()
@@ -71,7 +73,7 @@ def cut_link(scratch):
 
 
 @test("a primary that uses only its local member stays when that member's disk hangs for 10 s", tier="soak")
-def hung_disk(scratch):
+def hung_disk(scratch: Scratch) -> None:
     only_moat(scratch)
     cluster = started(scratch)
     local, other, _ = cluster.roles()
@@ -90,20 +92,20 @@ def hung_disk(scratch):
             outlast_lease(cluster.client(other), 5)
 
 
-def member_of(cluster, node):
+def member_of(cluster: Degraded, node: Node) -> Member:
     """The member to which Patroni sends its requests."""
     log = Path(node.folder, "log").read_text("utf-8", "replace")
     url = re.findall(r"Selected new etcd server (\S+)", log)[-1]
     return next(member for member in cluster.members if member.url == url)
 
 
-def put_ballast(client):
+def put_ballast(client: Client) -> object:
     with contextlib.suppress(client.grpc.RpcError):
         return client.put(b"ballast", os.urandom(200000), timeout=5)
     return None
 
 
-def through_full_disk(scratch, connected):
+def through_full_disk(scratch: Scratch, connected: bool) -> None:
     """Fill the leader's disk, and write more than its reserved space and its write buffer hold."""
     cluster = started(scratch)
     with no_failover(cluster, [",".join(member.address for member in cluster.members)] * 2) as primary:
@@ -123,10 +125,10 @@ def through_full_disk(scratch, connected):
 
 
 @test("a primary with all endpoints stays when the disk of its member, the leader, is full", tier="soak")
-def own_member_full(scratch):
+def own_member_full(scratch: Scratch) -> None:
     through_full_disk(scratch, connected=True)
 
 
 @test("a primary with all endpoints stays when it uses a follower and the leader's disk is full", tier="soak")
-def leader_full(scratch):
+def leader_full(scratch: Scratch) -> None:
     through_full_disk(scratch, connected=False)

@@ -2,15 +2,15 @@
 
 import os
 
-from degraded import Degraded, RenewedLease, outlast_lease
+from degraded import Degraded, Member, RenewedLease, outlast_lease
 from full_disk import can_put
-from harness import MOAT, WAIT_S, check, same, test, wait_for
+from harness import MOAT, WAIT_S, Scratch, check, same, test, wait_for
 from previous_release import RELEASE_0_4, require
 
 VOLUME_MB = 200  # on a tmpfs, other tests' writes cannot make a disk slow and move the leader
 
 
-def all_serve(cluster, *members):
+def all_serve(cluster: Degraded, *members: Member) -> None:
     for member in members or cluster.members:
         client = cluster.client(member)
         revision = wait_for(lambda c=client: can_put(c), WAIT_S, f"a put at {member.name}").header.revision
@@ -18,7 +18,7 @@ def all_serve(cluster, *members):
 
 
 @test("a cut link moves the leader to the third member, and a lease that is renewed behind the cut survives")
-def cut_link(scratch):
+def cut_link(scratch: Scratch) -> None:
     cluster = Degraded(scratch, volume_mb=VOLUME_MB).start()
     leader, follower, third = cluster.roles()
     with RenewedLease(cluster.client(follower), 12) as lease:
@@ -32,7 +32,7 @@ def cut_link(scratch):
 
 
 @test("a link that fails in either direction moves the leader to the third member", tier="soak")
-def one_way(scratch):
+def one_way(scratch: Scratch) -> None:
     for direction in (1, -1):
         cluster = Degraded(scratch).start()
         *ends, third = cluster.roles()
@@ -43,7 +43,7 @@ def one_way(scratch):
 
 
 @test("a slow link moves the leader to the third member", tier="soak")
-def slow_link(scratch):
+def slow_link(scratch: Scratch) -> None:
     cluster = Degraded(scratch, volume_mb=VOLUME_MB).start()
     leader, follower, third = cluster.roles()
     cluster.link(leader, follower, delay_ms=75)
@@ -52,7 +52,7 @@ def slow_link(scratch):
 
 
 @test("puts that travel for longer than the election timeout succeed without an election")
-def large_puts(scratch):
+def large_puts(scratch: Scratch) -> None:
     cluster = Degraded(scratch, tls=True, volume_mb=VOLUME_MB).start()
     leader, follower, third = cluster.roles()
     term = cluster.term()
@@ -65,7 +65,7 @@ def large_puts(scratch):
 
 
 @test("move-leader overrides --leader-priority until the next election", tier="soak")
-def operator_wins(scratch):
+def operator_wins(scratch: Scratch) -> None:
     cluster = Degraded(scratch, volume_mb=VOLUME_MB).start()
     _, preferred, chosen = cluster.roles()
     cluster.move_leader(chosen)
@@ -85,7 +85,7 @@ def operator_wins(scratch):
 
 @test("a cluster mixed with release 0.4 has a stable leader of either release, and survives a cut link",
       tier="ci")
-def mixed(scratch):
+def mixed(scratch: Scratch) -> None:
     cluster = Degraded(scratch, volume_mb=VOLUME_MB)
     old, new, third = cluster.members
     old.program = [require(RELEASE_0_4), "server"]

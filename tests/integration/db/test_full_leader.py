@@ -2,16 +2,17 @@
 
 import os
 import time
+from typing import Callable
 
 from cluster import Cluster
 from full_disk import NO_SPACE, can_put, fill_disk, must_hold
-from harness import WAIT_S, check, run, same, test, wait_for
+from harness import WAIT_S, Client, Scratch, Server, check, run, same, test, wait_for
 
 VALUE = os.urandom(200000)
 CURL_HTTP_ERROR, CURL_EMPTY_REPLY = 22, 52
 
 
-def on_volumes(scratch, *flags):
+def on_volumes(scratch: Scratch, *flags: str) -> Cluster:
     cluster = Cluster(scratch, 3, *flags)
     for member in cluster.members:
         member.volume = scratch.tmpfs(member.name, "size=300m")
@@ -19,7 +20,7 @@ def on_volumes(scratch, *flags):
     return cluster.start()
 
 
-def put(client, acknowledged, errors=(NO_SPACE,)):
+def put(client: Client, acknowledged: dict[bytes, int], errors: tuple = (NO_SPACE,)) -> bool:
     """Return False if the put fails with one of these errors."""
     key = b"k/%06d" % len(acknowledged)
     try:
@@ -29,12 +30,12 @@ def put(client, acknowledged, errors=(NO_SPACE,)):
     return key in acknowledged
 
 
-def write(client, acknowledged, megabytes):
+def write(client: Client, acknowledged: dict[bytes, int], megabytes: int) -> None:
     for _ in range(megabytes * 1000000 // len(VALUE)):
         wait_for(lambda: put(client, acknowledged), WAIT_S, f"put number {len(acknowledged)}")
 
 
-def fill_until_refused(members, client, acknowledged):
+def fill_until_refused(members: list[Server], client: Client, acknowledged: dict[bytes, int]) -> None:
     """Like a runaway log, also take the space that the members free."""
     # The put that exhausts a follower's space is already in the leader's log, so it can only time out.
     while put(client, acknowledged, (NO_SPACE, ("UNAVAILABLE", "etcdserver: request timed out"))):
@@ -44,7 +45,7 @@ def fill_until_refused(members, client, acknowledged):
 
 
 @test("writes continue after the leader's disk is full, and that member catches up once it has room")
-def leader_full(scratch):
+def leader_full(scratch: Scratch) -> None:
     cluster = on_volumes(scratch)
     full, client, acknowledged = cluster.leader(), cluster.client(cluster.follower()), {}
     filler = fill_disk(full.volume)
@@ -57,17 +58,17 @@ def leader_full(scratch):
 
 
 @test("a full follower forwards puts while it can apply them, and then sends its clients to other members")
-def follower_full(scratch):
+def follower_full(scratch: Scratch) -> None:
     cluster = on_volumes(scratch, "--enable-v2=true")
     full, client, acknowledged = cluster.follower(), cluster.client(cluster.leader()), {}
 
-    def write_until(condition):
+    def write_until(condition: Callable[[], bool]) -> None:
         while not condition():
             check(len(acknowledged) < 1000, "the full member still stores")
             fill_disk(full.volume)
             write(client, acknowledged, 1)
 
-    def curl(path, *options):
+    def curl(path: str, *options: str) -> int:
         return run(["curl", "-sf", *options, full.url + path])[0]
 
     write_until(lambda: "store.no_space" in full.log())
@@ -82,7 +83,7 @@ def follower_full(scratch):
 
 
 @test("a follower that was stopped while the leader's disk filled up returns, and writes continue")
-def stopped_follower(scratch):
+def stopped_follower(scratch: Scratch) -> None:
     cluster = on_volumes(scratch)
     full, stopped, acknowledged = cluster.leader(), cluster.follower(), {}
     stopped.stop()
@@ -97,7 +98,7 @@ def stopped_follower(scratch):
 
 @test("with all disks full, the leadership does not circle, deletes work, and room brings puts back",
       tier="ci")
-def all_full(scratch):
+def all_full(scratch: Scratch) -> None:
     cluster = on_volumes(scratch)
     client, acknowledged = cluster.client(cluster.follower()), {}
     write(client, acknowledged, 4)

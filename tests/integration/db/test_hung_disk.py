@@ -2,15 +2,22 @@
 
 import audited
 from auth_session import CHEAP, KV, Session, move_in
-from degraded import LEASE, Degraded
+from degraded import LEASE, Degraded, Member
 from full_disk import can_put
-from harness import WAIT_S, check, run, same, test, wait_for
+from harness import WAIT_S, Scratch, check, run, same, test, wait_for
 from limits import set_limits
 
 KEYS = [b"public/%02d" % n for n in range(20)]
 
 
-def serve_while_hung(cluster, member, session, user=None):
+def start(cluster: Degraded) -> Degraded:
+    """A new cluster raises its feature level, and that entry would wait for a hung disk."""
+    for client in map(cluster.start().client, cluster.members):
+        wait_for(lambda c=client: c.call("/moatpb.Limits/Get").level >= 5, WAIT_S, "feature level 5")
+    return cluster
+
+
+def serve_while_hung(cluster: Degraded, member: Member, session: Session, user: str | None = None) -> list:
     """Block the member's syncs, and use it. Return the keys that it has acknowledged."""
     lease = session.good(user, LEASE + "Grant", ttl=600).id
     others = [other for other in cluster.members if other is not member]
@@ -29,17 +36,17 @@ def serve_while_hung(cluster, member, session, user=None):
     return contents(session, user)
 
 
-def leads(member):
+def leads(member: Member) -> bool:
     return b"\netcd_server_is_leader 1" in run(["curl", "-s", member.url + "/metrics"])[1]
 
 
-def contents(session, user=None):
+def contents(session: Session, user: str | None = None) -> list:
     kvs = session.good(user, KV + "Range", key=b"public/", range_end=b"public0").kvs
     same([(kv.key, kv.version) for kv in kvs], [(key, 1) for key in KEYS])
     return kvs
 
 
-def crash(cluster, member, login=None):
+def crash(cluster: Degraded, member: Member, login: tuple[str, str] | None = None) -> Session:
     """The entries behind the blocked sync were never written, so the restarted member lacks them."""
     member.kill()
     member.disk.heal()
@@ -47,7 +54,7 @@ def crash(cluster, member, login=None):
     return Session(member.address)
 
 
-def survives(cluster, member):
+def survives(cluster: Degraded, member: Member) -> None:
     before = serve_while_hung(cluster, member, Session(member.address))
     same(contents(crash(cluster, member)), before)
     cluster.same_data()
@@ -55,25 +62,24 @@ def survives(cluster, member):
 
 
 @test("a follower with a blocked sync serves puts, linearizable gets and renewals, and survives kill -9")
-def follower(scratch):
-    cluster = Degraded(scratch).start()
+def follower(scratch: Scratch) -> None:
+    cluster = start(Degraded(scratch))
     survives(cluster, cluster.follower())
 
 
 @test("a leader with a blocked sync hands over, keeps serving, and survives kill -9")
-def leader(scratch):
-    cluster = Degraded(scratch).start()
+def leader(scratch: Scratch) -> None:
+    cluster = start(Degraded(scratch))
     survives(cluster, cluster.leader())
 
 
 @test("the audit log has each put once after a blocked sync and kill -9", tier="ci")
-def with_audit_log(scratch):
+def with_audit_log(scratch: Scratch) -> None:
     cluster = Degraded(scratch)
     for member in cluster.members:
         member.flags += ["--audit-log", member.data + ".audit"]
-    member = cluster.start().leader()
+    member = start(cluster).leader()
     client, path = cluster.client(member), member.data + ".audit"
-    wait_for(lambda: client.call("/moatpb.Limits/Get").level >= 4, WAIT_S, "feature level 4")
     set_limits(client.call, audit=True)
     before = serve_while_hung(cluster, member, Session(member.address))
     check("latest" not in audited.keys_of(path), "the audit log is ahead of the WAL")
@@ -84,8 +90,8 @@ def with_audit_log(scratch):
 
 
 @test("a member with a blocked sync accepts logins and checks permissions, and survives kill -9", tier="ci")
-def with_authentication(scratch):
-    cluster = Degraded(scratch, CHEAP).start()
+def with_authentication(scratch: Scratch) -> None:
+    cluster = start(Degraded(scratch, CHEAP))
     member, root = cluster.leader(), ("root", "root-pw")
     session = Session(member.address)
     move_in(session)
@@ -101,8 +107,8 @@ def with_authentication(scratch):
 
 
 @test("no put is acknowledged while the syncs of two members of three are blocked", tier="ci")
-def no_quorum(scratch):
-    cluster = Degraded(scratch).start()
+def no_quorum(scratch: Scratch) -> None:
+    cluster = start(Degraded(scratch))
     hung = cluster.roles()[:2]
     for member in hung:
         member.disk.hang()

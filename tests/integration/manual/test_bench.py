@@ -96,6 +96,15 @@ def switch(scratch):
     same([len(row["3.4"]["ms"]) for row in rows.values()], [1] * 6)
 
 
+@test("bench/degraded measures a row, and fails the column of a server that does not start", tier="soak")
+def degraded(scratch):
+    root_or_leave_out()
+    status, out, err = bench("degraded", "--no-37", "--rounds=1", "--rows=hangs",
+                             f"--other={moat_with(scratch, '--no-such-flag')}")
+    same(status, 1, out + err)
+    check(re.search(r"\| % prompt +\| +[\d.]+ \| FAILED \|", out), out + err)
+
+
 @test("a server that does not start fails only its own column")
 def no_start(scratch):
     status, out, _ = bench("run", *ALONE, "--rows=without data", "--rounds=1",

@@ -2,7 +2,7 @@
 
 import json
 
-from harness import WAIT_S, same, test, wait_for
+from harness import WAIT_S, Scratch, same, test, wait_for
 from hosts import Site
 from init_site import MEMBERS
 from invited import form, tokens_of
@@ -10,20 +10,20 @@ from stateful_set import StatefulSet
 from switching import Switching
 
 
-def drop_from(address):
+def drop_from(address: str) -> str:
     """The argument of nft that cuts a host's link to this address."""
     return ("add table cuts; add chain cuts in { type filter hook input priority 0; }; "
             "add chain cuts out { type filter hook output priority 0; }; "
             f"add rule cuts in ip saddr {address} drop; add rule cuts out ip daddr {address} drop")
 
 
-def survives_cut(site):
+def survives_cut(site: Site) -> None:
     addresses = {host: f"10.0.0.{number}" for number, host in enumerate(MEMBERS, 1)}
 
-    def ctl(host, words):
+    def ctl(host: str, words: str) -> str:
         return site.run(host, f"moat ctl --endpoints https://{addresses[host]}:2379 {words}")[1]
 
-    def leads(host):
+    def leads(host: str) -> bool:
         return any(entry["Status"].get("leader") == entry["Status"]["header"]["member_id"]
                    for entry in json.loads(ctl(host, "endpoint status -w json") or "null") or [])
 
@@ -36,7 +36,7 @@ def survives_cut(site):
 
 
 @test("all members from moat init serve clients after a link is cut", tier="ci")
-def from_init(scratch):
+def from_init(scratch: Scratch) -> None:
     site = Site(scratch, *MEMBERS)
     site.lab.needs("nft")
     form(site, *MEMBERS)
@@ -44,7 +44,7 @@ def from_init(scratch):
 
 
 @test("all members that connect over SSH serve clients after a link is cut", tier="soak")
-def over_ssh(scratch):
+def over_ssh(scratch: Scratch) -> None:
     site = Site(scratch, *MEMBERS)
     site.lab.needs("nft")
     site.lab.sh("install -o moat -m 600 .ssh/id_ed25519 /etc/ssh/member_key")
@@ -58,7 +58,7 @@ def over_ssh(scratch):
 
 
 @test("all members with a members file serve clients after a link is cut, and none is replaced", tier="ci")
-def members_file(scratch):
+def members_file(scratch: Scratch) -> None:
     db = StatefulSet(scratch, 3)
     members = db.install()
     leader = db.leader()
@@ -71,7 +71,7 @@ def members_file(scratch):
 
 
 @test("all members that were switched from etcd serve clients after a link is cut", tier="ci")
-def switched(scratch):
+def switched(scratch: Scratch) -> None:
     cluster = Switching(scratch, cuttable=True).start()
     cluster.swap_all()
     leader = cluster.leader()
