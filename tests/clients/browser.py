@@ -172,10 +172,11 @@ class Browser:
         )
         self.call("Emulation.setEmulatedMedia", features=[{"name": "prefers-color-scheme", "value": scheme}])
 
-    def screenshot(self, path, size, scheme, scale=1):
+    def screenshot(self, path, size, scheme, scale=1, reloads=True):
         """Save the whole page as a PNG file."""
         self.screen(size, scheme, scale)
         self.screen((size[0], self.value("Math.ceil(document.body.offsetHeight)")), scheme, scale)
-        self.next_load()  # a picture that is taken during a reload never arrives
+        if reloads:
+            self.next_load()  # a picture that is taken during a reload never arrives
         with open(path, "wb") as file:
             file.write(base64.b64decode(self.call("Page.captureScreenshot")["data"]))

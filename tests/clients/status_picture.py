@@ -108,9 +108,13 @@ def picture(scratch):
     load = threading.Thread(target=apply_load, args=(clients, done), daemon=True)
     load.start()
     time.sleep(LOAD_S)
+    # On a busy machine, the picture takes longer than the page waits between reloads.
+    page = lab.sh("curl -sS --noproxy '*' " + re.findall(r"http://\S+", web.log())[0])
+    still = Path(scratch.sub("page.html"))
+    still.write_text(re.sub("<meta http-equiv=refresh[^>]*>| class=live", "", page), "utf-8")
     with browser.Browser(scratch) as tab:
-        tab.open(re.findall(r"http://\S+", web.log())[0])
-        tab.screenshot(PICTURE, (1180, 800), "light", 1.5)
+        tab.open(still.as_uri())
+        tab.screenshot(PICTURE, (1180, 800), "light", 1.5, reloads=False)
     done.set()
     load.join()
 
