@@ -84,7 +84,7 @@ groups:
         expr: time() - (moat_scrub_last_completion_timestamp_seconds > 0 or process_start_time_seconds) > (moat_scrub_interval_seconds > 0) + 86400
         annotations: {summary: "{{ $labels.instance }} has not verified its data for {{ $value | humanizeDuration }}. A full disk and defragmentation postpone the scrub."}
 
-  # Each member reports the links and disks of all members that it hears, so these rules combine the reports.
+  # Each member reports the links and disks of all connected members, so these rules combine the reports.
   # The labels hold member IDs, and the summaries look up each member's instance.
   - name: moat-placement
     rules:

@@ -23,6 +23,6 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     (void)metric_quantile(&histogram, NULL, 0.99);
     struct slice rest = text;
     for (struct metric_line line; metric_next_line(&rest, "a", &line);)
-        must(line.value >= 0 && metric_line_label(&line, "b").n <= line.labels.n);
+        must(line.value <= 1e12 && metric_line_label(&line, "b").n <= line.labels.n);
     return 0;
 }

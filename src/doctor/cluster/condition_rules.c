@@ -33,7 +33,6 @@ static bool has_disk(const struct subject *s, enum seen_disk state, const char *
     const struct move_facts *move = &e->conditions.move;
     if (exam_disk(e, s->member)->state != state)
         return false;
-    WORD(w->who, "%s", say_name(e, s->member->listed));
     WORD(w->got, "%.0f ms", exam_disk(e, s->member)->sync_s * 1000);
     WORD(w->want, "%s", say_moved_if(e, move->for_disk && &e->r->members[move->from] == s->member));
     w->fix = mem_strdup(say_on_host(e, s->member, command));
@@ -59,12 +58,12 @@ static bool is_slow(const void *subject, struct rule_values *w)
 }
 
 static const struct diag_rule disk_rules[] = {
-    {"disk-hung", is_hung, "the disk of member {who} does not respond{want}",
+    {"disk-hung", is_hung, "the member's disk does not respond{want}",
      "a member that cannot store writes does not count towards the quorum",
      "{fix}  # shows I/O errors; repair the disk, or replace the member", MEASURED},
-    {"disk-full", is_full, "the disk of member {who} is full, so it cannot store writes{want}",
+    {"disk-full", is_full, "the member's disk is full, so the member cannot store writes{want}",
      DISK_FULL_RULE, "{fix}" DISK_FULL_ADVICE, MEASURED},
-    {"disk-slow", is_slow, "the disk of member {who} is slow: a sync takes {got}{want}",
+    {"disk-slow", is_slow, "the member's disk is slow: a sync takes {got}{want}",
      "writes wait for a slow disk whenever the quorum needs its member",
      "{fix}  # shows the disk's load; stop other programs that use the disk, or move the data "
      "directory to a faster one",
@@ -99,6 +98,18 @@ static const char *say_ping(const struct exam *e, const struct link_facts *l)
     return *ssh ? say(e, "%s%s", ssh, say_quoted(e, slice_str(command))) : command;
 }
 
+static const char *say_test_port(const struct exam *e, const struct link_facts *l)
+{
+    bool reversed = l->state == SEEN_LINK_DOWN && !e->r->members[l->from].answered;
+    const struct pb_member *to = e->r->members[reversed ? l->from : l->to].listed;
+    const char *ssh = say_on_host(e, &e->r->members[reversed ? l->to : l->from], "");
+    if (to->peer_urls_n == 0 || !slice_has_prefix(to->peer_urls[0], SLICE_LIT("http")))
+        return "make the peer URLs of the two members reachable from each other";
+    const char *command = say(e, "curl -gksS -m 3 %s", say_quoted(e, to->peer_urls[0]));
+    return say(e, "%s%s  # if it cannot connect, fix the route or the firewall", ssh,
+               *ssh ? say_quoted(e, slice_str(command)) : command);
+}
+
 static bool has_link(const struct link_subject *s, enum seen_link state, struct rule_values *w)
 {
     const struct exam *e = s->e;
@@ -118,7 +129,7 @@ static bool has_link(const struct link_subject *s, enum seen_link state, struct 
              l->round_trip_s * 1000, l->high_s * 1000);
     else if (connection && !connection->connected && connection->error.n > 0)
         WORD(w->got, " (%s)", say_text(e, connection->error));
-    w->fix = mem_strdup(state < SEEN_LINK_DOWN ? say_ping(e, l) : say_open_peer_ports(e, from));
+    w->fix = mem_strdup(state < SEEN_LINK_DOWN ? say_ping(e, l) : say_test_port(e, l));
     return true;
 }
 

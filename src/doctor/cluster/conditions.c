@@ -20,7 +20,7 @@ static const struct {
     const char *why_with_peer;
     bool for_disk;
 } reasons[] = {
-    {"operator", "an operator ran move-leader"},
+    {"operator", "an operator ran move-leader; priorities apply again after the next election"},
     {"leaving", "the former leader was stopped, repaired or removed"},
     {"disk_full", "the former leader's disk was full", .for_disk = true},
     {"disk_hung", "the former leader's disk did not respond", .for_disk = true},
@@ -54,8 +54,8 @@ static void keep_longer(double *kept_s, double value_s)
     *kept_s = value_s > *kept_s ? value_s : *kept_s;
 }
 
-static void read_disk(const struct survey_result *r, const struct metric_line *s,
-                      struct conditions *c)
+static void read_member(const struct survey_result *r, const struct metric_line *s,
+                        struct conditions *c)
 {
     size_t i = member_of(r, s, "member");
     enum seen_disk state = state_of(s, disk_states, ARRAY_LEN(disk_states));
@@ -63,6 +63,8 @@ static void read_disk(const struct survey_result *r, const struct metric_line *s
         return;
     if (slice_is(s->name, "moat_member_sync_seconds"))
         keep_longer(&c->disks[i].sync_s, s->value);
+    else if (slice_is(s->name, "moat_member_leader_priority"))
+        c->priorities[i] = (int64_t)s->value;
     else if (slice_is(s->name, "moat_member_disk_state") && state > c->disks[i].state)
         c->disks[i].state = state;
 }
@@ -96,8 +98,9 @@ static void read_link(const struct survey_result *r, const struct metric_line *s
 static void read_move(const struct survey_result *r, const struct metric_line *s,
                       struct conditions *c)
 {
-    struct move_facts m = {
-        .from = member_of(r, s, "from"), .to = member_of(r, s, "to"), .age_s = (uint64_t)s->value};
+    struct move_facts m = {.from = member_of(r, s, "from"),
+                           .to = member_of(r, s, "to"),
+                           .age_s = s->value > 0 ? (uint64_t)s->value : 0};
     /* A member that is cut off may still report how an earlier leader was chosen. */
     if (m.from == c->n || m.to == c->n || (r->leader && r->leader != r->members[m.to].listed->id))
         return;
@@ -134,6 +137,7 @@ struct conditions conditions_read(const struct survey_result *r, struct arena *a
 {
     struct conditions c = {.n = r->members_n};
     c.disks = arena_zalloc(arena, c.n * sizeof(*c.disks));
+    c.priorities = arena_zalloc(arena, c.n * sizeof(*c.priorities));
     c.links = arena_zalloc(arena, c.n * c.n * sizeof(*c.links));
     for (size_t i = 0; i < c.n; i++) {
         struct slice page = r->members[i].answered ? r->members[i].server->metrics : SLICE_LIT("");
@@ -143,7 +147,7 @@ struct conditions conditions_read(const struct survey_result *r, struct arena *a
             else if (slice_has_prefix(s.name, SLICE_LIT("moat_link_")))
                 read_link(r, &s, &c);
             else
-                read_disk(r, &s, &c);
+                read_member(r, &s, &c);
         }
     }
     for (size_t a = 0; a < c.n; a++)

@@ -36,6 +36,7 @@ struct move_facts {
 struct conditions {
     size_t n;
     struct disk_facts *disks;
+    int64_t *priorities;
     struct link_facts *links;
     struct move_facts move;
 };

@@ -102,7 +102,7 @@ static bool has_full_disk(const void *subject, struct rule_values *w)
 static const struct diag_rule full_disk_rule = {
     "disk-full",
     has_full_disk,
-    "the disk of member {who} is full, so it cannot store writes",
+    "the disk of member {who} is full, so the member cannot store writes",
     DISK_FULL_RULE,
     "{fix}" DISK_FULL_ADVICE,
     STATE};

@@ -302,12 +302,28 @@ static const struct diag_rule size_rules[] = {
 
 /* ---- In order ---- */
 
+/* The member does not answer this machine, but works with one peer and is cut off from another.
+ * This machine is then probably at the other end of the broken link, which examine_links reports.
+ */
+static bool is_behind_broken_link(const struct exam *e, const struct survey_member *m)
+{
+    bool works = false;
+    bool broken = false;
+    for (size_t i = 0; !m->answered && i < e->r->members_n; i++) {
+        enum seen_link state =
+            conditions_link(&e->conditions, (size_t)(m - e->r->members), i)->state;
+        works |= state >= SEEN_LINK_UP && state < SEEN_LINK_DOWN;
+        broken |= state >= SEEN_LINK_DOWN;
+    }
+    return works && broken;
+}
+
 /* A member is left out if it is joining, or if its problem has been reported already. */
 static bool is_exempt(const struct exam *e, const struct survey_member *m)
 {
     const struct machine_server *local = exam_local_server(e, m);
     bool unmarked = m->listed->is_learner && !e->r->learner_marks && m->listed->client_urls_n == 0;
-    return exam_refuses_client(e, m) || unmarked ||
+    return exam_refuses_client(e, m) || unmarked || is_behind_broken_link(e, m) ||
            (m->listed->is_learner && exam_has_members_file(e)) ||
            (m->server && (m->server->under_repair || m->server->suspended)) ||
            (slice_is(survey_learner_mark(e->r, m->listed), "waiting") &&
@@ -324,7 +340,7 @@ void examine_members(struct exam *e)
         if (!is_exempt(e, m))
             failed[i] = !rule_apply(member_rules, ARRAY_LEN(member_rules), e->about,
                                     &(struct subject){e, m, m->server}, say_place(e, m), e->report);
-        failed[i] |= exam_disk(e, m)->state == SEEN_DISK_UNKNOWN; /* no member hears it */
+        failed[i] |= exam_disk(e, m)->state == SEEN_DISK_UNKNOWN && !is_behind_broken_link(e, m);
     }
     examine_links(e, failed);
     if (e->report->n == before)

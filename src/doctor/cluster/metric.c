@@ -54,7 +54,8 @@ bool metric_next_line(struct slice *page, const char *prefix, struct metric_line
             continue;
         struct metric_line line = {.name = slice_take_until(&rest, '{')};
         line.labels = slice_take_until(&rest, '}');
-        if (metric_find(rest, "", &line.value) == RC_OK && line.value >= 0 && line.value <= 1e12) {
+        if (metric_find(rest, "", &line.value) == RC_OK && line.value >= -1e12 &&
+            line.value <= 1e12) {
             *out = line;
             return true;
         }

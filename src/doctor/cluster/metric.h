@@ -27,7 +27,7 @@ struct metric_line {
 };
 
 /* Advance *page past the next labelled sample whose name has this prefix and whose value is between
- * 0 and 1e12. Returns false if there is none. */
+ * -1e12 and 1e12. Returns false if there is none. */
 bool metric_next_line(struct slice *page, const char *prefix, struct metric_line *out);
 /* Get the value of a label, or an empty slice. Escapes are not supported. */
 struct slice metric_line_label(const struct metric_line *line, const char *label);

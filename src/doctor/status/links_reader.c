@@ -32,8 +32,10 @@ void links_reader_update(const struct survey_result *r, struct view_network *out
                                           id_at(r, c.move.peer), c.move.age_s}};
     for (size_t a = 0; a < c.n; a++) {
         out->failed_disks += c.disks[a].state >= SEEN_DISK_FULL;
-        if (a < VIEW_MEMBERS_MAX)
+        if (a < VIEW_MEMBERS_MAX) {
             out->disks[a] = (struct view_disk){id_at(r, a), c.disks[a].state};
+            out->priorities[a] = c.priorities[a];
+        }
         for (size_t b = a + 1; b < c.n; b++)
             add_link(r, &c, a, b, out);
     }

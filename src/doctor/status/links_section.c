@@ -207,6 +207,19 @@ static void append_move(const struct view *v, const struct view_move *m, struct 
     buf_append_str(out, ".</p>");
 }
 
+static void append_priorities(const struct view *v, struct buf *out)
+{
+    size_t listed = 0;
+    for (size_t i = 0; i < VIEW_MEMBERS_MAX; i++) {
+        if (v->network.priorities[i] == 0)
+            continue;
+        append_name(
+            v, listed++ ? ", " : "<p class=dim>Leader priority: ", v->network.disks[i].member, out);
+        buf_printf(out, " has %lld", (long long)v->network.priorities[i]);
+    }
+    buf_append_str(out, listed ? ". The default is 0.</p>" : "");
+}
+
 void section_links(const struct view *v, struct buf *out)
 {
     if (v->voters == 0 || v->members_n < 2)
@@ -222,6 +235,7 @@ void section_links(const struct view *v, struct buf *out)
         append_table(v, out);
     else
         buf_append_str(out, "<p class=dim>No member has reported a round trip.</p>");
+    append_priorities(v, out);
     if (v->network.move.why)
         append_move(v, &v->network.move, out);
     buf_append_str(out, "</div></div></section>\n");

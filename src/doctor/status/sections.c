@@ -231,14 +231,27 @@ enum verdict_level section_role_level(enum view_role role)
     return roles[role].level;
 }
 
-static void append_measurements(const struct view_member *m, struct buf *out)
+/* A disk that completes no syncs keeps its last percentile, so its state is shown instead. */
+static void append_sync(const struct view *v, const struct view_member *m, struct buf *out)
+{
+    enum seen_disk state = SEEN_DISK_UNKNOWN;
+    for (size_t i = 0; i < VIEW_MEMBERS_MAX; i++)
+        if (v->network.disks[i].member == m->id)
+            state = v->network.disks[i].state;
+    if (state == SEEN_DISK_FULL || state == SEEN_DISK_HUNG)
+        append_label(VERDICT_BAD, state == SEEN_DISK_FULL ? "Full" : "Hung", out);
+    else
+        html_latency(m->sync_s, out);
+}
+
+static void append_measurements(const struct view *v, const struct view_member *m, struct buf *out)
 {
     buf_append_str(out, "<td class=release>");
     html_text(m->release.n > 0 ? m->release : SLICE_LIT(HTML_DASH), SECTION_NAME_MAX, out);
     buf_append_str(out, "</td><td class=n data-label=Lag>");
     html_measure(m->lag, out);
     buf_append_str(out, "</td><td class=n data-label=\"Sync p99\">");
-    html_latency(m->sync_s, out);
+    append_sync(v, m, out);
     buf_append_str(out, "</td><td class=n data-label=\"Round trip\">");
     html_latency(m->round_trip_s, out);
     buf_append_str(out, "</td><td class=n data-label=Database>");
@@ -259,7 +272,7 @@ static void append_cause(const struct view_member *m, int64_t now_s, struct buf 
     buf_append_str(out, "</td>");
 }
 
-static void append_member(const struct view_member *m, int64_t now_s, struct buf *out)
+static void append_member(const struct view *v, const struct view_member *m, struct buf *out)
 {
     enum verdict_level level = roles[m->role].level;
     buf_printf(out, "<tr class=%s><th scope=row><b>", section_class(level));
@@ -275,9 +288,9 @@ static void append_member(const struct view_member *m, int64_t now_s, struct buf
     }
     buf_append_str(out, "</td>");
     if (m->role == VIEW_UNREACHABLE || m->role == VIEW_NOT_STARTED || m->role == VIEW_SUSPENDED)
-        append_cause(m, now_s, out);
+        append_cause(m, v->sampled_s, out);
     else
-        append_measurements(m, out);
+        append_measurements(v, m, out);
     buf_append_str(out, "</tr>\n");
 }
 
@@ -287,13 +300,14 @@ void section_members(const struct view *v, struct buf *out)
     if (v->members_total > v->members_n)
         buf_printf(out, "%zu of %zu", v->members_n, v->members_total);
     end_title(out);
-    buf_append_str(out, "<table><thead><tr><th>Name</th><th>Role</th><th>Release</th>"
-                        "<th class=n title=\"Log entries not yet applied\">Lag</th>"
-                        "<th class=n title=\"Time to sync the log to disk\">Sync p99</th>"
-                        "<th class=n title=\"To the other members, p99\">Round trip</th>"
-                        "<th class=n>Database</th></tr></thead><tbody>\n");
+    buf_append_str(
+        out, "<table><thead><tr><th>Name</th><th>Role</th><th>Release</th>"
+             "<th class=n title=\"Log entries not yet applied\">Lag</th>"
+             "<th class=n title=\"Time to sync the log to disk, at the last writes\">Sync p99</th>"
+             "<th class=n title=\"To the other members, p99\">Round trip</th>"
+             "<th class=n>Database</th></tr></thead><tbody>\n");
     for (size_t i = 0; i < v->members_n; i++)
-        append_member(&v->members[i], v->sampled_s, out);
+        append_member(v, &v->members[i], out);
     end_table(out);
 }
 

@@ -57,8 +57,9 @@ struct view_network {
         uint64_t member;
         enum seen_disk state;
     } disks[VIEW_MEMBERS_MAX];
-    size_t broken_links; /* down in one or both directions */
-    size_t failed_disks; /* full, hung or damaged */
+    int64_t priorities[VIEW_MEMBERS_MAX]; /* of the members in disks */
+    size_t broken_links;                  /* down in one or both directions */
+    size_t failed_disks;                  /* full, hung or damaged */
     struct view_move {
         const char *why; /* as in struct move_facts; not foreign text */
         uint64_t from;

@@ -105,6 +105,7 @@ def bad_disk(scratch: Scratch) -> None:
     client.put(b"a")
     same(doctor.finds("disk-hung")["where"], "member " + member.name)
     has(text_of(web.shows("links", member.name + " Disk hung"), "verdict"), "1 member cannot store writes")
+    web.shows("members", "Hung")
     wait_for(lambda: client.put(b"a", bytes(1 << 20)) and STALLED in get(member, "/readyz")[1],
              60, "the member to stall")
     same([get(member, path)[0] for path in ("/readyz", "/health", "/livez")], [503, 503, 200])

@@ -1,6 +1,8 @@
 """docs/howto/sites.md."""
 
-from harness import Scratch, has, test, wait_for
+import json
+
+from harness import Scratch, has, same, test, wait_for
 from hosts import Site
 from howto import blocks
 from init_site import MEMBERS, Reader
@@ -9,7 +11,7 @@ from status_page import text_of
 PAGE = "docs/howto/sites.md"
 
 
-def await_move(site: Site, text: str) -> None:
+def await_report(site: Site, text: str) -> None:
     wait_for(lambda: text in site.sh("etcd-1", "moat doctor -w json || true"), 90, text)
 
 
@@ -17,10 +19,12 @@ def await_move(site: Site, text: str) -> None:
 def three_sites(scratch: Scratch) -> None:
     site = Site(scratch, *MEMBERS)
     Reader(site).follow(blocks(PAGE, "Three sites"))
+    (setting,) = blocks(PAGE, "Change a priority", language="yaml")
+    site.sh("etcd-2", f"echo '{setting.text}' >>/etc/moat/moat.yaml")
     Reader(site).follow(blocks(PAGE, "Check the links", "Change a priority"))
-    has(text_of(site.sh("etcd-1", "cat status.html"), "links"), *MEMBERS)
-    await_move(site, "the new leader has a higher --leader-priority")
-    await_move(site, " to etcd-2 ")
+    has(text_of(site.sh("etcd-1", "cat status.html"), "links"), *MEMBERS, "etcd-1 has 10")
+    await_report(site, "the new leader has a higher --leader-priority")
+    await_report(site, " to etcd-2 ")
 
 
 @test("two sites: the small third machine leads while the link between the sites is down", tier="ci")
@@ -29,6 +33,9 @@ def two_sites(scratch: Scratch) -> None:
     Reader(site).follow(blocks(PAGE, "Two sites and a small third machine"))
     has(site.sh("etcd-3", "cat /etc/moat/moat.yaml"), "\nleader-priority: -10\n")
     site.sh("etcd-1", "ip route add blackhole 10.0.0.2")
-    await_move(site, " to etcd-3 ")
+    await_report(site, " to etcd-3 ")
+    await_report(site, "peer-link-down")  # although doctor's own machine cannot reach etcd-2
+    report = site.sh("etcd-1", "moat doctor -w json || true")
+    same([finding["id"] for finding in json.loads(report)["findings"]], ["peer-link-down"], report)
     for number, host in enumerate(MEMBERS, 1):
         site.sh(host, f"moat ctl --endpoints https://10.0.0.{number}:2379 --command-timeout 30s put a 1")

@@ -23,6 +23,8 @@ static inline void full_view(struct slice text, double number, struct view *v)
     while (v->members_n < VIEW_MEMBERS_MAX) {
         enum view_role role = v->members_n == 0 ? VIEW_LEADER : VIEW_UNREACHABLE;
         uint64_t id = v->members_n + 1;
+        v->network.disks[id - 1] = (struct view_disk){id, SEEN_DISK_HUNG};
+        v->network.priorities[id - 1] = -1000;
         for (uint64_t other = 1; other < id; other++)
             v->network.links[v->network.links_n++] =
                 (struct view_link){other, id, SEEN_LINK_LOSSY, number, number};
