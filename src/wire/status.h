@@ -115,6 +115,8 @@ const char *grpc_code_name(enum grpc_code code);
     X(CANCELED, CANCELED, "etcdserver: request canceled")                                          \
     X(DEADLINE_EXCEEDED, DEADLINE_EXCEEDED, "etcdserver: context deadline exceeded")               \
     X(NOT_PROPOSED, DEADLINE_EXCEEDED, "context deadline exceeded") /* no leader accepted it */    \
+    /* clientv3 repeats even a write after this error, so the call must have no effect. */         \
+    X(NO_CONNECTION, UNAVAILABLE, "there is no connection available")                              \
     X(ELECTION_NO_LEADER, UNKNOWN, "election: no leader")                                          \
     X(ELECTION_NOT_LEADER, UNKNOWN, "election: not leader")                                        \
     X(ELECTION_LEADER_MISSING, UNKNOWN, "\"leader\" field must be provided")                       \

@@ -108,8 +108,14 @@ static void log_move(const struct member *m, const struct leader_choice *p)
     };
     char with_peer[ERR_TEXT_MAX];
     snprintf(with_peer, sizeof(with_peer), "%s %" PRIx64, texts[p->reason], p->peer);
-    log_info(m->env->log, "leader.moving", "to", HEX64(p->to), "reason",
-             STR(move_reason_name(p->reason)), "why", STR(p->peer ? with_peer : texts[p->reason]));
+    const char *reason = move_reason_name(p->reason);
+    const char *why = p->peer ? with_peer : texts[p->reason];
+    if (p->reason == MOVE_OPERATOR || p->reason == MOVE_LEAVING || p->reason == MOVE_PRIORITY)
+        log_info(m->env->log, "leader.moving", "to", HEX64(p->to), "reason", STR(reason), "why",
+                 STR(why));
+    else
+        log_warn(m->env->log, "leader.moving", "to", HEX64(p->to), "reason", STR(reason), "why",
+                 STR(why));
 }
 
 static enum rc start_transfer(struct member *m, const struct leader_choice *p)
@@ -221,8 +227,12 @@ static bool is_due(const struct member *m, enum move_reason reason)
 
 static void move_if_due(struct member *m, const struct leader_choice *p)
 {
+    struct leader_choice move = *p;
+    /* A write on a slow disk can also miss the deadline for a hung one. */
+    if (p->reason == MOVE_DISK_HUNG && m->monitor.logged_disk == DISK_SLOW)
+        move.reason = MOVE_DISK_SLOW;
     if (is_due(m, p->reason))
-        (void)start_transfer(m, p); /* the next tick tries again */
+        (void)start_transfer(m, &move); /* the next tick tries again */
 }
 
 void handover_tick(struct member *m, bool late)
@@ -240,7 +250,8 @@ void handover_tick(struct member *m, bool late)
     if (h->excused)
         return;
     const struct leader_choice p = choose(m, false);
-    h->reach_ms = accumulate(h->reach_ms, p.reason == MOVE_LINK_DOWN, PLACEMENT_REACH_MS);
+    h->reach_ms =
+        accumulate(h->reach_ms, p.reason == MOVE_LINK_DOWN && !p.doubtful, PLACEMENT_REACH_MS);
     h->outranked_ms = accumulate(h->outranked_ms, p.reason != MOVE_NONE, PLACEMENT_PREFERENCE_MS);
     move_if_due(m, &p);
 }

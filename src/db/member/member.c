@@ -69,7 +69,7 @@ static void note_space(struct member *m, bool *full, const char *sentence)
     m->filled = m->filled || sentence;
     if (sentence)
         log_warn(m->env->log, "server.no_space", "what", STR(sentence), "do",
-                 STR(m->delegate ? "free disk space" : "delete keys"));
+                 STR(m->delegate ? "free disk space" : "free disk space, or delete keys"));
     else
         log_info(m->env->log, "server.room_again");
     /* Monitoring that was written for release 0.1 expects these names. */

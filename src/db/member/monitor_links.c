@@ -89,7 +89,9 @@ static enum link_state classify(const struct member *m, uint64_t peer)
 
 static void set_state(const struct member *m, struct monitor_link *l, enum link_state state)
 {
-    if (l->own.state == LINK_UP && state != LINK_UP && !monitor_is_older(m, l->own.peer)) {
+    bool expected =
+        l->report.unready || monitor_is_older(m, l->own.peer); /* the peer has stopped */
+    if (l->own.state == LINK_UP && state != LINK_UP && !expected) {
         log_warn(m->env->log, "peer.link_down", "remote-peer-id", HEX64(l->own.peer), "what",
                  STR(state == LINK_DOWN ? "no messages arrive from the peer"
                                         : "this member's messages do not reach the peer"));

@@ -16,7 +16,7 @@ struct rank {
     size_t reach;
     int32_t priority;
     uint64_t latency_us;
-    uint64_t travel_us; /* the part of latency_us between a client's member and the leader */
+    uint64_t commit_us; /* the part of latency_us that the leader's own clients see */
 };
 
 /* ---- Ranking ---- */
@@ -66,8 +66,8 @@ static void rank_links(const struct placement_view *view, struct rank *r)
     }
     qsort(synced_us, r->reach, sizeof(*synced_us), compare_u64);
     uint64_t commit_us = r->reach > view->n / 2 ? synced_us[view->n / 2] : UINT32_MAX;
-    r->travel_us = travel_us / r->reach;
-    r->latency_us = max_u64(commit_us, has_slow_disk(r->voter) ? own->sync_us : 0) + r->travel_us;
+    r->commit_us = max_u64(commit_us, has_slow_disk(r->voter) ? own->sync_us : 0);
+    r->latency_us = r->commit_us + travel_us / r->reach;
 }
 
 static bool lacks_reports(const struct placement_view *view)
@@ -96,13 +96,9 @@ static bool is_shorter(uint64_t us, unsigned factor, uint64_t other_us)
     return us * factor <= other_us && us + PLACEMENT_GAIN_US <= other_us;
 }
 
-/* If all links to one member lose packets, their round trips differ widely by chance. So a gain
- * that does not speed up commits must be larger. */
 static bool is_much_faster(const struct rank *a, const struct rank *b)
 {
-    bool commits_sooner = is_shorter(a->latency_us - a->travel_us, 1, b->latency_us - b->travel_us);
-    return is_shorter(a->latency_us, 2, b->latency_us) &&
-           (commits_sooner || a->travel_us * 4 <= b->travel_us);
+    return is_shorter(a->latency_us, 2, b->latency_us);
 }
 
 static bool is_better(const struct rank *a, const struct rank *b)
@@ -188,6 +184,24 @@ static uint64_t worst_peer(const struct placement_view *view, const struct place
     return worst;
 }
 
+/* If all links to one member lose packets, each of them is the worst one now and then. */
+static struct leader_choice consider(const struct placement_view *view, const struct rank *leader,
+                                     const struct rank *other)
+{
+    struct leader_choice c = {.reason = reason_to_move(view, leader, other),
+                              .to = other->voter->id};
+    if (c.reason != MOVE_LINK_DOWN && c.reason != MOVE_LINK_SLOW)
+        return c;
+    c.peer = worst_peer(view, other->voter);
+    const struct condition_link *l = condition_link_to(other->voter->condition, c.peer);
+    uint64_t lossy_us = l ? (uint64_t)l->rtt_us + PLACEMENT_LOSSY_US : 0;
+    c.doubtful = l && l->rtt_high_us > lossy_us;
+    if (c.reason == MOVE_LINK_SLOW && l && l->rtt_peak_us > lossy_us &&
+        !is_shorter(other->commit_us, 1, leader->commit_us))
+        c.reason = MOVE_NONE;
+    return c;
+}
+
 struct leader_choice placement_choose_leader(const struct placement_view *view)
 {
     const struct rank leader = rank_of(view, &view->voters[0]);
@@ -195,12 +209,11 @@ struct leader_choice placement_choose_leader(const struct placement_view *view)
     struct rank best = {0};
     for (const struct placement_voter *v = view->voters + 1; v < view->voters + view->n; v++) {
         const struct rank r = rank_of(view, v);
-        enum move_reason reason = v->connected ? reason_to_move(view, &leader, &r) : MOVE_NONE;
-        if (reason == MOVE_NONE || (best.voter && !is_better(&r, &best)))
+        const struct leader_choice c = consider(view, &leader, &r);
+        if (!v->connected || c.reason == MOVE_NONE || (best.voter && !is_better(&r, &best)))
             continue;
         best = r;
-        bool by_link = reason == MOVE_LINK_DOWN || reason == MOVE_LINK_SLOW;
-        choice = (struct leader_choice){reason, v->id, by_link ? worst_peer(view, v) : 0};
+        choice = c;
     }
     return choice;
 }

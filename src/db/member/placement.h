@@ -13,7 +13,8 @@
 #include "db/member/condition.h"
 
 /* A latency is better only if it is at most half as long, and shorter by this much. */
-#define PLACEMENT_GAIN_US 10000u
+#define PLACEMENT_GAIN_US  10000u
+#define PLACEMENT_LOSSY_US 50000u /* a link is lossy if its round trips vary by this much */
 /* How long another voter must rank higher by the voters reached, or by priority or latency. */
 #define PLACEMENT_REACH_MS      2000u
 #define PLACEMENT_PREFERENCE_MS 10000u
@@ -45,6 +46,7 @@ struct leader_choice {
     enum move_reason reason; /* MOVE_NONE if the leader should stay */
     uint64_t to;
     uint64_t peer; /* see leader_move */
+    bool doubtful; /* the next leader's link to `peer` is bad too */
 };
 
 struct leader_choice placement_choose_leader(const struct placement_view *view);

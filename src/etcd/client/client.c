@@ -349,10 +349,11 @@ static bool may_repeat(struct client_unary *u, const struct client_status *statu
     bool unseen = u->call && client_call_is_unprocessed(u->call);
     if (blocking_now_ns() >= u->deadline_ns || ++u->attempts == CLIENT_ATTEMPTS_MAX)
         return false;
-    /* A learner has done nothing with a call that it rejects, and another member may accept it. */
-    bool learner =
-        client_status_is(status, ETCD_NOT_SUPPORTED_FOR_LEARNER) && c->connector.count > 1;
-    if (learner ||
+    /* A learner or a stalled member has done nothing with a call that it rejects, and another
+     * member may accept it. */
+    bool declined = client_status_is(status, ETCD_NOT_SUPPORTED_FOR_LEARNER) ||
+                    client_status_is(status, ETCD_NO_CONNECTION);
+    if ((declined && c->connector.count > 1) ||
         (status->code == GRPC_UNAVAILABLE && (wire_methods[u->method].repeatable || unseen))) {
         connector_call_failed(&c->connector, client_call_turn(u->call), false, status);
         return true;

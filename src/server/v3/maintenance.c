@@ -1,6 +1,7 @@
 /* The Maintenance service (etcd's rpc.proto), except Snapshot and Hash, which are in snapshot.c. */
 #include "core/env/metrics.h"
 #include "db/member/conflict.h"
+#include "db/member/monitor.h"
 #include "db/member/scrub.h"
 #include "db/mvcc/hash.h"
 #include "server/v3/inner.h"
@@ -244,6 +245,13 @@ void serve_move_leader(void *arg, struct rpc_call *call, struct slice message)
         return;
     if (!consensus_is_leader(a->consensus)) {
         rpc_fail_etcd(call, ETCD_NOT_LEADER, NULL);
+        return;
+    }
+    struct condition target;
+    if (r.target_id != a->opt.self.id && member_condition(a->member, r.target_id, &target) &&
+        target.disk == DISK_HUNG) {
+        rpc_fail_etcd(call, ETCD_BAD_LEADER_TRANSFEREE,
+                      "that member's disk does not respond; choose another member");
         return;
     }
     enum rc rc = member_transfer(a->member, r.target_id, MOVE_OPERATOR);

@@ -160,7 +160,7 @@ bool readiness_admit(struct api *a, struct rpc_call *call, struct slice message)
     else if (readiness_is_suspended(a)) /* etcd's clients do not show the trailer */
         rpc_fail(call, GRPC_UNAVAILABLE, member_conflict(a->member), NULL);
     else if (readiness_disconnects(a))
-        rpc_fail_or_reset(call, ETCD_NO_LEADER, readiness_explain(a));
+        rpc_fail_or_reset(call, ETCD_NO_CONNECTION, readiness_explain(a));
     else
         rpc_fail_etcd(call, error_for(a, call, message), readiness_explain(a));
     return false;

@@ -6,7 +6,7 @@ from typing import Callable
 
 from cluster import Cluster
 from full_disk import NO_SPACE, can_put, fill_disk, must_hold
-from harness import WAIT_S, Client, Scratch, Server, check, run, same, test, wait_for
+from harness import MOAT, WAIT_S, Client, Scratch, Server, check, peer, run, same, test, wait_for
 
 VALUE = os.urandom(200000)
 CURL_HTTP_ERROR, CURL_EMPTY_REPLY = 22, 52
@@ -80,6 +80,11 @@ def follower_full(scratch: Scratch) -> None:
     same(curl("/v3/kv/range", "-d", '{"key":"YQ==","serializable":true}'), CURL_EMPTY_REPLY)
     same(curl("/v3/maintenance/status", "-d", "{}"), 0)
     same(client.refused(cluster.client(full).put, b"a")[0], "UNAVAILABLE")
+    endpoints = f"--endpoints={full.url},{cluster.leader().url}"
+    for program in ([MOAT, "ctl"], [peer("etcd-3.4/etcdctl")]):
+        for _ in range(10):
+            status, _, error = run([*program, endpoints, "put", "a", "1"])
+            same(status, 0, error)
 
 
 @test("a follower that was stopped while the leader's disk filled up returns, and writes continue")

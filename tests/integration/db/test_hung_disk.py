@@ -4,7 +4,7 @@ import audited
 from auth_session import CHEAP, KV, Session, move_in
 from degraded import LEASE, Degraded, Member
 from full_disk import can_put
-from harness import WAIT_S, Scratch, check, run, same, test, wait_for
+from harness import MOAT, WAIT_S, Scratch, check, run, same, test, wait_for
 from limits import set_limits
 
 KEYS = [b"public/%02d" % n for n in range(20)]
@@ -117,3 +117,16 @@ def no_quorum(scratch: Scratch) -> None:
     hung[1].disk.heal()
     for client in map(cluster.client, cluster.members):
         wait_for(lambda c=client: can_put(c), WAIT_S, "a put with two working disks")
+
+
+@test("move-leader refuses a member whose disk hangs")
+def no_move_to_hung_disk(scratch: Scratch) -> None:
+    cluster = Degraded(scratch).start()
+    leader, member = cluster.leader(), cluster.follower()
+    target = f"{cluster.member_id(member):x}"
+    member.disk.hang()
+    cluster.client(leader).put(b"a")
+    wait_for(lambda: b'state="hung"} 1' in run(["curl", "-s", leader.url + "/metrics"])[1], WAIT_S, "the report")
+    status, _, error = run([MOAT, "ctl", "--endpoints", leader.url, "move-leader", target])
+    check(status != 0 and b"disk does not respond" in error, error)
+    member.disk.heal()

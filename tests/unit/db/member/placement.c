@@ -60,6 +60,9 @@ static void a_cut_link_outranks_priority_and_the_operator(void **state)
     set_link(&c, A, B, LINK_ONE_WAY, 1);
     assert_true(moves(&c, MOVE_LINK_DOWN, C));
     assert_int_equal(placement_choose_leader(&c.view).peer, B + 1);
+    assert_false(placement_choose_leader(&c.view).doubtful);
+    c.of[C].links[B].rtt_high_us = 100000;
+    assert_true(placement_choose_leader(&c.view).doubtful);
     set_link(&c, C, B, LINK_DOWN, 1); /* B is dead */
     assert_true(stays(&c));
 }
@@ -73,7 +76,7 @@ static void only_a_much_better_latency_moves_the_leader(void **state)
     assert_true(stays(&c));
     set_link(&c, A, B, LINK_UP, 150);
     assert_true(moves(&c, MOVE_LINK_SLOW, C));
-    c.of[C].links[B].rtt_peak_us = 150000; /* that link was as bad a moment ago */
+    c.of[C].links[B].rtt_peak_us = 55000; /* B's other link loses packets too */
     assert_true(stays(&c));
     set_link(&c, A, C, LINK_UP, 60);
     set_link(&c, B, C, LINK_UP, 60);
