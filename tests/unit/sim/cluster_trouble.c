@@ -1,4 +1,5 @@
 /* Trouble that seeds bring too seldom, or cannot bring, is staged in a simulated cluster. */
+#include "db/state/meta.h"
 #include "sim/lib/cluster_inner.h"
 
 #include <raft.h>
@@ -119,6 +120,26 @@ static void a_change_that_is_given_up_leaves_the_one_before(void **state)
     assert_int_equal(stage.follower->configured, first);
 }
 
+/* A WAL without space asks for a sync, and then trims up to the batch. */
+static void a_synced_batch_survives_a_power_failure(void **state)
+{
+    (void)state;
+    struct site *s = stage.follower;
+    struct meta meta;
+    uint64_t before = state_applied(s->node.state);
+    stage.c->client_ns = stage.c->now_ns;
+    pass_ms(30);
+    state_request_sync(s->node.state);
+    for (unsigned ms = 0; ms < 1000 && member_durable_index(s->node.member) <= before; ms++)
+        pass_ms(1);
+    uint64_t durable = member_durable_index(s->node.member);
+    assert_true(durable > before);
+    stage.c->odds.commit_undone_ppm = 1000000;
+    site_stop(s, true);
+    assert_int_equal(meta_load(s->storage, &meta, NULL), RC_OK);
+    assert_int_equal(meta.applied_index, durable);
+}
+
 #define STAGED(test) cmocka_unit_test_setup_teardown(test, five_calm_members, end)
 
 int main(void)
@@ -127,6 +148,7 @@ int main(void)
         STAGED(a_member_whose_core_fails_ends),
         STAGED(late_votes_unseat_no_leader),
         STAGED(a_change_that_is_given_up_leaves_the_one_before),
+        STAGED(a_synced_batch_survives_a_power_failure),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
