@@ -275,8 +275,10 @@ enum rc member_transfer(struct member *m, uint64_t to, enum move_reason reason)
         return RC_NOT_LEADER;
     uint64_t transferee = consensus_transferee(m->consensus);
     if (to == m->id.member) {
+        if (transferee != 0)
+            return RC_NOT_LEADER;
         h->pinned_term = consensus_term(m->consensus);
-        return transferee == 0 ? RC_OK : RC_NOT_LEADER;
+        return RC_OK;
     }
     if (m->delegate)
         return consensus_transfer(m->consensus, to);

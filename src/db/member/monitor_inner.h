@@ -24,7 +24,7 @@ struct monitor_link {
     struct condition report;   /* the peer's last report */
     bool reported;
     bool caught_up;       /* the peer has caught up with this leader since it was last away */
-    uint64_t missed; /* the last index of the log at that time */
+    uint64_t missed;      /* the last index of the log at that time */
     bool warned;          /* peer.link_down was the last event that was logged */
     uint64_t heard_ticks; /* the link is down when this many more ticks pass in silence */
     size_t bytes;         /* received during this tick */

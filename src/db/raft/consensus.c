@@ -251,7 +251,8 @@ static void forget_applied(struct consensus *q)
 static void apply_entries(struct consensus *q)
 {
     q->applying = true;
-    forget_applied(q); /* entries that were applied early may be durable by now */
+    if (q->phase == CONSENSUS_RUNNING) /* entries that were applied early may be durable by now */
+        forget_applied(q);
     while (!q->failed && !q->halted && (q->unfinished || has_more(q))) {
         uint64_t index = q->applied + 1;
         const struct cached_entry *e = entry_cache_at(&q->entry_cache, index);

@@ -112,8 +112,10 @@ static const struct survey_result *run(struct sampler *s, enum survey_depth dept
 static enum survey_depth choose_depth(struct sampler *s, bool first)
 {
     uint64_t now = blocking_now_ns();
-    /* Only the metrics show that a member which does not answer is behind a broken link. */
-    if (now < s->metrics_ns && !(s->view.unreachable > 0 && s->view.network.broken_links > 0))
+    /* Only the metrics show that a broken link or a failed disk explains a member's state. */
+    bool explains = (s->view.unreachable > 0 && s->view.network.broken_links > 0) ||
+                    s->view.network.failed_disks > 0;
+    if (now < s->metrics_ns && !explains)
         return SURVEY_STATUS;
     /* The second sample reads the metrics again, so that the page soon has rates. */
     s->metrics_ns = first ? 0 : blocking_deadline(SAMPLER_METRICS_MS - SAMPLER_STATUS_MS / 2);

@@ -351,8 +351,9 @@ static bool may_repeat(struct client_unary *u, const struct client_status *statu
         return false;
     /* A learner or a stalled member has done nothing with a call that it rejects, and another
      * member may accept it. */
-    bool declined = client_status_is(status, ETCD_NOT_SUPPORTED_FOR_LEARNER) ||
-                    client_status_is(status, ETCD_NO_CONNECTION);
+    bool declined =
+        client_status_is(status, ETCD_NOT_SUPPORTED_FOR_LEARNER) ||
+        (status->code == GRPC_UNAVAILABLE && client_status_is(status, ETCD_NO_CONNECTION));
     if ((declined && c->connector.count > 1) ||
         (status->code == GRPC_UNAVAILABLE && (wire_methods[u->method].repeatable || unseen))) {
         connector_call_failed(&c->connector, client_call_turn(u->call), false, status);

@@ -1,4 +1,5 @@
 /* Proposes clients' writes to the member, and answers each with its result or with etcd's error. */
+#include "db/member/monitor.h"
 #include "db/member/size.h"
 #include "db/state/auth.h"
 #include "server/v3/access.h"
@@ -21,6 +22,8 @@ struct write { /* in its call's arena */
 
 const char *api_explain_refusal(struct api *a, struct rpc_call *call, enum member_why why)
 {
+    if ((why == MEMBER_WHY_VOTERS || why == MEMBER_WHY_SLOW_DISK) && member_is_stalled(a->member))
+        return member_restriction(a->member);
     switch (why) {
     case MEMBER_WHY_ERROR:
         return NULL;

@@ -9,6 +9,7 @@ from full_disk import NO_SPACE, can_put, fill_disk, must_hold
 from harness import MOAT, WAIT_S, Client, Scratch, Server, check, peer, run, same, test, wait_for
 
 VALUE = os.urandom(200000)
+BLOCKED = ("RESOURCE_EXHAUSTED", "etcdserver: too many requests")  # behind a put that has timed out
 CURL_HTTP_ERROR, CURL_EMPTY_REPLY = 22, 52
 
 
@@ -38,7 +39,8 @@ def write(client: Client, acknowledged: dict[bytes, int], megabytes: int) -> Non
 def fill_until_refused(members: list[Server], client: Client, acknowledged: dict[bytes, int]) -> None:
     """Like a runaway log, also take the space that the members free."""
     # The put that exhausts a follower's space is already in the leader's log, so it can only time out.
-    while put(client, acknowledged, (NO_SPACE, ("UNAVAILABLE", "etcdserver: request timed out"))):
+    errors = (NO_SPACE, ("UNAVAILABLE", "etcdserver: request timed out"), BLOCKED)
+    while put(client, acknowledged, errors):
         check(len(acknowledged) < 1000, "puts are accepted although no quorum has room")
         for member in members:
             fill_disk(member.volume)
@@ -97,6 +99,7 @@ def stopped_follower(scratch: Scratch) -> None:
     fill_until_refused([full], client, acknowledged)
     wait_for(lambda: not put(client, acknowledged), WAIT_S, "a refusal")
     cluster.start_member(stopped)
+    wait_for(lambda: put(client, acknowledged, (NO_SPACE, BLOCKED)), WAIT_S, "a put")
     write(client, acknowledged, 10)
     must_hold(cluster.client(stopped), acknowledged, VALUE)
 

@@ -68,7 +68,7 @@ def follower(scratch: Scratch) -> None:
 
 
 @test("a leader with a blocked sync hands over, keeps serving, and survives kill -9")
-def leader(scratch: Scratch) -> None:
+def hung_leader(scratch: Scratch) -> None:
     cluster = start(Degraded(scratch))
     survives(cluster, cluster.leader())
 
@@ -121,12 +121,13 @@ def no_quorum(scratch: Scratch) -> None:
 
 @test("move-leader refuses a member whose disk hangs")
 def no_move_to_hung_disk(scratch: Scratch) -> None:
-    cluster = Degraded(scratch).start()
+    cluster = start(Degraded(scratch))
     leader, member = cluster.leader(), cluster.follower()
     target = f"{cluster.member_id(member):x}"
     member.disk.hang()
     cluster.client(leader).put(b"a")
-    wait_for(lambda: b'state="hung"} 1' in run(["curl", "-s", leader.url + "/metrics"])[1], WAIT_S, "the report")
+    report = f'member="{target}",state="hung"}} 1'.encode()
+    wait_for(lambda: report in run(["curl", "-s", leader.url + "/metrics"])[1], WAIT_S, "the report")
     status, _, error = run([MOAT, "ctl", "--endpoints", leader.url, "move-leader", target])
     check(status != 0 and b"disk does not respond" in error, error)
     member.disk.heal()

@@ -14,7 +14,8 @@ from previous_release import RELEASE_0_4, require
 from status_page import Web, text_of
 
 STALLED = "cannot apply writes because its disk does not respond"
-IGNORED = USUAL | {"clients-plaintext", "peers-plaintext", "v2-open", "data-dir-space", "data-dir-volatile"}
+IGNORED = USUAL - {"disk-slow"} | {"clients-plaintext", "peers-plaintext", "v2-open",
+                                   "data-dir-space", "data-dir-volatile"}
 
 
 def observers(scratch: Scratch, cluster: Cluster) -> tuple[Doctor, Web]:
@@ -37,7 +38,7 @@ def await_links(member: Member, *states: str) -> None:
 
 @test("a cut link is one finding that explains the leader's move; a dead member has no bad links", tier="ci")
 def cut_link(scratch: Scratch) -> None:
-    cluster = Degraded(scratch).start()
+    cluster = Degraded(scratch, volume_mb=200).start()
     doctor, web = observers(scratch, cluster)
     await_links(cluster.leader(), "up", "up", "up")
     leader, far, other = cluster.roles()
@@ -58,7 +59,7 @@ def cut_link(scratch: Scratch) -> None:
 
 @test("a link that works in one direction is reported with that direction", tier="ci")
 def one_way(scratch: Scratch) -> None:
-    cluster = Degraded(scratch).start()
+    cluster = Degraded(scratch, volume_mb=200).start()
     doctor, web = observers(scratch, cluster)
     _, sender, receiver = cluster.roles()
     receiver.host("nft", "add table cuts; add chain cuts in { type filter hook input priority 0; };"
@@ -69,7 +70,7 @@ def one_way(scratch: Scratch) -> None:
 
 @test("distant sites give no finding, but a link that is slower than a detour does", tier="ci")
 def distant(scratch: Scratch) -> None:
-    cluster = Degraded(scratch)
+    cluster = Degraded(scratch, volume_mb=200)
     cluster.link(*cluster.members, delay_ms=60)
     first, second, third = cluster.start().members
     doctor, web = observers(scratch, cluster)
@@ -84,7 +85,7 @@ def distant(scratch: Scratch) -> None:
 
 @test("a link that loses packets is reported", tier="soak")
 def lossy(scratch: Scratch) -> None:
-    cluster = Degraded(scratch).start()
+    cluster = Degraded(scratch, volume_mb=200).start()
     doctor, web = observers(scratch, cluster)
     _, one, other = cluster.roles()
     cluster.link(one, other, loss=0.08)
@@ -94,7 +95,7 @@ def lossy(scratch: Scratch) -> None:
 
 @test("a slow or hung disk is named, and a stalled member fails /readyz and /health", tier="ci")
 def bad_disk(scratch: Scratch) -> None:
-    cluster = Degraded(scratch).start()
+    cluster = Degraded(scratch, volume_mb=200).start()
     doctor, web = observers(scratch, cluster)
     leader, member, _ = cluster.roles()
     client = cluster.client(leader)

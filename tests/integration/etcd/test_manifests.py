@@ -76,6 +76,7 @@ def largest_values():
     with open(FLAGS_MD, encoding="utf-8") as page:
         rows = re.findall(r"^\| `(--[\w-]+)` \|[^|]*\|[^|]*\| `(\d+)([\dhms]*)` \|", page.read(), re.M)
     largest = {flag: "2562047h" if unit else str(2**63 - 1) for flag, _, unit in rows}
+    largest["--leader-priority"] = "1000"  # etcd has no such flag, so no manifest has a larger value
     # etcd refuses larger values for these, too.
     return {**largest, "--heartbeat-interval": "100", "--election-timeout": "1000",
             "--max-concurrent-streams": str(2**32 - 1), "--auto-compaction-retention": "2562047h"}

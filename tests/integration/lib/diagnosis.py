@@ -10,7 +10,7 @@ from harness import MOAT, Failure, Server, check, has, peer, plain_environment, 
 
 SETTLE_S_MAX = 40
 # What test servers on loopback report about their own settings, and every new cluster about itself.
-USUAL = {"auth-off", "compaction-off"}
+USUAL = {"auth-off", "compaction-off", "disk-slow"}  # tests share one disk, which may really be slow
 FAST = ("--heartbeat-interval", "50", "--election-timeout", "500")
 
 

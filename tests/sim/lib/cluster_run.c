@@ -148,8 +148,15 @@ static void describe(const struct site *s)
     const struct consensus *q = s->node.consensus;
     if (!s->up)
         return;
-    cluster_say(s->c, "member %zu is %s %" PRIx64 ": term %" PRIu64 ", leader %" PRIx64 " (%s), last entry %" PRIu64 ", durable %" PRIu64 ", committed %" PRIu64 ", applied %" PRIu64 ", in the database %" PRIu64,
-        s->at, consensus_is_voter(q, s->links.id) ? "voter" : "learner", s->links.id, consensus_term(q), consensus_leader(q), move_reason_name(member_last_move(s->node.member).reason), consensus_last_index(q), durable_index(s), consensus_committed(q), consensus_applied(q), state_flushed(s->node.state));
+    cluster_say(s->c,
+                "member %zu is %s %" PRIx64 ": term %" PRIu64 ", leader %" PRIx64
+                " (%s), last entry %" PRIu64 ", durable %" PRIu64 ", committed %" PRIu64
+                ", applied %" PRIu64 ", in the database %" PRIu64,
+                s->at, consensus_is_voter(q, s->links.id) ? "voter" : "learner", s->links.id,
+                consensus_term(q), consensus_leader(q),
+                move_reason_name(member_last_move(s->node.member).reason), consensus_last_index(q),
+                durable_index(s), consensus_committed(q), consensus_applied(q),
+                state_flushed(s->node.state));
 }
 
 void cluster_run(const struct cluster_options *opt, struct cluster_result *out)
@@ -168,6 +175,6 @@ void cluster_run(const struct cluster_options *opt, struct cluster_result *out)
     if (rng_chance(&c->rng, c->odds.mistakes_ppm))
         mistakes_run(c);
     for (struct site *s = site_after(c, NULL); s && out->failed; s = site_after(c, s))
- describe(s);
+        describe(s);
     cluster_free(c);
 }
