@@ -84,7 +84,7 @@ def dead_follower(cluster: Any) -> Figures:
 
 
 def catch_up(cluster: Any) -> Figures:
-    """Count the IP packets from the leader until a restarted follower has all values."""
+    """Count the IP packets to a restarted follower until it has all values."""
     leader, follower, other = cluster.roles()
     follower.kill()
     count, size = 300, 10000
@@ -92,7 +92,7 @@ def catch_up(cluster: Any) -> Figures:
                    for n in range(count))
     for member in (leader, other):
         cluster.link(member, follower, mbit=1)
-    before = cluster.network.sent_bytes(leader.host, follower.host)
+    before = sum(cluster.network.sent_bytes(m.host, follower.host) for m in (leader, other))
     follower.spawn()
     try:
         figures = {"took_ms": wait_for(
@@ -100,7 +100,7 @@ def catch_up(cluster: Any) -> Figures:
             "the follower", CATCH_UP_S_MAX, 0.1)}
     except Failed:
         figures = {"unfinished_ms": CATCH_UP_S_MAX * 1e3}
-    sent = cluster.network.sent_bytes(leader.host, follower.host) - before
+    sent = sum(cluster.network.sent_bytes(m.host, follower.host) for m in (leader, other)) - before
     return {"sent_ratio": sent / (count * size), **figures}
 
 

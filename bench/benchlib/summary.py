@@ -7,7 +7,8 @@ from .load import Failed
 from .table import FAILED, FLOOR, Table, markdown
 
 SERVERS = ("moat", "3.4", "3.7")
-UNITS = {"cpu_us": "µs", "cpu_s": "s", "VmRSS": "MB", "written_mb": "MB"}  # the others are in ms
+UNITS = {"cpu_us": "µs", "cpu_s": "s", "VmRSS": "MB", "written_mb": "MB",
+         "prompt": "%"}  # the others are in ms
 
 
 class Line(NamedTuple):
@@ -55,6 +56,10 @@ LINES = [
     Line("Kubernetes: peak memory", "apiserver", KUBERNETES, "VmRSS", "readme"),
     Line("Kubernetes: written to disk", "apiserver", KUBERNETES, "written_mb", "readme", "payload_mb"),
     Line("Kubernetes: put, p99", "apiserver", KUBERNETES, "probe_ms", "readme"),
+    Line("Cut link to the leader: served within 150 ms", "degraded", "cut link .*", "prompt", "readme"),
+    Line("Leader's disk hangs: served within 150 ms", "degraded", ".* disk hangs .*", "prompt", "readme"),
+    Line("A follower's syncs take 300 ms: median latency", "degraded", "a follower's syncs .*", "p50_ms",
+         "readme"),
 ]
 
 
@@ -91,9 +96,9 @@ def panels(results: Any, place: str) -> List[Panel]:
 
 
 def ratio(bars: List[Bar]) -> str:
-    """Return the better etcd's figure divided by moat's."""
+    """Return the better etcd's figure divided by moat's, unless the figure is a percentage."""
     ours, *theirs = bars[:len(SERVERS)]
-    if any(entry.text == FAILED for entry in (ours, *theirs)):
+    if ours.text.endswith("%") or any(entry.text == FAILED for entry in (ours, *theirs)):
         return "–"
     values = [entry.value for entry in theirs if entry.value]
     return f"{min(values) / ours.value:.1f}" if values and ours.value else "–"
