@@ -81,8 +81,10 @@ static void follow_members(struct member *m)
 static enum link_state classify(const struct member *m, uint64_t peer)
 {
     const struct condition *report = monitor_report_of(m, peer);
-    if (!report)
-        return LINK_DOWN;
+    if (!report) { /* after a start, the leader's first report may wait behind many entries */
+        bool heard = monitor_link_to(m, peer)->heard_ticks > 0 && !monitor_is_older(m, peer);
+        return heard ? LINK_ONE_WAY : LINK_DOWN;
+    }
     const struct condition_link *back = condition_link_to(report, m->id.member);
     return back && back->state != LINK_DOWN ? LINK_UP : LINK_ONE_WAY;
 }

@@ -64,6 +64,21 @@ def large_puts(scratch: Scratch) -> None:
     same(cluster.term(), term, "the term")
 
 
+@test("a restarted member that catches up on slow links does not move the leader", tier="soak")
+def slow_catch_up(scratch: Scratch) -> None:
+    cluster = Degraded(scratch, tls=True, volume_mb=VOLUME_MB).start()
+    leader, follower, third = cluster.roles()
+    term = cluster.term()
+    for member in (leader, third):
+        cluster.link(member, follower, mbit=1)
+    for _ in range(4):  # the leader's first report may or may not precede the entries
+        follower.kill()
+        for _ in range(60):
+            cluster.client(leader).put(b"missed", os.urandom(10000))
+        cluster.start_member(follower)
+        same(cluster.term(), term, "the term")
+
+
 @test("move-leader overrides --leader-priority until the next election", tier="soak")
 def operator_wins(scratch: Scratch) -> None:
     cluster = Degraded(scratch, volume_mb=VOLUME_MB).start()
