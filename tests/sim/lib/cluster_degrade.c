@@ -21,6 +21,21 @@ static struct site *pick_peer(struct site *s)
     return peer;
 }
 
+static bool is_voter(const struct site *s)
+{
+    return s && consensus_is_voter(s->node.consensus, s->links.id);
+}
+
+/* Avoiding a link needs a third voter that can lead, and reports from all members. The leadership
+ * does not move for a learner, which serves its clients only local reads. */
+static bool can_avoid_link(struct cluster *c, const struct site *a, const struct site *b)
+{
+    for (struct site *s = site_after(c, NULL); s; s = site_after(c, s))
+        if (levels_protocol(s) < CONDITION_PROTOCOL)
+            return false;
+    return c->voter_n >= 3 && is_voter(a) && is_voter(b);
+}
+
 static struct tcp_link make_bad_link(struct cluster *c)
 {
     enum { SLOW = 1, DISTANT = 2, LOSSY = 4 };
@@ -39,6 +54,10 @@ static struct tcp_link make_bad_link(struct cluster *c)
 static void degrade_direction(struct site *from, struct site *to)
 {
     struct tcp_link link = make_bad_link(from->c);
+    /* With 14% loss and a round trip of 340 ms, TCP carries about 14 kB/s, which the clients would
+     * overload. The progress check uses such a link only if the leadership can avoid it. */
+    if (from->c->healing && !can_avoid_link(from->c, from, to))
+        link.loss_ppm /= 10;
     cluster_say(from->c,
                 "the link from member %zu to %zu has %" PRIu64 " bytes/s, a delay of %" PRIu64
                 " ms and a loss of %" PRIu32 " ppm",
@@ -108,27 +127,12 @@ void degrade_disk(struct site *s)
 
 /* ---- The progress check ---- */
 
-static bool is_voter(const struct site *s)
-{
-    return s && consensus_is_voter(s->node.consensus, s->links.id);
-}
-
-/* A cut link needs a third voter that can lead, and reports from all members. The leadership does
- * not move for a learner, which serves its clients only local reads. */
-static bool can_avoid_cut(struct cluster *c, const struct site *a, const struct site *b)
-{
-    for (struct site *s = site_after(c, NULL); s; s = site_after(c, s))
-        if (levels_protocol(s) < CONDITION_PROTOCOL)
-            return false;
-    return c->voter_n >= 3 && is_voter(a) && is_voter(b);
-}
-
 void degrade_one(struct site *s)
 {
     enum { CUT, LINK, DISK, KINDS };
     struct cluster *c = s->c;
     struct site *peer = pick_peer(s);
-    const uint32_t weights[KINDS] = {can_avoid_cut(c, s, peer) ? c->odds.cut_link_weight : 0,
+    const uint32_t weights[KINDS] = {can_avoid_link(c, s, peer) ? c->odds.cut_link_weight : 0,
                                      c->odds.bad_link_weight, c->odds.slow_disk_weight};
     size_t kind = odds_choose(&c->rng, weights, KINDS);
     if (kind == CUT)
