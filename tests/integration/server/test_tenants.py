@@ -8,7 +8,7 @@ from urllib.request import urlopen
 
 import h2
 import pb
-from harness import MOAT, Client, check, free_port, has, run, same, test, wait_for
+from harness import MOAT, WAIT_S, Client, check, free_port, has, run, same, test, wait_for
 from invited import Local
 from limits import set_limits
 from status_page import Web
@@ -288,6 +288,8 @@ def certificates(scratch):
     client, url = client_of(cluster)
     set_limits(client.call, default={"keys": 1, "leases": 1}, tenants=True)
     cluster.enrol("--user app", "--dir app")
+    # The CA revokes the used token after join has returned, and then publishes the new list.
+    wait_for(lambda: "crl-not-published" not in cluster.lab.run("moat doctor", "ann")[1], WAIT_S, "the list")
     cluster.sh("moat doctor")
     cluster.start("moat join " + cluster.invite("--member")).logs("The server runs until")
     cluster.sh("moat join --renew --dir app")
