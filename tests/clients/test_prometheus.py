@@ -259,7 +259,7 @@ def run_cases(scratch, cases, interval):
     with open(scratch.sub("cases.yml"), "w", encoding="utf-8") as file:
         json.dump({"rule_files": [os.path.abspath(ALERTS)], "evaluation_interval": interval, "tests": cases},
                   file)
-    status, out, err = run([PROMTOOL, "test", "rules", scratch.sub("cases.yml")])
+    status, out, err = run([PROMTOOL, "test", "rules", scratch.sub("cases.yml")], timeout=300)
     check(status == 0, out.decode(), err.decode())
 
 
