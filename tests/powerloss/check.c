@@ -59,14 +59,25 @@ static bool blame(struct start *s, const char *what, const char *detail)
     return false;
 }
 
-static void first_line_of_log(const struct server *server, char out[256])
+/* Find the first line of the server's log that contains `text`. Without one, `line` is empty. */
+static bool find_in_log(const struct server *server, const char *text, char line[256])
 {
     FILE *f = fopen(server->log, "re");
-    out[0] = 0;
-    if (f && fgets(out, 256, f))
-        out[strcspn(out, "\n")] = 0;
+    bool found = false;
+    while (f && !found && fgets(line, 256, f))
+        found = strstr(line, text) != NULL;
+    line[found ? strcspn(line, "\n") : 0] = 0;
     if (f)
         fclose(f);
+    return found;
+}
+
+/* The server repairs some damage without losing data, which would hide a missing sync. A power
+ * failure must not need such a repair, because the operator would suspect a healthy disk. */
+static bool reports_no_damage(struct start *s)
+{
+    char line[256];
+    return !find_in_log(&s->server, ".damaged", line) || blame(s, "damage is reported", line);
 }
 
 /* Compare the state at a revision; 0: now, whose number is found out. */
@@ -128,7 +139,7 @@ static bool compare_all(struct start *s, struct rng *rng)
     for (unsigned i = 0; i < OLD_READS; i++)
         if (!compare(s, (int64_t)rng_between(rng, (uint64_t)oldest, (uint64_t)s->revision)))
             return false;
-    return compare_compacted(s);
+    return compare_compacted(s) && reports_no_damage(s);
 }
 
 static void lay_out(struct start *s, struct volume *image)
@@ -154,7 +165,7 @@ static bool start(struct start *s)
     s->gone = rc == RC_CLOSED;
     if (rc == RC_OK)
         return true;
-    first_line_of_log(&s->server, detail);
+    find_in_log(&s->server, "", detail);
     return blame(s, rc == RC_TIMEOUT ? "it hangs" : "it refuses", detail);
 }
 
