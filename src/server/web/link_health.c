@@ -48,13 +48,14 @@ struct link_health link_health_of(const struct member_reports *all, uint64_t a, 
     struct link_health h = {.from = a < b ? a : b, .to = a < b ? b : a};
     const struct condition_link *forth = reported(all, h.from, h.to);
     const struct condition_link *back = reported(all, h.to, h.from);
-    if (has_state(forth, LINK_ONE_WAY) && !has_state(back, LINK_UP))
+    if (has_state(forth, LINK_ONE_WAY) && has_state(back, LINK_DOWN))
         return (struct link_health){"one_way", h.from, h.to};
-    if (has_state(back, LINK_ONE_WAY) && !has_state(forth, LINK_UP))
+    if (has_state(back, LINK_ONE_WAY) && has_state(forth, LINK_DOWN))
         return (struct link_health){"one_way", h.to, h.from};
     forth = forth ? forth : back;
     back = back ? back : forth;
-    if (!forth || forth->state != back->state) /* one report is older than a change */
+    /* One report is older than a change, or has not arrived yet. */
+    if (!forth || forth->state != back->state || forth->state == LINK_ONE_WAY)
         return h;
     if (forth->state == LINK_DOWN) {
         h.state = is_connected(all, a) && is_connected(all, b) ? "down" : NULL;

@@ -77,6 +77,15 @@ static void test_a_dead_member_has_no_bad_links(void **state)
     assert_link(1, 2, "up");
 }
 
+static void test_a_missing_report_does_not_make_a_link_one_way(void **state)
+{
+    (void)state;
+    three_sites();
+    all.n = 2;
+    link_of(1, 3)->state = LINK_ONE_WAY;
+    assert_link(1, 3, "none");
+}
+
 static void test_a_one_way_link_has_a_direction(void **state)
 {
     (void)state;
@@ -96,6 +105,7 @@ int main(void)
         cmocka_unit_test(test_distance_is_no_fault_unless_a_detour_is_much_faster),
         cmocka_unit_test(test_both_ends_must_see_the_loss),
         cmocka_unit_test(test_a_dead_member_has_no_bad_links),
+        cmocka_unit_test(test_a_missing_report_does_not_make_a_link_one_way),
         cmocka_unit_test(test_a_one_way_link_has_a_direction),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
