@@ -10,6 +10,9 @@
 #include <inttypes.h>
 #include <string.h>
 
+#define OUTCOME_UNKNOWN                                                                            \
+    "; the request may still take effect, so check at another member before you repeat it"
+
 struct write { /* in its call's arena */
     struct member_proposal proposal;
     struct api *api;
@@ -22,7 +25,10 @@ struct write { /* in its call's arena */
 
 const char *api_explain_refusal(struct api *a, struct rpc_call *call, enum member_why why)
 {
-    if ((why == MEMBER_WHY_VOTERS || why == MEMBER_WHY_SLOW_DISK) && member_is_stalled(a->member))
+    if (why == MEMBER_WHY_VOTERS && member_is_stalled(a->member))
+        return member_has_room(a->member) ? "this member's disk does not respond" OUTCOME_UNKNOWN
+                                          : "this member's disk is full" OUTCOME_UNKNOWN;
+    if (why == MEMBER_WHY_SLOW_DISK && member_is_stalled(a->member))
         return member_restriction(a->member);
     switch (why) {
     case MEMBER_WHY_ERROR:

@@ -119,6 +119,20 @@ def no_quorum(scratch: Scratch) -> None:
         wait_for(lambda c=client: can_put(c), WAIT_S, "a put with two working disks")
 
 
+@test("a put that is pending when its member stalls fails with an unknown outcome, and is applied once")
+def pending_at_stall(scratch: Scratch) -> None:
+    cluster = start(Degraded(scratch))
+    leader, member = Session(cluster.leader().address), cluster.follower()
+    member.disk.hang()
+    leader.good(None, "/etcdserverpb.Auth/RoleAdd", name="waits-for-the-disk")
+    status, _, error = run([MOAT, "ctl", "--endpoints", member.url, "--command-timeout=60s", "put", "a", "1"])
+    check(status != 0 and b"disk does not respond" in error, error)
+    # On a busy machine, the member can stall before the put arrives.
+    versions = [kv.version for kv in leader.good(None, KV + "Range", key=b"a").kvs]
+    same(versions, [1] if b"may still take effect" in error else [], error)
+    member.disk.heal()
+
+
 @test("move-leader refuses a member whose disk hangs")
 def no_move_to_hung_disk(scratch: Scratch) -> None:
     cluster = start(Degraded(scratch))

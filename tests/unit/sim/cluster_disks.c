@@ -155,6 +155,33 @@ static void hung_disks_on_all_members_cause_no_move(void **state)
     scenario_run(3, hang_all);
 }
 
+static void pending_requests_fail_as_soon_as_their_member_stalls(void **state)
+{
+    (void)state;
+    struct scenario s;
+    scenario_init(&s, 3, 1);
+    scenario_start(&s);
+    struct site *hung = s.followers[0];
+    const struct scenario_client *client = &s.clients[hung->at];
+    trouble_hang(hung, SITE_DISK, MS(600000));
+    for (size_t i = 0; i < 20; i++) { /* more than a member applies ahead of its WAL */
+        scenario_put(&s, s.leader, MEGABYTE);
+        scenario_pass(&s, 10);
+    }
+    scenario_forget(&s);
+    scenario_pass(&s, 1000);
+    s.pause_ms = 0;
+    for (unsigned ms = 0; !member_is_stalled(hung->node.member); ms++) {
+        assert_in_range(ms, 0, 5000);
+        assert_int_equal(client->writes.failed + client->reads.failed, 0);
+        scenario_pass(&s, 1);
+    }
+    assert_int_equal(client->writes.error, ETCD_TIMEOUT);
+    assert_int_equal(client->writes.failed, client->writes.sent);
+    assert_int_equal(client->reads.failed, client->reads.sent);
+    scenario_fini(&s);
+}
+
 static void applying_ahead_stops_at_the_limit_of_the_write_buffer(void **state)
 {
     (void)state;
@@ -249,6 +276,7 @@ int main(void)
         cmocka_unit_test(a_leader_with_a_hung_disk_stays_prompt_and_keeps_its_lease),
         cmocka_unit_test(a_follower_with_a_hung_disk_stays_prompt_and_keeps_its_lease),
         cmocka_unit_test(hung_disks_on_all_members_cause_no_move),
+        cmocka_unit_test(pending_requests_fail_as_soon_as_their_member_stalls),
         cmocka_unit_test(applying_ahead_stops_at_the_limit_of_the_write_buffer),
         cmocka_unit_test(writes_continue_within_three_seconds_if_the_leader_has_no_room),
         cmocka_unit_test(full_disks_on_all_members_cause_no_move_and_allow_deletes),
