@@ -34,7 +34,7 @@ static void note_applied_term(struct site *s, uint64_t term)
         return;
     s->applied_term = term;
     if (s->up && s->schedule.hung_until_ns + 10 * (uint64_t)NS_PER_MS > c->now_ns &&
-        rng_chance(&c->rng, c->odds.after_hang_power_loss_ppm))
+        rng_chance(&c->rng, c->odds.after_hang_power_loss_ppm) && !c->healing)
         sim_disk_die_at(s->disk, 0);
 }
 
