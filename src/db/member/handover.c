@@ -82,10 +82,16 @@ static unsigned streak_of(const struct member *m)
     return last.streak + (last.term < consensus_term(m->consensus) ? 1u : 0u);
 }
 
+/* Return true if this leader has already attempted a transfer in its term. */
+static bool has_attempted(const struct member *m)
+{
+    return m->monitor.handover.latest.term > consensus_term(m->consensus);
+}
+
 /* Failed attempts and failing disks must not delay the escape from a cut link. */
 static uint8_t streak_after(const struct member *m, enum move_reason reason)
 {
-    bool repeats = m->monitor.handover.latest.term > consensus_term(m->consensus);
+    bool repeats = has_attempted(m);
     if (reason == MOVE_OPERATOR || reason == MOVE_LEAVING)
         return 0;
     return (uint8_t)min_u64(
@@ -131,7 +137,6 @@ static enum rc start_transfer(struct member *m, const struct leader_choice *p)
     enum rc rc = under_way ? RC_OK : consensus_transfer(m->consensus, p->to);
     if (rc != RC_OK)
         return rc;
-    h->reach_ms = h->outranked_ms = 0;
     h->retry_ns = env_now_ns(m->env) + RETRY_TIMEOUTS * member_election_ns(m);
     record(m, &move);
     log_move(m, p);
@@ -216,8 +221,12 @@ static uint32_t accumulate(uint32_t ms, bool holds, uint32_t limit_ms)
 static bool is_due(const struct member *m, enum move_reason reason)
 {
     const struct handover *h = &m->monitor.handover;
+    unsigned streak = streak_of(m);
+    /* A transfer over a lossy link often fails, so the first attempt causes no pause. */
+    if (streak == 1 && has_attempted(m))
+        streak = 0;
     if (reason == MOVE_NONE || env_now_ns(m->env) < h->retry_ns ||
-        handover_latest(m).age_ms < placement_pause_ms(reason, streak_of(m)))
+        handover_latest(m).age_ms < placement_pause_ms(reason, streak))
         return false;
     if (reason == MOVE_DISK_FULL || reason == MOVE_DISK_HUNG)
         return true;

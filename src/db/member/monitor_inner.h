@@ -28,6 +28,7 @@ struct monitor_link {
     bool warned;          /* peer.link_down was the last event that was logged */
     uint64_t heard_ticks; /* the link is down when this many more ticks pass in silence */
     size_t bytes;         /* received during this tick */
+    uint64_t empty_ticks; /* nothing arrived in this many ticks before this one */
     struct round_trip round_trip;
 };
 

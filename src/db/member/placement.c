@@ -1,6 +1,7 @@
 #include "db/member/placement.h"
 
 #include "core/base/compare.h"
+#include "core/base/must.h"
 
 #include <stdlib.h>
 
@@ -45,6 +46,25 @@ static const struct condition_link *working_link(const struct placement_voter *f
     return l && l->state == LINK_UP ? l : NULL;
 }
 
+/* Return a working link with the longer delays of its two ends. They differ at random on a lossy
+ * link, and that must not make one end look better than the other. */
+static struct condition_link merge_ends(const struct placement_voter *from,
+                                        const struct placement_voter *to)
+{
+    const struct condition_link *forth = working_link(from, to);
+    must(forth);
+    struct condition_link l = *forth;
+    const struct condition_link *back = to->condition ? working_link(to, from) : NULL;
+    if (!back)
+        return l;
+    /* Both ends see a real distance. A member that has started on a busy link mistakes the queue
+     * for one, but then reports no more than its median. */
+    if (back->rtt_high_us > back->rtt_us)
+        l.rtt_high_us = (uint32_t)max_u64(l.rtt_high_us, back->rtt_high_us);
+    l.rtt_peak_us = (uint32_t)max_u64(l.rtt_peak_us, back->rtt_peak_us);
+    return l;
+}
+
 /* A write travels from its member to the leader and back, and waits until a quorum has synced it.
  * Some entries also wait for the leader's own disk, which matters if that disk is slow. */
 static void rank_links(const struct placement_view *view, struct rank *r)
@@ -54,13 +74,13 @@ static void rank_links(const struct placement_view *view, struct rank *r)
     uint64_t travel_us = 0;
     synced_us[r->reach++] = own->sync_us;
     for (const struct placement_voter *v = view->voters; v < view->voters + view->n; v++) {
-        const struct condition_link *l = v == r->voter ? NULL : working_link(r->voter, v);
-        if (!l)
+        if (v == r->voter || !working_link(r->voter, v))
             continue;
+        const struct condition_link l = merge_ends(r->voter, v);
         /* If all links lose a few packets, one of them looks good now and then. So a link that the
          * next leader would newly depend on must have been good for longer. */
         bool is_new = v != view->voters && r->voter != view->voters;
-        uint64_t rtt_us = max_u64(l->rtt_high_us, is_new ? l->rtt_peak_us : 0);
+        uint64_t rtt_us = max_u64(l.rtt_high_us, is_new ? l.rtt_peak_us : 0);
         synced_us[r->reach++] = rtt_us + (v->condition ? v->condition->sync_us : 0);
         travel_us += rtt_us;
     }
@@ -132,6 +152,22 @@ static bool can_replace_hung_wal(const struct placement_view *view, const struct
            sync_us * CONDITION_HUNG_SYNCS <= view->wal_hung_us;
 }
 
+/* Return true if the links from `next` to the other followers all lose packets, and are about as
+ * long as the leader's. The leader's links then look worse only because they carry more packets. */
+static bool is_equally_lossy(const struct placement_view *view, const struct placement_voter *next)
+{
+    for (const struct placement_voter *v = view->voters + 1; v < view->voters + view->n; v++) {
+        if (v == next || !working_link(next, v))
+            continue;
+        const struct condition_link *current = working_link(&view->voters[0], v);
+        const struct condition_link l = merge_ends(next, v);
+        uint64_t lossy_us = (uint64_t)l.rtt_us + PLACEMENT_LOSSY_US;
+        if (l.rtt_high_us <= lossy_us || !current || current->rtt_us > lossy_us)
+            return false;
+    }
+    return true;
+}
+
 static enum move_reason reason_of_preference(const struct rank *leader, const struct rank *other)
 {
     if (has_slow_disk(other->voter) && !has_slow_disk(leader->voter))
@@ -174,8 +210,8 @@ static uint64_t worst_peer(const struct placement_view *view, const struct place
     uint64_t worst = 0;
     uint64_t worst_us = 0;
     for (const struct placement_voter *v = view->voters + 1; v < view->voters + view->n; v++) {
-        const struct condition_link *l = working_link(&view->voters[0], v);
-        uint64_t us = l ? l->rtt_high_us : UINT64_MAX;
+        uint64_t us =
+            working_link(view->voters, v) ? merge_ends(view->voters, v).rtt_high_us : UINT64_MAX;
         if (us >= worst_us && (v == next || working_link(next, v))) {
             worst = v->id;
             worst_us = us;
@@ -192,6 +228,8 @@ static struct leader_choice consider(const struct placement_view *view, const st
                               .to = other->voter->id};
     if (c.reason != MOVE_LINK_DOWN && c.reason != MOVE_LINK_SLOW)
         return c;
+    if (c.reason == MOVE_LINK_SLOW && is_equally_lossy(view, other->voter))
+        return (struct leader_choice){0};
     c.peer = worst_peer(view, other->voter);
     const struct condition_link *l = condition_link_to(other->voter->condition, c.peer);
     uint64_t lossy_us = l ? (uint64_t)l->rtt_us + PLACEMENT_LOSSY_US : 0;

@@ -203,6 +203,20 @@ static void a_leader_whose_links_lose_packets_hands_over(void **state)
     scenario_run(3, lose_packets);
 }
 
+/* The requests behind a lost packet arrive together, which must not count as heavy traffic. */
+static void moderate_load_does_not_hide_packet_loss(void **state)
+{
+    (void)state;
+    struct scenario s;
+    scenario_init(&s, 3, 4);
+    scenario_start(&s);
+    s.pause_ms = 10;
+    scenario_set_links(&s, s.leader, (struct tcp_link){.loss_ppm = 30000});
+    scenario_measure(&s, 25000);
+    assert_int_equal(member_move_count(s.leader->node.member, MOVE_LINK_SLOW), 1);
+    scenario_fini(&s);
+}
+
 static void delay_one_link(struct scenario *s)
 {
     scenario_set_link(s->leader, s->followers[0], (struct tcp_link){.delay_ns = MS(150)});
@@ -297,6 +311,7 @@ int main(void)
         cmocka_unit_test(a_cut_between_followers_changes_nothing),
         cmocka_unit_test(a_distant_leader_hands_over),
         cmocka_unit_test(a_leader_whose_links_lose_packets_hands_over),
+        cmocka_unit_test(moderate_load_does_not_hide_packet_loss),
         cmocka_unit_test(the_leadership_moves_away_from_a_single_delayed_link),
         cmocka_unit_test(the_leadership_moves_away_from_a_single_overloaded_link),
         cmocka_unit_test(an_isolated_leader_loses_office),

@@ -152,6 +152,29 @@ static void the_member_with_the_highest_priority_leads_after_ten_seconds(void **
     scenario_run(5, prefer_follower);
 }
 
+static void lose_first_transfer(struct scenario *s)
+{
+    struct site *preferred = s->followers[1];
+    scenario_set_links(s, preferred, (struct tcp_link){.delay_ns = MS(5)});
+    restart_with_priority(s, preferred, 1);
+    for (unsigned ms = 0; consensus_transferee(s->leader->node.consensus) == 0; ms++) {
+        assert_in_range(ms, 0, 15000);
+        scenario_pass(s, 1);
+    }
+    site_stop(preferred, false);
+    preferred->start_ns = s->c->now_ns + MS(CONSENSUS_ELECTION_MS + 200);
+    scenario_pass(s, 2000);
+    assert_int_equal(scenario_new_terms(s), 0);
+    scenario_measure(s, 6000);
+    assert_ptr_equal(scenario_leader(s), preferred);
+}
+
+static void a_failed_transfer_does_not_restart_the_wait(void **state)
+{
+    (void)state;
+    scenario_run(3, lose_first_transfer);
+}
+
 static void cut_between_two_sites(struct scenario *s)
 {
     struct site *arbiter = s->followers[1];
@@ -304,6 +327,7 @@ int main(void)
         cmocka_unit_test(a_busy_processor_of_the_leader_causes_no_move),
         cmocka_unit_test(busy_processors_of_all_members_cause_no_move),
         cmocka_unit_test(the_member_with_the_highest_priority_leads_after_ten_seconds),
+        cmocka_unit_test(a_failed_transfer_does_not_restart_the_wait),
         cmocka_unit_test(a_member_with_a_low_priority_leads_only_while_it_must),
         cmocka_unit_test(the_leader_that_an_operator_chose_stays_until_a_link_is_cut),
         cmocka_unit_test(a_flapping_link_causes_at_most_six_moves_in_an_hour),

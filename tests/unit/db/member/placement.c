@@ -83,6 +83,32 @@ static void only_a_much_better_latency_moves_the_leader(void **state)
     assert_true(stays(&c));
 }
 
+static void a_delay_that_one_end_measures_counts_for_both_ends(void **state)
+{
+    (void)state;
+    struct cluster c;
+    begin(&c);
+    c.of[B].links[A].rtt_high_us = 300000;
+    assert_true(moves(&c, MOVE_LINK_SLOW, C));
+    assert_int_equal(placement_choose_leader(&c.view).peer, B + 1);
+    c.of[B].links[C].rtt_peak_us = 300000;
+    assert_true(stays(&c));
+}
+
+static void only_distance_moves_the_leader_if_all_links_are_lossy(void **state)
+{
+    (void)state;
+    struct cluster c;
+    begin(&c);
+    c.of[A].links[B].rtt_high_us = c.of[A].links[C].rtt_high_us = 600000;
+    assert_true(moves(&c, MOVE_LINK_SLOW, B));
+    c.of[C].links[B].rtt_high_us = 100000;
+    assert_true(stays(&c));
+    set_link(&c, A, B, LINK_UP, 600);
+    set_link(&c, A, C, LINK_UP, 600);
+    assert_true(moves(&c, MOVE_LINK_SLOW, B));
+}
+
 static void priority_needs_a_fit_voter_and_no_choice_of_the_operator(void **state)
 {
     (void)state;
@@ -210,6 +236,8 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_cut_link_outranks_priority_and_the_operator),
         cmocka_unit_test(only_a_much_better_latency_moves_the_leader),
+        cmocka_unit_test(a_delay_that_one_end_measures_counts_for_both_ends),
+        cmocka_unit_test(only_distance_moves_the_leader_if_all_links_are_lossy),
         cmocka_unit_test(priority_needs_a_fit_voter_and_no_choice_of_the_operator),
         cmocka_unit_test(a_full_leader_moves_only_to_a_disk_with_room),
         cmocka_unit_test(a_slow_leader_stays_if_every_quorum_is_slow),
