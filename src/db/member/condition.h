@@ -79,7 +79,7 @@ struct condition {
 struct condition_ping {
     uint64_t sent_ns; /* the sender's clock */
     uint64_t echo_ns; /* sent_ns of the receiver's oldest unanswered report, or 0 */
-    uint32_t held_us; /* the time since that report arrived */
+    uint32_t held_us; /* the time since that report arrived, plus its wait behind other messages */
     bool loaded; /* the receiver has sent so much that its traffic may have delayed that report */
 };
 

@@ -137,6 +137,8 @@ static enum rc start_transfer(struct member *m, const struct leader_choice *p)
     enum rc rc = under_way ? RC_OK : consensus_transfer(m->consensus, p->to);
     if (rc != RC_OK)
         return rc;
+    if (has_attempted(m)) /* only the first attempt is repeated without new evidence */
+        h->reach_ms = h->outranked_ms = 0;
     h->retry_ns = env_now_ns(m->env) + RETRY_TIMEOUTS * member_election_ns(m);
     record(m, &move);
     log_move(m, p);
@@ -222,7 +224,7 @@ static bool is_due(const struct member *m, enum move_reason reason)
 {
     const struct handover *h = &m->monitor.handover;
     unsigned streak = streak_of(m);
-    /* A transfer over a lossy link often fails, so the first attempt causes no pause. */
+    /* A transfer over a lossy link often fails, so a streak's first attempt causes no pause. */
     if (streak == 1 && has_attempted(m))
         streak = 0;
     if (reason == MOVE_NONE || env_now_ns(m->env) < h->retry_ns ||

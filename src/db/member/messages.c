@@ -21,6 +21,8 @@ enum rc member_receive(struct member *m, uint64_t from, struct slice message, st
     unsigned kind = rd_u8(&r);
     if (kind != MEMBER_MESSAGE_LINEAGE && !conflict_admits(m->conflict, from))
         return RC_OK;
+    if (kind != MEMBER_MESSAGE_CONDITION)
+        monitor_count_traffic(m, from, message.n, true);
     if (m->opt.repairs)
         repair_note_message(m, from, kind);
     if (message.n > 0 && kind < MEMBER_MESSAGE_FORWARD)
@@ -49,7 +51,9 @@ void member_receiving(struct member *m, uint64_t from, size_t bytes, struct slic
     bool advances = part.n / MEMBER_CONTACT_BYTES > before / MEMBER_CONTACT_BYTES;
     if (m->stopped[0] || !conflict_admits(m->conflict, from))
         return;
-    monitor_heard(m, from, bytes, advances || before == 0);
+    if (advances || before == 0)
+        monitor_heard(m, from);
+    monitor_count_traffic(m, from, part.n, false);
     uint64_t term = message_peek_term(part);
     if (term == 0)
         return;

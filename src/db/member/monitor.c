@@ -59,8 +59,11 @@ enum rc monitor_receive(struct member *m, uint64_t from, struct slice body)
         return RC_OK;
     l->report = report.condition;
     l->reported = true;
-    monitor_heard(m, from, 0, true);
-    round_trip_receive(&l->round_trip, &report.ping, env_now_ns(m->env));
+    monitor_heard(m, from);
+    /* Under heavy traffic, the leader needs the whole delays to compare its links. */
+    size_t ahead = l->bytes < MONITOR_LOAD_BYTES ? l->bytes : 0;
+    round_trip_receive(&l->round_trip, &report.ping, ahead, env_now_ns(m->env));
+    l->bytes = 0;
     handover_learn(m, from, &report.move);
     return RC_OK;
 }

@@ -11,7 +11,7 @@
 #define MONITOR_TICK_NS ((uint64_t)MONITOR_TICK_MS * NS_PER_MS)
 /* A link is down after one election timeout of silence, but not before this time. */
 #define MONITOR_SILENT_MS    1000u
-#define MONITOR_LOAD_BYTES   (5u << 10) /* a link that delivers this much in one tick is loaded */
+#define MONITOR_LOAD_BYTES   (5u << 10) /* a peer that sends this much in a tick loads its link */
 #define MONITOR_SLOW_SYNC_MS 100u
 #define MONITOR_SYNC_AGE_MS  60000u /* older syncs say nothing about the disk */
 /* A write that waits for the database keeps the other half of its time for the next leader. */
@@ -27,8 +27,7 @@ struct monitor_link {
     uint64_t missed;      /* the last index of the log at that time */
     bool warned;          /* peer.link_down was the last event that was logged */
     uint64_t heard_ticks; /* the link is down when this many more ticks pass in silence */
-    size_t bytes;         /* received during this tick */
-    uint64_t empty_ticks; /* nothing arrived in this many ticks before this one */
+    size_t bytes;         /* received since the peer's last report */
     struct round_trip round_trip;
 };
 
@@ -84,8 +83,10 @@ const struct condition *monitor_report_of(const struct member *m, uint64_t id);
 bool monitor_is_older(const struct member *m, uint64_t id); /* its release sends no reports */
 /* On the leader, return true if a member lacks entries that were committed a second ago. */
 bool monitor_lags(const struct member *m, uint64_t id);
-/* Record traffic from a peer. `contact` says that the traffic shows a working link. */
-void monitor_heard(struct member *m, uint64_t from, size_t bytes, bool contact);
+/* Record that traffic from a peer shows a working link. */
+void monitor_heard(struct member *m, uint64_t from);
+/* Record the size of a message from a peer, or of the part that has arrived so far. */
+void monitor_count_traffic(struct member *m, uint64_t from, size_t bytes, bool complete);
 void monitor_links_tick(struct member *m);
 
 /* handover.c */

@@ -8,7 +8,6 @@
 #define REVIEW_TICKS    10u /* the statistics are updated once in this many ticks */
 #define LOAD_TICKS      3u  /* a load counts for this long, so that the next report mentions it */
 #define LATE_PERCENTILE 97u /* ignores one late tick */
-#define EMPTY_TICKS_MAX 2u  /* so that a full TLS record on a slow link always counts as load */
 
 struct monitor_link *monitor_link_to(const struct member *m, uint64_t id)
 {
@@ -40,19 +39,24 @@ static void note_load(const struct member *m, struct monitor_link *l)
     l->round_trip.loaded_ns = env_now_ns(m->env) + LOAD_TICKS * MONITOR_TICK_NS;
 }
 
-void monitor_heard(struct member *m, uint64_t from, size_t bytes, bool contact)
+void monitor_heard(struct member *m, uint64_t from)
+{
+    struct monitor_link *l = monitor_link_to(m, from);
+    if (l)
+        l->heard_ticks =
+            max_u64(member_election_ns(m) / MONITOR_TICK_NS, MONITOR_SILENT_MS / MONITOR_TICK_MS);
+}
+
+/* The bytes between two reports are what the peer has sent in one tick. The times of arrival would
+ * mislead, because the bytes of several ticks arrive together after a retransmission. */
+void monitor_count_traffic(struct member *m, uint64_t from, size_t bytes, bool complete)
 {
     struct monitor_link *l = monitor_link_to(m, from);
     if (!l)
         return;
-    if (contact)
-        l->heard_ticks =
-            max_u64(member_election_ns(m) / MONITOR_TICK_NS, MONITOR_SILENT_MS / MONITOR_TICK_MS);
-    /* After a retransmission, the bytes of several ticks arrive together. */
-    size_t load_bytes = (size_t)MONITOR_LOAD_BYTES * (1 + l->empty_ticks);
-    if (l->bytes < load_bytes && l->bytes + bytes >= load_bytes)
+    if (l->bytes + bytes >= MONITOR_LOAD_BYTES)
         note_load(m, l);
-    l->bytes += bytes;
+    l->bytes += complete ? bytes : 0;
 }
 
 /* ---- Each tick ---- */
@@ -170,8 +174,6 @@ void monitor_links_tick(struct member *m)
     }
     for (size_t i = 0; i < o->link_n; i++) {
         struct monitor_link *l = o->links[i];
-        l->empty_ticks = l->bytes == 0 ? min_u64(l->empty_ticks + 1, EMPTY_TICKS_MAX) : 0;
-        l->bytes = 0;
         l->heard_ticks -= l->heard_ticks > 0;
         l->reported = l->reported && l->heard_ticks > 0;
         if (m->hold_n > 0) /* a snapshot has its own connection, but shares the network */

@@ -57,8 +57,8 @@ static struct condition_link merge_ends(const struct placement_voter *from,
     const struct condition_link *back = to->condition ? working_link(to, from) : NULL;
     if (!back)
         return l;
-    /* Both ends see a real distance. A member that has started on a busy link mistakes the queue
-     * for one, but then reports no more than its median. */
+    /* A member that starts on a busy link counts queueing as distance. Its rtt_high_us is then at
+     * most its median, so ignore that value. Both ends measure a real distance. */
     if (back->rtt_high_us > back->rtt_us)
         l.rtt_high_us = (uint32_t)max_u64(l.rtt_high_us, back->rtt_high_us);
     l.rtt_peak_us = (uint32_t)max_u64(l.rtt_peak_us, back->rtt_peak_us);
@@ -152,8 +152,8 @@ static bool can_replace_hung_wal(const struct placement_view *view, const struct
            sync_us * CONDITION_HUNG_SYNCS <= view->wal_hung_us;
 }
 
-/* Return true if the links from `next` to the other followers all lose packets, and are about as
- * long as the leader's. The leader's links then look worse only because they carry more packets. */
+/* Return true if the links from `next` to the other followers all lose packets, and are not much
+ * shorter than the leader's, which then look worse only because they carry more packets. */
 static bool is_equally_lossy(const struct placement_view *view, const struct placement_voter *next)
 {
     for (const struct placement_voter *v = view->voters + 1; v < view->voters + view->n; v++) {
@@ -205,15 +205,16 @@ static enum move_reason reason_to_move(const struct placement_view *view, const 
 }
 
 /* Return the voter at the end of the leader's worst link, among those that `next` reaches. */
-static uint64_t worst_peer(const struct placement_view *view, const struct placement_voter *next)
+static const struct placement_voter *worst_peer(const struct placement_view *view,
+                                                const struct placement_voter *next)
 {
-    uint64_t worst = 0;
+    const struct placement_voter *worst = next;
     uint64_t worst_us = 0;
     for (const struct placement_voter *v = view->voters + 1; v < view->voters + view->n; v++) {
         uint64_t us =
             working_link(view->voters, v) ? merge_ends(view->voters, v).rtt_high_us : UINT64_MAX;
         if (us >= worst_us && (v == next || working_link(next, v))) {
-            worst = v->id;
+            worst = v;
             worst_us = us;
         }
     }
@@ -230,11 +231,14 @@ static struct leader_choice consider(const struct placement_view *view, const st
         return c;
     if (c.reason == MOVE_LINK_SLOW && is_equally_lossy(view, other->voter))
         return (struct leader_choice){0};
-    c.peer = worst_peer(view, other->voter);
-    const struct condition_link *l = condition_link_to(other->voter->condition, c.peer);
-    uint64_t lossy_us = l ? (uint64_t)l->rtt_us + PLACEMENT_LOSSY_US : 0;
-    c.doubtful = l && l->rtt_high_us > lossy_us;
-    if (c.reason == MOVE_LINK_SLOW && l && l->rtt_peak_us > lossy_us &&
+    const struct placement_voter *peer = worst_peer(view, other->voter);
+    c.peer = peer->id;
+    if (peer == other->voter)
+        return c;
+    const struct condition_link l = merge_ends(other->voter, peer);
+    uint64_t lossy_us = (uint64_t)l.rtt_us + PLACEMENT_LOSSY_US;
+    c.doubtful = l.rtt_high_us > lossy_us;
+    if (c.reason == MOVE_LINK_SLOW && l.rtt_peak_us > lossy_us &&
         !is_shorter(other->commit_us, 1, leader->commit_us))
         c.reason = MOVE_NONE;
     return c;

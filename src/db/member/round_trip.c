@@ -6,8 +6,11 @@
 #define HIGH_PERCENTILE 95u
 #define HIGH_PERIODS    4u /* a high round trip was reached in at least this many periods */
 #define PEAK_PERIODS    2u
-#define DRIFT_NS        50000u /* the most that two clocks drift apart between two pings */
-#define QUEUE_SPREAD    4u     /* the queues of equal links can differ by this factor */
+#define DRIFT_NS        50000u    /* the most that two clocks drift apart between two pings */
+#define QUEUE_SPREAD    4u        /* the queues of equal links can differ by this factor */
+#define BYTE_US         20u       /* the time to send one byte at 50 kB/s */
+#define LASTING_NS      500000u   /* each ping turns this much of a lasting delay into distance */
+#define CLOCK_JUMP_US   10000000u /* a longer delay means that the peer has another clock */
 
 uint32_t samples_us(uint64_t ns)
 {
@@ -79,19 +82,31 @@ struct condition_ping round_trip_ping(struct round_trip *r, uint64_t now_ns)
 }
 
 /* Return how much longer than usual a ping took from the peer to this member. */
-static uint32_t measure_inbound_delay(struct round_trip *r, uint64_t offset_ns, uint32_t limit_us)
+static uint32_t measure_inbound_delay(uint64_t *usual_offset_ns, uint64_t offset_ns,
+                                      uint32_t limit_us)
 {
-    r->offset_ns += DRIFT_NS;
-    uint32_t delay_us = samples_us(offset_ns - r->offset_ns);
+    uint32_t delay_us = samples_us(offset_ns - *usual_offset_ns);
     if (delay_us <= limit_us)
         return delay_us;
     /* The ping was the fastest, so the difference has wrapped around, or a clock has jumped. */
-    r->offset_ns = offset_ns;
+    *usual_offset_ns = offset_ns;
     return 0;
 }
 
-void round_trip_receive(struct round_trip *r, const struct condition_ping *ping, uint64_t now_ns)
+/* Return how long a ping may have waited on a slow link for the bytes that were ahead of it. */
+static uint64_t measure_queueing_ns(struct round_trip *r, uint64_t offset_ns, size_t ahead)
 {
+    r->idle_offset_ns += LASTING_NS;
+    uint32_t delay_us =
+        measure_inbound_delay(&r->idle_offset_ns, offset_ns, r->arrived_ns ? CLOCK_JUMP_US : 0);
+    return min_u64(delay_us, (uint64_t)ahead * BYTE_US) * NS_PER_US;
+}
+
+void round_trip_receive(struct round_trip *r, const struct condition_ping *ping, size_t ahead,
+                        uint64_t now_ns)
+{
+    /* An earlier time of arrival removes the queueing from the samples of both ends. */
+    now_ns -= min_u64(now_ns, measure_queueing_ns(r, now_ns - ping->sent_ns, ahead));
     /* After a retransmission, several pings arrive together, and the oldest shows the delay. */
     if (r->echo_ns == 0) {
         r->echo_ns = ping->sent_ns;
@@ -105,7 +120,8 @@ void round_trip_receive(struct round_trip *r, const struct condition_ping *ping,
     if (r->base_us == 0 || us < r->base_us)
         r->base_us = us;
     delays_add(&r->all, us);
-    uint32_t inbound_us = measure_inbound_delay(r, now_ns - ping->sent_ns, us);
+    r->offset_ns += DRIFT_NS;
+    uint32_t inbound_us = measure_inbound_delay(&r->offset_ns, now_ns - ping->sent_ns, us);
     if (ping->echo_ns < r->loaded_ns)
         us = r->base_us;
     else if (ping->loaded)

@@ -32,18 +32,21 @@ struct delays {
 
 struct round_trip {
     struct delays all;
-    struct delays unloaded; /* without the delay in a direction with heavy traffic */
-    uint32_t base_us;       /* the shortest round trip ever, which shows the distance */
-    uint64_t offset_ns;     /* this clock minus the peer's clock, in the fastest recent ping */
-    uint64_t first_ns;      /* when the first ping was sent */
-    uint64_t echo_ns;       /* the peer's clock in its oldest unanswered ping, or 0 */
-    uint64_t arrived_ns;    /* when that ping arrived */
-    uint64_t loaded_ns;     /* the traffic from the peer counts as heavy until this time */
+    struct delays unloaded;  /* without the delay in a direction with heavy traffic */
+    uint32_t base_us;        /* the shortest round trip ever, which shows the distance */
+    uint64_t offset_ns;      /* this clock minus the peer's clock, in the fastest recent ping */
+    uint64_t idle_offset_ns; /* like offset_ns, but follows a lasting delay within seconds */
+    uint64_t first_ns;       /* when the first ping was sent */
+    uint64_t echo_ns;        /* the peer's clock in its oldest unanswered ping, or 0 */
+    uint64_t arrived_ns;     /* when that ping arrived */
+    uint64_t loaded_ns;      /* the traffic from the peer counts as heavy until this time */
 };
 
 /* Return the next ping for the peer. */
 struct condition_ping round_trip_ping(struct round_trip *r, uint64_t now_ns);
-void round_trip_receive(struct round_trip *r, const struct condition_ping *ping, uint64_t now_ns);
+/* `ahead` is the number of bytes that may have delayed the ping. That delay is not counted. */
+void round_trip_receive(struct round_trip *r, const struct condition_ping *ping, size_t ahead,
+                        uint64_t now_ns);
 void round_trip_end_period(struct round_trip *r);
 
 /* Return condition_link.rtt_high_us. late_us is the sum of both members' condition.late_us. */

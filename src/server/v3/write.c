@@ -11,7 +11,7 @@
 #include <string.h>
 
 #define OUTCOME_UNKNOWN                                                                            \
-    "; the request may still take effect, so check at another member before you repeat it"
+    "; a request that timed out may still take effect, so check its result on another member"
 
 struct write { /* in its call's arena */
     struct member_proposal proposal;

@@ -177,6 +177,7 @@ static void pending_requests_fail_as_soon_as_their_member_stalls(void **state)
         scenario_pass(&s, 1);
     }
     assert_int_equal(client->writes.error, ETCD_TIMEOUT);
+    assert_true(client->reads.sent > 0);
     assert_int_equal(client->writes.failed, client->writes.sent);
     assert_int_equal(client->reads.failed, client->reads.sent);
     scenario_fini(&s);

@@ -78,6 +78,25 @@ static void load_that_saturates_equal_links_causes_no_move(void **state)
     scenario_run(3, saturate_links);
 }
 
+static void load_slow_links_lightly(struct scenario *s)
+{
+    s->pause_ms = 0;
+    EACH_SITE (site, s)
+        scenario_set_links(s, site, (struct tcp_link){.bytes_per_s = MBIT(1), .delay_ns = MS(1)});
+    for (size_t i = 0; i < 300; i++) {
+        scenario_put(s, &s->c->sites[i % s->n], 4000);
+        scenario_pass(s, rng_between(&s->c->rng, 100, 300));
+    }
+    scenario_await(s);
+    assert_int_equal(scenario_new_terms(s), 0);
+}
+
+static void light_load_on_equally_slow_links_causes_no_move(void **state)
+{
+    (void)state;
+    scenario_run(3, load_slow_links_lightly);
+}
+
 /* The members in the bit set wait for a processor for most of the time. */
 static void starve(struct scenario *s, unsigned members)
 {
@@ -323,6 +342,7 @@ int main(void)
         cmocka_unit_test(a_healthy_cluster_keeps_its_leader_and_applies_nothing_ahead),
         cmocka_unit_test(equally_distant_members_keep_their_leader),
         cmocka_unit_test(equally_lossy_links_cause_no_move),
+        cmocka_unit_test(light_load_on_equally_slow_links_causes_no_move),
         cmocka_unit_test(load_that_saturates_equal_links_causes_no_move),
         cmocka_unit_test(a_busy_processor_of_the_leader_causes_no_move),
         cmocka_unit_test(busy_processors_of_all_members_cause_no_move),

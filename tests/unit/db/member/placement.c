@@ -91,7 +91,7 @@ static void a_delay_that_one_end_measures_counts_for_both_ends(void **state)
     c.of[B].links[A].rtt_high_us = 300000;
     assert_true(moves(&c, MOVE_LINK_SLOW, C));
     assert_int_equal(placement_choose_leader(&c.view).peer, B + 1);
-    c.of[B].links[C].rtt_peak_us = 300000;
+    c.of[B].links[C].rtt_peak_us = 100000;
     assert_true(stays(&c));
 }
 
