@@ -6,11 +6,11 @@
 #define HIGH_PERCENTILE 95u
 #define HIGH_PERIODS    4u /* a high round trip was reached in at least this many periods */
 #define PEAK_PERIODS    2u
-#define DRIFT_NS        50000u    /* the most that two clocks drift apart between two pings */
-#define QUEUE_SPREAD    4u        /* the queues of equal links can differ by this factor */
-#define BYTE_US         20u       /* the time to send one byte at 50 kB/s */
-#define LASTING_NS      500000u   /* each ping turns this much of a lasting delay into distance */
-#define CLOCK_JUMP_US   10000000u /* a longer delay means that the peer has another clock */
+#define DRIFT_NS        50000u  /* the most that two clocks drift apart between two pings */
+#define QUEUE_SPREAD    4u      /* the queues of equal links can differ by this factor */
+#define BYTE_US         20u     /* the time to send one byte at 50 kB/s */
+#define LASTING_NS      500000u /* the baseline for queueing rises by at most this much per ping */
+#define QUEUE_US_MAX    150000u /* a longer delay is a retransmission, or a clock has jumped */
 
 uint32_t samples_us(uint64_t ns)
 {
@@ -98,7 +98,7 @@ static uint64_t measure_queueing_ns(struct round_trip *r, uint64_t offset_ns, si
 {
     r->idle_offset_ns += LASTING_NS;
     uint32_t delay_us =
-        measure_inbound_delay(&r->idle_offset_ns, offset_ns, r->arrived_ns ? CLOCK_JUMP_US : 0);
+        measure_inbound_delay(&r->idle_offset_ns, offset_ns, r->arrived_ns ? QUEUE_US_MAX : 0);
     return min_u64(delay_us, (uint64_t)ahead * BYTE_US) * NS_PER_US;
 }
 

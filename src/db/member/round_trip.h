@@ -35,7 +35,7 @@ struct round_trip {
     struct delays unloaded;  /* without the delay in a direction with heavy traffic */
     uint32_t base_us;        /* the shortest round trip ever, which shows the distance */
     uint64_t offset_ns;      /* this clock minus the peer's clock, in the fastest recent ping */
-    uint64_t idle_offset_ns; /* like offset_ns, but follows a lasting delay within seconds */
+    uint64_t idle_offset_ns; /* like offset_ns, but may rise by 5 ms per second */
     uint64_t first_ns;       /* when the first ping was sent */
     uint64_t echo_ns;        /* the peer's clock in its oldest unanswered ping, or 0 */
     uint64_t arrived_ns;     /* when that ping arrived */

@@ -12,6 +12,7 @@
 struct ends {
     struct round_trip own, peer;
     uint64_t now_ns;
+    uint64_t lost_ns; /* by the peer's clock */
     size_t ahead;
     bool one_period;
 };
@@ -21,8 +22,8 @@ static void exchange(struct ends *e, unsigned times, uint64_t one_way_ms)
     for (unsigned i = 0; i < times; i++) {
         struct condition_ping ping = round_trip_ping(&e->own, e->now_ns += 70 * MS);
         round_trip_receive(&e->peer, &ping, e->ahead,
-                           PEER_CLOCK_NS + (e->now_ns += one_way_ms * MS));
-        ping = round_trip_ping(&e->peer, PEER_CLOCK_NS + (e->now_ns += 30 * MS));
+                           PEER_CLOCK_NS - e->lost_ns + (e->now_ns += one_way_ms * MS));
+        ping = round_trip_ping(&e->peer, PEER_CLOCK_NS - e->lost_ns + (e->now_ns += 30 * MS));
         round_trip_receive(&e->own, &ping, e->ahead, e->now_ns += one_way_ms * MS);
         if (e->one_period)
             continue;
@@ -83,6 +84,19 @@ static void light_traffic_explains_a_short_delay_but_not_a_lasting_one(void **st
     assert_int_equal(round_trip_high_us(&e.own, 0), 80000);
 }
 
+static void a_paused_clock_does_not_shorten_the_distance(void **state)
+{
+    (void)state;
+    struct ends e = {.ahead = 2000};
+    exchange(&e, SAMPLES_MAX, 30);
+    e.lost_ns = 2000 * MS;
+    e.now_ns += e.lost_ns;
+    e.own.echo_ns = 0;
+    exchange(&e, SAMPLES_MAX, 30);
+    assert_int_equal(e.own.base_us, 60000);
+    assert_int_equal(e.peer.base_us, 60000);
+}
+
 static void an_echo_for_an_earlier_process_is_ignored(void **state)
 {
     (void)state;
@@ -100,6 +114,7 @@ int main(void)
         cmocka_unit_test(a_single_stall_does_not_count),
         cmocka_unit_test(traffic_and_late_timers_explain_delays_but_not_the_distance),
         cmocka_unit_test(light_traffic_explains_a_short_delay_but_not_a_lasting_one),
+        cmocka_unit_test(a_paused_clock_does_not_shorten_the_distance),
         cmocka_unit_test(an_echo_for_an_earlier_process_is_ignored),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
