@@ -4,6 +4,7 @@ they print, in how they exit, and in the requests that they make."""
 import os
 import re
 import signal
+import socket
 import subprocess
 import time
 
@@ -96,8 +97,6 @@ watch queue --recursive --after-index 1
 exec-watch a
 exec-watch --after-index 1 -r a -- ./no-such-program
 exec-watch --after-index 1 -- no-such-program a
---total-timeout 0 get a
---total-timeout 0 --no-sync get a
 --version
 -v
 bogus
@@ -287,6 +286,17 @@ def _(scratch):
     ours.start()
     has(ctl("--endpoints", ours.url, "ls", status=4), "moat: ", "--enable-v2")
     has(ctl("--endpoints", "ftp://127.0.0.1", "ls", status=1), 'protocol scheme "ftp"')
+
+
+@test("--total-timeout 0 expires at once, as in etcdctl", tier="ci")
+def _(scratch):
+    # etcdctl sends the request anyway, and accepts a response that arrives before it checks the deadline.
+    with socket.create_server(("127.0.0.1", 0)) as listener:
+        silent = Nobody()
+        silent.url = f"http://127.0.0.1:{listener.getsockname()[1]}"
+        for server in (start_etcd(scratch, "etcd"), start_moat(scratch)):
+            for line in ("--total-timeout 0 get a", "--total-timeout 0 --no-sync get a"):
+                same(outcome(under_its_name(scratch), server, line), outcome(real(), silent, line))
 
 
 @test("a web server in the place of a member: as etcdctl, and moat says what it is")
