@@ -19,12 +19,20 @@
 #define MONITOR_STALLED_MS      3000u
 #define MONITOR_STALLED_FULL_MS 1000u
 
+/* A follower that was away catches up in rounds. In each round, it receives the entries that the
+ * leader had at the start of that round. */
+struct catch_up {
+    uint64_t goal;           /* the last index of the current round */
+    uint64_t ticks;          /* the duration of the current round */
+    uint64_t previous_ticks; /* the duration of the previous round, or 0 */
+    bool ended;              /* the follower has caught up, or is falling further behind */
+};
+
 struct monitor_link {
     struct condition_link own; /* what this member reports about the link */
     struct condition report;   /* the peer's last report */
     bool reported;
-    bool caught_up;       /* the peer has caught up with this leader since it was last away */
-    uint64_t missed;      /* the last index of the log at that time */
+    struct catch_up catch_up;
     bool warned;          /* peer.link_down was the last event that was logged */
     uint64_t heard_ticks; /* the link is down when this many more ticks pass in silence */
     size_t bytes;         /* received since the peer's last report */

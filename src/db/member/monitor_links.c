@@ -7,6 +7,7 @@
 
 #define REVIEW_TICKS    10u /* the statistics are updated once in this many ticks */
 #define LOAD_TICKS      3u  /* a load counts for this long, so that the next report mentions it */
+#define ROUND_TICKS     50u /* the durations of shorter rounds of a catch-up vary at random */
 #define LATE_PERCENTILE 97u /* ignores one late tick */
 
 struct monitor_link *monitor_link_to(const struct member *m, uint64_t id)
@@ -112,24 +113,33 @@ static void set_state(const struct member *m, struct monitor_link *l, enum link_
     l->own.state = state;
 }
 
+/* If the rounds get longer, the link carries less than the clients write. */
 static void note_catch_up(const struct member *m, struct monitor_link *l)
 {
     const struct consensus *q = m->consensus;
+    struct catch_up *c = &l->catch_up;
     uint64_t id = l->own.peer;
     if (!consensus_is_leader(q) || !consensus_is_connected(q, id) || l->own.state != LINK_UP ||
         l->report.disk > DISK_SLOW) {
-        l->caught_up = false;
-        l->missed = consensus_last_index(q);
-    } else if (consensus_match(q, id) >= l->missed && !monitor_lags(m, id)) {
-        l->caught_up = true;
+        *c = (struct catch_up){.goal = consensus_last_index(q)};
+        return;
     }
+    if (c->ended)
+        return;
+    c->ticks++;
+    if (c->previous_ticks > 0 && c->ticks > max_u64(c->previous_ticks, ROUND_TICKS))
+        c->ended = true;
+    else if (consensus_match(q, id) >= c->goal)
+        *c = (struct catch_up){.goal = consensus_last_index(q),
+                               .previous_ticks = c->ticks,
+                               .ended = !monitor_lags(m, id)};
 }
 
-/* Return true if a link has carried only the entries that this leader sends to every follower. */
+/* Return true if only the entries that this leader sends to every follower keep a link busy. */
 static bool is_comparable(const struct member *m, const struct monitor_link *l)
 {
     uint64_t loaded_ns = l->round_trip.loaded_ns;
-    return l->caught_up &&
+    return l->catch_up.ended &&
            (loaded_ns == 0 || env_now_ns(m->env) >= loaded_ns + SAMPLES_MAX * MONITOR_TICK_NS);
 }
 
@@ -144,7 +154,7 @@ static uint32_t compare_with_others(const struct member *m, const struct monitor
         return 0;
     for (size_t i = 0; i < m->monitor.link_n; i++) {
         const struct monitor_link *other = m->monitor.links[i];
-        if (other != l && other->caught_up)
+        if (other != l && other->catch_up.ended)
             excess_us = max_u64(excess_us,
                                 round_trip_excess_us(&l->round_trip, &other->round_trip, late_us));
     }

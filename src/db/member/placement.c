@@ -6,6 +6,7 @@
 #include <stdlib.h>
 
 #define PAUSE_DOUBLINGS_MAX 5u
+#define TCP_RTO_MIN_US      200000u /* the shortest retransmission timeout on Linux */
 
 enum storing { STORES_NOTHING, STORES_DELETES, STORES_IN_RESERVE, STORES_ALL };
 
@@ -221,6 +222,17 @@ static const struct placement_voter *worst_peer(const struct placement_view *vie
     return worst;
 }
 
+/* Return true if a link with this peak is better than the leader's link to `peer`, although its
+ * round trips vary. With longer peaks, the leader's traffic could make the link just as slow. */
+static bool is_jitter_harmless(const struct placement_view *view,
+                               const struct placement_voter *peer, uint64_t peak_us)
+{
+    if (peak_us >= TCP_RTO_MIN_US || !working_link(view->voters, peer))
+        return false;
+    const struct condition_link l = merge_ends(view->voters, peer);
+    return is_shorter(peak_us, 2, min_u64(l.rtt_us, l.rtt_high_us));
+}
+
 /* If all links to one member lose packets, each of them is the worst one now and then. */
 static struct leader_choice consider(const struct placement_view *view, const struct rank *leader,
                                      const struct rank *other)
@@ -239,7 +251,8 @@ static struct leader_choice consider(const struct placement_view *view, const st
     uint64_t lossy_us = (uint64_t)l.rtt_us + PLACEMENT_LOSSY_US;
     c.doubtful = l.rtt_high_us > lossy_us;
     if (c.reason == MOVE_LINK_SLOW && l.rtt_peak_us > lossy_us &&
-        !is_shorter(other->commit_us, 1, leader->commit_us))
+        !is_shorter(other->commit_us, 1, leader->commit_us) &&
+        !is_jitter_harmless(view, peer, l.rtt_peak_us))
         c.reason = MOVE_NONE;
     return c;
 }

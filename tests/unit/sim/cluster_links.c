@@ -234,6 +234,22 @@ static void the_leadership_moves_away_from_a_single_delayed_link(void **state)
     scenario_run(5, delay_one_link);
 }
 
+static void delay_one_of_the_imperfect_links(struct scenario *s)
+{
+    EACH_SITE (site, s)
+        scenario_set_links(s, site, (struct tcp_link){.loss_ppm = 10000});
+    scenario_set_link(s->leader, s->followers[0], (struct tcp_link){.delay_ns = MS(400)});
+    scenario_measure(s, 40000);
+    assert_int_equal(member_move_count(s->leader->node.member, MOVE_LINK_SLOW), 1);
+    assert_int_equal(scenario_new_terms(s), 1);
+}
+
+static void slight_loss_on_other_links_does_not_hide_a_delayed_link(void **state)
+{
+    (void)state;
+    scenario_run(3, delay_one_of_the_imperfect_links);
+}
+
 /* The link carries less than the clients write. */
 static void throttle_one_link(struct scenario *s)
 {
@@ -253,6 +269,28 @@ static void the_leadership_moves_away_from_a_single_overloaded_link(void **state
 {
     (void)state;
     scenario_run(3, throttle_one_link);
+}
+
+static void restart_behind_throttled_link(struct scenario *s)
+{
+    struct site *late = s->followers[0];
+    s->pause_ms = 0;
+    site_stop(late, false);
+    late->start_ns = s->c->now_ns + MS(3000);
+    scenario_set_link(s->leader, late, (struct tcp_link){.bytes_per_s = MBIT(1)});
+    for (size_t i = 0; i < 200; i++) {
+        scenario_put(s, s->followers[1], 50000);
+        scenario_pass(s, 200);
+    }
+    scenario_await(s);
+    assert_int_equal(state_applied(late->node.state), s->c->checker.applied);
+    assert_int_equal(scenario_new_terms(s), 1);
+}
+
+static void the_leadership_moves_if_a_member_cannot_catch_up_on_its_link(void **state)
+{
+    (void)state;
+    scenario_run(3, restart_behind_throttled_link);
 }
 
 /* ---- A leader that cannot lead ---- */
@@ -314,6 +352,8 @@ int main(void)
         cmocka_unit_test(moderate_load_does_not_hide_packet_loss),
         cmocka_unit_test(the_leadership_moves_away_from_a_single_delayed_link),
         cmocka_unit_test(the_leadership_moves_away_from_a_single_overloaded_link),
+        cmocka_unit_test(slight_loss_on_other_links_does_not_hide_a_delayed_link),
+        cmocka_unit_test(the_leadership_moves_if_a_member_cannot_catch_up_on_its_link),
         cmocka_unit_test(an_isolated_leader_loses_office),
         cmocka_unit_test(a_trickling_leader_loses_office),
     };

@@ -76,10 +76,22 @@ static void only_a_much_better_latency_moves_the_leader(void **state)
     assert_true(stays(&c));
     set_link(&c, A, B, LINK_UP, 150);
     assert_true(moves(&c, MOVE_LINK_SLOW, C));
-    c.of[C].links[B].rtt_peak_us = 55000; /* B's other link loses packets too */
+    c.of[C].links[B].rtt_peak_us = 100000; /* B's other link loses packets too */
     assert_true(stays(&c));
     set_link(&c, A, C, LINK_UP, 60);
     set_link(&c, B, C, LINK_UP, 60);
+    assert_true(stays(&c));
+}
+
+static void a_link_with_jitter_is_better_than_one_that_is_always_slow(void **state)
+{
+    (void)state;
+    struct cluster c;
+    begin(&c);
+    set_link(&c, A, B, LINK_UP, 2000);
+    c.of[C].links[B].rtt_peak_us = 150000;
+    assert_true(moves(&c, MOVE_LINK_SLOW, C));
+    c.of[C].links[B].rtt_peak_us = 250000; /* retransmission timeouts */
     assert_true(stays(&c));
 }
 
@@ -236,6 +248,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_cut_link_outranks_priority_and_the_operator),
         cmocka_unit_test(only_a_much_better_latency_moves_the_leader),
+        cmocka_unit_test(a_link_with_jitter_is_better_than_one_that_is_always_slow),
         cmocka_unit_test(a_delay_that_one_end_measures_counts_for_both_ends),
         cmocka_unit_test(only_distance_moves_the_leader_if_all_links_are_lossy),
         cmocka_unit_test(priority_needs_a_fit_voter_and_no_choice_of_the_operator),
