@@ -25,7 +25,8 @@ struct catch_up {
     uint64_t goal;           /* the last index of the current round */
     uint64_t ticks;          /* the duration of the current round */
     uint64_t previous_ticks; /* the duration of the previous round, or 0 */
-    bool ended;              /* the follower has caught up, or is falling further behind */
+    bool falls_behind;       /* the rounds are getting longer */
+    bool done;
 };
 
 struct monitor_link {

@@ -2,12 +2,13 @@
 #include "core/base/compare.h"
 #include "core/base/mem.h"
 #include "db/member/inner.h"
+#include "db/member/placement.h"
 
 #include <stdlib.h>
 
 #define REVIEW_TICKS    10u /* the statistics are updated once in this many ticks */
 #define LOAD_TICKS      3u  /* a load counts for this long, so that the next report mentions it */
-#define ROUND_TICKS     50u /* the durations of shorter rounds of a catch-up vary at random */
+#define ROUND_TICKS     50u /* a shorter round of a catch-up never counts as falling behind */
 #define LATE_PERCENTILE 97u /* ignores one late tick */
 
 struct monitor_link *monitor_link_to(const struct member *m, uint64_t id)
@@ -124,23 +125,31 @@ static void note_catch_up(const struct member *m, struct monitor_link *l)
         *c = (struct catch_up){.goal = consensus_last_index(q)};
         return;
     }
-    if (c->ended)
+    if (c->done)
         return;
     c->ticks++;
-    if (c->previous_ticks > 0 && c->ticks > max_u64(c->previous_ticks, ROUND_TICKS))
-        c->ended = true;
-    else if (consensus_match(q, id) >= c->goal)
-        *c = (struct catch_up){.goal = consensus_last_index(q),
-                               .previous_ticks = c->ticks,
-                               .ended = !monitor_lags(m, id)};
+    bool longer = c->previous_ticks > 0 && c->ticks > max_u64(c->previous_ticks, ROUND_TICKS);
+    if (consensus_match(q, id) >= c->goal)
+        *c = (struct catch_up){.goal = consensus_last_index(q), .previous_ticks = c->ticks};
+    c->falls_behind = c->falls_behind || longer;
+    c->done = c->previous_ticks > 0 && !monitor_lags(m, id);
 }
 
-/* Return true if only the entries that this leader sends to every follower keep a link busy. */
+static bool has_recently_avoided_link(const struct member *m)
+{
+    const struct handover *h = &m->monitor.handover;
+    return h->made.reason == MOVE_LINK_SLOW &&
+           (env_now_ns(m->env) - h->made_ns) / NS_PER_MS + h->made.age_ms < PLACEMENT_STREAK_MS;
+}
+
+/* Return true if only the entries that this leader sends to every follower keep a link busy.
+ * Two members that fall behind with every leader must not cause moves in turn. */
 static bool is_comparable(const struct member *m, const struct monitor_link *l)
 {
     uint64_t loaded_ns = l->round_trip.loaded_ns;
-    return l->catch_up.ended &&
-           (loaded_ns == 0 || env_now_ns(m->env) >= loaded_ns + SAMPLES_MAX * MONITOR_TICK_NS);
+    if (loaded_ns > 0 && env_now_ns(m->env) < loaded_ns + SAMPLES_MAX * MONITOR_TICK_NS)
+        return false;
+    return l->catch_up.done || (l->catch_up.falls_behind && !has_recently_avoided_link(m));
 }
 
 /* Traffic does not excuse a link if another link carries the same traffic much faster. But if the
@@ -154,7 +163,7 @@ static uint32_t compare_with_others(const struct member *m, const struct monitor
         return 0;
     for (size_t i = 0; i < m->monitor.link_n; i++) {
         const struct monitor_link *other = m->monitor.links[i];
-        if (other != l && other->catch_up.ended)
+        if (other != l && other->catch_up.done)
             excess_us = max_u64(excess_us,
                                 round_trip_excess_us(&l->round_trip, &other->round_trip, late_us));
     }

@@ -6,7 +6,7 @@
 #include <stdlib.h>
 
 #define PAUSE_DOUBLINGS_MAX 5u
-#define TCP_RTO_MIN_US      200000u /* the shortest retransmission timeout on Linux */
+#define JITTER_US_MAX       180000u /* safely below the shortest retransmission timeout, 200 ms */
 
 enum storing { STORES_NOTHING, STORES_DELETES, STORES_IN_RESERVE, STORES_ALL };
 
@@ -227,7 +227,7 @@ static const struct placement_voter *worst_peer(const struct placement_view *vie
 static bool is_jitter_harmless(const struct placement_view *view,
                                const struct placement_voter *peer, uint64_t peak_us)
 {
-    if (peak_us >= TCP_RTO_MIN_US || !working_link(view->voters, peer))
+    if (peak_us >= JITTER_US_MAX || !working_link(view->voters, peer))
         return false;
     const struct condition_link l = merge_ends(view->voters, peer);
     return is_shorter(peak_us, 2, min_u64(l.rtt_us, l.rtt_high_us));

@@ -271,26 +271,67 @@ static void the_leadership_moves_away_from_a_single_overloaded_link(void **state
     scenario_run(3, throttle_one_link);
 }
 
-static void restart_behind_throttled_link(struct scenario *s)
+static void write_steadily(struct scenario *s, uint64_t bytes_per_s, unsigned seconds)
 {
-    struct site *late = s->followers[0];
+    enum { PUTS_PER_S = 5 };
     s->pause_ms = 0;
-    site_stop(late, false);
-    late->start_ns = s->c->now_ns + MS(3000);
-    scenario_set_link(s->leader, late, (struct tcp_link){.bytes_per_s = MBIT(1)});
-    for (size_t i = 0; i < 200; i++) {
-        scenario_put(s, s->followers[1], 50000);
-        scenario_pass(s, 200);
+    for (unsigned i = 0; i < seconds * PUTS_PER_S; i++) {
+        scenario_put(s, s->leader, bytes_per_s / PUTS_PER_S);
+        scenario_pass(s, 1000 / PUTS_PER_S);
     }
     scenario_await(s);
-    assert_int_equal(state_applied(late->node.state), s->c->checker.applied);
+}
+
+static void restart_behind_throttled_link(struct scenario *s, unsigned down_s)
+{
+    struct site *late = s->followers[0];
+    site_stop(late, false);
+    late->start_ns = UINT64_MAX;
+    write_steadily(s, MBIT(2), down_s);
+    scenario_set_link(s->leader, late, (struct tcp_link){.bytes_per_s = MBIT(1)});
+    late->start_ns = s->c->now_ns;
+}
+
+static void fall_behind(struct scenario *s)
+{
+    restart_behind_throttled_link(s, 3);
+    write_steadily(s, MBIT(2), 40);
+    assert_int_equal(state_applied(s->followers[0]->node.state), s->c->checker.applied);
+    assert_int_equal(member_move_count(s->leader->node.member, MOVE_LINK_SLOW), 1);
     assert_int_equal(scenario_new_terms(s), 1);
 }
 
 static void the_leadership_moves_if_a_member_cannot_catch_up_on_its_link(void **state)
 {
     (void)state;
-    scenario_run(3, restart_behind_throttled_link);
+    scenario_run(3, fall_behind);
+}
+
+static void catch_up_under_load(struct scenario *s)
+{
+    restart_behind_throttled_link(s, 15);
+    write_steadily(s, MBIT(1) / 2, 55);
+    assert_int_equal(scenario_new_terms(s), 0);
+}
+
+static void the_leader_stays_while_a_member_catches_up_under_load(void **state)
+{
+    (void)state;
+    scenario_run(3, catch_up_under_load);
+}
+
+static void throttle_two_members(struct scenario *s)
+{
+    for (size_t i = 0; i < 2; i++)
+        scenario_set_links(s, s->followers[i], (struct tcp_link){.bytes_per_s = MBIT(1)});
+    write_steadily(s, MBIT(1) * 3 / 2, 70);
+    assert_in_range(scenario_new_terms(s), 0, 1);
+}
+
+static void two_members_that_fall_behind_cause_at_most_one_move(void **state)
+{
+    (void)state;
+    scenario_run(5, throttle_two_members);
 }
 
 /* ---- A leader that cannot lead ---- */
@@ -354,6 +395,8 @@ int main(void)
         cmocka_unit_test(the_leadership_moves_away_from_a_single_overloaded_link),
         cmocka_unit_test(slight_loss_on_other_links_does_not_hide_a_delayed_link),
         cmocka_unit_test(the_leadership_moves_if_a_member_cannot_catch_up_on_its_link),
+        cmocka_unit_test(the_leader_stays_while_a_member_catches_up_under_load),
+        cmocka_unit_test(two_members_that_fall_behind_cause_at_most_one_move),
         cmocka_unit_test(an_isolated_leader_loses_office),
         cmocka_unit_test(a_trickling_leader_loses_office),
     };
