@@ -6,7 +6,7 @@
   systemctl cat|is-active|is-enabled UNIT    only sets the exit status
   systemctl disable --now etcd               stops the process that /run/host/etcd.pid names
   systemctl mask UNIT                        only disables it
-  systemctl reload ssh                       reloads sshd, the first process of the host
+  systemctl reload|is-active ssh             acts on sshd, the first process of the host
   journalctl ...                             prints the end of the host's journal
   dpkg --install --force-confold FILE        installs FILE, a moat program, and restarts the service
 """
@@ -37,6 +37,8 @@ def unit_file(unit):
 
 def running(unit):
     """A pidfd of the service, or None."""
+    if unit == "ssh":
+        return os.pidfd_open(1)
     try:
         with open(PID_FILE.format(unit), encoding="ascii") as file:
             service = os.pidfd_open(int(file.read()))
@@ -65,7 +67,7 @@ def stop(unit):
 def reload(unit):
     import signal
 
-    signal.pidfd_send_signal(os.pidfd_open(1) if unit == "ssh" else running(unit), signal.SIGHUP)
+    signal.pidfd_send_signal(running(unit), signal.SIGHUP)
 
 
 def install(package):

@@ -6,6 +6,14 @@
 
 Each host has its own network, processes and moat directories. The hosts share the rest of /etc.
 fake_systemd.py stands in for systemctl, journalctl and dpkg.
+
+With separate=True, each host also has its own /etc, /home, /run and /var/lib: its own accounts and host
+keys, and Debian's sshd_config. Only /etc/hosts is shared.
+
+    site = Site(scratch, "etcd-1", "etcd-2", separate=True)
+    site.only_port_22()
+    site.switch_off("etcd-1")
+    site.boot("etcd-1")
 """
 
 import os
@@ -13,22 +21,47 @@ import shlex
 import shutil
 from pathlib import Path
 
-from harness import MOAT, same
+from harness import MOAT, WAIT_S, same, wait_for
 from howto import Shell
 from sshd import newer_sshd_settings
 from sshlab import DISK, HOST_KEY, OPENSSH, Lab
 
 OWN_DIRECTORIES = ("/etc/moat /etc/etcd /etc/prometheus /var/lib/moat /var/lib/moat-ca /var/lib/etcd "
                    "/var/lib/logrotate /var/backups /var/log/moat /home/root /run/host")
+SEPARATE = f"""set -e
+disk={DISK}/$2
+if [ ! -d $disk ]; then
+    mkdir -p $disk/var
+    cp -a /etc /home $disk
+    cp -a /var/lib $disk/var
+    ln -sf /run/shared/hosts $disk/etc/hosts
+    rm -r $disk/etc/ssh
+    cp -a /run/lab/stock/. $disk/etc
+    for kind in ecdsa ed25519; do ssh-keygen -q -t $kind -N '' -f $disk/etc/ssh/ssh_host_${{kind}}_key; done
+    echo "$1 $(cat $disk{HOST_KEY}.pub)" >>/etc/ssh/ssh_known_hosts
+fi
+mount -n -t tmpfs -o mode=755 none /mnt
+mkdir /mnt/lab /mnt/systemd /mnt/shared /mnt/host /mnt/sshd
+cp -a /run/user /mnt
+for name in lab systemd; do mount -n --rbind /run/$name /mnt/$name; done
+mount -n --bind /etc /mnt/shared
+mount -n --move /mnt /run
+for directory in /etc /home /var/lib; do mount --bind $disk$directory $directory; done
+if [ -e /etc/nftables.conf ]; then nft -f /etc/nftables.conf; fi
+"""
 BOOT = f"""set -e
 hostname $1
 for directory in {OWN_DIRECTORIES}; do
     mkdir -p {DISK}/$2$directory
     mount --bind {DISK}/$2$directory $directory
 done
-install -d -o moat -g moat -m 700 /var/lib/moat
-cp /run/lab/checkout/debian/moat.yaml /etc/moat/
-ln -s /run/lab/installed /run/host/moat
+if [ -e /run/host/moat ]; then
+    rm -f /run/host/*.pid
+else
+    install -d -o moat -g moat -m 700 /var/lib/moat
+    cp /run/lab/checkout/debian/moat.yaml /etc/moat/
+    ln -s /run/lab/installed /run/host/moat
+fi
 ip link set lo up
 ip address add $2/24 dev eth
 ip link set eth up
@@ -39,6 +72,19 @@ ControlPath /run/lab/ssh-%h
 ControlPersist yes
 BatchMode yes
 """
+# The rules have no state, so they also cut the connections that are already open.
+FIREWALL = """table inet only22 {
+    chain in {
+        type filter hook input priority 0; policy drop;
+        iif lo accept
+        meta l4proto ipv6-icmp accept
+        tcp dport 22 accept
+        tcp sport 22 accept
+        ip saddr 10.0.0.100 tcp dport >= 32768 accept comment "responses of the admin host's services"
+        counter
+    }
+}
+"""
 
 
 class Site:
@@ -46,10 +92,11 @@ class Site:
 
     process = True  # makes the runner print log() after a failure
 
-    def __init__(self, scratch, *names, program=MOAT):
+    def __init__(self, scratch, *names, program=MOAT, separate=False):
         self.lab = lab = Lab(scratch, "moat", "prometheus", "moat-ca", "postgres", "moat-backup",
                              "moat-backup-drill", "etcd")
         self.names = names
+        self.sshd = {}  # each host's first process, whose log() is that of sshd since the last boot
         scratch.servers.append(self)
         lab.needs("nsenter", "runuser", "curl", "jq")
         shutil.copy(program, "/run/lab/installed")
@@ -59,11 +106,15 @@ class Site:
             os.symlink("/run/lab/checkout/tests/integration/lib/fake_systemd.py", "/run/lab/bin/" + name)
         os.symlink("/run/lab/installed", "/run/host/moat")  # for the admin host's services
         self._configure_ssh()
+        if separate:
+            lab.needs("useradd", "nft", "ss")
+            self._write_stock_files()
         lab.write("/etc/pam.d/runuser", "auth sufficient pam_rootok.so\nsession required pam_permit.so\n")
-        lab.write("/run/lab/boot", BOOT)
-        lab.sh("ip link add lan type bridge && ip address add 10.0.0.100/24 dev lan && ip link set lan up")
-        for sshd in [self._boot(name, number) for number, name in enumerate(names, 1)]:
-            sshd.logs("Server listening")
+        lab.write("/run/lab/boot", SEPARATE + BOOT if separate else BOOT)
+        lab.write("/etc/hosts", "".join(f"{self.address(name)} {name}\n" for name in names), mode="a")
+        lab.sh("ip link add lan address 02:00:00:00:01:00 type bridge && "
+               "ip address add 10.0.0.100/24 dev lan && ip link set lan up")
+        self._switch_on(names)
         self.shell = Shell(lab)
 
     def on(self, names, line):
@@ -84,26 +135,78 @@ class Site:
         """Run a line that must succeed on a host. Return its standard output."""
         return self.lab.sh(f"ssh root@{name} {shlex.quote(line)}")
 
+    def address(self, name):
+        """The address with which the host boots."""
+        return f"10.0.0.{self._number(name)}"
+
+    def only_port_22(self, *names):
+        """Make these separate hosts, or all, drop the packets for every other port, also after a boot."""
+        self.on(names or self.names,
+                f"echo {shlex.quote(FIREWALL)} >/etc/nftables.conf && nft -f /etc/nftables.conf")
+
+    def dropped(self, name):
+        """The number of packets that only_port_22 has dropped on a host."""
+        return int(self.sh(name, "nft list table inet only22").split("counter packets ")[1].split()[0])
+
+    def switch_off(self, *names):
+        """Cut the power. The other hosts receive no further packet, not even a reset."""
+        for name in names:
+            self.lab.sh(f"ssh -O exit root@{name}; ip link delete port{self._number(name)}")
+        for name in names:
+            self.sshd[name].kill()
+            wait_for(lambda n=name: not self.lab.sh(f"ip netns pids {n}"), WAIT_S, f"the end of {name}")
+            self.lab.sh(f"ip netns delete {name}")
+
+    def boot(self, *names):
+        """Switch hosts on again, and start their enabled services."""
+        self._switch_on(names)
+        self.on(names, "for unit in $(ls /run/host | sed -n 's/[.]enabled$//p' | sort); do "
+                       "systemctl start $unit || true; done")
+
+    def _number(self, name):
+        return self.names.index(name) + 1
+
     def _configure_ssh(self):
         lab = self.lab
         lab.write("/etc/ssh/root_keys", lab.key("root") + "\n")
         lab.write("/etc/ssh/ssh_known_hosts", f"* {lab.host_key}\n")
         lab.write("/etc/ssh/ssh_config", SSH_CONFIG)
-        environment = {**lab.environment, "PATH": "/run/host:" + lab.environment["PATH"]}
-        lines = [f"HostKey {HOST_KEY}", "AuthorizedKeysFile /etc/ssh/root_keys",
-                 "Subsystem sftp internal-sftp",
-                 "KexAlgorithms curve25519-sha256",  # the default takes ten times as long
-                 "SetEnv " + " ".join(f'"{name}={value}"' for name, value in environment.items())]
-        lines += newer_sshd_settings(OPENSSH)
-        lab.write("/etc/ssh/sshd_config", "\n".join([*lines, ""]))
+        lab.write("/etc/ssh/sshd_config", f"HostKey {HOST_KEY}\nAuthorizedKeysFile /etc/ssh/root_keys\n"
+                                          "Subsystem sftp internal-sftp\n" + self._sshd_settings())
 
-    def _boot(self, name, number):
-        """sshd is the first process of the host, so all processes of the host end with it."""
-        self.lab.write("/etc/hosts", f"10.0.0.{number} {name}\n", mode="a")
-        self.lab.sh(f"ip netns add {name} && ip link add port{number} type veth peer name eth netns {name} &&"
-                    f"ip link set port{number} master lan up")
-        return self.lab.start(f"nsenter --net=/run/netns/{name} unshare --mount --uts --pid --kill-child "
-                              f"--mount-proc sh /run/lab/boot {name} 10.0.0.{number}")
+    def _sshd_settings(self):
+        environment = {**self.lab.environment, "PATH": "/run/host:" + self.lab.environment["PATH"]}
+        return "\n".join(["KexAlgorithms curve25519-sha256",  # the default takes ten times as long
+                          "SetEnv " + " ".join(f'"{name}={value}"' for name, value in environment.items()),
+                          *newer_sshd_settings(OPENSSH), ""])
+
+    def _write_stock_files(self):
+        """The files that a separate host gets in /etc. The tests' own settings are in a drop-in file."""
+        stock = Path(OPENSSH, "usr/share/openssh/sshd_config").read_text("utf-8")
+        files = {"ssh/sshd_config": stock.replace("/usr/lib/openssh/sftp-server", "internal-sftp"),
+                 "ssh/sshd_config.d/lab.conf": "AuthorizedKeysFile .ssh/authorized_keys /etc/ssh/%u_keys\n"
+                                               + self._sshd_settings(),
+                 "ssh/ssh_config": Path(OPENSSH, "etc/ssh/ssh_config").read_text("utf-8"),
+                 "ssh/root_keys": Path("/etc/ssh/root_keys").read_text("ascii"),
+                 "pam.d/sshd": "auth required pam_unix.so\naccount required pam_unix.so\n"
+                               "session required pam_permit.so\n",
+                 "shadow": ""}
+        for name, text in files.items():
+            self.lab.write("/run/lab/stock/" + name, text)
+        os.mkdir("/run/lab/stock/ssh/ssh_config.d")
+
+    def _switch_on(self, names):
+        """sshd is the first process of a host, so all processes of the host end with it."""
+        for name in names:
+            number = self._number(name)
+            self.lab.sh(f"ip netns add {name} && ip link add port{number} type veth peer name eth "
+                        f"address 02:00:00:00:00:{number:02x} netns {name} &&"
+                        f"ip link set port{number} master lan up")
+            self.sshd[name] = self.lab.start(
+                f"nsenter --net=/run/netns/{name} unshare --mount --uts --pid --kill-child "
+                f"--mount-proc sh /run/lab/boot {name} {self.address(name)}")
+        for name in names:
+            self.sshd[name].logs("Server listening")
 
     def log(self, *names):
         """The journal of these hosts, or the end of every journal."""
