@@ -9,7 +9,7 @@
 #include "core/base/text.h"
 #include "core/cli/environment.h"
 #include "core/text/shell_quote.h"
-#include "setup/node/output.h"
+#include "setup/command/output.h"
 
 #include <stdio.h>
 

@@ -13,8 +13,9 @@
 #include "doctor/machine/local_member.h"
 #include "server/datadir/recover_reports.h"
 #include "server/datadir/restore.h"
-#include "setup/node/systemd.h"
+#include "setup/command/account.h"
 #include "setup/profile/places.h"
+#include "setup/service/systemd.h"
 
 #include <errno.h>
 #include <inttypes.h>
@@ -36,7 +37,7 @@ static int fail(const struct err *err, enum rc rc)
 static enum rc stop_service(const char *unit, struct err *err)
 {
     struct setup s = {0};
-    enum rc rc = systemd_run(&s, setup_text(&s, "stop %s", unit));
+    enum rc rc = systemd_run(&s, ARGV("stop", unit));
     arena_fini(&s.arena);
     return rc == RC_OK ? rc : err_set(err, rc, "%s", s.err.text);
 }

@@ -5,9 +5,10 @@
 #include "core/base/secret.h"
 #include "core/base/text.h"
 #include "core/cli/input.h"
-#include "setup/node/child.h"
 #include "setup/node/joining.h"
+#include "setup/profile/places.h"
 #include "setup/profile/renew.h"
+#include "setup/service/child.h"
 #include "setup/tunnel/client_join.h"
 
 #include <signal.h>

@@ -4,7 +4,7 @@
 #include "etcd/conf/resolve.h"
 #include "etcd/conf/source.h"
 #include "server/run/pki_dir.h"
-#include "setup/node/account.h"
+#include "setup/command/account.h"
 
 #include <stdlib.h>
 #include <unistd.h>

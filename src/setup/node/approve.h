@@ -4,7 +4,7 @@
 #define MOAT_SETUP_NODE_APPROVE_H
 
 #include "pki/trust/bundle.h"
-#include "setup/node/setup.h"
+#include "setup/command/setup.h"
 
 /* Read a bundle from the word of trust_word, from a file, or from standard input for "-". */
 MUST_USE enum rc approve_read(struct setup *s, const char *given, struct trust_bundle *out);

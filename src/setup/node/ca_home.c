@@ -1,6 +1,6 @@
 #include "setup/node/ca_home.h"
 
-#include "setup/node/systemd.h"
+#include "setup/service/systemd.h"
 
 #include <errno.h>
 #include <sys/stat.h>
@@ -33,9 +33,9 @@ enum rc ca_home_make(struct node *n)
 void ca_home_start(struct node *n, bool has_passphrase)
 {
     struct setup *s = n->s;
-    bool unattended = n->managed && has_system_ca(n) && !has_passphrase &&
-                      systemd_try(s, "enable --now moat-ca.service");
-    if (n->managed && !unattended)
+    bool unattended = service_is_unit(&n->server) && has_system_ca(n) && !has_passphrase &&
+                      systemd_try(s, ARGV("enable", "--now", "moat-ca.service"));
+    if (service_is_unit(&n->server) && !unattended)
         setup_say("Client certificates are renewed only while this runs: moat pki attend --dir %s",
                   setup_word(s, n->plan.ca_dir));
 }

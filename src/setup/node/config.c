@@ -135,18 +135,19 @@ static void put_network(const struct node *n, struct buf *out)
 
 static void put_log(const struct node *n, struct buf *out)
 {
-    if (n->managed) {
+    if (service_is_unit(&n->server)) {
         buf_append_str(out, "\n# The log goes to the journal: journalctl -u moat\n");
-    } else if (n->log) {
+    } else if (n->server.log) {
         buf_append_str(out, "\n# Keep at most 40 MB of log files.\n");
-        put(out, "log-outputs", n->log);
+        put(out, "log-outputs", n->server.log);
         buf_append_str(out, "enable-log-rotation: true\n"
                             "log-rotation-config-json: '{\"maxsize\": 10, \"maxbackups\": 3}'\n");
     } else {
         buf_append_str(out, "\n# The log goes to standard error. \"info\" also logs elections and "
                             "membership changes.\n");
     }
-    buf_printf(out, "log-level: %s\n", n->managed || n->log ? "info" : "warn");
+    buf_printf(out, "log-level: %s\n",
+               service_is_unit(&n->server) || n->server.log ? "info" : "warn");
 }
 
 static void format(const struct node *n, const char *initial_cluster, struct buf *out)
@@ -156,7 +157,7 @@ static void format(const struct node *n, const char *initial_cluster, struct buf
                "# Written by \"moat %s\". moat-server(8) describes each setting.\n"
                "# After a change, %s\n\n",
                initial_cluster ? "join" : "init",
-               n->managed ? "run: systemctl restart moat" : "restart the server.");
+               service_is_unit(&n->server) ? "run: systemctl restart moat" : "restart the server.");
     put(out, "name", p->name);
     put(out, "data-dir", n->places.data);
     buf_append_str(out, "\n# Mutual TLS. This directory holds the trusted CAs, their revocation "

@@ -8,7 +8,6 @@
 #include "setup/invite/authority.h"
 #include "setup/invite/issuers.h"
 #include "setup/node/ca_home.h"
-#include "setup/node/child.h"
 #include "setup/node/config.h"
 #include "setup/node/host.h"
 #include "setup/node/image.h"
@@ -18,9 +17,10 @@
 #include "setup/node/membership.h"
 #include "setup/node/move.h"
 #include "setup/node/preflight.h"
-#include "setup/node/service.h"
+#include "setup/node/server.h"
 #include "setup/node/siblings.h"
 #include "setup/node/store.h"
+#include "setup/service/child.h"
 
 #include <fcntl.h>
 #include <inttypes.h>
@@ -40,7 +40,8 @@ static enum rc read_passphrase(struct init *c)
     if (c->cluster)
         return RC_OK;
     /* A complete cluster starts without its CA. */
-    if (plan_is_done(&c->n.plan) ? !needed || !given || c->n.managed : !needed && !given)
+    if (plan_is_done(&c->n.plan) ? !needed || !given || service_is_unit(&c->n.server)
+                                 : !needed && !given)
         return RC_OK;
     return passphrase_of(c) ? RC_OK : c->opt->read_passphrase(&c->s, !exists, &c->passphrase);
 }
@@ -136,7 +137,7 @@ static enum rc plan_new_cluster(struct init *c)
     struct node *n = &c->n;
     bool untouched = !plan_exists(&n->plan);
     if (plan_has_failed(&n->plan) && n->plan.member_id) { /* left by `moat join` */
-        service_stop(n);
+        service_disable(&n->server);
         if (store_delete(n, store_home(n)) != RC_OK)
             return c->s.err.rc;
     } else if (*n->plan.invitation && store_exists(n)) {
@@ -299,7 +300,7 @@ enum rc init_start_member(void *arg)
     const struct plan *p = &n->plan;
     enum rc rc = preflight_require_data(n);
     if (rc == RC_OK)
-        rc = plan_is_done(p) ? service_restart(n) : service_start(n);
+        rc = plan_is_done(p) ? node_server_restart(n) : node_server_start(n);
     if (rc != RC_OK)
         return rc;
     setup_say("%s is serving %s. Authentication is on, and you are root.", p->name,
@@ -326,8 +327,8 @@ static enum rc open_attendant(struct init *c, struct err *err)
     const struct attendant_options opt = {.dir = c->n.plan.ca_dir,
                                           .passphrase = passphrase_of(c),
                                           .stop_fd = -1,
-                                          .report = service_report,
-                                          .resident = !c->n.managed};
+                                          .report = node_server_report,
+                                          .resident = !service_is_unit(&c->n.server)};
     return attendant_new(&opt, &c->attendant, err);
 }
 
@@ -337,16 +338,16 @@ static enum rc invite_founders(struct init *c, struct invitations *out)
     for (bool reported = false;; reported = true) {
         enum rc rc = attendant_invite_founders(c->attendant, (unsigned)c->n.plan.members,
                                                c->opt->valid_s, out, &c->s.err);
-        if (rc != RC_TIMEOUT || c->n.managed)
+        if (rc != RC_TIMEOUT || service_is_unit(&c->n.server))
             return rc;
         if (!reported)
             setup_say("Waiting for the cluster: %s", c->s.err.text);
         invitations_fini(out);
         setup_forget(&c->s);
-        rc = service_check(&c->n);
+        rc = node_server_check(&c->n);
         if (rc != RC_OK)
             return rc;
-        setup_sleep_ms(SERVICE_POLL_MS);
+        setup_sleep_ms(NODE_POLL_MS);
     }
 }
 
@@ -391,17 +392,16 @@ static enum rc await_founders(struct init *c, const struct invitations *list)
     enum rc rc = RC_TIMEOUT;
     for (size_t i = 0; i < list->n; i++)
         texts_add(&ids, &c->s.arena, list->v[i].id);
-    if (c->n.managed) {
+    if (service_is_unit(&c->n.server)) {
         setup_say("Waiting for them. If you interrupt this, repeat the command to continue.");
         return attendant_run(c->attendant, ids, BLOCKING_FOREVER, &c->s.err);
     }
     setup_say("Waiting for them. Leave this command running: it runs the server.");
     while (rc == RC_TIMEOUT) {
         setup_forget(&c->s);
-        rc = service_check(&c->n);
+        rc = node_server_check(&c->n);
         if (rc == RC_OK)
-            rc = attendant_run(c->attendant, ids, blocking_deadline(4UL * SERVICE_POLL_MS),
-                               &c->s.err);
+            rc = attendant_run(c->attendant, ids, blocking_deadline(4UL * NODE_POLL_MS), &c->s.err);
     }
     return rc;
 }
@@ -435,7 +435,7 @@ enum rc init_form_cluster(void *arg)
     s->changed |= os_disk_count_entries(AT_FDCWD, stored) > before;
     print_tokens(c, &list);
     membership_report(&c->n);
-    if (list.n > 0 && c->n.managed && c->opt->no_wait)
+    if (list.n > 0 && service_is_unit(&c->n.server) && c->opt->no_wait)
         return STEP_LATER;
     rc = list.n > 0 ? await_founders(c, &list) : attendant_step(c->attendant, &s->err);
     if (rc == RC_END)
@@ -443,7 +443,7 @@ enum rc init_form_cluster(void *arg)
     if (rc == RC_OK) /* before the result is printed */
         rc = steps_commit(&c->n);
     if (rc == RC_OK) {
-        (void)service_renew(&c->n);
+        (void)node_server_renew(&c->n);
         print_result(c);
     }
     return rc;
@@ -452,7 +452,7 @@ enum rc init_form_cluster(void *arg)
 static void resume_attending(struct init *c)
 {
     struct err why = {0};
-    if (c->n.managed)
+    if (service_is_unit(&c->n.server))
         setup_say("The cluster was already set up. To add a member, run: moat invite --member");
     else if (open_attendant(c, &why) != RC_OK)
         setup_say("Invitations and renewals need `moat pki attend`: %s", why.text);
@@ -492,13 +492,13 @@ static enum rc run(struct init *c, const struct operation *op)
     if (rc == RC_OK && was_done)
         resume_attending(c);
     /* A server in the foreground stays up, because it may already have clients and peers. */
-    if (rc != RC_OK && !c->n.managed && child_is_running()) {
+    if (rc != RC_OK && !service_is_unit(&c->n.server) && service_is_running(&c->n.server)) {
         output_failure(c->s.err.text, buf_slice(&c->s.advice));
         setup_say("Warning: the cluster is not complete: %s", c->s.err.text);
         setup_forget(&c->s);
         rc = RC_OK;
     }
-    return rc == RC_OK ? service_stay(&c->n, c->attendant) : rc;
+    return rc == RC_OK ? node_server_stay(&c->n, c->attendant) : rc;
 }
 
 int init_run(struct init *c, const struct operation *op)
@@ -508,7 +508,7 @@ int init_run(struct init *c, const struct operation *op)
     enum rc rc = run(c, op);
     attendant_free(c->attendant);
     secret_buf_fini(&c->passphrase);
-    return service_end(&c->n, &c->s, rc);
+    return node_server_end(&c->n, &c->s, rc);
 }
 
 static const struct node_step steps[] = {

@@ -3,7 +3,7 @@
 #define MOAT_SETUP_NODE_INIT_H
 
 #include "core/text/fields.h"
-#include "setup/node/setup.h"
+#include "setup/command/setup.h"
 
 #define INIT_MEMBERS_MAX 9
 

@@ -6,7 +6,7 @@
 #include "core/os/atomic_file.h"
 #include "core/os/lock.h"
 #include "core/os/process.h"
-#include "setup/node/systemd.h"
+#include "setup/service/systemd.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -110,14 +110,16 @@ static enum rc put_services(struct setup *s)
         else if (install_put(s, file) != RC_OK)
             return s->err.rc;
     }
+    const char *units = LIB "/systemd";
+    const char *accounts = LIB "/sysusers.d/moat.conf";
+    const char *directories = LIB "/tmpfiles.d/moat.conf";
     /* With SELinux, the new unit directories have inherited the label of libraries. */
-    if (systemd_run_tool(s, "restorecon -R " LIB "/systemd") != RC_OK)
-        setup_forget(s);
-    if (systemd_run_tool(s, "systemd-sysusers " LIB "/sysusers.d/moat.conf") != RC_OK ||
-        systemd_run_tool(s, "systemd-tmpfiles --create " LIB "/tmpfiles.d/moat.conf") != RC_OK ||
+    (void)tool_try(ARGV("restorecon", "-R", units));
+    if (tool_run(s, ARGV("systemd-sysusers", accounts)) != RC_OK ||
+        tool_run(s, ARGV("systemd-tmpfiles", "--create", directories)) != RC_OK ||
         install_put(s, last) != RC_OK)
         return s->err.rc;
-    return systemd_run(s, "daemon-reload");
+    return systemd_run(s, ARGV("daemon-reload"));
 }
 
 static enum rc take_lock(struct setup *s, int *lock)

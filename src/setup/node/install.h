@@ -2,7 +2,7 @@
 #ifndef MOAT_SETUP_NODE_INSTALL_H
 #define MOAT_SETUP_NODE_INSTALL_H
 
-#include "setup/node/setup.h"
+#include "setup/command/setup.h"
 
 /* Later releases recognize their files by this first line, so it must not change. */
 #define INSTALL_MARK "# Installed by moat. An upgrade replaces this file if it has this line.\n"

@@ -2,7 +2,7 @@
 #include "setup/node/joining.h"
 #include "setup/node/move.h"
 #include "setup/node/preflight.h"
-#include "setup/node/service.h"
+#include "setup/node/server.h"
 #include "setup/node/siblings.h"
 #include "setup/node/store.h"
 
@@ -40,7 +40,7 @@ static enum rc start(struct node *n)
     if (rc == RC_OK)
         rc = preflight_require_data(n);
     if (rc == RC_OK)
-        rc = service_restart(n);
+        rc = node_server_restart(n);
     if (rc != RC_OK)
         return rc;
     setup_say("%s is serving %s.", p->name, plan_url(s, p, p->client_port));
@@ -48,7 +48,7 @@ static enum rc start(struct node *n)
         setup_say("Its join was interrupted. To finish it, repeat `moat join` with the token.");
     else
         node_share_client_dir(n, NULL);
-    return service_stay(n, NULL);
+    return node_server_stay(n, NULL);
 }
 
 int join_again(struct setup *s)
@@ -66,5 +66,5 @@ int join_again(struct setup *s)
         rc = err_set(&s->err, RC_INVALID,
                      "the join of %s was interrupted: repeat `moat join` with the token",
                      n.plan.name);
-    return service_end(&n, s, rc == RC_OK ? start(&n) : rc);
+    return node_server_end(&n, s, rc == RC_OK ? start(&n) : rc);
 }

@@ -1,12 +1,11 @@
 /* join_member - `moat join` with a member's token: requests the certificates, starts the server,
  * and waits until the member has caught up. */
-#include "setup/node/child.h"
 #include "setup/node/config.h"
 #include "setup/node/joining.h"
 #include "setup/node/move.h"
 #include "setup/node/placement.h"
 #include "setup/node/preflight.h"
-#include "setup/node/service.h"
+#include "setup/node/server.h"
 #include "setup/node/steps.h"
 #include "setup/node/store.h"
 #include "setup/profile/renew.h"
@@ -95,9 +94,9 @@ static enum rc start_server(struct member_join *c, const char *granted)
             rc = node_save(n);
         if (rc != RC_OK)
             return rc;
-        rc = service_start(n);
+        rc = node_server_start(n);
         if (rc != RC_OK)
-            service_stop(n);
+            service_disable(&n->server);
     }
     if (rc != RC_OK && !store_exists(n))
         setup_advise(c->s, "The server must be able to connect to the members' peer ports: %s",
@@ -110,7 +109,7 @@ static enum rc accept_grant(struct member_join *c, const struct message_answer *
     struct node *n = &c->n;
     enum rc rc = RC_OK;
     if (n->plan.member_id != a->member_id) {
-        service_stop(n); /* the cluster has removed the member, and added it again */
+        service_disable(&n->server); /* the cluster has removed the member, and added it again */
         store_await_unlocked(n);
         rc = store_delete(n, store_home(n));
     }
@@ -118,7 +117,7 @@ static enum rc accept_grant(struct member_join *c, const struct message_answer *
     if (rc == RC_OK)
         rc = node_install(n, a, c->j->token.standby);
     if (rc == RC_OK)
-        rc = store_exists(n) ? service_start(n) : start_server(c, a->initial_cluster);
+        rc = store_exists(n) ? node_server_start(n) : start_server(c, a->initial_cluster);
     c->started = rc == RC_OK;
     if (rc == RC_OK && a->state == ANSWER_GRANTED)
         setup_say("%s has started at %s, and is catching up.", n->plan.name,
@@ -131,7 +130,7 @@ static enum rc accept_grant(struct member_join *c, const struct message_answer *
 static void give_up(struct member_join *c)
 {
     struct node *n = &c->n;
-    service_stop(n);
+    service_disable(&n->server);
     store_await_unlocked(n);
     if (steps_abandon(n) != RC_OK || store_delete(n, store_home(n)) != RC_OK)
         return;
@@ -145,8 +144,8 @@ static enum rc handle_refusal(struct member_join *c, enum rc rc)
     bool removed = false;
     if (rc == RC_INVALID || rc == RC_PERMISSION)
         (void)list_members(c, &removed);
-    if (removed && c->started && c->n.managed)
-        (void)!service_check(&c->n); /* adds the log of a server that has failed */
+    if (removed && c->started && service_is_unit(&c->n.server))
+        (void)!node_server_check(&c->n); /* adds the log of a server that has failed */
     if (removed)
         give_up(c);
     return rc;
@@ -165,8 +164,8 @@ static enum rc follow_answers(struct member_join *c, struct message_answer *a)
             return rc;
         /* A server exits when it is removed. One more wait gets the answer that explains why. */
         if (exited)
-            return service_check(&c->n);
-        exited = c->started && !c->n.managed && !child_is_running();
+            return node_server_check(&c->n);
+        exited = c->started && !service_is_unit(&c->n.server) && !service_is_running(&c->n.server);
     }
 }
 
@@ -190,7 +189,7 @@ static enum rc settle_without_token(struct member_join *c)
     struct renew_result result;
     enum rc rc = renew_dir(n->client_dir, RENEW_TIMEOUT_MS, &result, &(struct err){0});
     if (rc == RC_PERMISSION)
-        service_stop(n);
+        service_disable(&n->server);
     if (rc != RC_OK)
         return RC_PERMISSION;
     setup_forget(c->s);
@@ -201,16 +200,17 @@ static enum rc settle_without_token(struct member_join *c)
 static enum rc resume_joining(struct member_join *c)
 {
     struct node *n = &c->n;
-    bool running = service_start(n) == RC_OK;
+    bool running = node_server_start(n) == RC_OK;
     enum rc rc;
     for (bool reported = false;; reported = true) {
         setup_forget(c->s);
         rc = connect_to_cluster(c);
-        if (rc != RC_TIMEOUT || !running || (!n->managed && !child_is_running()))
+        if (rc != RC_TIMEOUT || !running ||
+            (!service_is_unit(&n->server) && !service_is_running(&n->server)))
             break;
         if (!reported)
             setup_say("Waiting: %s", c->s->err.text);
-        setup_sleep_ms(SERVICE_POLL_MS);
+        setup_sleep_ms(NODE_POLL_MS);
     }
     return rc == RC_PERMISSION ? settle_without_token(c) : rc;
 }
@@ -276,7 +276,7 @@ static enum rc serve(void *arg)
     struct node *n = &c->n;
     enum rc rc = preflight_require_data(n);
     if (rc == RC_OK && !c->started)
-        rc = service_restart(n);
+        rc = node_server_restart(n);
     if (rc == RC_OK)
         node_share_client_dir(n, plan_is_done(&n->plan) ? NULL : c->replaced);
     return rc;
@@ -328,5 +328,5 @@ int join_member(struct joining *j)
     joining_disconnect(j);
     if (rc == RC_OK)
         print_result(&c);
-    return service_end(&c.n, c.s, rc == RC_OK ? service_stay(&c.n, NULL) : rc);
+    return node_server_end(&c.n, c.s, rc == RC_OK ? node_server_stay(&c.n, NULL) : rc);
 }

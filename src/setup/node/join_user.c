@@ -15,7 +15,7 @@
 #include "core/x509/template.h"
 #include "setup/node/install.h"
 #include "setup/node/joining.h"
-#include "setup/node/systemd.h"
+#include "setup/node/renew_timer.h"
 #include "setup/profile/places.h"
 #include "setup/profile/profile.h"
 #include "setup/profile/renew.h"
@@ -297,11 +297,11 @@ static void keep_renewed(struct user_join *c)
         /* NOLINTEND(concurrency-mt-unsafe) */
     }
     account_enter(&c->owner);
-    systemd_remember_dir(c->dir);
+    renew_timer_add_dir(c->dir);
     account_leave(&c->owner);
     if (install_is_needed(c->s) && install_services(c->s) != RC_OK)
         setup_say("Warning: %s", c->s->err.text);
-    systemd_keep_renewed(c->s, c->owner.name ? &c->owner : NULL, c->dir);
+    renew_timer_enable(c->s, c->owner.name ? &c->owner : NULL, c->dir);
 }
 
 static const char *yaml_text(struct setup *s, const char *text)

@@ -2,9 +2,9 @@
 #ifndef MOAT_SETUP_NODE_JOINING_H
 #define MOAT_SETUP_NODE_JOINING_H
 
+#include "setup/command/account.h"
+#include "setup/command/setup.h"
 #include "setup/invite/newcomer.h"
-#include "setup/node/account.h"
-#include "setup/node/setup.h"
 #include "setup/profile/profile.h"
 
 struct joining { /* {0} apart from s.options and s.cli is empty */

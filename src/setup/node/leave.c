@@ -8,13 +8,13 @@
 #include "setup/invite/dismiss.h"
 #include "setup/node/leftovers.h"
 #include "setup/node/removal.h"
-#include "setup/node/service.h"
+#include "setup/node/server.h"
 #include "setup/node/siblings.h"
 #include "setup/node/steps.h"
 #include "setup/node/store.h"
-#include "setup/node/systemd.h"
 #include "setup/node/whereabouts.h"
 #include "setup/profile/renew.h"
+#include "setup/service/systemd.h"
 
 #include <unistd.h>
 
@@ -174,7 +174,7 @@ static enum rc request_removal(struct leaving *c)
                             (struct membership_call){METHOD_MEMBER_REMOVE, &removal},
                             &why) == RC_OK)
             return RC_OK;
-        setup_sleep_ms(SERVICE_POLL_MS);
+        setup_sleep_ms(NODE_POLL_MS);
     }
     c->m = membership_ask(n, MEMBERSHIP_ASK_MS); /* perhaps only the answer was lost */
     if (removal_is_shown(n, &c->m))
@@ -220,9 +220,9 @@ static enum rc remove_member(void *arg)
 static enum rc stop_server(void *arg)
 {
     struct node *n = &((struct leaving *)arg)->n;
-    service_stop(n);
+    service_disable(&n->server);
     for (int i = 0; i < UNLOCK_POLLS && store_check_lock(n->dir, NULL) == RC_LOCKED; i++)
-        setup_sleep_ms(SERVICE_POLL_MS);
+        setup_sleep_ms(NODE_POLL_MS);
     if (store_check_lock(n->dir, NULL) != RC_LOCKED && store_await_unlocked(n))
         return node_lock(n);
     setup_advise(n->s, "Stop that process, and repeat this command.");
@@ -263,8 +263,8 @@ static enum rc release_ca(void *arg)
     if (find_own_ca(c, &opt.dir) != RC_OK)
         return c->s->err.rc;
     bool obsolete = opt.dir && is_obsolete(c, opt.dir);
-    if (opt.dir && c->n.managed)
-        (void)systemd_try(c->s, "disable --now moat-ca.service");
+    if (opt.dir && service_is_unit(&c->n.server))
+        (void)systemd_try(c->s, ARGV("disable", "--now", "moat-ca.service"));
     if (opt.dir)
         setup_say("The CA stays in %s, unattended.", opt.dir);
     if (opt.dir && !obsolete) {
@@ -292,8 +292,9 @@ static enum rc delete_client_dir(struct leaving *c, const char *dir)
     (void)unlink(setup_text(c->s, "%s/" KEPT_FILE, dir));
     enum rc rc = profile_delete(dir, &c->s->err);
     if (rc == RC_OK && !renew_has_dirs() && systemd_is_booted())
-        (void)systemd_try(c->s, geteuid() == 0 ? "disable --now moat-renew@root.timer"
-                                               : "--user disable --now moat-renew.timer");
+        (void)systemd_try(c->s, geteuid() == 0
+                                    ? ARGV("disable", "--now", "moat-renew@root.timer")
+                                    : ARGV("--user", "disable", "--now", "moat-renew.timer"));
     return rc;
 }
 
@@ -302,7 +303,7 @@ static enum rc delete_client_dir(struct leaving *c, const char *dir)
 static void await_revocation(struct leaving *c)
 {
     const uint64_t deadline_ns = blocking_deadline(REVOKE_MS);
-    for (; blocking_now_ns() < deadline_ns; setup_sleep_ms(SERVICE_POLL_MS))
+    for (; blocking_now_ns() < deadline_ns; setup_sleep_ms(NODE_POLL_MS))
         if (membership_ask(&c->n, MEMBERSHIP_ASK_MS).revoked)
             return;
     setup_say("This machine is not revoked yet. On the CA's machine, run: moat pki revoke %s",
@@ -455,5 +456,5 @@ int leave_cluster(struct setup *s, bool yes, bool force,
         rc = steps_run(&c.n, &(struct operation){"leave", steps}, &c);
     else if (rc == RC_OK)
         rc = leave_as_client(&c);
-    return service_end(&c.n, s, rc);
+    return node_server_end(&c.n, s, rc);
 }

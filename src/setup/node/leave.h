@@ -5,7 +5,7 @@
 #ifndef MOAT_SETUP_NODE_LEAVE_H
 #define MOAT_SETUP_NODE_LEAVE_H
 
-#include "setup/node/setup.h"
+#include "setup/command/setup.h"
 #include "setup/profile/profile.h"
 
 /* Run or resume `moat leave`. Frees s, and returns the exit status. */

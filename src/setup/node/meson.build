@@ -1,10 +1,8 @@
 install_files = custom_target(output: 'install_files.c', depfile: 'install_files.d',
   command: [files('../../../tools/embed-services'), '@OUTPUT@', '@DEPFILE@'])
 lib = static_library(folder.underscorify(), install_files, files(
-  'account.c',
   'approve.c',
   'ca_home.c',
-  'child.c',
   'config.c',
   'first_store.c',
   'host.c',
@@ -21,7 +19,6 @@ lib = static_library(folder.underscorify(), install_files, files(
   'membership.c',
   'move.c',
   'node.c',
-  'output.c',
   'placement.c',
   'plan.c',
   'ports.c',
@@ -29,11 +26,10 @@ lib = static_library(folder.underscorify(), install_files, files(
   'recover.c',
   'remains.c',
   'removal.c',
-  'service.c',
-  'setup.c',
+  'renew_timer.c',
+  'server.c',
   'siblings.c',
   'steps.c',
   'store.c',
-  'systemd.c',
   'whereabouts.c',
 ), kwargs: folder_options)

@@ -11,10 +11,9 @@
 #include "setup/node/host.h"
 #include "setup/node/membership.h"
 #include "setup/node/preflight.h"
-#include "setup/node/service.h"
+#include "setup/node/server.h"
 #include "setup/node/steps.h"
 #include "setup/node/store.h"
-#include "setup/node/systemd.h"
 #include "setup/node/whereabouts.h"
 #include "setup/profile/renew.h"
 
@@ -183,7 +182,7 @@ static enum rc update_peer_url(struct move *m)
     enum rc rc;
     while ((rc = calls_run(&m->c.calls, METHOD_MEMBER_UPDATE, &r, NULL)) != RC_OK &&
            blocking_now_ns() < deadline_ns)
-        setup_sleep_ms(SERVICE_POLL_MS);
+        setup_sleep_ms(NODE_POLL_MS);
     return calls_explain(&m->c.calls, rc, "update the member's peer URL", &m->s->err);
 }
 
@@ -251,7 +250,7 @@ static enum rc switch_address(void *arg)
     const char *const names[] = {"key.pem", "cert.pem", "server-cert.pem"};
     const struct slice files[] = {buf_slice(&m->key), slice_str(m->issuer_cert),
                                   slice_str(m->server_cert)};
-    enum rc rc = n->managed ? systemd_run(m->s, "stop moat.service") : RC_OK;
+    enum rc rc = service_is_unit(&n->server) ? service_stop(&n->server) : RC_OK;
     if (rc == RC_OK && !m->alone)
         rc = update_peer_url(m);
     account_enter(&n->account);
@@ -269,7 +268,7 @@ static enum rc start(void *arg)
 {
     struct move *m = arg;
     struct slice url = slice_str(plan_url(m->s, &m->next, m->next.client_port));
-    enum rc rc = service_start(m->n);
+    enum rc rc = node_server_start(m->n);
     if (rc == RC_OK)
         rc = find_cluster(m);
     if (rc == RC_OK && m->alone)
@@ -279,7 +278,7 @@ static enum rc start(void *arg)
         if (list_members(m, true) == RC_OK && is_connected(m, m->self.id) &&
             endpoints_contain(m->self.client_urls, m->self.client_urls_n, url))
             return RC_OK;
-        setup_sleep_ms(SERVICE_POLL_MS);
+        setup_sleep_ms(NODE_POLL_MS);
     }
     return err_set(&m->s->err, rc == RC_OK ? RC_TIMEOUT : rc,
                    "the other members cannot connect to %s: make that port reachable and repeat "
@@ -297,7 +296,7 @@ static enum rc update_clients(void *arg)
     if (rc == RC_OK && profile_read(&shared, NULL, NULL) == RC_OK &&
         strcmp(shared.settings.cluster, m->next.cluster) == 0)
         rc = profile_set_endpoints(&shared, m->others.v, m->others.n, &m->s->err);
-    (void)service_renew(m->n);
+    (void)node_server_renew(m->n);
     return rc;
 }
 
@@ -348,8 +347,8 @@ enum rc move_if_wanted(struct node *n,
     rc = plan_check_flags(s, n->places.config, &moved);
     if (rc == RC_OK)
         rc = preflight_require_data(n);
-    if (rc == RC_OK && !n->managed && !store_await_unlocked(n))
-        rc = service_start(n); /* refuses, and names the server to stop */
+    if (rc == RC_OK && !service_is_unit(&n->server) && !store_await_unlocked(n))
+        rc = node_server_start(n); /* refuses, and names the server to stop */
     if (rc == RC_OK)
         rc = profile_read(&m.client, n->client_dir, &s->err);
     struct attendant_options ca = {.dir = node_find_ca(n), .stop_fd = -1};

@@ -10,8 +10,8 @@
 #include "pki/trust/bundle.h"
 #include "setup/invite/authority.h"
 #include "setup/invite/token.h"
+#include "setup/node/renew_timer.h"
 #include "setup/node/steps.h"
-#include "setup/node/systemd.h"
 #include "setup/profile/profile.h"
 #include "setup/profile/renew.h"
 
@@ -106,12 +106,7 @@ enum rc node_find(struct node *n, struct setup *s, const char *name)
     AUTO(mem_free_at) char *dir = os_disk_parent(n->places.config);
     n->dir = setup_text(s, "%s", dir);
     n->client_dir = setup_text(s, "%s/client", dir);
-    if (n->places.system) {
-        n->account = account_for_service(s, "moat");
-        n->managed = n->account.uid != 0 && systemd_has_unit(s, "moat.service");
-    } else if (!strchr(dir, ',')) { /* log-outputs is a comma-separated list */
-        n->log = setup_text(s, "%s/moat.log", dir);
-    }
+    node_choose_service(n);
     return RC_OK;
 }
 
@@ -141,6 +136,20 @@ void node_close(struct node *n)
     pki_key_free(n->issuer_key);
     pki_key_free(n->client_key);
     *n = (struct node){0};
+}
+
+void node_choose_service(struct node *n)
+{
+    struct setup *s = n->s;
+    if (n->places.system)
+        n->account = account_for_service(s, "moat");
+    n->server =
+        (struct service){s, .unit = "moat.service", .title = "the server", .account = n->account};
+    n->server.args = tool_concat(s, ARGV("server", "--config-file"), ARGV(n->places.config));
+    if (n->account.uid != 0)
+        n->server.kind = service_choose(s, SERVICE_SYSTEM, n->server.unit);
+    if (!n->places.system && !strchr(n->dir, ',')) /* log-outputs is a comma-separated list */
+        n->server.log = setup_text(s, "%s/moat.log", n->dir);
 }
 
 const char *node_leave_command(struct node *n)
@@ -271,8 +280,9 @@ enum rc node_install(struct node *n, const struct message_answer *a, bool standb
     enum rc rc = install_issuer(n, a);
     if (rc == RC_OK)
         rc = profile_write(n->client_dir, &contents, &s->err);
-    if (rc == RC_OK && n->managed) /* the server's start triggers moat-renew.path */
-        systemd_remember_dir(n->client_dir);
+    if (rc == RC_OK &&
+        service_is_unit(&n->server)) /* the server's start triggers moat-renew.path */
+        renew_timer_add_dir(n->client_dir);
     if (rc == RC_OK)
         (void)unlink(setup_text(s, "%s/" CLIENT_KEY_FILE, n->dir));
     return rc;
@@ -367,8 +377,8 @@ void node_share_client_dir(struct node *n, const char *replaced)
                   exists ? "in use for another cluster" : "not available");
         setup_say("  export MOAT_CLIENT_DIR=%s", setup_word(s, n->client_dir));
     }
-    if (!n->managed)
+    if (!service_is_unit(&n->server))
         return;
-    systemd_remember_dir(n->client_dir);
-    systemd_keep_renewed(s, NULL, usable ? shared : n->client_dir);
+    renew_timer_add_dir(n->client_dir);
+    renew_timer_enable(s, NULL, usable ? shared : n->client_dir);
 }

@@ -4,23 +4,22 @@
 #define MOAT_SETUP_NODE_NODE_H
 
 #include "core/x509/key.h"
+#include "setup/command/account.h"
+#include "setup/command/setup.h"
 #include "setup/invite/message.h"
-#include "setup/node/account.h"
 #include "setup/node/plan.h"
-#include "setup/node/setup.h"
 #include "setup/profile/places.h"
+#include "setup/service/service.h"
 
 struct node {
     struct setup *s;
     struct places places;
     const char *dir;        /* the directory of moat.yaml */
     const char *client_dir; /* the member's own client directory, dir/client */
-    const char *log;        /* the server's log file; NULL if it logs to standard error */
-    off_t log_start;        /* its size before the server was last started */
     struct account account; /* runs the server */
-    bool managed;           /* systemd runs the server */
-    bool created;           /* this command has created dir */
-    bool stopped_package;   /* this command has stopped the server that the package had started */
+    struct service server;
+    bool created;         /* this command has created dir */
+    bool stopped_package; /* this command has stopped the server that the package had started */
     int lock;
     struct plan plan;
     const struct operation *operation; /* these two belong to steps_run */
@@ -38,6 +37,8 @@ MUST_USE enum rc node_open(struct node *n, struct setup *s, const char *name);
 MUST_USE enum rc node_find(struct node *n, struct setup *s, const char *name);
 MUST_USE enum rc node_lock(struct node *n);
 void node_close(struct node *n);
+/* Choose the account and the kind of service. Repeat this after installing the units. */
+void node_choose_service(struct node *n);
 
 const char *node_leave_command(struct node *n);
 /* Return the directory in which this machine has the CA of the member's cluster, or NULL. */

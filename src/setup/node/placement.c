@@ -1,11 +1,11 @@
 #include "setup/node/placement.h"
 
 #include "core/text/url_split.h"
+#include "setup/invite/attendant.h"
 #include "setup/node/config.h"
 #include "setup/node/host.h"
 #include "setup/node/leftovers.h"
 #include "setup/node/preflight.h"
-#include "setup/node/service.h"
 #include "setup/node/siblings.h"
 #include "setup/node/store.h"
 #include "setup/node/whereabouts.h"
@@ -270,7 +270,7 @@ static enum rc check_earlier(struct placing *c)
     bool had_no_data = plan_is_only_begun(p) || (plan_has_failed(p) && !p->member_id);
     if (had_no_data && preflight_check_unused(c->n) != RC_OK)
         return c->s->err.rc;
-    service_stop(c->n);
+    service_disable(&c->n->server);
     store_await_unlocked(c->n);
     return RC_OK;
 }

@@ -5,9 +5,9 @@
 #include "core/os/atomic_file.h"
 #include "core/text/fields.h"
 #include "etcd/conf/conf.h"
+#include "setup/command/setup.h"
 #include "setup/node/config.h"
 #include "setup/node/host.h"
-#include "setup/node/setup.h"
 #include "setup/profile/places.h"
 
 #include "core/base/mem.h"

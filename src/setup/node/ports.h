@@ -2,7 +2,7 @@
 #ifndef MOAT_SETUP_NODE_PORTS_H
 #define MOAT_SETUP_NODE_PORTS_H
 
-#include "setup/node/setup.h"
+#include "setup/command/setup.h"
 
 /* Try to listen as the server would, without accepting connections. Returns 0 or an errno value. */
 int ports_try(const char *host, unsigned port);

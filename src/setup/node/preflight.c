@@ -9,11 +9,10 @@
 #include "setup/node/install.h"
 #include "setup/node/leftovers.h"
 #include "setup/node/ports.h"
-#include "setup/node/service.h"
 #include "setup/node/steps.h"
 #include "setup/node/store.h"
-#include "setup/node/systemd.h"
 #include "setup/profile/profile.h"
+#include "setup/service/systemd.h"
 #include "ssh/client/bastion.h"
 
 #include <errno.h>
@@ -35,7 +34,7 @@ static void advise_move(struct node *n, const char *what, const char *path)
 {
     struct setup *s = n->s;
     setup_advise(s, "To set %s aside, run this and repeat the command:", what);
-    setup_advise(s, "  %smv -T %s %s", n->managed ? "systemctl stop moat && " : "",
+    setup_advise(s, "  %smv -T %s %s", service_is_unit(&n->server) ? "systemctl stop moat && " : "",
                  setup_word(s, path), setup_word(s, setup_free_path(s, path)));
 }
 
@@ -125,11 +124,11 @@ static bool package_has_keys(void)
 
 static enum rc stop_package(struct node *n)
 {
-    bool active = systemd_try(n->s, "is-active moat.service");
+    bool active = service_is_running(&n->server);
     if (active && !n->plan.adopt && package_has_keys())
         return refuse_data(n);
     n->stopped_package = active;
-    return systemd_run(n->s, "stop moat.service");
+    return service_stop(&n->server);
 }
 
 enum rc preflight_check_existing(struct node *n)
@@ -137,7 +136,7 @@ enum rc preflight_check_existing(struct node *n)
     struct setup *s = n->s;
     enum store_state state = STORE_NONE;
     enum rc rc = check_files(n);
-    if (rc == RC_OK && n->managed)
+    if (rc == RC_OK && service_is_unit(&n->server))
         rc = stop_package(n);
     if (rc != RC_OK)
         return rc;
@@ -166,7 +165,7 @@ enum rc preflight_check_unused(struct node *n)
 void preflight_undo(struct node *n)
 {
     if (n->stopped_package)
-        (void)systemd_try(n->s, "start moat.service");
+        (void)systemd_try(n->s, ARGV("start", n->server.unit));
     n->stopped_package = false;
 }
 
@@ -304,8 +303,7 @@ enum rc preflight_install(struct node *n)
         setup_advise(n->s, "  %s", setup_command(n->s, "dir", "/var/lib/moat-member"));
         return n->s->err.rc;
     }
-    n->account = account_for_service(n->s, "moat");
-    n->managed = n->account.uid != 0;
+    node_choose_service(n);
     return check_ssh(n); /* the new account must be able to read the key */
 }
 
@@ -328,7 +326,7 @@ enum rc preflight_commit(struct node *n)
     if (rc != RC_OK)
         return rc;
     /* Until the setup is complete, a reboot must not start a server without authentication. */
-    service_stop(n);
+    service_disable(&n->server);
     n->stopped_package = false;
     if (!n->plan.adopt)
         rc = preflight_clear_data(n);

@@ -17,8 +17,8 @@
 #include "setup/node/remains.h"
 #include "setup/node/siblings.h"
 #include "setup/node/store.h"
-#include "setup/node/systemd.h"
 #include "setup/profile/profile.h"
+#include "setup/service/systemd.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -293,8 +293,9 @@ static enum rc create(struct recovery *r)
     rc = build_draft(r, !r->opt.force && !r->remains.keys.header);
     if (rc == RC_OK && r->remains.keys.header) /* the new attendant knows no invitations */
         (void)!accounts_remove_tokens(&r->remains.link.calls, (struct texts){0}, &(struct err){0});
-    if (rc == RC_OK && r->n.managed) /* its sandbox would keep showing it the former directory */
-        (void)systemd_try(r->s, "stop moat-ca.service");
+    if (rc == RC_OK &&
+        service_is_unit(&r->n.server)) /* its sandbox would keep showing it the former directory */
+        (void)systemd_try(r->s, ARGV("stop", "moat-ca.service"));
     if (rc == RC_OK)
         rc = store_rename(&r->n, r->draft, r->committed);
     store_remove_tree(r->draft);
@@ -368,7 +369,7 @@ static enum rc start(struct recovery *r)
     profile_set_ca_dir(NULL, b.cluster, r->dir);
     setup_say("The CA is %s in %s.", s->changed ? "now" : "already", r->dir);
     ca_home_start(&r->n, r->passphrase.n > 0);
-    if (!r->n.managed && r->passphrase.n > 0)
+    if (!service_is_unit(&r->n.server) && r->passphrase.n > 0)
         setup_say("Invitations and renewals need: moat pki attend --dir %s", setup_word(s, r->dir));
     if (r->opt.new_ca)
         return announce_new_ca(r, &b);

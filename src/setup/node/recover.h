@@ -5,7 +5,7 @@
 #ifndef MOAT_SETUP_NODE_RECOVER_H
 #define MOAT_SETUP_NODE_RECOVER_H
 
-#include "setup/node/setup.h"
+#include "setup/command/setup.h"
 
 struct recover_options {
     const char *key_file; /* may be NULL with new_ca */

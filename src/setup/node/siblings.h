@@ -2,8 +2,8 @@
 #ifndef MOAT_SETUP_NODE_SIBLINGS_H
 #define MOAT_SETUP_NODE_SIBLINGS_H
 
+#include "setup/command/setup.h"
 #include "setup/node/plan.h"
-#include "setup/node/setup.h"
 
 struct sibling {
     const char *dir_name; /* the name of its directory, for node_open */

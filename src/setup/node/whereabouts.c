@@ -82,8 +82,8 @@ enum rc whereabouts_check(struct node *n, enum whereabouts where)
     if (where != RUNS_UNCLEAR)
         return RC_OK;
     setup_advise(s, "Stop the server on this machine if it runs, and repeat this command%s",
-                 n->managed ? ":" : ".");
-    if (n->managed)
+                 service_is_unit(&n->server) ? ":" : ".");
+    if (service_is_unit(&n->server))
         setup_advise(s, "  systemctl stop moat");
     return err_set(&s->err, RC_AGAIN,
                    "cannot find out whether the member %s runs here, or on a machine from which "

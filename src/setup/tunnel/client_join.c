@@ -3,7 +3,7 @@
 #include "core/base/secret.h"
 #include "core/base/text.h"
 #include "core/os/atomic_file.h"
-#include "setup/node/systemd.h"
+#include "setup/service/systemd.h"
 
 #include <unistd.h>
 

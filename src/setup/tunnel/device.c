@@ -6,7 +6,7 @@
 #include "core/os/atomic_file.h"
 #include "setup/node/store.h"
 #include "setup/profile/places.h"
-#include "setup/tunnel/local_hub.h"
+#include "setup/service/service.h"
 #include "ssh/proto/private.h"
 
 #include <errno.h>
@@ -31,7 +31,7 @@ static enum rc find_dir(struct setup *s, struct device *d)
         d->dir = setup_text(s, *s->options.dir ? "%s" : "%s/tunnels", dir);
     else
         return err_set(&s->err, RC_INVALID, "the account has no home directory; use --dir");
-    return local_hub_check_path(s, d->dir);
+    return service_check_path(s, d->dir);
 }
 
 enum rc device_open(struct setup *s, const char *name, struct device *d)

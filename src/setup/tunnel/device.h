@@ -6,8 +6,8 @@
 #ifndef MOAT_SETUP_TUNNEL_DEVICE_H
 #define MOAT_SETUP_TUNNEL_DEVICE_H
 
-#include "setup/node/account.h"
-#include "setup/node/setup.h"
+#include "setup/command/account.h"
+#include "setup/command/setup.h"
 #include "setup/tunnel/token.h"
 
 struct device {

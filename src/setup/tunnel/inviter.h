@@ -3,7 +3,7 @@
 #ifndef MOAT_SETUP_TUNNEL_INVITER_H
 #define MOAT_SETUP_TUNNEL_INVITER_H
 
-#include "setup/node/setup.h"
+#include "setup/command/setup.h"
 #include "setup/tunnel/token.h"
 #include "ssh/enrol/store.h"
 #include "ssh/hub/inquiry.h"

@@ -282,7 +282,7 @@ static void report(void *arg)
 static enum rc start(struct join *j)
 {
     if (strstr(j->device.text, "Forward "))
-        return tunnel_service_run(&j->device, report, j);
+        return tunnel_service_run(&j->device, tunnel_service_choose(&j->device), report, j);
     report(j);
     return RC_OK;
 }

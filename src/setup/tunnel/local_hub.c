@@ -1,26 +1,15 @@
 #include "setup/tunnel/local_hub.h"
 
-#include "core/base/text.h"
 #include "core/os/atomic_file.h"
 #include "core/os/process.h"
 #include "setup/node/install.h"
-#include "setup/node/systemd.h"
+#include "setup/service/service.h"
 #include "ssh/hub/admin.h"
 #include "ssh/hub/keygen.h"
 
 #include <unistd.h>
 
 #define UNIT "moat-hub.service"
-
-enum rc local_hub_check_path(struct setup *s, const char *path)
-{
-    if (strpbrk(path, "\"'\\%$*?[") || text_hidden(slice_str(path)))
-        return err_set(&s->err, RC_INVALID,
-                       "cannot use %s: choose a directory without quotation marks, wildcards, "
-                       "control characters, \\, %% and $ in its path",
-                       path);
-    return RC_OK;
-}
 
 enum rc local_hub_configure(struct setup *s, const char *dir, const char *listen)
 {
@@ -29,7 +18,7 @@ enum rc local_hub_configure(struct setup *s, const char *dir, const char *listen
                                   "%s\nHostKey \"%s/host_key\"\nPidFile \"%s/pid\"\n"
                                   "AuthorizedKeysFile \"%s/keys/%%u\"\nClientAliveInterval 15\n",
                                   listen, dir, dir, dir);
-    if (local_hub_check_path(s, dir) != RC_OK ||
+    if (service_check_path(s, dir) != RC_OK ||
         hub_keygen(setup_text(s, "%s/host_key", dir), &public_key, &s->err) != RC_OK)
         return s->err.rc;
     return atomic_file_write(setup_text(s, "%s/" HUB_OWN_CONFIG, dir), slice_str(text),
@@ -70,16 +59,18 @@ static enum rc start_process(struct setup *s, const struct hub_options *opt, con
 
 enum rc local_hub_start(struct setup *s, const struct hub_options *opt, const char **note)
 {
-    if (hub_admin_finds_hub(opt->control)) {
-        if (geteuid() != 0 || !systemd_is_booted() || systemd_try(s, "is-enabled " UNIT) ||
-            !systemd_try(s, "is-active " UNIT))
+    bool is_running = hub_admin_finds_hub(opt->control);
+    if (!is_running && install_is_needed(s) && install_services(s) != RC_OK)
+        return s->err.rc;
+    struct service hub = {s, service_choose(s, SERVICE_SYSTEM, UNIT), UNIT};
+    if (is_running) {
+        if (geteuid() != 0 || !service_is_unit(&hub) || service_is_enabled(&hub) ||
+            !service_is_running(&hub))
             return RC_OK;
         *note = "Enabled " UNIT ", so that it starts after a reboot.";
-        return systemd_run(s, "enable " UNIT);
+        return service_enable(&hub);
     }
-    if (install_is_needed(s) && install_services(s) != RC_OK)
-        return s->err.rc;
-    if (!systemd_has_unit(s, UNIT))
+    if (!service_is_unit(&hub)) /* the hub must outlive this command, so it cannot be a child */
         return start_process(s, opt, note);
     if (geteuid() != 0) {
         setup_advise(s, "  sudo %s", setup_command(s, NULL, NULL));
@@ -88,8 +79,8 @@ enum rc local_hub_start(struct setup *s, const struct hub_options *opt, const ch
                        "; for a hub of your own, name its configuration with -f");
     }
     *note = "Enabled and started " UNIT ".";
-    enum rc rc = systemd_run(s, "--quiet enable --now " UNIT);
-    if (rc != RC_OK)
-        systemd_advise_log(s, UNIT);
-    return rc;
+    if (service_enable(&hub) == RC_OK && service_start(&hub) == RC_OK)
+        return RC_OK;
+    service_advise_log(&hub);
+    return s->err.rc;
 }

@@ -2,11 +2,8 @@
 #ifndef MOAT_SETUP_TUNNEL_LOCAL_HUB_H
 #define MOAT_SETUP_TUNNEL_LOCAL_HUB_H
 
-#include "setup/node/setup.h"
+#include "setup/command/setup.h"
 #include "ssh/hub/options.h"
-
-/* Fail unless a path can be written in quotation marks in a configuration file and in a unit. */
-MUST_USE enum rc local_hub_check_path(struct setup *s, const char *path);
 
 /* Write hub.conf and a host key to a state directory. `listen` is a Port or ListenAddress line. */
 MUST_USE enum rc local_hub_configure(struct setup *s, const char *dir, const char *listen);

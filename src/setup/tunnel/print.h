@@ -1,4 +1,4 @@
-/* print - shows invitations to people, or with -w json to programs (setup/node/output.h). */
+/* print - shows invitations to people, or with -w json to programs (setup/command/output.h). */
 #ifndef MOAT_SETUP_TUNNEL_PRINT_H
 #define MOAT_SETUP_TUNNEL_PRINT_H
 

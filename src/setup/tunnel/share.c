@@ -114,15 +114,16 @@ enum rc share_invite(struct setup *s, struct inviter_terms terms)
     if (!strstr(d->text, forward) && device_write(d, forward) != RC_OK)
         return s->err.rc;
     /* The units start before the name is taken, so that a failed command can be repeated. */
-    bool is_managed = tunnel_service_is_managed(d);
-    if (is_managed && tunnel_service_run(d, NULL, NULL) != RC_OK)
+    enum service_kind kind = tunnel_service_choose(d);
+    bool is_unit = kind != SERVICE_FOREGROUND;
+    if (is_unit && tunnel_service_run(d, kind, NULL, NULL) != RC_OK)
         return s->err.rc;
     account_enter(&d->account);
     enum rc rc = inviter_commit(&h.inner);
     account_leave(&d->account);
-    if (rc == RC_OK && is_managed)
+    if (rc == RC_OK && is_unit)
         report(&h);
-    return rc == RC_OK && !is_managed ? tunnel_service_run(d, report, &h) : rc;
+    return rc == RC_OK && !is_unit ? tunnel_service_run(d, kind, report, &h) : rc;
 }
 
 enum rc share_list(struct setup *s)

@@ -1,7 +1,7 @@
 /* A stored plan is read back, and a damaged one is refused. */
 #include "setup/node/plan.h"
 
-#include "setup/node/setup.h"
+#include "setup/command/setup.h"
 
 #include "core/os/atomic_file.h"
 #include "setup/profile/places.h"

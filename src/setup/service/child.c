@@ -1,4 +1,4 @@
-#include "setup/node/child.h"
+#include "setup/service/child.h"
 
 #include "core/os/random.h"
 
@@ -95,7 +95,7 @@ int child_exit_status(void)
 
 struct launch {
     const char *program;
-    char *argv[5];
+    char **argv;
     char **envp;
     pid_t parent;
 };
@@ -115,33 +115,38 @@ static int open_notify_socket(const char *name)
     return fd;
 }
 
+static char **arguments_for(const struct service *v)
+{
+    return (void *)tool_concat(v->s, ARGV("moat"), v->args); /* execve does not change them */
+}
+
 /* The server would warn about ETCD_ variables, which its configuration file overrides. */
-static char **environment_for(struct node *n, const char *socket_name)
+static char **environment_for(const struct service *v, const char *socket_name)
 {
     size_t count = 0;
     while (environ[count])
         count++;
-    char **envp = arena_zalloc(&n->s->arena, (count + 3) * sizeof(*envp));
+    char **envp = arena_zalloc(&v->s->arena, (count + 3) * sizeof(*envp));
     size_t kept = 0;
     for (size_t i = 0; i < count; i++) {
         struct slice name = slice_before(slice_str(environ[i]), '=');
         if (!slice_has_prefix(name, SLICE_LIT("ETCD_")) && !slice_is(name, "NOTIFY_SOCKET") &&
-            !(n->account.uid != 0 && slice_is(name, "HOME")))
+            !(v->account.uid != 0 && slice_is(name, "HOME")))
             envp[kept++] = environ[i];
     }
-    envp[kept++] = setup_text(n->s, "NOTIFY_SOCKET=@%s", socket_name);
-    if (n->account.uid != 0)
-        envp[kept] = setup_text(n->s, "HOME=%s", n->account.home);
+    envp[kept++] = setup_text(v->s, "NOTIFY_SOCKET=@%s", socket_name);
+    if (v->account.uid != 0)
+        envp[kept] = setup_text(v->s, "HOME=%s", v->account.home);
     return envp;
 }
 
-static NORETURN void become_server(const struct node *n, const struct launch *l)
+static NORETURN void become_server(const struct service *v, const struct launch *l)
 {
     static const char failed[] = "moat: cannot run the server\n";
-    const struct account *a = &n->account;
+    const struct account *a = &v->account;
     sigset_t none;
     int null = open("/dev/null", O_RDWR | O_CLOEXEC);
-    int log = n->log ? open(n->log, O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0600) : -1;
+    int log = v->log ? open(v->log, O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0600) : -1;
     (void)dup2(null, STDIN_FILENO);
     (void)dup2(null, STDOUT_FILENO);
     if (log >= 0)
@@ -160,7 +165,7 @@ static NORETURN void become_server(const struct node *n, const struct launch *l)
     _exit(CANNOT_RUN);
 }
 
-static bool spawn(const struct node *n, const struct launch *l)
+static bool spawn(const struct service *v, const struct launch *l)
 {
     sigset_t all;
     sigset_t before;
@@ -169,25 +174,22 @@ static bool spawn(const struct node *n, const struct launch *l)
     (void)pthread_sigmask(SIG_SETMASK, &all, &before);
     pid_t pid = fork();
     if (pid == 0)
-        become_server(n, l);
+        become_server(v, l);
     server_pid = pid > 0 ? pid : 0;
     (void)pthread_sigmask(SIG_SETMASK, &before, NULL);
     return pid > 0;
 }
 
-enum rc child_start(struct node *n)
+enum rc child_start(const struct service *v)
 {
-    struct setup *s = n->s;
+    struct setup *s = v->s;
     uint64_t id;
     os_random(&id, sizeof(id));
     const char *socket_name = setup_text(s, "moat-%016" PRIx64, id);
-    const struct launch l = {setup_program(s),
-                             {setup_text(s, "moat"), setup_text(s, "server"),
-                              setup_text(s, "--config-file"), n->places.config},
-                             environment_for(n, socket_name),
+    const struct launch l = {setup_program(s), arguments_for(v), environment_for(v, socket_name),
                              getpid()};
     struct pollfd notify = {.fd = open_notify_socket(socket_name), .events = POLLIN};
-    bool started = notify.fd >= 0 && spawn(n, &l);
+    bool started = notify.fd >= 0 && spawn(v, &l);
     enum rc rc = started ? RC_OK : rc_of_errno(errno);
     while (started && child_is_running() && poll(&notify, 1, READY_POLL_MS) <= 0)
         ;
@@ -195,6 +197,6 @@ enum rc child_start(struct node *n)
     if (notify.fd >= 0 && server_pid == 0)
         close(notify.fd);
     if (!started)
-        return err_set(&s->err, rc, "cannot start a process for the server: %s", rc_text(rc));
-    return server_pid != 0 ? RC_OK : err_set(&s->err, RC_IO, "the server did not start");
+        return err_set(&s->err, rc, "cannot start a process for %s: %s", v->title, rc_text(rc));
+    return server_pid != 0 ? RC_OK : err_set(&s->err, RC_IO, "%s did not start", v->title);
 }

@@ -1,11 +1,11 @@
 /* setup - the options of `moat init` and `moat join`, and their output: progress lines, and a
  * failure with the commands that fix it. */
-#ifndef MOAT_SETUP_NODE_SETUP_H
-#define MOAT_SETUP_NODE_SETUP_H
+#ifndef MOAT_SETUP_COMMAND_SETUP_H
+#define MOAT_SETUP_COMMAND_SETUP_H
 
 #include "core/base/arena.h"
 #include "core/cli/cli.h"
-#include "setup/node/output.h"
+#include "setup/command/output.h"
 
 struct token;
 
@@ -21,11 +21,11 @@ struct setup_options {
 
 struct setup {
     struct setup_options options;
-    struct cli *cli;           /* this folder uses it only to repeat the command line in advice */
+    struct cli *cli;           /* used only to repeat the command line in advice */
     const struct token *token; /* NULL unless the command was given one */
     bool has_remote_members;   /* the member needs an address that other machines can reach */
     bool changed;              /* this command has changed the machine or the cluster */
-    struct arena arena;        /* holds every string that the functions of this folder return */
+    struct arena arena;        /* holds every string that the setup functions return */
     struct output result;
     struct err err;
     struct buf advice; /* lines that are printed after err */

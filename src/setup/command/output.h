@@ -2,8 +2,8 @@
  *
  * Standard output gets exactly one object: the first result or failure. Everything else that the
  * process prints goes to standard error. Without output_use_json, these functions print nothing. */
-#ifndef MOAT_SETUP_NODE_OUTPUT_H
-#define MOAT_SETUP_NODE_OUTPUT_H
+#ifndef MOAT_SETUP_COMMAND_OUTPUT_H
+#define MOAT_SETUP_COMMAND_OUTPUT_H
 
 #include "core/text/fields.h"
 

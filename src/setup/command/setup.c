@@ -1,4 +1,4 @@
-#include "setup/node/setup.h"
+#include "setup/command/setup.h"
 
 #include "core/base/mem.h"
 #include "core/base/text.h"

@@ -1,58 +1,30 @@
-#include "setup/node/service.h"
+#include "setup/node/server.h"
 
 #include "core/base/mem.h"
 #include "core/os/lock.h"
 #include "core/os/notify.h"
 #include "core/os/process.h"
 #include "pki/trust/sealed.h"
-#include "setup/node/child.h"
 #include "setup/node/ports.h"
 #include "setup/node/removal.h"
 #include "setup/node/steps.h"
 #include "setup/node/store.h"
-#include "setup/node/systemd.h"
 #include "setup/profile/profile.h"
 #include "setup/profile/renew.h"
+#include "setup/service/child.h"
 
-#include <fcntl.h>
 #include <signal.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
-#define LEAVE_POLLS    80
-#define LOG_TAIL_BYTES 4096
-#define LOG_TAIL_LINES 5
-#define RENEW_MS       3000u /* the attendant waits meanwhile */
-#define RENEW_SOON_MS  500u  /* after a change of the CA */
-#define RENEW_FIRST_S  15    /* by then, the other new members have usually joined */
-
-static void advise_log_file(struct node *n)
-{
-    char bytes[LOG_TAIL_BYTES];
-    int fd = open(n->log, O_RDONLY | O_CLOEXEC);
-    if (fd < 0)
-        return;
-    off_t size = lseek(fd, 0, SEEK_END);
-    off_t start = n->log_start <= size ? n->log_start : 0; /* the file may have been rotated */
-    ssize_t got = pread(fd, bytes, sizeof(bytes),
-                        size - start > LOG_TAIL_BYTES ? size - LOG_TAIL_BYTES : start);
-    close(fd);
-    size_t end = got > 0 ? (size_t)got : 0;
-    size_t from = end;
-    for (int lines = 0; from > 0; from--)
-        if (bytes[from - 1] == '\n' && lines++ == LOG_TAIL_LINES)
-            break;
-    for (struct slice rest = slice_of(bytes + from, end - from); rest.n > 0;)
-        setup_advise(n->s, "  | %s", arena_string(&n->s->arena, slice_take_until(&rest, '\n')));
-    setup_advise(n->s, "The whole log is in %s.", n->log);
-}
+#define LEAVE_POLLS   80
+#define RENEW_MS      3000u /* the attendant waits meanwhile */
+#define RENEW_SOON_MS 500u  /* after a change of the CA */
+#define RENEW_FIRST_S 15    /* by then, the other new members have usually joined */
 
 static enum rc advise_log(struct node *n, enum rc rc)
 {
-    if (n->managed)
-        systemd_advise_log(n->s, "moat.service");
-    else if (n->log)
-        advise_log_file(n);
+    service_advise_log(&n->server);
     if (plan_has_lost_address(&n->plan)) {
         setup_advise(n->s, "%s is no longer an address of this machine.", n->plan.address);
         plan_advise_move(n->s, &n->plan);
@@ -71,40 +43,27 @@ static enum rc refuse_second_server(struct node *n)
                    n->plan.name, n->places.data);
 }
 
-enum rc service_start(struct node *n)
+enum rc node_server_start(struct node *n)
 {
-    enum rc rc = RC_OK;
-    if (n->managed) {
+    if (service_is_unit(&n->server))
         n->s->changed |= !store_is_in_use(n);
-        rc = systemd_run(n->s, "enable moat.service");
-        if (rc == RC_OK)
-            rc = systemd_run(n->s, "start moat.service");
-    } else if (!child_is_running()) {
-        struct stat log;
-        if (!store_await_unlocked(n))
-            return refuse_second_server(n);
-        n->log_start = n->log && stat(n->log, &log) == 0 ? log.st_size : 0;
-        rc = child_start(n);
-    }
+    else if (!service_is_running(&n->server) && !store_await_unlocked(n))
+        return refuse_second_server(n);
+    enum rc rc = service_enable(&n->server);
+    if (rc == RC_OK)
+        rc = service_start(&n->server);
     return rc == RC_OK ? RC_OK : advise_log(n, rc);
 }
 
-enum rc service_restart(struct node *n)
+enum rc node_server_restart(struct node *n)
 {
-    enum rc rc = service_start(n);
+    enum rc rc = node_server_start(n);
     if (rc != RC_OK)
         return rc;
     rc = removal_check(n);
     if (rc != RC_OK)
-        service_stop(n);
+        service_disable(&n->server);
     return rc;
-}
-
-void service_stop(struct node *n)
-{
-    if (n->managed)
-        (void)systemd_try(n->s, "disable --now moat.service");
-    child_stop();
 }
 
 static bool is_leaving(const struct node *n)
@@ -124,18 +83,18 @@ static bool yield_to_leave(struct node *n)
     child_stop();
     lock_release(n->lock);
     for (int i = 0; i < LEAVE_POLLS && is_leaving(n); i++)
-        setup_sleep_ms(SERVICE_POLL_MS);
-    setup_sleep_ms(4 * SERVICE_POLL_MS);
+        setup_sleep_ms(NODE_POLL_MS);
+    setup_sleep_ms(4 * NODE_POLL_MS);
     return true;
 }
 
-enum rc service_check(struct node *n)
+enum rc node_server_check(struct node *n)
 {
     if (yield_to_leave(n))
         return err_set(&n->s->err, RC_CANCELED, "`moat leave` has stopped this member");
-    if (n->managed ? systemd_try(n->s, "is-active moat.service") : child_is_running())
+    if (service_is_running(&n->server))
         return RC_OK;
-    if (n->managed)
+    if (service_is_unit(&n->server))
         return advise_log(n, err_set(&n->s->err, RC_IO, "the server has stopped"));
     if (child_exit_status() == 128 + SIGKILL) {
         setup_advise(n->s, "If the kernel ran out of memory, `dmesg` shows it. To start the server "
@@ -166,7 +125,7 @@ static unsigned renew_one(const char *dir, struct err *reported)
     return rc != RC_OK || result.due ? RENEW_RETRY_S : RENEW_INTERVAL_S;
 }
 
-unsigned service_renew(struct node *n)
+unsigned node_server_renew(struct node *n)
 {
     AUTO(profile_fini) struct profile shared = {0};
     unsigned next_s = renew_one(n->client_dir, &n->renew_problems[0]);
@@ -177,7 +136,7 @@ unsigned service_renew(struct node *n)
     return shared_s < next_s ? shared_s : next_s;
 }
 
-void service_report(void *arg, const struct attendant_event *event)
+void node_server_report(void *arg, const struct attendant_event *event)
 {
     (void)arg;
     if (event->kind != ATTENDANT_PUBLISHED)
@@ -219,7 +178,7 @@ static void attend(struct node *n, struct attending *a)
 {
     struct err ignored = {0}; /* the attendant reports its own failures */
     const struct attendant_options opt = {
-        .dir = node_find_ca(n), .stop_fd = -1, .report = service_report};
+        .dir = node_find_ca(n), .stop_fd = -1, .report = node_server_report};
     int64_t pinned = pin_time(opt.dir);
     if (opt.dir && opt.dir != n->plan.ca_dir) /* init's own directory is gone */
         a->given = NULL;
@@ -229,13 +188,13 @@ static void attend(struct node *n, struct attending *a)
     enum rc rc = RC_NOT_FOUND;
     if (a->given || a->own)
         rc = attendant_run(a->given ? a->given : a->own, (struct texts){0},
-                           blocking_deadline(4UL * SERVICE_POLL_MS), &ignored);
+                           blocking_deadline(4UL * NODE_POLL_MS), &ignored);
     if (rc == RC_FOREIGN) {
         attending_fini(a);
         *a = (struct attending){.superseded = pinned};
     }
     if (rc != RC_TIMEOUT)
-        setup_sleep_ms(SERVICE_POLL_MS);
+        setup_sleep_ms(NODE_POLL_MS);
 }
 
 /* The server replaces its sealed copy after each step of a rotation. Under systemd, moat-renew.path
@@ -251,11 +210,11 @@ static bool ca_has_changed(const struct node *n, struct timespec *known)
     return true;
 }
 
-enum rc service_stay(struct node *n, struct attendant *attendant)
+enum rc node_server_stay(struct node *n, struct attendant *attendant)
 {
     AUTO(attending_fini) struct attending attending = {attendant};
     membership_report(n);
-    if (n->managed)
+    if (service_is_unit(&n->server))
         return RC_OK;
     if (process_is_static() && !*n->s->options.dir && getpid() != 1)
         setup_say("Nothing starts this member after a reboot: only a setup by root under systemd "
@@ -264,14 +223,15 @@ enum rc service_stay(struct node *n, struct attendant *attendant)
               plan_start_command(n->s, &n->plan, n->places.dir));
     (void)!notify_send(NOTIFY_READY);
     struct timespec sealed = {0};
-    for (uint64_t due_ns = blocking_deadline(RENEW_FIRST_S * 1000UL); child_is_running();) {
+    for (uint64_t due_ns = blocking_deadline(RENEW_FIRST_S * 1000UL);
+         service_is_running(&n->server);) {
         if (ca_has_changed(n, &sealed) && due_ns > blocking_deadline(RENEW_SOON_MS))
             due_ns = blocking_deadline(RENEW_SOON_MS);
         if (blocking_now_ns() >= due_ns) {
-            due_ns = blocking_deadline(service_renew(n) * 1000UL);
+            due_ns = blocking_deadline(node_server_renew(n) * 1000UL);
             /* The other members may have been down when the server started. */
             if (n->renew_problems[0].rc == RC_PERMISSION && removal_check(n) != RC_OK &&
-                child_is_running() && !is_leaving(n))
+                service_is_running(&n->server) && !is_leaving(n))
                 return n->s->err.rc;
             setup_forget(n->s);
         }
@@ -281,7 +241,7 @@ enum rc service_stay(struct node *n, struct attendant *attendant)
             child_stop();
     }
     if (child_exit_status() != 0)
-        return service_check(n);
+        return node_server_check(n);
     setup_say("The server has stopped.");
     if (!yield_to_leave(n))
         setup_say("If the cluster has removed %s, clear this machine with: %s", n->plan.name,
@@ -289,7 +249,7 @@ enum rc service_stay(struct node *n, struct attendant *attendant)
     return RC_OK;
 }
 
-int service_end(struct node *n, struct setup *s, enum rc rc)
+int node_server_end(struct node *n, struct setup *s, enum rc rc)
 {
     int server_status = rc == RC_CLOSED ? child_exit_status() : 0;
     child_stop();

@@ -1,4 +1,4 @@
-#include "setup/node/output.h"
+#include "setup/command/output.h"
 
 #include "core/base/fd.h"
 #include "core/base/text.h"

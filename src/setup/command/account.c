@@ -1,11 +1,11 @@
-#include "setup/node/account.h"
+#include "setup/command/account.h"
 
 #include "core/base/fd.h"
 #include "core/base/mem.h"
 #include "core/base/must.h"
 #include "core/os/account.h"
 #include "core/os/atomic_file.h"
-#include "setup/node/setup.h"
+#include "setup/command/setup.h"
 #include "setup/profile/places.h"
 
 #include <errno.h>

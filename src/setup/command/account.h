@@ -2,8 +2,8 @@
  *
  * A service's account can put symbolic links into its own directories. Root therefore works in
  * those directories only with that account's rights. */
-#ifndef MOAT_SETUP_NODE_ACCOUNT_H
-#define MOAT_SETUP_NODE_ACCOUNT_H
+#ifndef MOAT_SETUP_COMMAND_ACCOUNT_H
+#define MOAT_SETUP_COMMAND_ACCOUNT_H
 
 #include "core/base/buf.h"
 #include "core/base/err.h"

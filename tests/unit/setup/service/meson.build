@@ -1,0 +1,3 @@
+test(folder / 'service',
+  executable('test_service', 'service.c', dependencies: [folders['setup/service'], cmocka]),
+  kwargs: tap)
