@@ -1,0 +1,172 @@
+/* files - the drop-in, the script that prints the account's keys, and the ports' lock files. */
+#include "core/base/fd.h"
+#include "core/os/account.h"
+#include "core/os/atomic_file.h"
+#include "core/os/dir_names.h"
+#include "setup/command/account.h"
+#include "setup/sshd/inner.h"
+#include "ssh/proto/key.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <fnmatch.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#define HEADER                                                                                     \
+    FILE_MARKER "%s\n# `moat join --ssh` rewrites this file, and `moat leave` removes it.\n"
+
+/* Each value is spelled as `sshd -T` prints it. The block needs no end, because sshd restores its
+ * Match state after each included file (servconf.c, sInclude). In a Match block, sshd would take
+ * "TrustedUserCAKeys none" for a file name. */
+#define DROP_IN_TEXT                                                                               \
+    HEADER                                                                                         \
+    "Match User " ROUTE_ACCOUNT "\n"                                                               \
+    "    AuthorizedKeysCommand /bin/sh " KEYS_SCRIPT "\n"                                          \
+    "    AuthorizedKeysCommandUser %s\n"                                                           \
+    "    AuthorizedKeysFile none\n"                                                                \
+    "    TrustedUserCAKeys /dev/null\n"                                                            \
+    "    PasswordAuthentication no\n"                                                              \
+    "    KbdInteractiveAuthentication no\n"                                                        \
+    "    HostbasedAuthentication no\n"                                                             \
+    "    GSSAPIAuthentication no\n"                                                                \
+    "    MaxSessions 0\n"                                                                          \
+    "    AllowTcpForwarding local\n"                                                               \
+    "    PermitOpen 127.0.0.1:%u 127.0.0.1:%u\n"                                                   \
+    "    PermitListen none\n"                                                                      \
+    "    AllowStreamLocalForwarding no\n"                                                          \
+    "    AllowAgentForwarding no\n"                                                                \
+    "    X11Forwarding no\n"                                                                       \
+    "    PermitTunnel no\n"                                                                        \
+    "    ClientAliveInterval 30\n"                                                                 \
+    "    ClientAliveCountMax 4\n"
+
+/* A line with port-forwarding but no permitopen would permit both ports. */
+#define SCRIPT_TEXT                                                                                \
+    HEADER                                                                                         \
+    "# Prints the authorized keys of " ROUTE_ACCOUNT                                               \
+    ". A port is permitted only while the server\n"                                                \
+    "# locks its file, which the server does while the port requires mutual TLS.\n"                \
+    "PATH=/usr/bin:/bin\n"                                                                         \
+    "cd %s || exit\n"                                                                              \
+    "permit() {\n"                                                                                 \
+    "    flock -sn -E 99 0 <\"$1\"\n"                                                              \
+    "    [ $? = 99 ] && printf ',permitopen=\"127.0.0.1:%%s\"' \"$2\"\n"                           \
+    "}\n"                                                                                          \
+    "client=$(permit " ROUTE_LOCK_FILE " %u)\n"                                                    \
+    "member=$client$(permit " ROUTE_LOCK_FILE " %u)\n"                                             \
+    "trust() {\n"                                                                                  \
+    "    printf 'cert-authority,restrict,principals=\"%%s\"%%s %%s\\n' \\\n"                       \
+    "        " ROUTE_MEMBER_PRINCIPAL " \"${member:+,port-forwarding$member}\" \"$1\" \\\n"        \
+    "        " ROUTE_CLIENT_PRINCIPAL " \"${client:+,port-forwarding$client}\" \"$1\"\n"           \
+    "}\n"                                                                                          \
+    "if [ -r " ROUTE_CA_FILE " ]; then\n"                                                          \
+    "    while read -r key || [ -n \"$key\" ]; do trust \"$key\"; done <" ROUTE_CA_FILE "\n"       \
+    "fi\n"
+
+static enum rc fail(struct sshd_job *j, const char *verb, const char *path)
+{
+    return err_set(&j->s.err, rc_of_errno(errno), "cannot %s %s: %s", verb, path,
+                   strerrordesc_np(errno));
+}
+
+const char *sshd_file_read(struct sshd_job *j, const char *path)
+{
+    AUTO(buf_fini) struct buf text = {0};
+    return atomic_file_read(path, &text, NULL) == RC_OK
+               ? arena_string(&j->s.arena, buf_slice(&text))
+               : NULL;
+}
+
+bool sshd_file_is_same(const char *a, const char *b)
+{
+    struct stat x;
+    struct stat y;
+    return stat(a, &x) == 0 && stat(b, &y) == 0 && x.st_dev == y.st_dev && x.st_ino == y.st_ino;
+}
+
+enum rc sshd_file_set(struct sshd_job *j, const char *path, const char *text)
+{
+    /* No Include pattern matches a name that starts with a dot. */
+    const char *name = strrchr(path, '/') + 1;
+    const char *dir = setup_text(&j->s, "%.*s", (int)(name - path), path);
+    const char *part = setup_text(&j->s, "%s.%s.part", dir, name);
+    const char *old = sshd_file_read(j, path);
+    unlink(part);
+    if (!text)
+        return unlink(path) == 0 || !old ? RC_OK : fail(j, "remove", path);
+    if (old && strcmp(old, text) == 0)
+        return RC_OK;
+    (void)mkdir(dir, 0755);
+    AUTO(fd_close_at) int fd = atomic_file_begin(AT_FDCWD, part);
+    if (fd < 0 || fd_write_all(fd, slice_str(text)) != RC_OK || fchmod(fd, 0644) != 0 ||
+        fsync(fd) != 0 || !atomic_file_commit(AT_FDCWD, part, path))
+        return fail(j, "write", path);
+    return RC_OK;
+}
+
+const char *sshd_file_member(struct sshd_job *j, const char *path)
+{
+    const char *text = sshd_file_read(j, path);
+    if (!text || !slice_has_prefix(slice_str(text), SLICE_LIT(FILE_MARKER)))
+        return NULL;
+    return arena_string(&j->s.arena, slice_before(slice_str(text + strlen(FILE_MARKER)), '\n'));
+}
+
+enum rc sshd_drop_in_make(struct sshd_job *j)
+{
+    AUTO(os_account_fini) struct os_account owner = {0};
+    if (strchr(j->pki, '\n'))
+        return err_set(&j->s.err, RC_INVALID, "the path %s contains a line break", j->pki);
+    enum rc rc = os_account_find_uid(j->opt->uid, &owner, &j->s.err);
+    if (rc == RC_OK)
+        j->drop_in = setup_text(&j->s, DROP_IN_TEXT, j->pki, owner.name, j->opt->client_port,
+                                j->opt->peer_port);
+    return rc;
+}
+
+const char *sshd_script_text(struct sshd_job *j, const struct pki_key *trial_ca)
+{
+    AUTO(buf_fini) struct buf text = {0};
+    AUTO(buf_fini) struct buf blob = {0};
+    const struct sshd_setup *opt = j->opt;
+    buf_printf(&text, SCRIPT_TEXT, j->pki, setup_word(&j->s, j->pki), opt->client_port,
+               opt->client_port, opt->peer_port, opt->peer_port);
+    if (trial_ca) {
+        ssh_key_write(trial_ca, &blob);
+        buf_append_str(&text, "trust '");
+        ssh_line_write(buf_slice(&blob), "trial", &text);
+        buf_append_str(&text, "'\n");
+    }
+    return arena_string(&j->s.arena, buf_slice(&text));
+}
+
+/* Whoever can open a lock file can lock it, so only the owner may. */
+enum rc sshd_locks_create(struct sshd_job *j)
+{
+    const struct account owner = {j->opt->uid, j->opt->gid};
+    const unsigned ports[] = {j->opt->client_port, j->opt->peer_port};
+    enum rc rc = RC_OK;
+    account_enter(&owner);
+    for (size_t i = 0; rc == RC_OK && i < ARRAY_LEN(ports); i++) {
+        const char *path = setup_text(&j->s, "%s/" ROUTE_LOCK_FILE, j->pki, ports[i]);
+        j->opt->changed |= access(path, F_OK) != 0;
+        AUTO(fd_close_at)
+        int fd = open(path, O_RDONLY | O_CREAT | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC, 0600);
+        if (fd < 0 || fchmod(fd, 0600) != 0 || fsync(fd) != 0)
+            rc = fail(j, "create", path);
+    }
+    account_leave(&owner);
+    return rc;
+}
+
+void sshd_locks_remove(struct sshd_job *j)
+{
+    const struct account owner = account_owning(j->pki);
+    account_enter(&owner);
+    AUTO(dir_names_fini) struct dir_names names = dir_names_read(j->pki);
+    for (size_t i = 0; i < names.n; i++)
+        if (fnmatch("port-*.lock", names.v[i], 0) == 0)
+            unlink(setup_text(&j->s, "%s/%s", j->pki, names.v[i]));
+    account_leave(&owner);
+}

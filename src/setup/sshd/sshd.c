@@ -1,0 +1,177 @@
+/* The order of the steps makes every interruption safe. The account's keys come only from the
+ * script, and only the drop-in, which also has the restrictions, names the script. While the
+ * account exists, one of the two files says which member it belongs to. */
+#include "setup/sshd/sshd.h"
+
+#include "core/base/fd.h"
+#include "core/base/mem.h"
+#include "core/os/lock.h"
+#include "setup/profile/places.h"
+#include "setup/sshd/inner.h"
+
+#include <unistd.h>
+
+static enum rc run(enum rc (*work)(struct sshd_job *j), struct sshd_setup *opt, struct err *err)
+{
+    AUTO(mem_free_at) char *pki = places_absolute(opt->pki);
+    struct sshd_job j = {.opt = opt, .pki = pki};
+    enum rc rc = work(&j);
+    if (rc != RC_OK) {
+        err_set(err, rc, "%s", j.s.err.text);
+        buf_append_slice(opt->advice, buf_slice(&j.s.advice));
+    }
+    setup_free(&j.s);
+    return rc;
+}
+
+static bool is_for_member(struct sshd_job *j, const char *path)
+{
+    const char *pki = sshd_file_member(j, path);
+    return pki && (strcmp(pki, j->pki) == 0 || sshd_file_is_same(pki, j->pki));
+}
+
+static enum rc check_root(struct sshd_job *j)
+{
+    if (geteuid() == 0)
+        return RC_OK;
+    setup_advise(&j->s, "Repeat the command with sudo.");
+    return err_set(&j->s.err, RC_PERMISSION,
+                   "a member that uses SSH has an account and a file in " DROP_IN_DIR
+                   ", and only root can change them");
+}
+
+/* The files of a member whose directory is gone are taken over. */
+static enum rc check_file(struct sshd_job *j, const char *path)
+{
+    const char *other = sshd_file_member(j, path);
+    if (is_for_member(j, path) || access(other ? other : path, F_OK) != 0)
+        return RC_OK;
+    if (other) {
+        setup_advise(&j->s, "Use another machine, or remove that member with `moat leave`.");
+        return err_set(&j->s.err, RC_EXISTS,
+                       "sshd already forwards to the member in %s, and a machine can have only one "
+                       "member that uses SSH",
+                       other);
+    }
+    setup_advise(&j->s, "Give the file another name, and repeat the command.");
+    return err_set(&j->s.err, RC_EXISTS, "%s exists, but moat did not write it", path);
+}
+
+static enum rc check(struct sshd_job *j)
+{
+    if (check_root(j) != RC_OK || check_file(j, DROP_IN) != RC_OK ||
+        check_file(j, KEYS_SCRIPT) != RC_OK || sshd_user_check(j) != RC_OK ||
+        sshd_drop_in_make(j) != RC_OK || sshd_listener_activate(j) != RC_OK)
+        return j->s.err.rc;
+    if (!tool_try(ARGV("/bin/sh", "-c", "PATH=/usr/bin:/bin flock -sn -E 0 0")))
+        return err_set(&j->s.err, RC_NOT_FOUND,
+                       "the program flock is missing or has no option -E; install util-linux");
+    return sshd_settings_preview(j);
+}
+
+static enum rc remove_all(struct sshd_job *j)
+{
+    if ((is_for_member(j, KEYS_SCRIPT) && sshd_file_set(j, KEYS_SCRIPT, NULL) != RC_OK) ||
+        sshd_user_remove(j) != RC_OK)
+        return j->s.err.rc;
+    sshd_locks_remove(j);
+    return is_for_member(j, DROP_IN) ? sshd_file_set(j, DROP_IN, NULL) : RC_OK;
+}
+
+static bool reload_if_running(struct sshd_job *j)
+{
+    return sshd_listener_find(j) == RC_OK && sshd_listener_reload(j) == RC_OK;
+}
+
+static void undo(struct sshd_job *failed, const char *script, const char *drop_in)
+{
+    struct sshd_job j = {.opt = failed->opt, .pki = failed->pki};
+    enum rc rc = script || drop_in ? sshd_file_set(&j, KEYS_SCRIPT, script) : remove_all(&j);
+    if (rc == RC_OK && sshd_file_set(&j, DROP_IN, drop_in) == RC_OK) {
+        reload_if_running(&j);
+        setup_advise(&failed->s, "moat has undone its changes to sshd.");
+    } else {
+        setup_advise(&failed->s, "moat could not undo its changes to sshd: %s", j.s.err.text);
+    }
+    setup_free(&j.s);
+}
+
+/* The trial CA's private key is never stored, so an interruption leaves no usable key. The settings
+ * are checked again because "Match Group" applies only once the account exists. sshd is always
+ * reloaded, because an earlier command may have ended just before that step. */
+static enum rc install(struct sshd_job *j, const char *script, bool *created)
+{
+    struct pki_key *ca = NULL;
+    bool passed = pki_key_new(PKI_ED25519, 0, &ca, &j->s.err) == RC_OK &&
+                  sshd_file_set(j, KEYS_SCRIPT, sshd_script_text(j, ca)) == RC_OK &&
+                  sshd_locks_create(j) == RC_OK && sshd_user_create(j, created) == RC_OK &&
+                  sshd_file_set(j, DROP_IN, j->drop_in) == RC_OK &&
+                  sshd_settings_check(j, j->sshd.config) == RC_OK &&
+                  sshd_listener_reload(j) == RC_OK && sshd_trial(j, ca) == RC_OK;
+    pki_key_free(ca);
+    return passed ? sshd_file_set(j, KEYS_SCRIPT, script) : j->s.err.rc;
+}
+
+static enum rc prepare(struct sshd_job *j)
+{
+    AUTO(fd_close_at) int lock = -1;
+    struct sshd_setup *opt = j->opt;
+    bool created = false;
+    if ((access(SSHD_DIR, W_OK) == 0 &&
+         lock_take_dir(SSHD_DIR, LOCK_TURN_MS, &lock, &j->s.err) != RC_OK) ||
+        check(j) != RC_OK)
+        return j->s.err.rc;
+    const char *old_script = sshd_file_read(j, KEYS_SCRIPT);
+    const char *old_drop_in = sshd_file_read(j, DROP_IN);
+    const char *script = sshd_script_text(j, NULL);
+    if (install(j, script, &created) != RC_OK) {
+        undo(j, old_script, old_drop_in);
+        return j->s.err.rc;
+    }
+    bool new_script = !old_script || strcmp(old_script, script) != 0;
+    bool new_drop_in = !old_drop_in || strcmp(old_drop_in, j->drop_in) != 0;
+    if (created)
+        opt->say("Created the account " ROUTE_ACCOUNT
+                 ", which can only forward to ports %u and %u.",
+                 opt->client_port, opt->peer_port);
+    if (new_script)
+        opt->say("Wrote " KEYS_SCRIPT ", which lists the account's keys.");
+    if (new_drop_in)
+        opt->say("Wrote " DROP_IN ", and reloaded sshd.");
+    if (!old_drop_in)
+        sshd_policy_report_exceptions(j);
+    opt->changed |= created || new_script || new_drop_in;
+    opt->ssh_port = opt->ssh_port ? opt->ssh_port : j->sshd.port;
+    return RC_OK;
+}
+
+/* Without a reload, sshd only keeps a block for an account that no longer exists. */
+static enum rc remove_if_prepared(struct sshd_job *j)
+{
+    AUTO(fd_close_at) int lock = -1;
+    if (!is_for_member(j, KEYS_SCRIPT) && !is_for_member(j, DROP_IN))
+        return RC_OK;
+    if (check_root(j) != RC_OK ||
+        lock_take_dir(SSHD_DIR, LOCK_TURN_MS, &lock, &j->s.err) != RC_OK || remove_all(j) != RC_OK)
+        return j->s.err.rc;
+    j->opt->changed = true;
+    j->opt->say("Removed the account " ROUTE_ACCOUNT ", " KEYS_SCRIPT " and " DROP_IN ".");
+    if (!reload_if_running(j))
+        j->opt->say("sshd was not reloaded: %s.", j->s.err.text);
+    return RC_OK;
+}
+
+enum rc sshd_check(struct sshd_setup *s, struct err *err)
+{
+    return run(check, s, err);
+}
+
+enum rc sshd_prepare(struct sshd_setup *s, struct err *err)
+{
+    return run(prepare, s, err);
+}
+
+enum rc sshd_remove(struct sshd_setup *s, struct err *err)
+{
+    return run(remove_if_prepared, s, err);
+}
