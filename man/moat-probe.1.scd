@@ -139,7 +139,8 @@ is a virtual tunnel endpoint of the hub, which occupies no port. Each excess rig
 
 *-i*, *--ssh-id* _KEY_
 	Offer only this private key, and the certificate _KEY_-cert.pub. The default is the keys of the agent and of
-	~/.ssh; the report names the key that logged in.
+	~/.ssh; the report names the key that logged in. For the account *moat-forward* of a cluster from *moat init --ssh*, the
+	default is the client directory's key, and the file member-hosts next to the key replaces ~/.ssh/known\_hosts.
 
 *--ssh-hostkey* _KEY_
 	Accept only this host key: a public key, or its SHA256 fingerprint. *?hostkey=*_KEY_ at the end of the URL

@@ -91,7 +91,10 @@ if [ "$1" = 0 ] && [ -d /run/systemd/system ]; then
 fi
 
 %postun
+%include sshd.sh
+
 [ "$1" = 0 ] || exit 0
+remove_ssh_account
 # rpm has renamed the edited files. A later installation would serve the data with default settings.
 for saved in /etc/moat/*.rpmsave /etc/moat/*/*.rpmsave; do
     file=${saved%%.rpmsave}

@@ -6,9 +6,13 @@
 #include "cmd/probe/inner.h"
 #include "core/base/mem.h"
 #include "core/base/text.h"
+#include "core/os/disk.h"
+#include "pki/trust/route_names.h"
+#include "setup/profile/profile.h"
 #include "ssh/client/url.h"
 
 #include <strings.h>
+#include <unistd.h>
 
 #define DIGITS "0123456789"
 
@@ -57,6 +61,21 @@ static enum rc add_extras(const struct flag_values *flags, bool listens, struct 
     return RC_OK;
 }
 
+/* For a cluster's forwarding account, the default key is the client directory's, and the members'
+ * host keys are next to the key. Returns the key, or NULL. */
+static const char *use_route(const char *key, struct sshconf_query *query, struct arena *arena)
+{
+    AUTO(profile_fini) struct profile profile = {0};
+    if (!key && profile_read(&profile, NULL, NULL) == RC_OK)
+        key = arena_string(arena, slice_str(profile.key));
+    AUTO(mem_free_at) char *dir = key ? os_disk_parent(key) : NULL;
+    const char *hosts = dir ? arena_printf(arena, "%s/" ROUTE_HOSTS_FILE, dir) : "";
+    if (access(hosts, R_OK) == 0)
+        sshconf_texts_add(&query->options, arena,
+                          arena_printf(arena, "UserKnownHostsFile=\"%s\"", hosts));
+    return key;
+}
+
 /* Returns NULL on failure. */
 static struct sshconf_host *resolve(const struct probe_command *c, struct arena *arena,
                                     struct err *err)
@@ -84,14 +103,17 @@ static struct sshconf_host *resolve(const struct probe_command *c, struct arena 
         sshconf_texts_add(&query.options, arena, options->list[i]);
     for (size_t i = 0; i < ARRAY_LEN(defaults); i++)
         sshconf_texts_add(&query.options, arena, defaults[i]);
+    const char *key = flag_given(flags, "ssh-id");
+    if (!config && strcmp(parts.user, ROUTE_ACCOUNT) == 0)
+        key = use_route(key, &query, arena);
     query.options_behind = query.options.n; /* the URL's account and port override -o */
     if (sshconf_query_read_pipe(&query, arena, err) != RC_OK ||
         sshconf_host_resolve(&query, arena, &host, err) != RC_OK)
         return NULL;
     host->pinned_host_key = pin;
     /* The rights depend on the key, so no other key may log in when one is named. */
-    if (flag_changed(flags, "ssh-id"))
-        tunnel_use_identity(host, flag_string(flags, "ssh-id"), arena);
+    if (key)
+        tunnel_use_identity(host, key, arena);
     return host;
 }
 

@@ -78,13 +78,6 @@ const char *sshd_file_read(struct sshd_job *j, const char *path)
                : NULL;
 }
 
-bool sshd_file_is_same(const char *a, const char *b)
-{
-    struct stat x;
-    struct stat y;
-    return stat(a, &x) == 0 && stat(b, &y) == 0 && x.st_dev == y.st_dev && x.st_ino == y.st_ino;
-}
-
 enum rc sshd_file_set(struct sshd_job *j, const char *path, const char *text)
 {
     /* No Include pattern matches a name that starts with a dot. */
@@ -141,6 +134,11 @@ const char *sshd_script_text(struct sshd_job *j, const struct pki_key *trial_ca)
     return arena_string(&j->s.arena, buf_slice(&text));
 }
 
+const char *sshd_lock_path(struct sshd_job *j, unsigned port)
+{
+    return setup_text(&j->s, "%s/" ROUTE_LOCK_FILE, j->pki, port);
+}
+
 /* Whoever can open a lock file can lock it, so only the owner may. */
 enum rc sshd_locks_create(struct sshd_job *j)
 {
@@ -149,7 +147,7 @@ enum rc sshd_locks_create(struct sshd_job *j)
     enum rc rc = RC_OK;
     account_enter(&owner);
     for (size_t i = 0; rc == RC_OK && i < ARRAY_LEN(ports); i++) {
-        const char *path = setup_text(&j->s, "%s/" ROUTE_LOCK_FILE, j->pki, ports[i]);
+        const char *path = sshd_lock_path(j, ports[i]);
         j->opt->changed |= access(path, F_OK) != 0;
         AUTO(fd_close_at)
         int fd = open(path, O_RDONLY | O_CREAT | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC, 0600);

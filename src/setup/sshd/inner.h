@@ -39,6 +39,8 @@ struct sshd_job {
 
 /* Set j->sshd to the running sshd that serves the member's address. */
 MUST_USE enum rc sshd_listener_find(struct sshd_job *j);
+/* Return "ssh" or "sshd" if that socket unit is active and no sshd runs, and otherwise NULL. */
+const char *sshd_listener_idle_unit(struct sshd_job *j);
 MUST_USE enum rc sshd_listener_activate(struct sshd_job *j); /* also starts it for its socket */
 /* Check the configuration, reload sshd, and wait until new connections get the new settings. */
 MUST_USE enum rc sshd_listener_reload(struct sshd_job *j);
@@ -48,7 +50,6 @@ void sshd_end_sessions(struct sshd_job *j, uid_t uid);
 /* ---- files.c ---- */
 
 const char *sshd_file_read(struct sshd_job *j, const char *path); /* NULL on failure */
-bool sshd_file_is_same(const char *a, const char *b);
 /* Replace a file atomically, unless it has this text. A NULL text removes the file. */
 MUST_USE enum rc sshd_file_set(struct sshd_job *j, const char *path, const char *text);
 /* Return the pki directory for which moat wrote a file, or NULL. */
@@ -56,6 +57,7 @@ const char *sshd_file_member(struct sshd_job *j, const char *path);
 MUST_USE enum rc sshd_drop_in_make(struct sshd_job *j);
 /* Return the text of KEYS_SCRIPT. The script also trusts trial_ca, unless that is NULL. */
 const char *sshd_script_text(struct sshd_job *j, const struct pki_key *trial_ca);
+const char *sshd_lock_path(struct sshd_job *j, unsigned port);
 MUST_USE enum rc sshd_locks_create(struct sshd_job *j);
 void sshd_locks_remove(struct sshd_job *j);
 

@@ -4,6 +4,7 @@
  * any unit name, and without systemd. */
 #include "core/base/ip.h"
 #include "core/os/dir_names.h"
+#include "core/os/disk.h"
 #include "net/io/address.h"
 #include "net/io/blocking.h"
 #include "setup/service/systemd.h"
@@ -143,7 +144,7 @@ static bool is_own_daemon(struct sshd_job *j, pid_t pid)
 {
     const char *line = strstr(proc_file(j, pid, "status"), "\nPPid:");
     pid_t parent = line ? (pid_t)strtol(line + strlen("\nPPid:"), NULL, 10) : 0;
-    return sshd_file_is_same(setup_text(&j->s, "/proc/%d/root" SSHD_DIR, pid), SSHD_DIR) &&
+    return os_disk_is_same_file(setup_text(&j->s, "/proc/%d/root" SSHD_DIR, pid), SSHD_DIR) &&
            strcmp(proc_link(j, pid, "exe"), proc_link(j, parent, "exe")) != 0;
 }
 
@@ -161,6 +162,15 @@ static bool search(struct sshd_job *j)
     return j->sshd.pid != 0;
 }
 
+static bool search_anywhere(struct sshd_job *j)
+{
+    struct sshd_setup *opt = j->opt;
+    j->opt = &(struct sshd_setup){0};
+    bool found = search(j);
+    j->opt = opt;
+    return found;
+}
+
 static const char *unit_name(struct sshd_job *j)
 {
     return systemd_has_unit(&j->s, "ssh.service")    ? "ssh"
@@ -170,10 +180,8 @@ static const char *unit_name(struct sshd_job *j)
 
 static enum rc explain_absence(struct sshd_job *j)
 {
-    struct sshd_setup *opt = j->opt;
-    j->opt = &(struct sshd_setup){0};
-    bool elsewhere = search(j);
-    j->opt = opt;
+    const struct sshd_setup *opt = j->opt;
+    bool elsewhere = search_anywhere(j);
     if (elsewhere && opt->ssh_port && opt->ssh_port != j->sshd.port) {
         setup_advise(&j->s, "Repeat the command with --ssh-port %u.", j->sshd.port);
         return err_set(&j->s.err, RC_NOT_FOUND, "sshd listens on %s, not on port %u", j->sshd.bound,
@@ -211,14 +219,22 @@ enum rc sshd_listener_find(struct sshd_job *j)
                    j->sshd.pid, j->sshd.config);
 }
 
+const char *sshd_listener_idle_unit(struct sshd_job *j)
+{
+    const char *unit = search_anywhere(j) ? NULL : unit_name(j);
+    return unit && systemd_try(&j->s, ARGV("is-active", setup_text(&j->s, "%s.socket", unit)))
+               ? unit
+               : NULL;
+}
+
 enum rc sshd_listener_activate(struct sshd_job *j)
 {
     struct setup *s = &j->s;
     AUTO(buf_fini) struct buf accept = {0};
-    const char *unit = search(j) ? NULL : unit_name(j);
-    const char *socket = unit ? setup_text(s, "%s.socket", unit) : NULL;
-    if (!socket || !systemd_try(s, ARGV("is-active", "--quiet", socket)))
+    const char *unit = sshd_listener_idle_unit(j);
+    if (!unit)
         return sshd_listener_find(j);
+    const char *socket = setup_text(s, "%s.socket", unit);
     if (systemd_capture(s, ARGV("show", "--property=Accept", socket), &accept) &&
         slice_has_prefix(buf_slice(&accept), SLICE_LIT("Accept=no"))) {
         enum rc rc = systemd_run(s, ARGV("start", setup_text(s, "%s.service", unit)));
@@ -276,7 +292,7 @@ void sshd_end_sessions(struct sshd_job *j, uid_t uid)
         pid_t pid = (pid_t)strtol(pids.v[i], NULL, 10);
         /* A container may use the same user ID for another account. */
         if (is_sshd_of(j, pid, uid) && strstr(proc_file(j, pid, "cmdline"), ": " ROUTE_ACCOUNT) &&
-            sshd_file_is_same(setup_text(&j->s, "/proc/%d/net/tcp", pid), "/proc/self/net/tcp"))
+            os_disk_is_same_file(setup_text(&j->s, "/proc/%d/net/tcp", pid), "/proc/self/net/tcp"))
             kill(pid, SIGKILL);
     }
 }

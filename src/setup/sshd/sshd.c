@@ -5,9 +5,12 @@
 
 #include "core/base/fd.h"
 #include "core/base/mem.h"
+#include "core/os/account.h"
+#include "core/os/disk.h"
 #include "core/os/lock.h"
 #include "setup/profile/places.h"
 #include "setup/sshd/inner.h"
+#include "ssh/proto/key.h"
 
 #include <unistd.h>
 
@@ -27,7 +30,7 @@ static enum rc run(enum rc (*work)(struct sshd_job *j), struct sshd_setup *opt, 
 static bool is_for_member(struct sshd_job *j, const char *path)
 {
     const char *pki = sshd_file_member(j, path);
-    return pki && (strcmp(pki, j->pki) == 0 || sshd_file_is_same(pki, j->pki));
+    return pki && (strcmp(pki, j->pki) == 0 || os_disk_is_same_file(pki, j->pki));
 }
 
 static enum rc check_root(struct sshd_job *j)
@@ -161,6 +164,36 @@ static enum rc remove_if_prepared(struct sshd_job *j)
     return RC_OK;
 }
 
+/* If `expected` is NULL, the file only has to exist. */
+static enum rc verify_file(struct sshd_job *j, const char *path, const char *expected)
+{
+    const char *text = expected ? sshd_file_read(j, path) : NULL;
+    if (text ? strcmp(text, expected) == 0 : !expected && access(path, F_OK) == 0)
+        return RC_OK;
+    return err_set(&j->s.err, RC_INVALID, "%s %s", path,
+                   text ? "differs from what this member needs" : "is missing");
+}
+
+static enum rc verify(struct sshd_job *j)
+{
+    AUTO(os_account_fini) struct os_account account = {0};
+    AUTO(buf_fini) struct buf key = {0};
+    struct err *err = &j->s.err;
+    if (sshd_drop_in_make(j) != RC_OK || verify_file(j, DROP_IN, j->drop_in) != RC_OK ||
+        verify_file(j, KEYS_SCRIPT, sshd_script_text(j, NULL)) != RC_OK ||
+        verify_file(j, sshd_lock_path(j, j->opt->client_port), NULL) != RC_OK ||
+        verify_file(j, sshd_lock_path(j, j->opt->peer_port), NULL) != RC_OK ||
+        os_account_find(ROUTE_ACCOUNT, &account, err) != RC_OK)
+        return err->rc;
+    if (sshd_listener_idle_unit(j))
+        return err_set(err, RC_AGAIN, "systemd starts sshd only at the next connection");
+    if (sshd_listener_find(j) != RC_OK || sshd_settings_preview(j) != RC_OK ||
+        ssh_line_read(slice_str(j->opt->host_key), &key, err) != RC_OK ||
+        sshd_has_host_key(j, buf_slice(&key)))
+        return err->rc;
+    return err_set(err, RC_FOREIGN, "sshd no longer has the host key that this member published");
+}
+
 enum rc sshd_check(struct sshd_setup *s, struct err *err)
 {
     return run(check, s, err);
@@ -174,4 +207,9 @@ enum rc sshd_prepare(struct sshd_setup *s, struct err *err)
 enum rc sshd_remove(struct sshd_setup *s, struct err *err)
 {
     return run(remove_if_prepared, s, err);
+}
+
+enum rc sshd_verify(struct sshd_setup *s, struct err *err)
+{
+    return run(verify, s, err);
 }

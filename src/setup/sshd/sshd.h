@@ -32,5 +32,8 @@ MUST_USE enum rc sshd_check(struct sshd_setup *s, struct err *err);
 MUST_USE enum rc sshd_prepare(struct sshd_setup *s, struct err *err);
 /* Does nothing, also for an ordinary user, unless sshd was at least partly prepared for s->pki. */
 MUST_USE enum rc sshd_remove(struct sshd_setup *s, struct err *err);
+/* Check, without a change or a login, that sshd is still prepared and has the key s->host_key.
+ * Returns RC_FOREIGN if only the key differs, and RC_AGAIN if sshd waits for socket activation. */
+MUST_USE enum rc sshd_verify(struct sshd_setup *s, struct err *err);
 
 #endif

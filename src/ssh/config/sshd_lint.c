@@ -22,8 +22,10 @@ static bool name_key_if(const struct sshd_lint_case *c, bool found, struct rule_
 static bool has_shell(const void *subject, struct rule_values *words)
 {
     const struct sshd_lint_case *c = subject;
-    return name_key_if(
-        c, !c->key.options.command && !c->rules->force_command.value && !c->has_no_shell, words);
+    return name_key_if(c,
+                       !c->key.options.command && !c->rules->force_command.value &&
+                           !c->has_no_shell && c->rules->max_sessions.value > 0,
+                       words);
 }
 
 static bool opens_anything(const void *subject, struct rule_values *words)
