@@ -69,9 +69,13 @@ Every command is safe to repeat, even if interrupted. Concurrent commands wait f
 	Without an attendant, copy crl.pem to each server's *--client-crl-file* and *--peer-crl-file*. moat
 	reloads crl.pem within 10 seconds. etcd 3.7 needs crl.der instead.
 
-*pki attend*
+*pki attend* [*--copy-ssh-key*]
 	Run the attendant (see CLUSTERS) until SIGINT or SIGTERM.
 	It exits with 3 if another directory has taken over.
+
+	moat-ca.service runs *--copy-ssh-key* as root before each start. If /etc/moat/moat.yaml has an *ssh-url*, that option copies the
+	SSH keys and known hosts that the member uses for its own address to /run/moat-ca. The service also reads the system's ssh_config.
+	Restart the service after you change the key, or a known-hosts file that the account *moat-ca* cannot read.
 
 *pki seal* *--recovery-key* _FILE_ [*--yes*] [*--new-key*]
 	Keep an encrypted copy of the CA in the cluster. Run it again after rotating a CA by hand.

@@ -446,7 +446,7 @@ static const struct cmd commands[] = {
     {"pki", NULL, "manage a CA: issue, renew and revoke certificates", .is.text = about_pki,
      COMMAND_FLAGS(pki_flags)},
     {"pki attend", NULL, "serve invitations and renewals for the cluster of `moat init`",
-     .is.text = about_pki_attend, .run = moat_pki_attend},
+     .is.text = about_pki_attend, COMMAND_FLAGS(pki_attend_flags), .run = moat_pki_attend},
     {"pki crl", NULL, "generate a new certificate revocation list (CRL)", .run = moat_pki_crl},
     {"pki export", "<name> --out FILE", "export a certificate and its key to a single file",
      .is.text = about_pki_export, COMMAND_FLAGS(pki_export_flags), .run = moat_pki_export},

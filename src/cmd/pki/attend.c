@@ -4,6 +4,7 @@
 #include "core/os/process.h"
 #include "daemon/life/daemon.h"
 #include "setup/invite/attendant.h"
+#include "setup/node/ca_ssh.h"
 
 #include <sys/prctl.h>
 #include <unistd.h>
@@ -75,6 +76,10 @@ int moat_pki_attend(struct cli *cli)
 {
     struct service s = {.stop_fd = -1};
     int status = 0;
+    if (flag_bool(&cli->flags, "copy-ssh-key")) {
+        struct setup setup = {.cli = cli};
+        return setup_end(&setup, ca_ssh_copy(&setup));
+    }
     if (!pki_begin(&s.pki, cli, 0, 0, &status))
         return status;
     const struct logger_options log = {.level = LOG_INFO, .json = s.pki.json};

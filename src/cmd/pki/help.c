@@ -38,6 +38,10 @@ const char about_pki_attend[] =
     "Runs until it is stopped. It answers `moat join`, renews client certificates and revocation\n"
     "lists, and publishes them in the cluster. It needs the CA directory that `moat init` created.";
 
+const struct flag pki_attend_flags[] = {
+    {"copy-ssh-key", FLAG_BOOL, NULL, "for moat-ca.service: copy the member's SSH key, and exit"},
+};
+
 const char about_pki_seal[] =
     "Makes the cluster keep a copy of its CA that only the recovery key opens. Run it on the CA's\n"
     "machine: once for a cluster that moat 0.3 created, and after each step-by-step rotation.\n"

@@ -7,6 +7,7 @@
 extern const char about_invite[];
 extern const struct flag invite_flags[22];
 extern const char about_pki_attend[];
+extern const struct flag pki_attend_flags[1];
 extern const char about_pki_seal[];
 extern const struct flag pki_seal_flags[3];
 extern const char about_pki[];

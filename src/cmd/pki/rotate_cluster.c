@@ -176,12 +176,8 @@ static void print_text(const struct pki *p, const struct view *v)
              "once.\n"
              "To finish now, and lock out the clients that have not confirmed, run:\n"
              "  moat pki rotate-ca --grace 0 --force");
-    puts(
-        f->ssh
-            ? "Over SSH, moat-ca.service cannot finish the rotation. To continue, repeat the "
-              "command."
-            : "A running attendant continues by itself; without one, repeat the command that began "
-              "the\nrotation. To see the progress, run: moat pki rotate-ca --status");
+    puts("A running attendant continues by itself; without one, repeat the command that began "
+         "the\nrotation. To see the progress, run: moat pki rotate-ca --status");
 }
 
 static void on_event(void *arg, const struct attendant_event *e)

@@ -12,6 +12,12 @@
 /* A new member that the cluster cannot reach for this long is removed again. */
 #define ATTENDANT_UNREACHABLE_S 30
 
+/* The home directory of moat-ca.service, and the file in it that holds a struct tunnel_url with the
+ * member's SSH settings (setup/node/ca_ssh.h). */
+#define ATTENDANT_HOME     "/run/moat-ca"
+#define ATTENDANT_SSH_FILE ATTENDANT_HOME "/ssh.json"
+extern const struct field attendant_ssh_fields[];
+
 enum attendant_event_kind {
     ATTENDANT_PROGRESS,  /* an invitation has advanced */
     ATTENDANT_PUBLISHED, /* a certificate or a revocation list was renewed or published */

@@ -3,6 +3,7 @@
 #ifndef MOAT_SETUP_INVITE_INNER_H
 #define MOAT_SETUP_INVITE_INNER_H
 
+#include "core/base/backoff.h"
 #include "core/text/address.h"
 #include "etcd/client/calls.h"
 #include "pki/ca/ca.h"
@@ -66,6 +67,9 @@ struct attendant {
     struct attendant_options opt;
     struct blocking_loop loop;
     struct blocking_loop ssh; /* of route.c; its io is NULL without SSH */
+    bool ssh_has_worked;
+    uint64_t ssh_retry_ns;
+    struct backoff ssh_backoff;
     struct identity identity;
     struct client *client;   /* NULL until the first step, and after a failure */
     struct buf client_basis; /* what the client was made from, without the key */
@@ -190,7 +194,9 @@ MUST_USE enum rc crl_numbers_await(struct step *s);
 
 /* Get and use the loop in a CA_CALLER_SCOPE, because the CA's account cannot read the SSH key. */
 struct blocking_loop *route_loop(struct step *s);
-bool route_has_ssh(struct step *s);
+/* The loop for the connection to the cluster. The member on this machine needs no SSH, but may be
+ * down or a learner, so the service changes the route after each timeout. */
+struct blocking_loop *route_cluster_loop(struct step *s);
 
 /* ---- review.c ---- */
 

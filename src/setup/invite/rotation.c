@@ -81,7 +81,6 @@ static enum rc apply_options(struct step *s, const struct rotation_options *opt,
     AUTO(ca_close) struct ca_dir ca;
     bool prepares = f->phase <= ROTATION_PREPARE && opt->key;
     f->phase = prepares ? ROTATION_PREPARE : f->phase;
-    f->ssh = route_has_ssh(s);
     f->grace_s = opt->grace_s < 0 ? f->grace_s : opt->grace_s;
     f->force = f->force || opt->force;
     enum rc rc = step_open_ca(s, &ca);

@@ -31,7 +31,6 @@ struct rotation_file {
     int64_t grace_s;
     int64_t reissued_s; /* when the grace period began */
     bool force;
-    bool ssh;               /* the last command reached the members through SSH */
     const char *confirmed;  /* the hashes of the clients' keys, each followed by a space */
     const char *waits_for;  /* a sentence from the attendant's last check, or "" */
     struct texts connected; /* "HOLDER HOST" for the connections with old certificates, sorted */

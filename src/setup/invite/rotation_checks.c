@@ -52,10 +52,11 @@ static const char *explain_silence(struct step *s, const struct pb_member *m, un
         return step_printf(s, "does not answer at %.*s: start or remove it", (int)url.n, url.p);
     if (members_is_connected(s, m->id, &runs) != RC_OK || !runs)
         return NULL;
-    return step_printf(s,
-                       "is connected to the cluster, but does not answer this machine at %.*s: "
-                       "open its peer and client ports, or set a working ssh-url in client.yaml",
-                       (int)url.n, url.p);
+    return step_printf(
+        s,
+        "is connected to the cluster, but does not answer this machine at %.*s: "
+        "open its peer and client ports, or fix the SSH login and restart moat-ca.service",
+        (int)url.n, url.p);
 }
 
 /* Check the URL that verifies its clients with the CAs of this role. */

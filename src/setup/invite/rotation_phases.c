@@ -11,7 +11,6 @@
 #define PAUSE_STEP_MS 200u /* the pause grows by this much while nothing changes */
 #define PAUSE_MS_MAX  10000u
 #define REPEAT        "it needs the recovery key: run `moat pki rotate-ca --recovery-key FILE`"
-#define NEEDS_SSH     "moat-ca.service cannot use SSH: repeat `moat pki rotate-ca --recovery-key FILE`"
 
 /* ---- Actions ---- */
 
@@ -128,33 +127,18 @@ static const char *check_grace(struct step *s, const struct ca_dir *ca, struct r
             return "the members' own clients are about to renew";
     if (list.count[ROTATION_UNCONFIRMED] + list.count[ROTATION_BY_HAND] == 0 || f->force)
         return "";
-    /* The service cannot update the connections that the last command has seen over SSH. */
     if (f->connected.n > 0)
-        return step_printf(s,
-                           "some clients have not confirmed the new CAs, or are still connected "
-                           "with an old certificate: renew them and restart their programs, or run "
-                           "`moat pki rotate-ca --force` to cut them off%s",
-                           f->ssh && ca_owner_is_service(ca->dir) ? "; " NEEDS_SSH : "");
+        return "some clients have not confirmed the new CAs, or are still connected with an old "
+               "certificate: renew them and restart their programs, or run `moat pki rotate-ca "
+               "--force` to cut them off";
     return "some clients have not confirmed the new CAs: renew or revoke them, or run `moat pki "
            "rotate-ca --force` to finish without them";
-}
-
-/* An attendant that lacks the command's SSH access keeps the command's last result. */
-static const char *check_members(struct step *s, const struct ca_dir *ca,
-                                 const struct rotation_file *f, const char *last)
-{
-    if (f->ssh && !route_has_ssh(s))
-        return strstr(last, NEEDS_SSH) ? last : NEEDS_SSH;
-    const char *why = rotation_check_members(s, ca, f);
-    return *why && f->ssh && ca_owner_is_service(ca->dir) ? step_printf(s, "%s; " NEEDS_SSH, why)
-                                                          : why;
 }
 
 /* Set f->waits_for, which is "" if the phase is complete. */
 static enum rc check_phase(struct step *s, const struct ca_dir *ca, struct rotation_file *f)
 {
     enum rc rc = RC_OK;
-    const char *last = f->waits_for;
     f->waits_for = "";
     f->blocked = true;
     if (f->phase == ROTATION_PREPARE || (f->phase == ROTATION_RETIRE && !pin_final_bundle(s, ca)))
@@ -166,14 +150,14 @@ static enum rc check_phase(struct step *s, const struct ca_dir *ca, struct rotat
     const char *gap = "";
     if (!awaits_clients)
         f->connected = (struct texts){0};
-    else if (!f->ssh || route_has_ssh(s))
+    else
         gap = rotation_find_connections(s, ca, f);
     if (awaits_clients)
         f->waits_for = check_grace(s, ca, f);
     if (rc == RC_OK && f->phase == ROTATION_ISSUERS)
         rc = rotation_cancel_tokens(s, ca);
     if (rc == RC_OK && !*f->waits_for)
-        f->waits_for = check_members(s, ca, f, last);
+        f->waits_for = rotation_check_members(s, ca, f);
     if (!*f->waits_for && !f->force)
         f->waits_for = gap;
     return rc;

@@ -18,7 +18,6 @@ static const struct field file_fields[] = {
     {"grace", FIELD_NUMBER, offsetof(struct rotation_file, grace_s)},
     {"reissued", FIELD_NUMBER, offsetof(struct rotation_file, reissued_s)},
     {"force", FIELD_BOOL, offsetof(struct rotation_file, force)},
-    {"ssh", FIELD_BOOL, offsetof(struct rotation_file, ssh)},
     {"confirmed", FIELD_TEXT, offsetof(struct rotation_file, confirmed)},
     {"waits_for", FIELD_TEXT, offsetof(struct rotation_file, waits_for)},
     {"connected", FIELD_TEXTS, offsetof(struct rotation_file, connected)},

@@ -211,7 +211,7 @@ static enum rc open_client(struct step *s, const struct texts *urls, struct slic
                                        .trouble = on_trouble,
                                        .arg = a};
     if (opt.tls)
-        a->client = client_new(&a->loop, &opt);
+        a->client = client_new(route_cluster_loop(s), &opt);
     return opt.tls ? RC_OK : RC_INVALID;
 }
 

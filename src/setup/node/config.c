@@ -49,25 +49,30 @@ bool config_is_packaged(const char *path)
     return same;
 }
 
-const char *config_read_priority(struct setup *s, const char *path)
+const char *config_read_setting(struct setup *s, const char *path, const char *key)
 {
     AUTO(buf_fini) struct buf text = {0};
     const struct yml_node *root = NULL;
     struct yml_reader r;
-    const char *found = "0";
+    const char *found = "";
     if (atomic_file_read(path, &text, NULL) != RC_OK || text.n == 0)
         return found;
     yml_init(&r, buf_slice(&text));
     bool valid = yml_read(&r, &root) && root && root->kind == YML_MAPPING;
-    for (size_t i = 0; valid && i < root->n; i++) {
-        int64_t priority;
-        if (slice_is(root->keys[i]->text, "leader-priority") &&
-            value_int(root->values[i]->text, VALUE_ONES, &priority, NULL) == RC_OK &&
-            conf_check_priority(priority, NULL) == RC_OK)
-            found = setup_text(s, "%lld", (long long)priority);
-    }
+    for (size_t i = 0; valid && i < root->n; i++)
+        if (slice_is(root->keys[i]->text, key))
+            found = arena_string(&s->arena, root->values[i]->text);
     yml_fini(&r);
     return found;
+}
+
+const char *config_read_priority(struct setup *s, const char *path)
+{
+    const struct slice text = slice_str(config_read_setting(s, path, "leader-priority"));
+    int64_t priority = 0;
+    bool valid = value_int(text, VALUE_ONES, &priority, NULL) == RC_OK &&
+                 conf_check_priority(priority, NULL) == RC_OK;
+    return valid ? setup_text(s, "%lld", (long long)priority) : "0";
 }
 
 /* ---- The new file ---- */

@@ -7,6 +7,8 @@
 /* Return true if the file has exactly the settings that the Debian package installs. */
 bool config_is_packaged(const char *path);
 
+/* Return the value of a setting, or "" if the file lacks it or cannot be read. */
+const char *config_read_setting(struct setup *s, const char *path, const char *key);
 /* Return the file's leader-priority in decimal, or "0" if the file has no valid one. */
 const char *config_read_priority(struct setup *s, const char *path);
 

@@ -3,6 +3,7 @@ install_files = custom_target(output: 'install_files.c', depfile: 'install_files
 lib = static_library(folder.underscorify(), install_files, files(
   'approve.c',
   'ca_home.c',
+  'ca_ssh.c',
   'config.c',
   'first_store.c',
   'host.c',

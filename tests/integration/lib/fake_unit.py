@@ -32,7 +32,9 @@ class Unit:
     def command(self, line, environment):
         group = (self.settings("Group") or [self.user])[0]
         line = re.sub(r" \$([A-Z]+)\b", lambda found: " " + environment.get(found[1], ""), line)
-        words = shlex.split(line.removeprefix("+").replace("$$", "$").replace("/usr/bin/moat", self.program))
+        words = shlex.split(line.lstrip("-+").replace("$$", "$").replace("/usr/bin/moat", self.program))
+        if line.removeprefix("-").startswith("+"):
+            return words
         return ["setpriv", "--reuid", self.user, "--regid", group, "--clear-groups", *words]
 
     def make_directories(self):
@@ -56,7 +58,8 @@ class Unit:
         os.chdir("/")
         os.umask(int(self.settings("UMask")[0], 8))
         for line in self.settings("ExecStartPre"):
-            subprocess.check_output(self.command(line, environment), env=environment)
+            subprocess.run(self.command(line, environment), env=environment, stdout=subprocess.DEVNULL,
+                           check=not line.startswith("-"))
         with socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM) as notify:
             notify.bind(f"\0notify-{self.name}")
             environment["NOTIFY_SOCKET"] = f"@notify-{self.name}"

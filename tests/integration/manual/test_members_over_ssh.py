@@ -1,14 +1,15 @@
-"""--ssh-url 'user@%h' against OpenSSH's sshd, and docs/howto/members-over-ssh.md as written."""
+"""--ssh-url 'user@%h' against OpenSSH's sshd, on hosts that were prepared by hand, and members behind a hub."""
 
 import json
 import re
 import shutil
 from pathlib import Path
 
-from harness import check, has, same, test, wait_for
+from harness import MOAT, check, has, same, test, wait_for
 from hosts import Site
 from howto import Shell, blocks
 from invited import STATE, Local, form, tokens_of
+from previous_release import RELEASE_0_4, require
 from sshlab import HOST_KEY, WAIT_S, Lab
 
 PAGE = "docs/howto/members-over-ssh.md"
@@ -191,34 +192,45 @@ def renewal(scratch):
 # ---- Hosts with only port 22 open ----
 
 MEMBERS = ("etcd-1", "etcd-2", "etcd-3")
-FIREWALL = ("add table inet only22; "
-            "add chain inet only22 in { type filter hook input priority 0; policy drop; }; "
-            "add rule inet only22 in iif lo accept; add rule inet only22 in tcp dport 22 accept; "
-            "add rule inet only22 in tcp sport 22 accept; add rule inet only22 in counter")
-# The page changes accounts and /etc/ssh, which the hosts of a Site share. Each host also gets its own key.
-OWN_FILES = f"""set -e
-for directory in /etc /home; do cp -a $directory /run/host; mount --bind /run/host$directory $directory; done
-rm {HOST_KEY} /etc/ssh/ssh_known_hosts
-ssh-keygen -q -t ed25519 -N '' -f {HOST_KEY}
-sed -i 's|^AuthorizedKeysFile.*|& .ssh/authorized_keys|' /etc/ssh/sshd_config
-mkdir /etc/ssh/ssh_config.d
-echo 'Include /etc/ssh/ssh_config.d/*.conf' >/etc/ssh/ssh_config
+SSH_URL = "--ssh-url 'moat-peer@%h'"
+# The manual of release 0.4 told operators to prepare their hosts in this way.
+PREPARE = """set -e
+useradd --system --create-home --shell /usr/sbin/nologin --password '*' moat-peer
+install -d ~moat-peer/.ssh
+cat >>/etc/ssh/sshd_config <<EOF
+Match User moat-peer
+    AllowTcpForwarding local
+    AllowStreamLocalForwarding no
+    ClientAliveInterval 15
+EOF
+systemctl reload ssh
+ssh-keygen -q -t ed25519 -N '' -C $(hostname) -f /etc/moat/ssh_key
+chown moat /etc/moat/ssh_key
+cat >/etc/ssh/ssh_config.d/moat.conf <<EOF
+Match user moat-peer
+    IdentityFile /etc/moat/ssh_key
+    IdentitiesOnly yes
+    UserKnownHostsFile /etc/moat/ssh_known_hosts
+EOF
 echo 'ServerAliveInterval 600' >>/etc/ssh/ssh_config  # which a server must not wait for
 """
+ALLOW = 'restrict,port-forwarding,permitopen="localhost:2379",permitopen="localhost:2380"'
+ROTATE = "moat pki rotate-ca --recovery-key /etc/moat/recovery.key --yes"
 
 
-def own_machines(scratch, *names):
-    site = Site(scratch, *names)
-    site.lab.needs("useradd", "nft", "ss")
-    site.on(names, OWN_FILES)
-    for name in names:
-        site.lab.write("/etc/ssh/ssh_known_hosts", f"{name} {site.sh(name, f'cat {HOST_KEY}.pub')}", mode="a")
+def exchange_keys(site, hosts):
+    keys = "".join(f"{ALLOW} {site.sh(host, 'cat /etc/moat/ssh_key.pub')}" for host in hosts)
+    known = "".join(f"{site.address(host)} {site.sh(host, f'cat {HOST_KEY}.pub')}" for host in hosts)
+    site.on(hosts, f"echo '{keys}' >~moat-peer/.ssh/authorized_keys && "
+                   f"echo '{known}' >/etc/moat/ssh_known_hosts")
+
+
+def prepared(scratch, *others, program=MOAT):
+    """Hosts for MEMBERS, which have each other's keys, and further hosts."""
+    site = Site(scratch, *MEMBERS, *others, separate=True, program=program)
+    site.on(site.names, PREPARE)
+    exchange_keys(site, MEMBERS)
     return site
-
-
-def dropped(site, host):
-    """The number of packets that the host's firewall has dropped."""
-    return int(site.sh(host, "nft list table inet only22").split("counter packets ")[1].split()[0])
 
 
 def sessions(site, host, to):
@@ -236,36 +248,39 @@ def eventually(site, host, words):
     return wait_for(attempt, 2 * WAIT_S, f"moat ctl {words} on {host}")[0]
 
 
-def create(site):
-    """Follow "Create the cluster" with the tokens that init prints."""
-    first, *joins, use = blocks(PAGE, "Create the cluster")
-    init = site.start("etcd-1", first.text)
-    for host, block, token in zip(MEMBERS[1:], joins, tokens_of(init, 2)):
-        block.check_output(site.sh(host, block.text.replace("TOKEN", token)))
+def create(site, options=SSH_URL):
+    """Close all other ports, and run init and the commands that it prints."""
+    site.only_port_22()
+    init = site.start("etcd-1", f"moat init {options}")
+    tokens_of(init, 2)
+    for host, line in zip(MEMBERS[1:], re.findall("moat join moat1.*", init.log())):
+        site.sh(host, line)
     same(init.ends(), 0, init.log())
-    first.check_output(init.log())
-    use.check_output(site.sh("etcd-3", "set -e\n" + use.text))
+    site.sh("etcd-3", f"{CTL} endpoint health --cluster && {CTL} put greeting hello")
 
 
-@test("members-over-ssh: with only port 22 open, a cluster forms, survives failures, grows and shrinks",
+def removal_revokes(site, host):
+    """The CA's service revokes a removed member by itself."""
+    first = "--endpoints https://10.0.0.1:2379"
+    read = f"moat ctl {first} get greeting"
+    has(site.sh(host, read), "hello")
+    eventually(site, "etcd-1", f"{first} member remove {host}")
+    wait_for(lambda: "revoked" in site.run(host, f"{read} --command-timeout 1s")[2], 2 * WAIT_S, "a refusal")
+
+
+@test("with only port 22 open, a cluster forms, survives failures, grows and shrinks",
       tier="ci")
 def only_port_22(scratch):
-    site = own_machines(scratch, *MEMBERS, "etcd-4")
-    site.on(site.names, f"nft '{FIREWALL}'")
-    names, *preparation = blocks(PAGE, "Prepare the hosts")
-    for block in (names, *preparation):
-        site.shell.run(block)
+    site = prepared(scratch, "etcd-4")
     create(site)
     site.sh("etcd-2", "moat doctor")
     same([sessions(site, "etcd-1", f"10.0.0.{n}") for n in (2, 3)], [1, 1])
     for port in (2379, 2380):
-        before = dropped(site, "etcd-1")
+        before = site.dropped("etcd-1")
         same(site.run("etcd-2", f"curl -m 0.2 https://etcd-1:{port}")[0], 28, "a timeout")
-        wait_for(lambda n=before: dropped(site, "etcd-1") > n, WAIT_S, "a dropped packet")
+        wait_for(lambda n=before: site.dropped("etcd-1") > n, WAIT_S, "a dropped packet")
 
-    site.shell.sh('HOSTS="$HOSTS etcd-4" NEW=etcd-4')
-    for block in preparation:
-        site.shell.run(block)
+    exchange_keys(site, site.names)
     invite = site.start("etcd-1", "moat invite --member")
     tokens_of(invite, 1)
     has(site.sh("etcd-4", re.search("moat join moat1.*", invite.log())[0]), "is a voter")
@@ -308,49 +323,57 @@ def only_port_22(scratch):
     same(sessions(site, "etcd-1", "10.0.0.2"), 1)
 
 
-@test("members-over-ssh: with only port 22 open, the CA rotates and revokes", tier="ci")
+@test("with only port 22 open, the CA rotates and revokes", tier="ci")
 def authority(scratch):
-    site = own_machines(scratch, *MEMBERS)
-    site.on(MEMBERS, f"nft '{FIREWALL}'")
-    site.shell.follow(PAGE, "Prepare the hosts")
+    site = prepared(scratch)
     create(site)
-
-    def doctor():
-        return " ".join(site.run("etcd-1", "moat doctor")[1].split())
-
-    rotate = "moat pki rotate-ca --recovery-key /etc/moat/recovery.key --yes"
     watch = site.start("etcd-1", "cp -rL .config/moat old && echo $$ >watch.pid && MOAT_CLIENT_DIR=old "
                        "exec moat ctl --endpoints https://10.0.0.1:2379 watch --rev 1 greeting").logs("hello")
-    wait_for(lambda: "a program at" in site.sh("etcd-1", rotate), 2 * WAIT_S, "the grace period")
-    has(site.sh("etcd-1", "moat pki rotate-ca --status"), "To continue, repeat the command")
-    site.sh("etcd-1", "kill $(cat watch.pid)")  # only the command can notice that
+    status = "moat pki rotate-ca --status"
+    site.sh("etcd-1", ROTATE)
+    wait_for(lambda: "a program at" in site.sh("etcd-1", status), 2 * WAIT_S, "the grace period")
+    site.sh("etcd-1", "kill $(cat watch.pid)")
     watch.ends()
     site.on(MEMBERS, "moat join --renew && moat join --renew")
     # A week passes. Without the lock, the attendant could write the old value back.
     site.sh("etcd-1", "cd /var/lib/moat-ca && flock invitations/lock "
             """sed -i 's/"grace": *[0-9]*/"grace":0/' rotation""")
-    wait_for(lambda: "cannot use SSH: repeat `moat pki rotate-ca" in doctor(), WAIT_S, "doctor's advice")
-    wait_for(lambda: "no longer trusted" in site.sh("etcd-1", rotate), 2 * WAIT_S, "the end of the rotation")
+    wait_for(lambda: "No rotation" in site.sh("etcd-1", status), 2 * WAIT_S, "the end of the rotation")
     site.on(MEMBERS, f"{CTL} endpoint health --cluster")
+    removal_revokes(site, "etcd-3")
 
-    site.sh("etcd-2", "cp -rL .config/moat copy")
-    revoke = re.search("moat pki revoke .*", site.sh("etcd-2", "moat leave --yes"))[0]
-    has(doctor(), revoke)
-    read = "MOAT_CLIENT_DIR=copy moat ctl --endpoints https://10.0.0.1:2379 get greeting"
-    has(site.sh("etcd-2", read), "hello")
-    site.sh("etcd-1", revoke)
-    wait_for(lambda: "revoked" in site.run("etcd-2", f"{read} --command-timeout 1s")[2], WAIT_S, "a refusal")
-    check(revoke not in doctor(), "doctor still asks for the revocation")
+
+@test("with --ssh-id, a recovered CA's service revokes a removed member, even the one on its own machine",
+      tier="soak")
+def recovered(scratch):
+    site = prepared(scratch)
+    site.on(MEMBERS, "rm /etc/ssh/ssh_config.d/moat.conf && "
+                     "install -D /etc/moat/ssh_known_hosts .ssh/known_hosts && "
+                     "install -o moat -m 600 .ssh/known_hosts ~moat/.ssh")
+    create(site, f"{SSH_URL} --ssh-id /etc/moat/ssh_key")
+    site.shell.sh("scp -3 root@etcd-1:/etc/moat/recovery.key root@etcd-2:")
+    site.sh("etcd-1", "systemctl stop moat-ca")
+    site.sh("etcd-2", "moat pki recover --recovery-key recovery.key --yes --force")
+    removal_revokes(site, "etcd-2")
+
+
+@test("after an upgrade from 0.4.0, the CA's service revokes a removed member, with a pinned host key",
+      tier="soak")
+def upgraded(scratch):
+    site = prepared(scratch, program=require(RELEASE_0_4))
+    site.on(MEMBERS, "cp -p /run/shared/ssh/ssh_host_* /etc/ssh && rm /etc/moat/ssh_known_hosts && "
+                     "systemctl reload ssh")
+    create(site, f"{SSH_URL} --ssh-hostkey {site.lab.host_key.split()[1]}")
+    site.on(MEMBERS, "ln -sf /run/lab/bin/moat /run/host/moat && systemctl restart moat")
+    site.sh("etcd-1", f"systemctl restart moat-ca && {CTL} put a 1")
+    removal_revokes(site, "etcd-3")
 
 
 @test("standby: with only port 22 open, a standby joins, serves reads and takes over", tier="ci")
 def standby(scratch):
     page = "docs/howto/standby.md"
-    site = own_machines(scratch, *MEMBERS, "etcd-4")
-    site.on(site.names, f"nft '{FIREWALL}'")
-    site.shell.sh(f"HOSTS='{' '.join(site.names)}'; NEW=$HOSTS")
-    for block in blocks(PAGE, "Prepare the hosts")[1:]:
-        site.shell.run(block)
+    site = prepared(scratch, "etcd-4")
+    exchange_keys(site, site.names)
     create(site)
     invite = site.start("etcd-1", blocks(page, "Add the standby")[0].text)
     tokens_of(invite, 1)
@@ -362,14 +385,24 @@ def standby(scratch):
     has(site.sh("etcd-4", "moat ctl get greeting -w fields"), '"Version" : 2')
 
 
-@test("members-over-ssh: a running cluster switches to SSH", tier="ci")
+@test("a running cluster switches to SSH", tier="ci")
 def switch(scratch):
-    site = own_machines(scratch, *MEMBERS)
+    site = prepared(scratch)
     form(site, *MEMBERS)
-    site.shell.follow(PAGE, "Prepare the hosts", "Switch a running cluster to SSH")
-    site.on(MEMBERS, f"nft '{FIREWALL}'")
+    site.on(MEMBERS, "echo 'ssh-url: moat-peer@%h' >>/etc/moat/moat.yaml && systemctl restart moat")
+    site.only_port_22()
     for number, host in enumerate(MEMBERS, 1):
         eventually(site, host, f"--endpoints https://10.0.0.{number}:2379 put a 1")
+
+
+@test("a CA's service whose SSH login fails still revokes a removed member through open ports", tier="soak")
+def failed_login(scratch):
+    site = prepared(scratch)
+    form(site, *MEMBERS)
+    has(site.run("etcd-2", "moat pki attend --copy-ssh-key")[2], "only moat-ca.service")
+    site.sh("etcd-1", "echo 'ssh-url: nobody@%h' >>/etc/moat/moat.yaml && systemctl restart moat-ca && "
+                      "test -s /run/moat-ca/ssh.json && moat ctl put greeting hello")
+    removal_revokes(site, "etcd-3")
 
 
 # ---- Members behind NAT ----
