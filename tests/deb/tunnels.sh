@@ -312,7 +312,7 @@ user_units()
 {
     for machine in desktop laptop; do on $machine useradd --create-home ann; done
     types ann@desktop 'mkdir -m 775 .config'
-    types ann@laptop 'echo export XDG_CONFIG_HOME=/home/ann/settings >>.profile'
+    types ann@laptop "echo 'export XDG_CONFIG_HOME=\"/home/ann/my settings\"' >>.profile"
     types hub 'moat hub invite own --share'
     types ann@desktop 'moat join TOKEN; moat share 5900 --with friend'
     on desktop sh -c "$(grep -o 'loginctl .*' "$work/said")"
