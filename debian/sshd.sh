@@ -28,5 +28,7 @@ remove_ssh_account()
     fi
     remove_sshd_file /etc/ssh/sshd_config.d/00-moat-forward.conf || return 0
     echo "moat: removed the account moat-forward and its settings for sshd."
-    [ ! -d /run/systemd/system ] || systemctl reload ssh 2>/dev/null || systemctl reload sshd 2>/dev/null || true
+    # A socket-activated sshd exits at a reload. Its block for a deleted account has no effect.
+    [ ! -d /run/systemd/system ] || systemctl --quiet is-active ssh.socket sshd.socket ||
+        systemctl reload ssh 2>/dev/null || systemctl reload sshd 2>/dev/null || true
 }

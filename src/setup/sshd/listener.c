@@ -1,6 +1,6 @@
 /* listener - finds the running sshd in /proc, and reloads it.
  *
- * The units of all distributions reload sshd with SIGHUP. Sending that signal directly works with
+ * sshd's units reload sshd with SIGHUP. Sending that signal directly works with
  * any unit name, and without systemd. */
 #include "core/base/ip.h"
 #include "core/os/dir_names.h"
@@ -249,13 +249,16 @@ enum rc sshd_listener_activate(struct sshd_job *j)
                    socket);
 }
 
-static bool has_reloaded(struct sshd_job *j, const struct sshd_listener *old)
+/* Debian's socket-activated sshd exits at SIGHUP, with "Cannot bind any address". A restart keeps
+ * the socket and the sessions open. reset-failed clears the count of recent starts, because systemd
+ * closes the socket of a service that starts too often. */
+static enum rc restart_behind_socket(struct sshd_job *j)
 {
-    if (!old->activated)
-        return !holds(j, old->pid, old->socket) && search(j) && j->sshd.port == old->port;
-    /* Once sshd has received the signal, new connections wait in systemd's socket. */
-    const char *line = strstr(proc_file(j, old->pid, "status"), "\nShdPnd:");
-    return !line || !(strtoull(line + strlen("\nShdPnd:"), NULL, 16) & (1u << (SIGHUP - 1)));
+    const char *group = strrchr(proc_file(j, j->sshd.pid, "cgroup"), '/');
+    const char *unit =
+        arena_string(&j->s.arena, slice_before(slice_str(group ? group + 1 : ""), '\n'));
+    enum rc rc = systemd_run(&j->s, ARGV("reset-failed", unit));
+    return rc == RC_OK ? systemd_run(&j->s, ARGV("try-restart", unit)) : rc;
 }
 
 enum rc sshd_listener_reload(struct sshd_job *j)
@@ -264,8 +267,10 @@ enum rc sshd_listener_reload(struct sshd_job *j)
     const struct sshd_listener old = j->sshd;
     if (!settings)
         return j->s.err.rc;
+    if (old.activated)
+        return restart_behind_socket(j);
     const char *addresses = setup_text(&j->s, " %s ", sshd_setting(j, settings, "ListenAddress"));
-    if (!old.activated && !strstr(addresses, setup_text(&j->s, " %s ", old.bound))) {
+    if (!strstr(addresses, setup_text(&j->s, " %s ", old.bound))) {
         setup_advise(&j->s, "Undo that change or reload sshd yourself, and repeat the command.");
         return err_set(&j->s.err, RC_INVALID,
                        "%s has changed since sshd read it, and a reload would close %s", old.config,
@@ -277,7 +282,7 @@ enum rc sshd_listener_reload(struct sshd_job *j)
     for (uint64_t until_ns = blocking_deadline(RELOAD_MS), pause_ms = POLL_MS;
          blocking_now_ns() < until_ns; pause_ms += POLL_MS) {
         setup_sleep_ms((unsigned)pause_ms);
-        if (has_reloaded(j, &old))
+        if (!holds(j, old.pid, old.socket) && search(j) && j->sshd.port == old.port)
             return RC_OK;
     }
     setup_advise(&j->s, "Stay logged in, read sshd's log, and start sshd again.");
