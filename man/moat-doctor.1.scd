@@ -366,6 +366,9 @@ _server-stopped_, _service-stopped_ (error)
 _hub-stopped_ (warning)
 	The default hub has devices, but is stopped.
 
+_hub-key-duplicated_ (warning)
+	Two machines use one enrolled key. The finding lasts for up to 10 minutes after the second machine has stopped.
+
 _config-changed_ (warning)
 	The configuration file has changed since the server started.
 

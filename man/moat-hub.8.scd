@@ -323,10 +323,14 @@ _NAME_ has up to 48 letters, digits, - and \_, including a letter.
 The configuration and policy apply to enrolled keys, except grants to _any_ or an account. A hub with *--strict-openssh* or the files of *moat access ssh* accepts no invitations.
 
 *--listen* _PORT_ [*--publish*]
-	Reserve this endpoint for the device. *GatewayPorts* alone does not publish it.
+	Reserve this endpoint for the device. *GatewayPorts* alone does not publish it. For a second port, invite the device under a second name.
 
 *--reach* _NAME_|_HOST_:_PORT_,...
 	Let the device connect to another device, until that one is revoked, or to an address.
+	_HOST_ cannot be a device's name, except with that device's *--listen* port.
+
+	For an enrolled name, replace its destinations, and keep its key. The change applies to new connections; to end open ones, use *--replace*.
+	The printed command updates the device's local ports.
 
 *--share*
 	Let the device use *moat-share*(1). Its guests are named _NAME_/_GUEST_.
@@ -335,7 +339,9 @@ The configuration and policy apply to enrolled keys, except grants to _any_ or a
 	Revoke the name's key and guests, and keep its rights. *--reach* replaces its destinations.
 
 *--address* _HOST_[:_PORT_]
-	The hub's address for devices (default: the last given).
+	The hub's address for devices, preferably a DNS name. It becomes the default for later invitations, including *--replace*.
+	An address of this machine with a port on which the hub does not listen causes a warning, and does not become the default.
+	Port 22 is refused if sshd listens there.
 
 *--valid* _DURATION_
 	The token's lifetime (default: 1h).

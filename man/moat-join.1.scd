@@ -8,7 +8,7 @@ moat-join - join a cluster as a member or client, or set up a tunnel
 
 *moat join* [_OPTION_ ...] _TOKEN_|*-*
 
-*moat join* [*--dir* _DIR_]
+*moat join* [*--dir* _DIR_] [*--name* _NAME_] [*--address* _HOST_[:_PORT_]]
 
 *moat join --renew* [*--follow* | *--endpoints* _URLS_] [*--dir* _DIR_]
 
@@ -54,6 +54,12 @@ while that user is logged in, unless *loginctl enable-linger* is set. Without a 
 
 The command verifies the hub's host key, enrols a new key, and starts *moat-tunnel@*_NAME_ (see *moat-tunnel*(1)).
 An ordinary user gets a user unit, with files in _~/.config/moat/tunnels_. Without systemd, or with *--dir*, the tunnel runs in the foreground.
+
+An enrolled device skips the enrolment, so a repeated command waits for an unreachable hub.
+
+The enrolment uses the proxy in *HTTPS_PROXY*, unless the hub is on loopback or matches *NO_PROXY*. The proxy is stored as *ProxyURL*.
+An enrolled device reads both variables only with *--address*; a match in *NO_PROXY* then removes the stored proxy.
+A client from *moat invite --ssh* cannot use a proxy that needs a login.
 
 ## Renewal
 
@@ -115,6 +121,10 @@ directory, and into those that the account has written with *--dir*. *moat-pki*(
 	With *--renew*, keep running, and renew whenever that is due.
 
 ## For a tunnel
+
+*--address* _HOST_[:_PORT_]
+	Reach the hub at this address. The default port is the current one. An enrolled device or client needs no token, keeps its key, and changes its
+	route only after a successful login. On a member's machine, select the tunnel with *--name*.
 
 *--to* [_HOST_:]_PORT_
 	The service to offer, for a token from *hub invite --listen*.

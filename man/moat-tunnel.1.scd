@@ -151,7 +151,7 @@ Connection
 	ProxyJump. Jump hosts inherit *ConnectTimeout*, but not *-i* or *-o*.
 
 	moat adds *ProxyURL* http|socks5://[_USER_:_PASSWORD_@]_HOST_[:_PORT_] for the first hop. In a file
-	shared with ssh, precede *ProxyURL* with *IgnoreUnknown ProxyURL*.
+	shared with ssh, precede *ProxyURL* with *IgnoreUnknown ProxyURL*. *--ssh-url* accepts a proxy as ssh://_USER_@_HOST_?proxy=_URL_.
 
 User keys
 	IdentityFile (OpenSSH, PEM or PKCS#8), CertificateFile, IdentitiesOnly, IdentityAgent,

@@ -41,7 +41,7 @@ static void check(struct slice text)
     for (size_t i = 0; i < t.reach.n; i++)
         check_plain(t.reach.v[i], "-_.:[]");
     must(t.inner_port == 0 && *tunnel_token_known_hosts(&t, &arena) &&
-         *tunnel_token_public_key(&t, &arena));
+         (*t.enrolled || *tunnel_token_public_key(&t, &arena)));
 }
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)

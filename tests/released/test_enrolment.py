@@ -4,7 +4,7 @@ import json
 import re
 
 import archive
-from enrolled import INNER, JOINED, Fleet, edit, key_of
+from enrolled import INNER, JOINED, Fleet, body_of, edit, key_of
 from harness import Scratch, check, same, test
 from sshlab import DISK, HOST_KEY, ask
 
@@ -49,6 +49,16 @@ def opens(scratch, version):
     lab.denies(key_of("gone"), "-W localhost:80", "Permission denied")
     lab.sh("moat share --revoke laptop --dir desk && moat tunnel remove laptop --dir laptop", "ann")
     same(list(lab.states()), ["desk", "ops", "web"])
+
+    lab.close()
+    lab.hub("ListenAddress 127.0.0.2")
+    lab.start("moat join --dir web --address 127.0.0.2", "ann").logs(JOINED)
+    same(ask(8001), b"a")
+    edit("desk", address="last.test:22", address_order=2)
+    edit("web", address="first.test:22", address_order=1)
+    same(body_of(lab.invite("web --replace"))["hub"], "last.test:22")
+    lab.sh("moat hub revoke desk")
+    same(body_of(lab.invite("web --replace"))["hub"], "last.test:22")
 
 
 for _version in archive.versions("enrolment"):

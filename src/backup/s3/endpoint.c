@@ -7,6 +7,7 @@
 #include "core/base/secret.h"
 #include "core/base/text.h"
 #include "core/base/value.h"
+#include "core/text/no_proxy.h"
 #include "core/text/percent.h"
 #include "core/text/url_split.h"
 
@@ -172,43 +173,9 @@ bool s3_endpoint_add_bucket(struct s3_endpoint *e, const char *bucket)
 
 /* ---- Proxies ---- */
 
-/* network is an IP address with an optional "/BITS". */
-static bool is_in_network(const struct s3_endpoint *e, struct slice network)
-{
-    uint8_t host[16];
-    uint8_t base[16];
-    size_t n = parse_ip(slice_str(e->host), host);
-    uint64_t bits = 8 * n;
-    if (n == 0 || parse_ip(slice_take_until(&network, '/'), base) != n ||
-        (network.n > 0 && value_digits(network, 10, 8 * n, &bits) != RC_OK))
-        return false;
-    for (size_t i = 0; i < bits; i++)
-        if ((host[i / 8] ^ base[i / 8]) & (0x80 >> i % 8))
-            return false;
-    return true;
-}
-
-static bool matches_exception(const struct s3_endpoint *e, struct slice entry)
-{
-    struct s3_endpoint named = {.tls = e->tls};
-    if (slice_is(entry, "*") || is_in_network(e, entry))
-        return true;
-    while (entry.n > 0 && (entry.p[0] == '*' || entry.p[0] == '.'))
-        entry = slice_skip(entry, 1);
-    if (!parse_host_port(entry, &named) || (url_split_host(entry).tail.n && named.port != e->port))
-        return false;
-    struct slice host = slice_str(e->host);
-    size_t n = strlen(named.host);
-    return slice_has_suffix(host, slice_str(named.host)) &&
-           (host.n == n || host.p[host.n - n - 1] == '.');
-}
-
 static bool is_in_list(const struct s3_endpoint *e, struct slice list)
 {
-    while (list.n > 0)
-        if (matches_exception(e, text_trim_blanks(slice_take_until(&list, ','))))
-            return true;
-    return false;
+    return no_proxy_matches(list, e->host, e->port);
 }
 
 bool s3_endpoint_is_local(const struct s3_endpoint *e)

@@ -31,7 +31,7 @@ const char setup_leave_about[] =
 /* clang-format off */
 #define FORMAT_FLAG {"write-out", FLAG_STRING, "simple", "output format: json, simple", 'w'}
 #define MEMBER_FLAGS                                                                               \
-    {"address", FLAG_STRING, NULL, "IP address or host name by which others reach this member"},   \
+    {"address", FLAG_STRING, NULL, "this member's IP address or host name, or a tunnel's hub"},   \
     {"behind-nat", FLAG_BOOL, NULL, "accept an --address that is forwarded to this machine"},      \
     {"client-port", FLAG_UINT, "2379", "port for clients"},                                        \
     {"leader-priority", FLAG_INT, "0", "preference for this member as the leader: -1000 to 1000"}, \

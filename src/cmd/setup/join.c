@@ -5,6 +5,7 @@
 #include "core/base/secret.h"
 #include "core/base/text.h"
 #include "core/cli/input.h"
+#include "setup/invite/hub_members.h"
 #include "setup/node/joining.h"
 #include "setup/profile/places.h"
 #include "setup/profile/renew.h"
@@ -75,6 +76,8 @@ static int renew(struct cli *cli)
         return cli_usage_error(cli, "--%s cannot be used with --renew", unfit);
     if (flag_changed(&cli->flags, "endpoints"))
         return renew_moved(cli, dir);
+    if (!dir)
+        hub_members_renew();
     if (!flag_bool(&cli->flags, "follow"))
         return report_renewal(dir, renew_all(dir, false));
     /* Files are replaced atomically. Process 1 of a container has no default action for these. */
@@ -148,9 +151,9 @@ static enum rc check_flags(struct joining *j)
 
 static enum rc join_tunnel(struct setup *s, const struct tunnel_token *token)
 {
-    static const char *const cluster_flags[] = {
-        "address",   "behind-nat",  "client-port", "leader-priority", "owner",
-        "peer-port", "ssh-hostkey", "ssh-id",      "ssh-url",         NULL};
+    static const char *const cluster_flags[] = {"behind-nat", "client-port", "leader-priority",
+                                                "owner",      "peer-port",   "ssh-hostkey",
+                                                "ssh-id",     "ssh-url",     NULL};
     const struct flag_value *listen = flag_strings(&s->cli->flags, "listen");
     const struct tunnel_join_options opt = {flag_given(&s->cli->flags, "to"),
                                             {(const char *const *)listen->list, listen->list_n}};
@@ -164,10 +167,9 @@ static enum rc join_tunnel(struct setup *s, const struct tunnel_token *token)
 
 static int join_through_hub(struct joining *j, const struct tunnel_token *token)
 {
-    static const char *const others[] = {
-        "address",   "behind-nat",  "client-port", "leader-priority",
-        "peer-port", "ssh-hostkey", "ssh-id",      "ssh-url",
-        "to",        NULL};
+    static const char *const others[] = {"behind-nat", "client-port", "leader-priority",
+                                         "peer-port",  "ssh-hostkey", "ssh-id",
+                                         "ssh-url",    "to",          NULL};
     struct setup *s = &j->s;
     const struct flag_value *listen = flag_strings(&s->cli->flags, "listen");
     if (first_given(s->cli, others))
@@ -185,13 +187,17 @@ static int start_again(struct cli *cli)
 {
     struct setup s = {
         .options = setup_options_of(&cli->flags), .cli = cli, .has_remote_members = true};
+    bool names_tunnel = s.options.address && s.options.name &&
+                        device_choose(&s, false, &(struct device){0}) == RC_OK;
+    if (names_tunnel) /* --address would otherwise move this machine's member */
+        return setup_end(&s, client_join_again(&s));
     int status = flag_changed(&cli->flags, "owner") ? JOIN_NO_MEMBER : join_again(&s);
     if (status != JOIN_NO_MEMBER)
         return status;
     if (flag_changed(&cli->flags, "leader-priority"))
         return cli_usage_error(cli, "--leader-priority needs a member's token");
     s = (struct setup){.options = setup_options_of(&cli->flags), .cli = cli};
-    enum rc rc = tunnel_join_again(&s);
+    enum rc rc = client_join_again(&s);
     if (rc != RC_NOT_FOUND || s.err.rc != RC_OK)
         return setup_end(&s, rc);
     setup_free(&s);

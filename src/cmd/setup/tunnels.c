@@ -35,7 +35,7 @@ const struct flag hub_invite_flags[] = {
     INVITATION_FLAGS,
     {"account", FLAG_STRING, NULL, "account of all enrolled keys (default: moat-tunnel, or yours)"},
     {"address", FLAG_STRING, NULL, "HOST[:PORT] by which the device reaches the hub"},
-    {"listen", FLAG_UINT, NULL, "the hub's port at which the device may offer a service"},
+    {"listen", FLAG_STRINGS, NULL, "the hub's port at which the device may offer a service"},
     {"publish", FLAG_BOOL, NULL, "make that port a real loopback port on the hub's machine"},
     {"reach", FLAG_STRINGS, NULL, "a device's name or HOST:PORT that the device may connect to"},
     {"share", FLAG_BOOL, NULL, "let the device invite guests with `moat share`"},
@@ -110,15 +110,24 @@ static enum rc invite(struct setup *s, const struct inviter_terms *terms)
     return s->err.rc;
 }
 
+static uint16_t parse_port(const char *text) /* returns 0 for anything else */
+{
+    struct flag_value v = {&(const struct flag){"listen", FLAG_UINT}};
+    bool is_port =
+        flag_value_set(&v, text, &(struct err){0}) == RC_OK && v.unsigned_number <= UINT16_MAX;
+    return is_port ? (uint16_t)v.unsigned_number : 0;
+}
+
 int moat_hub_invite(struct cli *cli)
 {
     const struct flag_values *f = &cli->flags;
+    const struct flag_value *listen = flag_strings(f, "listen");
     const struct flag_value *reach = flag_strings(f, "reach");
     struct setup s = {.options.dir = "", .cli = cli};
     struct inviter_terms t = common_terms(f, cli->args.n > 0 ? cli->args.v[0] : NULL);
     t.address = flag_given(f, "address");
     t.account = flag_given(f, "account");
-    t.listen = (uint16_t)flag_uint(f, "listen");
+    t.listen = listen->list_n > 0 ? parse_port(listen->list[0]) : 0;
     t.reach = (struct texts){(const char *const *)reach->list, reach->list_n};
     t.publishes = flag_bool(f, "publish");
     t.shares = flag_bool(f, "share");
@@ -126,8 +135,13 @@ int moat_hub_invite(struct cli *cli)
         return 2;
     if (cli->args.n + flag_bool(f, "list") != 1)
         return cli_usage_error(cli, "expected either the name of one device or --list");
-    if (flag_changed(f, "listen") && (t.listen == 0 || t.listen != flag_uint(f, "listen")))
+    if (flag_changed(f, "listen") && t.listen == 0)
         return cli_usage_error(cli, "--listen must be a port from 1 to 65535");
+    if (t.name && listen->list_n > 1)
+        return cli_usage_error(cli,
+                               "an invitation has only one --listen port; invite the device once "
+                               "for each port, as in: moat hub invite %s-2 --listen %s",
+                               t.name, listen->list[1]);
     if (t.name && t.listen == 0 && t.reach.n == 0 && !t.shares && !t.replaces)
         return cli_usage_error(
             cli, "specify the device's rights with --listen PORT, --reach NAME or --share");

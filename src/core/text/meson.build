@@ -10,6 +10,7 @@ lib = static_library(folder.underscorify(), files(
   'host_url.c',
   'json_lex.c',
   'json_write.c',
+  'no_proxy.c',
   'percent.c',
   'shell_quote.c',
   'time_span.c',

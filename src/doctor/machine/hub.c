@@ -1,5 +1,6 @@
 /* Examines a hub's files as `moat hub check` does, and surveys this machine's hubs. */
 #include "core/base/mem.h"
+#include "core/base/text.h"
 #include "core/os/disk.h"
 #include "doctor/machine/inner.h"
 #include "ssh/config/findings.h"
@@ -108,6 +109,31 @@ static void review(struct scan *s, struct hub_files *h)
     sshconf_findings_add(&h->q.survey.notes, s->report);
 }
 
+static void find_duplicates(struct scan *s, const struct hub_options *opt)
+{
+    static const struct diag_rule rule = {
+        "hub-key-duplicated", .rule = "each machine needs its own key", .warning = true};
+    AUTO(arena_fini) struct arena arena = {0};
+    AUTO(buf_fini) struct buf lines = {0};
+    if (hub_admin_request(opt->control, "duplicates", NULL, &lines, &(struct err){0}) != RC_OK)
+        return;
+    for (struct slice rest = buf_slice(&lines); rest.n > 0;) {
+        char addresses[ERR_TEXT_MAX];
+        const char *name = arena_string(&arena, slice_take_until(&rest, '\t'));
+        const char *guest = strchr(name, '/');
+        text_show(slice_take_until(&rest, '\n'), addresses, sizeof(addresses));
+        AUTO(mem_free_at)
+        char *fix =
+            guest ? edit_shell("moat share --with %s --replace  # on the sharing device", guest + 1)
+                  : edit_shell("moat hub invite %s --replace --control %s  # join on one machine, "
+                               "and invite the other under a new name",
+                               name, opt->control);
+        rule_report_add(
+            s->report, &rule, opt->state_dir,
+            arena_printf(&arena, "two machines use the key of %s, from %s", name, addresses), fix);
+    }
+}
+
 void hub_examine(struct scan *s, const struct program *p)
 {
     AUTO(hub_files_fini) struct hub_files h = {0};
@@ -119,6 +145,7 @@ void hub_examine(struct scan *s, const struct program *p)
     hub_options_complete(&usual);
     s->has_default_hub |= os_disk_is_same_file(usual.state_dir, h.q.opt.state_dir);
     review(s, &h);
+    find_duplicates(s, &h.q.opt);
     rule_report_checked(s->report, "the hub's configuration, policy and keys (%s)", h.config);
 }
 

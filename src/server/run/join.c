@@ -125,6 +125,11 @@ enum rc join_ask(const struct conf *conf, struct tls *tls, struct identity *id, 
     enum rc rc = remote_members_fetch(&(struct remote_members_query){conf, tls, ASK_MS}, &r, &why);
     if (rc == RC_FOREIGN)
         return err_set(err, rc, "%s", why.text);
+    if (rc == RC_TIMEOUT)
+        return err_set(err, rc,
+                       "cannot fetch cluster info from peer urls: %s; check that the member there "
+                       "is running and that no firewall blocks its port, and try again",
+                       why.text);
     if (rc != RC_OK)
         return err_set(
             err, rc,

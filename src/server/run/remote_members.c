@@ -54,6 +54,9 @@ static enum rc get(struct asking *a, const char *url, struct fetch_get_options p
     fetch_endpoint_parse(slice_str(url), &at);
     enum rc rc = fetch_get(&a->loop, &at, &page, a->deadline_ns, out, err);
     fetch_endpoint_fini(&at);
+    if (rc == RC_TIMEOUT)
+        return err_set(err, rc, "%s did not answer within %g s", url,
+                       a->query->timeout_ms / 1000.0);
     return rc;
 }
 

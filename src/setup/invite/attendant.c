@@ -131,6 +131,7 @@ enum rc attendant_step(struct attendant *a, struct err *err)
     if (rc == RC_OK)
         rc = step_connect(&s);
     if (rc == RC_OK) {
+        hub_members_attend(&s);
         rc = serve_invitations(&s);
         enum rc published = rc == RC_TIMEOUT || rc == RC_CANCELED ? rc : publish_all(&s);
         published = published == RC_OK ? heartbeat_send(&s) : published;

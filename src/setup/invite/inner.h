@@ -90,6 +90,9 @@ struct attendant {
     uint64_t rotation_pause_ms;
     uint64_t departures_seen; /* a hash of the record and the members at the last check */
     uint64_t departures_retry_ns;
+    uint64_t hubs_seen; /* a hash of the members and the hubs' clients at the last update */
+    uint64_t hubs_due_ns;
+    struct backoff hubs_backoff;
     size_t voters;
     size_t learners;
     struct invitations known;            /* as last reported */
@@ -189,6 +192,12 @@ enum rc copies_check_current(struct step *s, struct err *err);
 bool crl_numbers_are_known(struct step *s);
 /* Give each voter a second to apply the lists. Doctor reports a member that stays behind. */
 MUST_USE enum rc crl_numbers_await(struct step *s);
+
+/* ---- hub_members.c ---- */
+
+/* Pass s->members on to the hubs of the cluster's clients. A failure is reported as an event.
+ * The step must hold no lock, because `moat invite --ssh` takes the hub's lock first. */
+void hub_members_attend(struct step *s);
 
 /* ---- route.c ---- */
 

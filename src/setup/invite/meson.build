@@ -13,6 +13,7 @@ lib = static_library(folder.underscorify(), files(
   'grant.c',
   'greeting.c',
   'heartbeat.c',
+  'hub_members.c',
   'identity.c',
   'invitation.c',
   'issuers.c',

@@ -252,6 +252,7 @@ static enum rc enrol_at_hub(struct user_join *c)
         atomic_file_read(c->pending_ssh, &key, &s->err) != RC_OK)
         return s->err.rc;
     c->contents.ssh_key = arena_copy(&s->arena, buf_slice(&key));
+    c->contents.settings.ssh_url = s->options.ssh_url;
     s->options.ssh_id = c->pending_ssh;
     return RC_OK;
 }
@@ -370,6 +371,8 @@ int join_user(struct joining *j, const char *owner, struct joining_hub *hub)
     const char *old_id = output_machine_id(c.dir, &c.s->arena);
     if (!is_enrolled(&c, true))
         rc = enrol(&c);
+    else if (hub && hub->resume)
+        rc = hub->resume(hub, c.dir);
     joining_disconnect(j);
     if (rc == RC_OK)
         (void)unlink(c.pending_ssh);

@@ -20,6 +20,8 @@ struct joining_hub { /* the steps that a token from `moat invite --ssh` adds to 
     enum rc (*check)(struct joining_hub *hub, const char *dir, const struct account *owner);
     enum rc (*enrol)(struct joining_hub *hub, const char *key_file);
     enum rc (*start_tunnel)(struct joining_hub *hub, const char *dir, const struct account *owner);
+    /* Called instead of `enrol` if the token was already used for this directory. May be NULL. */
+    enum rc (*resume)(struct joining_hub *hub, const char *dir);
     struct texts listen; /* the tunnel's local addresses, which `check` sets */
 };
 

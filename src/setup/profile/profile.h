@@ -119,6 +119,7 @@ struct trust_bundle;
 MUST_USE enum rc profile_set_trust(const struct profile *p, const struct trust_bundle *b,
                                    bool approved, struct err *err);
 
+MUST_USE enum rc profile_set_ssh_url(const char *dir, const char *url, struct err *err);
 MUST_USE enum rc profile_set_tunnel(const char *dir, const char *config, struct err *err);
 /* Return the comma-separated URLs at which the tunnel listens, or "" if there is no tunnel. */
 const char *profile_tunnel_urls(const struct profile_settings *s, struct arena *arena);

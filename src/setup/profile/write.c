@@ -408,17 +408,29 @@ enum rc profile_set_trust(const struct profile *p, const struct trust_bundle *b,
     return rc == RC_OK ? replace_files(&d, files + first, ARRAY_LEN(files) - first, err) : rc;
 }
 
-enum rc profile_set_tunnel(const char *dir, const char *config, struct err *err)
+/* A NULL value keeps the setting. */
+static enum rc set_route(const char *dir, const char *url, const char *config, struct err *err)
 {
     AUTO(profile_fini) struct profile p = {0};
     AUTO(buf_fini) struct buf text = {0};
     AUTO(unlock_dir) struct locked_dir d = {.fd = -1};
     if (lock_dir(&d, dir, err) != RC_OK || profile_read(&p, dir, err) != RC_OK)
         return err->rc;
-    p.settings.tunnel = config;
+    p.settings.ssh_url = url ? url : p.settings.ssh_url;
+    p.settings.tunnel = config ? config : p.settings.tunnel;
     profile_format(&p.settings, &text);
     return replace_files(&d, &(struct new_file){PROFILE_SETTINGS_FILE, buf_slice(&text), 0644}, 1,
                          err);
+}
+
+enum rc profile_set_ssh_url(const char *dir, const char *url, struct err *err)
+{
+    return set_route(dir, url, NULL, err);
+}
+
+enum rc profile_set_tunnel(const char *dir, const char *config, struct err *err)
+{
+    return set_route(dir, NULL, config, err);
 }
 
 void profile_set_ca_dir(const char *dir, const char *cluster, const char *ca_dir)

@@ -33,6 +33,10 @@ enum rc client_invite(struct inviter *v, struct inviter_terms terms,
     if (inviter_prepare(v, &terms) != RC_OK)
         return s->err.rc;
     v->record.user = i->terms.user;
+    AUTO(token_fini) struct token inner = {0};
+    if (token_parse(slice_str(i->token), &inner, &s->err) != RC_OK)
+        return s->err.rc;
+    v->record.cluster = setup_text(s, "%s", inner.cluster);
     AUTO(mem_free_at) char *dir = realpath(v->hub.opt.state_dir, NULL);
     const char *hub_key = setup_text(s, "%s %s %s", i->id, v->record.name, dir);
     if (attendant_note_hub(ca, i->id, hub_key, &s->err) != RC_OK || inviter_commit(v) != RC_OK)

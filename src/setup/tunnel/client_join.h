@@ -10,6 +10,8 @@
 /* Like join_user. j->token is the parsed token->cluster. */
 int client_join(struct joining *j, const struct tunnel_token *token, struct texts listen,
                 const char *owner);
+/* Like tunnel_join_again, but --address also applies to a client directory that uses a hub. */
+MUST_USE enum rc client_join_again(struct setup *s);
 /* Remove a client directory's tunnel, if it has one. */
 MUST_USE enum rc client_remove_tunnel(struct setup *s, const struct profile *p);
 

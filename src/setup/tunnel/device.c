@@ -7,6 +7,7 @@
 #include "setup/node/store.h"
 #include "setup/profile/places.h"
 #include "setup/service/service.h"
+#include "setup/tunnel/route.h"
 #include "ssh/proto/private.h"
 
 #include <errno.h>
@@ -17,8 +18,7 @@
 #define SYSTEM_DIR   "/etc/moat/tunnels"
 #define SYSTEM_HOMES "/var/lib/moat-tunnel"
 /* Later releases recognize their files by this text, so it must not change. */
-#define MARK      "# Written by \"moat join\"."
-#define JUMP_HOST "hub.jump" /* no tunnel has a dot in its name */
+#define MARK "# Written by \"moat join\"."
 
 static enum rc find_dir(struct setup *s, struct device *d)
 {
@@ -62,6 +62,8 @@ enum rc device_open(struct setup *s, const char *name, struct device *d)
         return err_set(&s->err, RC_EXISTS,
                        "%s belongs to another tunnel, which `moat join` did not set up",
                        has_config ? d->config : d->key);
+    if (has_config)
+        route_read(s, d->config, &d->token);
     return RC_OK;
 }
 
@@ -115,53 +117,64 @@ enum rc device_read_key(const struct device *d, const char *path, struct pki_key
     return rc;
 }
 
-static void append_hub(const struct token_hub *hub, struct buf *out)
+const char *device_config(const struct device *d, const char *forwards)
 {
-    struct address a = tunnel_address(hub->address);
-    buf_printf(out, "HostName %s\nPort %u\nUser %s\n", a.name, a.port, hub->account);
+    struct setup *s = d->s;
+    const char *text = setup_text(
+        s,
+        MARK " To delete this tunnel, run: moat tunnel remove %s\n"
+             "IdentityFile \"%s\"\nIdentitiesOnly yes\nIdentityAgent none\nBatchMode yes\n"
+             "UserKnownHostsFile \"%s\"\nGlobalKnownHostsFile none\n"
+             "StrictHostKeyChecking yes\nUpdateHostKeys no\nExitOnForwardFailure yes\n"
+             "SessionType none\n\n%s%s",
+        d->name, d->key, d->known_hosts, route_config(s, &d->token), forwards ? forwards : "");
+    /* Keep the lines with other keywords, which the user has added. */
+    const char *replaced = setup_text(s, "%sIgnoreUnknown \nProxyURL \n%s", text,
+                                      forwards ? "LocalForward \nRemoteForward " : "");
+    for (struct slice rest = slice_str(d->text); rest.n > 0;) {
+        const char *line = arena_string(&s->arena, text_trim_space(slice_take_until(&rest, '\n')));
+        const char *keyword = setup_text(s, "\n%.*s ", (int)strcspn(line, " \t="), line);
+        if (*line && !strstr(line, MARK) && !strcasestr(replaced, keyword))
+            text = setup_text(s, "%s%s\n", text, line);
+    }
+    return text;
 }
 
-static void append_config(const struct device *d, const char *forwards, struct buf *out)
+/* The configuration has a proxy's password, which only the tunnel's account may read. */
+static enum rc share_with_account(const struct device *d)
 {
-    const struct tunnel_token *t = &d->token;
-    buf_printf(out,
-               MARK " To delete this tunnel, run: moat tunnel remove %s\n"
-                    "IdentityFile \"%s\"\nIdentitiesOnly yes\nIdentityAgent none\nBatchMode yes\n"
-                    "UserKnownHostsFile \"%s\"\nGlobalKnownHostsFile none\n"
-                    "StrictHostKeyChecking yes\nUpdateHostKeys no\nExitOnForwardFailure yes\n"
-                    "SessionType none\n\n%s",
-               d->name, d->key, d->known_hosts, *t->inviter ? "Host " JUMP_HOST "\n" : "");
-    append_hub(&t->hub, out);
-    if (*t->inviter) {
-        buf_printf(out, "\nHost * !" JUMP_HOST "\nProxyJump " JUMP_HOST "\nHostKeyAlias %s.share\n",
-                   t->inviter);
-        append_hub(&t->inner, out);
-    }
-    buf_append_str(out, forwards);
+    if (d->account.uid != 0 &&
+        (chown(d->config, 0, d->account.gid) != 0 || chmod(d->config, 0640) != 0))
+        return err_set(&d->s->err, RC_IO, "cannot let %s read %s: %s", d->account.name, d->config,
+                       strerrordesc_np(errno));
+    return RC_OK;
 }
 
 enum rc device_write(struct device *d, const char *forwards)
 {
     AUTO(atomic_file_set_fini) struct atomic_file_set files = {0};
     AUTO(buf_fini) struct buf json = {0};
-    AUTO(buf_fini) struct buf config = {0};
+    const char *config = device_config(d, forwards);
+    bool is_secret = strchr(d->token.proxy, '@');
     struct setup *s = d->s;
-    d->token.seed = "";
+    d->token.seed = d->token.enrolled = "";
     tunnel_token_write_json(&d->token, &json);
-    append_config(d, forwards, &config);
-    s->changed |= !slice_is(buf_slice(&config), d->text);
-    d->text = arena_string(&s->arena, buf_slice(&config));
+    s->changed |= strcmp(config, d->text) != 0;
+    d->text = config;
     /* The record comes first, because a configuration without one counts as written by hand. */
     const char *const paths[] = {d->record, d->known_hosts, d->config};
-    const struct slice texts[] = {buf_slice(&json),
-                                  slice_str(tunnel_token_known_hosts(&d->token, &s->arena)),
-                                  buf_slice(&config)};
+    const struct slice texts[] = {buf_slice(&json), slice_str(route_known_hosts(s, &d->token)),
+                                  slice_str(config)};
     mode_t mask = umask(022); /* the service's account reads these files */
     enum rc rc = RC_OK;
     for (size_t i = 0; rc == RC_OK && i < ARRAY_LEN(paths); i++)
-        rc = atomic_file_set_add(&files, paths[i], texts[i], ATOMIC_FILE_PUBLIC, &s->err);
+        rc = atomic_file_set_add(
+            &files, paths[i], texts[i],
+            is_secret && paths[i] == d->config ? ATOMIC_FILE_SECRET : ATOMIC_FILE_PUBLIC, &s->err);
     umask(mask);
-    return rc == RC_OK ? atomic_file_set_commit(&files, &s->err) : rc;
+    if (rc == RC_OK)
+        rc = atomic_file_set_commit(&files, &s->err);
+    return rc == RC_OK && is_secret ? share_with_account(d) : rc;
 }
 
 enum rc device_delete(const struct device *d)

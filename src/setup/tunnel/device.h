@@ -18,7 +18,7 @@ struct device {
     const char *dir, *config, *known_hosts, *record;
     const char *home, *key;
     const char *share;         /* the state directory of the hub that `moat share` runs */
-    struct tunnel_token token; /* from `record` */
+    struct tunnel_token token; /* from `record`, with the route of `config` */
     const char *text;          /* of `config`; "" if there is none */
 };
 
@@ -32,8 +32,10 @@ MUST_USE enum rc device_choose(struct setup *s, bool shares, struct device *d);
 MUST_USE enum rc device_make_dirs(const struct device *d);
 /* Read an Ed25519 key in the home directory. */
 MUST_USE enum rc device_read_key(const struct device *d, const char *path, struct pki_key **out);
-/* Write d->token and its configuration, with these lines of ssh_config for the forwards. Sets
- * d->s->changed if the configuration has changed. */
+/* Return the configuration for d->token, with these lines of ssh_config for the forwards. NULL
+ * keeps the current forwards. */
+const char *device_config(const struct device *d, const char *forwards);
+/* Write d->token and that configuration. Sets d->s->changed if the configuration has changed. */
 MUST_USE enum rc device_write(struct device *d, const char *forwards);
 MUST_USE enum rc device_delete(const struct device *d);
 

@@ -5,6 +5,7 @@
 #include "core/base/wr.h"
 #include "net/io/blocking.h"
 #include "net/io/loop.h"
+#include "setup/tunnel/route.h"
 #include "ssh/client/keyring.h"
 #include "ssh/client/link.h"
 #include "ssh/client/url.h"
@@ -22,7 +23,7 @@ struct call {
     struct setup *s;
     struct blocking_loop loop;
     struct link *link; /* NULL once it has closed */
-    bool has_news;
+    bool has_news, has_proxy;
     enum rc closed_rc;
     const char *text; /* of the reply, or why the link has closed */
     int reply;        /* an enum enrol_reply, or -1 */
@@ -63,20 +64,39 @@ static void await(struct call *c, uint32_t ms)
     io_loop_run_until(c->loop.io, ms, has_news, c);
 }
 
-/* The SSH client reads keys from files, and a token must not reach the disk. */
-static enum rc resolve(struct setup *s, const struct token_hub *hub, const struct pki_key *key,
-                       int *fd, struct sshconf_host **out)
+/* The SSH client reads files, and a token must not reach the disk. Returns the path, or NULL. */
+static const char *memory_file(struct setup *s, struct slice text, int *fd)
+{
+    *fd = memfd_create("enrolment", MFD_CLOEXEC);
+    if (*fd >= 0 && fchmod(*fd, 0600) == 0 && fd_write_all(*fd, text) == RC_OK)
+        return setup_text(s, "/proc/self/fd/%d", *fd);
+    err_set(&s->err, RC_IO, "cannot create a file in memory for the SSH client");
+    return NULL;
+}
+
+static enum rc resolve(struct setup *s, const struct exchange *x, struct sshconf_host **out)
+{
+    AUTO(fd_close_at) int fd = -1;
+    const char *options[] = {"BatchMode=yes",           "IdentityAgent=none",
+                             "ClearAllForwardings=yes", "StrictHostKeyChecking=yes",
+                             "UpdateHostKeys=no",       "ControlPath=none"};
+    const struct sshconf_query query = {x->jump ? "inner" : ROUTE_HUB,
+                                        .file = memory_file(s, slice_str(x->config), &fd),
+                                        .options = {options, ARRAY_LEN(options)}};
+    return query.file ? sshconf_host_resolve(&query, &s->arena, out, &s->err) : RC_IO;
+}
+
+static enum rc use_keys(struct setup *s, struct sshconf_host *host, const struct token_hub *hub,
+                        const struct pki_key *key, int *fd)
 {
     AUTO(secret_buf_fini) struct buf text = {0};
-    const char *options[] = {"BatchMode=yes", "IdentityAgent=none"};
     ssh_private_write(key, "", &text);
-    *fd = memfd_create("key", MFD_CLOEXEC);
-    if (*fd < 0 || fchmod(*fd, 0600) != 0 || fd_write_all(*fd, buf_slice(&text)) != RC_OK)
-        return err_set(&s->err, RC_IO, "cannot create a file in memory for the SSH key");
-    const struct tunnel_url url = {setup_text(s, "%s@%s", hub->account, hub->address), hub->key,
-                                   setup_text(s, "/proc/self/fd/%d", *fd)};
-    const struct sshconf_query more = {.options = {options, ARRAY_LEN(options)}};
-    return tunnel_url_resolve(&url, &more, &s->arena, out, &s->err);
+    const char *path = memory_file(s, buf_slice(&text), fd);
+    if (!path)
+        return RC_IO;
+    tunnel_use_identity(host, path, &s->arena);
+    host->pinned_host_key = hub->key;
+    return RC_OK;
 }
 
 static enum rc explain_closing(const struct call *c, const struct exchange *x, const char *who)
@@ -87,12 +107,16 @@ static enum rc explain_closing(const struct call *c, const struct exchange *x, c
                        "the host key of %s differs from the invitation's (%s), so no login was "
                        "tried. Another machine has this address, or the host key has changed",
                        who, enrol_fingerprint(x->hub->key, &c->s->arena));
-    if (c->closed_rc == RC_PERMISSION)
+    if (c->closed_rc == RC_PERMISSION && strstr(c->text, "Permission denied")) /* not the proxy */
         return err_set(
             err, RC_PERMISSION,
             "%s denied the login: the invitation has expired, or was revoked or replaced", who);
     if (x->jump)
         return err_set(err, RC_CLOSED, "%s is offline: %s", who, c->text);
+    setup_advise(c->s, "If this machine reaches the hub by another address, give it to `moat join` "
+                       "with --address HOST[:PORT].");
+    setup_advise(c->s, c->has_proxy ? "To connect without the proxy, set NO_PROXY='*'."
+                                    : "To connect through a proxy, set HTTPS_PROXY.");
     return err_set(err, RC_CLOSED, "cannot reach %s: %s", who, c->text);
 }
 
@@ -133,13 +157,19 @@ enum rc exchange_run(struct setup *s, struct exchange *x)
     const char *who =
         x->jump ? "the sharing machine" : setup_text(s, "the hub at %s", x->hub->address);
     struct sshconf_host *host = NULL;
-    struct sshconf_host *jump = NULL;
+    struct sshconf_host jump = {0};
     struct call c = {s};
-    if (resolve(s, x->hub, x->signer, &signer_fd, &host) != RC_OK || !host ||
-        (x->jump && resolve(s, x->jump, x->key, &key_fd, &jump) != RC_OK) ||
+    if (resolve(s, x, &host) != RC_OK)
+        return s->err.rc;
+    if (x->jump) {
+        jump = *host->jump;
+        host->jump = &jump;
+    }
+    if (use_keys(s, host, x->hub, x->signer, &signer_fd) != RC_OK ||
+        (x->jump && use_keys(s, &jump, x->jump, x->key, &key_fd) != RC_OK) ||
         blocking_loop_init(&c.loop, &s->err) != RC_OK)
         return s->err.rc;
-    host->jump = jump;
+    c.has_proxy = host->proxy_url;
     struct keyring *keyring = keyring_new();
     c.link = link_open(&(struct link_options){c.loop.io, host, keyring, &ops, &c});
     while (!has_news(&c)) /* the link has its own timeouts */

@@ -1,5 +1,5 @@
 /* exchange - logs in to a hub of a token, and sends one enrolment request. Only the token's host
- * key is trusted, and no ssh_config, known_hosts file or agent is used. */
+ * key is trusted, and no known_hosts file or agent is used. */
 #ifndef MOAT_SETUP_TUNNEL_EXCHANGE_H
 #define MOAT_SETUP_TUNNEL_EXCHANGE_H
 
@@ -8,6 +8,7 @@
 #include "ssh/enrol/request.h"
 
 struct exchange {
+    const char *config; /* the text of the tunnel's ssh_config, with the route */
     const struct token_hub *hub;
     const struct token_hub *jump;  /* the hub through which `hub` is reached, or NULL */
     const struct pki_key *signer;  /* logs in to `hub` */

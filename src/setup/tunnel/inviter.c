@@ -1,12 +1,11 @@
 #include "setup/tunnel/inviter.h"
 
-#include "core/base/ip.h"
 #include "core/base/secret.h"
 #include "core/env/env.h"
 #include "core/os/atomic_file.h"
 #include "core/os/clock.h"
 #include "core/os/lock.h"
-#include "setup/node/host.h"
+#include "setup/tunnel/hub_address.h"
 #include "setup/tunnel/local_hub.h"
 #include "setup/tunnel/rights.h"
 #include "ssh/config/public_key.h"
@@ -105,36 +104,11 @@ static enum rc choose_host_key(struct inviter *v)
     return RC_OK;
 }
 
-/* Return the given address, or else the replaced record's, or else the last one that was given. */
-static const char *recall_address(struct inviter *v, const char *given)
+static bool changes_only_reach(const struct inviter_terms *t, const struct enrol_record *old)
 {
-    const struct enrol_record *last = &v->record;
-    for (size_t i = 0; (given || !*v->record.address) && i < v->store.records.n; i++)
-        if (v->store.records.v[i].address_order > last->address_order)
-            last = &v->store.records.v[i];
-    v->record.address_order = last->address_order + (given != NULL);
-    return given ? given : *last->address ? last->address : NULL;
-}
-
-static enum rc choose_address(struct inviter *v, const char *given,
-                              const struct sshconf_listen *listen)
-{
-    struct setup *s = v->s;
-    const char *host = given ? given : listen->host;
-    bool is_any = strcmp(host, "0.0.0.0") == 0 || strcmp(host, "::") == 0;
-    char text[ADDRESS_TEXT_MAX];
-    struct address a;
-    if (is_any && host_choose_address(s, &host) != RC_OK)
-        return s->err.rc;
-    if (!enrol_address_parse(host, &a) &&
-        !enrol_address_parse(
-            setup_text(s, ip_is_address(host) && strchr(host, ':') ? "[%s]:%u" : "%s:%u", host,
-                       listen->port),
-            &a))
-        return err_set(&s->err, RC_INVALID, "invalid --address \"%s\": expected HOST[:PORT]", host);
-    address_tidy(&a);
-    v->token.hub.address = v->record.address = setup_text(s, "%s", address_format(&a, text));
-    return RC_OK;
+    return *old->key && !old->shares && t->reach.n > 0 && !t->replaces && !t->key_file &&
+           !t->is_guest &&
+           (t->listen == 0 || (t->listen == old->listen && t->publishes == old->publishes));
 }
 
 static enum rc begin_record(struct inviter *v, const struct inviter_terms *terms)
@@ -147,6 +121,13 @@ static enum rc begin_record(struct inviter *v, const struct inviter_terms *terms
     for (unsigned n = 2; terms->invitation && old && !enrol_has_expired(old, now_s); n++) {
         name = setup_text(s, "%s-%u", terms->name, n);
         old = enrol_find(&v->store.records, name);
+    }
+    if (old && !enrol_has_expired(old, now_s) && changes_only_reach(terms, old)) {
+        *r = *old;
+        r->until_s = terms->for_s > 0 ? now_s + terms->for_s : r->until_s;
+        v->former_rights = enrol_describe(old, &s->arena);
+        v->token.enrolled = enrol_fingerprint(r->key, &s->arena);
+        return RC_OK;
     }
     bool has_visitors = false; /* only --replace passes them on, even after the expiry */
     for (size_t i = 0; old && i < v->store.records.n; i++)
@@ -190,9 +171,10 @@ static enum rc check_before_start(struct inviter *v, const struct inviter_terms 
 {
     if (v->may_start && !hub_admin_finds_hub(v->hub.opt.control) && inviter_open(v) == RC_OK &&
         begin_record(v, terms) == RC_OK && rights_take_terms(v, terms) == RC_OK && terms->address)
-        (void)choose_address(v, terms->address, &(struct sshconf_listen){.port = 1});
+        (void)!hub_address_check(v, terms);
     enrol_store_close(&v->store);
     v->token = (struct tunnel_token){0};
+    v->former_rights = NULL;
     return v->s->err.rc;
 }
 
@@ -205,7 +187,7 @@ enum rc inviter_prepare(struct inviter *v, const struct inviter_terms *terms)
     if (inviter_read_key(v, terms) != RC_OK || check_before_start(v, terms) != RC_OK ||
         load_hub(v) != RC_OK || begin_record(v, terms) != RC_OK ||
         rights_assign(v, terms) != RC_OK || choose_host_key(v) != RC_OK ||
-        choose_address(v, recall_address(v, terms->address), v->hub.server->listens) != RC_OK)
+        hub_address_choose(v, terms) != RC_OK)
         return s->err.rc;
     v->token.name = r->name;
     v->token.expires_s = r->expires_s;
@@ -270,9 +252,10 @@ static void announce_revoked(struct inviter *v, const struct enrol_records *revo
 enum rc inviter_commit(struct inviter *v)
 {
     AUTO(enrol_records_fini) struct enrol_records old = {0};
-    take_out(&v->store.records, v->record.name, &old);
+    if (!v->former_rights)
+        take_out(&v->store.records, v->record.name, &old);
     enrol_put(&v->store.records, v->record);
-    if (enrol_store_save(&v->store, &v->s->err) != RC_OK)
+    if (hub_address_save(v) != RC_OK || enrol_store_save(&v->store, &v->s->err) != RC_OK)
         return v->s->err.rc;
     announce_revoked(v, &old);
     announce(v, v->given_key ? AUDIT_ENROL : AUDIT_INVITE, &v->record);

@@ -17,6 +17,7 @@ struct inviter_terms { /* What was not given is NULL or 0. */
     uint16_t listen;
     struct texts reach; /* NAME, PORT or HOST:PORT */
     bool publishes, shares, replaces;
+    bool is_guest; /* for the hub of `moat share`, whose address is a tunnel endpoint */
     int64_t valid_s, for_s;
 };
 
@@ -28,7 +29,10 @@ struct inviter {
     const char *given_key;
     /* inviter_prepare sets these. */
     struct enrol_record record;
-    struct tunnel_token token; /* without a seed if a key was given */
+    struct tunnel_token token; /* without a seed if a key was given or is kept */
+    const char *former_rights; /* set if the name keeps its key, and gets other destinations */
+    const char *new_default;   /* the default address to store, or NULL */
+    bool is_detected;          /* the token's address is from a network interface */
 };
 
 /* Takes over `opt`, which must be completed. Call inviter_fini afterwards. */

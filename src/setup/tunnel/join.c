@@ -2,15 +2,20 @@
 
 #include "core/base/fd.h"
 #include "core/base/fnv.h"
+#include "core/base/text.h"
 #include "core/os/atomic_file.h"
 #include "core/os/lock.h"
 #include "core/text/json_write.h"
 #include "setup/node/install.h"
 #include "setup/node/ports.h"
 #include "setup/node/store.h"
+#include "setup/profile/profile.h"
 #include "setup/tunnel/exchange.h"
+#include "setup/tunnel/route.h"
 #include "setup/tunnel/service.h"
+#include "setup/tunnel/unused_server.h"
 #include "ssh/hub/keygen.h"
+#include "ssh/proto/key.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -25,6 +30,7 @@ struct join {
     struct device device;
     bool is_repeated;     /* the device's files are from this token */
     const char *forwards; /* lines of ssh_config */
+    const char *config;   /* the text with which the enrolment connects */
     const char *to;
     struct texts listen;
     struct slice key;
@@ -54,8 +60,61 @@ static enum rc open_device(struct join *j)
             setup_command(s, "name",
                           *j->token.inviter ? j->token.inviter : setup_text(s, "%s-2", name)));
     }
+    if (old->name && *j->token.enrolled)
+        j->token.id = old->id;
     j->is_repeated = rc == RC_OK && old->name && strcmp(old->id, j->token.id) == 0;
     return rc;
+}
+
+/* A token without a secret only changes the forwards of the device that has its key. */
+static enum rc check_enrolled(struct join *j)
+{
+    AUTO(buf_fini) struct buf blob = {0};
+    struct setup *s = j->s;
+    struct pki_key *key = NULL;
+    if (j->is_repeated && device_read_key(&j->device, j->device.key, &key) == RC_OK)
+        ssh_key_write(key, &blob);
+    pki_key_free(key);
+    if (blob.n > 0 &&
+        strcmp(enrol_fingerprint(enrol_key_text(buf_slice(&blob), &s->arena), &s->arena),
+               j->token.enrolled) == 0)
+        return RC_OK;
+    setup_advise(s, "Run the command on that device, with the --dir and --name of its first join.");
+    setup_advise(s, "To enrol this machine instead, run on the hub: moat hub invite %s --replace",
+                 j->token.name);
+    return err_set(&s->err, RC_INVALID,
+                   "this token changes the enrolled device %s, whose key is not in %s",
+                   j->token.name, j->device.dir);
+}
+
+/* An enrolled device keeps its route unless --address is given. */
+static enum rc choose_route(struct join *j)
+{
+    struct device next = j->device;
+    if (next.token.name && !*j->token.proxy)
+        j->token.proxy = next.token.proxy;
+    if (j->is_repeated)
+        j->token.hub.address = next.token.hub.address;
+    if ((!j->is_repeated || j->s->options.address) && route_choose(j->s, &j->token) != RC_OK)
+        return j->s->err.rc;
+    next.token = j->token;
+    j->config = device_config(&next, "");
+    return RC_OK;
+}
+
+/* For a token that changes an enrolled device, return this machine's side of a current forward. */
+static const char *current_local(const struct join *j, const char *remote)
+{
+    for (struct slice rest = slice_str(j->device.text); *j->token.enrolled && rest.n > 0;) {
+        struct slice to = slice_take_until(&rest, '\n');
+        struct slice keyword = slice_take_until(&to, ' ');
+        struct slice from = slice_take_until(&to, ' ');
+        if (slice_is(keyword, "LocalForward") && slice_is(to, remote))
+            return arena_string(&j->s->arena, from);
+        if (slice_is(keyword, "RemoteForward") && slice_is(from, remote))
+            return arena_string(&j->s->arena, to);
+    }
+    return NULL;
 }
 
 static enum rc parse_local(struct setup *s, const char *flag, const char *given, const char **out)
@@ -110,7 +169,8 @@ static enum rc plan_forwards(struct join *j, const struct tunnel_join_options *o
     struct setup *s = j->s;
     const struct tunnel_token *t = &j->token;
     bool offers = t->listen > 0 && !t->shares;
-    if (offers && !opt->to)
+    const char *to = opt->to ? opt->to : current_local(j, setup_text(s, "%d", (int)t->listen));
+    if (offers && !to)
         return err_set(&s->err, RC_INVALID,
                        "this token offers a service of this machine as port %d of the hub; name "
                        "the service with --to PORT or --to HOST:PORT",
@@ -122,14 +182,13 @@ static enum rc plan_forwards(struct join *j, const struct tunnel_join_options *o
         return err_set(&s->err, RC_INVALID,
                        "--listen has more ports than the token has addresses to reach (%zu)",
                        t->reach.n);
-    enum rc rc = offers ? parse_local(s, "to", opt->to, &j->to) : RC_OK;
+    enum rc rc = offers ? parse_local(s, "to", to, &j->to) : RC_OK;
     j->forwards = offers ? setup_text(s, "RemoteForward %d %s\n", (int)t->listen, j->to) : "";
-    for (size_t i = 0; rc == RC_OK && i < t->reach.n; i++)
-        rc = add_local_forward(j,
-                               i < opt->listen.n
-                                   ? opt->listen.v[i]
-                                   : setup_text(s, "%u", tunnel_token_local_port(t, i)),
-                               t->reach.v[i]);
+    for (size_t i = 0; rc == RC_OK && i < t->reach.n; i++) {
+        const char *local = i < opt->listen.n ? opt->listen.v[i] : current_local(j, t->reach.v[i]);
+        rc = add_local_forward(
+            j, local ? local : setup_text(s, "%u", tunnel_token_local_port(t, i)), t->reach.v[i]);
+    }
     return rc;
 }
 
@@ -142,7 +201,7 @@ static enum rc enrol_at(struct setup *s, struct exchange *x, bool is_new)
     if (rc != RC_PERMISSION || is_new)
         return rc;
     setup_forget(s);
-    return exchange_run(s, &(struct exchange){x->hub, x->jump, x->key, x->key});
+    return exchange_run(s, &(struct exchange){x->config, x->hub, x->jump, x->key, x->key});
 }
 
 /* *is_new says that no hub knows the key, before and after. */
@@ -152,10 +211,11 @@ static enum rc enrol_key(struct join *j, const struct pki_key *key, bool *is_new
     const struct tunnel_token *t = &j->token;
     struct pki_key *signer = tunnel_token_key(t);
     struct enrol_request request = {ENROL_JOIN};
-    struct exchange x = {&t->hub, NULL, signer, key, &request};
+    struct exchange x = {j->config, &t->hub, NULL, signer, key, &request};
     enum rc rc = enrol_at(s, &x, *is_new);
     if (rc == RC_OK && *t->inviter)
-        rc = enrol_at(s, &(struct exchange){&t->inner, &t->hub, signer, key, &request}, *is_new);
+        rc = enrol_at(s, &(struct exchange){j->config, &t->inner, &t->hub, signer, key, &request},
+                      *is_new);
     pki_key_free(signer);
     *is_new = *is_new && !x.may_be_done;
     if (rc == RC_CLOSED || rc == RC_IO) {
@@ -171,6 +231,19 @@ static enum rc enrol_key(struct join *j, const struct pki_key *key, bool *is_new
         setup_advise(s, "  moat %s %s --replace", *t->inviter ? "share --with" : "hub invite",
                      t->name);
     }
+    return rc;
+}
+
+/* A mistyped address must not cut off a device that is reachable only through its tunnel. */
+static enum rc try_new_route(struct join *j, const struct pki_key *key)
+{
+    const struct tunnel_token *old = &j->device.token;
+    if (strcmp(old->hub.address, j->token.hub.address) == 0 &&
+        strcmp(old->proxy, j->token.proxy) == 0)
+        return RC_OK;
+    enum rc rc = exchange_run(j->s, &(struct exchange){j->config, &j->token.hub, .signer = key});
+    if (rc != RC_OK)
+        setup_advise(j->s, "This machine keeps its route to %s.", old->hub.address);
     return rc;
 }
 
@@ -190,8 +263,10 @@ static enum rc put_key(const struct device *d, const char *from, const char *pat
 static enum rc store_files(struct join *j)
 {
     struct device *d = &j->device;
-    if (j->is_repeated && d->token.inner_port > 0) /* `moat share` has written the forward */
-        return RC_OK;
+    if (j->is_repeated && d->token.inner_port > 0) { /* `moat share` has written the forward */
+        j->token.inner_port = d->token.inner_port;
+        j->forwards = NULL;
+    }
     if (d->token.name && !j->is_repeated) {
         if (tunnel_service_stop(d) != RC_OK)
             return j->s->err.rc;
@@ -227,7 +302,7 @@ static enum rc enrol(struct join *j)
     if (rc == RC_OK)
         rc = device_read_key(d, is_pending ? pending : d->key, &key);
     if (rc == RC_OK)
-        rc = enrol_key(j, key, &is_new);
+        rc = j->is_repeated ? try_new_route(j, key) : enrol_key(j, key, &is_new);
     if (rc == RC_OK)
         rc = store_files(j);
     if (rc == RC_OK && is_pending)
@@ -279,8 +354,44 @@ static void report(void *arg)
     output_finish(&w);
 }
 
+/* Point the forwards of an etcd client that lead to removed members at current ones. */
+static enum rc follow_members(struct join *j)
+{
+    AUTO(profile_fini) struct profile p = {0};
+    struct device *d = &j->device;
+    struct setup *s = j->s;
+    struct texts reach = {0};
+    const char *before = d->text;
+    if (!*d->token.client_dir || profile_read(&p, d->token.client_dir, NULL) != RC_OK)
+        return RC_OK;
+    const struct profile_settings *now = &p.settings;
+    for (size_t i = 0; i < d->token.reach.n; i++) {
+        const char *target = d->token.reach.v[i];
+        const char *at = strstr(d->text, setup_text(s, " %s\n", target));
+        bool is_gone = !endpoints_contain(now->endpoints, now->endpoints_n, slice_str(target)) &&
+                       !profile_knows_learner(now, slice_str(target));
+        for (size_t k = 0; at && is_gone && k < now->endpoints_n; k++) {
+            const char *next = (const char *)now->endpoints[k].p + strlen("https://");
+            if (!enrol_address_parse(next, &(struct address){0}) ||
+                strstr(d->text, setup_text(s, " %s\n", next)))
+                continue;
+            d->text =
+                setup_text(s, "%.*s %s%s", (int)(at - d->text), d->text, next, strchr(at, '\n'));
+            target = next;
+            s->changed = true;
+            break;
+        }
+        texts_add(&reach, &s->arena, target);
+    }
+    d->token.reach = reach;
+    return d->text == before ? RC_OK : device_write(d, NULL);
+}
+
 static enum rc start(struct join *j)
 {
+    if (follow_members(j) != RC_OK)
+        return j->s->err.rc;
+    unused_server_report(&j->device);
     if (strstr(j->device.text, "Forward "))
         return tunnel_service_run(&j->device, tunnel_service_choose(&j->device), report, j);
     report(j);
@@ -291,9 +402,12 @@ enum rc tunnel_join(struct setup *s, const struct tunnel_token *token,
                     const struct tunnel_join_options *opt)
 {
     struct join j = {s, *token, .key = opt->key};
-    j.token.id = setup_text(
-        s, "%016" PRIx64, fnv_hash(FNV_SEED, slice_str(tunnel_token_public_key(token, &s->arena))));
+    if (!*token->enrolled)
+        j.token.id =
+            setup_text(s, "%016" PRIx64,
+                       fnv_hash(FNV_SEED, slice_str(tunnel_token_public_key(token, &s->arena))));
     if ((install_is_needed(s) && install_services(s) != RC_OK) || open_device(&j) != RC_OK ||
+        (*token->enrolled && check_enrolled(&j) != RC_OK) || choose_route(&j) != RC_OK ||
         plan_forwards(&j, opt) != RC_OK || device_make_dirs(&j.device) != RC_OK ||
         enrol(&j) != RC_OK)
         return s->err.rc;
@@ -314,7 +428,7 @@ enum rc tunnel_check(struct setup *s, const struct tunnel_token *token,
 
 enum rc tunnel_enrol(struct setup *s, const struct tunnel_token *token, const char *file)
 {
-    struct join j = {s, *token, {s}};
+    struct join j = {s, *token, {s}, .config = route_config(s, token)};
     struct pki_key *key = NULL;
     bool is_new = access(file, F_OK) != 0;
     if (put_key(&j.device, NULL, file) == RC_OK &&
@@ -333,6 +447,10 @@ enum rc tunnel_join_again(struct setup *s)
     if (rc == RC_OK && access(j.device.key, F_OK) != 0)
         return err_set(&s->err, RC_INVALID, "%s is missing; repeat `moat join` with the token",
                        j.device.key);
+    j.token = j.device.token;
+    j.is_repeated = true;
+    if (rc == RC_OK && s->options.address && (choose_route(&j) != RC_OK || enrol(&j) != RC_OK))
+        return s->err.rc;
     return rc == RC_OK ? start(&j) : rc;
 }
 

@@ -21,7 +21,8 @@ MUST_USE enum rc tunnel_check(struct setup *s, const struct tunnel_token *token,
                               struct texts *listen);
 /* Only enrol the key in a file, which is created if it is missing. */
 MUST_USE enum rc tunnel_enrol(struct setup *s, const struct tunnel_token *token, const char *file);
-/* Start the tunnel that has joined here. Returns RC_NOT_FOUND, without a message, if none has. */
+/* Start the tunnel that has joined here, after applying --address. Returns RC_NOT_FOUND, without a
+ * message, if none has. */
 MUST_USE enum rc tunnel_join_again(struct setup *s);
 MUST_USE enum rc tunnel_remove(struct setup *s, const char *name);
 

@@ -66,7 +66,8 @@ void print_invitation(struct inviter *v, const char *key_file)
     AUTO(buf_fini) struct buf json = {0};
     struct setup *s = v->s;
     const struct enrol_record *r = &v->record;
-    bool needs_target = r->listen > 0 && !r->shares;
+    key_file = key_file || *r->token ? key_file : ""; /* an earlier command gave the key */
+    bool needs_target = r->listen > 0 && !r->shares && (key_file || !v->former_rights);
     const char *token = key_file ? "" : tunnel_token_text(&v->token, &s->arena);
     const char *hosts = tunnel_token_known_hosts(&v->token, &s->arena);
     const char *command =
@@ -80,13 +81,23 @@ void print_invitation(struct inviter *v, const char *key_file)
         output_finish(&w);
         return;
     }
-    setup_say("%s %s at the hub %s: %s%s%s.", key_file ? "Enrolled" : "Invited", r->name,
-              v->token.hub.address, enrol_describe(r, &s->arena), r->until_s ? ", until " : "",
-              date_text(s, r->until_s));
+    setup_say("%s %s at the hub %s: %s%s%s.",
+              v->former_rights ? "Changed"
+              : key_file       ? "Enrolled"
+                               : "Invited",
+              r->name, v->token.hub.address, enrol_describe(r, &s->arena),
+              r->until_s ? ", until " : "", date_text(s, r->until_s));
+    if (v->former_rights)
+        setup_say("The device keeps its key. Its former rights were: %s.", v->former_rights);
+    else if (v->is_detected)
+        setup_say("If the device reaches the hub by another address, %s.",
+                  key_file ? "use that address below" : "add --address HOST[:PORT] to its command");
     if (key_file)
         printf("On the device, add this to ~/.ssh/known_hosts:\n\n%s\nThen run this, with the "
                "private key's path after -i.\n",
                hosts);
+    else if (v->former_rights)
+        setup_say("To update the device's local ports, run this there. The token is not a secret.");
     else
         setup_say("Run this on the device within %s. The token is a secret, and works once.",
                   setup_time_until(s, r->expires_s));

@@ -6,6 +6,7 @@
 #include "setup/node/ports.h"
 #include "ssh/policy/survey.h"
 
+#include <strings.h>
 #include <unistd.h>
 
 #define SERVICE_ACCOUNT "moat-tunnel"
@@ -27,6 +28,18 @@ static unsigned loopback_port(const char *address)
     return enrol_address_parse(address, &a) && address_host_is_localhost(a.name) ? a.port : 0;
 }
 
+/* The hub would resolve the device's name as a host name, and connect to another machine. */
+static enum rc refuse_device_port(struct setup *s, const struct enrol_record *r, const char *given)
+{
+    if (r->listen > 0 && !r->shares)
+        setup_advise(s, "For the service that the device offers, use: --reach %s", r->name);
+    setup_advise(s, "For another host with that name, give its full DNS name or its IP address.");
+    return err_set(
+        &s->err, RC_INVALID,
+        "cannot grant access to \"%s\": %s is a device (%s), and has no such port at the hub",
+        given, r->name, enrol_describe(r, &s->arena));
+}
+
 /* A device is stored by name, so that the next owner of its port does not inherit its visitors. */
 static enum rc add_reach(struct inviter *v, const char *given)
 {
@@ -41,6 +54,9 @@ static enum rc add_reach(struct inviter *v, const char *given)
         if (all->v[i].listen == a.port &&
             (address_host_is_localhost(a.name) || strcmp(a.name, all->v[i].name) == 0))
             device = &all->v[i];
+    for (size_t i = 0; is_address && !device && !*v->record.invitation && i < all->n; i++)
+        if (strcasecmp(a.name, all->v[i].name) == 0 && !address_host_is_localhost(a.name))
+            return refuse_device_port(s, &all->v[i], given);
     if (device && device->shares)
         return err_set(&s->err, RC_INVALID, "only %s invites its guests, with `moat share`",
                        device->name);
@@ -105,7 +121,7 @@ enum rc rights_take_terms(struct inviter *v, const struct inviter_terms *terms)
     for (size_t i = 0; i < r->reach.n; i++)
         texts_add(&v->token.reach, &s->arena,
                   enrol_target(&v->store.records, r->reach.v[i], &s->arena));
-    if (terms->replaces)
+    if (terms->replaces || v->former_rights)
         return RC_OK;
     r->listen = terms->listen;
     r->publishes = terms->publishes;

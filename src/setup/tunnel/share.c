@@ -49,7 +49,8 @@ static enum rc tell_public_hub(const struct device *d, struct enrol_request *q, 
     snprintf(q->name, sizeof(q->name), "%s", guest);
     enum rc rc = device_read_key(d, d->key, &key);
     if (rc == RC_OK)
-        rc = exchange_run(d->s, &(struct exchange){&d->token.hub, .signer = key, .request = q});
+        rc = exchange_run(d->s,
+                          &(struct exchange){d->text, &d->token.hub, .signer = key, .request = q});
     pki_key_free(key);
     return rc;
 }
@@ -106,6 +107,7 @@ enum rc share_invite(struct setup *s, struct inviter_terms terms)
     struct device *d = &h.device;
     if (share_open(s, &h) != RC_OK || inviter_read_key(&h.inner, &terms) != RC_OK)
         return s->err.rc;
+    terms.is_guest = true;
     terms.address = setup_text(s, "localhost:%d", (int)d->token.listen);
     if (prepare_inner(&h, &terms) != RC_OK || invite_at_public_hub(&h, &terms) != RC_OK)
         return s->err.rc;

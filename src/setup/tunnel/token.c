@@ -14,15 +14,25 @@
 #define LOCAL_PORT_OFFSET 10000 /* port 22 becomes 10022 */
 
 static const struct field fields[] = {
-    {"name", FIELD_TEXT, AT(name)},           {"id", FIELD_TEXT, AT(id)},
-    {"expires", FIELD_NUMBER, AT(expires_s)}, {"hub", FIELD_TEXT, AT(hub.address)},
-    {"account", FIELD_TEXT, AT(hub.account)}, {"key", FIELD_TEXT, AT(hub.key)},
-    {"listen", FIELD_NUMBER, AT(listen)},     {"share", FIELD_BOOL, AT(shares)},
-    {"reach", FIELD_TEXTS, AT(reach)},        {"inviter", FIELD_TEXT, AT(inviter)},
-    {"inner", FIELD_TEXT, AT(inner.address)}, {"inner_account", FIELD_TEXT, AT(inner.account)},
-    {"inner_key", FIELD_TEXT, AT(inner.key)}, {"inner_port", FIELD_NUMBER, AT(inner_port)},
-    {"cluster", FIELD_TEXT, AT(cluster)},     {"client_dir", FIELD_TEXT, AT(client_dir)},
-    {"seed", FIELD_TEXT, AT(seed)},           {0},
+    {"name", FIELD_TEXT, AT(name)},
+    {"id", FIELD_TEXT, AT(id)},
+    {"expires", FIELD_NUMBER, AT(expires_s)},
+    {"hub", FIELD_TEXT, AT(hub.address)},
+    {"account", FIELD_TEXT, AT(hub.account)},
+    {"key", FIELD_TEXT, AT(hub.key)},
+    {"listen", FIELD_NUMBER, AT(listen)},
+    {"share", FIELD_BOOL, AT(shares)},
+    {"reach", FIELD_TEXTS, AT(reach)},
+    {"inviter", FIELD_TEXT, AT(inviter)},
+    {"inner", FIELD_TEXT, AT(inner.address)},
+    {"inner_account", FIELD_TEXT, AT(inner.account)},
+    {"inner_key", FIELD_TEXT, AT(inner.key)},
+    {"inner_port", FIELD_NUMBER, AT(inner_port)},
+    {"cluster", FIELD_TEXT, AT(cluster)},
+    {"client_dir", FIELD_TEXT, AT(client_dir)},
+    {"enrolled", FIELD_TEXT, AT(enrolled)},
+    {"seed", FIELD_TEXT, AT(seed)},
+    {0},
 };
 
 static bool hub_is_valid(const struct token_hub *h, struct arena *arena)
@@ -40,6 +50,7 @@ bool tunnel_token_read_json(struct slice json, struct arena *arena, struct tunne
                  hub_is_valid(&out->hub, arena) && out->reach.n <= ENROL_REACH_MAX &&
                  out->listen <= UINT16_MAX && out->inner_port <= UINT16_MAX &&
                  (out->listen > 0 || !out->shares);
+    out->proxy = "";
     for (size_t i = 0; valid && i < out->reach.n; i++)
         valid = enrol_address_parse(out->reach.v[i], &(struct address){0});
     return valid && (!*out->inviter || (enrol_name_is_valid(out->inviter) && out->listen == 0 &&
@@ -60,8 +71,10 @@ enum rc tunnel_token_parse(struct slice text, struct arena *arena, struct tunnel
         return rc;
     /* With inner_port, a token would choose a local port to expose. */
     if (!tunnel_token_read_json(slice_before(buf_slice(&body), '\0'), arena, out) ||
-        !value_hex_read(slice_str(out->seed), TOKEN_SEED_BYTES, body.p) || out->inner_port > 0 ||
-        *out->client_dir || (*out->cluster && (out->listen > 0 || *out->inviter)))
+        (*out->enrolled ? *out->cluster || *out->seed
+                        : !value_hex_read(slice_str(out->seed), TOKEN_SEED_BYTES, body.p)) ||
+        out->inner_port > 0 || *out->client_dir ||
+        (*out->cluster && (out->listen > 0 || *out->inviter)))
         return err_set(
             err, RC_MALFORMED,
             "the token is not valid, although its checksum is correct; ask for a new one");

@@ -30,6 +30,8 @@ struct tunnel_token { /* No string of a parsed token is NULL. */
     struct token_hub inner; /* for a guest, the inviter's own hub, as seen from `hub` */
     int64_t inner_port;     /* only in a sharing device's copy: where its own hub listens */
     const char *cluster;    /* from `moat invite --ssh`: the user's token; never in a copy */
+    const char *enrolled;   /* instead of a seed: the fingerprint of the key whose rights changed */
+    const char *proxy;      /* the device's ProxyURL, or ""; stored only in its configuration */
     const char *client_dir; /* only in a copy: the client directory that the tunnel belongs to */
 };
 

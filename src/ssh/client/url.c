@@ -14,6 +14,12 @@
 
 /* ---- The SSH host ---- */
 
+static bool has_proxy(const struct host_url *parts)
+{
+    return slice_has_prefix(slice_str(parts->query), SLICE_LIT(TUNNEL_URL_PROXY)) &&
+           !host_pattern_has_host(parts->addr.name);
+}
+
 static enum rc check_parts(const struct host_url *parts, struct err *err)
 {
     if (*parts->scheme && strcmp(parts->scheme, "ssh") != 0)
@@ -22,8 +28,9 @@ static enum rc check_parts(const struct host_url *parts, struct err *err)
         return err_set(
             err, RC_INVALID,
             "the URL must not have a password: moat supports only public key authentication");
-    if (*parts->query && !slice_has_prefix(slice_str(parts->query), PARAMETER))
-        return err_set(err, RC_INVALID, "the only supported URL parameter is hostkey");
+    if (*parts->query && !has_proxy(parts) && !slice_has_prefix(slice_str(parts->query), PARAMETER))
+        return err_set(err, RC_INVALID,
+                       "the only supported URL parameter is hostkey or, without %%h, proxy");
     return RC_OK;
 }
 
@@ -77,7 +84,9 @@ enum rc tunnel_url_parse(const struct tunnel_url *url, struct arena *arena, stru
         return err_set(err, RC_INVALID, "--ssh-url: %s; expected [USER@]HOST[:PORT][?hostkey=KEY]",
                        why.text);
     bool apart = text_is_set(url->hostkey);
-    const char *key = apart ? url->hostkey : parts.query + (*parts.query ? PARAMETER.n : 0);
+    const char *key = apart                                ? url->hostkey
+                      : *parts.query && !has_proxy(&parts) ? parts.query + PARAMETER.n
+                                                           : "";
     if (*key && hostkey_pin_check(key, &why) != RC_OK)
         return err_set(err, RC_INVALID, "%s: %s", apart ? "--ssh-hostkey" : "--ssh-url", why.text);
     *out = parts;
@@ -108,7 +117,7 @@ static void take_keys(struct sshconf_host *host, struct arena *arena, const char
 enum rc tunnel_url_resolve(const struct tunnel_url *url, const struct sshconf_query *more,
                            struct arena *arena, struct sshconf_host **out, struct err *err)
 {
-    struct host_url parts = {.user = ""};
+    struct host_url parts = {.user = "", .query = ""};
     const char *hostkey = NULL;
     if (tunnel_url_parse(url, arena, &parts, &hostkey, err) != RC_OK)
         return RC_INVALID;
@@ -137,6 +146,8 @@ enum rc tunnel_url_resolve(const struct tunnel_url *url, const struct sshconf_qu
     sshconf_texts_add(&query.options, arena, "StrictHostKeyChecking=yes");
     sshconf_texts_add(&query.options, arena, "UpdateHostKeys=no");
     enum rc rc = sshconf_host_resolve(&query, arena, out, err);
+    if (rc == RC_OK && has_proxy(&parts))
+        (*out)->proxy_url = parts.query + strlen(TUNNEL_URL_PROXY);
     if (rc == RC_OK)
         take_keys(*out, arena, hostkey, url->id);
     return rc;

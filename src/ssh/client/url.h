@@ -6,6 +6,9 @@
 #include "core/text/host_url.h"
 #include "ssh/config/client.h"
 
+/* Instead of hostkey=, a URL without %h can have this parameter, with the value of ProxyURL. */
+#define TUNNEL_URL_PROXY "proxy="
+
 struct tunnel_url {      /* A field that was not given is NULL or "". */
     const char *url;     /* [ssh://][user@]host[:port][?hostkey=KEY]; defaults: root, port 22 */
     const char *hostkey; /* overrides the URL's hostkey; if neither is set, known_hosts is used */

@@ -28,6 +28,7 @@ static const struct field fields[] = {
     {"counter", FIELD_NUMBER, AT(counter)},
     {"invitation", FIELD_TEXT, AT(invitation)},
     {"user", FIELD_TEXT, AT(user)},
+    {"cluster", FIELD_TEXT, AT(cluster)},
     {0},
 };
 

@@ -9,7 +9,8 @@
 #include "core/text/address.h"
 #include "core/text/fields.h"
 
-#define ENROL_DIR         "enrolled" /* in the hub's state directory */
+#define ENROL_DIR         "enrolled"          /* in the hub's state directory */
+#define ENROL_SYSTEM_HUB  "/var/lib/moat-hub" /* the state directory of root's default hub */
 #define ENROL_HEADER      "moat hub enrolments 1"
 #define ENROL_NAME_MAX    48u /* bytes of a name */
 #define ENROL_REACH_MAX   32u /* addresses that one key may connect to */
@@ -24,8 +25,8 @@ struct enrol_record {  /* Times are seconds since 1970. No string is NULL. */
     int64_t used_s;
     const char *used_from;
     const char *host;      /* fingerprint of the host key in the token, which each request signs */
-    const char *address;   /* the hub's address in the token */
-    int64_t address_order; /* grows with each --address; 0 if the address was detected */
+    const char *address;   /* from release 0.4: the hub's address in the token */
+    int64_t address_order; /* from release 0.4: the highest marks the hub's default address */
     int64_t until_s;       /* when the access ends; 0 for never */
     int64_t listen;        /* the port of the key's tunnel endpoint; 0 for none */
     bool publishes;
@@ -33,13 +34,14 @@ struct enrol_record {  /* Times are seconds since 1970. No string is NULL. */
     int64_t counter;               /* of the key's requests about guests */
     struct texts reach;            /* names of other records, and HOST:PORT */
     const char *invitation, *user; /* the cluster's, from `moat invite --ssh` */
+    const char *cluster;           /* the cluster whose members `reach` follows */
     unsigned line;                 /* this field and the next locate the record in the file */
     size_t offset;
 };
 
 #define ENROL_RECORD_INIT                                                                          \
     ((struct enrol_record){"", "", .key = "", .used_from = "", .host = "", .address = "",          \
-                           .invitation = "", .user = ""})
+                           .invitation = "", .user = "", .cluster = ""})
 
 struct enrol_records {      /* {0} is empty */
     struct enrol_record *v; /* sorted by name */

@@ -138,6 +138,8 @@ static void serve(struct control *c)
         status_json(c->hub, &c->answer);
     else if (strcmp(verb, "endpoints") == 0)
         serve_endpoints(c->hub, &c->answer);
+    else if (strcmp(verb, "duplicates") == 0)
+        duplicates_list(c->hub, &c->answer);
     else if (strcmp(verb, "settings") == 0)
         serve_settings(c->hub, &c->answer);
     else

@@ -163,7 +163,9 @@ struct tenant {
     struct account *account;
     size_t refs;
     char key[SSH_FINGERPRINT_MAX];
-    char *comment; /* permit_login.comment of the key's latest authorization; NULL before that */
+    char *comment;   /* permit_login.comment of the key's latest authorization; NULL before that */
+    char *duplicate; /* the line of duplicates_list as of duplicate_s, or NULL */
+    uint64_t duplicate_s;
     struct permit_limits limits;
     uint32_t sessions, channels, names, sockets, withdrawn;
     /* bytes buffered for this key's forwarded connections, as of the last periodic check */
@@ -280,6 +282,9 @@ struct client_conn {
     /* number of queued or running jobs that recheck this client's authorization */
     unsigned reviews;
 
+    uint64_t rival; /* the number of a later session of this key from another address, or 0 */
+    bool is_probed; /* this client has not answered since that session began */
+
     struct list claims, sides, programs, withdrawn;
     struct pending_listen *pending_listen; /* the remote forward request that has no reply yet */
     const struct permit_allowed *allowed;  /* the keys that the session's allow= command named */
@@ -316,6 +321,15 @@ void client_conn_denied(struct client_conn *cc, const char *headline, const stru
 /* Return true if ChannelTimeout has expired for a channel of this type that was last active at
  * active_ns. */
 bool client_conn_is_idle(const struct client_conn *cc, const char *type, uint64_t active_ns);
+
+/* ---- duplicate.c ---- */
+
+/* Record that the key of a live session is also in use at another address. */
+void duplicate_note(const struct client_conn *holder, const struct address *other);
+/* After a login, find out whether another machine is connected with the same enrolled key. */
+void duplicate_check(const struct client_conn *cc);
+/* Append a line for each such key: its name, a tab, and both addresses. */
+void duplicates_list(const struct hub *hub, struct buf *out);
 
 /* ---- endpoint.c ---- */
 

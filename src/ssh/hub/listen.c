@@ -113,11 +113,15 @@ static void refuse_as_held(struct pending_listen *w, const struct client_conn *h
     struct address addr;
     address_format(permit_name(&w->asked, &addr) ? &addr : &w->asked, name);
     AUTO(mem_free_at)
-    char *text = mem_printf(
-        "%s is in use by an active session of the same key %s, from %s port %u; close that "
-        "session, or add pool: ['%s/%s'] to the hub's policy to share the tunnel endpoint",
-        name, holder->tenant->key, holder->from.name, holder->from.port, holder->account->name,
-        name);
+    char *fix =
+        holder->login.is_enrolled
+            ? mem_strdup("give each machine its own invitation with `moat hub invite`")
+            : mem_printf("add pool: ['%s/%s'] to the hub's policy to share the tunnel endpoint",
+                         holder->account->name, name);
+    AUTO(mem_free_at)
+    char *text = mem_printf("%s is in use by an active session of the same key %s, from %s port "
+                            "%u; close that session, or %s",
+                            name, holder->tenant->key, holder->from.name, holder->from.port, fix);
     refuse_listen(w, text, HUB_YIELD_MS);
 }
 
@@ -155,6 +159,8 @@ static void on_probed(void *arg, enum rc rc, struct slice body)
     const struct client_conn *holder = w->holder;
     (void)body;
     w->holder = NULL;
+    if (rc != RC_CLOSED && holder->login.is_enrolled)
+        duplicate_note(holder, &w->client_conn->from);
     if (rc == RC_CLOSED)
         env_after(holder->hub->env, &w->timer, 0);
     else

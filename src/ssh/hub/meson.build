@@ -6,6 +6,7 @@ lib = static_library(folder.underscorify(), files(
   'client_conn.c',
   'control.c',
   'credential.c',
+  'duplicate.c',
   'endpoint.c',
   'enrolment.c',
   'forward.c',

@@ -10,8 +10,6 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#define SYSTEM_STATE "/var/lib/moat-hub"
-
 static const char *options_keep(struct hub_options *opt, char *text)
 {
     const char *copy = arena_string(&opt->arena, slice_str(text));
@@ -66,9 +64,9 @@ static char *default_state(const char *file)
         return mem_strdup(beside);
     if (geteuid() == 0 &&
         (strcmp(config, SSHCONF_SERVER_FILE) == 0 || strcmp(config, HUB_SERVICE_CONFIG) == 0))
-        return mem_strdup(SYSTEM_STATE);
+        return mem_strdup(ENROL_SYSTEM_HUB);
     if (geteuid() == 0)
-        return mem_printf(SYSTEM_STATE "/%08x", hash);
+        return mem_printf(ENROL_SYSTEM_HUB "/%08x", hash);
     if (home && access(home, W_OK) == 0)
         return mem_printf("%s/.local/state/moat-hub/%08x", home, hash);
     return mem_printf("/var/tmp/moat-hub-%u-%08x", geteuid(), hash);
@@ -108,7 +106,7 @@ bool hub_options_use_enrolled(struct hub_options *opt)
     globfree(&found);
     if (!has_keys || opt->args.file)
         return has_keys;
-    if (strcmp(opt->state_dir, SYSTEM_STATE) == 0 && access(HUB_SERVICE_CONFIG, F_OK) == 0) {
+    if (strcmp(opt->state_dir, ENROL_SYSTEM_HUB) == 0 && access(HUB_SERVICE_CONFIG, F_OK) == 0) {
         opt->args.file = HUB_SERVICE_CONFIG;
         opt->policy = opt->policy ? opt->policy : HUB_SERVICE_POLICY;
     } else if (access(own, F_OK) == 0) {

@@ -86,6 +86,7 @@ static void on_ready(void *arg)
                                                .reason = sshconf_where(cc->login.at, where),
                                                .comment = cc->login.comment});
     announce_keys(cc);
+    duplicate_check(cc);
 }
 
 static void on_channel(void *arg, struct ssh_channel *c, const struct ssh_open *open)

@@ -149,6 +149,7 @@ void tenant_drop(struct tenant *t)
     map_remove(&t->account->hub->tenants, &t->node);
     account_drop(t->account);
     free(t->comment);
+    free(t->duplicate);
     free(t);
 }
 

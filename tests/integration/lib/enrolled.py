@@ -7,8 +7,11 @@ import glob
 import json
 import os
 import re
+import select
+import socket
 import struct
 import textwrap
+import threading
 from pathlib import Path
 
 from harness import WAIT_S, has, same, wait_for
@@ -77,6 +80,38 @@ def connection_that_ends(port: int):
         yield
         with contextlib.suppress(ConnectionResetError):
             same(s.recv(1), b"")
+
+
+class HttpProxy:
+    """Accepts CONNECT for one HOST:PORT, and leads to that port on loopback."""
+
+    def __init__(self, target: str, login: str = ""):
+        self.target, self.login = target, base64.b64encode(login.encode())
+        self.listener = socket.create_server(("127.0.0.1", 0))
+        self.url = f"http://{login and login + '@'}127.0.0.1:{self.listener.getsockname()[1]}"
+        threading.Thread(target=self._accept, daemon=True).start()
+
+    def _accept(self) -> None:
+        with contextlib.suppress(OSError), self.listener:
+            while True:
+                threading.Thread(target=self._serve, args=self.listener.accept()[:1], daemon=True).start()
+
+    def _serve(self, client: socket.socket) -> None:
+        with contextlib.suppress(OSError), client:
+            request = b""
+            while b"\r\n\r\n" not in request and (data := client.recv(1)):
+                request += data
+            if not request.startswith(f"CONNECT {self.target} ".encode()) or self.login not in request:
+                client.sendall(b"HTTP/1.1 407 Denied\r\n\r\n")
+                return
+            with connect(int(self.target.split(":")[1])) as server:
+                client.sendall(b"HTTP/1.1 200 OK\r\n\r\n")
+                while data := (source := select.select([client, server], [], [])[0][0]).recv(1 << 16):
+                    (server if source is client else client).sendall(data)
+
+    def close(self) -> None:
+        """Stop accepting connections."""
+        self.listener.shutdown(socket.SHUT_RDWR)
 
 
 class Fleet(Lab):

@@ -35,7 +35,8 @@ def tunnels(scratch):
     for port in (80, 5900):
         lab.service(port, b"HTTP/1.1 200 OK\r\nContent-Length: 5\r\n\r\nhello")
     token, name, joins = "", "", {}
-    for block in blocks("docs/howto/tunnels.md"):
+    sections = ("Offer a service", "Share a port with a guest", "Manage the devices")
+    for block in (b for section in sections for b in blocks("docs/howto/tunnels.md", section)):
         printed = ""
         for line in re.findall(r"^\w.*", block.text.replace("TOKEN", token), re.M):
             if line.startswith("moat join"):

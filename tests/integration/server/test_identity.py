@@ -37,6 +37,17 @@ def restarts(scratch):
     return f"{len(CHANGES)} changes"
 
 
+@test("a joining member names a peer that does not answer, and suggests no new cluster")
+def silent_peer(scratch):
+    with socket.create_server(("127.0.0.1", 0)) as silent:
+        url = f"http://127.0.0.1:{silent.getsockname()[1]}"
+        said = scratch.server("--initial-cluster-state", "existing", "--name", "b",
+                              "--initial-advertise-peer-urls", "http://127.0.0.1:1",
+                              "--initial-cluster", f"a={url},b=http://127.0.0.1:1").sentence()
+    has(said, f"{url} did not answer within 5 s")
+    check("state=new" not in said, said)
+
+
 @test("--initial-cluster-state=existing without data is refused, and nothing is made")
 def existing(scratch):
     server = scratch.server("--initial-cluster-state", "existing")

@@ -1,11 +1,13 @@
 """moat invite --ssh: one token enrols a client at the hub and in the cluster."""
 
 import base64
+import contextlib
 import json
 import re
 import shlex
 
 from checksum import crc32c
+from enrolled import HttpProxy, edit, records
 from harness import check, has, same, test, wait_for
 from howto import blocks
 from invited import CA, Local, suggested
@@ -49,6 +51,7 @@ def how_to(scratch):
 
     inviting, joining, listening, using = blocks(PAGE, "With a token")
     waiting = cluster.start(inviting.text.splitlines()[-1]).logs("only route", "also works without the hub")
+    waiting.logs("depends on this machine")
     token = re.search(r"moat2\.\S+", waiting.log())[0]
     joining.check_output(lab.sh(far(joining.text.replace("TOKEN", token))))
     same(waiting.ends(), 0)
@@ -133,7 +136,7 @@ def failures(scratch):
     same(tunnel.ends(), 0)
 
 
-@test("a client outlasts changes of members, and a new token adds a member and keeps the tunnel's port")
+@test("the hub and the client's local ports follow the members, and a new token keeps the tunnel's port")
 def new_member(scratch):
     cluster = Local(scratch).form(1)
     old = cluster.start(f"moat join --dir app --listen 12379 {invite(cluster)['token']}").logs("now leads to")
@@ -142,7 +145,7 @@ def new_member(scratch):
     cluster.sh("moat join --renew --dir app && grep 4379 app/client.yaml")
     cluster.sh(f"{CTL} put /app/a 1 && {CTL} --endpoints 127.0.0.1:4379,127.0.0.1:2379 put /app/a 2")
     newest = f"{CTL} --endpoints https://127.0.0.1:4379 --command-timeout 2s get /app/a"
-    has(cluster.lab.run(newest, "ann")[2], "does not include", ":4379", "new invitation")
+    wait_for(lambda: cluster.lab.run(newest, "ann")[0] == 0, WAIT_S, "the hub to admit the new member")
     token = invite(cluster, "--user app")["token"]
     has(cluster.fails(f"moat join --dir app {token}"), "--listen is missing")
     cluster.start(f"moat join --dir app --listen 12379,14379 {token}").logs("now leads to")
@@ -154,6 +157,14 @@ def new_member(scratch):
     cluster.sh(f"moat ctl member remove {next(m['ID'] for m in members if '4380' in m['peerURLs'][0]):x}")
     cluster.sh(f"{CTL} put /app/a 3 && moat join --renew --dir app && ! grep :4379 app/client.yaml")
     cluster.sh(f'eval "$({CTL} env)" && moat ctl put /app/a 4')
+    wait_for(lambda: ":4379" not in cluster.sh("moat hub invite --list"), WAIT_S, "the hub's update")
+    has(cluster.lab.run("moat tunnel -F app/app.conf -W 127.0.0.1:4379 app", "ann")[2],
+        "does not include", ":4379")
+    member = cluster.invite("--member")
+    cluster.start(f"moat join --dir m3 --client-port 5379 --peer-port 5380 {member}").logs("runs until")
+    cluster.sh("moat join --renew --dir app")
+    cluster.start("moat join --dir app").logs("is enrolled")
+    cluster.sh(f'eval "$({CTL} env)" && moat ctl endpoint status')
     revoking, inviting = suggested(cluster.fails("moat hub invite app-2 --replace"))
     cluster.sh(revoking)
     token = json.loads(cluster.sh(inviting + " --no-wait -w json"))["token"]
@@ -198,3 +209,46 @@ def limited(scratch):
     has(cluster.lab.run(f"{CTL} get /app/a", "ann")[2], "Permission denied (publickey)")
     unused = cluster.start(f"moat invite {APP} --ssh --address 127.0.0.1 --for 1s").logs("expired")
     same(unused.ends(), 1)
+
+
+@test("root's renewal updates the hub for an attendant that may not, also in a record of release 0.4")
+def roots_hub(scratch):
+    cluster = Local(scratch, "moat-tunnel").form(1)
+    lab = cluster.lab
+    lab.sh(f"moat join {cluster.invite('--user ops --root')}")
+    for _ in range(3):
+        lab.sh(f"moat invite {APP} --ssh --ca-dir {CA} --address 127.0.0.1 --no-wait")
+    lab.sh("moat hub invite plain --reach 127.0.0.1:2379,127.0.0.1:9")
+    wait_for(lambda: "members-changed" in cluster.sh(f"ls {CA}"), WAIT_S, "the attendant's signal")
+    current, former = "127.0.0.1:2379", "127.0.0.1:9"
+    edit("app", reach=[former])
+    edit("app-2", reach=[current, former], cluster="")
+    edit("app-3", reach=[former], cluster="another")
+    lab.sh("moat join --renew")
+    same({name: r["reach"] for name, r in records().items()},
+         {"app": [current], "app-2": [current], "app-3": [former], "plain": [current, former]})
+
+
+@test("a client enrols through a proxy and changes the hub's address, and sshd's port is refused")
+def client_route(scratch):
+    cluster = Local(scratch).form(1)
+    lab = cluster.lab
+    lab.sh("ip netns add far && ip link add near type veth peer name eth netns far"
+           " && ip addr add 10.0.0.1/24 dev near && ip link set near up"
+           " && ip -n far addr add 10.0.0.2/24 dev eth && ip -n far link set eth up")
+    lab.sshd()
+    lab.start("nsenter -n/run/netns/far " + lab.sshd_command()).logs("Server listening")
+    for host in ("10.0.0.1", "10.0.0.2"):
+        has(cluster.fails(f"moat invite {APP} --ssh --address {host}:22"), "sshd listens", "moat init --ssh")
+    join = f"moat join --dir app {invite(cluster)['token']}"
+    with contextlib.closing(HttpProxy("far.test:2200")) as proxy:
+        has(cluster.fails(f"{join} --address far.test", HTTPS_PROXY="http://a:b@hub:1"), "without a login")
+        cluster.sh(f"{join} --address far.test", HTTPS_PROXY=proxy.url)
+        cluster.sh(f"{CTL} put /app/a 1 && moat join --renew --dir app")
+        cluster.start(f"{join} --listen 12379").logs("now leads to")
+    has(cluster.fails("moat join --dir app --address hub:9", NO_PROXY="*"), "cannot reach")
+    cluster.start("moat join --dir app --address hub", NO_PROXY="*").logs("at the hub hub:2200")
+    cluster.sh(f'{CTL} put /app/a 2 && eval "$({CTL} env)" && moat ctl put /app/a 3')
+    cluster.sh("moat tunnel remove app --dir app")
+    for command, host in ((join, "127.0.0.2"), ("moat join --dir app", "127.0.0.3")):
+        cluster.sh(f"{command} --address {host} && grep @{host}:2200 app/client.yaml && {CTL} put /app/a 4")

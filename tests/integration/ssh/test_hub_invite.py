@@ -112,15 +112,21 @@ def bad_invitations(scratch):
     same(lab.states(), {})
 
 
-@test("an invitation inherits the last --address, and NAME:PORT means the device with that port")
+@test("an invitation inherits the last usable --address, and NAME:PORT means the device with that port")
 def defaults(scratch):
     lab = Fleet(scratch).open()
     lab.invite("db --listen 8002 --address 127.0.0.2 --valid 9h")
     lab.invite("web --listen 8001 --address 127.0.0.3")
-    lab.invite("desk --share --address 127.0.0.4:2222")
-    same(body_of(lab.invite("db --replace"))["hub"], "127.0.0.2:22")
-    same(body_of(lab.invite("ops --reach web:8001,db:5432"))["hub"], "127.0.0.4:2222")
-    same(records()["ops"]["reach"], ["web", "db:5432"])
+    has(lab.sh("moat hub invite desk --share --address 127.0.0.4:443"), "does not listen", "Port 443")
+    same(body_of(lab.invite("db --replace"))["hub"], "127.0.0.3:22")
+    lab.sh("moat hub invite nat --share --address nat.test:2222 && moat hub revoke nat")
+    lab.fails("moat hub invite ops --reach web:80", "use: --reach web\n", user="root")
+    lab.fails("moat hub invite box --listen 8003 --listen 8004", "moat hub invite box-2 --listen 8004",
+              user="root", status=2)
+    same(body_of(lab.invite("ops --reach web:8001,db.test:5432"))["hub"], "nat.test:2222")
+    same(records()["ops"]["reach"], ["web", "db.test:5432"])
+    lab.write("/var/lib/moat-hub/address", "a b")
+    lab.fails("moat hub invite db --replace", "/address; set it with --address", user="root")
 
 
 @test("a refused invitation starts no hub, and the printed commands stop and start one")

@@ -1,0 +1,24 @@
+/* route - how a device reaches its hub: an address, and perhaps a proxy. The hub's host key is
+ * pinned under an alias, so the route can change without the key. Private to this folder. */
+#ifndef MOAT_SETUP_TUNNEL_ROUTE_H
+#define MOAT_SETUP_TUNNEL_ROUTE_H
+
+#include "setup/command/setup.h"
+#include "setup/tunnel/token.h"
+
+/* In a tunnel's configuration, this host is always the hub. No tunnel has a dot in its name. */
+#define ROUTE_HUB "hub.jump"
+
+/* Convert HOST[:PORT] to a canonical HOST:PORT. `port` is the default. */
+MUST_USE enum rc route_parse_address(struct setup *s, const char *given, unsigned port,
+                                     const char **out);
+/* Apply --address, HTTPS_PROXY and NO_PROXY to t->hub.address and t->proxy. */
+MUST_USE enum rc route_choose(struct setup *s, struct tunnel_token *t);
+/* Set t->hub.address and t->proxy from a tunnel's configuration file, if that file is valid. */
+void route_read(struct setup *s, const char *path, struct tunnel_token *t);
+
+/* Return the route as lines of ssh_config, and the known_hosts file for those lines. */
+const char *route_config(struct setup *s, const struct tunnel_token *t);
+const char *route_known_hosts(struct setup *s, const struct tunnel_token *t);
+
+#endif
