@@ -15,6 +15,8 @@
 #define MAILBOX_CRL_MEMBERS MAILBOX_CRL_PREFIX "members" /* its members-crl.pem */
 /* the members' server certificates (core/x509/server_cert.h), as PEM */
 #define MAILBOX_SERVER_CERTS MAILBOX_PREFIX "certs-for-servers"
+/* the members' SSH hosts (pki/trust/route.h) */
+#define MAILBOX_ROUTE MAILBOX_PREFIX "cluster-route"
 
 /* The copy of the CA (docs/internals/formats/authority.md). */
 #define MAILBOX_AUTHORITY_PREFIX MAILBOX_PREFIX "authority/"

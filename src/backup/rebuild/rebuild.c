@@ -7,6 +7,7 @@
 #include "setup/node/init_key.h"
 #include "setup/node/leftovers.h"
 #include "setup/node/recover.h"
+#include "setup/node/ssh.h"
 #include "setup/node/store.h"
 
 #include <sys/stat.h>
@@ -146,6 +147,8 @@ static enum rc verify(void *arg)
                   "restore again.",
                   r->ca.clock_doubt);
     c->cluster = r->ca.from.cluster;
+    if (!c->s.options.has_ssh && !c->s.options.has_ssh_url)
+        c->s.options.ssh = r->ca.over_ssh;
     return rc;
 }
 
@@ -188,8 +191,8 @@ static enum rc restore_data(void *arg)
                   "--user NAME");
     else if (rc == RC_OK)
         setup_say("Clients that joined after that revision need a new invitation. If the addresses "
-                  "have changed, run on each client: moat join --renew --endpoints %s",
-                  setup_word(n->s, plan_url(n->s, &n->plan, n->plan.client_port)));
+                  "%shave changed, run on each client: %s",
+                  n->plan.ssh ? "or the host keys " : "", node_client_command(n));
     return rc;
 }
 

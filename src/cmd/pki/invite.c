@@ -4,11 +4,13 @@
 #include "core/base/text.h"
 #include "core/os/process.h"
 #include "core/text/shell_quote.h"
+#include "pki/trust/route.h"
 #include "setup/invite/attendant.h"
 #include "setup/profile/places.h"
 #include "setup/profile/profile.h"
 #include "setup/tunnel/client_invite.h"
 #include "setup/tunnel/print.h"
+#include "setup/invite/authority.h"
 
 #include <ctype.h>
 #include <stdio.h>
@@ -27,6 +29,12 @@ struct invite {
 
 /* ---- The command line ---- */
 
+static bool has_hub_flags(const struct flag_values *f)
+{
+    return flag_changed(f, "address") || flag_changed(f, "for") || flag_changed(f, "hub") ||
+           flag_changed(f, "key");
+}
+
 static const char *find_misuse(const struct flag_values *f)
 {
     bool member = flag_bool(f, "member") || flag_changed(f, "replace") || flag_bool(f, "standby");
@@ -41,9 +49,8 @@ static const char *find_misuse(const struct flag_values *f)
         return "use only one of --member (with --replace or --standby), --user, --list and "
                "--cancel";
     if (!user && flag_bool(f, "ssh"))
-        return "--ssh needs --user NAME";
-    if (!flag_bool(f, "ssh") && (flag_changed(f, "address") || flag_changed(f, "for") ||
-                                 flag_changed(f, "hub") || flag_changed(f, "key")))
+        return "--ssh needs --user NAME; a member's token always has its cluster's route";
+    if (!flag_bool(f, "ssh") && has_hub_flags(f))
         return "--address, --for, --hub and --key need --ssh";
     if (flag_changed(f, "for") && flag_duration(f, "for") < (int64_t)NS_PER_S)
         return "--for must be a duration such as 8h or 90d";
@@ -322,15 +329,29 @@ static enum rc invite_at_hub(struct invite *v, struct inviter *hub, struct invit
     return err_set(&v->pki.err, rc, "%s", hub->s->err.text);
 }
 
+/* In a cluster over SSH, every token has the route, and no hub is involved. */
+static enum rc check_route(struct invite *v, bool has_route)
+{
+    const struct flag_values *f = &v->pki.cli->flags;
+    if (has_route && has_hub_flags(f))
+        return err_set(&v->pki.err, RC_INVALID,
+                       "--address, --for, --hub and --key are for a hub, but this cluster's "
+                       "clients connect through the members' own sshd: leave the flag out");
+    return RC_OK;
+}
+
 static enum rc create(struct invite *v)
 {
     AUTO(inviter_fini) struct inviter hub = inviter_of(&v->s, (struct hub_options){0});
     const struct invitation_terms terms = read_terms(v);
     struct invitation i;
-    enum rc rc = open_attendant(v);
+    const bool has_route = authority_has_route(v->pki.dir);
+    enum rc rc = check_route(v, has_route);
+    if (rc == RC_OK)
+        rc = open_attendant(v);
     if (rc == RC_OK)
         rc = attendant_invite(v->attendant, &terms, &i, &v->pki.err);
-    if (rc == RC_OK && flag_bool(&v->pki.cli->flags, "ssh"))
+    if (rc == RC_OK && !has_route && flag_bool(&v->pki.cli->flags, "ssh"))
         rc = invite_at_hub(v, &hub, &i);
     if (rc != RC_OK)
         return rc;
@@ -401,6 +422,9 @@ static enum rc forward(struct invite *v)
     const char *output = "";
     if (flag_changed(f, "cancel")) /* a request is not encrypted, so it must not have a token */
         (void)!flag_value_set(flag_find(f, SLICE_LIT("cancel")), read_id(v), NULL);
+    AUTO(profile_fini) struct profile own = {0};
+    if (profile_read(&own, NULL, NULL) == RC_OK && route_read(own.dir, &v->arena).active)
+        flag_find(f, SLICE_LIT("ssh"))->changed = false; /* the token has the route anyway */
     enum rc rc = pki_forward(&v->pki, REQUEST_INVITE, &output);
     if (rc != RC_OK || v->pki.exit_status || flag_bool(f, "no-wait") || flag_bool(f, "list"))
         return rc;

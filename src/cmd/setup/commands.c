@@ -36,8 +36,10 @@ const char setup_leave_about[] =
     {"client-port", FLAG_UINT, "2379", "port for clients"},                                        \
     {"leader-priority", FLAG_INT, "0", "preference for this member as the leader: -1000 to 1000"}, \
     {"peer-port", FLAG_UINT, "2380", "port for the other members"},                                \
+    {"ssh", FLAG_BOOL, NULL, "connect through the members' own sshd, so only port 22 is needed"},  \
     {"ssh-hostkey", FLAG_STRING, NULL, "public key of the SSH host (default: use known_hosts)"},   \
     {"ssh-id", FLAG_STRING, NULL, "private key file for --ssh-url (default: ~/.ssh)"},             \
+    {"ssh-port", FLAG_UINT, NULL, "port at which others reach this sshd (default: its own)"},      \
     {"ssh-url", FLAG_STRING, NULL, "connect to the members through SSH, such as user@%h"}
 /* clang-format on */
 
@@ -74,6 +76,7 @@ const struct flag setup_join_flags[] = {
     {"to", FLAG_STRING, NULL, "[HOST:]PORT of the service that a tunnel offers to the hub"},
     {"owner", FLAG_STRING, NULL, "as root, write a user's files for this account"},
     {"renew", FLAG_BOOL, NULL, "fetch renewed client certificates; needs no token"},
+    {"ssh-route", FLAG_STRING, NULL, "with --renew, the printed word with the new host keys"},
     {"trust", FLAG_STRING, NULL,
      "approve a new CA or recovery key: the printed word, a file, or -"},
     FORMAT_FLAG,
@@ -121,6 +124,10 @@ struct setup_options setup_options_of(const struct flag_values *flags)
                                   .peer_port = flag_uint(flags, "peer-port"),
                                   .leader_priority = flag_int(flags, "leader-priority"),
                                   .behind_nat = flag_bool(flags, "behind-nat"),
+                                  .ssh = flag_bool(flags, "ssh"),
+                                  .ssh_port = flag_uint(flags, "ssh-port"),
+                                  .has_ssh = flag_changed(flags, "ssh"),
+                                  .has_ssh_port = flag_changed(flags, "ssh-port"),
                                   .has_ssh_url = flag_changed(flags, "ssh-url"),
                                   .has_client_port = flag_changed(flags, "client-port"),
                                   .has_peer_port = flag_changed(flags, "peer-port"),

@@ -15,8 +15,9 @@
 #include <signal.h>
 #include <unistd.h>
 
-static const char *const member_flags[] = {
-    "address", "behind-nat", "client-port", "leader-priority", "name", "peer-port", NULL};
+static const char *const member_flags[] = {"address",         "behind-nat", "client-port",
+                                           "leader-priority", "name",       "peer-port",
+                                           "ssh-port",        NULL};
 
 static const char *const tunnel_flags[] = {"listen", "to", NULL};
 
@@ -68,12 +69,16 @@ static int renew(struct cli *cli)
     dir = *dir ? dir : NULL;
     const char *unfit = first_given(cli, member_flags);
     unfit = unfit ? unfit
-                  : first_given(cli, (const char *const[]){"owner", "ssh-hostkey", "ssh-id",
+                  : first_given(cli, (const char *const[]){"owner", "ssh", "ssh-hostkey", "ssh-id",
                                                            "ssh-url", NULL});
     if (cli->args.n > 0)
         return cli_usage_error(cli, "--renew needs no token: it uses the existing certificate");
     if (unfit)
         return cli_usage_error(cli, "--%s cannot be used with --renew", unfit);
+    const char *route = flag_given(&cli->flags, "ssh-route");
+    struct setup s = {.cli = cli};
+    if (route && renew_take_route(dir, route, &s.err) != RC_OK)
+        return setup_end(&s, s.err.rc);
     if (flag_changed(&cli->flags, "endpoints"))
         return renew_moved(cli, dir);
     if (!dir)
@@ -146,7 +151,7 @@ static enum rc check_flags(struct joining *j)
         return err_set(&s->err, RC_INVALID,
                        "--owner is for a client, but this token adds a member to the cluster");
     }
-    return RC_OK;
+    return joining_check_route(j);
 }
 
 static enum rc join_tunnel(struct setup *s, const struct tunnel_token *token)
@@ -220,6 +225,8 @@ int moat_join(struct cli *cli)
         return cli_usage_error(cli, "--follow needs --renew");
     if (flag_changed(&cli->flags, "endpoints"))
         return cli_usage_error(cli, "--endpoints needs --renew: a token has the cluster's URLs");
+    if (flag_changed(&cli->flags, "ssh-route"))
+        return cli_usage_error(cli, "--ssh-route needs --renew");
     child_catch_signals();
     if (cli->args.n == 0)
         return start_again(cli);

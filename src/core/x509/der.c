@@ -1,6 +1,7 @@
 #include "core/x509/der.h"
 
 #include "core/base/base64.h"
+#include "core/base/mem.h"
 #include "core/base/must.h"
 #include "core/crypto/x509.h"
 #include "core/x509/inner.h"
@@ -92,4 +93,19 @@ void pki_der_write_pem(const char *label, struct slice der, struct buf *out)
         der = slice_skip(der, n);
     }
     buf_printf(out, "-----END %s-----\n", label);
+}
+
+enum rc pki_der_take_pem(const char *label, struct slice *text, struct buf *out)
+{
+    AUTO(mem_free_at) char *begin = mem_printf("-----BEGIN %s-----", label);
+    AUTO(buf_fini) struct buf digits = {0};
+    const uint8_t *at = text->n ? memmem(text->p, text->n, begin, strlen(begin)) : NULL;
+    if (!at)
+        return RC_NOT_FOUND;
+    *text = slice_skip(*text, (size_t)(at - text->p) + strlen(begin));
+    const struct slice block = slice_take_until(text, '-');
+    for (size_t i = 0; i < block.n; i++)
+        if (block.p[i] > ' ')
+            buf_append_u8(&digits, block.p[i]);
+    return base64_decode(buf_slice(&digits), out) == RC_OK ? RC_OK : RC_MALFORMED;
 }

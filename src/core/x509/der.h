@@ -17,5 +17,8 @@ MUST_USE bool pki_der_peek(const char *pem, struct buf *key, int64_t *from_s);
 
 /* Append DER bytes as a PEM block with a label such as "CERTIFICATE" (RFC 7468). */
 void pki_der_write_pem(const char *label, struct slice der, struct buf *out);
+/* Append the bytes of the next block with this label, and advance *text past them. Returns
+ * RC_NOT_FOUND if there is no such block, and RC_MALFORMED if its base64 is damaged. */
+MUST_USE enum rc pki_der_take_pem(const char *label, struct slice *text, struct buf *out);
 
 #endif

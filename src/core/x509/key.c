@@ -2,9 +2,11 @@
 
 #include "core/base/must.h"
 #include "core/base/secret.h"
+#include "core/crypto/digest.h"
 #include "core/crypto/pem_text.h"
 #include "core/x509/inner.h"
 
+#include <openssl/core_names.h>
 #include <openssl/ec.h>
 #include <openssl/err.h>
 #include <openssl/param_build.h>
@@ -21,6 +23,35 @@ const char *pki_reason(void)
 static const char *curve_of(unsigned bits)
 {
     return bits == 256 ? "P-256" : bits == 384 ? "P-384" : bits == 521 ? "P-521" : NULL;
+}
+
+/* Unlike a key file's encoding, the number is the same with every version of OpenSSL. */
+static size_t read_secret(const EVP_PKEY *key, uint8_t *out, size_t cap)
+{
+    BIGNUM *number = NULL;
+    if (EVP_PKEY_is_a(key, "ED25519"))
+        return EVP_PKEY_get_raw_private_key(key, out, &cap) == 1 ? cap : 0;
+    const char *name = EVP_PKEY_is_a(key, "RSA") ? OSSL_PKEY_PARAM_RSA_D : OSSL_PKEY_PARAM_PRIV_KEY;
+    bool fits =
+        EVP_PKEY_get_bn_param(key, name, &number) == 1 && (size_t)BN_num_bytes(number) <= cap;
+    size_t n = fits ? (size_t)BN_bn2bin(number, out) : 0;
+    BN_clear_free(number);
+    return n;
+}
+
+struct pki_key *pki_key_derive(const struct pki_key *key, const char *label)
+{
+    uint8_t secret[PKI_RSA_BITS_MAX / 8];
+    uint8_t seed[DIGEST_SHA256_LEN];
+    size_t n = read_secret(pki_evp(key), secret, sizeof(secret));
+    if (n == 0)
+        return NULL;
+    digest_hmac(slice_of(secret, n), slice_str(label), seed);
+    EVP_PKEY *derived = EVP_PKEY_new_raw_private_key(EVP_PKEY_ED25519, NULL, seed, sizeof(seed));
+    must(derived);
+    secret_wipe(secret, sizeof(secret));
+    secret_wipe(seed, sizeof(seed));
+    return pki_key_of(derived);
 }
 
 enum rc pki_key_new(enum pki_key_type type, unsigned bits, struct pki_key **out, struct err *err)

@@ -18,6 +18,10 @@ MUST_USE enum rc pki_key_new(enum pki_key_type type, unsigned bits, struct pki_k
                              struct err *err);
 void pki_key_free(struct pki_key *key); /* accepts NULL */
 
+/* Return the Ed25519 key whose seed is the HMAC-SHA-256 of `label`, keyed with the secret number of
+ * a private key. The result reveals nothing about that key. Returns NULL for a public key. */
+struct pki_key *pki_key_derive(const struct pki_key *key, const char *label);
+
 /* Parse a private key in any PEM format. passphrase may be NULL; the user is never prompted.
  * Returns RC_NOT_FOUND if there is no PEM key, and RC_PERMISSION if the passphrase is missing or
  * wrong. */

@@ -7,7 +7,6 @@
 
 #include <stdio.h>
 #include <stdlib.h>
-#include <unistd.h>
 
 struct peer_san {
     struct deferred_layer held;
@@ -132,26 +131,6 @@ static struct layer *ask_names(const struct peer_san_options *opt, struct tls_sa
     return &d->held.layer;
 }
 
-/* The kernel sends to an address of this machine from that same address. Connecting a UDP socket
- * sends nothing, and unlike getifaddrs it works where netlink sockets are forbidden. */
-static bool is_this_machine(const char *host)
-{
-    const struct addrinfo hints = {.ai_flags = AI_NUMERICHOST, .ai_socktype = SOCK_DGRAM};
-    struct addrinfo *to;
-    struct io_sockaddr from = {.len = sizeof(from.un)};
-    char source[IO_PEER_TEXT_MAX] = "";
-    if (getaddrinfo(host, "9", &hints, &to) != 0)
-        return false;
-    int fd = socket(to->ai_family, SOCK_DGRAM | SOCK_CLOEXEC, 0);
-    if (fd >= 0 && connect(fd, to->ai_addr, to->ai_addrlen) == 0 &&
-        getsockname(fd, &from.any, &from.len) == 0)
-        io_sockaddr_host(&from, source);
-    if (fd >= 0)
-        close(fd);
-    freeaddrinfo(to);
-    return *source && (io_sockaddr_is_loopback(&from) || strcmp(source, host) == 0);
-}
-
 struct layer *peer_san_verify(const struct peer_san_options *opt)
 {
     char host[INET6_ADDRSTRLEN + 1];
@@ -159,7 +138,7 @@ struct layer *peer_san_verify(const struct peer_san_options *opt)
     tls_peer_sans(opt->peer, &sans);
     host_of(opt->who.address, host);
     bool known = has_address(&sans, host) || sans.ip_n + sans.dns_n == 0 ||
-                 (opt->behind_sshd && is_this_machine(host));
+                 (opt->behind_sshd && io_ip_is_own(host));
     if (!known && sans.dns_n > 0)
         return ask_names(opt, &sans, host);
     if (!known) {

@@ -1,8 +1,32 @@
 #include "etcd/discovery/peer_route.h"
 
+#include "core/base/mem.h"
 #include "etcd/conf/peers.h"
 #include "net/io/source_address.h"
+#include "pki/trust/route_names.h"
 #include "ssh/client/bastion.h"
+
+#include <unistd.h>
+
+static bool has_ssh_flags(const struct conf *conf)
+{
+    return *conf->ssh_url || *conf->ssh_hostkey || *conf->ssh_id || *conf->ssh_command;
+}
+
+bool peer_route_is_published(const struct conf *conf)
+{
+    AUTO(mem_free_at) char *hosts = mem_printf("%s/" ROUTE_HOSTS_FILE, conf->pki);
+    return *conf->pki == '/' && !has_ssh_flags(conf) && access(hosts, F_OK) == 0;
+}
+
+static enum rc use_published(struct io_loop *loop, const struct conf *conf, struct err *err)
+{
+    AUTO(mem_free_at) char *hosts = mem_printf("%s/" ROUTE_HOSTS_FILE, conf->pki);
+    AUTO(mem_free_at) char *key = mem_printf("%s/key.pem", conf->pki);
+    const struct bastion_options opt = {
+        .url = {ROUTE_URL, hosts, key}, .unattended = true, .accepts_unlisted = true};
+    return bastion_open(loop, &opt, err);
+}
 
 enum rc peer_route_set(struct io_loop *loop, const struct conf *conf, struct err *err)
 {
@@ -10,7 +34,9 @@ enum rc peer_route_set(struct io_loop *loop, const struct conf *conf, struct err
                                         .command = conf->ssh_command,
                                         .try_names = conf->ssh_try_names,
                                         .unattended = true};
-    bool wanted = *conf->ssh_url || *conf->ssh_hostkey || *conf->ssh_id || *conf->ssh_command;
+    bool wanted = has_ssh_flags(conf);
+    if (peer_route_is_published(conf))
+        return use_published(loop, conf, err);
     if (!wanted && conf_peers_source_address(conf))
         io_dial_from(loop, conf_peers_source_address(conf));
     return wanted ? bastion_open(loop, &opt, err) : RC_OK;

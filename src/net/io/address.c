@@ -10,6 +10,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <strings.h>
+#include <unistd.h>
 
 /* etcd treats all of these as one address, and so do resolvers (RFC 6761 6.3). */
 bool io_host_is_localhost(const char *host)
@@ -147,6 +148,26 @@ bool io_host_is_own(const char *host)
     }
     freeifaddrs(all);
     return own;
+}
+
+/* The kernel sends to an address of this machine from that same address. Connecting a UDP socket
+ * sends nothing, and unlike getifaddrs it works where netlink sockets are forbidden. */
+bool io_ip_is_own(const char *host)
+{
+    const struct addrinfo hints = {.ai_flags = AI_NUMERICHOST, .ai_socktype = SOCK_DGRAM};
+    struct addrinfo *to;
+    struct io_sockaddr from = {.len = sizeof(from.un)};
+    char source[IO_PEER_TEXT_MAX] = "";
+    if (getaddrinfo(host, "9", &hints, &to) != 0)
+        return false;
+    int fd = socket(to->ai_family, SOCK_DGRAM | SOCK_CLOEXEC, 0);
+    if (fd >= 0 && connect(fd, to->ai_addr, to->ai_addrlen) == 0 &&
+        getsockname(fd, &from.any, &from.len) == 0)
+        io_sockaddr_host(&from, source);
+    if (fd >= 0)
+        close(fd);
+    freeaddrinfo(to);
+    return *source && (io_sockaddr_is_loopback(&from) || strcmp(source, host) == 0);
 }
 
 bool io_address_covers(const struct io_address *a, const struct io_address *b)

@@ -25,6 +25,7 @@ struct io_dial {
     struct conn_owner owner;
     struct lookup *lookup;   /* under way, or NULL */
     void *routed;            /* the route's attempt, or NULL */
+    struct io_route route;   /* a copy, because the loop may get another route meanwhile */
     struct io_sockaddr from; /* len 0: any */
     struct target *targets;
     size_t count;
@@ -42,7 +43,7 @@ struct io_dial {
 static void let_go(struct io_dial *d)
 {
     if (d->routed)
-        d->loop->route->cancel(d->routed);
+        d->route.cancel(d->routed);
     if (d->lookup)
         lookup_cancel(d->lookup);
     for (size_t i = 0; i < d->count; i++)
@@ -59,7 +60,7 @@ const char *io_dial_delay(const struct io_dial *d)
 {
     if (d->lookup)
         return "the DNS lookup has not finished";
-    return d->routed && d->loop->route->delay ? d->loop->route->delay(d->routed) : NULL;
+    return d->routed && d->route.delay ? d->route.delay(d->routed) : NULL;
 }
 
 void io_dial_cancel(struct io_dial *d)
@@ -341,18 +342,26 @@ static void on_unrouted(void *arg, enum rc rc, const char *why)
     fail(d, rc, why);
 }
 
+static bool needs_route(const struct io_route *r, const struct io_dial_options *opt)
+{
+    return r && !opt->direct && !(r->skips && !opt->path && r->skips(opt->host));
+}
+
 static void take_route(struct io_dial *d)
 {
     struct io_dial_options opt = d->opt;
     opt.arg = d;
     opt.on_connect = on_routed;
     opt.on_fail = on_unrouted;
+    d->route = *d->loop->route;
     d->routed = d->loop->route->dial(d->loop->route, &opt);
 }
 
 void io_dial_set_route(struct io_loop *loop, struct io_route *route)
 {
-    must(!loop->route);
+    must(!loop->route || loop->route->replaceable);
+    if (loop->route)
+        loop->route->free(loop->route);
     loop->route = route;
 }
 
@@ -367,7 +376,7 @@ struct io_dial *io_dial(struct io_loop *loop, const struct io_dial_options *opt)
     list_add_tail(&loop->dials, &d->in_loop);
     if (opt->timeout_ms)
         env_after(&loop->env, &d->deadline, (uint64_t)opt->timeout_ms * NS_PER_MS);
-    if (loop->route && !opt->direct)
+    if (needs_route(loop->route, opt))
         take_route(d);
     else if (opt->path)
         take_path(d);

@@ -66,9 +66,12 @@ struct io_route {
     /* Called when the loop is freed, after all dials and connections have ended. */
     void (*free)(struct io_route *r);
     const char *(*delay)(const void *attempt); /* implements io_dial_delay; may be NULL */
+    /* Return true if this host is to be dialed directly. May be NULL. */
+    bool (*skips)(const char *host);
+    bool replaceable; /* its attempts and connections continue after `free` */
 };
 /* Make all later outgoing connections of this event loop use the given transport. May be called
- * once per loop. */
+ * once per loop, unless the earlier route is replaceable. */
 void io_dial_set_route(struct io_loop *loop, struct io_route *route);
 
 void dials_close(struct io_loop *loop); /* called by the loop when it is freed */

@@ -63,8 +63,9 @@ static void release(struct io_route *route)
 void io_dial_from(struct io_loop *loop, const char *address)
 {
     struct origin *o = mem_alloc(sizeof(*o));
-    *o = (struct origin){
-        .route = {dial, cancel, drain, release}, .loop = loop, .address.exact = true};
+    *o = (struct origin){.route = {dial, cancel, drain, release, .replaceable = true},
+                         .loop = loop,
+                         .address.exact = true};
     snprintf(o->address.host, sizeof(o->address.host), "%s", address);
     io_dial_set_route(loop, &o->route);
 }

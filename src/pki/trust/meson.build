@@ -3,5 +3,7 @@ lib = static_library(folder.underscorify(), files(
   'install.c',
   'issuer.c',
   'recovery_key.c',
+  'route.c',
+  'route_files.c',
   'sealed.c',
 ), kwargs: folder_options)

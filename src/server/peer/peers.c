@@ -82,6 +82,14 @@ void peers_note_announced(struct peers *p, uint64_t id, struct slice urls)
     peers_review(p);
 }
 
+void peers_reconnect(struct peers *p)
+{
+    p->opt.sources = NULL;
+    memset(p->sources, 0, sizeof(p->sources));
+    for (size_t i = 0; i < p->n; i++)
+        sender_reconnect(p->senders[i]);
+}
+
 void peers_note_source(struct peers *p, uint64_t id, struct slice address)
 {
     struct peer_source source = {.id = id};

@@ -74,6 +74,8 @@ void peers_free(struct peers *p);
 /* Update the connections after membership changes. Call this at the end of each event loop
  * iteration. */
 void peers_turn(struct peers *p);
+/* The loop now dials through SSH: forget the source addresses, and connect to each member again. */
+void peers_reconnect(struct peers *p);
 /* Fetch a snapshot from the leader, because this member cannot catch up from the log
  * (member_options.on_snapshot). */
 void peers_fetch(struct peers *p, uint64_t leader, uint64_t index);

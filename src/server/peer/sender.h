@@ -44,6 +44,7 @@ void sender_close(struct sender *o);
 void sender_set_urls(struct sender *o, const char *urls);
 /* The member has connected; `moved` means from another address than that of peers_source. */
 void sender_follow(struct sender *o, bool moved);
+void sender_reconnect(struct sender *o);
 void sender_wake(struct sender *o);
 /* Send a message. It is dropped if there is no connection. */
 void sender_send(struct sender *o, struct slice message);

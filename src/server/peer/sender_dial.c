@@ -107,3 +107,12 @@ void sender_follow(struct sender *o, bool moved)
         sender_hang_up(o); /* a machine that has vanished does not close its connections */
     }
 }
+
+void sender_reconnect(struct sender *o)
+{
+    sender_stop_dialling(o);
+    if (o->state == SENDER_BACKOFF)
+        sender_start_timer(o, 0);
+    else
+        sender_hang_up(o);
+}

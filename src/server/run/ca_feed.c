@@ -8,6 +8,7 @@
 #include "net/tls/published.h"
 #include "pki/trust/install.h"
 #include "pki/trust/issuer.h"
+#include "pki/trust/route_files.h"
 #include "pki/trust/sealed.h"
 #include "wire/mailbox.h"
 
@@ -58,7 +59,9 @@ static enum rc apply_issuer(struct ca_feed *f)
                                        .server_certs = value_of(f, MAILBOX_SERVER_CERTS),
                                        .is_revoked = is_revoked,
                                        .arg = f->revocations->feeds[REVOCATIONS_PEERS].config->tls};
-    return issuer_adopt(&offer, &f->err);
+    /* A rotation takes a new issuer as proof that the member has its new SSH certificate too. */
+    enum rc rc = route_files_follow(offer.dir, offer.issuers, &f->err);
+    return rc == RC_OK ? issuer_adopt(&offer, &f->err) : rc;
 }
 
 /* A stored copy that is damaged, or is sealed to a replaced recovery key, counts as missing. */
@@ -125,6 +128,8 @@ static void on_applied(struct job *job)
     struct env *env = f->revocations->env;
     if (f->subject == CA_FEED_TRUST)
         f->revocations->bundle = k->seen;
+    if (f->subject == CA_FEED_ISSUER)
+        f->on_route(f->arg);
     if (f->err.rc == RC_OK)
         log_info(env->log, "pki.updated", "key", STR(k->name), "revision", U64((uint64_t)k->seen));
     if (f->err.rc != RC_OK && f->err.rc != RC_END) {
@@ -206,12 +211,15 @@ static void on_check(struct timer *t)
         schedule_check(f);
 }
 
-void ca_feed_open(struct ca_feed *f, const struct conf *conf, struct revocations *revocations)
+void ca_feed_open(struct ca_feed *f, const struct conf *conf, struct revocations *revocations,
+                  void (*on_route)(void *arg), void *arg)
 {
     if (f->conf || !revocations->feeds[REVOCATIONS_PEERS].config)
         return;
     *f = (struct ca_feed){.conf = conf,
                           .revocations = revocations,
+                          .on_route = on_route,
+                          .arg = arg,
                           .check.fire = on_check,
                           .subject = CA_FEED_SUBJECTS - 1};
     f->keys[CA_FEED_TRUST].name = mem_strdup(MAILBOX_TRUST);

@@ -1,5 +1,5 @@
-/* ca_feed - applies the trust bundle, the member's issuer and the sealed CA that the attendant
- * publishes (wire/mailbox.h) to a member that runs with --pki.
+/* ca_feed - applies the trust bundle, the member's issuer, the SSH route and the sealed CA that the
+ * attendant publishes (wire/mailbox.h) to a member that runs with --pki.
  *
  * The keys are not trusted. A worker thread verifies each new value against the member's files and
  * rewrites those files. A value that was not applied is tried again, because the pin, the clock or
@@ -24,6 +24,8 @@ struct ca_feed { /* {0} is closed */
     struct revocations *revocations; /* has the key space and the TLS settings */
     int64_t revision;                /* of the key space, when a check was last scheduled */
     struct timer check;
+    void (*on_route)(void *arg); /* called when the files of the SSH route may have changed */
+    void *arg;
     enum ca_attendance attendance;
     struct ca_feed_key {
         char *name;
@@ -47,7 +49,8 @@ struct ca_feed { /* {0} is closed */
 
 /* Call this after revocations_follow; later calls do nothing. f must not move until it is closed.
  */
-void ca_feed_open(struct ca_feed *f, const struct conf *conf, struct revocations *revocations);
+void ca_feed_open(struct ca_feed *f, const struct conf *conf, struct revocations *revocations,
+                  void (*on_route)(void *arg), void *arg);
 /* Call this after revocations_turn. It costs one comparison. */
 void ca_feed_turn(struct ca_feed *f);
 void ca_feed_metrics(const struct ca_feed *f, struct buf *out);

@@ -283,7 +283,7 @@ static enum rc open_with_database(struct server *s, bool reconciles, struct err 
         return rc;
     revocations_follow(&s->revocations, state_kv(member_state(s->open.member)), &s->clients,
                        &s->peers);
-    ca_feed_open(&s->ca_feed, s->conf, &s->revocations);
+    ca_feed_open(&s->ca_feed, s->conf, &s->revocations, server_follow_route, s);
     if (!member_delegate(s->open.member))
         server_open_peers(s);
     cluster_log_follow(&s->cluster_log, s->open.member, s->env->log);

@@ -12,6 +12,7 @@
 #include "server/run/first_start.h"
 #include "server/run/installing.h"
 #include "server/run/peer_transport.h"
+#include "server/run/port_locks.h"
 #include "server/run/reconciling.h"
 #include "server/run/repair.h"
 #include "server/run/revocations.h"
@@ -57,6 +58,7 @@ struct server {
     struct tls_config peers;
     struct revocations revocations;
     struct ca_feed ca_feed;
+    struct port_locks port_locks;
     struct listeners listeners;
     struct timer removed;     /* runs when this member was removed from the cluster */
     const char **client_urls; /* texts, for the member list */
@@ -73,6 +75,8 @@ static inline bool server_has_failed(const struct server *s)
 
 /* Bind the server's addresses, and choose the handler for each kind of listener (listen.c). */
 MUST_USE enum rc server_listen(struct server *s, struct err *err);
+void server_stop_listening(struct server *s);
+void server_follow_route(void *server); /* for ca_feed.on_route */
 
 /* The functions below are in lifecycle.c. */
 

@@ -116,7 +116,7 @@ static void transfer_leadership(struct server *s)
 
 static void drain_clients(struct server *s)
 {
-    listeners_close(&s->listeners);
+    server_stop_listening(s);
     api_end_streams(s->open.services.api);
     http_conns_shutdown(&s->conns);
     io_loop_run_until(s->loop, IO_DRAIN_MS, has_no_clients, s);
@@ -139,7 +139,7 @@ static void prepare(struct server *s, const struct life_step *step)
             drain_clients(s);
     }
     if (exits)
-        listeners_close(&s->listeners);
+        server_stop_listening(s);
 }
 
 static void run_loop(struct server *s)

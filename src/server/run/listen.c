@@ -89,5 +89,21 @@ enum rc server_listen(struct server *s, struct err *err)
     s->peer_transport.arg = s;
     s->peer_transport.serve = on_peer_client;
     s->peer_transport.serve_probe = on_probe;
-    return listeners_open(&s->listeners, &opt, err);
+    enum rc rc = listeners_open(&s->listeners, &opt, err);
+    return rc == RC_OK ? port_locks_take(&s->port_locks, s->conf->pki, &s->listeners, err) : rc;
+}
+
+void server_stop_listening(struct server *s)
+{
+    port_locks_release(&s->port_locks);
+    listeners_close(&s->listeners);
+}
+
+void server_follow_route(void *server)
+{
+    struct server *s = server;
+    struct err why = {0};
+    if (port_locks_take(&s->port_locks, s->conf->pki, &s->listeners, &why) != RC_OK)
+        log_warn(s->env->log, "ssh.notice", "host", STR("localhost"), "what", STR(why.text));
+    peer_transport_follow_route(&s->peer_transport);
 }

@@ -18,6 +18,7 @@ lib = static_library(folder.underscorify(), files(
   'membership.c',
   'peer_transport.c',
   'pki_dir.c',
+  'port_locks.c',
   'reconciling.c',
   'remote_members.c',
   'repair.c',

@@ -1,6 +1,7 @@
 #include "server/run/peer_transport.h"
 
 #include "core/base/mem.h"
+#include "core/base/must.h"
 #include "core/text/host_pattern.h"
 #include "db/lmdb/image.h"
 #include "etcd/client/discover.h"
@@ -41,7 +42,23 @@ enum rc peer_transport_init(struct peer_transport *o, struct io_loop *loop, cons
                  STR("--ssh-url has %h, so peers arrive through this machine's SSH server: the "
                      "source address of a peer connection from this machine is not compared with "
                      "the peer's certificate"));
+    o->has_route = peer_route_is_published(conf);
     return peer_route_set(loop, conf, err);
+}
+
+/* The direct connections are closed now, because a firewall would later cut them silently. */
+void peer_transport_follow_route(struct peer_transport *o)
+{
+    if (o->has_route || !peer_route_is_published(o->conf))
+        return;
+    o->has_route = true;
+    enum rc rc = peer_route_set(o->loop, o->conf, &(struct err){0});
+    must(rc == RC_OK); /* the files are read only for a login */
+    log_info(
+        io_loop_env(o->loop)->log, "peer.over_ssh", "what",
+        STR("all members accept connections through SSH, so this member now dials them that way"));
+    if (o->peers)
+        peers_reconnect(o->peers);
 }
 
 enum rc peer_transport_load_tls(struct peer_transport *o, struct tls_config *peers, struct err *err)
@@ -147,26 +164,26 @@ void peer_transport_open(struct peer_transport *o)
 {
     static const struct peers_images images = {image_open, image_read, image_close, image_verify};
     datadir_sweep(o->dir, io_loop_env(o->loop)->disk);
-    o->peers =
-        peers_new(&(struct peers_options){.loop = o->loop,
-                                          .member = o->member,
-                                          .cluster = o->id->cluster_id,
-                                          .self = o->id->member_id,
-                                          .urls = o->id->address,
-                                          .tls = o->tls,
-                                          .tls_only = conf_peers_need_certificates(o->conf),
-                                          .identity = identity_kind(o->conf),
-                                          .keys = o->dir->keys,
-                                          .sources = *o->conf->ssh_url ? NULL : o->dir->sources,
-                                          .spool = o->dir->spool,
-                                          .rate = o->conf->snapshot_send_rate,
-                                          .storage = o->storage,
-                                          .images = &images,
-                                          .repairs = o->repairs,
-                                          .arg = o,
-                                          .adopt = adopt,
-                                          .on_state = on_state,
-                                          .on_removed = on_removed,
-                                          .on_stop = on_stop,
-                                          .on_foreign = on_foreign});
+    o->peers = peers_new(&(struct peers_options){
+        .loop = o->loop,
+        .member = o->member,
+        .cluster = o->id->cluster_id,
+        .self = o->id->member_id,
+        .urls = o->id->address,
+        .tls = o->tls,
+        .tls_only = conf_peers_need_certificates(o->conf),
+        .identity = identity_kind(o->conf),
+        .keys = o->dir->keys,
+        .sources = *o->conf->ssh_url || o->has_route ? NULL : o->dir->sources,
+        .spool = o->dir->spool,
+        .rate = o->conf->snapshot_send_rate,
+        .storage = o->storage,
+        .images = &images,
+        .repairs = o->repairs,
+        .arg = o,
+        .adopt = adopt,
+        .on_state = on_state,
+        .on_removed = on_removed,
+        .on_stop = on_stop,
+        .on_foreign = on_foreign});
 }

@@ -21,6 +21,7 @@ struct peer_transport {
     struct storage *storage;
     struct member *member;
     bool repairs;    /* see struct peers_options */
+    bool has_route;  /* the loop dials through the published SSH route */
     struct tls *tls; /* TLS settings for connections to other members; NULL means no TLS */
     struct peers *peers;
     void *arg;
@@ -51,6 +52,8 @@ MUST_USE enum rc peer_transport_check_switch(const struct conf *conf, struct err
 /* Start the connections to the other members. First set all fields of o except `peers` and
  * `received`. o must not move while o->peers exists. */
 void peer_transport_open(struct peer_transport *o);
+/* Move the connections to SSH if the published route has become active. */
+void peer_transport_follow_route(struct peer_transport *o);
 /* Return the protocol layer above TLS for a new connection to a peer URL. */
 struct layer *peer_transport_accept(struct peer_transport *o, const struct http_peer *peer);
 

@@ -15,6 +15,8 @@ struct setup_options {
     const char *dir, *ssh_url, *ssh_id, *ssh_hostkey; /* "" unless given */
     uint64_t client_port, peer_port;                  /* plan_apply_flags checks the range */
     int64_t leader_priority;
+    uint64_t ssh_port;
+    bool ssh, has_ssh, has_ssh_port;
     bool behind_nat;
     bool has_ssh_url, has_client_port, has_peer_port, has_behind_nat, has_leader_priority;
 };

@@ -67,10 +67,10 @@ static void supply_all(struct connect_choice *c)
     connect_supply(c, "endpoints", (const char *)list.p, CONNECT_DIRECTORY);
     connect_supply(c, "cacert", p->servers, CONNECT_DIRECTORY);
     supply_certificate(c);
-    if (!connect_is_set(c, "ssh-url")) {
-        connect_supply(c, "ssh-url", p->settings.ssh_url, CONNECT_DIRECTORY);
-        connect_supply(c, "ssh-id", p->settings.ssh_id, CONNECT_DIRECTORY);
-        connect_supply(c, "ssh-hostkey", p->settings.ssh_hostkey, CONNECT_DIRECTORY);
+    if (!connect_is_set(c, "ssh-url") && p->ssh.url) {
+        connect_supply(c, "ssh-url", p->ssh.url, CONNECT_DIRECTORY);
+        connect_supply(c, "ssh-id", p->ssh.id, CONNECT_DIRECTORY);
+        connect_supply(c, "ssh-hostkey", p->ssh.hostkey, CONNECT_DIRECTORY);
     }
     c->directory.applies = true;
 }

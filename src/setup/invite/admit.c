@@ -69,9 +69,12 @@ static enum rc act_on_grant(struct step *s, const struct invitation *i, enum gra
                                   .hub_key = i->hub_key,
                                   .root = !is_member(i) && i->terms.rights.root};
     const struct grant g = {
-        user_of(s, i), client_key,          is_member(i) ? i->request.name : NULL,
-        issuer_key,    i->request.peer_url, &facts};
+        user_of(s, i),      client_key,          is_member(i) ? i->request.name : NULL,
+        issuer_key,         i->request.peer_url, &facts,
+        i->request.ssh_host};
     enum rc rc = action == DESCRIBE ? step_read_ca(s, &ca) : step_open_ca(s, &ca);
+    if (rc == RC_OK && action == DESCRIBE)
+        rc = step_unlock_ca(s, &ca);
     if (!client_key || (is_member(i) && !issuer_key))
         rc = err_set(s->err, RC_CORRUPT, "%s/invitations/%s is damaged: delete the file",
                      s->a->opt.dir, i->id);
@@ -79,6 +82,8 @@ static enum rc act_on_grant(struct step *s, const struct invitation *i, enum gra
         rc = action == ISSUE    ? grant_issue(&ca, &g, s->err)
              : action == REVOKE ? grant_revoke(&ca, &g, s->err)
                                 : grant_describe(&ca, &g, &s->calls.arena, answer, s->err);
+    if (rc == RC_OK && action == ISSUE && g.member)
+        rc = grant_add_host(&ca, &g, false, s->err);
     if (action == DESCRIBE)
         ca_close(&ca);
     else
@@ -173,7 +178,7 @@ static enum rc undo(struct step *s, struct invitation *i)
         return rc;
     const char *name = is_member(i) ? i->request.name : i->terms.user;
     i->state = INVITATION_OPEN;
-    i->request = (struct message_request){"", 0, "", "", "", "", "", ""};
+    i->request = (struct message_request){"", 0, "", "", "", "", "", "", ""};
     i->request_text = i->waits_for = "";
     i->used_s = i->silent_since_s = 0;
     i->member_id = 0;
@@ -197,6 +202,8 @@ static enum rc give_up_unreachable(struct step *s, struct invitation *i)
     char address[ADDRESS_TEXT_MAX];
     const char *why = shorten(s, members_link_error(s, i->member_id));
     (void)!grant_parse_url(i->request.peer_url, &peer, NULL);
+    const unsigned port =
+        *i->request.ssh_host ? (unsigned)strtoul(i->request.ssh_host, NULL, 10) : peer.port;
     return begin_undoing(
         s, i,
         step_printf(
@@ -206,7 +213,7 @@ static enum rc give_up_unreachable(struct step *s, struct invitation *i)
             "connect to TCP port %u there, or choose another --address. Then run `moat join` "
             "again with the same token",
             address_format(&peer, address), ATTENDANT_UNREACHABLE_S, *why ? " (" : "", why,
-            *why ? ")" : "", peer.port));
+            *why ? ")" : "", port));
 }
 
 /* ---- The request ---- */

@@ -60,6 +60,7 @@ void attendant_free(struct attendant *a)
     blocking_loop_fini(&a->ssh);
     blocking_loop_fini(&a->loop);
     identity_close(&a->identity);
+    identity_close(&a->ssh_identity);
     for (size_t i = 0; i < a->keys_n; i++)
         secret_buf_fini(&a->keys[i]);
     free(a->keys);

@@ -114,6 +114,13 @@ bool authority_is_superseded(const char *dir)
            (own.generation < pin.generation || own.number < pin.number);
 }
 
+bool authority_has_route(const char *dir)
+{
+    CA_OWNER_SCOPE(dir);
+    AUTO(arena_fini) struct arena arena = {0};
+    return route_read(dir, &arena).active;
+}
+
 bool authority_is_of(const char *dir, const char *cluster)
 {
     AUTO(arena_fini) struct arena arena = {0};
@@ -209,6 +216,8 @@ static enum rc issue_first(struct ca_dir *ca, const struct authority_options *op
         rc = issuers_update(ca, &made, err);
     if (rc == RC_OK && opt->recovery)
         rc = custody_sign(ca, opt->recovery, 0, err);
+    if (rc == RC_OK)
+        rc = grant_add_host(ca, g, true, err);
     return rc == RC_OK ? ca_finish(ca, err) : rc;
 }
 
@@ -220,8 +229,8 @@ enum rc authority_create(const struct authority_options *opt, struct authority_f
     CA_OWNER_SCOPE(opt->dir);
     const struct create_options create = {
         .life_s = CA_LIFE_S, .permitted = &(struct pki_list){0}, .passphrase = opt->passphrase};
-    const struct grant g = {"root",          opt->client_key, opt->name,
-                            opt->issuer_key, opt->peer_url,   &facts};
+    const struct grant g = {"root",        opt->client_key, opt->name,    opt->issuer_key,
+                            opt->peer_url, &facts,          opt->ssh_host};
     struct ca_dir ca = {.record.fd = -1};
     struct cluster_file cluster = {0};
     bool made = false;

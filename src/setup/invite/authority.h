@@ -23,6 +23,7 @@ struct authority_options {
     const char *name;
     const char *peer_url;
     const char *client_url;
+    const char *ssh_host;
     const struct pki_key *issuer_key;
     const struct pki_key *client_key; /* the key of the user root */
     bool refounded;     /* the directory is an earlier cluster's (setup/invite/refound.h) */
@@ -53,6 +54,8 @@ bool authority_exists(const char *dir);
 bool authority_is_of(const char *dir, const char *cluster); /* of the cluster with this identity */
 /* Return whether this account's client directory has a newer trust bundle than dir has. */
 bool authority_is_superseded(const char *dir);
+/* Return whether the cluster's members are reached through their own SSH servers. */
+bool authority_has_route(const char *dir);
 /* Like authority_exists, but err says why the directory cannot be used. */
 MUST_USE enum rc authority_check(const char *dir, struct err *err);
 /* Return whether the keys in the CA directory are encrypted with a passphrase. */

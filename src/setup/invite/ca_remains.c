@@ -1,6 +1,8 @@
 #include "setup/invite/ca_remains.h"
 
+#include "core/os/atomic_file.h"
 #include "pki/ca/merge.h"
+#include "setup/invite/forwarding.h"
 #include "setup/invite/inner.h"
 #include "wire/mailbox.h"
 
@@ -14,6 +16,8 @@ static void add_part(struct buf *parts, struct slice text)
 
 void ca_remains_add(struct ca_remains *r, struct slice key, struct slice value)
 {
+    if (slice_is(key, MAILBOX_ROUTE))
+        add_part(&r->routes, value);
     if (slice_is(key, MAILBOX_CRL_CLIENTS))
         ca_remains_add_crls(r, CA_ROLE_TLS, value);
     if (slice_is(key, MAILBOX_CRL_MEMBERS))
@@ -37,6 +41,7 @@ void ca_remains_add_crls(struct ca_remains *r, enum ca_role role, struct slice p
 void ca_remains_fini(struct ca_remains *r)
 {
     buf_fini(&r->certs);
+    buf_fini(&r->routes);
     for (enum ca_role role = 0; role < CA_ROLE_COUNT; role++)
         buf_fini(&r->crls[role]);
 }
@@ -78,6 +83,18 @@ const char *ca_remains_doubt_clock(const struct ca_dir *ca)
     return NULL;
 }
 
+struct route ca_remains_find_route(const struct ca_remains *r, struct ca_dir *ca)
+{
+    struct route best = route_read(ca->dir, &ca->arena);
+    for (struct slice rest = buf_slice(&r->routes); rest.n > 0;) {
+        struct route one;
+        if (route_parse(slice_take_until(&rest, '\0'), &ca->arena, &one, NULL) == RC_OK &&
+            route_is_older(&best, &one) && forwarding_is_trusted(ca, &one))
+            best = one;
+    }
+    return best;
+}
+
 enum rc ca_remains_merge(const struct ca_remains *r, struct ca_dir *ca, struct err *err)
 {
     struct merge m = {.ca = ca, .write = true, .err = err};
@@ -90,5 +107,9 @@ enum rc ca_remains_merge(const struct ca_remains *r, struct ca_dir *ca, struct e
     for (enum ca_role role = 0; role < CA_ROLE_COUNT; role++)
         for (struct slice rest = buf_slice(&r->crls[role]); rest.n > 0;)
             merge_crl(&m, role, slice_take_until(&rest, '\0'));
-    return m.rc;
+    const struct route route = ca_remains_find_route(r, ca);
+    if (m.rc != RC_OK || !route.pem)
+        return m.rc;
+    return atomic_file_write(arena_printf(&ca->arena, "%s/" ROUTE_FILE, ca->dir),
+                             slice_str(route.pem), ATOMIC_FILE_PUBLIC, err);
 }

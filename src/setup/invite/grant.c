@@ -118,6 +118,17 @@ enum rc grant_issue(struct ca_dir *ca, const struct grant *g, struct err *err)
     return rc;
 }
 
+enum rc grant_add_host(struct ca_dir *ca, const struct grant *g, bool founds, struct err *err)
+{
+    char owner[CA_KEY_HASH_LEN + 1];
+    if (!founds && !text_is_set(g->ssh_host))
+        return RC_OK;
+    ca_key_hash(g->issuer_key, owner);
+    const struct forwarding_change change = {
+        .ssh_host = g->ssh_host, .peer_url = g->peer_url, .owner = owner, .founds = founds};
+    return forwarding_update(ca, &change, &(struct route){0}, err);
+}
+
 enum rc grant_revoke(struct ca_dir *ca, const struct grant *g, struct err *err)
 {
     enum rc rc = g->member ? ca_revoke_key(ca, g->member, g->issuer_key, err) : RC_OK;
@@ -174,6 +185,7 @@ enum rc grant_describe(const struct ca_dir *ca, const struct grant *g, struct ar
     out->client_cert = take_text(arena, &text);
     ca_append_servers(ca, &text);
     out->servers = take_text(arena, &text);
+    out->route = forwarding_offer(ca, client, issuer, arena);
     struct trust_bundle bundle;
     enum rc rc = trust_read(ca->dir, arena, &bundle, err);
     out->trust = bundle.pem ? bundle.pem : "";

@@ -5,6 +5,7 @@
 #include "net/fetch/request.h"
 #include "pki/ca/event.h"
 #include "setup/invite/newcomer.h"
+#include "ssh/client/bastion.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -17,7 +18,7 @@
 #define SET_CLOCK    "set the clock, for example with `timedatectl set-ntp true`"
 
 /* What an endpoint has shown, from the least to the most conclusive. */
-enum outcome { SILENT, FOREIGN, DISTRUSTED, SPENT, EXPIRED, ANSWERED };
+enum outcome { SILENT, SSH_FOREIGN, SSH_REFUSED, FOREIGN, DISTRUSTED, SPENT, EXPIRED, ANSWERED };
 
 struct greeting {
     struct blocking_loop *loop;
@@ -107,8 +108,8 @@ static enum rc explain_silence(const struct greeting *g, struct err *err)
                        at, (const char *)list.p, invite_command(t), invite_argument(t));
     return err_set(err, RC_TIMEOUT,
                    "cannot reach the cluster at %s: check that a member is running and that no "
-                   "firewall blocks its port, and run the command again",
-                   (const char *)list.p);
+                   "firewall blocks its %sport, and run the command again",
+                   (const char *)list.p, t->ssh_cert.n > 0 ? "SSH " : "");
 }
 
 static enum rc explain(const struct greeting *g, struct err *err)
@@ -133,6 +134,20 @@ static enum rc explain(const struct greeting *g, struct err *err)
                        "was sent to that server. Create a token on the machine that has the "
                        "cluster's CA: %s%s",
                        endpoint, g->to[g->best].why.text, invite_command(t), invite_argument(t));
+    case SSH_REFUSED:
+        if (calls_now_s() >= t->expires_s)
+            return explain_expired(t, err);
+        return err_set(
+            err, RC_FOREIGN,
+            "the sshd of %s refuses this token: the token has expired or is older than a rotation, "
+            "or that host is no longer a member. Create a new token on the CA's machine: %s%s",
+            endpoint, invite_command(t), invite_argument(t));
+    case SSH_FOREIGN:
+        return err_set(err, RC_FOREIGN,
+                       "the SSH host key of %s differs from the one in this token, so nothing was "
+                       "sent there. If that member has a new host key, run `moat join --ssh` on "
+                       "it. Then create a new token on the CA's machine: %s%s",
+                       endpoint, invite_command(t), invite_argument(t));
     case SILENT:
         break;
     }
@@ -154,6 +169,10 @@ static enum outcome outcome_of(const struct fetch_request *r)
     };
     if (r->rc == RC_OK)
         return ANSWERED;
+    if (strstr(r->why.text, BASTION_CERT_REFUSED))
+        return SSH_REFUSED;
+    if (strstr(r->why.text, BASTION_KEY_UNKNOWN))
+        return SSH_FOREIGN;
     for (size_t i = 0; i < ARRAY_LEN(signs) && !r->unreachable; i++)
         if (strstr(r->why.text, signs[i].text))
             return signs[i].outcome;

@@ -1,8 +1,11 @@
 #include "setup/invite/identity.h"
 
 #include "core/base/fd.h"
+#include "pki/trust/route_names.h"
+#include "ssh/proto/key.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <stdio.h>
 #include <sys/mman.h>
 #include <sys/stat.h>
@@ -39,4 +42,30 @@ struct tls_options identity_options(const struct identity *id)
     return (struct tls_options){.cert = id->paths[IDENTITY_CERT],
                                 .key = id->paths[IDENTITY_KEY],
                                 .cacert = id->paths[IDENTITY_TRUSTED]};
+}
+
+enum rc identity_set_ssh(struct identity *id, struct slice cert, struct slice key,
+                         const char *hosts, struct err *err)
+{
+    AUTO(buf_fini) struct buf line = {0};
+    AUTO(identity_close) struct identity next = {0};
+    if (cert.n > 0)
+        ssh_line_write(cert, "", &line);
+    const struct slice parts[] = {buf_slice(&line), key, slice_str(hosts)};
+    if (id->n < IDENTITY_PARTS) {
+        identity_close(id);
+        return identity_open(id, parts, err);
+    }
+    enum rc rc = identity_open(&next, parts, err);
+    for (size_t i = 0; i < IDENTITY_PARTS && rc == RC_OK; i++)
+        if (dup3(next.fds[i], id->fds[i], O_CLOEXEC) < 0)
+            rc = err_set(err, RC_IO, "cannot keep a certificate in memory: %s",
+                         rc_text(rc_of_errno(errno)));
+    return rc;
+}
+
+struct tunnel_url identity_ssh_url(const struct identity *id)
+{
+    return (struct tunnel_url){ROUTE_URL, id->paths[IDENTITY_TRUSTED], id->paths[IDENTITY_KEY],
+                               .cert = id->paths[IDENTITY_CERT]};
 }

@@ -5,6 +5,7 @@
 #include "core/base/cc.h"
 #include "core/base/slice.h"
 #include "net/tls/tls.h"
+#include "ssh/client/url.h"
 
 enum identity_part { IDENTITY_CERT, IDENTITY_KEY, IDENTITY_TRUSTED, IDENTITY_PARTS };
 
@@ -21,5 +22,11 @@ void identity_close(struct identity *id);
 
 /* Return TLS options that can be used until identity_close. */
 struct tls_options identity_options(const struct identity *id);
+
+/* The same for SSH, with a certificate's blob and a list of hosts (ssh/client/host_list.h) as the
+ * trusted part. If id is open, its paths stay the same. Otherwise it must be {0}. */
+MUST_USE enum rc identity_set_ssh(struct identity *id, struct slice cert, struct slice key,
+                                  const char *hosts, struct err *err);
+struct tunnel_url identity_ssh_url(const struct identity *id);
 
 #endif

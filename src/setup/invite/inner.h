@@ -12,6 +12,7 @@
 #include "setup/invite/authority.h"
 #include "setup/invite/custody.h"
 #include "setup/invite/dismiss.h"
+#include "setup/invite/forwarding.h"
 #include "setup/invite/identity.h"
 #include "setup/invite/request.h"
 #include "setup/invite/rotation.h"
@@ -43,6 +44,7 @@ struct grant {
     const struct pki_key *issuer_key;
     const char *peer_url;
     const struct machine *facts; /* what machine_update records about a new client key, or NULL */
+    const char *ssh_host;        /* as in struct forwarding_change */
 };
 
 bool grant_is_one_host(const char *host); /* a DNS name or IP address, but no wildcard */
@@ -54,8 +56,11 @@ MUST_USE enum rc grant_check_urls(const char *peer_url, const char *client_url,
 /* Issue the certificates, except those that are already issued and valid. */
 MUST_USE enum rc grant_issue(struct ca_dir *ca, const struct grant *g, struct err *err);
 MUST_USE enum rc grant_issue_issuer(struct ca_dir *ca, const struct grant *g, struct err *err);
+/* Add the member's ssh_host to the route. `founds` is as in struct forwarding_change. */
+MUST_USE enum rc grant_add_host(struct ca_dir *ca, const struct grant *g, bool founds,
+                                struct err *err);
 MUST_USE enum rc grant_revoke(struct ca_dir *ca, const struct grant *g, struct err *err);
-/* Set the user and the files of an answer, in the arena. */
+/* Set the user and the files of an answer, in the arena. The directory must be unlocked. */
 MUST_USE enum rc grant_describe(const struct ca_dir *ca, const struct grant *g, struct arena *arena,
                                 struct message_answer *out, struct err *err);
 /* Append a certificate and the intermediate CAs above it, as PEM. */
@@ -71,6 +76,8 @@ struct attendant {
     uint64_t ssh_retry_ns;
     struct backoff ssh_backoff;
     struct identity identity;
+    struct identity ssh_identity;
+    bool has_route;          /* `loop` dials through the cluster's SSH route, with ssh_identity */
     struct client *client;   /* NULL until the first step, and after a failure */
     struct buf client_basis; /* what the client was made from, without the key */
     struct buf *keys; /* the decrypted keys of a CA with a passphrase, as PEM; by index of the CA */
@@ -256,10 +263,14 @@ MUST_USE enum rc seal_superseded(struct step *s, const char *cause); /* returns 
 /* Like attendant_run's result, but RC_AGAIN while there is something to wait for. */
 MUST_USE enum rc attendant_outcome(const struct attendant *a, struct texts ids, struct err *err);
 MUST_USE enum rc respond_all(struct step *s); /* releases the attendants' lock */
+/* Execute a member's REQUEST_SSH_HOST. */
+MUST_USE enum rc ssh_host_grant(struct step *s, const char *member, const struct request *r,
+                                struct request_answer *out);
 /* Execute a member's REQUEST_MOVE. */
 MUST_USE enum rc reissue_grant(struct step *s, const char *member, const struct request *r,
                                struct request_answer *out);
 MUST_USE enum rc reissue_settle(struct step *s); /* revokes the issuers that moves have left */
+bool reissue_covers(const struct issued *issuer, const char *host);
 
 /* ---- rotation_*.c ---- */
 

@@ -44,6 +44,7 @@ static const struct field invitation_fields[] = {
     {"nonce", FIELD_TEXT, AT(request.nonce)},
     {"client_csr", FIELD_TEXT, AT(request.client_csr)},
     {"issuer_csr", FIELD_TEXT, AT(request.issuer_csr)},
+    {"ssh_host", FIELD_TEXT, AT(request.ssh_host)},
     {"used", FIELD_NUMBER, AT(used_s)},
     {"member_id", FIELD_ID, AT(member_id)},
     {"silent_since", FIELD_NUMBER, AT(silent_since_s)},

@@ -23,6 +23,7 @@ static const struct field request_fields[] = {
     {"client_url", FIELD_TEXT, REQUEST(client_url)},
     {"client_csr", FIELD_TEXT, REQUEST(client_csr)},
     {"issuer_csr", FIELD_TEXT, REQUEST(issuer_csr)},
+    {"ssh_host", FIELD_TEXT, REQUEST(ssh_host)},
     {0},
 };
 
@@ -40,6 +41,7 @@ static const struct field answer_fields[] = {
     {"client_cert", FIELD_TEXT, ANSWER(client_cert)},
     {"servers", FIELD_TEXT, ANSWER(servers)},
     {"trust", FIELD_TEXT, ANSWER(trust)},
+    {"route", FIELD_TEXT, ANSWER(route)},
     {"issuer_cert", FIELD_TEXT, ANSWER(issuer_cert)},
     {"server_cert", FIELD_TEXT, ANSWER(server_cert)},
     {"ca", FIELD_TEXT, ANSWER(ca)},
@@ -103,8 +105,8 @@ enum rc message_read(const struct token *t, enum message_kind kind, struct slice
 void message_binding(const struct message_request *r, char out[MESSAGE_ID_LEN + 1])
 {
     AUTO(mem_free_at)
-    char *text = mem_printf("%s\n%s\n%s\n%s\n%s", r->nonce, r->name, r->peer_url, r->client_url,
-                            r->issuer_csr);
+    char *text = mem_printf("%s\n%s\n%s\n%s\n%s%s", r->nonce, r->name, r->peer_url, r->client_url,
+                            r->issuer_csr, r->ssh_host);
     message_id(slice_str(text), out);
 }
 
@@ -150,6 +152,7 @@ bool message_same_request(const struct message_request *a, const struct message_
 {
     return message_same_key(a, b) && strcmp(a->name, b->name) == 0 &&
            strcmp(a->peer_url, b->peer_url) == 0 && strcmp(a->client_url, b->client_url) == 0 &&
+           strcmp(a->ssh_host, b->ssh_host) == 0 &&
            ((!*a->issuer_csr && !*b->issuer_csr) || have_same_key(a->issuer_csr, b->issuer_csr));
 }
 

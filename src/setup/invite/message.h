@@ -27,6 +27,7 @@ struct message_request {
     const char *peer_url;
     const char *client_url;
     const char *issuer_csr;
+    const char *ssh_host; /* "PORT TYPE BASE64" of its sshd; "" in a cluster without SSH */
 };
 
 enum answer_state {
@@ -50,6 +51,7 @@ struct message_answer {
     const char *client_cert; /* the client directory's cert.pem */
     const char *servers;     /* servers.pem */
     const char *trust;       /* trust.pem; "" if the CA is not sealed */
+    const char *route;       /* an offer (pki/trust/route_files.h), or "" */
     struct texts endpoints;  /* the client URLs of the voters, without the newcomer's */
     /* For a member. The first six are the files of its issuer's directory. */
     const char *issuer_cert; /* cert.pem */

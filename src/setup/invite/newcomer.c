@@ -244,7 +244,8 @@ static enum rc make_request(struct newcomer *n, const struct newcomer_request *r
                                           .nonce = keep(n, nonce),
                                           .name = keep(n, r->name),
                                           .peer_url = keep(n, r->peer_url),
-                                          .client_url = keep(n, r->client_url)};
+                                          .client_url = keep(n, r->client_url),
+                                          .ssh_host = keep(n, r->ssh_host)};
     char binding[MESSAGE_ID_LEN + 1];
     enum rc rc =
         newcomer_make_csr(r->issuer_key, n->token->id, &n->arena, &n->request.issuer_csr, err);

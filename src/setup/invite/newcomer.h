@@ -46,6 +46,7 @@ struct newcomer_request {
     const char *name;
     const char *peer_url; /* "https://HOST:PORT" */
     const char *client_url;
+    const char *ssh_host; /* as in struct message_request; may be NULL */
 };
 
 /* Write the request. Only public keys are sent. Returns RC_PERMISSION if a newcomer with another

@@ -1,4 +1,5 @@
 /* offer - creates and cancels invitations. */
+#include "core/base/ip.h"
 #include "core/base/secret.h"
 #include "core/base/text.h"
 #include "core/os/random.h"
@@ -72,6 +73,34 @@ static void add_endpoints(struct step *s, const char *replaced, struct token *t)
             t->endpoints[t->endpoints_n++] = urls->v[i];
 }
 
+static bool has_endpoint_on(const struct token *t, const char *host)
+{
+    struct address at;
+    for (size_t i = 0; i < t->endpoints_n; i++)
+        if (grant_parse_url(t->endpoints[i], &at, NULL) == RC_OK && ip_is_same_host(at.name, host))
+            return true;
+    return false;
+}
+
+static void add_route(struct step *s, const struct ca_dir *ca, struct token *t)
+{
+    AUTO(buf_fini) struct buf cert = {0};
+    const struct route all = route_read(ca->dir, &t->arena);
+    struct route needed = {0};
+    struct route_host h;
+    if (!all.active)
+        return;
+    for (size_t i = 0; i < all.hosts.n; i++)
+        if (route_host_parse(all.hosts.v[i], &t->arena, &h) && has_endpoint_on(t, h.name))
+            texts_add(&needed.hosts, &t->arena, all.hosts.v[i]);
+    forwarding_certify(ca, ca_find(ca, step_printf(s, ACCOUNTS_INVITATION_PREFIX "%s", t->id)),
+                       &cert);
+    t->ssh_cert = arena_copy(&t->arena, buf_slice(&cert));
+    t->ssh_hosts = slice_str(route_hosts_text(&needed, &t->arena));
+    if (t->kind == TOKEN_MEMBER)
+        t->ssh_authorities = slice_str(route_authorities_text(&all, &t->arena));
+}
+
 static enum rc make_token(struct step *s, struct invitation *i)
 {
     const struct invitation_terms *terms = &i->terms;
@@ -92,6 +121,8 @@ static enum rc make_token(struct step *s, struct invitation *i)
         rc = add_anchors(&ca, &t, s->err);
     if (rc == RC_OK)
         rc = add_certificate(s, &ca, terms->valid_s, &t);
+    if (rc == RC_OK)
+        add_route(s, &ca, &t);
     rc = step_close_ca(s, &ca, rc);
     if (rc != RC_OK)
         return rc;

@@ -151,18 +151,24 @@ static void want(struct step *s, const struct pb_range_response *keys, const cha
         buf_append(changes, &c, sizeof(c));
 }
 
+/* A user may read only its own key, so each key also has the bundle and the route. */
 static void want_certificates(struct step *s, const struct ca_dir *ca, const char *bundle,
-                              const struct pb_range_response *keys, struct buf *changes)
+                              const char *route, const struct pb_range_response *keys,
+                              struct buf *changes)
 {
     AUTO(buf_fini) struct buf pem = {0};
     for (size_t k = ca->issued.n; k-- > 0;) {
         const struct issued *i = &ca->issued.v[k];
         if (is_current(ca, i))
             grant_append_chain(ca, i, &pem);
+        if (route && is_current(ca, i))
+            forwarding_certify_pem(ca, i, &pem);
         if (!i->name || (k > 0 && ca->issued.v[k - 1].replaced))
             continue; /* the name has an older certificate */
         if (bundle && pem.n > 0)
             buf_append_str(&pem, bundle);
+        if (route && pem.n > 0)
+            buf_append_str(&pem, route);
         if (!has_profile(i, RULES_INVITATION))
             want(s, keys, step_printf(s, MAILBOX_CERT_PREFIX "%s", i->name), buf_slice(&pem),
                  changes);
@@ -182,7 +188,8 @@ static void want_server_certs(struct step *s, const struct ca_dir *ca,
 }
 
 static enum rc find_changes(struct step *s, const struct ca_dir *ca, const char *bundle,
-                            const struct pb_range_response *keys, struct buf *changes)
+                            const char *route, const struct pb_range_response *keys,
+                            struct buf *changes)
 {
     enum rc rc = RC_OK;
     for (enum ca_role r = 0; r < CA_ROLE_COUNT && rc == RC_OK; r++) {
@@ -192,7 +199,9 @@ static enum rc find_changes(struct step *s, const struct ca_dir *ca, const char 
             want(s, keys, crl_keys[r], buf_slice(&pem), changes);
     }
     want_server_certs(s, ca, keys, changes); /* a member needs them to adopt its issuer */
-    want_certificates(s, ca, bundle, keys, changes);
+    if (route)
+        want(s, keys, MAILBOX_ROUTE, slice_str(route), changes);
+    want_certificates(s, ca, bundle, route, keys, changes);
     return rc;
 }
 
@@ -216,17 +225,30 @@ static enum rc merge(struct step *s, struct ca_dir *ca, const struct pb_range_re
     return m.rc;
 }
 
+static enum rc update_route(struct step *s, struct ca_dir *ca, const struct pb_range_response *keys,
+                            struct route *out)
+{
+    const struct forwarding_change change = {.published = calls_find(keys, MAILBOX_ROUTE).value};
+    if (change.published.n == 0 && !route_read(ca->dir, &ca->arena).pem)
+        return RC_OK;
+    enum rc rc = ca->record.fd < 0 ? step_unlock_ca(s, ca) : RC_OK;
+    return rc == RC_OK ? forwarding_update(ca, &change, out, s->err) : rc;
+}
+
 static enum rc plan(struct step *s, const struct pb_range_response *keys, struct seal *seal,
                     struct buf *changes)
 {
     struct ca_dir ca;
     bool lacks = false;
+    struct route route = {0};
     enum rc rc = step_read_ca(s, &ca);
     if (rc == RC_OK)
         rc = merge(s, &ca, keys, seal, false, &lacks);
     if (rc == RC_OK)
         rc = lacks || ca_crls_are_due(&ca) || server_certs_are_due(&ca) ? RC_AGAIN
                                                                         : seal_update(s, &ca, seal);
+    if (rc == RC_OK)
+        rc = update_route(s, &ca, keys, &route);
     if (rc == RC_AGAIN) {
         ca_close(&ca);
         rc = step_open_ca(s, &ca);
@@ -236,11 +258,13 @@ static enum rc plan(struct step *s, const struct pb_range_response *keys, struct
             rc = ca_finish(&ca, s->err);
         if (rc == RC_OK)
             rc = seal_update(s, &ca, seal);
+        if (rc == RC_OK)
+            rc = update_route(s, &ca, keys, &route);
         if (rc == RC_OK && lacks)
             step_report(s, "%s was an older copy, and was updated from the cluster.", ca.dir);
     }
     if (rc == RC_OK)
-        rc = find_changes(s, &ca, seal->own.bundle.pem, keys, changes);
+        rc = find_changes(s, &ca, seal->own.bundle.pem, route.pem, keys, changes);
     ca_close(&ca);
     return rc;
 }
@@ -296,6 +320,7 @@ static enum rc describe_state(struct step *s, struct buf *out)
     for (size_t i = 0; i <= SEALED_FILES; i++)
         (void)!sealed_add_file(s->a->opt.dir, i < SEALED_FILES ? sealed_files[i] : TRUST_FILE, out,
                                NULL);
+    (void)!sealed_add_file(s->a->opt.dir, ROUTE_FILE, out, NULL);
     buf_append_u8(out, s->a->opt.resident);
     buf_append_u64(out, (uint64_t)record_bytes(s));
     buf_append_u64(out, (uint64_t)s->a->renewed_s);

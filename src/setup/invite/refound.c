@@ -57,7 +57,8 @@ static bool has_signed_last_crl(const struct refound *r, struct ca_dir *ca, enum
 }
 
 /* The attendant's key is not sealed. This one exists only in memory, so it is not recorded. */
-static enum rc make_identity(struct ca_dir *ca, struct identity *out, struct err *err)
+static enum rc make_identity(struct ca_dir *ca, const struct route *route, struct identity *out,
+                             struct identity *ssh, struct err *err)
 {
     AUTO(buf_fini) struct buf cert_pem = {0};
     AUTO(secret_buf_fini) struct buf key_pem = {0};
@@ -78,13 +79,24 @@ static enum rc make_identity(struct ca_dir *ca, struct identity *out, struct err
             out, (struct slice[]){buf_slice(&cert_pem), buf_slice(&key_pem), buf_slice(&servers)},
             err);
     }
+    if (rc == RC_OK && route->active) {
+        AUTO(buf_fini) struct buf blob = {0};
+        const struct issued own = {.name = AUTHORITY_USER,
+                                   .ca = by->id,
+                                   .cert = arena_string(&ca->arena, buf_slice(&cert_pem)),
+                                   .until_s = by->until_s};
+        forwarding_certify(ca, &own, &blob);
+        rc = identity_set_ssh(ssh, buf_slice(&blob), buf_slice(&key_pem),
+                              route_hosts_text(route, &ca->arena), err);
+    }
     pki_key_free(key);
     pki_template_fini(&t);
     return rc;
 }
 
 /* A call would try a closed port again until it times out, so wait for the connection first. */
-static enum rc check_no_leader(const struct identity *id, const char *url, struct err *err)
+static enum rc check_no_leader(const struct identity *id, const struct identity *ssh,
+                               const char *url, struct err *err)
 {
     AUTO(connect_close) struct connection link = {0};
     const struct slice endpoint = slice_str(url);
@@ -92,6 +104,8 @@ static enum rc check_no_leader(const struct identity *id, const char *url, struc
     struct connect_settings to = {&endpoint, 1, identity_options(id), .timeout_ms = PROBE_MS};
     struct pb_status_response status = {0};
     to.tls.ignore_dates = true;
+    if (ssh->n > 0)
+        to.ssh = (struct bastion_options){.url = identity_ssh_url(ssh), .unattended = true};
     enum rc rc = connect_open(&link, &to, err);
     if (rc != RC_OK)
         return rc;
@@ -114,6 +128,7 @@ enum rc refound_check(struct refound *r, const char *dir, struct arena *arena, s
     CA_OWNER_SCOPE(dir);
     AUTO(ca_close) struct ca_dir ca;
     AUTO(identity_close) struct identity id = {0};
+    AUTO(identity_close) struct identity ssh = {0};
     struct cluster_file f;
     char now[EVENT_TIME_LEN + 1];
     enum rc rc = ca_open(&ca, dir, CHAIN_LOG_READ, calls_now_s(), err);
@@ -141,9 +156,11 @@ enum rc refound_check(struct refound *r, const char *dir, struct arena *arena, s
                        now);
     r->from.cluster = f.id;
     r->clock_doubt = ca_remains_doubt_clock(&ca);
-    rc = make_identity(&ca, &id, err);
+    const struct route route = ca_remains_find_route(&r->from, &ca);
+    r->over_ssh = route.active;
+    rc = make_identity(&ca, &route, &id, &ssh, err);
     for (size_t i = 0; i < f.endpoints.n && rc == RC_OK; i++)
-        rc = check_no_leader(&id, f.endpoints.v[i], err);
+        rc = check_no_leader(&id, &ssh, f.endpoints.v[i], err);
     return rc;
 }
 

@@ -12,6 +12,7 @@ struct refound {
     struct ca_remains from;  /* the backup */
     bool is_snapshot;        /* not a continuous backup */
     bool unpacks;            /* the sealed copy is to be unpacked in dir */
+    bool over_ssh;           /* the lost cluster had an active SSH route */
     const char *clock_doubt; /* as from ca_remains_doubt_clock */
 };
 
@@ -21,8 +22,8 @@ MUST_USE enum rc refound_check_key(const struct refound *r, const struct trust_b
 
 /* Set r->unpacks. Fails if r->dir does not belong to the backup or to the key. */
 MUST_USE enum rc refound_choose(struct refound *r, struct err *err);
-/* Check that the CA in dir is usable, and that its cluster has no leader. Sets r->from.cluster and
- * r->clock_doubt. */
+/* Check that the CA in dir is usable, and that its cluster has no leader. Sets r->from.cluster,
+ * r->over_ssh and r->clock_doubt. */
 MUST_USE enum rc refound_check(struct refound *r, const char *dir, struct arena *arena,
                                struct err *err);
 

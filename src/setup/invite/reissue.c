@@ -75,7 +75,7 @@ enum rc reissue_settle(struct step *s)
 
 /* ---- Issuing ---- */
 
-static bool covers(const struct issued *issuer, const char *host)
+bool reissue_covers(const struct issued *issuer, const char *host)
 {
     AUTO(pki_template_fini) struct pki_template t = {0};
     AUTO(pki_list_fini) struct pki_list hosts = {0};
@@ -94,7 +94,8 @@ static enum rc check_host(struct step *s, const struct ca_dir *ca, const char *m
     for (size_t k = 0; k < ca->issued.n; k++) {
         const struct issued *i = &ca->issued.v[k];
         if (i->cert && ca_is_valid(ca, i) && ca_issuer_of(ca, i)->role == CA_ROLE_MEMBERS &&
-            !ca_issuer_of(ca, i)->retired && strcmp(i->name, member) != 0 && covers(i, host))
+            !ca_issuer_of(ca, i)->retired && strcmp(i->name, member) != 0 &&
+            reissue_covers(i, host))
             return err_set(s->err, RC_INVALID,
                            "%s belongs to the member %s: choose another --address, or first move "
                            "that member. If it is no longer a member, run: moat pki revoke %s",
@@ -124,6 +125,8 @@ static enum rc issue(struct step *s, struct ca_dir *ca, struct grant g, struct r
     if (rc == RC_OK)
         rc = grant_issue_issuer(ca, &g, s->err);
     if (rc == RC_OK)
+        rc = grant_add_host(ca, &g, false, s->err);
+    if (rc == RC_OK)
         rc = ca_finish(ca, s->err);
     if (rc != RC_OK)
         return rc;
@@ -132,6 +135,7 @@ static enum rc issue(struct step *s, struct ca_dir *ca, struct grant g, struct r
     buf_clear(&pem);
     server_certs_append(ca, ca_find(ca, g.member), &pem);
     out->server_cert = arena_string(&s->a->kept, buf_slice(&pem));
+    out->route = forwarding_offer(ca, ca_find(ca, g.member), NULL, &s->a->kept);
     return RC_OK;
 }
 
@@ -156,9 +160,12 @@ static enum rc grant(struct step *s, const char *member, const struct request *r
     if (rc == RC_OK)
         rc = check_host(s, &ca, member, peer.name);
     if (rc == RC_OK)
-        rc =
-            issue(s, &ca,
-                  (struct grant){.member = member, .issuer_key = key, .peer_url = r->subject}, out);
+        rc = issue(s, &ca,
+                   (struct grant){.member = member,
+                                  .issuer_key = key,
+                                  .peer_url = r->subject,
+                                  .ssh_host = r->ssh_host},
+                   out);
     ca_close(&ca);
     pki_key_free(key);
     pki_template_fini(&t);

@@ -13,8 +13,8 @@
 #define EXECUTE_MS    60000u
 #define LEASE_S       90 /* the lease deletes the keys of a client that was killed */
 
-const char *const request_actions[REQUEST_ACTIONS + 1] = {"list",   "progress", "invite",
-                                                          "revoke", "names",    "move"};
+const char *const request_actions[REQUEST_ACTIONS + 1] = {"list",  "progress", "invite",  "revoke",
+                                                          "names", "move",     "ssh-host"};
 const char *const request_options[REQUEST_OPTIONS] = {
     "all",    "cancel",  "force", "host",   "list",    "machine",  "may",
     "member", "no-wait", "read",  "remove", "replace", "root",     "san",
@@ -26,6 +26,8 @@ static const struct field request_fields[] = {
     {"subject", FIELD_TEXT, REQUEST(subject)},
     {"csr", FIELD_TEXT, REQUEST(csr)},
     {"seen", FIELD_NUMBER, REQUEST(seen)},
+    {"ssh_host", FIELD_TEXT, REQUEST(ssh_host)},
+    {"activate", FIELD_BOOL, REQUEST(activate)},
     {"cluster", FIELD_TEXT, REQUEST(cluster)},
     {"from", FIELD_TEXT, REQUEST(user)},
     {"nonce", FIELD_TEXT, REQUEST(nonce)},
@@ -49,6 +51,7 @@ const struct field request_answer_fields[] = {
     {"learners", FIELD_NUMBER, ANSWER(learners)},
     {"issuer_cert", FIELD_TEXT, ANSWER(issuer_cert)},
     {"server_cert", FIELD_TEXT, ANSWER(server_cert)},
+    {"route", FIELD_TEXT, ANSWER(route)},
     {0},
 };
 

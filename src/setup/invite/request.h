@@ -22,6 +22,7 @@ enum request_action {
     REQUEST_REVOKE,
     REQUEST_NAMES,
     REQUEST_MOVE,
+    REQUEST_SSH_HOST,
     REQUEST_ACTIONS
 };
 extern const char *const request_actions[REQUEST_ACTIONS + 1];
@@ -31,9 +32,11 @@ extern const char *const request_options[REQUEST_OPTIONS];
 struct request {
     unsigned action;                       /* enum request_action */
     struct texts options[REQUEST_OPTIONS]; /* one value each, or none */
-    const char *subject; /* the name to revoke, the invitation's ID, or the new peer URL */
-    const char *csr;     /* for a move's issuer; "" ends the move */
-    int64_t seen;        /* sentences of the invitation's history that the client has */
+    const char *subject;  /* the name to revoke, the invitation's ID, or the new peer URL */
+    const char *csr;      /* for a move's issuer; "" ends the move */
+    int64_t seen;         /* sentences of the invitation's history that the client has */
+    const char *ssh_host; /* as in struct message_request */
+    bool activate;        /* the member has reached all members through SSH */
     /* request_send sets the following fields. */
     const char *cluster;
     const char *user;
@@ -59,6 +62,7 @@ struct request_answer {
     /* The files of a member that moves. */
     const char *issuer_cert;
     const char *server_cert;
+    const char *route; /* as in struct message_answer; also for REQUEST_SSH_HOST */
 };
 extern const struct field request_answer_fields[];
 

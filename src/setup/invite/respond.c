@@ -44,6 +44,7 @@ static enum rc authorize(struct step *s, const struct ca_dir *ca, const struct r
     const struct machines all = machines_list(ca, &s->calls.arena);
     const struct machine *m = NULL;
     bool root = false;
+    const bool is_for_members = r->action == REQUEST_MOVE || r->action == REQUEST_SSH_HOST;
     for (size_t k = 0; k < all.n && !m; k++)
         if (strcmp(all.v[k].user, r->user) == 0 && all.v[k].client &&
             signed_text_verify_any(REQUEST_LABEL, slice_str(all.v[k].client->cert), text))
@@ -63,7 +64,7 @@ static enum rc authorize(struct step *s, const struct ca_dir *ca, const struct r
                        "and the limit is %d s: correct the wrong clock, and repeat the command",
                        llabs(r->at_s - s->now_s), r->at_s > s->now_s ? "ahead of" : "behind",
                        VALID_S);
-    if (r->action == REQUEST_MOVE && (!*m->member || m->adopted))
+    if (is_for_members && (!*m->member || m->adopted))
         return err_set(s->err, RC_PERMISSION,
                        "the CA has not recorded the machine %s as a member. To confirm the "
                        "members, run where the CA is: moat pki seal --recovery-key FILE",
@@ -75,7 +76,7 @@ static enum rc authorize(struct step *s, const struct ca_dir *ca, const struct r
             "the CA has adopted this machine from the cluster, and accepts its requests only after "
             "a confirmation. Run where the CA is: moat pki rotate-ca --recovery-key FILE --keep %s",
             m->id);
-    if (rc == RC_OK && (!root || (r->action != REQUEST_MOVE && !m->root)))
+    if (rc == RC_OK && (!root || (!is_for_members && !m->root)))
         return err_set(s->err, RC_PERMISSION,
                        "the user %s %s: run the command where the CA is, or enrol an "
                        "administrator's machine from there "
@@ -209,6 +210,8 @@ static enum rc execute(struct step *s, const struct request *r, struct slice tex
     }
     step_report(s, "Executing the request \"%s\" of %s on the machine %s.",
                 request_actions[r->action], r->user, m.id);
+    if (r->action == REQUEST_SSH_HOST)
+        return ssh_host_grant(s, m.member, r, out);
     return r->action == REQUEST_MOVE ? reissue_grant(s, m.member, r, out)
                                      : run_command(s, make_command(s, r, &m), out);
 }

@@ -112,6 +112,18 @@ static enum rc check_url_is_free(struct step *s, const struct invitation *own, c
         holder, url, holder);
 }
 
+static enum rc check_ssh_host(struct ca_dir *ca, const struct message_request *r,
+                              struct err *refusal)
+{
+    if (*r->ssh_host)
+        return forwarding_check_host(ca, r->name, r->peer_url, r->ssh_host, refusal);
+    if (!route_read(ca->dir, &ca->arena).active)
+        return RC_OK;
+    return err_set(refusal, RC_INVALID,
+                   "the members of this cluster connect through SSH: install moat 0.5.0 or later, "
+                   "and join with a new token from `moat invite --member`");
+}
+
 enum rc review_request(struct step *s, const struct invitation *i, const struct message_request *r,
                        struct err *refusal)
 {
@@ -136,6 +148,8 @@ enum rc review_request(struct step *s, const struct invitation *i, const struct 
         rc = issuers_check_peer_url(&ca, r->peer_url, refusal);
     if (rc == RC_OK)
         rc = check_url_is_free(s, i, r->peer_url, refusal);
+    if (rc == RC_OK)
+        rc = check_ssh_host(&ca, r, refusal);
     return rc == RC_OK ? check_name_is_free(s, &ca, i, r->name, refusal) : rc;
 }
 

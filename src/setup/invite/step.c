@@ -8,6 +8,7 @@
 #include "core/os/process.h"
 #include "pki/ca/revoke.h"
 #include "setup/invite/inner.h"
+#include "ssh/client/bastion.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -185,6 +186,31 @@ static void on_trouble(void *arg, const char *sentence)
     err_set(&a->connect_error, RC_TIMEOUT, "%s", sentence);
 }
 
+static enum rc follow_route(struct step *s, struct slice key, struct err *err)
+{
+    struct attendant *a = s->a;
+    const struct route route = route_read(a->opt.dir, &s->calls.arena);
+    if (!route.active)
+        return RC_OK;
+    AUTO(buf_fini) struct buf cert = {0};
+    AUTO(ca_close) struct ca_dir ca;
+    enum rc rc = step_read_ca(s, &ca);
+    if (rc == RC_OK)
+        rc = step_unlock_ca(s, &ca);
+    if (rc == RC_OK && ca_find(&ca, AUTHORITY_USER))
+        forwarding_certify(&ca, ca_find(&ca, AUTHORITY_USER), &cert);
+    if (rc == RC_OK)
+        rc = identity_set_ssh(&a->ssh_identity, buf_slice(&cert), key,
+                              route_hosts_text(&route, &s->calls.arena), err);
+    if (rc != RC_OK || a->has_route)
+        return rc;
+    /* The directory may be an older copy, which gets the current route from the cluster. */
+    const struct bastion_options ssh = {
+        .url = identity_ssh_url(&a->ssh_identity), .unattended = true, .accepts_unlisted = true};
+    a->has_route = true;
+    return bastion_open(a->loop.io, &ssh, err);
+}
+
 static enum rc open_client(struct step *s, const struct texts *urls, struct slice cert,
                            struct slice servers, struct err *err)
 {
@@ -201,6 +227,8 @@ static enum rc open_client(struct step *s, const struct texts *urls, struct slic
         step_printf(s, "%s/issued/" AUTHORITY_USER "/key.pem", a->opt.dir), &key, err);
     if (rc == RC_OK)
         rc = identity_open(&a->identity, (struct slice[]){cert, buf_slice(&key), servers}, err);
+    if (rc == RC_OK)
+        rc = follow_route(s, buf_slice(&key), err);
     if (rc != RC_OK)
         return rc;
     const struct tls_options files = identity_options(&a->identity);
@@ -215,7 +243,8 @@ static enum rc open_client(struct step *s, const struct texts *urls, struct slic
     return opt.tls ? RC_OK : RC_INVALID;
 }
 
-/* The client is made again when the certificate, the trusted CAs or the endpoints have changed. */
+/* The client is made again when the certificate, the trusted CAs, the endpoints or the route have
+ * changed. */
 static enum rc load_client(struct step *s, const struct texts *urls, struct err *err)
 {
     struct attendant *a = s->a;
@@ -228,6 +257,7 @@ static enum rc load_client(struct step *s, const struct texts *urls, struct err 
     size_t servers_n = basis.n - cert_n;
     for (size_t i = 0; i < urls->n; i++)
         buf_append_str(&basis, urls->v[i]);
+    (void)!atomic_file_read(step_printf(s, "%s/" ROUTE_FILE, a->opt.dir), &basis, NULL);
     if (rc == RC_OK && (!a->client || !slice_eq(buf_slice(&basis), buf_slice(&a->client_basis)))) {
         rc = open_client(s, urls, slice_of(basis.p, cert_n), slice_of(basis.p + cert_n, servers_n),
                          err);

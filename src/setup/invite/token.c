@@ -14,6 +14,7 @@
 #define SCHEME       "https://"
 #define FLAG_USER    1u
 #define FLAG_STANDBY 2u
+#define FLAG_SSH     4u
 #define CRC_BYTES    4u
 #define TIME_S_MAX   253402300799 /* the end of the year 9999 */
 #define COPY_AGAIN   "copy the whole token again, or ask for a new one"
@@ -173,6 +174,11 @@ static enum rc read_fields(struct slice bytes, struct token *t, struct err *err)
     }
     t->cert = arena_copy(&t->arena, read_part(&r));
     struct slice seed = rd_bytes(&r, sizeof(t->seed));
+    if (flags & FLAG_SSH) {
+        t->ssh_cert = arena_copy(&t->arena, read_part(&r));
+        t->ssh_hosts = arena_copy(&t->arena, read_part(&r));
+        t->ssh_authorities = arena_copy(&t->arena, read_part(&r));
+    }
     if (r.failed)
         return err_set(err, RC_MALFORMED,
                        "the token is not valid, although its checksum is correct: create a new one "
@@ -227,7 +233,8 @@ void token_fini(struct token *t)
 
 static void write_fields(const struct token *t, struct buf *out)
 {
-    buf_append_u8(out, (t->kind == TOKEN_USER ? FLAG_USER : 0) | (t->standby ? FLAG_STANDBY : 0));
+    buf_append_u8(out, (t->kind == TOKEN_USER ? FLAG_USER : 0) | (t->standby ? FLAG_STANDBY : 0) |
+                           (t->ssh_cert.n > 0 ? FLAG_SSH : 0));
     for (size_t i = 0; i < TOKEN_CLUSTER_LEN; i += 2)
         buf_append_u8(out, (uint8_t)((hex_digit((uint8_t)t->cluster[i]) & 15) << 4 |
                                      (hex_digit((uint8_t)t->cluster[i + 1]) & 15)));
@@ -244,8 +251,15 @@ static void write_fields(const struct token *t, struct buf *out)
         buf_append_sized(out, t->anchors[i].key);
     }
     buf_append_sized(out, t->cert);
-    secret_buf_reserve(out, sizeof(t->seed));
+    AUTO(buf_fini) struct buf ssh = {0};
+    if (t->ssh_cert.n > 0) {
+        buf_append_sized(&ssh, t->ssh_cert);
+        buf_append_sized(&ssh, t->ssh_hosts);
+        buf_append_sized(&ssh, t->ssh_authorities);
+    }
+    secret_buf_reserve(out, sizeof(t->seed) + ssh.n);
     buf_append(out, t->seed, sizeof(t->seed));
+    buf_append_slice(out, buf_slice(&ssh));
 }
 
 /* The length is a multiple of three bytes, so that the checksum covers every bit of the text. */

@@ -43,6 +43,10 @@ struct token { /* {0} is empty; no string of a parsed token is NULL */
     size_t anchors_n;
     struct slice cert;              /* the invitation's certificate, in DER */
     uint8_t seed[TOKEN_SEED_BYTES]; /* its Ed25519 key */
+    /* In a cluster over SSH; otherwise ssh_cert is empty. */
+    struct slice ssh_cert;        /* the blob of the SSH certificate for that key */
+    struct slice ssh_hosts;       /* the contents of ROUTE_HOSTS_FILE, for the endpoints */
+    struct slice ssh_authorities; /* for a member: the contents of ROUTE_CA_FILE */
     struct arena arena;
 };
 

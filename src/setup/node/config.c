@@ -112,7 +112,7 @@ static const char *listen_urls(const struct node *n, const struct plan *p, int64
 
 static bool binds_source(const struct plan *p)
 {
-    return !*p->ssh_url && ip_is_address(p->address) && !host_is_loopback(p->address) &&
+    return !p->ssh && !*p->ssh_url && ip_is_address(p->address) && !host_is_loopback(p->address) &&
            !p->behind_nat;
 }
 
@@ -125,7 +125,10 @@ static void put_network(const struct node *n, struct buf *out)
     buf_append_str(out, "\n# The other members connect here.\n");
     put(out, "listen-peer-urls", listen_urls(n, p, p->peer_port));
     put(out, "initial-advertise-peer-urls", plan_url(n->s, p, p->peer_port));
-    if (*p->ssh_url) {
+    if (p->ssh) {
+        buf_append_str(out, "# They arrive through sshd, and are dialed through SSH: see "
+                            "member-hosts in the pki directory.\n");
+    } else if (*p->ssh_url) {
         buf_append_str(out, "# Connect to the other members through SSH.\n");
         put(out, "ssh-url", p->ssh_url);
         if (*p->ssh_id)

@@ -19,6 +19,8 @@
 #include "setup/node/preflight.h"
 #include "setup/node/server.h"
 #include "setup/node/siblings.h"
+#include "setup/node/ssh.h"
+#include "setup/node/ssh_publish.h"
 #include "setup/node/store.h"
 #include "setup/service/child.h"
 
@@ -89,6 +91,7 @@ static enum rc make_plan(struct init *c)
                        .cluster = "",
                        .client_port = PLAN_CLIENT_PORT,
                        .peer_port = PLAN_PEER_PORT,
+                       .ssh = s->options.ssh,
                        .ssh_url = "",
                        .ssh_id = "",
                        .ssh_hostkey = "",
@@ -149,6 +152,8 @@ static enum rc plan_new_cluster(struct init *c)
     enum rc rc = make_plan(c);
     if (rc == RC_OK)
         rc = issuers_check_names(c->opt->names, n->plan.address, &c->s.err);
+    if (rc == RC_OK)
+        rc = node_ssh_check(n, &n->plan);
     if (rc == RC_OK && !c->cluster && leftovers_exist(n))
         rc = clear_leftovers(c);
     if (rc == RC_OK)
@@ -247,6 +252,9 @@ enum rc init_create_certificates(void *arg)
     enum rc rc = init_key_open(n, c->opt->recovery_key, &key);
     if (rc == RC_OK)
         rc = node_make_keys(n);
+    const char *ssh_host = "";
+    if (rc == RC_OK)
+        rc = node_ssh_prepare(n, &n->plan, &ssh_host);
     if (rc == RC_OK)
         rc = authority_create(
             &(struct authority_options){.dir = n->plan.ca_dir,
@@ -254,6 +262,7 @@ enum rc init_create_certificates(void *arg)
                                         .name = n->plan.name,
                                         .names = c->opt->names,
                                         .refounded = c->cluster,
+                                        .ssh_host = ssh_host,
                                         .peer_url = plan_url(s, &n->plan, n->plan.peer_port),
                                         .client_url = plan_url(s, &n->plan, n->plan.client_port),
                                         .recovery = key.path ? &key : NULL,
@@ -489,8 +498,10 @@ static enum rc run(struct init *c, const struct operation *op)
         return rc;
     rc = steps_run(&c->n, op, c);
     first_store_close(&c->store);
-    if (rc == RC_OK && was_done)
+    if (rc == RC_OK && was_done) {
+        ssh_publish_after_start(&c->n);
         resume_attending(c);
+    }
     /* A server in the foreground stays up, because it may already have clients and peers. */
     if (rc != RC_OK && !service_is_unit(&c->n.server) && service_is_running(&c->n.server)) {
         output_failure(c->s.err.text, buf_slice(&c->s.advice));
@@ -524,5 +535,8 @@ static const struct node_step steps[] = {
 
 int init_cluster(const struct setup *s, const struct init_options *opt)
 {
-    return init_run(&(struct init){.s = *s, .opt = opt}, &(struct operation){"init", steps});
+    struct init c = {.s = *s, .opt = opt};
+    c.s.result.is_init = true;
+    enum rc rc = ssh_publish_if_running(&c.s);
+    return rc == RC_END ? init_run(&c, &(struct operation){"init", steps}) : setup_end(&c.s, rc);
 }

@@ -4,6 +4,7 @@
 #include "setup/node/preflight.h"
 #include "setup/node/server.h"
 #include "setup/node/siblings.h"
+#include "setup/node/ssh_publish.h"
 #include "setup/node/store.h"
 
 #include <unistd.h>
@@ -48,6 +49,7 @@ static enum rc start(struct node *n)
         setup_say("Its join was interrupted. To finish it, repeat `moat join` with the token.");
     else
         node_share_client_dir(n, NULL);
+    ssh_publish_after_start(n);
     return node_server_stay(n, NULL);
 }
 
@@ -55,7 +57,10 @@ int join_again(struct setup *s)
 {
     struct node n = {0};
     struct siblings all = {0};
-    enum rc rc = siblings_list_members(s, &all);
+    enum rc rc = ssh_publish_if_running(s);
+    if (rc != RC_END)
+        return setup_end(s, rc);
+    rc = siblings_list_members(s, &all);
     if (rc == RC_OK && all.n == 0) {
         setup_free(s);
         return JOIN_NO_MEMBER;

@@ -6,6 +6,7 @@
 #include "setup/node/placement.h"
 #include "setup/node/preflight.h"
 #include "setup/node/server.h"
+#include "setup/node/ssh.h"
 #include "setup/node/steps.h"
 #include "setup/node/store.h"
 #include "setup/profile/renew.h"
@@ -38,11 +39,17 @@ static enum rc connect_to_cluster(struct member_join *c)
 static enum rc send_request(struct member_join *c)
 {
     struct node *n = &c->n;
+    const char *ssh_host = "";
     enum rc rc = node_make_keys(n);
+    if (rc == RC_OK)
+        rc = node_ssh_expect(n, c->j->token.ssh_authorities);
+    if (rc == RC_OK)
+        rc = node_ssh_prepare(n, &n->plan, &ssh_host);
     const struct newcomer_request request = {
         .client_key = n->client_key,
         .issuer_key = n->issuer_key,
         .name = n->plan.name,
+        .ssh_host = ssh_host,
         .peer_url = plan_url(c->s, &n->plan, n->plan.peer_port),
         .client_url = plan_url(c->s, &n->plan, n->plan.client_port)};
     return rc == RC_OK ? newcomer_send_request(c->j->newcomer, &request, &c->s->err) : rc;
@@ -99,8 +106,8 @@ static enum rc start_server(struct member_join *c, const char *granted)
             service_disable(&n->server);
     }
     if (rc != RC_OK && !store_exists(n))
-        setup_advise(c->s, "The server must be able to connect to the members' peer ports: %s",
-                     tried);
+        setup_advise(c->s, "The server must be able to connect to the members' %s ports: %s",
+                     n->plan.ssh ? "SSH" : "peer", tried);
     return rc;
 }
 

@@ -104,6 +104,7 @@ static enum rc choose_dir(struct user_join *c)
     c->contents =
         (struct profile_contents){.settings = {.cluster = c->j->token.cluster,
                                                .user = c->j->token.name,
+                                               .ssh_route = joining_uses_route(c->j),
                                                .ssh_url = s->options.ssh_url,
                                                .ssh_hostkey = s->options.ssh_hostkey,
                                                .ssh_id = key ? setup_text(s, "%s", key) : ""},
@@ -239,6 +240,7 @@ static enum rc store_answer(struct user_join *c, const struct message_answer *a)
     contents.key = buf_slice(&key);
     contents.servers = slice_str(a->servers);
     contents.trust = slice_str(a->trust);
+    contents.route = slice_str(a->route);
     c->s->changed = true;
     enum rc rc = replace_copies(c, contents);
     return rc == RC_OK ? profile_write(c->dir, &contents, &c->s->err) : rc;

@@ -1,8 +1,42 @@
 #include "setup/node/joining.h"
 
+#include "core/base/secret.h"
 #include "ssh/client/bastion.h"
 
 #define QUIET_MS 3000u /* a wait that is shorter than this is not explained */
+
+enum rc joining_check_route(struct joining *j)
+{
+    struct setup *s = &j->s;
+    const bool has_route = j->token.ssh_cert.n > 0;
+    if (s->options.ssh && !has_route)
+        return err_set(&s->err, RC_INVALID,
+                       "this token has no SSH route: leave --ssh out. To move the cluster to port "
+                       "22, run `moat join --ssh` on each member, without a token");
+    if (has_route && j->token.kind == TOKEN_MEMBER && !joining_uses_route(j))
+        return err_set(&s->err, RC_INVALID,
+                       "the members of this cluster connect through their own sshd, and the token "
+                       "has that route: leave %s out",
+                       *s->options.ssh_url ? "--ssh-url" : "--ssh=false");
+    return RC_OK;
+}
+
+bool joining_uses_route(const struct joining *j)
+{
+    const struct setup_options *o = &j->s.options;
+    return j->token.ssh_cert.n > 0 && !*o->ssh_url && (o->ssh || !o->has_ssh);
+}
+
+static enum rc open_route(struct joining *j)
+{
+    AUTO(secret_buf_fini) struct buf key = {0};
+    token_write_key(&j->token, &key);
+    enum rc rc = identity_set_ssh(&j->ssh_identity, j->token.ssh_cert, buf_slice(&key),
+                                  arena_string(&j->s.arena, j->token.ssh_hosts), &j->s.err);
+    const struct bastion_options ssh = {.url = identity_ssh_url(&j->ssh_identity),
+                                        .unattended = true};
+    return rc == RC_OK ? bastion_open(j->loop.io, &ssh, &j->s.err) : rc;
+}
 
 enum rc joining_connect(struct joining *j, const char *ssh_url, const char *ssh_id,
                         const char *ssh_hostkey)
@@ -17,6 +51,8 @@ enum rc joining_connect(struct joining *j, const char *ssh_url, const char *ssh_
     enum rc rc = blocking_loop_init(&j->loop, err);
     if (rc == RC_OK && *ssh_url)
         rc = bastion_open(j->loop.io, &ssh, err);
+    else if (rc == RC_OK && joining_uses_route(j))
+        rc = open_route(j);
     if (rc == RC_OK)
         rc = newcomer_connect(&j->loop, &j->token, &j->newcomer, err);
     if (rc != RC_OK)
@@ -31,6 +67,7 @@ void joining_disconnect(struct joining *j)
     if (j->loop.io)
         blocking_loop_fini(&j->loop);
     j->loop = (struct blocking_loop){0};
+    identity_close(&j->ssh_identity);
 }
 
 enum rc joining_await(struct joining *j, struct message_answer *out)

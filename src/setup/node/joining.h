@@ -4,6 +4,7 @@
 
 #include "setup/command/account.h"
 #include "setup/command/setup.h"
+#include "setup/invite/identity.h"
 #include "setup/invite/newcomer.h"
 #include "setup/profile/profile.h"
 
@@ -11,6 +12,7 @@ struct joining { /* {0} apart from s.options and s.cli is empty */
     struct setup s;
     struct token token;
     struct blocking_loop loop;
+    struct identity ssh_identity;
     struct newcomer *newcomer;
     struct err waiting;  /* the last reason for waiting that was printed */
     const char *pending; /* the cluster's reason, until it has lasted long enough to print it */
@@ -24,6 +26,11 @@ struct joining_hub { /* the steps that a token from `moat invite --ssh` adds to 
     enum rc (*resume)(struct joining_hub *hub, const char *dir);
     struct texts listen; /* the tunnel's local addresses, which `check` sets */
 };
+
+/* Fail if --ssh contradicts the token. */
+MUST_USE enum rc joining_check_route(struct joining *j);
+/* Return true if the token has an SSH route, and no flag selects another way to connect. */
+bool joining_uses_route(const struct joining *j);
 
 /* Connect with the token, unless that has been done. The SSH settings may be "". Fails like
  * newcomer_connect. */

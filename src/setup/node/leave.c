@@ -10,6 +10,7 @@
 #include "setup/node/removal.h"
 #include "setup/node/server.h"
 #include "setup/node/siblings.h"
+#include "setup/node/ssh.h"
 #include "setup/node/steps.h"
 #include "setup/node/store.h"
 #include "setup/node/whereabouts.h"
@@ -316,6 +317,8 @@ static enum rc delete_keys(void *arg)
     AUTO(mem_free_at) char *shared = places_client_dir();
     if (c->can_remove)
         await_revocation(c);
+    if (node_ssh_remove(&c->n) != RC_OK)
+        return c->s->err.rc;
     if (shared && !is_beside_original(c) && is_copy(c, shared)) { /* it would share the key */
         if (delete_client_dir(c, shared) != RC_OK)
             return c->s->err.rc;

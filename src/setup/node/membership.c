@@ -13,10 +13,8 @@ enum rc membership_connect(struct connection *c, const struct profile *p, struct
                                   .tls = {.cacert = p->servers, .cert = p->cert, .key = p->key},
                                   .secure = true,
                                   .timeout_ms = timeout_ms / urls.n};
-    if (*p->settings.ssh_url && !local)
-        to.ssh = (struct bastion_options){
-            .url = {p->settings.ssh_url, p->settings.ssh_hostkey, p->settings.ssh_id},
-            .unattended = true};
+    if (!local || p->routed) /* the route has its own exception for this machine */
+        to.ssh = (struct bastion_options){.url = p->ssh, .unattended = true};
     c->calls.retry = CALLS_RETRY_UNAVAILABLE;
     enum rc rc = connect_open(c, &to, err);
     c->calls.timeout_ms = timeout_ms;

@@ -30,6 +30,8 @@ lib = static_library(folder.underscorify(), install_files, files(
   'renew_timer.c',
   'server.c',
   'siblings.c',
+  'ssh.c',
+  'ssh_publish.c',
   'steps.c',
   'store.c',
   'whereabouts.c',

@@ -12,6 +12,7 @@
 #include "setup/node/membership.h"
 #include "setup/node/preflight.h"
 #include "setup/node/server.h"
+#include "setup/node/ssh.h"
 #include "setup/node/steps.h"
 #include "setup/node/store.h"
 #include "setup/node/whereabouts.h"
@@ -31,7 +32,7 @@ struct move {
     bool alone; /* no other member votes */
     struct url_list others;
     struct buf key, config;
-    const char *issuer_cert, *server_cert;
+    const char *issuer_cert, *server_cert, *route, *ssh_host;
 };
 
 /* ---- The cluster ---- */
@@ -153,8 +154,8 @@ static enum rc check_family(struct move *m)
 {
     const struct plan *p = &m->next;
     const char *old = m->n->plan.address;
-    if (m->list.members_n < 2 || *p->ssh_url || !ip_is_address(old) || !ip_is_address(p->address) ||
-        !strchr(old, ':') == !strchr(p->address, ':'))
+    if (m->list.members_n < 2 || *p->ssh_url || m->client.routed || !ip_is_address(old) ||
+        !ip_is_address(p->address) || !strchr(old, ':') == !strchr(p->address, ':'))
         return RC_OK;
     return err_set(&m->s->err, RC_INVALID,
                    "%s cannot move between IPv4 and IPv6, because the other members would reject "
@@ -191,7 +192,7 @@ static enum rc ask_ca(struct move *m, const char *csr)
 {
     struct setup *s = m->s;
     const struct request r = {REQUEST_MOVE, .subject = plan_url(s, &m->next, m->next.peer_port),
-                              .csr = csr};
+                              .csr = csr, .ssh_host = m->ssh_host};
     const char *alone = m->alone ? plan_url(s, &m->next, m->next.client_port) : NULL;
     struct request_answer a = {0};
     enum rc rc =
@@ -206,6 +207,7 @@ static enum rc ask_ca(struct move *m, const char *csr)
     }
     m->issuer_cert = a.issuer_cert;
     m->server_cert = a.server_cert;
+    m->route = a.route;
     return rc;
 }
 
@@ -227,6 +229,8 @@ static enum rc request_issuer(void *arg)
         rc = whereabouts_check(m->n, whereabouts_find(m->n, m->self.id, true));
     if (rc == RC_OK && !m->alone)
         rc = check_quorum(m);
+    if (rc == RC_OK)
+        rc = node_ssh_prepare(m->n, &m->next, &m->ssh_host);
     if (rc == RC_OK)
         rc = pki_key_new(PKI_ECDSA, 256, &key, &m->s->err);
     if (rc != RC_OK)
@@ -258,6 +262,8 @@ static enum rc switch_address(void *arg)
         rc = atomic_file_write(setup_text(m->s, "%s/%s", n->places.pki, names[i]), files[i],
                                i == 0 ? ATOMIC_FILE_SECRET : ATOMIC_FILE_PUBLIC, &m->s->err);
     account_leave(&n->account);
+    if (rc == RC_OK)
+        rc = node_ssh_store(n, m->route);
     if (rc != RC_OK)
         return rc;
     return atomic_file_write(n->places.config, buf_slice(&m->config), ATOMIC_FILE_PUBLIC,
@@ -314,7 +320,7 @@ static enum rc revoke_old_issuer(void *arg)
     setup_say(
         "If a script or container has the old --address, change it, or the member moves back.");
     if (m->alone)
-        setup_say("On each client, run: moat join --renew --endpoints %s", setup_word(m->s, url));
+        setup_say("On each client, run: %s", node_client_command(m->n));
     if (m->alone && m->list.members_n > 1)
         setup_say("A standby that was not connected when the move began cannot follow it. Replace "
                   "such a standby: moat invite --member --replace NAME");

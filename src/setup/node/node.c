@@ -8,6 +8,7 @@
 #include "core/x509/pkcs8.h"
 #include "etcd/conf/value.h"
 #include "pki/trust/bundle.h"
+#include "pki/trust/route_files.h"
 #include "setup/invite/authority.h"
 #include "setup/invite/token.h"
 #include "setup/node/renew_timer.h"
@@ -221,8 +222,14 @@ void node_drop_keys(struct node *n)
                                         "client/" PROFILE_CERT_FILE,
                                         "client/" PROFILE_SERVERS_FILE,
                                         "client/" PROFILE_SETTINGS_FILE};
+    static const char *const route[] = {ROUTE_CA_FILE, ROUTE_CERT_FILE, ROUTE_HOSTS_FILE,
+                                        ROUTE_FILE};
     for (size_t i = 0; i < ARRAY_LEN(files); i++)
         (void)unlink(setup_text(n->s, "%s/%s", n->dir, files[i]));
+    for (size_t i = 0; i < ARRAY_LEN(route); i++) {
+        (void)unlink(setup_text(n->s, "%s/pki/%s", n->dir, route[i]));
+        (void)unlink(setup_text(n->s, "%s/client/%s", n->dir, route[i]));
+    }
     pki_key_free(n->issuer_key);
     pki_key_free(n->client_key);
     n->issuer_key = n->client_key = NULL;
@@ -246,6 +253,8 @@ static enum rc install_issuer(struct node *n, const struct message_answer *a)
                                  slice_str(files[i][1]), ATOMIC_FILE_PUBLIC, &n->s->err);
     if (rc == RC_OK)
         rc = atomic_file_set_commit(&set, &n->s->err);
+    if (rc == RC_OK)
+        rc = route_files_follow(n->places.pki, slice_str(a->route), &n->s->err);
     atomic_file_set_fini(&set);
     account_leave(&n->account);
     return rc;
@@ -271,7 +280,9 @@ enum rc node_install(struct node *n, const struct message_answer *a, bool standb
                                                            .ssh_url = n->plan.ssh_url,
                                                            .ssh_id = n->plan.ssh_id,
                                                            .ssh_hostkey = n->plan.ssh_hostkey,
+                                                           .ssh_route = n->plan.ssh,
                                                            .ca_dir = n->plan.ca_dir},
+                                              .route = slice_str(a->route),
                                               .cert = slice_str(a->client_cert),
                                               .key = buf_slice(&key),
                                               .servers = slice_str(a->servers),
@@ -322,11 +333,14 @@ static enum rc copy_profile(const struct profile *own, const char *to, struct er
         rc = atomic_file_read(own->servers, &servers, err);
     if (rc == RC_OK)
         rc = trust_read(own->dir, &arena, &pin, err);
+    AUTO(buf_fini) struct buf route = {0};
+    route_files_export(own->dir, &route);
     const struct profile_contents contents = {own->settings,
                                               buf_slice(&cert),
                                               buf_slice(&key),
                                               buf_slice(&servers),
                                               slice_str(pin.pem ? pin.pem : ""),
+                                              .route = buf_slice(&route),
                                               .replace_user = true};
     return rc == RC_OK ? profile_write(to, &contents, err) : rc;
 }
@@ -335,6 +349,9 @@ static enum rc copy_profile(const struct profile *own, const char *to, struct er
 static bool is_rejected(struct profile *p, const struct profile *own)
 {
     struct err unused = {0};
+    AUTO(buf_fini) struct buf route = {0};
+    route_files_export(own->dir, &route);
+    (void)!profile_set_route(p->dir, buf_slice(&route), &unused);
     enum rc rc = renew_dir(p->dir, RENEW_TIMEOUT_MS, &(struct renew_result){0}, &unused);
     if (rc != RC_OK && rc != RC_PERMISSION &&
         profile_set_endpoints(p, own->settings.endpoints, own->settings.endpoints_n, &unused) ==

@@ -7,6 +7,7 @@
 #include "setup/node/leftovers.h"
 #include "setup/node/preflight.h"
 #include "setup/node/siblings.h"
+#include "setup/node/ssh.h"
 #include "setup/node/store.h"
 #include "setup/node/whereabouts.h"
 
@@ -312,6 +313,7 @@ static enum rc make_plan(struct placing *c, struct plan *p)
     }
     *p = (struct plan){.invitation = t->id,
                        .cluster = t->cluster,
+                       .ssh = t->ssh_cert.n > 0,
                        .ssh_url = "",
                        .ssh_id = "",
                        .ssh_hostkey = "",
@@ -356,6 +358,8 @@ static enum rc place(struct placing *c, const char **replaced)
         choose_ports(c, &plan);
     n->plan = plan;
     rc = preflight_check_ports(n);
+    if (rc == RC_OK)
+        rc = node_ssh_check(n, &n->plan);
     if (rc == RC_OK)
         rc = clear_earlier(c, replaced);
     return rc == RC_OK ? preflight_commit(n) : rc;

@@ -29,6 +29,8 @@ static const struct field plan_fields[] = {
     {"client_port", FIELD_NUMBER, offsetof(struct plan, client_port)},
     {"peer_port", FIELD_NUMBER, offsetof(struct plan, peer_port)},
     {"behind_nat", FIELD_BOOL, offsetof(struct plan, behind_nat)},
+    {"ssh", FIELD_BOOL, offsetof(struct plan, ssh)},
+    {"ssh_port", FIELD_NUMBER, offsetof(struct plan, ssh_port)},
     {"ssh_url", FIELD_TEXT, offsetof(struct plan, ssh_url)},
     {"ssh_id", FIELD_TEXT, offsetof(struct plan, ssh_id)},
     {"ssh_hostkey", FIELD_TEXT, offsetof(struct plan, ssh_hostkey)},
@@ -149,6 +151,8 @@ enum rc plan_apply_flags(struct setup *s, struct plan *p)
         rc = apply_port(s, "client-port", o->client_port, &p->client_port);
     if (rc == RC_OK && o->has_peer_port)
         rc = apply_port(s, "peer-port", o->peer_port, &p->peer_port);
+    if (rc == RC_OK && o->has_ssh_port)
+        rc = apply_port(s, "ssh-port", o->ssh_port, &p->ssh_port);
     if (rc == RC_OK && o->name)
         rc = host_choose_name(s, &p->name);
     if (rc == RC_OK && o->address)
@@ -197,6 +201,14 @@ enum rc plan_check_flags(struct setup *s, const char *config, const struct plan 
         if (plan_has_lost_address(p) || strcmp(p->address, now.address) != 0)
             plan_advise_move(s, p);
     }
+    if (rc == RC_OK && s->options.has_ssh && s->options.ssh != p->ssh &&
+        (p->ssh || !plan_is_done(p)))
+        rc = err_set(
+            &s->err, RC_EXISTS,
+            "the member %s was set up %s --ssh: repeat the command without this flag%s", p->name,
+            p->ssh ? "with" : "without",
+            p->ssh ? ""
+                   : ", and run `moat join --ssh` on each member when the cluster is complete");
     if (rc == RC_OK && s->options.has_leader_priority)
         rc = check_priority(s, config, p, now.leader_priority);
     return rc;

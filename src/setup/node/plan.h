@@ -36,6 +36,8 @@ struct plan {               /* no string of a loaded plan is NULL */
     int64_t client_port;
     int64_t peer_port;
     bool behind_nat;
+    bool ssh;         /* this machine's sshd forwards to the member */
+    int64_t ssh_port; /* 0 unless it was given */
     const char *ssh_url;
     const char *ssh_id;
     const char *ssh_hostkey;

@@ -63,6 +63,7 @@ enum rc remains_read_disk(struct remains *r)
             &r->ca, k,
             read_file(s, n->places.data, setup_text(s, "fixtures/%s/crl.pem", kinds[k])));
     }
+    ca_remains_add(&r->ca, SLICE_LIT(MAILBOX_ROUTE), read_file(s, n->places.pki, ROUTE_FILE));
     r->ca.issuer = read_file(s, n->places.pki, "cert.pem");
     enum rc rc = trust_read(n->places.pki, &s->arena, &r->ca.pin, &s->err);
     (void)!sealed_load(path, &s->arena, &copy, &why);
@@ -82,7 +83,11 @@ enum rc remains_ask_cluster(struct remains *r, const char *dir, struct err *why)
     const struct tls_options files = {.cacert = setup_text(s, "%s/" PROFILE_SERVERS_FILE, dir),
                                       .cert = setup_text(s, "%s/" PROFILE_CERT_FILE, dir),
                                       .key = setup_text(s, "%s/" PROFILE_KEY_FILE, dir)};
-    const struct connect_settings to = {urls, r->ca.endpoints.n, files, .timeout_ms = DIAL_MS};
+    struct connect_settings to = {urls, r->ca.endpoints.n, files, .timeout_ms = DIAL_MS};
+    AUTO(profile_fini) struct profile client = {0};
+    if (profile_read(&client, dir, NULL) == RC_OK && client.routed)
+        to.ssh = (struct bastion_options){.url = tunnel_url_copy(&client.ssh, &s->arena),
+                                          .unattended = true};
     struct pb_range_request all = {.key = SLICE_LIT(MAILBOX_PREFIX), .serializable = true};
     all.range_end = calls_prefix_end(&s->arena, all.key);
     connect_close(&r->link);

@@ -3,6 +3,7 @@
 #include "core/base/mem.h"
 #include "core/os/atomic_file.h"
 #include "core/text/shell_quote.h"
+#include "pki/trust/route_names.h"
 #include "setup/profile/inner.h"
 #include "setup/profile/places.h"
 
@@ -57,6 +58,17 @@ static const char *path_of(struct profile *p, const char *name)
     return arena_printf(&p->arena, "%s/%s", p->dir, name);
 }
 
+static void choose_route(struct profile *p)
+{
+    const struct profile_settings *s = &p->settings;
+    const char *hosts = path_of(p, ROUTE_HOSTS_FILE);
+    p->routed = s->ssh_route && access(hosts, F_OK) == 0;
+    if (p->routed)
+        p->ssh = (struct tunnel_url){ROUTE_URL, hosts, p->key};
+    else
+        p->ssh = (struct tunnel_url){*s->ssh_url ? s->ssh_url : NULL, s->ssh_hostkey, s->ssh_id};
+}
+
 enum rc profile_read(struct profile *p, const char *dir, struct err *err)
 {
     AUTO(mem_free_at) char *path = dir ? places_absolute(dir) : places_client_dir();
@@ -70,6 +82,8 @@ enum rc profile_read(struct profile *p, const char *dir, struct err *err)
     p->key = path_of(p, PROFILE_KEY_FILE);
     p->servers = path_of(p, PROFILE_SERVERS_FILE);
     enum rc rc = profile_read_settings(p->dir, &p->arena, &p->settings, err);
+    if (rc == RC_OK)
+        choose_route(p);
     const char *const files[] = {p->cert, p->key, p->servers};
     for (size_t i = 0; rc == RC_OK && i < ARRAY_LEN(files); i++) {
         struct err why = {0};

@@ -8,6 +8,7 @@
 
 #include "core/base/arena.h"
 #include "core/base/err.h"
+#include "ssh/client/url.h"
 
 #include <sys/types.h>
 
@@ -34,6 +35,7 @@ struct profile_settings {
     const char *ssh_hostkey; /* optional: the value of --ssh-hostkey that belongs to ssh_url */
     const char *tunnel;      /* optional: the configuration file of the tunnel from --listen */
     const char *ca_dir; /* optional: the CA directory that `moat init` created on this machine */
+    bool ssh_route;     /* use the cluster's SSH route (pki/trust/route.h) once it is active */
 };
 
 struct profile { /* {0} is empty */
@@ -42,7 +44,9 @@ struct profile { /* {0} is empty */
     const char *cert;
     const char *key;
     const char *servers;
-    struct arena arena; /* owns all strings */
+    struct tunnel_url ssh; /* how to reach the endpoints; ssh.url is NULL for direct connections */
+    bool routed;           /* `ssh` is the cluster's route */
+    struct arena arena;    /* owns all strings */
 };
 
 /* Read the client directory dir, or the default one (places_client_dir) if dir is NULL. Call
@@ -81,6 +85,7 @@ struct profile_contents {
     struct slice servers;
     struct slice trust;   /* the pin (pki/trust/bundle.h); if empty, an earlier pin is deleted */
     struct slice ssh_key; /* optional */
+    struct slice route;   /* optional: an offer (pki/trust/route_files.h) */
     bool replace_user;    /* replace the files of another user of the same cluster */
     bool owned;           /* give a new or empty directory to uid and gid; only root can */
     uid_t uid;
@@ -118,6 +123,10 @@ MUST_USE enum rc profile_set_cert(const struct profile *p, struct slice old, str
 struct trust_bundle;
 MUST_USE enum rc profile_set_trust(const struct profile *p, const struct trust_bundle *b,
                                    bool approved, struct err *err);
+
+/* Store the route and the SSH certificate of an offer. Fails like route_files_plan. */
+MUST_USE enum rc profile_set_route(const char *dir, struct slice offer, struct err *err);
+MUST_USE enum rc profile_use_route(const char *dir, bool use, struct err *err); /* sets ssh_route */
 
 MUST_USE enum rc profile_set_ssh_url(const char *dir, const char *url, struct err *err);
 MUST_USE enum rc profile_set_tunnel(const char *dir, const char *config, struct err *err);

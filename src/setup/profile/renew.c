@@ -8,6 +8,7 @@
 #include "etcd/client/client.h"
 #include "pki/ca/machines.h"
 #include "pki/trust/bundle.h"
+#include "pki/trust/route.h"
 #include "setup/profile/inner.h"
 #include "ssh/client/bastion.h"
 #include "wire/mailbox.h"
@@ -115,13 +116,22 @@ static enum rc explain_own_cert(const struct profile *p, const char *failure, st
 bool renew_is_unknown_ca(const char *failure)
 {
     return strstr(failure, "not trusted: unable to get local issuer certificate") ||
-           strstr(failure, "remote error: tls: unknown certificate authority");
+           strstr(failure, "remote error: tls: unknown certificate authority") ||
+           strstr(failure, BASTION_CERT_REFUSED);
 }
 
 enum rc renew_explain(const struct profile *p, const char *failure, struct err *err)
 {
     if (!renew_is_unknown_ca(failure))
         return explain_own_cert(p, failure, err);
+    if (strstr(failure, BASTION_CERT_REFUSED))
+        return explain_own_cert(p, failure, err) != RC_OK
+                   ? RC_PERMISSION
+                   : enrol_again(
+                         p,
+                         "is refused by sshd: this machine has missed a rotation of the CAs, or "
+                         "that host is no longer a member, which `moat doctor` there shows",
+                         err);
     return enrol_again(p,
                        "is from a CA that the server does not use: this machine has missed a "
                        "rotation of the CAs, or the server belongs to another cluster or was "
@@ -265,7 +275,10 @@ struct url_list renew_ask_members(const struct profile *p, uint64_t timeout_ms, 
     struct blocking_loop loop = {.stop_fd = -1};
     struct visit v = {p, &loop, arena, blocking_deadline(timeout_ms)};
     struct url_list urls = {arena_alloc(arena, PROFILE_ENDPOINTS_MAX * sizeof(struct slice)), 0};
-    if (blocking_loop_init(&loop, &(struct err){0}) == RC_OK && ask_cluster(&v, NULL) == RC_OK)
+    const struct bastion_options ssh = {.url = p->ssh, .unattended = true};
+    if (blocking_loop_init(&loop, &(struct err){0}) == RC_OK &&
+        (!p->routed || bastion_open(loop.io, &ssh, &(struct err){0}) == RC_OK) &&
+        ask_cluster(&v, NULL) == RC_OK)
         refresh_endpoints(&v);
     for (size_t i = 0; v.current && i < v.members.members_n; i++) {
         const struct pb_member *m = &v.members.members[i];
@@ -296,6 +309,23 @@ static void take_bundle(const struct visit *v, struct err *rejected)
                 rc == RC_PERMISSION ? ". If an operator has replaced the recovery key, run the "
                                       "`moat join --trust` command that was printed then"
                                     : "");
+}
+
+/* The route comes before the TLS certificate, which must never outlast the SSH certificate. A
+ * member without a quorum may still have a route from a retired CA. */
+static enum rc take_route(const struct visit *v, struct err *rejected, struct err *err)
+{
+    struct err why = {0};
+    if (route_parse(v->offered, v->arena, &(struct route){0}, NULL) == RC_NOT_FOUND ||
+        access(v->profile->dir, W_OK) != 0)
+        return RC_OK;
+    enum rc rc = profile_set_route(v->profile->dir, v->offered, &why);
+    if (rc != RC_PERMISSION && rc != RC_MALFORMED)
+        return rc == RC_OK ? rc : err_set(err, RC_IO, "%s", why.text);
+    if (v->current)
+        err_set(rejected, rc, "SSH route in the key " MAILBOX_CERT_PREFIX "%s: %s",
+                v->profile->settings.user, why.text);
+    return RC_OK;
 }
 
 /* A denial is normal: the user loses access to the key once the attendant has read it. */
@@ -407,6 +437,9 @@ static enum rc renew_on(const struct profile *p, struct blocking_loop *loop, uin
                            "under " MAILBOX_CERT_PREFIX,
                            err);
     take_bundle(&v, &rejected);
+    rc = take_route(&v, &rejected, err);
+    if (rc != RC_OK)
+        return rc;
     /* Only a later call confirms a new certificate. It has then been seen to work, and a second
      * directory with the same key has had its turn. */
     enum renewal_stage stage = renewal_find_stage(p->dir, buf_slice(&own), &v.new_ca);
@@ -428,13 +461,13 @@ static enum rc renew_on(const struct profile *p, struct blocking_loop *loop, uin
     return RC_OK;
 }
 
-/* ssh_url is "" for direct connections. */
+/* ssh_url is NULL for direct connections. */
 static enum rc renew_by(const struct profile *p, const char *ssh_url, uint64_t timeout_ms,
                         struct renew_result *out, struct err *err)
 {
     struct blocking_loop loop = {.stop_fd = -1};
     const struct bastion_options ssh = {
-        .url = {*ssh_url ? ssh_url : NULL, p->settings.ssh_hostkey, p->settings.ssh_id},
+        .url = {ssh_url, p->ssh.hostkey, p->ssh.id},
         .try_names = true,
         .unattended = true,
     };
@@ -465,12 +498,12 @@ enum rc renew_dir(const char *dir, uint64_t timeout_ms, struct renew_result *out
     enum rc rc = read_dir(&p, dir, err);
     if (rc != RC_OK)
         return rc;
-    rc = renew_by(&p, p.settings.ssh_url, timeout_ms, out, &why);
+    rc = renew_by(&p, p.ssh.url, timeout_ms, out, &why);
     /* A member's SSH key belongs to the server's account, and the sandbox of moat-renew@root hides
      * it even from root. The member on this machine can be reached without SSH. With %h the
      * endpoints are the members' true addresses, and mutual TLS protects either route. */
     if (rc != RC_OK && host_pattern_in_url(p.settings.ssh_url) &&
-        renew_by(&p, "", timeout_ms, out, &(struct err){0}) == RC_OK)
+        renew_by(&p, NULL, timeout_ms, out, &(struct err){0}) == RC_OK)
         return RC_OK;
     return rc == RC_OK ? rc : err_set(err, rc, "%s", why.text);
 }
@@ -484,7 +517,7 @@ enum rc renew_moved_dir(const char *dir, const struct slice *endpoints, size_t n
         return rc;
     p.settings.endpoints = endpoints;
     p.settings.endpoints_n = n;
-    rc = renew_by(&p, p.settings.ssh_url, RENEW_TIMEOUT_MS, out, err);
+    rc = renew_by(&p, p.ssh.url, RENEW_TIMEOUT_MS, out, err);
     if (rc != RC_OK || out->endpoints_changed) /* the member list has been stored */
         return rc;
     out->endpoints_changed = true;

@@ -87,6 +87,8 @@ struct renew_summary {
  * unchanged directories are not mentioned. Having no directory at all counts as one failure. */
 struct renew_summary renew_all(const char *dir, bool quiet);
 
+/* Store the word of route_word in those directories of renew_all whose CA has signed it. */
+MUST_USE enum rc renew_take_route(const char *dir, const char *word, struct err *err);
 /* Like renew_all, with renew_moved_dir. A directory of another cluster fails and is not changed. */
 struct renew_summary renew_all_moved(const char *dir, const struct slice *endpoints, size_t n);
 

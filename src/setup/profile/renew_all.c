@@ -8,6 +8,7 @@
 #include "core/os/atomic_file.h"
 #include "core/os/lock.h"
 #include "core/x509/template.h"
+#include "pki/trust/route.h"
 #include "setup/profile/inner.h"
 #include "setup/profile/places.h"
 #include "setup/profile/renew.h"
@@ -196,6 +197,31 @@ static struct renew_summary run_and_report(struct round r, const char *dir)
 struct renew_summary renew_all(const char *dir, bool quiet)
 {
     return run_and_report((struct round){.quiet = quiet}, dir);
+}
+
+enum rc renew_take_route(const char *dir, const char *word, struct err *err)
+{
+    AUTO(arena_fini) struct arena arena = {0};
+    AUTO(pki_list_fini) struct pki_list dirs = {0};
+    struct route route;
+    struct err why = {0};
+    bool taken = false;
+    if (route_parse_word(word, &arena, &route, &why) != RC_OK)
+        return err_set(err, RC_INVALID, "cannot use --ssh-route: %s; copy the whole word again",
+                       why.text);
+    if (dir)
+        pki_list_add(&dirs, 0, slice_str(dir));
+    else if (renew_list_dirs(&dirs, err) != RC_OK)
+        return err->rc;
+    for (size_t i = 0; i < dirs.n; i++)
+        if (is_client_dir(dirs.v[i].text))
+            taken |= profile_set_route(dirs.v[i].text, slice_str(route.pem), &why) == RC_OK;
+    if (taken || why.rc == RC_OK) /* the renewal reports a missing directory */
+        return RC_OK;
+    return err_set(err, why.rc,
+                   "cannot use --ssh-route: %s. If the word is complete and from this cluster, "
+                   "enrol this machine again with `moat invite`",
+                   why.text);
 }
 
 struct renew_summary renew_all_moved(const char *dir, const struct slice *endpoints, size_t n)

@@ -17,6 +17,14 @@ static enum rc take_text(const struct yml_node *node, const char *what, struct a
     return RC_OK;
 }
 
+static enum rc take_bool(const struct yml_node *node, const char *what, bool *out, struct err *err)
+{
+    *out = slice_eq_fold(node->text, SLICE_LIT("true"));
+    if (*out || slice_eq_fold(node->text, SLICE_LIT("false")))
+        return RC_OK;
+    return err_set(err, RC_MALFORMED, "line %u: %s must be true or false", node->at.line, what);
+}
+
 static enum rc take_urls(const struct yml_node *node, const char *what, struct arena *arena,
                          const struct slice **out, size_t *out_n, struct err *err)
 {
@@ -50,6 +58,8 @@ static enum rc take_pair(struct slice key, const struct yml_node *value, struct 
     for (size_t i = 0; i < ARRAY_LEN(texts); i++)
         if (slice_is(key, texts[i].name))
             return take_text(value, texts[i].name, arena, texts[i].value, err);
+    if (slice_is(key, "ssh-route"))
+        return take_bool(value, "ssh-route", &s->ssh_route, err);
     if (slice_is(key, "learners"))
         return take_urls(value, "learners", arena, &s->learners, &s->learners_n, err);
     if (slice_is(key, "endpoints"))
@@ -135,6 +145,7 @@ void profile_format(const struct profile_settings *s, struct buf *out)
     for (size_t i = 0; i < s->learners_n; i++)
         put_line(out, "  - ", s->learners[i]);
     put_line(out, "standby-url: ", or_empty(s->standby_url));
+    buf_append_str(out, s->ssh_route ? "ssh-route: true\n" : "");
     put_line(out, "ssh-url: ", or_empty(s->ssh_url));
     put_line(out, "ssh-id: ", or_empty(s->ssh_id));
     put_line(out, "ssh-hostkey: ", or_empty(s->ssh_hostkey));

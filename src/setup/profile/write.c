@@ -10,6 +10,7 @@
 #include "core/os/lock.h"
 #include "core/x509/chain.h"
 #include "pki/trust/bundle.h"
+#include "pki/trust/route_files.h"
 #include "setup/profile/inner.h"
 #include "setup/profile/places.h"
 
@@ -101,6 +102,20 @@ static enum rc replace_files(const struct locked_dir *d, const struct new_file *
         if (rc != RC_OK)
             unlinkat(d->fd, part, 0);
     }
+    return rc;
+}
+
+static enum rc store_route(const struct locked_dir *d, struct slice offer, struct err *err)
+{
+    struct route_files files = {0};
+    enum rc rc = route_files_plan(d->path, offer, &files, err);
+    for (const struct route_file *f = files.v; f < files.v + files.n && rc == RC_OK; f++) {
+        if (f->text)
+            rc = replace_files(d, &(struct new_file){f->name, slice_str(f->text), 0644}, 1, err);
+        else
+            unlinkat(d->fd, f->name, 0);
+    }
+    arena_fini(&files.arena);
     return rc;
 }
 
@@ -317,16 +332,17 @@ enum rc profile_write(const char *dir, const struct profile_contents *c, struct 
         rc = replace_files(&d, files, ARRAY_LEN(files) - unpinned, err);
     if (rc == RC_OK && unpinned)
         unlinkat(d.fd, TRUST_FILE, 0);
-    return rc;
+    return rc == RC_OK ? store_route(&d, c->route, err) : rc;
 }
 
 /* Updates */
 
 enum rc profile_delete(const char *dir, struct err *err)
 {
-    static const char *const files[] = {PROFILE_CERT_FILE, PROFILE_SERVERS_FILE,
-                                        TRUST_FILE,        PROFILE_SSH_KEY_FILE,
-                                        PROFILE_KEY_FILE,  PROFILE_SETTINGS_FILE};
+    static const char *const files[] = {
+        ROUTE_CERT_FILE,   ROUTE_CA_FILE,        ROUTE_HOSTS_FILE, ROUTE_FILE,
+        PROFILE_CERT_FILE, PROFILE_SERVERS_FILE, TRUST_FILE,       PROFILE_SSH_KEY_FILE,
+        PROFILE_KEY_FILE,  PROFILE_SETTINGS_FILE};
     for (size_t i = 0; i < ARRAY_LEN(files); i++) {
         AUTO(mem_free_at) char *path = mem_printf("%s/%s", dir, files[i]);
         enum rc rc = unlink(path) == 0 ? RC_OK : rc_of_errno(errno);
@@ -406,6 +422,26 @@ enum rc profile_set_trust(const struct profile *p, const struct trust_bundle *b,
                                      {TRUST_FILE, slice_str(b->pem), 0644}};
     size_t first = approved || (b->number > pin.number && b->number > 1) ? 0 : 1;
     return rc == RC_OK ? replace_files(&d, files + first, ARRAY_LEN(files) - first, err) : rc;
+}
+
+enum rc profile_set_route(const char *dir, struct slice offer, struct err *err)
+{
+    AUTO(unlock_dir) struct locked_dir d = {.fd = -1};
+    enum rc rc = lock_dir(&d, dir, err);
+    return rc == RC_OK ? store_route(&d, offer, err) : rc;
+}
+
+enum rc profile_use_route(const char *dir, bool use, struct err *err)
+{
+    AUTO(profile_fini) struct profile p = {0};
+    AUTO(buf_fini) struct buf text = {0};
+    AUTO(unlock_dir) struct locked_dir d = {.fd = -1};
+    if (lock_dir(&d, dir, err) != RC_OK || profile_read(&p, dir, err) != RC_OK)
+        return err->rc;
+    p.settings.ssh_route = use;
+    profile_format(&p.settings, &text);
+    return replace_files(&d, &(struct new_file){PROFILE_SETTINGS_FILE, buf_slice(&text), 0644}, 1,
+                         err);
 }
 
 /* A NULL value keeps the setting. */

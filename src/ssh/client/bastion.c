@@ -2,8 +2,10 @@
 
 #include "core/base/mem.h"
 #include "core/text/host_pattern.h"
+#include "net/io/address.h"
 #include "net/io/child.h"
 #include "ssh/client/bastion_inner.h"
+#include "ssh/client/host_list.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -116,6 +118,11 @@ static void *route_dial(struct io_route *r, const struct io_dial_options *opt)
     return d;
 }
 
+static bool is_this_machine(const char *host)
+{
+    return io_host_is_localhost(host) || io_ip_is_own(host);
+}
+
 static void route_cancel(void *attempt)
 {
     bastion_dial_cancel(attempt);
@@ -213,7 +220,7 @@ static enum rc prepare_per_host(struct bastion *b, struct err *err)
 {
     const struct tunnel_url any = {.url = "localhost", .id = b->url.id};
     struct sshconf_host *host;
-    if (!*any.id)
+    if (!*any.id || b->has_list)
         return RC_OK;
     if (tunnel_url_resolve(&any, NULL, &b->arena, &host, err) != RC_OK)
         return RC_INVALID;
@@ -257,6 +264,10 @@ enum rc bastion_open(struct io_loop *loop, const struct bastion_options *opt, st
     if (tunnel_url_parse(&b->url, &b->arena, &b->parts, &hostkey, err) != RC_OK)
         return RC_INVALID;
     b->per_host = host_pattern_has_host(b->parts.addr.name);
+    b->has_list = host_list_is_named(&b->url);
+    b->accepts_unlisted = opt->accepts_unlisted;
+    if (b->has_list && !opt->also_local)
+        b->route.skips = is_this_machine;
     if (opt->command && *opt->command)
         return prepare_command(b, opt->command, hostkey, err);
     return b->per_host ? prepare_per_host(b, err) : prepare_one_host(b, err);

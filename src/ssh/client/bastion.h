@@ -8,7 +8,10 @@
  *
  * If the URL's host contains %h (core/text/host_pattern.h), each dialed host is its own SSH host,
  * with its own session and ssh_config settings. The channel then goes to the dialed port on
- * localhost, or on the dialed host if localhost is refused. */
+ * localhost, or on the dialed host if localhost is refused.
+ *
+ * With a list of hosts (ssh/client/host_list.h), the channel goes only to 127.0.0.1, and this
+ * machine's own IP addresses are dialed directly. */
 #ifndef MOAT_SSH_CLIENT_BASTION_H
 #define MOAT_SSH_CLIENT_BASTION_H
 
@@ -25,7 +28,11 @@
 #define BASTION_LOG_MS       60000u /* a failure that persists is logged again after this long */
 #define BASTION_HOSTS_MAX    128u   /* maximum number of SSH hosts in use with %h */
 /* With %h, a session without connections is closed after one to two times this long. */
-#define BASTION_IDLE_MS 5000u
+#define BASTION_IDLE_MS     5000u
+#define BASTION_UNLISTED_MS 5000u
+/* Parts of the errors with a list of hosts, which callers may look for. */
+#define BASTION_CERT_REFUSED "refuses this machine's SSH certificate"
+#define BASTION_KEY_UNKNOWN  "is not the cluster's published one"
 /* upper limits for a server's ServerAliveInterval and ServerAliveCountMax */
 #define BASTION_PROBE_S_MAX 3u
 #define BASTION_PROBES_MAX  3u
@@ -40,6 +47,11 @@ struct bastion_options {   /* The strings need to be valid only during bastion_o
     /* if the server rejects one of localhost, 127.0.0.1 and ::1, try the other two */
     bool try_names;
     bool unattended; /* never prompt for a passphrase */
+    /* These two apply to a list of hosts. */
+    bool also_local; /* use SSH for this machine's addresses too */
+    /* Accept any key of a host that has not been listed for BASTION_UNLISTED_MS. A member needs
+     * this to get the current list from a member that has joined in its absence. */
+    bool accepts_unlisted;
 };
 
 /* clang-format off */

@@ -35,7 +35,8 @@ struct layer *bastion_dial_attach(struct bastion_dial *d)
 
 static bool has_two_targets(const struct bastion_dial *d)
 {
-    return d->host->bastion->per_host && !address_host_is_localhost(d->addr.name);
+    return d->host->bastion->per_host && !d->host->bastion->has_list &&
+           !address_host_is_localhost(d->addr.name);
 }
 
 /* Return the entry for a port in own_name_ports, or NULL. Port 0 finds a free entry. */
@@ -65,6 +66,8 @@ static struct layer *on_opened(void *arg, struct ssh_channel *c, const struct ad
     struct bastion *b = d->host->bastion;
     (void)c;
     (void)accepted;
+    if (b->has_list)
+        bastion_listed_note_channel(d->host, true);
     if (has_two_targets(d)) {
         remember_target(d, d->target); /* the user chose no loopback name, so there is no note */
     } else if (note && !b->noted) {
@@ -99,13 +102,27 @@ static void fail_both(struct bastion_dial *d, enum rc rc, const char *why)
     bastion_dial_fail(d, reports_last ? rc : d->failure.rc, (const char *)text.p);
 }
 
+/* With a list of hosts, either refusal usually means that the member's server is stopped. */
+static void fail_listed(struct bastion_dial *d, bool permitted)
+{
+    AUTO(mem_free_at)
+    char *why =
+        mem_printf("Connection refused: sshd on %s %s port %u", d->host->name,
+                   permitted ? "finds no server on" : "finds no server that this key may use on",
+                   d->addr.port);
+    bastion_listed_note_channel(d->host, permitted);
+    bastion_dial_fail(d, RC_CLOSED, why);
+}
+
 static void on_refused(void *arg, enum ssh_refusal refusal, const char *text, const char *why)
 {
     struct bastion_dial *d = arg;
     enum rc rc = refusal == SSH_REFUSAL_PROHIBITED ? RC_PERMISSION : RC_CLOSED;
     (void)text;
     d->opening = NULL;
-    if (!has_two_targets(d) || refusal == SSH_REFUSAL_LOST) {
+    if (d->host->bastion->has_list && refusal != SSH_REFUSAL_LOST) {
+        fail_listed(d, refusal != SSH_REFUSAL_PROHIBITED);
+    } else if (!has_two_targets(d) || refusal == SSH_REFUSAL_LOST) {
         bastion_dial_fail(d, rc, why);
     } else if (d->failure.rc != RC_OK) {
         fail_both(d, rc, why);
@@ -119,15 +136,19 @@ static void on_refused(void *arg, enum ssh_refusal refusal, const char *text, co
 static void open_target(struct bastion_dial *d)
 {
     struct address addr = d->addr;
-    if (d->target == BASTION_LOOPBACK)
+    const struct bastion *b = d->host->bastion;
+    if (b->has_list)
+        snprintf(addr.name, sizeof(addr.name), "127.0.0.1");
+    else if (d->target == BASTION_LOOPBACK)
         snprintf(addr.name, sizeof(addr.name), "localhost");
-    d->opening = direct_open(
-        link_session(d->host->link),
-        &(struct direct_options){.addr = addr,
-                                 .names = d->host->bastion->try_names ? DIRECT_TRY : DIRECT_EXPLAIN,
-                                 .arg = d,
-                                 .opened = on_opened,
-                                 .refused = on_refused});
+    d->opening = direct_open(link_session(d->host->link),
+                             &(struct direct_options){.addr = addr,
+                                                      .names = b->has_list    ? DIRECT_LITERAL
+                                                               : b->try_names ? DIRECT_TRY
+                                                                              : DIRECT_EXPLAIN,
+                                                      .arg = d,
+                                                      .opened = on_opened,
+                                                      .refused = on_refused});
 }
 
 void bastion_dial_open(struct bastion_dial *d)

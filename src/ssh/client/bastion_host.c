@@ -4,6 +4,7 @@
 #include "core/base/secret.h"
 #include "core/os/atomic_file.h"
 #include "ssh/client/bastion_inner.h"
+#include "ssh/client/host_list.h"
 #include "ssh/proto/private.h"
 
 #include <stdio.h>
@@ -54,7 +55,8 @@ static void release(struct bastion_host *h)
  */
 static bool is_quiet(const struct bastion_host *h)
 {
-    return h->bastion->per_host && h->bastion->unattended && !h->bastion->env->log;
+    const struct bastion *b = h->bastion;
+    return b->per_host && (b->unattended || b->has_list) && !b->env->log;
 }
 
 /* A command prints the error of its dial, so it shows only what does not fit there, and once. */
@@ -72,13 +74,13 @@ static void log_failure(struct bastion_host *h, enum rc rc, const char *why)
 static void note_failure(struct bastion_host *h, enum rc rc, const char *why)
 {
     h->failure = (struct err){0};
-    if (rc == RC_FOREIGN && !is_quiet(h))
+    if (rc == RC_FOREIGN && !is_quiet(h) && !h->bastion->has_list)
         err_set(&h->failure, rc, "ssh: handshake failed: the key of %s is not trusted",
                 hostname_of(h));
     else
         bastion_join_lines(&h->failure, rc, slice_str(why));
     h->rejected = rc == RC_FOREIGN || rc == RC_PERMISSION || rc == RC_INVALID;
-    uint64_t ms = h->rejected
+    uint64_t ms = h->rejected && !h->bastion->has_list
                       ? BASTION_BACKOFF_MS
                       : backoff_next(&h->backoff, BASTION_RETRY_MS_MIN, BASTION_RETRY_MS_MAX);
     h->retry_ns = now_ns(h) + ms * NS_PER_MS;
@@ -101,6 +103,8 @@ static void on_closed(void *arg, enum rc rc, const char *why)
     struct bastion_host *h = arg;
     bool was_ready = link_session(h->link);
     h->link = NULL;
+    if (h->bastion->has_list)
+        why = bastion_listed_closed(h, rc, why);
     /* A session is also closed when the server restarts its connections after a snapshot. */
     if (rc != RC_CANCELED && !(was_ready && rc == RC_CLOSED))
         log_failure(h, rc, why);
@@ -161,6 +165,7 @@ struct resolution {
     const char *name;
     bool unattended;
     struct bastion_settings settings;
+    uint64_t stamp; /* from host_list_resolve */
     struct err err;
 };
 
@@ -168,9 +173,11 @@ static void resolution_ask(struct lookup *l)
 {
     struct resolution *r = CONTAINER_OF(l, struct resolution, lookup);
     struct bastion_settings *s = &r->settings;
-    if (tunnel_url_resolve_host(&r->url, r->name, r->unattended, &s->arena, &s->host, &r->err) ==
-            RC_OK &&
-        r->unattended)
+    enum rc rc = host_list_is_named(&r->url)
+                     ? host_list_resolve(&r->url, r->name, &s->arena, &s->host, &r->stamp, &r->err)
+                     : tunnel_url_resolve_host(&r->url, r->name, r->unattended, &s->arena, &s->host,
+                                               &r->err);
+    if (rc == RC_OK && r->unattended)
         bastion_settings_unattend(s->host);
 }
 
@@ -183,6 +190,12 @@ static void resolution_found(struct lookup *l)
         AUTO(mem_free_at) char *why = mem_printf("ssh_config for %s: %s", h->name, r->err.text);
         log_failure(h, RC_INVALID, why);
         note_failure(h, RC_INVALID, why);
+        release(h);
+        return;
+    }
+    if (h->bastion->has_list &&
+        bastion_listed_admit(h, r->settings.host, r->stamp, &r->err) != RC_OK) {
+        note_failure(h, r->err.rc, r->err.text);
         release(h);
         return;
     }
@@ -221,7 +234,7 @@ static void resolve_settings(struct bastion_host *h)
 static bool needs_settings(const struct bastion_host *h)
 {
     return h->bastion->per_host &&
-           (!h->settings.host ||
+           (!h->settings.host || h->bastion->has_list ||
             now_ns(h) - h->resolved_ns >= (uint64_t)BASTION_BACKOFF_MS * NS_PER_MS);
 }
 
@@ -233,7 +246,9 @@ static void on_soon(struct timer *t)
     if (h->bastion->draining || list_empty(&h->waiting) || h->resolving)
         return;
     if (h->link) {
-        if (link_session(h->link))
+        if (link_session(h->link) && bastion_listed_needs_login(h))
+            link_close(h->link);
+        else if (link_session(h->link))
             release(h);
     } else if (now_ns(h) < h->retry_ns) {
         if (h->rejected)

@@ -18,6 +18,8 @@ struct bastion {
     struct tunnel_url url; /* the strings are in the arena */
     struct host_url parts; /* of the URL */
     bool per_host;         /* the URL contains %h */
+    bool has_list;         /* see ssh/client/host_list.h */
+    bool accepts_unlisted;
     bool try_names;
     bool unattended;
     bool draining;
@@ -89,6 +91,14 @@ struct bastion_host {
     uint64_t logged_ns;
     /* The ports for which BASTION_OWN_NAME worked last; a member has a client and a peer port. */
     uint16_t own_name_ports[4];
+    struct bastion_listed {   /* with a list of hosts */
+        uint64_t stamp;       /* of the settings for the last login */
+        struct err rejection; /* of that login, which is not repeated with the same settings */
+        uint64_t rejected_ns;
+        uint64_t unlisted_ns; /* since when the host is missing from the list, or 0 */
+        uint64_t relogin_ns;  /* when a session that may not forward is replaced, or 0 */
+        unsigned relogins;
+    } listed;
 };
 
 /* Add a host. With %h it frees itself once it is idle, and resolves its own settings; otherwise the
@@ -102,5 +112,17 @@ void bastion_host_log_in(struct bastion_host *h);
 void bastion_settings_unattend(struct sshconf_host *host);
 /* Set an error from a text of several lines. */
 enum rc bastion_join_lines(struct err *err, enum rc rc, struct slice lines);
+
+/* ---- bastion_listed.c ---- */
+
+/* Decide whether to log in with newly resolved settings. */
+MUST_USE enum rc bastion_listed_admit(struct bastion_host *h, struct sshconf_host *settings,
+                                      uint64_t stamp, struct err *err);
+/* Note the end of a login or a session. Returns `why`, or a text that fits a cluster better. */
+const char *bastion_listed_closed(struct bastion_host *h, enum rc rc, const char *why);
+/* Note whether the server has permitted a channel. */
+void bastion_listed_note_channel(struct bastion_host *h, bool permitted);
+/* Return true if the host's ready session should be replaced. */
+bool bastion_listed_needs_login(const struct bastion_host *h);
 
 #endif

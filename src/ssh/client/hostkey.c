@@ -505,7 +505,7 @@ void hostkey_decide(struct hostkey_verifier *t)
         conclude(t, false);
     else if (host->pinned_host_key)
         conclude(t, is_pinned(t));
-    else if (host->trust_localhost && is_this_machine(t))
+    else if (host->any_host_key || (host->trust_localhost && is_this_machine(t)))
         conclude(t, true);
     else if (host->verify_host_key_dns != SSHCONF_NO && !ip_is_address(host->hostname))
         t->lookup = lookup_sshfp(t->opt.loop, host->hostname, on_sshfp, t);

@@ -82,8 +82,8 @@ static enum rc read_private(const struct keyring_offer *o, const char *path, str
     if (!S_ISREG(st.st_mode))
         return err_set(err, RC_INVALID, "not a regular file");
     enum rc rc = atomic_file_read(path, text, err);
-    if (rc != RC_OK || st.st_uid != getuid() || !(st.st_mode & 077) || text->n == 0 ||
-        !memmem(text->p, text->n, "PRIVATE KEY", strlen("PRIVATE KEY")))
+    if (rc != RC_OK || o->host->has_tls_identity || st.st_uid != getuid() || !(st.st_mode & 077) ||
+        text->n == 0 || !memmem(text->p, text->n, "PRIVATE KEY", strlen("PRIVATE KEY")))
         return rc;
     user_notify(&o->user, true,
                 USER_ALARM("         WARNING: UNPROTECTED PRIVATE KEY FILE!          "));
@@ -380,6 +380,8 @@ static struct identity *numbered(struct keyring_offer *o, size_t number)
             ssh_key_write(key, &blob);
             identify(o, id, buf_slice(&blob));
         }
+        if (o->host->has_tls_identity && !ssh_is_cert(id->blob))
+            continue;
         if ((id->offered || id->flaw.rc == RC_OK) && number-- == 0)
             return id;
     }

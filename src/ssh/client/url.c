@@ -4,6 +4,7 @@
 #include "core/base/text.h"
 #include "core/text/host_pattern.h"
 #include "core/text/url_split.h"
+#include "ssh/client/host_list.h"
 #include "ssh/client/hostkey.h"
 
 #include <stdio.h>
@@ -38,7 +39,8 @@ struct tunnel_url tunnel_url_copy(const struct tunnel_url *url, struct arena *ar
 {
     return (struct tunnel_url){arena_string(arena, slice_str(url->url ? url->url : "")),
                                arena_string(arena, slice_str(url->hostkey ? url->hostkey : "")),
-                               arena_string(arena, slice_str(url->id ? url->id : ""))};
+                               arena_string(arena, slice_str(url->id ? url->id : "")),
+                               .cert = arena_string(arena, slice_str(url->cert ? url->cert : ""))};
 }
 
 /* The user name is percent-encoded, so %% becomes %25 there. */
@@ -87,7 +89,7 @@ enum rc tunnel_url_parse(const struct tunnel_url *url, struct arena *arena, stru
     const char *key = apart                                ? url->hostkey
                       : *parts.query && !has_proxy(&parts) ? parts.query + PARAMETER.n
                                                            : "";
-    if (*key && hostkey_pin_check(key, &why) != RC_OK)
+    if (*key && !host_list_is_named(url) && hostkey_pin_check(key, &why) != RC_OK)
         return err_set(err, RC_INVALID, "%s: %s", apart ? "--ssh-hostkey" : "--ssh-url", why.text);
     *out = parts;
     *hostkey = *key ? arena_string(arena, slice_str(key)) : NULL;

@@ -15,9 +15,10 @@ struct tunnel_url {      /* A field that was not given is NULL or "". */
     /* a private key file; the default is the agent and each ~/.ssh/id_* with a .pub file */
     const char *id;
     const char *host; /* replaces %h in tunnel_url_resolve */
+    const char *cert; /* with a list of hosts: the certificate, if it is not ID-cert.pub */
 };
 
-/* Copy url, hostkey and id into the arena; NULL becomes "". */
+/* Copy url, hostkey, id and cert into the arena; NULL becomes "". */
 struct tunnel_url tunnel_url_copy(const struct tunnel_url *url, struct arena *arena);
 
 /* Parse the URL without applying defaults. A host with %h is left as it is. *hostkey is set to the

@@ -81,6 +81,10 @@ struct sshconf_host {
 
     /* Host key verification. */
     const char *pinned_host_key; /* set by the caller to accept only this host key, in base64 */
+    bool any_host_key; /* set by a caller that authenticates the other end of each channel */
+    /* Set by the caller: the identity is a TLS key. Only its certificate is offered, and the file
+     * may have the permissions that TLS accepts. */
+    bool has_tls_identity;
     struct sshconf_texts user_known_hosts; /* new keys are added to the first file; may be empty */
     struct sshconf_texts global_known_hosts;
     const char *host_key_alias;

@@ -33,7 +33,7 @@ void ssh_cert_issue(const struct ssh_cert *cert, const struct pki_key *ca, struc
     must(ok == 1);
     ssh_key_write(ca, &signer);
     ssh_wr_string(out, slice_str(cert->key.type->certified));
-    ssh_wr_string(out, slice_of(random.nonce, NONCE_BYTES));
+    ssh_wr_string(out, cert->nonce.n > 0 ? cert->nonce : slice_of(random.nonce, NONCE_BYTES));
     buf_append_slice(out, cert->key.fields);
     buf_append_u64_big(out, cert->serial ? cert->serial : random.serial | 1); /* 0 means none */
     buf_append_u32_big(out, cert->kind);

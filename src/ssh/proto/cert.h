@@ -22,6 +22,7 @@ struct ssh_cert { /* Unset fields are zero. All slices are borrowed. */
     struct slice critical;   /* options that a verifier must understand */
     struct slice extensions; /* options that a verifier may ignore */
     struct slice signer;     /* the CA's public key blob; set only by parsing */
+    struct slice nonce;      /* for issuing; empty means a random one */
 };
 
 /* Append a certificate option to `list`. Call this in order of option name. `value` is NULL for an

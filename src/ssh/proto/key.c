@@ -189,6 +189,15 @@ static void write_number(const struct pki_key *key, const char *name, struct buf
     BN_free(number);
 }
 
+bool ssh_key_is_supported(const struct pki_key *key)
+{
+    enum pki_key_type kind = pki_key_type(key);
+    unsigned bits = pki_key_bits(key);
+    if (kind == PKI_ECDSA)
+        return bits == 256 || bits == 384 || bits == 521;
+    return kind == PKI_ED25519 || (kind == PKI_RSA && bits <= PKI_RSA_BITS_MAX);
+}
+
 void ssh_key_write(const struct pki_key *key, struct buf *out)
 {
     enum pki_key_type kind = pki_key_type(key);

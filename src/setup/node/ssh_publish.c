@@ -1,0 +1,317 @@
+#include "setup/node/ssh_publish.h"
+
+#include "core/os/atomic_file.h"
+#include "core/text/url_split.h"
+#include "pki/trust/route_files.h"
+#include "setup/invite/identity.h"
+#include "setup/invite/ssh_host.h"
+#include "setup/node/membership.h"
+#include "setup/node/siblings.h"
+#include "setup/node/ssh.h"
+#include "setup/node/steps.h"
+#include "setup/node/store.h"
+#include "setup/node/whereabouts.h"
+
+#define FIRST_RELEASE "0.5.0" /* whose servers follow a route */
+#define REACH_MS      10000u  /* includes the time that a member needs to apply the route */
+
+struct publishing {
+    struct node *n;
+    struct setup *s;
+    struct profile client;
+    struct connection c; /* to a member that has a quorum */
+    struct pb_member_list_response list;
+    const char *ssh_host;
+    struct route route; /* the newest that is known */
+};
+
+static const char *host_of(struct setup *s, const struct pb_member *m)
+{
+    struct slice url = m->peer_urls_n > 0 ? m->peer_urls[0] : SLICE_LIT("");
+    (void)url_take_scheme(&url);
+    return arena_string(&s->arena, url_split_host(url).name);
+}
+
+/* ---- The cluster ---- */
+
+static enum rc try_member(struct publishing *p, struct slice url)
+{
+    struct slice *kept = arena_alloc(&p->s->arena, sizeof(*kept));
+    *kept = url;
+    connect_close(&p->c);
+    p->c.calls.timeout_ms = MEMBERSHIP_ASK_MS;
+    enum rc rc =
+        membership_connect(&p->c, &p->client, (struct url_list){kept, 1}, false, &(struct err){0});
+    if (rc == RC_OK)
+        rc = calls_run_in(&p->c.calls, METHOD_MEMBER_LIST, &(struct pb_member_list_request){true},
+                          &p->s->arena, &p->list);
+    p->c.calls.timeout_ms = CALLS_TIMEOUT_MS;
+    return rc;
+}
+
+/* This member has no quorum if the others refuse its new host key, but it can still reach them. */
+static enum rc find_quorum(struct publishing *p)
+{
+    struct node *n = p->n;
+    const struct profile_settings *known = &p->client.settings;
+    const char *own = plan_url(p->s, &n->plan, n->plan.client_port);
+    enum rc rc = try_member(p, membership_local_url(n));
+    for (size_t i = 0; i < known->endpoints_n && rc != RC_OK; i++)
+        if (!slice_is(known->endpoints[i], own))
+            rc = try_member(p, known->endpoints[i]);
+    if (rc == RC_OK)
+        return RC_OK;
+    setup_advise(p->s, "Start the members that are down, and repeat the command.");
+    if (p->route.active) {
+        setup_advise(p->s,
+                     "If changed host keys have cost the quorum, first run this on each member. "
+                     "Mutual TLS alone then verifies the members, until a key is published:");
+        setup_advise(p->s, "  cp /dev/null %s",
+                     setup_word(p->s, setup_text(p->s, "%s/" ROUTE_HOSTS_FILE, n->places.pki)));
+    }
+    return err_set(&p->s->err, RC_TIMEOUT,
+                   "cannot publish the host key of %s, because no member with a quorum answers%s%s",
+                   n->plan.name, *p->c.calls.lost.text ? ": " : "", p->c.calls.lost.text);
+}
+
+/* The feature level does not tell the releases apart, but older ones ignore clients_of_ca. */
+static enum rc check_releases(struct publishing *p)
+{
+    AUTO(buf_fini) struct buf cas = {0};
+    enum rc rc = atomic_file_read(p->client.servers, &cas, &p->s->err);
+    for (size_t i = 0; i < p->list.members_n && rc == RC_OK; i++) {
+        const struct pb_member *m = &p->list.members[i];
+        const char *name = m->name.n > 0 ? arena_string(&p->s->arena, m->name) : host_of(p->s, m);
+        struct pb_diagnose_response seen = {0};
+        const struct membership_call ask = {METHOD_DIAGNOSE,
+                                            &(struct pb_diagnose_request){buf_slice(&cas)}, &seen,
+                                            MEMBERSHIP_ASK_MS};
+        struct err why = {0};
+        if (m->client_urls_n == 0 || membership_call(p->n, m->client_urls, ask, &why) != RC_OK)
+            rc = err_set(&p->s->err, RC_TIMEOUT,
+                         "cannot move the cluster to SSH, because the member %s does not answer "
+                         "(%.200s): start or remove it, and repeat the command",
+                         name, *why.text ? why.text : "it has never started");
+        else if (!seen.clients)
+            rc =
+                err_set(&p->s->err, RC_VERSION,
+                        "cannot move the cluster to SSH, because the member %s runs an older "
+                        "release: upgrade it to " FIRST_RELEASE " or later, and repeat the command",
+                        name);
+    }
+    return rc;
+}
+
+/* ---- Publishing ---- */
+
+static enum rc store_for_client(struct publishing *p, const char *dir, const char *offer)
+{
+    AUTO(profile_fini) struct profile d = {0};
+    if (profile_read(&d, dir, NULL) != RC_OK || strcmp(d.settings.cluster, p->n->plan.cluster) != 0)
+        return RC_OK;
+    enum rc rc = profile_set_route(d.dir, slice_str(offer), &p->s->err);
+    return rc == RC_OK && !d.settings.ssh_route ? profile_use_route(d.dir, true, &p->s->err) : rc;
+}
+
+/* A recovery may have superseded this machine's CA, so ask the attendant if that CA fails. */
+static enum rc ask_ca(struct publishing *p, bool activate)
+{
+    struct node *n = p->n;
+    struct setup *s = p->s;
+    const struct request r = {REQUEST_SSH_HOST, .subject = plan_url(s, &n->plan, n->plan.peer_port),
+                              .ssh_host = p->ssh_host, .activate = activate};
+    const struct attendant_options opt = {.dir = node_find_ca(n), .stop_fd = -1};
+    struct attendant *ca = NULL;
+    struct request_answer a = {0};
+    enum rc rc = opt.dir ? attendant_new(&opt, &ca, &s->err) : RC_NOT_FOUND;
+    if (rc == RC_OK)
+        rc = ssh_host_locally(ca, n->plan.name, &r, &a, &s->err);
+    if (rc != RC_OK && rc != RC_INVALID) {
+        setup_forget(s);
+        rc = request_send(&p->c, &p->client, r, &a, &s->err);
+    }
+    if (rc == RC_OK)
+        rc = node_ssh_store(n, a.route);
+    if (rc == RC_OK)
+        rc = store_for_client(p, n->client_dir, a.route);
+    if (rc == RC_OK)
+        rc = store_for_client(p, NULL, a.route);
+    attendant_free(ca);
+    p->route = node_ssh_route(n);
+    return rc;
+}
+
+/* ---- The move ---- */
+
+/* sshd forwards only after the server has begun to accept peers that arrive that way. */
+static enum rc reach_through_ssh(struct publishing *p, const struct pb_member *m)
+{
+    const struct profile *own = &p->client;
+    const struct slice texts[IDENTITY_PARTS] = {
+        [IDENTITY_TRUSTED] = slice_str(route_hosts_text(&p->route, &p->s->arena))};
+    AUTO(identity_close) struct identity hosts = {0};
+    AUTO(connect_close) struct connection c = {.calls.retry = CALLS_RETRY_UNAVAILABLE};
+    const struct connect_settings to = {
+        m->client_urls,
+        1,
+        {.cacert = own->servers, .cert = own->cert, .key = own->key},
+        .ssh = {.url = {ROUTE_URL, hosts.paths[IDENTITY_TRUSTED], own->key},
+                .unattended = true,
+                .also_local = true},
+        .timeout_ms = REACH_MS};
+    enum rc rc = identity_open(&hosts, texts, &p->s->err);
+    if (rc == RC_OK)
+        rc = connect_open(&c, &to, &p->s->err);
+    if (rc != RC_OK ||
+        calls_run(&c.calls, METHOD_STATUS, &(struct pb_status_request){0}, NULL) == RC_OK)
+        return rc;
+    setup_advise(p->s,
+                 "The members still connect directly. Fix the cause, and repeat the command.");
+    return err_set(&p->s->err, RC_TIMEOUT, "cannot reach the member %s through SSH: %s",
+                   arena_string(&p->s->arena, m->name),
+                   c.calls.lost.rc ? c.calls.lost.text : "it does not answer");
+}
+
+static enum rc advance_move(struct publishing *p)
+{
+    struct setup *s = p->s;
+    const char *missing = "";
+    enum rc rc = RC_OK;
+    for (size_t i = 0; i < p->list.members_n && rc == RC_OK; i++) {
+        const struct pb_member *m = &p->list.members[i];
+        const bool is_own = slice_is(m->name, p->n->plan.name);
+        if (m->client_urls_n == 0 ||
+            !route_find_host(&p->route, host_of(s, m), &s->arena, &(struct route_host){0}))
+            missing = setup_text(s, "%s%s%s", missing, *missing ? ", " : "",
+                                 arena_string(&s->arena, m->name));
+        else if (!is_own || !p->n->plan.behind_nat) /* NAT may not lead back to this machine */
+            rc = reach_through_ssh(p, m);
+    }
+    if (rc == RC_OK && !*missing)
+        rc = ask_ca(p, true);
+    if (rc != RC_OK)
+        return rc;
+    if (!p->route.active) {
+        setup_say("%s accepts connections through SSH. Keep its ports open until you have run "
+                  "`moat join --ssh` on: %s",
+                  p->n->plan.name, *missing ? missing : "the member that has just been added");
+        return RC_OK;
+    }
+    setup_say("All members now connect through SSH, so you can close their peer ports.");
+    setup_say("Before you close their client ports, run on each client: moat join --ssh");
+    return RC_OK;
+}
+
+/* ---- The command ---- */
+
+static bool is_listed(struct publishing *p)
+{
+    struct route_host h;
+    return route_find_host(&p->route, p->n->plan.address, &p->s->arena, &h) &&
+           strcmp(setup_text(p->s, "%u %s", h.port, h.key), p->ssh_host) == 0;
+}
+
+static enum rc update(struct publishing *p)
+{
+    struct node *n = p->n;
+    const bool was_listed = is_listed(p);
+    const bool moves = !p->route.active;
+    /* A repeated command needs no attendant, unless this member may lack the current route. */
+    if (was_listed && p->client.routed && !moves &&
+        slice_eq(*p->c.settings.endpoints, membership_local_url(n))) {
+        setup_say("%s is already set up for SSH, and its host key is published.", n->plan.name);
+        return node_ssh_store(n, p->route.pem); /* restores the files that derive from it */
+    }
+    enum rc rc = ask_ca(p, false);
+    if (rc == RC_OK && moves)
+        rc = advance_move(p);
+    p->s->changed |= !was_listed || (moves && p->route.active);
+    if (rc != RC_OK || moves)
+        return rc;
+    setup_say("The host key of %s is published. Clients get it from the other members.",
+              n->plan.name);
+    setup_say("On a client that can reach no other member, run: %s", node_client_command(n));
+    return RC_OK;
+}
+
+/* A damaged setup of sshd may be why there is no quorum, so it is repaired first. A move changes
+ * nothing until the cluster has been checked. */
+static enum rc publish(struct node *n)
+{
+    struct publishing p = {.n = n, .s = n->s, .route = node_ssh_route(n)};
+    const bool moves = !p.route.active;
+    struct plan next = n->plan;
+    next.ssh = true;
+    enum rc rc = plan_apply_flags(p.s, &next);
+    if (rc == RC_OK)
+        rc = node_ssh_check(n, &next);
+    if (rc == RC_OK)
+        rc = profile_read(&p.client, n->client_dir, &p.s->err);
+    if (rc == RC_OK) /* a copy of the machine must not replace the original's host key */
+        rc = whereabouts_check(n, whereabouts_find(n, n->plan.member_id, false));
+    if (rc == RC_OK && moves)
+        rc = find_quorum(&p);
+    if (rc == RC_OK && moves)
+        rc = check_releases(&p);
+    if (rc == RC_OK)
+        rc = node_ssh_prepare(n, &next, &p.ssh_host);
+    if (rc == RC_OK) {
+        n->plan = next;
+        rc = node_save(n);
+    }
+    if (rc == RC_OK && !moves)
+        rc = find_quorum(&p);
+    if (rc == RC_OK)
+        rc = update(&p);
+    connect_close(&p.c);
+    profile_fini(&p.client);
+    return rc;
+}
+
+/* After `moat init --no-wait`, the plan stays unfinished even when the cluster is complete. A
+ * repeated `moat init` continues that plan instead. */
+static bool is_ready(const struct plan *p, bool is_init)
+{
+    if (steps_are_pending(p, "leave") || steps_are_pending(p, "move"))
+        return false;
+    return plan_has_joined(p) || (!*p->invitation && !(is_init && p->ssh));
+}
+
+/* A command that runs the server in the foreground holds the directory's lock. */
+enum rc ssh_publish_if_running(struct setup *s)
+{
+    AUTO(node_close) struct node n = {0};
+    struct siblings all = {0};
+    if (!s->options.ssh)
+        return RC_END;
+    if (siblings_list_members(s, &all) != RC_OK ||
+        (all.n > 0 && node_find(&n, s, all.v->dir_name) != RC_OK))
+        return s->err.rc;
+    if (all.n == 0)
+        return RC_END;
+    n.plan = all.v->plan;
+    struct plan wanted = n.plan;
+    if (plan_apply_flags(s, &wanted) != RC_OK)
+        return s->err.rc;
+    if (!is_ready(&n.plan, s->result.is_init) || strcmp(wanted.address, n.plan.address) != 0 ||
+        !store_is_in_use(&n))
+        return RC_END;
+    s->options.has_ssh = false; /* here, --ssh may differ from the plan */
+    enum rc rc = plan_check_flags(s, n.places.config, &n.plan);
+    if (rc == RC_OK && service_is_unit(&n.server))
+        rc = node_lock(&n);
+    if (rc == RC_OK)
+        rc = publish(&n);
+    if (rc == RC_OK)
+        membership_report(&n);
+    return rc;
+}
+
+void ssh_publish_after_start(struct node *n)
+{
+    if (!n->s->options.ssh || !plan_has_joined(&n->plan) || publish(n) == RC_OK)
+        return;
+    setup_say("Warning: %s", n->s->err.text);
+    setup_say("The server is running. To check sshd and its host key again, run: moat join --ssh");
+    setup_forget(n->s);
+}

@@ -1,0 +1,182 @@
+"""The route of a cluster over SSH: its credentials, changed host keys, and the move to port 22."""
+
+import json
+import re
+import shutil
+
+from harness import MOAT, check, has, same, test, wait_for
+from hosts import Site
+from init_site import MEMBERS, members, voters
+from invited import suggested, tokens_in, tokens_of
+from previous_release import RELEASE_0_4, require
+from sshlab import WAIT_S
+
+HEALTH = "moat ctl endpoint health --cluster"
+NEW_HOST_KEY = "rm /etc/ssh/ssh_host_* && for t in ecdsa ed25519; do " \
+               "ssh-keygen -q -t $t -N '' -f /etc/ssh/ssh_host_${t}_key; done"
+
+
+def form(site, flags="--ssh", names=MEMBERS):
+    first = site.start(names[0], f"moat init --members {len(names)} {flags}")
+    for name, token in zip(names[1:], tokens_of(first, len(names) - 1)):
+        site.sh(name, f"moat join {token}")
+    same(first.ends(), 0, first.log())
+
+
+def invite(site, flags="--user app --write '/app/*'"):
+    return tokens_in(site.sh("etcd-1", f"moat invite --no-wait {flags}"))[0]
+
+
+def eventually(site, name, line):
+    wait_for(lambda: site.run(name, line)[0] == 0, WAIT_S, f"{line} on {name}")
+
+
+def fails(result, *parts):
+    check(result[0] != 0, result[1])
+    for part in parts:
+        has(result[2], part)
+    return result[2]
+
+
+def change_host_keys(site, *names):
+    """The reboot ends the sessions that began with the old keys."""
+    for name in names:
+        key = site.sh(name, NEW_HOST_KEY + "; cat /etc/ssh/ssh_host_ed25519_key.pub")
+        site.lab.write("/etc/ssh/ssh_known_hosts", f"{name} {key}", mode="a")
+    site.switch_off(*names)
+    site.boot(*names)
+
+
+@test("a changed host key is refused by members, clients and tokens until one command publishes it",
+      tier="ci")
+def changed_key(scratch):
+    site = Site(scratch, *MEMBERS, separate=True)
+    site.only_port_22()
+    form(site)
+    same(members(site), voters(*MEMBERS))
+    site.lab.sh(f"moat join {invite(site)} && moat ctl put /app/a 1")
+    change_host_keys(site, "etcd-3")
+    third = "moat ctl --endpoints https://10.0.0.3:2379 get /app/a"
+    fails(site.lab.run(third + " --command-timeout 2s"), "host key of 10.0.0.3", "moat join --ssh")
+    wait_for(lambda: "host key of 10.0.0.3" in site.log("etcd-1"), WAIT_S, "the member's warning")
+    check("Accepted publickey for moat-forward" not in site.sshd["etcd-3"].log(), "a machine has logged in")
+
+    has(site.sh("etcd-3", "moat join --ssh"), "The host key of etcd-3 is published")
+    eventually(site, "etcd-3", HEALTH)
+    has(site.lab.sh("moat join --renew && " + third), "/app/a")
+    same(json.loads(site.sh("etcd-3", "moat join --ssh -w json"))["changed"], False)
+
+
+@test("the only member's new host key reaches a client in a signed word, and a forged word is refused",
+      tier="ci")
+def only_member(scratch):
+    site = Site(scratch, "etcd-1", separate=True)
+    site.only_port_22()
+    form(site, names=site.names)
+    site.lab.sh(f"moat join {invite(site)}")
+    unused = invite(site, "--user other --read /a")
+    change_host_keys(site, "etcd-1")
+    fails(site.lab.run(f"moat join {unused} --dir other"), "differs from the one in this token")
+    command = re.search(r"moat join --renew .*", site.sh("etcd-1", "moat init --ssh"))[0]
+    at = command.index("moatroute1.") + 31  # within the signature
+    forged = command[:at] + ("M" if command[at] != "M" else "N") + command[at + 1:]
+    fails(site.lab.run(forged), "no CA that this machine trusts")
+    fails(site.lab.run(command[:-40]), "copy the whole word")
+    site.lab.sh(command + " && moat ctl put /app/a 1")
+
+
+@test("SSH certificates expire with the TLS ones, and a rotation replaces their CA but not that for logins",
+      tier="ci")
+def credentials(scratch):
+    site = Site(scratch, "etcd-1", separate=True)
+    form(site, names=site.names)
+    site.sh("etcd-1", "moat pki ssh init")
+    logins = site.sh("etcd-1", "cat /var/lib/moat-ca/ca/ssh-*/key.pem")
+
+    def signer(directory, principal):
+        text = site.sh("etcd-1", f"TZ=UTC ssh-keygen -Lf {directory}/key.pem-cert.pub")
+        same(re.search(r"Principals:(.*)Critical", text, re.S)[1].split(), [principal])
+        tls = site.sh("etcd-1", f"openssl x509 -noout -enddate -in {directory}/cert.pem").split("=")[1]
+        ends = [int(site.lab.sh(f"date -u +%s -d '{date}'"))
+                for date in (tls.strip(), re.search(r"Valid: before (\S+)", text)[1])]
+        same(ends[1], ends[0] + 1)  # X.509 names the last valid second, and SSH the first invalid one
+        return re.search(r"Signing CA: \S+ (\S+)", text)[1]
+
+    def authority():
+        found = {signer("/etc/moat/pki", "moat-member"), signer("/etc/moat/client", "moat-client")}
+        accepted = site.sh("etcd-1", "ssh-keygen -lf /etc/moat/pki/forwarding-ca.pub")
+        return found if found == set(re.findall(r"SHA256:\S+", accepted)) and len(found) == 1 else None
+
+    before = authority()
+    check(before, "sshd does not accept exactly the certificates' CA")
+    rotation = site.start("etcd-1", "moat pki rotate-ca --recovery-key /etc/moat/recovery.key --grace 0 --yes")
+    same(rotation.ends(), 0, rotation.log())
+    eventually(site, "etcd-1", "moat join --renew && test ! -e /var/lib/moat-ca/rotation")
+    wait_for(lambda: authority() not in (None, before), WAIT_S, "the new CA alone")
+    same(site.sh("etcd-1", "cat /var/lib/moat-ca/ca/ssh-*/key.pem"), logins)
+
+
+@test("a running cluster moves to port 22 without a restart or a lost write, but not with an older member",
+      tier="ci")
+def move_to_ssh(scratch):
+    site = Site(scratch, *MEMBERS, program=require(RELEASE_0_4), separate=True)
+    form(site, "")
+    site.lab.sh(f"/run/lab/installed join {invite(site)}")
+    shutil.copy(MOAT, "/run/lab/new")
+    for name in MEMBERS:
+        if name == "etcd-3":
+            fails(site.run("etcd-1", "moat join --ssh"), "etcd-3 runs an older release")
+            site.sh("etcd-1", "! id moat-forward")
+        site.sh(name, "ln -sf /run/lab/new /run/host/moat && systemctl restart moat && "
+                      "if systemctl is-active moat-ca; then systemctl restart moat-ca; fi")
+        eventually(site, "etcd-1", HEALTH + " && ! moat ctl level | grep 'not connected'")
+    pids = [site.sh(name, "cat /run/host/moat*.pid") for name in MEMBERS]
+    writer = site.start("etcd-2", "n=0; until [ -e stop ]; do n=$((n + 1)); sleep 0.1; "
+                                  "moat ctl --endpoints https://10.0.0.2:2379 put n $n || exit; done")
+    has(site.sh("etcd-2", "moat join --ssh"), "Keep its ports open")
+    has(site.sh("etcd-1", "moat init --ssh"), "on: etcd-3")
+    check("peer.over_ssh" not in site.log(*MEMBERS), "a member dials through SSH before all accept it")
+    has(site.sh("etcd-3", "moat join --ssh"), "All members now connect through SSH")
+    for name in MEMBERS:
+        eventually(site, name, "! ss -Htn state established dst 10.0.0.0/24 dport = 2380 | grep .")
+    site.lab.sh("/run/lab/installed join --renew")  # the older client ignores the route
+    site.only_port_22()
+    for name in MEMBERS:
+        eventually(site, name, "moat join --renew && " + HEALTH)
+    site.sh("etcd-2", "touch stop")
+    same(writer.ends(), 0, writer.log())
+    same(int(site.sh("etcd-3", "moat ctl get n --print-value-only")), writer.log().count("OK"))
+    same([site.sh(name, "cat /run/host/moat*.pid") for name in MEMBERS], pids)
+
+
+@test("a member that was off while another one joined forms a quorum with that member", tier="soak")
+def absent_member(scratch):
+    site = Site(scratch, *MEMBERS, "etcd-4", separate=True)
+    site.only_port_22()
+    form(site)
+    token = invite(site, "--member")
+    site.sh("etcd-3", "cp -a /etc/moat/pki earlier")
+    site.sh("etcd-4", f"moat join {token}")
+    eventually(site, "etcd-2", "moat leave --yes")
+    site.switch_off("etcd-1")
+    # The member's files are older than the join, and it cannot replace them.
+    site.sh("etcd-3", "systemctl stop moat && cp -a earlier/. /etc/moat/pki && chmod a-w /etc/moat/pki && "
+                      "systemctl start moat")
+    eventually(site, "etcd-3", "moat ctl --endpoints https://10.0.0.3:2379 put a 1")
+    site.sh("etcd-3", "! grep 10.0.0.4 /etc/moat/pki/member-hosts")
+
+
+@test("the printed advice restores the quorum after all host keys have changed", tier="soak")
+def all_keys(scratch):
+    site = Site(scratch, *MEMBERS, separate=True)
+    site.only_port_22()
+    form(site)
+    change_host_keys(site, *MEMBERS)
+    site.on(MEMBERS, suggested(fails(site.run("etcd-2", "moat join --ssh"), "no member with a quorum"),
+                               "cp ")[0])
+    for name in MEMBERS:
+        eventually(site, name, "moat join --ssh")
+    site.switch_off(*MEMBERS)
+    site.boot(*MEMBERS)
+    eventually(site, "etcd-2", "moat join --renew && " + HEALTH)
+    same(site.sh("etcd-2", "wc -l </etc/moat/pki/member-hosts"), "3\n")
