@@ -63,7 +63,7 @@ enum rc device_open(struct setup *s, const char *name, struct device *d)
                        "%s belongs to another tunnel, which `moat join` did not set up",
                        has_config ? d->config : d->key);
     if (has_config)
-        route_read(s, d->config, &d->token);
+        route_read_config(s, d->config, &d->token);
     return RC_OK;
 }
 

@@ -51,7 +51,7 @@ enum rc route_choose(struct setup *s, struct tunnel_token *t)
     return RC_OK;
 }
 
-void route_read(struct setup *s, const char *path, struct tunnel_token *t)
+void route_read_config(struct setup *s, const char *path, struct tunnel_token *t)
 {
     const struct sshconf_query query = {ROUTE_HUB, .file = path, .is_dry = true};
     struct sshconf_host *host;

@@ -15,7 +15,7 @@ MUST_USE enum rc route_parse_address(struct setup *s, const char *given, unsigne
 /* Apply --address, HTTPS_PROXY and NO_PROXY to t->hub.address and t->proxy. */
 MUST_USE enum rc route_choose(struct setup *s, struct tunnel_token *t);
 /* Set t->hub.address and t->proxy from a tunnel's configuration file, if that file is valid. */
-void route_read(struct setup *s, const char *path, struct tunnel_token *t);
+void route_read_config(struct setup *s, const char *path, struct tunnel_token *t);
 
 /* Return the route as lines of ssh_config, and the known_hosts file for those lines. */
 const char *route_config(struct setup *s, const struct tunnel_token *t);
