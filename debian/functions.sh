@@ -47,14 +47,14 @@ running_services()
 {
     systemctl list-units --state=active --plain --no-legend --full moat.service moat-ca.service \
         moat-backup.service moat-gateway.service moat-grpc-proxy.service moat-hub.service \
-        moat-proxy.service 'moat-share@*.service' 'moat-tunnel@*.service' | cut -d ' ' -f 1
+        moat-proxy.service 'moat-listen@*.service' 'moat-share@*.service' 'moat-tunnel@*.service' | cut -d ' ' -f 1
 }
 
 loaded_units()
 {
     systemctl list-units --all --plain --no-legend --full moat.service moat-ca.service \
         moat-gateway.service moat-grpc-proxy.service moat-hub.service moat-proxy.service \
-        'moat-backup*' 'moat-share@*.service' 'moat-tunnel@*.service' 'moat-renew*' | sed -n 's/  *loaded .*//p'
+        'moat-backup*' 'moat-listen@*.service' 'moat-share@*.service' 'moat-tunnel@*.service' 'moat-renew*' | sed -n 's/  *loaded .*//p'
 }
 
 # The dot distinguishes the package's link in /usr/local/bin from an administrator's.

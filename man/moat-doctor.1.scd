@@ -390,6 +390,9 @@ _ssh-unusable_, _ssh-misleading_ (error or warning)
 _client-dir-damaged_, _client-dir-exposed_, _client-cert-expired_ (error)
 	The client directory is incomplete or writable by others, or its certificate has expired.
 
+_ssh-move-unfinished_ (warning)
+	The move to port 22 has begun, but the members still connect directly. The fix names the members that lack *moat join --ssh*.
+
 _client-locked-out_ (error)
 	The cluster does not use the CAs of the client directory, for example after a rotation with *--force*. Enrol the client again.
 

@@ -10,6 +10,8 @@ moat-join - join a cluster as a member or client, or set up a tunnel
 
 *moat join* [*--dir* _DIR_] [*--name* _NAME_] [*--address* _HOST_[:_PORT_]]
 
+*moat join --ssh* [*--listen* _PORTS_] [*--dir* _DIR_]
+
 *moat join --renew* [*--follow* | *--endpoints* _URLS_] [*--dir* _DIR_]
 
 # DESCRIPTION
@@ -49,6 +51,19 @@ another user or cluster is never overwritten.
 Under systemd, the command enables a timer that renews the certificate. An ordinary user's timer runs only
 while that user is logged in, unless *loginctl enable-linger* is set. Without a timer, the command prints a line for
 *crontab*(5). Missing units are installed as in *moat-init*(1).
+
+## A client over SSH
+
+In a cluster from *moat init --ssh*, a client connects through the members' sshd. It gives up a member that is silent for 3 seconds.
+To follow replacements, commands renew a writable client directory after a member has failed, every minute while they run, and before
+*moat doctor* and *moat ctl endpoint*.
+
+After a cluster has moved to port 22, run *moat join --ssh* on each enrolled client, before you close the client port.
+*moat join --ssh=false* returns to direct connections. Both commands change the setting only after a successful trial.
+
+Programs such as etcdctl and Patroni need local ports from *--listen*. Every port leads to all members, so one is enough. The programs
+still need the client's certificate; *moat ctl env* prints their settings. As root, the command enables *moat-listen@*_ACCOUNT_, which
+serves one directory of that account. An ordinary user gets a user unit. Without systemd, the command stays in the foreground.
 
 ## A tunnel
 
@@ -106,6 +121,13 @@ directory, and into those that the account has written with *--dir*. *moat-pki*(
 
 *--owner* _ACCOUNT_
 	As root, give the files to _ACCOUNT_. The default directory is then _.config/moat_ in its home directory.
+
+*--listen* [_ADDRESS_:]_PORT_,...
+	In a cluster over SSH, forward these local ports to the members. _ADDRESS_ is an IP address, by default loopback; programs can
+	verify another one only if *moat init --san* has named it. Without a token, add *--ssh*. An empty value closes the ports.
+
+*--forward*
+	Serve the ports from an earlier *--listen* in the foreground, even while no member is reachable.
 
 *--renew*
 	Renew instead of joining.

@@ -38,7 +38,7 @@ struct slice ctl_arg(const struct ctl *ctl, size_t i)
 /* Flags such as --write-out have variables too, so ctl checks all variables itself. */
 static int choose_settings(struct ctl *ctl)
 {
-    const struct connect_sources sources = {.flags = ctl->flags};
+    const struct connect_sources sources = {.flags = ctl->flags, .all_members = ctl->all_members};
     bool no_directory = ctl->offline || cli_is_etcdctl(ctl->caller->name);
     struct buf warnings = {0};
     struct err err = {0};
@@ -209,6 +209,17 @@ static void on_trouble(void *arg, const char *sentence)
     fprintf(stderr, "warning: trying again\n");
 }
 
+static size_t list_endpoints(void *arg, struct arena *arena, const struct slice **out)
+{
+    const struct profile *old = &((const struct ctl *)arg)->choice.directory.profile;
+    struct profile now = {0};
+    bool usable = profile_read(&now, old->dir, NULL) == RC_OK &&
+                  strcmp(now.settings.cluster, old->settings.cluster) == 0;
+    *arena = now.arena;
+    *out = now.settings.endpoints;
+    return usable ? now.settings.endpoints_n : 0;
+}
+
 int ctl_split_user(struct ctl *ctl, const char *prompt, struct connect_settings *who)
 {
     return connect_split_user(who) ? EXIT_OK : ctl_ask_password(ctl, prompt, &who->password);
@@ -232,6 +243,10 @@ struct client *ctl_client_as(struct ctl *ctl, const struct connect_settings *who
     opt.recv_max = (size_t)flag_int(ctl->flags, "max-recv-bytes");
     opt.trouble = on_trouble;
     opt.arg = ctl;
+    if (who->ssh.refresh && who->endpoints == ctl->settings.endpoints &&
+        who->endpoints_n == ctl->settings.endpoints_n &&
+        connect_origin(&ctl->choice, "endpoints") == CONNECT_DIRECTORY)
+        opt.list_endpoints = list_endpoints;
     struct client *client = client_new(&ctl->loop, &opt);
     if (client_login(client, &ctl->calls.status) == RC_OK)
         return client;

@@ -279,6 +279,7 @@ static bool all_answered(const struct answers *all)
 int cmd_endpoint_status(struct ctl *ctl)
 {
     struct answers all = {0};
+    ctl->all_members = true;
     int code = ctl_setup(ctl);
     if (code == EXIT_OK)
         code = targets(ctl, &all);
@@ -331,6 +332,7 @@ static void hash_box(const struct ctl *ctl, const struct answers *all)
 int cmd_endpoint_hashkv(struct ctl *ctl)
 {
     struct answers all = {0};
+    ctl->all_members = true;
     int code = ctl_setup(ctl);
     if (code == EXIT_OK)
         code = targets(ctl, &all);
@@ -454,6 +456,7 @@ static void health_fields(const struct answer *a)
 int cmd_endpoint_health(struct ctl *ctl)
 {
     struct answers all = {0};
+    ctl->all_members = true;
     int code = ctl_setup(ctl);
     if (code == EXIT_OK)
         code = targets(ctl, &all);

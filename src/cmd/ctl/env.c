@@ -4,6 +4,7 @@
 #include "core/cli/environment.h"
 #include "core/text/json_write.h"
 #include "core/text/shell_quote.h"
+#include "setup/profile/local_ports.h"
 #include "setup/profile/places.h"
 
 #include <stdlib.h>
@@ -38,6 +39,15 @@ static void print_variables(struct ctl *ctl, const char *tunnel, bool json)
     print_buf(&out);
 }
 
+static const char *local_urls(const struct profile *p, struct arena *arena)
+{
+    struct url_list urls = local_ports_urls(p, arena);
+    const char *text = urls.n > 0 ? "" : profile_tunnel_urls(&p->settings, arena);
+    for (size_t i = 0; i < urls.n; i++)
+        text = arena_printf(arena, "%s%s%s", text, i > 0 ? "," : "", urls.v[i].p);
+    return text;
+}
+
 static int no_directory(const struct connect_directory *use)
 {
     if (use->unused.rc != RC_OK)
@@ -65,12 +75,14 @@ int cmd_env(struct ctl *ctl)
     if (!ctl->choice.directory.applies)
         return no_directory(&ctl->choice.directory);
     bool uses_ssh = *flag_string(&ctl->choice.values, "ssh-url");
-    const char *tunnel =
-        uses_ssh && !flag_changed(ctl->flags, "endpoints")
-            ? profile_tunnel_urls(&ctl->choice.directory.profile.settings, &ctl->arena)
-            : "";
+    const char *tunnel = uses_ssh && !flag_changed(ctl->flags, "endpoints")
+                             ? local_urls(&ctl->choice.directory.profile, &ctl->arena)
+                             : "";
     print_variables(ctl, tunnel, strcmp(format, "json") == 0);
-    if (uses_ssh && !*tunnel)
+    if (ctl->choice.directory.profile.routed && !*tunnel)
+        ctl_explain(ctl, "these endpoints are reached through SSH, which the real etcdctl cannot "
+                         "do; to get a local port, run: moat join --ssh --listen 12379");
+    else if (uses_ssh && !*tunnel)
         ctl_explain(ctl, "these endpoints are reached through SSH, which the real etcdctl cannot "
                          "do; forward their ports with `moat tunnel`, or add --listen PORT to the "
                          "`moat join` command from `moat invite --ssh`");

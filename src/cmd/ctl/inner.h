@@ -41,6 +41,7 @@ struct ctl {
     struct flag_args args;
     struct connect_choice choice;     /* set by ctl_setup */
     struct connect_settings settings; /* set by ctl_setup */
+    bool all_members;                 /* as in connect_sources */
     bool directory_explained;         /* the user has been told where the settings came from */
     bool offline;                     /* the command works on files, and needs no server */
     bool patient;                     /* the command keeps running while the SSH host is down */

@@ -300,6 +300,7 @@ int cmd_member_top(struct ctl *ctl)
     enum rc rc;
     if (ctl->args.n > 0)
         return cli_fail(EXIT_BAD_ARGS, "member top command accepts no arguments");
+    ctl->all_members = true;
     int code = ctl_setup(ctl);
     if (code == EXIT_OK)
         code = ctl_split_user(ctl, "Password: ", &ctl->settings);

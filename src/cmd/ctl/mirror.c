@@ -38,6 +38,9 @@ static int resolve_destination(struct ctl *ctl, struct mirror *m)
     };
     who.secure = !flag_bool(ctl->flags, "dest-insecure-transport") || *who.tls.cacert ||
                  *who.tls.cert || *who.tls.key;
+    /* A cluster's route leads only to its own members. */
+    who.direct = ctl->settings.ssh.refresh &&
+                 !endpoints_contain(ctl->settings.endpoints, ctl->settings.endpoints_n, endpoint);
     int code = ctl_split_user(ctl, "Destination Password: ", &who);
     if (code != EXIT_OK)
         return code;

@@ -89,6 +89,7 @@ static int show(struct ctl *ctl, const struct access_ssh_rights *ssh, struct buc
                 const char *out, uint16_t port)
 {
     ctl->patient = true;
+    ctl->all_members = true;
     int code = ctl_setup(ctl);
     /* Without a terminal, the prompt would go to standard output and spoil the page. */
     if (code == EXIT_OK)

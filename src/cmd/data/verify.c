@@ -4,6 +4,7 @@
 #include "cmd/common/cmd.h"
 #include "setup/connect/connection.h"
 #include "setup/import/import_live.h"
+#include "setup/profile/follow.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -107,7 +108,12 @@ static enum rc open_ours(struct connection *c, const struct flag_values *flags, 
     const struct tls_options files = {.cacert = connect_given(choice, "cacert"),
                                       .cert = connect_given(choice, "cert"),
                                       .key = connect_given(choice, "key")};
-    const struct connect_settings with = connect_settings_of(connect_given(choice, "user"), files);
+    struct connect_settings with = connect_settings_of(connect_given(choice, "user"), files);
+    if (choice->directory.applies) { /* the SSH flags belong to the other side */
+        with.ssh =
+            (struct bastion_options){.url = choice->directory.profile.ssh, .try_names = true};
+        follow_route(&choice->directory.profile, &with.ssh);
+    }
     const char *urls = flag_value_text(flag_strings(&choice->values, "endpoints"), &choice->arena);
     return connect_open_urls(c, urls, &with, err);
 }

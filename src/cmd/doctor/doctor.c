@@ -76,7 +76,7 @@ static bool prepare_connection(struct doctor *d, const struct cli *cli)
 {
     const struct machine_server *server = choose_server(&d->machine);
     struct connection *c = &d->connection;
-    struct connect_sources sources = {.flags = &cli->flags};
+    struct connect_sources sources = {.flags = &cli->flags, .all_members = true};
     if (server)
         sources.fallback = (struct connect_fallback){
             .endpoints = server->client_urls,

@@ -217,6 +217,11 @@ static int examine_all(const struct cli *cli, const struct connect_choice *files
     int status = 0;
     if (blocking_loop_init(&loop, &err) != RC_OK)
         return cli_fail(1, "%s", err.text);
+    const struct bastion_options ssh = connect_ssh_options(files);
+    if (bastion_open(loop.io, &ssh, &err) != RC_OK) {
+        blocking_loop_fini(&loop);
+        return cli_fail(1, "%s", err.text);
+    }
     do {
         struct fetch_endpoint to = {0};
         struct rule_report found = {0};
@@ -241,7 +246,7 @@ int moat_doctor_tls(struct cli *cli)
 {
     struct flag_values *flags = &cli->flags;
     const char *url = flag_given(flags, "endpoint");
-    const struct connect_sources sources = {.flags = flags};
+    const struct connect_sources sources = {.flags = flags, .all_members = true};
     AUTO(connect_choice_fini) struct connect_choice choice = {0};
     struct err err = {0};
     if (cli->args.n > 0)

@@ -6,6 +6,7 @@
 #include "core/base/text.h"
 #include "core/cli/input.h"
 #include "setup/invite/hub_members.h"
+#include "setup/listen/forwarder.h"
 #include "setup/node/joining.h"
 #include "setup/profile/places.h"
 #include "setup/profile/renew.h"
@@ -18,8 +19,6 @@
 static const char *const member_flags[] = {"address",         "behind-nat", "client-port",
                                            "leader-priority", "name",       "peer-port",
                                            "ssh-port",        NULL};
-
-static const char *const tunnel_flags[] = {"listen", "to", NULL};
 
 static const char *first_given(const struct cli *cli, const char *const *flags)
 {
@@ -130,14 +129,24 @@ static enum rc read_token(struct joining *j, struct tunnel_token *tunnel)
     return rc == RC_OK ? token_parse(buf_slice(&text), &j->token, &j->s.err) : rc;
 }
 
+static const char *given_ports(struct setup *s)
+{
+    const struct flag_value *listen = flag_strings(&s->cli->flags, "listen");
+    return listen->changed ? flag_value_text(listen, &s->arena) : NULL;
+}
+
 static enum rc check_flags(struct joining *j)
 {
     struct setup *s = &j->s;
     const char *unfit = first_given(s->cli, member_flags);
-    if (first_given(s->cli, tunnel_flags))
+    if (flag_changed(&s->cli->flags, "to"))
         return err_set(&s->err, RC_INVALID,
-                       "--%s is for a tunnel, but this token is for a cluster; omit the flag",
-                       first_given(s->cli, tunnel_flags));
+                       "--to is for a tunnel, but this token is for a cluster; omit the flag");
+    s->options.listen = given_ports(s);
+    if (s->options.listen && (j->token.kind != TOKEN_USER || !joining_uses_route(j)))
+        return err_set(&s->err, RC_INVALID,
+                       "--listen is for a tunnel, or for a client of a cluster from `moat init "
+                       "--ssh`; omit the flag");
     if (j->token.kind == TOKEN_USER && unfit) {
         setup_advise(s, "Leave the flag out. For a member's token, run this where the CA is:");
         setup_advise(s, "  moat invite --member");
@@ -188,6 +197,32 @@ static int join_through_hub(struct joining *j, const struct tunnel_token *token)
     return setup_end(s, s->err.rc);
 }
 
+static int change_client(struct cli *cli)
+{
+    const char *unfit = first_given(cli, member_flags);
+    unfit = unfit
+                ? unfit
+                : first_given(cli, (const char *const[]){"ssh-hostkey", "ssh-id", "ssh-url", NULL});
+    if (unfit)
+        return cli_usage_error(cli, "--%s cannot be used with a client's --ssh", unfit);
+    struct joining j = {.s = {.options = setup_options_of(&cli->flags), .cli = cli}};
+    j.s.options.listen = given_ports(&j.s);
+    return join_user_again(&j, flag_given(&cli->flags, "owner"));
+}
+
+static int forward(struct cli *cli)
+{
+    struct setup s = {.cli = cli};
+    const char *dir = flag_string(&cli->flags, "dir");
+    for (const struct flag_value *v = cli->flags.v; v < cli->flags.v + cli->flags.n; v++)
+        if (cli->args.n > 0 || (v->changed && strcmp(v->flag->name, "forward") != 0 &&
+                                strcmp(v->flag->name, "dir") != 0))
+            return cli_usage_error(
+                cli,
+                "--forward accepts only --dir; set the ports with `moat join --ssh --listen PORT`");
+    return setup_end(&s, forwarder_run(*dir ? dir : NULL, &s.err));
+}
+
 static int start_again(struct cli *cli)
 {
     struct setup s = {
@@ -196,11 +231,14 @@ static int start_again(struct cli *cli)
                         device_choose(&s, false, &(struct device){0}) == RC_OK;
     if (names_tunnel) /* --address would otherwise move this machine's member */
         return setup_end(&s, client_join_again(&s));
-    int status = flag_changed(&cli->flags, "owner") ? JOIN_NO_MEMBER : join_again(&s);
+    bool for_client = first_given(cli, (const char *const[]){"owner", "listen", NULL});
+    int status = for_client ? JOIN_NO_MEMBER : join_again(&s);
     if (status != JOIN_NO_MEMBER)
         return status;
     if (flag_changed(&cli->flags, "leader-priority"))
         return cli_usage_error(cli, "--leader-priority needs a member's token");
+    if (flag_changed(&cli->flags, "ssh"))
+        return change_client(cli);
     s = (struct setup){.options = setup_options_of(&cli->flags), .cli = cli};
     enum rc rc = client_join_again(&s);
     if (rc != RC_NOT_FOUND || s.err.rc != RC_OK)
@@ -215,8 +253,12 @@ int moat_join(struct cli *cli)
 {
     if (!setup_choose_format(cli))
         return 2;
-    if (cli->args.n == 0 && first_given(cli, tunnel_flags))
-        return cli_usage_error(cli, "--%s needs a token", first_given(cli, tunnel_flags));
+    if (flag_bool(&cli->flags, "forward"))
+        return forward(cli);
+    if (cli->args.n == 0 && flag_changed(&cli->flags, "to"))
+        return cli_usage_error(cli, "--to needs a token");
+    if (cli->args.n == 0 && flag_changed(&cli->flags, "listen") && !flag_bool(&cli->flags, "ssh"))
+        return cli_usage_error(cli, "--listen needs a token, or --ssh on an enrolled client");
     if (flag_changed(&cli->flags, "trust"))
         return moat_join_trust(cli);
     if (flag_bool(&cli->flags, "renew"))

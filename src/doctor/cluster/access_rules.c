@@ -3,6 +3,7 @@
 #include "doctor/cluster/inner.h"
 #include "doctor/cluster/membership.h"
 #include "doctor/cluster/metric.h"
+#include "pki/trust/route.h"
 #include "setup/profile/renew.h"
 
 #include <inttypes.h>
@@ -316,6 +317,9 @@ static bool is_dead(const void *subject, struct rule_values *w)
     else if (s->e->r->reference)
         w->fix =
             mem_printf("%s member list  # use these client URLs as the endpoints", say_ctl(s->e));
+    else if (!s->e->r->routed && s->e->context->client_dir &&
+             route_read(s->e->context->client_dir, s->e->texts).active)
+        w->fix = mem_strdup("moat join --ssh  # the cluster has moved to port 22");
     else if (url_is_loopback(url))
         w->fix = mem_strdup("start the server, or correct the endpoint");
     else

@@ -103,6 +103,8 @@ static const char *say_test_port(const struct exam *e, const struct link_facts *
     bool reversed = l->state == SEEN_LINK_DOWN && !e->r->members[l->from].answered;
     const struct pb_member *to = e->r->members[reversed ? l->from : l->to].listed;
     const char *ssh = say_on_host(e, &e->r->members[reversed ? l->to : l->from], "");
+    if (e->r->routed)
+        return say_open_peer_ports(e, &e->r->members[reversed ? l->to : l->from]);
     if (to->peer_urls_n == 0 || !slice_has_prefix(to->peer_urls[0], SLICE_LIT("http")))
         return "make the peer URLs of the two members reachable from each other";
     const char *command = say(e, "curl -gksS -m 3 %s", say_quoted(e, to->peer_urls[0]));

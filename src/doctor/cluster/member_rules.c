@@ -2,6 +2,7 @@
 #include "core/base/mem.h"
 #include "doctor/cluster/inner.h"
 #include "doctor/cluster/metric.h"
+#include "pki/trust/route.h"
 
 #include <inttypes.h>
 
@@ -84,6 +85,19 @@ static bool has_wrong_url(const void *subject, struct rule_values *w)
          s->server->status.header->cluster_id);
     w->fix = mem_strdup(say_doctor_there(s->e, s->member));
     WORD(w->who, "%s", say_name(s->e, s->member->listed));
+    return true;
+}
+
+static bool is_refused_by_sshd(const void *subject, struct rule_values *w)
+{
+    const struct subject *s = subject;
+    const struct survey_member *m = s->member;
+    if (!s->e->r->routed || m->answered || !s->server || !is_seen_by_peers(s->e, m) ||
+        !(exam_port_is_closed(m) || strstr(m->cause, "host key") ||
+          strstr(m->cause, BASTION_CERT_REFUSED)))
+        return false;
+    WORD(w->got, "%s", m->cause);
+    w->fix = mem_strdup(say_on_host(s->e, m, "moat join --ssh"));
     return true;
 }
 
@@ -217,6 +231,11 @@ static const struct diag_rule member_rules[] = {
      "clients that read the member list connect to the advertised client URLs",
      "{fix}on member {who}, set --advertise-client-urls to an address of its own machine", STATE,
      .warning = true, .last = true},
+    {"member-unreachable", is_refused_by_sshd,
+     "the member is connected to its peers, but this machine cannot use its sshd: {got}",
+     "clients must be able to reach every member, so that they can fail over",
+     "{fix}  # checks and repairs the setup of sshd, and publishes its host key", STATE,
+     .warning = true, .last = true},
     {"member-unreachable", is_unreachable_from_here,
      "the member is connected to its peers, but does not answer this machine at {got}",
      "clients must be able to reach every member, so that they can fail over",
@@ -247,7 +266,7 @@ static const struct diag_rule member_rules[] = {
      THOROUGH | CLUSTER_RULE_TRANSIENT, .warning = true},
 };
 
-/* ---- Their number ---- */
+/* ---- The members together ---- */
 
 static bool has_even_voters(const void *subject, struct rule_values *w)
 {
@@ -286,7 +305,32 @@ static bool is_incomplete(const void *subject, struct rule_values *w)
     return e->r->voters < e->context->abandoned_size;
 }
 
+static bool is_moving_to_ssh(const void *subject, struct rule_values *w)
+{
+    const struct exam *e = ((const struct subject *)subject)->e;
+    if (!e->context->client_dir)
+        return false;
+    const struct route route = route_read(e->context->client_dir, e->texts);
+    const char *fix = "";
+    if (!route.pem || route.active)
+        return false;
+    for (const struct survey_member *m = e->r->members; m < e->r->members + e->r->members_n; m++) {
+        AUTO(fetch_endpoint_fini) struct fetch_endpoint at = {0};
+        if (m->listed->peer_urls_n > 0)
+            fetch_endpoint_parse(m->listed->peer_urls[0], &at);
+        if (at.host && !route_find_host(&route, at.host, e->texts, &(struct route_host){0}))
+            fix = say(e, "%s%s%s", fix, *fix ? "; " : "", say_on_host(e, m, "moat join --ssh"));
+    }
+    w->fix =
+        mem_strdup(*fix ? fix : "moat join --ssh  # on a member; shows what the move waits for");
+    return true;
+}
+
 static const struct diag_rule size_rules[] = {
+    {"ssh-move-unfinished", is_moving_to_ssh,
+     "the move to port 22 has begun, but the members still connect to each other directly",
+     "the client and peer ports must stay open until every member accepts connections through SSH",
+     "{fix}", THOROUGH, .warning = true},
     {"cluster-incomplete", is_incomplete,
      "the cluster has only {got} of the {want} voting members that `moat init` was asked for, and "
      "the remaining tokens have expired",

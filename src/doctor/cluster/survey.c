@@ -8,6 +8,7 @@
 #include "core/base/secret.h"
 #include "doctor/cluster/answers.h"
 #include "doctor/cluster/questions.h"
+#include "ssh/client/host_list.h"
 
 #include <stdlib.h>
 
@@ -29,6 +30,7 @@ struct survey {
     struct pem_file cert;
     struct pem_file key;
     char cert_user[256];
+    bool routed;
     struct buf known; /* the last known member list, encoded */
 
     /* The current run. */
@@ -80,7 +82,10 @@ static void drop_former_targets(struct survey *s)
 {
     size_t kept = 0;
     for (size_t i = 0; i < s->targets_n; i++) {
-        if (s->targets[i]->given || is_listed(&s->known_list, s->targets[i]->at.text) ||
+        /* The endpoints of a route follow the members, so a replaced one is not a mistake. */
+        bool is_stale = s->routed && s->known_list.members_n > 0 && !s->targets[i]->connected;
+        if ((s->targets[i]->given && !is_stale) ||
+            is_listed(&s->known_list, s->targets[i]->at.text) ||
             slice_is(s->opt.local_learner, s->targets[i]->at.text))
             s->targets[kept++] = s->targets[i];
         else
@@ -116,6 +121,7 @@ struct survey *survey_new(struct blocking_loop *loop, const struct survey_option
     struct survey *s = mem_zalloc(sizeof(*s));
     struct arena *a = &s->settings;
     s->loop = loop;
+    s->routed = host_list_is_named(&opt->connect.ssh.url);
     const struct connect_settings *c = &opt->connect;
     s->opt.connect = (struct connect_settings){.tls = {.cacert = copy_string(a, c->tls.cacert),
                                                        .cert = copy_string(a, c->tls.cert),
@@ -188,6 +194,7 @@ static void read_own_files(struct survey *s)
         if (all[i] && tls_is_stale(all[i]) && tls_reload(all[i], &s->shared.tls_error) != RC_OK)
             break;
     r->depth = s->depth;
+    r->routed = s->routed;
     r->skip_verify = s->opt.connect.tls.skip_verify;
     r->cert_user = s->cert_user;
     s->cert_user[0] = '\0';
@@ -223,7 +230,8 @@ static void probe_peer(struct survey *s, size_t i)
 {
     struct fetch_endpoint at;
     const struct pb_member *m = s->peers[i].listed;
-    if (s->peer_handshakes[i].begun_ns != 0 || m->peer_urls_n == 0)
+    /* sshd does not forward a client to a peer port. */
+    if (s->routed || s->peer_handshakes[i].begun_ns != 0 || m->peer_urls_n == 0)
         return;
     fetch_endpoint_parse(m->peer_urls[0], &at);
     handshake_begin(&s->peer_handshakes[i], s->loop->io, &at, NULL, NULL);
@@ -336,8 +344,9 @@ static void begin_run(struct survey *s, enum survey_depth depth)
         target_begin(s->targets[i]);
     add_listed_targets(s, &s->known_list);
     s->begun_ns = blocking_now_ns(); /* after the CAs have been loaded, which can be slow */
-    s->shared.deadline_ns = blocking_deadline(s->opt.connect.timeout_ms ? s->opt.connect.timeout_ms
-                                                                        : SURVEY_TIMEOUT_MS);
+    s->shared.deadline_ns =
+        blocking_deadline(s->opt.connect.timeout_ms ? s->opt.connect.timeout_ms
+                                                    : SURVEY_TIMEOUT_MS * (s->routed ? 2 : 1));
 }
 
 static void end_run(struct survey *s)

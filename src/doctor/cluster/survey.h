@@ -14,7 +14,7 @@
 #include "setup/connect/settings.h"
 
 #define SURVEY_SERVERS_MAX 64u   /* URLs that one run contacts */
-#define SURVEY_TIMEOUT_MS  1400u /* default time limit of a run */
+#define SURVEY_TIMEOUT_MS  1400u /* default time limit of a run; twice that with SSH logins */
 
 /* A key with this prefix and a learner's ID in hexadecimal says that it is a learner on purpose. */
 #define SURVEY_LEARNER_PREFIX "/_moat/learner/"
@@ -129,6 +129,8 @@ struct survey_member {
 };
 
 struct survey_result {
+    bool routed; /* the members are reached through their own sshd, as after `moat init --ssh` */
+
     enum survey_depth depth;
     const struct survey_server *servers; /* the given endpoints first */
     size_t servers_n;

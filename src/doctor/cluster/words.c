@@ -200,6 +200,11 @@ const char *say_open_peer_ports(const struct exam *e, const struct survey_member
 {
     AUTO(buf_fini) struct buf test = {0};
     AUTO(buf_fini) struct buf all = {0};
+    if (e->r->routed)
+        return say(e,
+                   "%s  # shows which members it cannot reach; every member must reach the SSH "
+                   "port of every other member",
+                   say_on_host(e, from, "moat doctor"));
     buf_append_str(&test, "curl -gksS -m 3");
     for (size_t i = 0; i < e->r->members_n; i++) {
         const struct pb_member *m = e->r->members[i].listed;

@@ -48,6 +48,10 @@ struct client_options {
      * blocking functions. */
     void (*changed)(void *arg);
     void *arg;
+    /* Called before each reconnection, to get a newer list of endpoints. Returns their number, or 0
+     * to keep the list. The arena is empty. May be NULL. */
+    size_t (*list_endpoints)(void *arg, struct arena *arena, const struct slice **out);
+    bool direct; /* do not use the loop's SSH route */
 };
 
 struct client;

@@ -417,6 +417,7 @@ struct client_conn *client_conn_new(struct io_loop *loop, const struct fetch_end
     c->dial = io_dial(loop, &(struct io_dial_options){.path = to->path,
                                                       .host = to->host,
                                                       .port = to->port,
+                                                      .direct = opt->direct,
                                                       .arg = c,
                                                       .on_connect = on_connect,
                                                       .on_fail = on_unreachable});

@@ -46,6 +46,7 @@ struct client_conn_options {
      * the connection blocks on the event loop instead. */
     void (*changed)(void *arg);
     void *arg;
+    bool direct; /* as in io_dial_options */
 };
 
 /* Begin connecting to the endpoint. */

@@ -11,16 +11,24 @@ static void on_timer(struct timer *t)
         k->opt->changed(k->opt->arg);
 }
 
+static void set_endpoints(struct connector *k, const struct slice *urls, size_t n)
+{
+    for (size_t i = 0; i < k->count; i++)
+        fetch_endpoint_fini(&k->endpoints[i]);
+    free(k->endpoints);
+    k->count = n;
+    k->endpoints = n > 0 ? mem_calloc(n, sizeof(*k->endpoints)) : NULL;
+    for (size_t i = 0; i < n; i++) {
+        struct fetch_endpoint *at = &k->endpoints[i];
+        fetch_endpoint_parse(urls[i], at);
+        at->tls = at->tls || (at->bare && k->opt->secure);
+    }
+}
+
 void connector_init(struct connector *k, struct io_loop *loop, const struct client_options *opt)
 {
-    *k = (struct connector){.loop = loop, .opt = opt, .count = opt->endpoints_n};
-    k->timer.fire = on_timer;
-    k->endpoints = mem_calloc(k->count, sizeof(*k->endpoints));
-    for (size_t i = 0; i < k->count; i++) {
-        struct fetch_endpoint *at = &k->endpoints[i];
-        fetch_endpoint_parse(opt->endpoints[i], at);
-        at->tls = at->tls || (at->bare && opt->secure);
-    }
+    *k = (struct connector){.loop = loop, .opt = opt, .timer.fire = on_timer};
+    set_endpoints(k, opt->endpoints, opt->endpoints_n);
 }
 
 static void start_timer(struct connector *k, uint64_t ms)
@@ -45,9 +53,7 @@ static void drop(struct connector *k)
 void connector_fini(struct connector *k)
 {
     drop(k);
-    for (size_t i = 0; i < k->count; i++)
-        fetch_endpoint_fini(&k->endpoints[i]);
-    free(k->endpoints);
+    set_endpoints(k, NULL, 0);
 }
 
 void connector_reload(struct connector *k, size_t keep)
@@ -125,13 +131,32 @@ void connector_call_failed(struct connector *k, unsigned turn, bool served,
 
 /* ---- connecting ---- */
 
+/* In the new list, continue after the endpoint that was tried last. */
+static void update_endpoints(struct connector *k)
+{
+    AUTO(arena_fini) struct arena arena = {0};
+    const struct slice *urls;
+    size_t n = k->opt->list_endpoints(k->opt->arg, &arena, &urls);
+    if (n == 0)
+        return;
+    const char *last = k->endpoints[(k->at + k->count - 1) % k->count].text;
+    k->at = 0;
+    for (size_t i = 0; i < n; i++)
+        if (slice_is(urls[i], last))
+            k->at = (i + 1) % n;
+    set_endpoints(k, urls, n);
+}
+
 static void dial(struct connector *k)
 {
+    if (k->opt->list_endpoints && k->turn > 0)
+        update_endpoints(k);
     const struct client_conn_options opt = {.keepalive_ms = k->opt->keepalive_ms,
                                             .keepalive_timeout_ms = k->opt->keepalive_timeout_ms,
                                             .recv_max = k->opt->recv_max,
                                             .turn = ++k->turn,
                                             .tls = k->opt->tls,
+                                            .direct = k->opt->direct,
                                             .reload = k->turn > 1,
                                             .changed = k->opt->changed,
                                             .arg = k->opt->arg};

@@ -13,6 +13,7 @@ struct token;
 struct setup_options {
     const char *name, *address;                       /* NULL unless given */
     const char *dir, *ssh_url, *ssh_id, *ssh_hostkey; /* "" unless given */
+    const char *listen;                               /* comma-separated; NULL unless given */
     uint64_t client_port, peer_port;                  /* plan_apply_flags checks the range */
     int64_t leader_priority;
     uint64_t ssh_port;

@@ -2,6 +2,8 @@
 
 #include "core/base/mem.h"
 #include "core/base/text.h"
+#include "setup/profile/follow.h"
+#include "setup/profile/local_ports.h"
 #include "setup/profile/renew.h"
 
 #include <unistd.h>
@@ -21,12 +23,23 @@ static const char *first_unknown(const struct flag_value *wanted,
     return NULL;
 }
 
+/* After `moat ctl env`, the endpoints are the local ports, and the members still need the route. */
+static bool are_local_ports(struct profile *p, const struct flag_value *wanted)
+{
+    if (!p->routed || !*p->listen)
+        return false;
+    struct url_list urls = local_ports_urls(p, &p->arena);
+    return !first_unknown(
+        wanted,
+        &(struct profile_settings){.endpoints = urls.v, .endpoints_n = urls.n, .standby_url = ""});
+}
+
 static bool are_members(struct connect_choice *c, bool intact)
 {
     struct profile *p = &c->directory.profile;
     const struct flag_value *wanted = flag_strings(&c->values, "endpoints");
     const char *unknown = first_unknown(wanted, &p->settings);
-    if (!unknown)
+    if (!unknown || are_local_ports(p, wanted))
         return wanted->list_n > 0;
     if (connect_is_set(c, "cacert") || connect_is_set(c, "cert") ||
         flag_changed(&c->values, "insecure-skip-tls-verify") ||
@@ -75,13 +88,19 @@ static void supply_all(struct connect_choice *c)
     c->directory.applies = true;
 }
 
-enum rc connect_directory_apply(struct connect_choice *c, const char *path, struct err *err)
+enum rc connect_directory_apply(struct connect_choice *c, const char *path, bool renews,
+                                struct err *err)
 {
     struct profile *p = &c->directory.profile;
     struct err why = {0};
     if (connect_is_set(c, "discovery-srv") || connect_is_set(c, "seeds"))
         return RC_OK;
     enum rc rc = profile_read(p, path, &why);
+    if (rc == RC_OK && renews && !connect_is_set(c, "endpoints")) {
+        follow_renew(p->dir);
+        profile_fini(p);
+        rc = profile_read(p, path, &why);
+    }
     if (rc == RC_NOT_FOUND)
         return RC_OK;
     if (connect_is_set(c, "endpoints")) {

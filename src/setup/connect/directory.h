@@ -10,7 +10,7 @@
 /* Apply the directory at path, or the default one if path is NULL. Having no directory is not an
  * error. A damaged one is an error only if the command needs it. If an https endpoint is not listed
  * and there are no TLS settings, this briefly asks the cluster whether it is a new member. */
-MUST_USE enum rc connect_directory_apply(struct connect_choice *c, const char *path,
+MUST_USE enum rc connect_directory_apply(struct connect_choice *c, const char *path, bool renews,
                                          struct err *err);
 
 /* Apply the default directory if it is intact and lists url. No server is asked. */

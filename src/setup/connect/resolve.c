@@ -5,6 +5,7 @@
 #include "etcd/client/discover.h"
 #include "setup/connect/directory.h"
 #include "setup/connect/flags.h"
+#include "setup/profile/follow.h"
 
 #include <unistd.h>
 
@@ -95,7 +96,7 @@ static enum rc apply_directory(struct connect_choice *c, const struct connect_so
     bool nothing_set = !connect_uses(c, CONNECT_FLAG) && !connect_uses(c, CONNECT_VARIABLE);
     if (policy->directory == CONNECT_DIRECTORY_FOR_ITS_CLUSTER ||
         (policy->directory == CONNECT_DIRECTORY_IF_NOTHING_SET && nothing_set))
-        return connect_directory_apply(c, from->directory, err);
+        return connect_directory_apply(c, from->directory, from->all_members, err);
     if (policy->directory == CONNECT_DIRECTORY_FOR_URL)
         connect_directory_apply_for_url(c, from->url);
     return RC_OK;
@@ -188,6 +189,14 @@ static enum rc find_endpoints(struct connect_choice *c, struct blocking_loop *lo
     return RC_OK;
 }
 
+struct bastion_options connect_ssh_options(const struct connect_choice *c)
+{
+    struct bastion_options ssh = bastion_options_of(&c->values);
+    if (connect_origin(c, "ssh-url") == CONNECT_DIRECTORY)
+        follow_route(&c->directory.profile, &ssh);
+    return ssh;
+}
+
 enum rc connect_complete(struct connect_choice *c, struct blocking_loop *loop,
                          struct connect_settings *out, struct err *err)
 {
@@ -220,7 +229,7 @@ enum rc connect_complete(struct connect_choice *c, struct blocking_loop *loop,
         .user = slice_str(flag_string(v, "user")),
         .password = slice_str(flag_string(v, "password")),
         .token = slice_str(flag_string(v, "auth-jwt-token")),
-        .ssh = bastion_options_of(v),
+        .ssh = connect_ssh_options(c),
         .timeout_ms = flag_duration_ms(v, "command-timeout"),
         .keepalive_ms = flag_duration_ms(v, "keepalive-time"),
         .keepalive_timeout_ms = flag_duration_ms(v, "keepalive-timeout")};

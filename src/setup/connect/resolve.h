@@ -37,6 +37,7 @@ struct connect_sources {
     const char *directory; /* the client directory; NULL selects the default one */
     const char *url;       /* for CONNECT_DIRECTORY_FOR_URL */
     struct connect_fallback fallback;
+    bool all_members; /* the command contacts every member, so it first updates an SSH route */
 };
 
 /* Return the name of the setting for a command's flag: "key" for "cert-key". */
@@ -52,5 +53,8 @@ MUST_USE enum rc connect_resolve(const struct connect_sources *from,
  * any SRV records. Returns RC_NOT_FOUND if that fails, and RC_INVALID for an invalid flag. */
 MUST_USE enum rc connect_complete(struct connect_choice *c, struct blocking_loop *loop,
                                   struct connect_settings *out, struct err *err);
+
+/* Return only the SSH settings of connect_complete. */
+struct bastion_options connect_ssh_options(const struct connect_choice *c);
 
 #endif

@@ -29,10 +29,13 @@ enum rc connect_client_options(const struct connect_settings *s, struct client_o
                                    .password = s->password,
                                    .token = s->token,
                                    .secure = s->secure,
+                                   .direct = s->direct,
                                    .dial_timeout_ms = s->timeout_ms,
                                    .keepalive_ms = s->keepalive_ms,
                                    .keepalive_timeout_ms = s->keepalive_timeout_ms,
                                    .send_max = s->send_max};
+    if (s->ssh.fails_over && s->endpoints_n > 1 && s->user.n == 0) /* it also limits a login */
+        out->dial_timeout_ms = CONNECT_FAILOVER_MS;
     if (!client_needs_tls(out))
         return RC_OK;
     out->tls = client_tls_new(&s->tls, err);

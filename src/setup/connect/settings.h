@@ -5,6 +5,9 @@
 #include "etcd/client/client.h"
 #include "ssh/client/bastion.h"
 
+/* On an SSH route, the next member is tried after this long, as by default in `moat ctl`. */
+#define CONNECT_FAILOVER_MS 2000u
+
 struct connect_settings { /* owns nothing, and may be copied */
     const struct slice *endpoints;
     size_t endpoints_n;
@@ -14,6 +17,7 @@ struct connect_settings { /* owns nothing, and may be copied */
     struct slice password;
     struct slice token;
     struct bastion_options ssh;
+    bool direct;         /* bypass the SSH route of the loop */
     uint64_t timeout_ms; /* of the login and of each request; 0 if the user has not set it */
     uint64_t keepalive_ms;
     uint64_t keepalive_timeout_ms;

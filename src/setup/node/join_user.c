@@ -13,9 +13,11 @@
 #include "core/text/url_split.h"
 #include "core/x509/pkcs8.h"
 #include "core/x509/template.h"
+#include "setup/node/client_ports.h"
 #include "setup/node/install.h"
 #include "setup/node/joining.h"
 #include "setup/node/renew_timer.h"
+#include "setup/profile/local_ports.h"
 #include "setup/profile/places.h"
 #include "setup/profile/profile.h"
 #include "setup/profile/renew.h"
@@ -322,8 +324,12 @@ static enum rc print_usage(struct user_join *c, const char *old_id)
     enum rc rc = profile_read(&p, c->dir, &s->err);
     if (rc != RC_OK)
         return rc;
-    for (size_t i = 0; i < (c->hub ? c->hub->listen.n : p.settings.endpoints_n); i++) {
-        struct slice url = c->hub ? slice_str(c->hub->listen.v[i]) : p.settings.endpoints[i];
+    const struct url_list local = local_ports_urls(&p, &s->arena);
+    bool is_local = p.routed || local.n > 0;
+    const struct slice *urls = is_local ? local.v : p.settings.endpoints;
+    size_t urls_n = is_local ? local.n : p.settings.endpoints_n;
+    for (size_t i = 0; i < (c->hub ? c->hub->listen.n : urls_n); i++) {
+        struct slice url = c->hub ? slice_str(c->hub->listen.v[i]) : urls[i];
         (void)url_take_scheme(&url);
         hosts = setup_text(s, "%s%s%s", hosts, i > 0 ? ", " : "",
                            yaml_text(s, arena_string(&s->arena, url)));
@@ -343,8 +349,14 @@ static enum rc print_usage(struct user_join *c, const char *old_id)
     }
     setup_say("Try it%s%s:  %smoat ctl member list", c->owner.name ? " as " : "",
               c->owner.name ? c->owner.name : "", variable);
+    if (p.routed && !*p.listen)
+        setup_say("To let other programs reach every member, run: moat join --ssh --listen 12379%s",
+                  c->is_default && !c->owner.name
+                      ? ""
+                      : setup_text(s, " --dir %s", setup_word(s, c->dir)));
     if (!*hosts) {
-        setup_say("Other programs need a tunnel: repeat this command with --listen 12379.");
+        if (!p.routed)
+            setup_say("Other programs need a tunnel: repeat this command with --listen 12379.");
         return RC_OK;
     }
     setup_say("For etcdctl:  eval \"$(%smoat ctl env)\"", variable);
@@ -352,12 +364,20 @@ static enum rc print_usage(struct user_join *c, const char *old_id)
     setup_say("  etcd3:");
     setup_say("    protocol: https");
     setup_say("    hosts: [%s]", hosts);
-    if (c->hub)
+    if (c->hub || is_local)
         setup_say("    use_proxies: true");
     setup_say("    cacert: %s", yaml_text(s, p.servers));
     setup_say("    cert: %s", yaml_text(s, p.cert));
     setup_say("    key: %s", yaml_text(s, p.key));
     return RC_OK;
+}
+
+static enum rc open_ports(struct user_join *c, const char *old_id)
+{
+    setup_forget(c->s);
+    if (client_ports_start(c->s, c->dir) != RC_OK || print_usage(c, old_id) != RC_OK)
+        return c->s->err.rc;
+    return client_ports_stay(c->s, c->dir);
 }
 
 int join_user(struct joining *j, const char *owner, struct joining_hub *hub)
@@ -368,6 +388,8 @@ int join_user(struct joining *j, const char *owner, struct joining_hub *hub)
         rc = choose_dir(&c);
     if (rc == RC_OK && hub)
         rc = hub->check(hub, c.dir, &c.owner);
+    if (rc == RC_OK && c.s->options.listen)
+        rc = client_ports_check(c.s, c.dir, &c.owner);
     if (rc != RC_OK || !c.pending)
         return setup_end(c.s, rc);
     const char *old_id = output_machine_id(c.dir, &c.s->arena);
@@ -379,7 +401,7 @@ int join_user(struct joining *j, const char *owner, struct joining_hub *hub)
     if (rc == RC_OK)
         (void)unlink(c.pending_ssh);
     c.s->result = (struct output){.state = "client", .client_dir = c.dir};
-    if (rc == RC_OK)
+    if (rc == RC_OK && !c.s->options.listen)
         rc = print_usage(&c, old_id);
     if (rc == RC_OK)
         keep_renewed(&c);
@@ -388,5 +410,56 @@ int join_user(struct joining *j, const char *owner, struct joining_hub *hub)
     pki_key_free(c.key);
     if (rc == RC_OK && hub && hub->listen.n > 0)
         rc = hub->start_tunnel(hub, c.dir, &c.owner);
+    if (rc == RC_OK && c.s->options.listen)
+        rc = open_ports(&c, old_id);
     return setup_end(c.s, rc);
+}
+
+/* ---- Without a token ---- */
+
+static void try_route(void *arg, struct buf *failure)
+{
+    const struct user_join *c = arg;
+    struct err why = {0};
+    enum rc rc = renew_switch_route(c->dir, c->s->options.ssh, &why);
+    buf_printf(failure, "%s\n", rc == RC_OK ? "" : why.text);
+}
+
+/* The trial runs as the owner, whose ssh_config applies from now on. */
+static enum rc switch_route(struct user_join *c)
+{
+    AUTO(buf_fini) struct buf failure = {0};
+    const struct account owner = account_owning(c->dir);
+    if (!account_call(&owner, try_route, c, &failure))
+        return err_set(&c->s->err, RC_IO, "cannot run a process as the owner of %s", c->dir);
+    failure.n--; /* the line break */
+    c->s->changed = failure.n == 0;
+    if (failure.n == 0)
+        return RC_OK;
+    setup_advise(c->s, "This client still connects as before.");
+    return err_set(&c->s->err, RC_CLOSED, "%.*s", (int)failure.n, (const char *)failure.p);
+}
+
+int join_user_again(struct joining *j, const char *owner)
+{
+    AUTO(profile_fini) struct profile p = {0};
+    struct user_join c = {.j = j, .s = &j->s};
+    const struct setup_options *o = &j->s.options;
+    j->token.name = "moat"; /* only for a suggested directory */
+    if (find_owner(&c, owner) != RC_OK || choose_dir(&c) != RC_OK)
+        return setup_end(c.s, c.s->err.rc);
+    enum rc rc = profile_read(&p, c.dir, &c.s->err);
+    if (rc == RC_NOT_FOUND)
+        setup_advise(c.s, "Nothing has joined here. Give a token from `moat invite`, or the --dir "
+                          "of the earlier command.");
+    if (rc == RC_OK && o->listen)
+        rc = client_ports_check(c.s, c.dir, &c.owner);
+    if (rc == RC_OK && p.routed != o->ssh)
+        rc = switch_route(&c);
+    if (rc != RC_OK)
+        return setup_end(c.s, rc);
+    setup_say("This client %s through the members' sshd.",
+              o->ssh ? "connects" : "does not connect");
+    c.s->result = (struct output){.state = "client", .client_dir = c.dir};
+    return setup_end(c.s, o->listen ? open_ports(&c, "") : print_usage(&c, ""));
 }

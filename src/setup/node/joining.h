@@ -46,6 +46,8 @@ MUST_USE enum rc joining_await(struct joining *j, struct message_answer *out);
 int join_member(struct joining *j);
 /* Like join_member, with a user's token. The files' `owner` and `hub` may be NULL. */
 int join_user(struct joining *j, const char *owner, struct joining_hub *hub);
+/* Apply --ssh and --listen to an enrolled client. j has no token. */
+int join_user_again(struct joining *j, const char *owner);
 
 /* Start the member that has joined here. Frees s, and returns the exit status or JOIN_NO_MEMBER. */
 #define JOIN_NO_MEMBER (-1)

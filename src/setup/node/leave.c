@@ -6,6 +6,7 @@
 #include "pki/trust/bundle.h"
 #include "setup/invite/authority.h"
 #include "setup/invite/dismiss.h"
+#include "setup/node/client_ports.h"
 #include "setup/node/leftovers.h"
 #include "setup/node/removal.h"
 #include "setup/node/server.h"
@@ -291,7 +292,9 @@ static bool is_copy(struct leaving *c, const char *dir)
 static enum rc delete_client_dir(struct leaving *c, const char *dir)
 {
     (void)unlink(setup_text(c->s, "%s/" KEPT_FILE, dir));
-    enum rc rc = profile_delete(dir, &c->s->err);
+    enum rc rc = client_ports_remove(c->s, dir);
+    if (rc == RC_OK)
+        rc = profile_delete(dir, &c->s->err);
     if (rc == RC_OK && !renew_has_dirs() && systemd_is_booted())
         (void)systemd_try(c->s, geteuid() == 0
                                     ? ARGV("disable", "--now", "moat-renew@root.timer")

@@ -4,6 +4,7 @@ lib = static_library(folder.underscorify(), install_files, files(
   'approve.c',
   'ca_home.c',
   'ca_ssh.c',
+  'client_ports.c',
   'config.c',
   'first_store.c',
   'host.c',

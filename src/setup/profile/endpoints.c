@@ -95,6 +95,15 @@ struct url_list endpoints_update(const struct profile_settings *s, struct slice 
     return list;
 }
 
+void endpoints_rotate(struct url_list *list, struct slice url)
+{
+    for (size_t i = 1; i < list->n && !slice_eq(list->v[0], url); i++) {
+        struct slice first = list->v[0];
+        memmove(list->v, list->v + 1, (list->n - 1) * sizeof(first));
+        list->v[list->n - 1] = first;
+    }
+}
+
 struct url_list endpoints_of_learners(struct slice answered,
                                       const struct pb_member_list_response *r, struct arena *arena)
 {

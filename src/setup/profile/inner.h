@@ -52,4 +52,10 @@ struct renewal_input { /* the texts are PEM */
  * offered for this key, and RC_INVALID, with the reason in err, if the offer is not valid. */
 MUST_USE enum rc renewal_choose(const struct renewal_input *in, struct buf *out, struct err *err);
 
+/* Rotate the list until it begins with url, which it must contain. */
+void endpoints_rotate(struct url_list *list, struct slice url);
+
+/* Set p->ssh and p->routed from the settings and the directory's files. */
+void profile_choose_route(struct profile *p);
+
 #endif

@@ -1,5 +1,7 @@
 lib = static_library(folder.underscorify(), files(
   'endpoints.c',
+  'follow.c',
+  'local_ports.c',
   'places.c',
   'profile.c',
   'renew.c',

@@ -58,7 +58,7 @@ static const char *path_of(struct profile *p, const char *name)
     return arena_printf(&p->arena, "%s/%s", p->dir, name);
 }
 
-static void choose_route(struct profile *p)
+void profile_choose_route(struct profile *p)
 {
     const struct profile_settings *s = &p->settings;
     const char *hosts = path_of(p, ROUTE_HOSTS_FILE);
@@ -67,6 +67,13 @@ static void choose_route(struct profile *p)
         p->ssh = (struct tunnel_url){ROUTE_URL, hosts, p->key};
     else
         p->ssh = (struct tunnel_url){*s->ssh_url ? s->ssh_url : NULL, s->ssh_hostkey, s->ssh_id};
+}
+
+static const char *read_listen(struct profile *p)
+{
+    AUTO(buf_fini) struct buf text = {0};
+    (void)!atomic_file_read(path_of(p, PROFILE_LISTEN_FILE), &text, NULL);
+    return arena_string(&p->arena, slice_before(buf_slice(&text), '\n'));
 }
 
 enum rc profile_read(struct profile *p, const char *dir, struct err *err)
@@ -81,9 +88,10 @@ enum rc profile_read(struct profile *p, const char *dir, struct err *err)
     p->cert = path_of(p, PROFILE_CERT_FILE);
     p->key = path_of(p, PROFILE_KEY_FILE);
     p->servers = path_of(p, PROFILE_SERVERS_FILE);
+    p->listen = read_listen(p);
     enum rc rc = profile_read_settings(p->dir, &p->arena, &p->settings, err);
     if (rc == RC_OK)
-        choose_route(p);
+        profile_choose_route(p);
     const char *const files[] = {p->cert, p->key, p->servers};
     for (size_t i = 0; rc == RC_OK && i < ARRAY_LEN(files); i++) {
         struct err why = {0};

@@ -17,6 +17,7 @@
 #define PROFILE_KEY_FILE      "key.pem"
 #define PROFILE_SERVERS_FILE  "servers.pem"
 #define PROFILE_SSH_KEY_FILE  "hub-key"
+#define PROFILE_LISTEN_FILE   "listen"
 #define PROFILE_ENDPOINTS_MAX 256
 
 /* The contents of client.yaml. profile_read never leaves a string NULL; for writing, NULL means
@@ -44,6 +45,7 @@ struct profile { /* {0} is empty */
     const char *cert;
     const char *key;
     const char *servers;
+    const char *listen;    /* the value of `moat join --listen`, or "" */
     struct tunnel_url ssh; /* how to reach the endpoints; ssh.url is NULL for direct connections */
     bool routed;           /* `ssh` is the cluster's route */
     struct arena arena;    /* owns all strings */
@@ -129,6 +131,7 @@ MUST_USE enum rc profile_set_route(const char *dir, struct slice offer, struct e
 MUST_USE enum rc profile_use_route(const char *dir, bool use, struct err *err); /* sets ssh_route */
 
 MUST_USE enum rc profile_set_ssh_url(const char *dir, const char *url, struct err *err);
+MUST_USE enum rc profile_set_listen(const char *dir, const char *ports, struct err *err);
 MUST_USE enum rc profile_set_tunnel(const char *dir, const char *config, struct err *err);
 /* Return the comma-separated URLs at which the tunnel listens, or "" if there is no tunnel. */
 const char *profile_tunnel_urls(const struct profile_settings *s, struct arena *arena);

@@ -9,7 +9,9 @@
 #include "pki/ca/machines.h"
 #include "pki/trust/bundle.h"
 #include "pki/trust/route.h"
+#include "setup/profile/follow.h"
 #include "setup/profile/inner.h"
+#include "setup/profile/local_ports.h"
 #include "ssh/client/bastion.h"
 #include "wire/mailbox.h"
 
@@ -220,10 +222,14 @@ static enum rc ask_cluster(struct visit *v, struct err *err)
     const struct profile_settings *s = &v->profile->settings;
     struct err first = {0};
     bool answered = false;
+    size_t start =
+        v->profile->routed && s->endpoints_n > 1
+            ? follow_find_endpoint(v->profile, v->loop, blocking_deadline(ms_left(v) / 2))
+            : 0;
     for (size_t i = 0; i < s->endpoints_n && !v->current && (i == 0 || ms_left(v) > 0); i++) {
         uint64_t share_ms = ms_left(v) / (s->endpoints_n - i);
-        enum rc rc =
-            try_endpoint(v, s->endpoints[i], share_ms > DIAL_MS_MIN ? share_ms : DIAL_MS_MIN, err);
+        enum rc rc = try_endpoint(v, s->endpoints[(start + i) % s->endpoints_n],
+                                  share_ms > DIAL_MS_MIN ? share_ms : DIAL_MS_MIN, err);
         if (rc != RC_OK && rc != RC_AGAIN)
             return rc;
         answered |= rc == RC_OK;
@@ -264,6 +270,9 @@ static bool refresh_endpoints(const struct visit *v)
         return false;
     struct url_list now = endpoints_update(s, v->url, &v->members, v->arena);
     struct url_list learners = endpoints_of_learners(v->url, &v->members, v->arena);
+    /* Commands start with the first endpoint, and should not wait for a member that is off. */
+    if (v->profile->routed && !slice_eq(now.v[0], v->url) && !local_ports_is_own_url(now.v[0]))
+        endpoints_rotate(&now, v->url);
     bool changed = differs(&now, s->endpoints, s->endpoints_n);
     if (!changed && !differs(&learners, s->learners, s->learners_n))
         return false;
@@ -522,6 +531,29 @@ enum rc renew_moved_dir(const char *dir, const struct slice *endpoints, size_t n
         return rc;
     out->endpoints_changed = true;
     return profile_set_endpoints(&p, endpoints, n, err);
+}
+
+enum rc renew_switch_route(const char *dir, bool use, struct err *err)
+{
+    AUTO(profile_fini) struct profile p = {0};
+    struct renew_result result;
+    struct err why = {0};
+    enum rc rc = read_dir(&p, dir, err);
+    if (rc != RC_OK || p.routed == use)
+        return rc;
+    if (use) /* this fetches the route, unless the firewall is already closed */
+        (void)!renew_dir(dir, FOLLOW_RENEW_MS, &result, &why);
+    p.settings.ssh_route = use;
+    profile_choose_route(&p);
+    if (use && !p.routed)
+        return err_set(err, RC_NOT_FOUND, "%s has no SSH route: %s", p.dir,
+                       why.rc == RC_OK ? "the cluster has not moved to port 22. First run `moat "
+                                         "join --ssh` on every member"
+                                       : "it cannot be fetched; `moat join --renew` shows why. "
+                                         "Open a member's client port for this machine once more, "
+                                         "or enrol it again with a token from `moat invite`");
+    rc = renew_by(&p, p.ssh.url, RENEW_TIMEOUT_MS, &result, err);
+    return rc == RC_OK ? profile_use_route(dir, use, err) : rc;
 }
 
 void renew_if_due(const struct profile *p, struct blocking_loop *loop)

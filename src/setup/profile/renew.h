@@ -47,6 +47,9 @@ MUST_USE enum rc renew_dir(const char *dir, uint64_t timeout_ms, struct renew_re
 MUST_USE enum rc renew_moved_dir(const char *dir, const struct slice *endpoints, size_t n,
                                  struct renew_result *out, struct err *err);
 
+/* Make the directory use the cluster's SSH route, or stop using it, if a renewal works that way. */
+MUST_USE enum rc renew_switch_route(const char *dir, bool use, struct err *err);
+
 /* If the certificate is due for renewal and the directory is writable, try briefly to renew it on
  * the caller's loop. Nothing is printed. */
 struct blocking_loop;

@@ -340,9 +340,9 @@ enum rc profile_write(const char *dir, const struct profile_contents *c, struct 
 enum rc profile_delete(const char *dir, struct err *err)
 {
     static const char *const files[] = {
-        ROUTE_CERT_FILE,   ROUTE_CA_FILE,        ROUTE_HOSTS_FILE, ROUTE_FILE,
-        PROFILE_CERT_FILE, PROFILE_SERVERS_FILE, TRUST_FILE,       PROFILE_SSH_KEY_FILE,
-        PROFILE_KEY_FILE,  PROFILE_SETTINGS_FILE};
+        PROFILE_LISTEN_FILE,  ROUTE_CERT_FILE,   ROUTE_CA_FILE,        ROUTE_HOSTS_FILE,
+        ROUTE_FILE,           PROFILE_CERT_FILE, PROFILE_SERVERS_FILE, TRUST_FILE,
+        PROFILE_SSH_KEY_FILE, PROFILE_KEY_FILE,  PROFILE_SETTINGS_FILE};
     for (size_t i = 0; i < ARRAY_LEN(files); i++) {
         AUTO(mem_free_at) char *path = mem_printf("%s/%s", dir, files[i]);
         enum rc rc = unlink(path) == 0 ? RC_OK : rc_of_errno(errno);
@@ -462,6 +462,15 @@ static enum rc set_route(const char *dir, const char *url, const char *config, s
 enum rc profile_set_ssh_url(const char *dir, const char *url, struct err *err)
 {
     return set_route(dir, url, NULL, err);
+}
+
+enum rc profile_set_listen(const char *dir, const char *ports, struct err *err)
+{
+    AUTO(mem_free_at) char *line = mem_printf("%s\n", ports);
+    AUTO(unlock_dir) struct locked_dir d = {.fd = -1};
+    const struct new_file file = {PROFILE_LISTEN_FILE, slice_str(line), 0644};
+    enum rc rc = lock_dir(&d, dir, err);
+    return rc == RC_OK ? replace_files(&d, &file, 1, err) : rc;
 }
 
 enum rc profile_set_tunnel(const char *dir, const char *config, struct err *err)

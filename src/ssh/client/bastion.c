@@ -150,6 +150,7 @@ static void route_free(struct io_route *r)
 {
     struct bastion *b = bastion_of(r);
     timer_stop(b->env->timers, &b->soon);
+    bastion_refresh_fini(b);
     while (!list_empty(&b->hosts))
         bastion_host_free(CONTAINER_OF(b->hosts.next, struct bastion_host, item));
     keyring_free(b->keyring);
@@ -266,6 +267,9 @@ enum rc bastion_open(struct io_loop *loop, const struct bastion_options *opt, st
     b->per_host = host_pattern_has_host(b->parts.addr.name);
     b->has_list = host_list_is_named(&b->url);
     b->accepts_unlisted = opt->accepts_unlisted;
+    b->fails_over = opt->fails_over;
+    if (opt->refresh)
+        bastion_refresh_init(b, opt);
     if (b->has_list && !opt->also_local)
         b->route.skips = is_this_machine;
     if (opt->command && *opt->command)

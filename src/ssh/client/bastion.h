@@ -30,6 +30,10 @@
 /* With %h, a session without connections is closed after one to two times this long. */
 #define BASTION_IDLE_MS     5000u
 #define BASTION_UNLISTED_MS 5000u
+#define BASTION_REFRESH_MS  60000u
+/* With fails_over, a session ends after (BASTION_FAILOVER_PROBES + 1) silent intervals. */
+#define BASTION_FAILOVER_PROBE_MS 1000u
+#define BASTION_FAILOVER_PROBES   2u
 /* Parts of the errors with a list of hosts, which callers may look for. */
 #define BASTION_CERT_REFUSED "refuses this machine's SSH certificate"
 #define BASTION_KEY_UNKNOWN  "is not the cluster's published one"
@@ -47,11 +51,16 @@ struct bastion_options {   /* The strings need to be valid only during bastion_o
     /* if the server rejects one of localhost, 127.0.0.1 and ::1, try the other two */
     bool try_names;
     bool unattended; /* never prompt for a passphrase */
-    /* These two apply to a list of hosts. */
+    /* The remaining options apply to a list of hosts. */
     bool also_local; /* use SSH for this machine's addresses too */
     /* Accept any key of a host that has not been listed for BASTION_UNLISTED_MS. A member needs
      * this to get the current list from a member that has joined in its absence. */
     bool accepts_unlisted;
+    bool fails_over; /* another host can take over, so a silent one is given up sooner */
+    /* Optional: updates the list and the certificate. It is called with refresh_dir on another
+     * thread, after trouble with a host and every BASTION_REFRESH_MS. */
+    void (*refresh)(const char *dir);
+    const char *refresh_dir;
 };
 
 /* clang-format off */

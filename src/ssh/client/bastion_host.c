@@ -37,6 +37,8 @@ enum rc bastion_join_lines(struct err *err, enum rc rc, struct slice lines)
 static void release(struct bastion_host *h)
 {
     struct list all;
+    if (!h->link && h->failure.rc == RC_FOREIGN && bastion_refresh_begin(h->bastion))
+        return; /* the next list may have the host's key */
     list_init(&all);
     list_move_all(&all, &h->waiting);
     for (struct list *item; (item = list_pop(&all));) {
@@ -95,6 +97,10 @@ static void on_ready(void *arg)
     h->rejected = false;
     h->logged_rc = RC_OK;
     backoff_reset(&h->backoff);
+    if (h->bastion->fails_over)
+        ssh_session_keep_alive(link_session(h->link), BASTION_FAILOVER_PROBE_MS,
+                               BASTION_FAILOVER_PROBES);
+    bastion_refresh_note_login(h->bastion);
     release(h);
 }
 

@@ -10,6 +10,18 @@
 #include "ssh/client/bastion.h"
 #include "ssh/client/link.h"
 
+#include <pthread.h>
+
+struct bastion_refresh {
+    void (*call)(const char *dir); /* NULL if the list is never refreshed */
+    const char *dir;
+    pthread_t thread;
+    bool running; /* the thread has to be joined */
+    _Atomic bool finished;
+    uint64_t allowed_ns, due_ns; /* the earliest and the latest start of the next call */
+    struct timer timer;
+};
+
 struct bastion {
     struct io_route route;
     struct io_loop *loop;
@@ -20,6 +32,7 @@ struct bastion {
     bool per_host;         /* the URL contains %h */
     bool has_list;         /* see ssh/client/host_list.h */
     bool accepts_unlisted;
+    bool fails_over;
     bool try_names;
     bool unattended;
     bool draining;
@@ -28,6 +41,7 @@ struct bastion {
      */
     struct sshconf_texts command;
     struct keyring *keyring;
+    struct bastion_refresh refresh;
     struct list hosts;
     size_t host_count;
     struct list deferred; /* dials that need no session: they fail, or run the command */
@@ -124,5 +138,15 @@ const char *bastion_listed_closed(struct bastion_host *h, enum rc rc, const char
 void bastion_listed_note_channel(struct bastion_host *h, bool permitted);
 /* Return true if the host's ready session should be replaced. */
 bool bastion_listed_needs_login(const struct bastion_host *h);
+
+/* ---- bastion_refresh.c ---- */
+
+void bastion_refresh_init(struct bastion *b, const struct bastion_options *opt);
+void bastion_refresh_fini(struct bastion *b);
+/* Start a refresh, unless there was one recently. Returns true if one is running; every host then
+ * handles its waiting dials afterwards. */
+bool bastion_refresh_begin(struct bastion *b);
+/* After a successful login, a host that rejects the user has probably left the list. */
+void bastion_refresh_note_login(struct bastion *b);
 
 #endif

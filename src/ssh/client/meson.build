@@ -4,6 +4,7 @@ lib = static_library(folder.underscorify(), files(
   'bastion_channel.c',
   'bastion_host.c',
   'bastion_listed.c',
+  'bastion_refresh.c',
   'denial.c',
   'direct.c',
   'forward_conn.c',

@@ -1,0 +1,3 @@
+lib = static_library(folder.underscorify(), files(
+  'forwarder.c',
+), kwargs: folder_options)

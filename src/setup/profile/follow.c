@@ -1,0 +1,64 @@
+#include "setup/profile/follow.h"
+
+#include "core/base/compare.h"
+#include "core/base/mem.h"
+#include "etcd/client/client.h"
+#include "pki/trust/route_names.h"
+#include "setup/profile/renew.h"
+
+#include <unistd.h>
+
+void follow_renew(const char *dir)
+{
+    AUTO(mem_free_at) char *route = mem_printf("%s/" ROUTE_FILE, dir);
+    struct renew_result result = {0};
+    if (access(route, F_OK) == 0 && access(dir, W_OK) == 0)
+        (void)!renew_dir(dir, FOLLOW_RENEW_MS, &result, &(struct err){0});
+}
+
+void follow_route(const struct profile *p, struct bastion_options *ssh)
+{
+    ssh->fails_over = p->routed && p->settings.endpoints_n > 1;
+    ssh->refresh = p->routed ? follow_renew : NULL;
+    ssh->refresh_dir = p->dir;
+}
+
+static struct client_conn *dial(struct blocking_loop *loop, struct slice url, struct tls *tls)
+{
+    AUTO(fetch_endpoint_fini) struct fetch_endpoint to;
+    fetch_endpoint_parse(url, &to);
+    return client_conn_new(loop->io, &to, &(struct client_conn_options){.tls = tls});
+}
+
+static size_t find_state(struct client_conn *const *conns, size_t n, enum rc state)
+{
+    size_t i = 0;
+    while (i < n && client_conn_state(conns[i], NULL) != state)
+        i++;
+    return i;
+}
+
+size_t follow_find_endpoint(const struct profile *p, struct blocking_loop *loop,
+                            uint64_t deadline_ns)
+{
+    const struct tls_options files = {.cacert = p->servers, .cert = p->cert, .key = p->key};
+    struct tls *tls = client_tls_new(&files, &(struct err){0});
+    struct client_conn *conns[PROFILE_ENDPOINTS_MAX] = {0};
+    size_t n = 0;
+    uint64_t next_ns = 0;
+    while (tls && find_state(conns, n, RC_OK) == n && blocking_now_ns() < deadline_ns) {
+        if (find_state(conns, n, RC_AGAIN) < n && blocking_now_ns() < next_ns) {
+            blocking_loop_wait(loop, min_u64(next_ns, deadline_ns), -1);
+            continue;
+        }
+        if (n == p->settings.endpoints_n)
+            break;
+        conns[n] = dial(loop, p->settings.endpoints[n], tls);
+        next_ns = ++n < p->settings.endpoints_n ? blocking_deadline(FOLLOW_NEXT_MS) : deadline_ns;
+    }
+    size_t found = find_state(conns, n, RC_OK);
+    for (size_t i = 0; i < n; i++)
+        client_conn_free(conns[i]);
+    tls_destroy(tls);
+    return found < n ? found : 0;
+}

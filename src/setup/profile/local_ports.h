@@ -1,0 +1,23 @@
+/* local_ports - the addresses at which programs without SSH reach a cluster from this machine. */
+#ifndef MOAT_SETUP_PROFILE_LOCAL_PORTS_H
+#define MOAT_SETUP_PROFILE_LOCAL_PORTS_H
+
+#include "net/io/address.h"
+#include "setup/profile/profile.h"
+
+#define LOCAL_PORTS_MAX 16u
+
+struct local_ports {
+    struct io_address v[LOCAL_PORTS_MAX];
+    size_t n;
+};
+
+/* Parse a comma-separated list of [ADDRESS:]PORT, which may be empty. */
+MUST_USE enum rc local_ports_parse(const char *text, struct local_ports *out, struct err *err);
+bool local_ports_contain(const struct local_ports *ports, const struct io_address *a);
+
+/* Return the URLs of p->listen or, if there are none, the endpoints that are on this machine. */
+struct url_list local_ports_urls(const struct profile *p, struct arena *arena);
+bool local_ports_is_own_url(struct slice url);
+
+#endif

@@ -1,0 +1,96 @@
+/* Calls bastion_options.refresh on a thread: periodically, and early when a host is in trouble.
+ *
+ * A program waits for that thread at its end, because sshd penalizes abandoned logins. */
+#include "net/io/workers.h"
+#include "ssh/client/bastion_inner.h"
+
+#define CHECK_MS 1000u /* how often the hosts are checked */
+#define JOIN_MS  20u   /* how often a running thread is checked */
+
+static void *run(void *arg)
+{
+    struct bastion_refresh *r = arg;
+    r->call(r->dir);
+    r->finished = true;
+    return NULL;
+}
+
+static uint64_t in_ms(const struct bastion *b, uint64_t ms)
+{
+    return env_now_ns(b->env) + ms * NS_PER_MS;
+}
+
+bool bastion_refresh_begin(struct bastion *b)
+{
+    struct bastion_refresh *r = &b->refresh;
+    if (r->call && !r->running && !b->draining && env_now_ns(b->env) >= r->allowed_ns) {
+        r->finished = false;
+        r->running = io_thread_start(&r->thread, run, r, "moat-renew") == 0;
+        timer_start(b->env->timers, &r->timer, in_ms(b, r->running ? JOIN_MS : CHECK_MS));
+    }
+    return r->running;
+}
+
+static void finish(struct bastion *b)
+{
+    struct bastion_refresh *r = &b->refresh;
+    (void)pthread_join(r->thread, NULL);
+    r->running = false;
+    r->allowed_ns = in_ms(b, BASTION_BACKOFF_MS);
+    r->due_ns = in_ms(b, BASTION_REFRESH_MS);
+    list_each (item, &b->hosts) {
+        struct bastion_host *h = CONTAINER_OF(item, struct bastion_host, item);
+        h->retry_ns = 0;
+        env_after(b->env, &h->soon, 0);
+    }
+}
+
+/* If every host rejects the user, a refresh would only add failed logins. */
+static bool has_trouble(struct bastion *b)
+{
+    bool works = false;
+    bool rejected = false;
+    list_each (item, &b->hosts) {
+        const struct bastion_host *h = CONTAINER_OF(item, struct bastion_host, item);
+        bool failed = h->failure.rc != RC_OK && h->failure.rc != RC_CANCELED;
+        if (!h->rejected && (h->link ? !link_session(h->link) : failed))
+            return true;
+        works |= !h->rejected && h->link;
+        rejected |= h->rejected;
+    }
+    return works && rejected;
+}
+
+static void on_timer(struct timer *t)
+{
+    struct bastion *b = CONTAINER_OF(t, struct bastion, refresh.timer);
+    if (b->refresh.running && b->refresh.finished)
+        finish(b);
+    if (env_now_ns(b->env) >= b->refresh.due_ns || has_trouble(b))
+        (void)bastion_refresh_begin(b);
+    timer_start(b->env->timers, t, in_ms(b, b->refresh.running ? JOIN_MS : CHECK_MS));
+}
+
+void bastion_refresh_init(struct bastion *b, const struct bastion_options *opt)
+{
+    struct bastion_refresh *r = &b->refresh;
+    r->call = opt->refresh;
+    r->dir = arena_string(&b->arena, slice_str(opt->refresh_dir));
+    r->due_ns = in_ms(b, BASTION_REFRESH_MS);
+    r->timer.fire = on_timer;
+    timer_start(b->env->timers, &r->timer, in_ms(b, CHECK_MS));
+}
+
+void bastion_refresh_note_login(struct bastion *b)
+{
+    list_each (item, &b->hosts)
+        if (CONTAINER_OF(item, struct bastion_host, item)->rejected)
+            (void)bastion_refresh_begin(b);
+}
+
+void bastion_refresh_fini(struct bastion *b)
+{
+    timer_stop(b->env->timers, &b->refresh.timer);
+    if (b->refresh.running)
+        (void)pthread_join(b->refresh.thread, NULL);
+}

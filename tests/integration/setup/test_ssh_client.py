@@ -1,0 +1,176 @@
+"""The clients of a cluster from `moat init --ssh`: failover, local ports, replacements and doctor."""
+
+import json
+
+from harness import WAIT_S, check, has, same, test, wait_for
+from hosts import Site
+from invited import form, tokens_of
+
+MEMBERS = ("one", "two", "three")
+ETCDCTL = 'eval "$(moat ctl env)"; /run/lab/peers/etcd-3.4/etcdctl --command-timeout 20s'
+DIRECTORY = "/home/root/.config/moat"
+
+
+def invite(site, options, host="one"):
+    return tokens_of(site.start(host, f"moat invite {options}"), 1)[0]
+
+
+def refused(site, line, *parts):
+    status, _, errors = site.run("app", line)
+    check(status != 0, line)
+    has(errors, *parts)
+
+
+def finds(site, *wanted, prefix=""):
+    """Wait until the client's doctor reports exactly these findings, and return them as text."""
+    seen = []
+    site.sh("app", "rm -f /etc/moat/moat.yaml")  # the package's server has findings of its own
+
+    def attempt():
+        seen[:] = json.loads(site.run("app", prefix + "moat doctor -w json")[1])["findings"]
+        return [finding["id"] for finding in seen] == list(wanted)
+
+    try:
+        wait_for(attempt, WAIT_S, wanted)
+    finally:
+        same([finding["id"] for finding in seen], list(wanted), json.dumps(seen, indent=1))
+    return json.dumps(seen)
+
+
+def prefer(site, host):
+    """Make a member the client's first endpoint."""
+    url = f"https://{site.address(host)}:2379"
+    site.sh("app", f"sed -i '\\|{url}|d; /^endpoints:/a\\  - {url}' {DIRECTORY}/client.yaml")
+
+
+def add(site, host):
+    site.sh(host, f"moat join {invite(site, '--member')}")
+
+
+def cluster(scratch, *spares, members=MEMBERS):
+    site = Site(scratch, *members, "app", *spares, separate=True)
+    site.only_port_22()
+    form(site, *members, options="--ssh")
+    return site
+
+
+@test("a client over SSH and its local port survive a power cut of their member, and follow its replacement")
+def failover(scratch):
+    site = cluster(scratch, "four")
+    site.sh("app", f"moat join {invite(site, '--user app --root')}")
+    prefer(site, "three")
+    site.sh("app", f"moat ctl put key before && for n in 1 2; do cp -a {DIRECTORY} stale$n; done")
+    has(site.sh("app", "moat join --ssh --listen 12379"), '["127.0.0.1:12379"]', "use_proxies: true")
+    watches = [site.start("app", f"{ctl} --keepalive-time 1h watch --rev 1 key")
+               for ctl in ("moat ctl", ETCDCTL)]
+    for watch in watches:
+        watch.logs("before")
+    site.switch_off("three")
+    site.sh("app", f"for n in 1 2 3; do {ETCDCTL} put key after || exit; done")
+    for watch in watches:
+        watch.logs("after")
+
+    replacement = invite(site, "--member --replace three", host="app")
+    site.sh("four", f"moat join {replacement}")
+    output = site.sh("app", "MOAT_CLIENT_DIR=stale1 moat ctl endpoint health --cluster 2>&1")
+    same([" is healthy" in line for line in output.splitlines()], [True] * 3, output)
+    finds(site, prefix="MOAT_CLIENT_DIR=stale2 ")
+    finds(site, prefix='eval "$(moat ctl env)"; ')
+
+
+@test("join --listen checks its ports, returns after a reboot, waits for the cluster, and ends with leave")
+def local_ports(scratch):
+    site = cluster(scratch, members=("one",))
+    site.sh("one", f"{ETCDCTL} put key value")
+    refused(site, "moat join --ssh --listen 12379", "Nothing has joined here")
+    join = f"moat join {invite(site, '--user app --root')} --owner postgres --dir /home/postgres/db"
+    for ports, why in (("x", "expected a port number"), ("0", "expected a port number"),
+                       ("db:2379", "IP-ADDRESS:PORT"), ("2379,0.0.0.0:2379", "twice"),
+                       ("80", "Permission denied"), ("10.0.0.1:2379", "cannot listen on 10.0.0.1:2379"),
+                       (",".join(map(str, range(2000, 2017))), "at most 16")):
+        refused(site, f"{join} --listen {ports}", why)
+    has(site.sh("app", f"{join} --listen 12379,12380"), "moat-listen@postgres", "127.0.0.1:12380")
+    refused(site, f"{join}2 --listen 12381", "already serves the ports of /home/postgres/db")
+    site.switch_off("one", "app")
+    site.boot("app")
+    site.sh("app", f"systemctl is-active moat-listen@postgres && {join} --listen 12380")
+    site.boot("one")
+    own = "export MOAT_CLIENT_DIR=/home/postgres/db; "
+    has(site.sh("app", f"{own}{ETCDCTL} get key"), "value")
+    site.sh("app", own + "moat doctor tls && moat ctl member top --once && moat ctl web --out page && "
+                         "moat pki list && moat access export && moat ctl snapshot save copy.db")
+
+    site.sh("app", own + "moat join --ssh --listen '' && ! systemctl is-enabled moat-listen@postgres")
+    has(site.run("app", own + "moat ctl env")[2], "moat join --ssh --listen")
+    refused(site, own + "moat join --forward", "has no local ports")
+    foreground = site.start("app", own + "runuser -u postgres -- moat join --ssh --listen 12381")
+    foreground.logs("until you stop this command")
+    has(site.sh("app", own + "moat verify --against https://127.0.0.1:12381 " + " ".join(
+        f"--against-{flag} $MOAT_CLIENT_DIR/{name}.pem"
+        for flag, name in (("cacert", "servers"), ("cert", "cert"), ("key", "key")))), "equal at revision")
+    site.sh("app", own + "moat join --ssh --listen 12379")
+    same(foreground.ends(), 0, foreground.log())
+    site.sh("app", own + "moat leave --yes && ! systemctl is-active moat-listen@postgres && "
+                         "test ! -e $MOAT_CLIENT_DIR && rmdir /etc/moat/listen")
+
+
+@test("an enrolled client follows the move to port 22 after a trial, and then a published host key",
+      tier="ci")
+def move(scratch):
+    site = Site(scratch, *MEMBERS, "app", separate=True)
+    form(site, *MEMBERS)
+    join = f"moat join {invite(site, '--user app --root')}"
+    refused(site, join + " --listen 12379", "--listen is for a tunnel")
+    site.sh("app", join)
+    site.on(("one", "two"), "moat join --ssh")
+    refused(site, "moat join --ssh", "has not moved to port 22")
+    has(finds(site, "ssh-move-unfinished"), "10.0.0.3 moat join --ssh")
+    site.sh("three", "moat join --ssh")
+    finds(site)
+    site.sh("app", "echo 'ProxyCommand false' >/etc/ssh/ssh_config.d/broken.conf")
+    refused(site, "moat join --ssh", "still connects as before")
+    site.sh("app", "moat ctl put a 1 && rm /etc/ssh/ssh_config.d/broken.conf && moat join --ssh")
+    site.only_port_22()
+
+    site.sh("three", "cd /etc/ssh && rm ssh_host_* && "
+                     "ssh-keygen -q -t ed25519 -N '' -f ssh_host_ed25519_key && systemctl reload ssh")
+    has(finds(site, "member-unreachable"), "host key", "10.0.0.3 moat join --ssh")
+    site.sh("three", "moat join --ssh")
+    same(site.sh("app", "moat ctl --endpoints https://10.0.0.3:2379 put a 2 2>&1"), "OK\n")
+
+
+@test("running clients over SSH outlive all of their first members, and a rotation", tier="soak")
+def outlive(scratch):
+    site = cluster(scratch, "two", "three", members=("one",))
+    site.sh("app", f"moat join {invite(site, '--user app --root')} --listen 12379")
+    lease = site.sh("app", "moat ctl lease grant 15").split()[1]
+    keeper = site.start("app", f"moat ctl lease keep-alive {lease}")
+    watch = site.start("app", "moat ctl watch --rev 1 key")
+    add(site, "two")
+    add(site, "three")
+    rotation = site.start("one", "moat pki rotate-ca --recovery-key /etc/moat/recovery.key --yes")
+    while rotation.alive():  # in place of moat-renew.path
+        site.on(MEMBERS, "moat join --renew; sleep 3")
+    same(rotation.ends(), 0, rotation.log())
+    wait_for(lambda: site.sh("app", f"grep -c BEGIN {DIRECTORY}/servers.pem") == "2\n", 300, "the rotation")
+    site.switch_off("one")
+    wait_for(lambda: site.run("app", f"{ETCDCTL} put key after")[0] == 0, WAIT_S, "a write")
+    watch.logs("after")
+    renewals = keeper.log().count("keepalived")
+    wait_for(lambda: keeper.log().count("keepalived") > renewals, WAIT_S, "a renewal of the lease")
+    has(finds(site, "member-down"), "10.0.0.1")
+
+
+@test("backup and make-mirror work on a client over SSH whose first member is off", tier="soak")
+def copies(scratch):
+    site = cluster(scratch)
+    site.sh("app", f"moat join {invite(site, '--user app --root')} && moat ctl put key value")
+    site.switch_off("three")
+    for line in ("moat backup init /var/backups/db --config backup.yaml",
+                 "moat backup run --once --config backup.yaml", "moat access export", "moat pki list"):
+        prefer(site, "three")
+        site.sh("app", line)
+    other = "http://10.0.0.100:2379"
+    site.lab.start(f"moat server --data-dir other --listen-client-urls {other} --advertise-client-urls {other}")
+    site.start("app", f"moat ctl make-mirror --prefix key {other}")
+    wait_for(lambda: "value" in site.lab.run(f"moat ctl --endpoints {other} get key")[1], WAIT_S, "the copy")
