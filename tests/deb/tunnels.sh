@@ -25,9 +25,9 @@ job()
     check "the how-to offers a service, shares a port, and manages the devices" tunnels_howto
     check "invite enables a hub that was only started, and publishes a port" published
     check "an etcd client's local port survives a reboot, until pki revoke" etcd_port
-    check "the hub follows a member that moves, and a device changes its route" moves
     check "an ordinary user joins and shares, and lingering survives a reboot" user_units
     check "user units take over from a foreground tunnel, and can be removed" remove_user_units
+    check "the hub follows a member that moves, and a device changes its route" moves
     check "no sandbox has blocked anything, and a purge leaves nothing" purge_tunnels
 }
 
@@ -310,11 +310,11 @@ etcd_port()
 
 moves()
 {
-    on hub ip address add 10.0.0.101/32 dev lo
-    types hub 'moat join --address 10.0.0.101'
+    on hub busybox ip address add 10.0.0.101/32 dev lo
+    types hub 'moat init --address 10.0.0.101'
     soon says "reach 10.0.0.101:2379" on hub moat hub invite --list
     not says 10.0.0.1:2379 on hub moat hub invite --list
-    on client moat join --renew --endpoints https://10.0.0.101:2379
+    soon on client moat join --renew --endpoints https://10.0.0.101:2379
     on client moat ctl put /app/greeting hello
     on device sh -c 'echo 10.0.0.1 hub.test >>/etc/hosts'
     before=$(pid device moat-tunnel@public)
