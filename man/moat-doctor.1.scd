@@ -384,6 +384,10 @@ _ssh-key-missing_, _ssh-key-denied_, _ssh-key-exposed_, _ssh-key-unusable_ (erro
 _ssh-host-unknown_ (error)
 	*--ssh-url* has neither a host key nor a known_hosts file.
 
+_sshd-unprepared_, _sshd-host-key-changed_ (error)
+	On a member of a cluster from *moat init --ssh*, the forwarding account or its settings are missing or not in effect, or
+	sshd no longer has the published host key. Only root can check this. Run *moat join --ssh* on that member.
+
 _ssh-unusable_, _ssh-misleading_ (error or warning)
 	What *moat hub check* or *moat doctor ssh* reports about a hub's or tunnel's files.
 

@@ -80,7 +80,7 @@ void configs_add_manifest(struct scan *s); /* kubeadm's */
 /* Add this account's members, and the system's configurations if no server has been found. */
 void configs_add_usual(struct scan *s);
 
-/* ---- The examinations: server.c, service.c, ssh.c, hub.c, enrolment.c ---- */
+/* ---- The examinations: server.c, service.c, ssh.c, sshd.c, hub.c, enrolment.c ---- */
 
 void server_examine(struct scan *s, const struct program *p);
 void grpc_proxy_examine(struct scan *s, const struct program *p);
@@ -93,6 +93,7 @@ void service_examine_stopped(struct scan *s, const struct program *p, const char
 void service_examine_file(struct scan *s, const struct program *p, const char *path);
 void ssh_examine_route(struct scan *s, const struct program *p, const struct conf *conf);
 void ssh_examine_tunnel(struct scan *s, const struct program *p);
+void sshd_examine(struct scan *s, const struct program *p, const struct conf *conf);
 void hub_examine(struct scan *s, const struct program *p);
 void hub_examine_stopped(struct scan *s); /* the caller's default hub */
 void enrolment_examine(struct scan *s);

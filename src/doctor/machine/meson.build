@@ -11,6 +11,7 @@ lib = static_library(folder.underscorify(), files(
   'service.c',
   'settings.c',
   'ssh.c',
+  'sshd.c',
   'stranger.c',
   'switch_check.c',
   'units.c',

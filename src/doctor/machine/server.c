@@ -124,6 +124,7 @@ static void review_settings(struct scan *s, const struct program *p, const struc
     review_server(&(struct review){conf, &p->origin, seen ? &data : NULL, s->opt->now_s},
                   s->report);
     ssh_examine_route(s, p, conf);
+    sshd_examine(s, p, conf);
     if (seen)
         switch_check_server(s, p, conf);
 }

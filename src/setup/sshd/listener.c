@@ -203,7 +203,8 @@ static enum rc explain_absence(struct sshd_job *j)
         setup_advise(&j->s,
                      "Install the package openssh-server, start sshd, and repeat the command.");
     }
-    return err_set(&j->s.err, RC_NOT_FOUND, "OpenSSH's sshd is not running on this machine");
+    return err_set(&j->s.err, RC_NOT_FOUND,
+                   "sshd is not running on this machine, or is not OpenSSH 8.4 or later");
 }
 
 enum rc sshd_listener_find(struct sshd_job *j)
