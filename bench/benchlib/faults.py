@@ -12,6 +12,7 @@ from types import SimpleNamespace
 from typing import Any, Callable, Dict, Iterator, List, NamedTuple
 
 from . import trickle
+from .family import family
 from .kube_api import ApiServer, Request
 from .load import ROOT, Failed, Figures
 from .server import cpu_seconds, wait_for
@@ -112,6 +113,24 @@ def cut_link(cluster: Any, outward: bool = True, inward: bool = True) -> Figures
         cluster.network.set(follower.host, leader.host, loss=int(inward))
         figures = observe(cluster, cluster.members, 5)
         return {**figures, "leases_lost": int(not lease.exists(cluster.client(other)))}
+
+
+def outage(seconds: float, cluster: Any) -> Figures:
+    """Cut both links of a follower. Measure the time from their repair until it serves a get."""
+    leader, follower, other = cluster.roles()
+    for member in (leader, other):
+        cluster.link(member, follower, loss=1)
+    time.sleep(seconds)
+    cluster.link(*cluster.members)
+    return {"took_ms": wait_for(partial(succeeds, cluster.client(follower), "Range", 0.1), "the follower")}
+
+
+def dead_leader(cluster: Any) -> Figures:
+    """Measure the time from kill -9 of the leader until a follower serves a put."""
+    leader, follower, _ = cluster.roles()
+    request = put(cluster.client(follower), timeout=0.1)
+    leader.process.kill()
+    return {"took_ms": wait_for(request, "a put")}
 
 
 def slow_link(cluster: Any) -> Figures:
@@ -233,11 +252,12 @@ def api_servers(cluster: Any) -> Figures:
 
 
 def idle(cluster: Any) -> Figures:
-    """Return the CPU time of all members without requests."""
+    """Return the CPU time of all members and their sshd without requests."""
     seconds = 20
-    before = sum(cpu_seconds(member.process.pid) for member in cluster.members)
+    pids = [*(member.process.pid for member in cluster.members), *family(*cluster.sshds)]
+    before = sum(map(cpu_seconds, pids))
     time.sleep(seconds)
-    after = sum(cpu_seconds(member.process.pid) for member in cluster.members)
+    after = sum(map(cpu_seconds, pids))
     return {"idle_ms": (after - before) * 1e3 / seconds}
 
 
@@ -257,6 +277,9 @@ ROWS: Dict[str, Row] = {
     "cut link between the leader and a follower, after 5 s": Row(cut_link),
     "one-way failure from the leader to a follower, after 5 s": Row(partial(cut_link, inward=False)),
     "one-way failure from a follower to the leader, after 5 s": Row(partial(cut_link, outward=False)),
+    "a follower returns from an outage of 8 s": Row(partial(outage, 8)),
+    "a follower returns from an outage of 20 s": Row(partial(outage, 20)),
+    "the leader is killed": Row(dead_leader),
     "slow link (150 ms) between the leader and a follower, after 20 s": Row(slow_link),
     "distant leader (150 ms), at the others after 20 s": Row(partial(leader_links, delay_ms=75)),
     "8% loss on the leader's links, at the others after 20 s": Row(partial(leader_links, loss=0.08)),

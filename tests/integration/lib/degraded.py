@@ -17,6 +17,7 @@ from certificates import Certificates
 from cluster import Cluster
 from fault_injection import Disk, Network
 from harness import MOAT, WAIT_S, Client, Scratch, Server, wait_for
+from sshlab import Lab
 
 LEASE = "/etcdserverpb.Lease/Lease"
 
@@ -52,6 +53,7 @@ class Degraded(Cluster):
     def __init__(self, scratch: Scratch, *flags: str, program: Sequence[str] = (MOAT, "server"),
                  tls: bool = False, volume_mb: int = 0) -> None:
         self.network = Network(scratch, 3)
+        self.sshds: list[Any] = []
         self.program = program
         self.volume_mb = volume_mb
         self.tls = None
@@ -97,6 +99,21 @@ class Degraded(Cluster):
     def wait_for_leader(self, *members: Member) -> None:
         """Wait until all running members follow one of these."""
         wait_for(lambda: self.leader() in members, 2 * WAIT_S, f"a leader in {[m.name for m in members]}")
+
+
+class DegradedOverSsh(Degraded):
+    """The members listen for peers only on loopback, and reach each other through each host's sshd."""
+
+    def __init__(self, scratch: Scratch, *flags: str, **options: Any) -> None:
+        lab = Lab(scratch, "peer")
+        lab.authorize("peer", lab.key("root"), 'restrict,port-forwarding,permitopen="localhost:2380"')
+        lab.write("/etc/ssh/ssh_known_hosts", f"* {lab.host_key}\n")
+        scheme = "https" if options.get("tls") else "http"
+        super().__init__(scratch, *flags, "--ssh-url", "peer@%h", "--ssh-id", "/home/root/.ssh/id_ed25519",
+                         "--listen-peer-urls", f"{scheme}://127.0.0.1:2380", **options)
+        sshd = "unshare --pid --kill-child " + lab.sshd_command()
+        self.sshds = [lab.start(" ".join(host.inside([sshd]))).logs("Server listening")
+                      for host in self.network.hosts]
 
 
 class RenewedLease:
