@@ -109,6 +109,7 @@ must be open between the hosts. *moat-ctl*(1) describes the URL. In a systemd un
 - Give the server a key file without a passphrase, with *--ssh-id* or with *IdentityFile* and
   *IdentitiesOnly yes*. Otherwise the server asks ssh-agent, if there is one, and pauses until the agent answers.
 - *ServerAliveInterval* and *ServerAliveCountMax* are at most 3, so a dead link is noticed within 12 s.
+  With *%h*, they are at most 2, which gives 6 s, and the default *ConnectTimeout* for an IP address is 5 s.
 - A failed login is logged as *ssh.notice*, at most once a minute for each host and cause. Corrected keys,
   known\_hosts and ssh\_config take effect without a restart.
 

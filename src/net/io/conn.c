@@ -274,7 +274,7 @@ static void on_writable(struct io_conn *c)
 static ssize_t receive(struct io_conn *c)
 {
     c->loop->stats.recvs++;
-    ssize_t n = recv(c->fd, c->loop->in, IO_READ_MAX, 0);
+    ssize_t n = recv(c->fd, c->loop->in, c->reads_in_bulk ? IO_BULK_READ_MAX : IO_READ_MAX, 0);
     if (n <= 0)
         return n;
     c->last_read = (size_t)n;
@@ -320,7 +320,7 @@ static void on_readable(struct io_conn *c)
         if (rc != RC_OK)
             conn_finish(c, rc);
         /* Most pauses end in this turn, so they need no change of the polling. */
-        if ((size_t)n < IO_READ_MAX || (c->paused && c->state == CONN_OPEN))
+        if ((size_t)n < IO_READ_MAX || c->reads_in_bulk || (c->paused && c->state == CONN_OPEN))
             return;
     }
 }
@@ -555,6 +555,11 @@ void io_conn_limit_unsent(struct io_conn *c, uint32_t bytes)
 {
     /* A socket that refuses only queues more. */
     (void)setsockopt(c->fd, IPPROTO_TCP, TCP_NOTSENT_LOWAT, &bytes, sizeof(bytes));
+}
+
+void io_conn_read_in_bulk(struct io_conn *c)
+{
+    c->reads_in_bulk = true;
 }
 
 struct layer_below *io_conn_below(struct io_conn *c)

@@ -27,6 +27,7 @@
 
 #define IO_READ_MAX       (64u << 10)  /* maximum bytes per recv */
 #define IO_READS_PER_TURN 2            /* reads per connection in one loop iteration */
+#define IO_BULK_READ_MAX  (256u << 10) /* see io_conn_read_in_bulk */
 #define IO_EMIT_MAX       (256u << 10) /* bytes requested from a protocol layer at a time */
 #define IO_EMIT_MIN       (16u << 10)  /* used instead of IO_EMIT_MAX if the peer reads slowly */
 #define IO_LINGER_MS      1000u /* how long input is discarded after closing the sending half */
@@ -54,6 +55,9 @@ struct io_sockaddr io_conn_remote(const struct io_conn *c);
 int io_conn_fd(const struct io_conn *c); /* for socket options */
 /* Limit the bytes that wait unsent in the kernel, where later messages cannot overtake them. */
 void io_conn_limit_unsent(struct io_conn *c, uint32_t bytes);
+/* Read up to IO_BULK_READ_MAX bytes, once per loop iteration. Linux sizes the receive buffer by the
+ * bytes that are read per round trip, so small reads throttle a fast sender nearby. */
+void io_conn_read_in_bulk(struct io_conn *c);
 
 struct layer_below *io_conn_below(struct io_conn *c);
 struct slice io_conn_peer(const struct io_conn *c);

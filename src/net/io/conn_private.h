@@ -70,6 +70,7 @@ struct io_conn {
     enum conn_state state;
     enum rc why;    /* in CONN_FINISHING, the result code to close the protocol layer with */
     enum rc broken; /* a send error; data that has already arrived is still delivered */
+    bool reads_in_bulk;
     bool cut;
     bool paused;
     /* The peer hung up while reading was paused. Polling for the hang-up has stopped, because it

@@ -56,8 +56,8 @@ void io_dial_cancel(struct io_dial *d);
 
 /* A route replaces direct TCP connections with another transport, such as an SSH tunnel. */
 struct io_route {
-    /* Like io_dial, but only the address, arg, on_connect and on_fail apply. Returns a handle for
-     * `cancel`. */
+    /* Like io_dial, but only the address, stall_ms, arg, on_connect and on_fail apply. Returns a
+     * handle for `cancel`. */
     void *(*dial)(struct io_route *r, const struct io_dial_options *opt);
     void (*cancel)(void *attempt);
     /* Called when the event loop shuts down (io_loop_drain). The transport sends its remaining data

@@ -195,7 +195,7 @@ enum rc io_loop_new(const struct io_loop_options *opt, struct io_loop **out, str
     list_init(&loop->children);
     list_init(&loop->dirty);
     list_init(&loop->busy_shares);
-    loop->in = mem_alloc(IO_READ_MAX);
+    loop->in = mem_alloc(IO_BULK_READ_MAX);
     /* Reserve the buffer once: growing would leave copies of what was sent. */
     buf_reserve(&loop->out.own, (size_t)2 * IO_EMIT_MAX);
     init_env(loop, opt->log);
@@ -250,8 +250,8 @@ void io_loop_free(struct io_loop *loop)
     must(uv_loop_close(&loop->uv) == 0);
     trim_fini(&loop->trim);
     timers_fini(&loop->timers);
-    secret_buf_fini(&loop->out.own);    /* a password may be in it … */
-    secret_wipe(loop->in, IO_READ_MAX); /* … or a token */
+    secret_buf_fini(&loop->out.own);         /* a password may be in it … */
+    secret_wipe(loop->in, IO_BULK_READ_MAX); /* … or a token */
     free(loop->in);
     free(loop);
 }

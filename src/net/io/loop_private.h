@@ -55,7 +55,7 @@ struct io_loop {
     struct list dirty;         /* connections with output to flush */
     struct list busy_shares;   /* time budgets (net/io/share.h) that have deferred work */
     unsigned listen_count;     /* open listeners */
-    uint8_t *in;               /* the shared read buffer, IO_READ_MAX bytes */
+    uint8_t *in;               /* the shared read buffer, IO_BULK_READ_MAX bytes */
     struct gather out;         /* the output buffer that all connections share */
     struct io_stats stats;
     struct trim trim;

@@ -21,3 +21,9 @@ struct transit io_conn_transit(const struct io_conn *c)
     }
     return t;
 }
+
+void io_conn_acknowledge(const struct io_conn *c)
+{
+    const int once = 2; /* with an even value, Linux delays later acknowledgements again */
+    (void)setsockopt(c->fd, IPPROTO_TCP, TCP_QUICKACK, &once, sizeof(once));
+}

@@ -40,6 +40,10 @@
 /* upper limits for a server's ServerAliveInterval and ServerAliveCountMax */
 #define BASTION_PROBE_S_MAX 3u
 #define BASTION_PROBES_MAX  3u
+/* With %h, a server replaces a dead session about as soon as a direct connection to a peer. */
+#define BASTION_PEER_PROBE_S   2u
+#define BASTION_PEER_PROBES    2u
+#define BASTION_PEER_CONNECT_S 5u /* default ConnectTimeout for an IP address */
 /* Unsent bytes that a session's socket may hold. Channels take turns only before the socket, so a
  * heartbeat waits behind this much of a snapshot. */
 #define BASTION_UNSENT_MAX (32u << 10)

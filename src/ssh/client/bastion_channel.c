@@ -64,10 +64,11 @@ static struct layer *on_opened(void *arg, struct ssh_channel *c, const struct ad
 {
     struct bastion_dial *d = arg;
     struct bastion *b = d->host->bastion;
-    (void)c;
     (void)accepted;
     if (b->has_list)
         bastion_listed_note_channel(d->host, true);
+    if (d->opt.stall_ms != IO_STALL_NEVER)
+        ssh_channel_limit_drain(c, d->opt.stall_ms ? d->opt.stall_ms : IO_WRITE_STALL_MS_MAX);
     if (has_two_targets(d)) {
         remember_target(d, d->target); /* the user chose no loopback name, so there is no note */
     } else if (note && !b->noted) {

@@ -1,5 +1,7 @@
 /* The session to one SSH host. It is opened when a dial needs it, and again after it is lost. Hosts
  * share nothing that can make one wait for another. */
+#include "core/base/compare.h"
+#include "core/base/ip.h"
 #include "core/base/mem.h"
 #include "core/base/secret.h"
 #include "core/os/atomic_file.h"
@@ -128,10 +130,23 @@ static void on_notice(void *arg, const char *line, bool show)
         bastion_notice(h->bastion, hostname_of(h), line);
 }
 
+/* TCP doubles the time between its retransmissions, so after an outage a new connection works
+ * sooner than an old one. Name lookups and proxies keep their longer time limits. */
+static void shorten_timeouts(struct sshconf_host *host)
+{
+    host->alive_interval_s = (uint32_t)min_u64(host->alive_interval_s, BASTION_PEER_PROBE_S);
+    host->alive_count_max = (uint32_t)min_u64(host->alive_count_max, BASTION_PEER_PROBES);
+    bool is_direct = !host->jump && !host->proxy_command && !host->proxy_url;
+    if (host->connect_timeout_s == 0 && is_direct && ip_is_address(host->hostname))
+        host->connect_timeout_s = BASTION_PEER_CONNECT_S;
+}
+
 void bastion_host_log_in(struct bastion_host *h)
 {
     static const struct ssh_session_ops ops = {on_ready, on_closed, .notice = on_notice};
     const struct bastion *b = h->bastion;
+    if (b->per_host && b->unattended)
+        shorten_timeouts(h->settings.host);
     h->link = link_open(&(struct link_options){b->loop, h->settings.host, b->keyring, &ops, h,
                                                .unsent_max = BASTION_UNSENT_MAX});
 }

@@ -121,6 +121,13 @@ static struct transit on_transit(void *arg)
     return l->jump && l->jump->ready ? ssh_session_transit(l->jump->session) : (struct transit){0};
 }
 
+static void on_acknowledge(void *arg)
+{
+    const struct link *l = arg;
+    if (l->conn)
+        io_conn_acknowledge(l->conn);
+}
+
 static uint32_t step_limit_s(struct link *l)
 {
     const struct sshconf_host *host = l->opt.host;
@@ -333,8 +340,8 @@ static void on_closed(void *arg, enum rc rc, const char *why)
 
 static struct layer *log_in(void *arg)
 {
-    static const struct ssh_session_ops ops = {on_ready,   on_closed, on_channel,
-                                               on_request, on_notice, on_transit};
+    static const struct ssh_session_ops ops = {on_ready,  on_closed,  on_channel,    on_request,
+                                               on_notice, on_transit, on_acknowledge};
     static const struct ssh_client_ops client = {on_host_key, on_key, on_sign};
     struct link *l = arg;
     const struct sshconf_host *host = l->opt.host;
@@ -370,6 +377,7 @@ static struct layer *on_connect(void *arg, struct io_conn *c, struct slice peer)
         snprintf(l->peer, sizeof(l->peer), "%.*s", (int)peer.n, (const char *)peer.p);
     l->dial = NULL;
     l->conn = c;
+    io_conn_read_in_bulk(c);
     if (l->opt.unsent_max)
         io_conn_limit_unsent(c, l->opt.unsent_max);
     if (!l->opt.host->proxy_url)

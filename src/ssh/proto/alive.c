@@ -144,15 +144,10 @@ struct transit ssh_session_transit(const struct ssh_session *s)
 /* ---- Silence ---- */
 
 /* Another moat, as a hub or a relay, resolves names on threads and goes on answering. */
-static bool may_block_on_names(const struct ssh_session *s)
-{
-    return s->role && !slice_has_prefix(slice_str(s->facts.version), SLICE_LIT(SSH_PRODUCT));
-}
-
 void alive_opening(struct ssh_channel *c, const struct ssh_open *open)
 {
     if (open->kind != SSH_CHANNEL_DIRECT || !address_needs_lookup(&open->addr) ||
-        !may_block_on_names(c->session))
+        ssh_peer_is_moat(c->session))
         return;
     c->resolving_ns = env_now_ns(c->env);
     c->probes_before = c->session->alive.probes_sent;

@@ -63,6 +63,7 @@ static void channel_free(struct ssh_channel *c)
     must(!c->layer);
     leave_session(c);
     timer_stop(c->env->timers, &c->soon);
+    timer_stop(c->env->timers, &c->drain_timer);
     free(c);
 }
 
@@ -282,6 +283,17 @@ void ssh_channel_abort(struct ssh_channel *c, const char *why)
     c->below.why = why;
     flow_close(c, RC_CLOSED);
     c->why = RC_CLOSED; /* also if it was about to end well */
+}
+
+static void on_drain_timeout(struct timer *t)
+{
+    ssh_channel_abort(CONTAINER_OF(t, struct ssh_channel, drain_timer), "the peer accepts no data");
+}
+
+void ssh_channel_limit_drain(struct ssh_channel *c, uint32_t ms)
+{
+    c->drain_ms = ms;
+    c->drain_timer.fire = on_drain_timeout;
 }
 
 void ssh_channel_set_program(struct ssh_channel *c, const struct ssh_program_ops *ops, void *arg)

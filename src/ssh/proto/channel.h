@@ -82,6 +82,9 @@ size_t ssh_channel_backlog(const struct ssh_channel *c);
 /* Close the channel without waiting for the peer or the protocol layer. Data in flight is lost.
  * `why` must be a static string. */
 void ssh_channel_abort(struct ssh_channel *c, const char *why);
+/* Abort the channel if its layer has finished, and none of the remaining data can be sent for this
+ * long. By default, the channel waits for as long as the session lasts. */
+void ssh_channel_limit_drain(struct ssh_channel *c, uint32_t ms);
 
 /* Extra callbacks for a "session" channel, which runs a command. Each may be NULL. Such a channel
  * stays open until the peer closes it or its protocol layer finishes, because an exit status may

@@ -1,5 +1,6 @@
 #include "ssh/proto/client.h"
 
+#include "core/base/compare.h"
 #include "core/base/mem.h"
 #include "ssh/proto/algorithms.h"
 #include "ssh/proto/inner.h"
@@ -21,6 +22,7 @@ struct ssh_client {
     bool has_hostbound;     /* the server has it */
     char *methods;
     struct ssh_denial denial;
+    uint64_t service_ns; /* when the service request was sent */
 };
 
 static struct ssh_client *client_of(struct ssh_session *s)
@@ -46,6 +48,7 @@ static void on_hashed(struct ssh_session *s, struct slice host_key, struct slice
 void ssh_client_trust(struct ssh_session *s)
 {
     exchange_trust(s);
+    client_of(s)->service_ns = env_now_ns(s->env);
     ssh_send(s, MSG_SERVICE_REQUEST, "t", "ssh-userauth");
 }
 
@@ -188,6 +191,7 @@ static enum rc handle_message(struct ssh_session *s, unsigned type, struct rd *r
         return RC_PROTOCOL;
     switch (type) {
     case MSG_SERVICE_ACCEPT:
+        s->rtt_ns = min_u64(s->rtt_ns, env_now_ns(s->env) - c->service_ns);
         ssh_set_phase(s, PHASE_LOGIN);
         if (!offer_next(c)) /* to hear what it would take */
             ssh_send(s, MSG_USERAUTH_REQUEST, "ttt", c->user, "ssh-connection", "none");

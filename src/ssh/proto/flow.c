@@ -41,6 +41,12 @@ static void below_end(struct layer_below *b)
     c->input_state = INPUT_WAIT_DRAIN;
 }
 
+static void restart_drain_timer(struct ssh_channel *c)
+{
+    if (c->finishing && c->drain_ms > 0)
+        env_after(c->env, &c->drain_timer, (uint64_t)c->drain_ms * NS_PER_MS);
+}
+
 /* Only the first reason is kept. */
 static void finish(struct ssh_channel *c, enum rc why)
 {
@@ -49,6 +55,7 @@ static void finish(struct ssh_channel *c, enum rc why)
     c->finishing = true;
     c->why = why;
     below_end(&c->below);
+    restart_drain_timer(c);
     env_after(c->env, &c->soon, 0);
 }
 
@@ -213,6 +220,9 @@ static void take_turn(struct ssh_channel *c, struct buf *out)
         ssh_packet_seal(&s->out, out, begun);
         c->remote_window -= (uint32_t)n;
         alive_sent(s, n);
+        restart_drain_timer(c);
+        if (c->remote_window == 0)
+            nagle_blocked(s);
         if (c->unsent.n > 0 || c->input_state == INPUT_WAIT_DRAIN ||
             c->layer->ops->pending(c->layer))
             below_wake(&c->below);

@@ -3,6 +3,7 @@
  * session.c: the layer, message dispatch by phase, and shutdown
  * exchange.c: key exchange and rekeying
  * alive.c: keepalive probes
+ * nagle.c: avoids the delays of a peer that uses Nagle's algorithm
  * client.c, server.c: host and user authentication, each as a `struct ssh_role`
  * request.c, channel.c, flow.c: the connection protocol
  * send.c: sending messages and failing the session, used by all the others
@@ -120,6 +121,16 @@ struct ssh_alive {
     uint64_t run_until_ns;
 };
 
+struct ssh_nagle {
+    struct timer ack_timer;
+    struct timer fill_timer;
+    uint64_t filled;     /* value of alive.sent when the peer's segment was last filled */
+    unsigned unanswered; /* probes that were sent for that purpose */
+    unsigned ticks;      /* of fill_timer, since a channel last used up its window */
+    bool ack_due;        /* nothing was sent since bytes last arrived */
+    bool had_data;       /* the last message that arrived was channel data */
+};
+
 struct ssh_session {
     struct layer layer;
     const struct ssh_role *role; /* NULL for a bare session (no keys and no login) */
@@ -155,10 +166,13 @@ struct ssh_session {
     uint64_t rekey_bytes;
     uint32_t rekey_s;
     struct timer rekey;
-    uint64_t rtt_ns; /* round-trip time, measured in the first key exchange */
+    /* The shortest round trip so far. That of the key exchange includes the peer's computation, and
+     * would make the windows too large, which slows sshd down. */
+    uint64_t rtt_ns;
 
     struct timer alive_timer; /* the login timeout; after the login, the next keepalive probe */
     struct ssh_alive alive;
+    struct ssh_nagle nagle;
     uint32_t unknown; /* number of messages of unknown type received before the login */
 
     struct list asked;   /* our global requests that have no reply yet */
@@ -240,7 +254,9 @@ struct ssh_channel {
     bool emit_failed;
 
     /* Closing. Either side may send its close message in any input or output state. */
-    bool finishing; /* the channel closes after our EOF; received data is discarded */
+    bool finishing;    /* the channel closes after our EOF; received data is discarded */
+    uint32_t drain_ms; /* see ssh_channel_limit_drain; 0 means no limit */
+    struct timer drain_timer;
     bool close_sent;
     bool close_received;
     enum rc why; /* the result that is passed to the protocol layer's close */
@@ -274,6 +290,11 @@ static inline bool ssh_is_over(const struct ssh_session *s)
     return s->phase >= PHASE_ENDING;
 }
 
+static inline bool ssh_peer_is_moat(const struct ssh_session *s)
+{
+    return !s->role || slice_has_prefix(slice_str(s->facts.version), SLICE_LIT(SSH_PRODUCT));
+}
+
 /* exchange.c */
 /* Store the algorithm lists and start the first key exchange. */
 void exchange_init(struct ssh_session *s, const struct ssh_offer *offer);
@@ -294,6 +315,12 @@ void alive_opening(struct ssh_channel *c, const struct ssh_open *open);
 size_t alive_room(const struct ssh_session *s);
 /* Record that a packet with n bytes of channel data was sent. */
 void alive_sent(struct ssh_session *s, size_t n);
+
+/* nagle.c */
+void nagle_init(struct ssh_session *s);
+void nagle_fini(struct ssh_session *s);
+void nagle_received(struct ssh_session *s); /* Called after the bytes of a read were handled. */
+void nagle_blocked(struct ssh_session *s);  /* Called when a channel has used up its window. */
 
 /* request.c */
 enum rc requests_handle(struct ssh_session *s, unsigned type, struct rd *r);

@@ -11,6 +11,7 @@ lib = static_library(folder.underscorify(), files(
   'key.c',
   'krl.c',
   'mlkem.c',
+  'nagle.c',
   'packet.c',
   'pair.c',
   'pattern.c',

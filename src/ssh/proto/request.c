@@ -1,5 +1,6 @@
 #include "ssh/proto/request.h"
 
+#include "core/base/compare.h"
 #include "core/base/mem.h"
 #include "core/base/must.h"
 #include "ssh/proto/inner.h"
@@ -36,6 +37,7 @@ struct asked {
     struct list link;
     ssh_answered_fn *answered; /* NULL: forgotten */
     void *arg;
+    uint64_t sent_ns;
 };
 
 void ssh_request_send(struct ssh_session *s, const struct ssh_request *request,
@@ -54,7 +56,7 @@ void ssh_request_send(struct ssh_session *s, const struct ssh_request *request,
     if (!answered)
         return;
     struct asked *a = mem_alloc(sizeof(*a));
-    *a = (struct asked){.answered = answered, .arg = arg};
+    *a = (struct asked){.answered = answered, .arg = arg, .sent_ns = env_now_ns(s->env)};
     list_add_tail(&s->asked, &a->link);
 }
 
@@ -73,6 +75,7 @@ static bool answer_oldest(struct ssh_session *s, enum rc rc, struct slice body)
     if (!item)
         return false;
     struct asked *a = CONTAINER_OF(item, struct asked, link);
+    s->rtt_ns = min_u64(s->rtt_ns, env_now_ns(s->env) - a->sent_ns);
     if (a->answered)
         a->answered(a->arg, rc, body);
     free(a);

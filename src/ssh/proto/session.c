@@ -155,6 +155,7 @@ static void take_packet(struct ssh_session *s, struct slice *in, uint8_t plain[S
         ssh_fail(s, RC_PROTOCOL, SSH_REASON_PROTOCOL, "Bad packet length");
     if (rc != RC_OK)
         return;
+    s->nagle.had_data = payload.p[0] == MSG_CHANNEL_DATA;
     rc = dispatch(s, payload);
     if (payload.n < BULK_MIN || payload.p[0] != MSG_CHANNEL_DATA)
         share_charge(s);
@@ -233,6 +234,7 @@ static enum rc layer_feed(struct layer *l, struct slice in)
         handle_input(s, in);
     if (s->early.n > 0)
         l->below->pause(l->below, true);
+    nagle_received(s);
     return RC_OK;
 }
 
@@ -250,8 +252,10 @@ static enum rc layer_emit(struct layer *l, struct buf *out, size_t max)
     }
     if (ssh_is_over(s))
         l->below->finish(l->below);
-    if (out->n > before)
+    if (out->n > before) {
         s->alive.spoke_ns = env_now_ns(s->env);
+        s->nagle.ack_due = false;
+    }
     s->facts.bytes_out += out->n - before;
     exchange_if_due(s);
     return RC_OK;
@@ -279,6 +283,7 @@ static void layer_close(struct layer *l, enum rc why)
     ssh_session_share(s, NULL);
     timer_stop(s->env->timers, &s->soon);
     timer_stop(s->env->timers, &s->alive_timer);
+    nagle_fini(s);
     if (s->role)
         s->role->fini(s);
     ssh_packets_fini(&s->in);
@@ -311,6 +316,7 @@ struct ssh_session *session_new(const struct ssh_session_options *opt, const str
         .alive_timer.fire = on_alive_timer,
         .channels_max = opt->channels_max ? opt->channels_max : SSH_CHANNELS_MAX,
     };
+    nagle_init(s);
     list_init(&s->asked);
     list_init(&s->in_share);
     list_init(&s->sending);

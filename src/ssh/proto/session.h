@@ -75,6 +75,8 @@ struct ssh_session_ops {
     void (*notice)(void *arg, const char *line, bool show);
     /* Returns the delivery state of the underlying connection. May be NULL. */
     struct transit (*transit)(void *arg);
+    /* Makes the underlying connection acknowledge the received bytes now. May be NULL. */
+    void (*acknowledge)(void *arg);
 };
 
 /* The algorithms to offer, as comma-separated lists in order of preference

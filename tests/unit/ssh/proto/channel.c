@@ -42,6 +42,39 @@ static void a_window_grows_to_fill_a_long_way_and_no_further(void **state)
     }
 }
 
+static void a_slow_key_exchange_does_not_enlarge_the_window(void **state)
+{
+    (void)state;
+    AUTO(lab_fini) struct lab lab;
+    lab_init(&lab, 1);
+    lab.think_ns = 30 * NS_PER_MS;
+    assert_true(lab_login(&lab));
+    struct stream *s = lab_open(&lab.client, 0, 0, 8 * MIB);
+    s->stays = true;
+    LAB_UNTIL(&lab, s->got == 8 * MIB);
+    assert_int_equal(s->channel->local_window_max, SSH_WINDOW_NEAR);
+}
+
+static void a_finished_channel_is_aborted_only_if_its_data_makes_no_progress(void **state)
+{
+    (void)state;
+    AUTO(lab_fini) struct lab lab;
+    lab_init(&lab, 1);
+    lab.delay_ns = 400 * NS_PER_MS;
+    assert_true(lab_login(&lab));
+    struct stream *both[] = {lab_open(&lab.client, 0, 8 * MIB, 0),
+                             lab_open(&lab.client, 1, 8 * MIB, 0)};
+    far(both[0])->stalls = true;
+    LAB_UNTIL(&lab, both[1]->sent > 0);
+    for (size_t i = 0; i < 2; i++) {
+        ssh_channel_limit_drain(both[i]->channel, 1000);
+        both[i]->layer.below->finish(both[i]->layer.below);
+    }
+    lab_run(&lab, 10000);
+    assert_int_equal(both[0]->why, RC_CLOSED);
+    assert_true(is_whole(far(both[1])));
+}
+
 static void refusals_keep_their_codes_and_sentences_apart(void **state)
 {
     (void)state;
@@ -336,6 +369,8 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_slow_reader_costs_one_window_and_holds_up_nobody),
         cmocka_unit_test(a_window_grows_to_fill_a_long_way_and_no_further),
+        cmocka_unit_test(a_slow_key_exchange_does_not_enlarge_the_window),
+        cmocka_unit_test(a_finished_channel_is_aborted_only_if_its_data_makes_no_progress),
         cmocka_unit_test(refusals_keep_their_codes_and_sentences_apart),
         cmocka_unit_test(a_channel_is_confirmed_when_its_backend_is_there_and_stays_half_open),
         cmocka_unit_test(a_backend_may_come_after_the_opener_or_the_session_has_gone),

@@ -5,6 +5,7 @@ foreach name : [
   'kex',
   'key',
   'krl',
+  'nagle',
   'pattern',
   'private',
   'rights',
