@@ -1,10 +1,12 @@
 """One cut or slow link does not reach the clients, and the best-placed member leads."""
 
 import os
+import signal
 
-from degraded import Degraded, Member, RenewedLease, outlast_lease
+from degraded import Degraded, DegradedOverSsh, Member, RenewedLease, outlast_lease
 from full_disk import can_put
 from harness import MOAT, WAIT_S, Scratch, check, same, test, wait_for
+from metrics_page import scrape
 from previous_release import RELEASE_0_4, require
 
 VOLUME_MB = 200  # on a tmpfs, other tests' writes cannot make a disk slow and move the leader
@@ -124,3 +126,17 @@ def mixed(scratch: Scratch) -> None:
     cluster.wait_for_leader(old)
     all_serve(cluster)
     cluster.same_data()
+
+
+@test("over SSH, the leader disconnects from a suspended follower whose sshd still responds", tier="soak")
+def suspended_behind_sshd(scratch: Scratch) -> None:
+    cluster = DegradedOverSsh(scratch).start()
+    leader, follower, _ = cluster.roles()
+    active = (f'etcd_network_active_peers{{Local="{cluster.member_id(leader):x}",'
+              f'Remote="{cluster.member_id(follower):x}"}}')
+    follower.process.send_signal(signal.SIGSTOP)
+    for _ in range(15):  # more than the channel's window and the sockets' buffers
+        cluster.client(leader).put(b"large", bytes(1000000))
+    wait_for(lambda: scrape(leader.address)[active] == 0, WAIT_S, "a disconnect")
+    follower.process.send_signal(signal.SIGCONT)
+    all_serve(cluster)
