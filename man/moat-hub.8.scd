@@ -330,7 +330,7 @@ The configuration and policy apply to enrolled keys, except grants to _any_ or a
 	_HOST_ cannot be a device's name, except with that device's *--listen* port.
 
 	For an enrolled name, replace its destinations, and keep its key. The change applies to new connections; to end open ones, use *--replace*.
-	The printed command updates the device's local ports.
+	The printed command updates the device's local ports. Repeating the device's first token does not undo that.
 
 *--share*
 	Let the device use *moat-share*(1). Its guests are named _NAME_/_GUEST_.

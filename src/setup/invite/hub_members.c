@@ -3,6 +3,7 @@
 #include "core/base/fnv.h"
 #include "core/base/mem.h"
 #include "core/os/atomic_file.h"
+#include "core/text/no_proxy.h"
 #include "setup/invite/inner.h"
 #include "setup/profile/renew.h"
 #include "ssh/enrol/store.h"
@@ -25,16 +26,39 @@ static void add_url(struct texts *addresses, struct slice url, struct arena *are
         texts_add(addresses, arena, address);
 }
 
+static bool is_local(const char *address)
+{
+    struct address a;
+    return enrol_address_parse(address, &a) &&
+           no_proxy_matches(SLICE_LIT("localhost,127.0.0.0/8,0.0.0.0,::/127,::ffff:0:0/96"), a.name,
+                            a.port);
+}
+
+/* At the hub, a member's loopback address leads to a device or to a service of the hub's machine.
+ * It is therefore granted only to a client that already uses loopback. */
+static struct texts addresses_for(const struct enrol_record *r, struct texts all,
+                                  struct arena *arena)
+{
+    struct texts remote = {0};
+    for (size_t i = 0; i < r->reach.n; i++)
+        if (is_local(r->reach.v[i]))
+            return all;
+    for (size_t i = 0; i < all.n; i++)
+        if (!is_local(all.v[i]))
+            texts_add(&remote, arena, all.v[i]);
+    return remote;
+}
+
 /* A record without a cluster belongs to the one whose members it reaches. */
-static enum rc update_hub(const char *dir, const char *cluster, struct texts addresses,
-                          struct err *err)
+static enum rc update_hub(const char *dir, const char *cluster, struct texts all, struct err *err)
 {
     AUTO(mem_free_at) char *path = mem_printf("%s/" ENROL_DIR, dir);
     AUTO(enrol_store_close) struct enrol_store store = {.dir = -1};
     enum rc rc = enrol_store_open(&store, path, err);
     bool changed = false;
-    for (size_t i = 0; rc == RC_OK && addresses.n > 0 && i < store.records.n; i++) {
+    for (size_t i = 0; rc == RC_OK && all.n > 0 && i < store.records.n; i++) {
         struct enrol_record *r = &store.records.v[i];
+        struct texts addresses = addresses_for(r, all, &store.records.arena);
         size_t common = 0;
         for (size_t k = 0; k < r->reach.n; k++)
             common += texts_contain(addresses, r->reach.v[k]);

@@ -141,10 +141,9 @@ const char *device_config(const struct device *d, const char *forwards)
 }
 
 /* The configuration has a proxy's password, which only the tunnel's account may read. */
-static enum rc share_with_account(const struct device *d)
+static enum rc share_with_account(const struct device *d, const char *path)
 {
-    if (d->account.uid != 0 &&
-        (chown(d->config, 0, d->account.gid) != 0 || chmod(d->config, 0640) != 0))
+    if (d->account.uid != 0 && (chown(path, 0, d->account.gid) != 0 || chmod(path, 0640) != 0))
         return err_set(&d->s->err, RC_IO, "cannot let %s read %s: %s", d->account.name, d->config,
                        strerrordesc_np(errno));
     return RC_OK;
@@ -157,14 +156,19 @@ enum rc device_write(struct device *d, const char *forwards)
     const char *config = device_config(d, forwards);
     bool is_secret = strchr(d->token.proxy, '@');
     struct setup *s = d->s;
-    d->token.seed = d->token.enrolled = "";
+    const char *hosts = route_known_hosts(s, &d->token);
+    if (*d->text && !strstr(d->text, "HostKeyAlias " ROUTE_HUB_ALIAS)) {
+        struct tunnel_token old = d->token; /* its configuration must survive an interruption */
+        route_read_config(s, d->config, &old);
+        hosts = setup_text(s, "%s%s", hosts, tunnel_token_known_hosts(&old, &s->arena));
+    }
+    d->token.seed = "";
     tunnel_token_write_json(&d->token, &json);
     s->changed |= strcmp(config, d->text) != 0;
     d->text = config;
     /* The record comes first, because a configuration without one counts as written by hand. */
     const char *const paths[] = {d->record, d->known_hosts, d->config};
-    const struct slice texts[] = {buf_slice(&json), slice_str(route_known_hosts(s, &d->token)),
-                                  slice_str(config)};
+    const struct slice texts[] = {buf_slice(&json), slice_str(hosts), slice_str(config)};
     mode_t mask = umask(022); /* the service's account reads these files */
     enum rc rc = RC_OK;
     for (size_t i = 0; rc == RC_OK && i < ARRAY_LEN(paths); i++)
@@ -172,9 +176,9 @@ enum rc device_write(struct device *d, const char *forwards)
             &files, paths[i], texts[i],
             is_secret && paths[i] == d->config ? ATOMIC_FILE_SECRET : ATOMIC_FILE_PUBLIC, &s->err);
     umask(mask);
-    if (rc == RC_OK)
-        rc = atomic_file_set_commit(&files, &s->err);
-    return rc == RC_OK && is_secret ? share_with_account(d) : rc;
+    if (rc == RC_OK && is_secret)
+        rc = share_with_account(d, files.v[files.n - 1].part);
+    return rc == RC_OK ? atomic_file_set_commit(&files, &s->err) : rc;
 }
 
 enum rc device_delete(const struct device *d)

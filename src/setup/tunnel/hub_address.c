@@ -1,11 +1,17 @@
 #include "setup/tunnel/hub_address.h"
 
+#include "core/base/fd.h"
 #include "core/base/text.h"
 #include "core/os/atomic_file.h"
 #include "setup/node/host.h"
 #include "setup/node/ports.h"
 #include "setup/tunnel/exchange.h"
 #include "setup/tunnel/route.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <sys/stat.h>
+#include <unistd.h>
 
 #define SSH_PORT 22
 
@@ -111,6 +117,16 @@ enum rc hub_address_save(struct inviter *v)
 {
     if (!v->new_default)
         return RC_OK;
-    return atomic_file_write(default_path(v), slice_str(setup_text(v->s, "%s\n", v->new_default)),
-                             ATOMIC_FILE_PUBLIC, &v->s->err);
+    const char *path = v->hub.opt.state_dir;
+    AUTO(fd_close_at) int dir = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    struct stat st;
+    if (fstat(dir, &st) == 0 && st.st_uid != geteuid()) /* root must not follow that user's links */
+        return err_set(&v->s->err, RC_PERMISSION,
+                       "%s belongs to another user; run the command as the user who starts the hub",
+                       path);
+    AUTO(fd_close_at) int fd = atomic_file_begin(dir, "address.new");
+    if (fd >= 0 && fd_write_all(fd, slice_str(setup_text(v->s, "%s\n", v->new_default))) == RC_OK &&
+        fsync(fd) == 0 && atomic_file_commit(dir, "address.new", "address"))
+        return RC_OK;
+    return err_set(&v->s->err, RC_IO, "cannot write to %s: %s", path, strerrordesc_np(errno));
 }

@@ -168,6 +168,12 @@ static enum rc plan_forwards(struct join *j, const struct tunnel_join_options *o
 {
     struct setup *s = j->s;
     const struct tunnel_token *t = &j->token;
+    struct texts listen = opt->listen;
+    if (j->is_repeated && *t->seed && *j->device.token.enrolled) { /* a later token has priority */
+        j->token.enrolled = j->device.token.enrolled;
+        j->token.reach = j->device.token.reach;
+        listen.n = 0;
+    }
     bool offers = t->listen > 0 && !t->shares;
     const char *to = opt->to ? opt->to : current_local(j, setup_text(s, "%d", (int)t->listen));
     if (offers && !to)
@@ -178,14 +184,14 @@ static enum rc plan_forwards(struct join *j, const struct tunnel_join_options *o
     if (opt->to && !offers)
         return err_set(&s->err, RC_INVALID,
                        "--to needs a token from `moat hub invite --listen`; omit the flag");
-    if (opt->listen.n > t->reach.n)
+    if (listen.n > t->reach.n)
         return err_set(&s->err, RC_INVALID,
                        "--listen has more ports than the token has addresses to reach (%zu)",
                        t->reach.n);
     enum rc rc = offers ? parse_local(s, "to", to, &j->to) : RC_OK;
     j->forwards = offers ? setup_text(s, "RemoteForward %d %s\n", (int)t->listen, j->to) : "";
     for (size_t i = 0; rc == RC_OK && i < t->reach.n; i++) {
-        const char *local = i < opt->listen.n ? opt->listen.v[i] : current_local(j, t->reach.v[i]);
+        const char *local = i < listen.n ? listen.v[i] : current_local(j, t->reach.v[i]);
         rc = add_local_forward(
             j, local ? local : setup_text(s, "%u", tunnel_token_local_port(t, i)), t->reach.v[i]);
     }
@@ -235,14 +241,19 @@ static enum rc enrol_key(struct join *j, const struct pki_key *key, bool *is_new
 }
 
 /* A mistyped address must not cut off a device that is reachable only through its tunnel. */
-static enum rc try_new_route(struct join *j, const struct pki_key *key)
+static enum rc try_login(struct join *j, const struct pki_key *key)
 {
     const struct tunnel_token *old = &j->device.token;
-    if (strcmp(old->hub.address, j->token.hub.address) == 0 &&
-        strcmp(old->proxy, j->token.proxy) == 0)
-        return RC_OK;
+    bool is_same = strcmp(old->hub.address, j->token.hub.address) == 0 &&
+                   strcmp(old->proxy, j->token.proxy) == 0;
     enum rc rc = exchange_run(j->s, &(struct exchange){j->config, &j->token.hub, .signer = key});
-    if (rc != RC_OK)
+    if (rc == RC_CLOSED && is_same) { /* the tunnel waits for the hub */
+        setup_forget(j->s);
+        return RC_OK;
+    }
+    if (rc != RC_OK && is_same)
+        setup_advise(j->s, "Ask for a new token.");
+    else if (rc != RC_OK)
         setup_advise(j->s, "This machine keeps its route to %s.", old->hub.address);
     return rc;
 }
@@ -302,7 +313,7 @@ static enum rc enrol(struct join *j)
     if (rc == RC_OK)
         rc = device_read_key(d, is_pending ? pending : d->key, &key);
     if (rc == RC_OK)
-        rc = j->is_repeated ? try_new_route(j, key) : enrol_key(j, key, &is_new);
+        rc = j->is_repeated ? try_login(j, key) : enrol_key(j, key, &is_new);
     if (rc == RC_OK)
         rc = store_files(j);
     if (rc == RC_OK && is_pending)
@@ -402,6 +413,7 @@ enum rc tunnel_join(struct setup *s, const struct tunnel_token *token,
                     const struct tunnel_join_options *opt)
 {
     struct join j = {s, *token, .key = opt->key};
+    s->changed |= *token->enrolled != 0; /* an interrupted command may owe a restart */
     if (!*token->enrolled)
         j.token.id =
             setup_text(s, "%016" PRIx64,
@@ -449,6 +461,7 @@ enum rc tunnel_join_again(struct setup *s)
                        j.device.key);
     j.token = j.device.token;
     j.is_repeated = true;
+    s->changed |= s->options.address != NULL; /* an interrupted command may owe a restart */
     if (rc == RC_OK && s->options.address && (choose_route(&j) != RC_OK || enrol(&j) != RC_OK))
         return s->err.rc;
     return rc == RC_OK ? start(&j) : rc;

@@ -87,6 +87,11 @@ void print_invitation(struct inviter *v, const char *key_file)
                                : "Invited",
               r->name, v->token.hub.address, enrol_describe(r, &s->arena),
               r->until_s ? ", until " : "", date_text(s, r->until_s));
+    if (v->former_rights && *r->user) {
+        setup_say("This is an etcd client. If the CA's attendant can update this hub, it resets "
+                  "the destinations to the cluster's members.");
+        return;
+    }
     if (v->former_rights)
         setup_say("The device keeps its key. Its former rights were: %s.", v->former_rights);
     else if (v->is_detected)

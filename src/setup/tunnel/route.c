@@ -8,8 +8,6 @@
 #include "setup/node/host.h"
 #include "ssh/config/client.h"
 
-#define HUB_ALIAS "moat-hub"
-
 enum rc route_parse_address(struct setup *s, const char *given, unsigned port, const char **out)
 {
     char text[ADDRESS_TEXT_MAX];
@@ -72,7 +70,7 @@ static const char *hub_lines(struct setup *s, const struct token_hub *hub, const
 
 const char *route_config(struct setup *s, const struct tunnel_token *t)
 {
-    const char *text = hub_lines(s, &t->hub, HUB_ALIAS);
+    const char *text = hub_lines(s, &t->hub, ROUTE_HUB_ALIAS);
     if (text_is_set(t->inviter))
         text = setup_text(
             s, "Host " ROUTE_HUB "\n%s\nHost * !" ROUTE_HUB "\nProxyJump " ROUTE_HUB "\n%s", text,
@@ -84,5 +82,5 @@ const char *route_config(struct setup *s, const struct tunnel_token *t)
 
 const char *route_known_hosts(struct setup *s, const struct tunnel_token *t)
 {
-    return setup_text(s, HUB_ALIAS "%s", strchr(tunnel_token_known_hosts(t, &s->arena), ' '));
+    return setup_text(s, ROUTE_HUB_ALIAS "%s", strchr(tunnel_token_known_hosts(t, &s->arena), ' '));
 }

@@ -7,7 +7,8 @@
 #include "setup/tunnel/token.h"
 
 /* In a tunnel's configuration, this host is always the hub. No tunnel has a dot in its name. */
-#define ROUTE_HUB "hub.jump"
+#define ROUTE_HUB       "hub.jump"
+#define ROUTE_HUB_ALIAS "moat-hub" /* in known_hosts */
 
 /* Convert HOST[:PORT] to a canonical HOST:PORT. `port` is the default. */
 MUST_USE enum rc route_parse_address(struct setup *s, const char *given, unsigned port,

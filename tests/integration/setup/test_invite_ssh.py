@@ -216,7 +216,7 @@ def roots_hub(scratch):
     cluster = Local(scratch, "moat-tunnel").form(1)
     lab = cluster.lab
     lab.sh(f"moat join {cluster.invite('--user ops --root')}")
-    for _ in range(3):
+    for _ in range(4):
         lab.sh(f"moat invite {APP} --ssh --ca-dir {CA} --address 127.0.0.1 --no-wait")
     lab.sh("moat hub invite plain --reach 127.0.0.1:2379,127.0.0.1:9")
     wait_for(lambda: "members-changed" in cluster.sh(f"ls {CA}"), WAIT_S, "the attendant's signal")
@@ -224,9 +224,11 @@ def roots_hub(scratch):
     edit("app", reach=[former])
     edit("app-2", reach=[current, former], cluster="")
     edit("app-3", reach=[former], cluster="another")
+    edit("app-4", reach=["remote.test:2379"])  # never gains a loopback address
     lab.sh("moat join --renew")
-    same({name: r["reach"] for name, r in records().items()},
-         {"app": [current], "app-2": [current], "app-3": [former], "plain": [current, former]})
+    same({name: r.get("reach") for name, r in records().items()},
+         {"app": [current], "app-2": [current], "app-3": [former], "app-4": None,
+          "plain": [current, former]})
 
 
 @test("a client enrols through a proxy and changes the hub's address, and sshd's port is refused")

@@ -83,7 +83,8 @@ def changed_reach(scratch):
     lab = Fleet(scratch).open()
     lab.join(lab.invite("web --listen 8001"), "--to 80")
     lab.join(lab.invite("db --listen 8002"), "--to 81")
-    lab.join(lab.invite("ops --reach web --listen 8003 --publish"), "--listen 9000 --to 81")
+    first = lab.invite("ops --reach web --listen 8003 --publish")
+    lab.join(first, "--listen 9000 --to 81")
     key = records()["ops"]["key"]
     inviting, joining = blocks(PAGE, "Change what a visitor reaches")
     token = re.search(r"moat2\.\S+", lab.sh(inviting.text))[0]
@@ -91,11 +92,15 @@ def changed_reach(scratch):
     lab.fails(f"moat join {token} --dir other", "whose key is not in", "--replace")
     lab.start(joining.text.replace("TOKEN", token + " --dir ops").strip(), "ann").logs(JOINED)
     same([ask(9000), ask(8002), ask(8003)], [b"a", b"b", b"b"])
+    lab.join(first, "--listen 9000 --to 81")
+    same([ask(9000), ask(8002), ask(8003)], [b"a", b"b", b"b"])
     lab.fails("moat hub invite ops --reach db --listen 8004", "is taken", user="root")
     lab.invite("ops --reach db")
     wait_for(lambda: ask(9000) == b"", WAIT_S, "the refusal")
     same([ask(8002), records()["ops"]["key"]], [b"b", key])
-    lab.join(lab.invite("ops --replace"), "--to 80")
+    second = lab.invite("ops --replace")
+    lab.fails(f"moat join {first} --dir ops --to 81", "revoked or replaced")
+    lab.join(second, "--to 80")
     lab.fails(f"moat join {token} --dir ops", "whose key")
 
 

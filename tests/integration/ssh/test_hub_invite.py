@@ -127,6 +127,9 @@ def defaults(scratch):
     same(records()["ops"]["reach"], ["web", "db.test:5432"])
     lab.write("/var/lib/moat-hub/address", "a b")
     lab.fails("moat hub invite db --replace", "/address; set it with --address", user="root")
+    lab.sh("chown ann /var/lib/moat-hub")
+    lab.fails("moat hub invite db --replace --address hub", "belongs to another user", user="root")
+    same(lab.sh("cat /var/lib/moat-hub/address"), "a b")
 
 
 @test("a refused invitation starts no hub, and the printed commands stop and start one")
