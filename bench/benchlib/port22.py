@@ -6,6 +6,7 @@ failover's figure is that of the slowest of four clients: a new `moat ctl put`, 
 member that is switched off, except for the new etcdctl. That member is the leader in every other round.
 """
 import importlib
+import os
 import sys
 import time
 from concurrent.futures import ThreadPoolExecutor
@@ -13,12 +14,11 @@ from pathlib import Path
 from typing import Any, List, Tuple
 
 MEMBERS = ("one", "two", "three")
-ETCDCTL = 'eval "$(moat ctl env)"; /run/lab/peers/etcd-3.4/etcdctl'
+ETCDCTL = "env $(moat ctl env | sed s/^export//) /run/lab/peers/etcd-3.4/etcdctl"
 
 
 def fixture(name: str) -> Any:
     """Import a module of the integration tests."""
-    sys.path.append(str(Path(__file__).resolve().parents[2] / "tests/integration/lib"))
     return importlib.import_module(name)
 
 
@@ -28,7 +28,8 @@ def fail_over(site: Any, leader: str) -> float:
     token = fixture("invited").tokens_of(site.start("one", "moat invite --user app --root"), 1)[0]
     lab.sh(f"moat join {token}")
     lab.sh("sed -i '/10.0.0.1:/d; /^endpoints:/a\\  - https://10.0.0.1:2379' .config/moat/client.yaml")
-    lab.start("moat join --ssh --listen 12379", PATH="/run/host").logs("The ports are open")
+    # Without systemctl in PATH, the forwarder stays in the foreground.
+    lab.start("env PATH=/run/host moat join --ssh --listen 12379").logs("The ports are open")
     lab.sh(f"moat ctl move-leader $(moat ctl member list | grep ' {leader},' | cut -d, -f1)")
     lab.sh("moat ctl put key before")
     watches = [lab.start(f"{ctl} watch --rev 1 key") for ctl in ("moat ctl", ETCDCTL)]
@@ -45,6 +46,8 @@ def fail_over(site: Any, leader: str) -> float:
 
 def measure_over_ssh(moat: str, rounds: int) -> List[Tuple[float, float]]:
     """Return the seconds of the setup and of the failover in each round."""
+    os.chdir(Path(__file__).resolve().parents[2])  # the fixtures look for build/ here
+    sys.path.append(os.path.abspath("tests/integration/lib"))
     harness = fixture("harness")
     results = []
     try:

@@ -346,7 +346,7 @@ static void begin_run(struct survey *s, enum survey_depth depth)
     s->begun_ns = blocking_now_ns(); /* after the CAs have been loaded, which can be slow */
     s->shared.deadline_ns =
         blocking_deadline(s->opt.connect.timeout_ms ? s->opt.connect.timeout_ms
-                                                    : SURVEY_TIMEOUT_MS * (s->routed ? 2 : 1));
+                                                    : SURVEY_TIMEOUT_MS * (s->routed ? 2UL : 1UL));
 }
 
 static void end_run(struct survey *s)

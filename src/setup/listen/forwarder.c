@@ -22,6 +22,7 @@ struct forwarder {
     size_t accepted;
     struct log_window dropped;
     struct list pending;
+    bool rerouted; /* the directory has switched between SSH and direct connections */
 };
 
 /* A connection that has no member yet. As in RFC 8305, the next member is dialed when the previous
@@ -131,7 +132,9 @@ static void reload(struct timer *t)
     struct forwarder *f = CONTAINER_OF(t, struct forwarder, reload);
     struct profile now = {0};
     enum rc rc = profile_read(&now, f->profile.dir, NULL);
-    if (rc == RC_NOT_FOUND || (rc == RC_OK && strcmp(now.listen, f->profile.listen) != 0))
+    f->rerouted |= rc == RC_OK && now.routed != f->profile.routed;
+    if (rc == RC_NOT_FOUND || f->rerouted ||
+        (rc == RC_OK && strcmp(now.listen, f->profile.listen) != 0))
         daemon_stop(&f->daemon);
     profile_fini(rc == RC_OK ? &f->profile : &now);
     if (rc == RC_OK)
@@ -185,6 +188,9 @@ enum rc forwarder_run(const char *dir, struct err *err)
                      f.profile.dir);
     if (rc == RC_OK)
         rc = daemon_run(&f.daemon, &opt, err);
+    if (rc == RC_OK && f.rerouted) /* systemd restarts a unit that has failed */
+        rc = err_set(err, RC_CLOSED, "the route of %s has changed; start the forwarder again",
+                     f.profile.dir);
     profile_fini(&f.profile);
     return rc;
 }

@@ -194,7 +194,7 @@ static bool is_enrolled(struct user_join *c, bool marked)
         return false;
     if (marked)
         return slice_has_prefix(buf_slice(&pending), SLICE_LIT(USED_MARK));
-    return atomic_file_read(p.key, &key, NULL) == RC_OK &&
+    return (p.routed || !p.settings.ssh_route) && atomic_file_read(p.key, &key, NULL) == RC_OK &&
            slice_eq(buf_slice(&key), buf_slice(&pending));
 }
 

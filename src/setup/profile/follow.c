@@ -14,11 +14,13 @@ void follow_renew(const char *dir)
     struct renew_result result = {0};
     if (access(route, F_OK) == 0 && access(dir, W_OK) == 0)
         (void)!renew_dir(dir, FOLLOW_RENEW_MS, &result, &(struct err){0});
+    if (result.rotating && result.state == RENEW_RENEWED) /* confirm the new certificate */
+        (void)!renew_dir(dir, FOLLOW_RENEW_MS, &result, &(struct err){0});
 }
 
 void follow_route(const struct profile *p, struct bastion_options *ssh)
 {
-    ssh->fails_over = p->routed && p->settings.endpoints_n > 1;
+    ssh->fails_over = p->routed; /* members may be added while the program runs */
     ssh->refresh = p->routed ? follow_renew : NULL;
     ssh->refresh_dir = p->dir;
 }

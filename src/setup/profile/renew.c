@@ -337,6 +337,12 @@ static enum rc take_route(const struct visit *v, struct err *rejected, struct er
     return RC_OK;
 }
 
+static bool offers_route(const struct visit *v)
+{
+    struct route route;
+    return route_parse(v->offered, v->arena, &route, NULL) == RC_OK && route.active;
+}
+
 /* A denial is normal: the user loses access to the key once the attendant has read it. */
 static enum rc confirm_rotation(struct visit *v, struct slice cert, struct err *err)
 {
@@ -465,6 +471,7 @@ static enum rc renew_on(const struct profile *p, struct blocking_loop *loop, uin
                                  .due = late_s >= 0,
                                  .rotating = stage == STAGE_OLD_CERT && rejected.rc == RC_OK,
                                  .endpoints_changed = changed,
+                                 .has_route = offers_route(&v),
                                  .until_s = life.to_s};
     describe(p, &life, &rejected, out);
     return RC_OK;
@@ -526,7 +533,12 @@ enum rc renew_moved_dir(const char *dir, const struct slice *endpoints, size_t n
         return rc;
     p.settings.endpoints = endpoints;
     p.settings.endpoints_n = n;
-    rc = renew_by(&p, p.ssh.url, RENEW_TIMEOUT_MS, out, err);
+    struct err why = {0};
+    rc = renew_by(&p, p.ssh.url, RENEW_TIMEOUT_MS, out, &why);
+    /* The cluster may have been restored from a backup that is older than its route. */
+    if (rc != RC_OK && (!p.routed || renew_by(&p, NULL, FOLLOW_RENEW_MS, out, &why) != RC_OK))
+        return err_set(err, rc, "%s", why.text);
+    rc = rc != RC_OK && !out->has_route ? profile_use_route(p.dir, false, err) : RC_OK;
     if (rc != RC_OK || out->endpoints_changed) /* the member list has been stored */
         return rc;
     out->endpoints_changed = true;

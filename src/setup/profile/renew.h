@@ -31,6 +31,7 @@ struct renew_result {
     bool due;      /* the certificate, after this call, is old enough to be renewed */
     bool rotating; /* call again soon, to fetch or to confirm the certificate from a new CA */
     bool endpoints_changed;
+    bool has_route;          /* the cluster publishes an active SSH route */
     int64_t until_s;         /* expiry of the certificate after this call */
     char text[ERR_TEXT_MAX]; /* one line for the user that describes the state */
 };

@@ -207,6 +207,7 @@ class Site:
                 f"--mount-proc sh /run/lab/boot {name} {self.address(name)}")
         for name in names:
             self.sshd[name].logs("Server listening")
+        self.lab.sh("ip neighbour flush dev lan")  # a lookup from before the boot may be about to fail
 
     def log(self, *names):
         """The journal of these hosts, or the end of every journal."""

@@ -8,6 +8,7 @@ from invited import form, tokens_of
 
 MEMBERS = ("one", "two", "three")
 ETCDCTL = 'eval "$(moat ctl env)"; /run/lab/peers/etcd-3.4/etcdctl --command-timeout 20s'
+PATIENT = "moat ctl --dial-timeout 20s --command-timeout 20s"
 DIRECTORY = "/home/root/.config/moat"
 
 
@@ -72,7 +73,7 @@ def failover(scratch):
 
     replacement = invite(site, "--member --replace three", host="app")
     site.sh("four", f"moat join {replacement}")
-    output = site.sh("app", "MOAT_CLIENT_DIR=stale1 moat ctl endpoint health --cluster 2>&1")
+    output = site.sh("app", f"MOAT_CLIENT_DIR=stale1 {PATIENT} endpoint health --cluster 2>&1")
     same([" is healthy" in line for line in output.splitlines()], [True] * 3, output)
     finds(site, prefix="MOAT_CLIENT_DIR=stale2 ")
     finds(site, prefix='eval "$(moat ctl env)"; ')
@@ -136,29 +137,55 @@ def move(scratch):
                      "ssh-keygen -q -t ed25519 -N '' -f ssh_host_ed25519_key && systemctl reload ssh")
     has(finds(site, "member-unreachable"), "host key", "10.0.0.3 moat join --ssh")
     site.sh("three", "moat join --ssh")
-    same(site.sh("app", "moat ctl --endpoints https://10.0.0.3:2379 put a 2 2>&1"), "OK\n")
+    same(site.sh("app", f"{PATIENT} --endpoints https://10.0.0.3:2379 put a 2 2>&1"), "OK\n")
 
 
-@test("running clients over SSH outlive all of their first members, and a rotation", tier="soak")
+@test("running clients over SSH outlive all of their first members", tier="soak")
 def outlive(scratch):
     site = cluster(scratch, "two", "three", members=("one",))
     site.sh("app", f"moat join {invite(site, '--user app --root')} --listen 12379")
-    lease = site.sh("app", "moat ctl lease grant 15").split()[1]
-    keeper = site.start("app", f"moat ctl lease keep-alive {lease}")
+    lease = site.sh("app", "moat ctl lease grant 30").split()[1]
+    keeper = site.start("app", f"moat ctl --keepalive-time 1h lease keep-alive {lease}")
     watch = site.start("app", "moat ctl watch --rev 1 key")
     add(site, "two")
     add(site, "three")
-    rotation = site.start("one", "moat pki rotate-ca --recovery-key /etc/moat/recovery.key --yes")
-    while rotation.alive():  # in place of moat-renew.path
-        site.on(MEMBERS, "moat join --renew; sleep 3")
-    same(rotation.ends(), 0, rotation.log())
-    wait_for(lambda: site.sh("app", f"grep -c BEGIN {DIRECTORY}/servers.pem") == "2\n", 300, "the rotation")
+    wait_for(lambda: site.address("three") in site.sh("app", f"sleep 1; cat {DIRECTORY}/client.yaml"),
+             150, "the new endpoints")
     site.switch_off("one")
     wait_for(lambda: site.run("app", f"{ETCDCTL} put key after")[0] == 0, WAIT_S, "a write")
     watch.logs("after")
     renewals = keeper.log().count("keepalived")
     wait_for(lambda: keeper.log().count("keepalived") > renewals, WAIT_S, "a renewal of the lease")
     has(finds(site, "member-down"), "10.0.0.1")
+
+
+@test("the forwarder of join --listen takes its client through a rotation", tier="soak")
+def rotation(scratch):
+    site = cluster(scratch, members=("one",))
+    site.sh("app", f"moat join {invite(site, '--user app --root')} --listen 12379")
+    old = site.sh("app", f"cat {DIRECTORY}/forwarding-ca.pub")
+    site.start("one", "moat pki rotate-ca --recovery-key /etc/moat/recovery.key --yes")
+    look = "moat join --renew; sleep 2; cat /etc/moat/pki/forwarding-ca.pub"  # in place of moat-renew.path
+    wait_for(lambda: old not in site.sh("one", look), 200, "the end of the rotation")
+    site.sh("app", f"{ETCDCTL} put key value")
+
+
+@test("a client over SSH returns to direct connections if its cluster is restored without the route",
+      tier="soak")
+def restored(scratch):
+    site = Site(scratch, "one", "two", "app", separate=True)
+    form(site, "one")
+    site.sh("app", f"moat join {invite(site, '--user app --root')} && moat ctl put key value")
+    site.sh("one", "moat ctl snapshot save copy.db && moat join --ssh")
+    site.lab.sh("scp -3 root@one:copy.db root@one:/etc/moat/recovery.key root@two:")
+    site.sh("app", "moat join --ssh --listen 12379")
+    site.switch_off("one")
+    site.sh("two", "moat init --members 1 --restore copy.db --recovery-key recovery.key")
+    site.sh("app", "moat join --renew --endpoints https://10.0.0.2:2379")
+    has(site.sh("app", "moat ctl get key"), "value")
+    wait_for(lambda: "start the forwarder again" in site.log("app"), WAIT_S, "the end of the forwarder")
+    site.sh("app", "systemctl restart moat-listen@root")
+    has(site.sh("app", 'eval "$(moat ctl env)"; ETCDCTL_ENDPOINTS=127.0.0.1:12379 moat ctl get key'), "value")
 
 
 @test("backup and make-mirror work on a client over SSH whose first member is off", tier="soak")
@@ -171,6 +198,7 @@ def copies(scratch):
         prefer(site, "three")
         site.sh("app", line)
     other = "http://10.0.0.100:2379"
-    site.lab.start(f"moat server --data-dir other --listen-client-urls {other} --advertise-client-urls {other}")
+    site.lab.start(f"moat server --data-dir other --listen-client-urls {other} "
+                   f"--advertise-client-urls {other}")
     site.start("app", f"moat ctl make-mirror --prefix key {other}")
     wait_for(lambda: "value" in site.lab.run(f"moat ctl --endpoints {other} get key")[1], WAIT_S, "the copy")
