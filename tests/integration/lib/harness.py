@@ -117,6 +117,7 @@ class Scratch:
         self.mounts = []
         self.servers = []
         self.keep = False
+        self.over_ssh = False  # see routes.py
 
     def __enter__(self):
         return self

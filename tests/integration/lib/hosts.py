@@ -17,12 +17,14 @@ keys, and Debian's sshd_config. Only /etc/hosts is shared.
 """
 
 import os
+import re
 import shlex
 import shutil
 from pathlib import Path
 
 from harness import MOAT, WAIT_S, same, wait_for
 from howto import Shell
+from processes import family
 from sshd import newer_sshd_settings
 from sshlab import DISK, HOST_KEY, OPENSSH, Lab
 
@@ -35,7 +37,7 @@ if [ ! -d $disk ]; then
     cp -a /etc /home $disk
     cp -a /var/lib $disk/var
     ln -sf /run/shared/hosts $disk/etc/hosts
-    rm -r $disk/etc/ssh
+    rm -r $disk/etc/ssh $disk/home/root/.ssh/id_*
     cp -a /run/lab/stock/. $disk/etc
     for kind in ecdsa ed25519; do ssh-keygen -q -t $kind -N '' -f $disk/etc/ssh/ssh_host_${{kind}}_key; done
     echo "$1 $(cat $disk{HOST_KEY}.pub)" >>/etc/ssh/ssh_known_hosts
@@ -96,6 +98,8 @@ class Site:
         self.lab = lab = Lab(scratch, "moat", "prometheus", "moat-ca", "postgres", "moat-backup",
                              "moat-backup-drill", "etcd")
         self.names = names
+        self.over_ssh = scratch.over_ssh
+        separate = separate or self.over_ssh
         self.sshd = {}  # each host's first process, whose log() is that of sshd since the last boot
         scratch.servers.append(self)
         lab.needs("nsenter", "runuser", "curl", "jq")
@@ -125,15 +129,27 @@ class Site:
 
     def start(self, name, line):
         """Start a line on a host, beside the test."""
-        return self.lab.start(f"ssh root@{name} {shlex.quote(line)}")
+        return self.lab.start(self._command(name, line))
 
     def run(self, name, line):
         """Run a line on a host. Return (status, standard output, standard error)."""
-        return self.lab.run(f"ssh root@{name} {shlex.quote(line)}")
+        return self.lab.run(self._command(name, line))
 
     def sh(self, name, line):
         """Run a line that must succeed on a host. Return its standard output."""
-        return self.lab.sh(f"ssh root@{name} {shlex.quote(line)}")
+        return self.lab.sh(self._command(name, line))
+
+    def routed(self, line, directory):
+        """In a test through sshd, add --ssh to a `moat init` that creates a cluster in this directory."""
+        plan = Path(directory, "setup.json")
+        if not self.over_ssh or "moat init" not in line or "--restore" in line:
+            return line
+        is_done = plan.exists() and '"done"' in plan.read_text("utf-8")
+        return line if is_done else re.sub(r"moat init(?= |$)", "moat init --ssh", line, flags=re.M)
+
+    def first_pid(self, name):
+        """The host's first process, as the test sees it."""
+        return family(self.sshd[name].process.pid)[1]
 
     def address(self, name):
         """The address with which the host boots."""
@@ -162,6 +178,11 @@ class Site:
         self._switch_on(names)
         self.on(names, "for unit in $(ls /run/host | sed -n 's/[.]enabled$//p' | sort); do "
                        "systemctl start $unit || true; done")
+
+    def _command(self, name, line):
+        if name in self.names:
+            line = self.routed(line, f"{DISK}/{self.address(name)}/etc/moat")
+        return f"ssh root@{name} {shlex.quote(line)}"
 
     def _number(self, name):
         return self.names.index(name) + 1
@@ -194,6 +215,8 @@ class Site:
         for name, text in files.items():
             self.lab.write("/run/lab/stock/" + name, text)
         os.mkdir("/run/lab/stock/ssh/ssh_config.d")
+        if self.over_ssh:
+            self.lab.write("/run/lab/stock/nftables.conf", FIREWALL)
 
     def _switch_on(self, names):
         """sshd is the first process of a host, so all processes of the host end with it."""

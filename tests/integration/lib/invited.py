@@ -9,9 +9,13 @@
 """
 
 import json
+import os
 import re
+import signal
 
 from harness import check, same, wait_for
+from processes import family
+from spread import Spread
 from sshlab import WAIT_S, Lab
 
 CA = "/home/ann/.local/state/moat/ca"
@@ -56,7 +60,8 @@ class Local:
     process = True  # makes the runner print log() after a failure
 
     def __init__(self, scratch, *users):
-        self.lab = Lab(scratch, "ann", *users)
+        self.over_ssh = scratch.over_ssh
+        self.lab = Spread(scratch) if self.over_ssh else Lab(scratch, "ann", *users)
         self.programs = []  # every command that was started; after form(), init and the joins
         self.tokens = []
         scratch.servers.append(self)
@@ -67,6 +72,14 @@ class Local:
 
     def sh(self, line, **options):
         return self.lab.sh(line, "ann", **options)
+
+    def address(self, directory=None):
+        """The address of the member in this directory, or of the first member."""
+        return self.lab.address(directory) if self.over_ssh else "127.0.0.1"
+
+    def other_address(self, directory):
+        """An address to which the member in this directory can move."""
+        return self.lab.add_address(directory) if self.over_ssh else "127.0.0.2"
 
     def copy_ca(self, directory, to):
         """Copy a CA under its locks, because a running attendant replaces files."""
@@ -109,12 +122,12 @@ class Local:
     def roles(self):
         return roles(self.sh("moat ctl member list -w json"))
 
-    @staticmethod
-    def stop(*programs):
+    def stop(self, *programs):
         """Stop commands as Ctrl-C or a container runtime would. Their servers stop with them."""
         for program in programs:
             check(program.alive(), program.log())
-            program.process.terminate()
+            pid = program.process.pid
+            os.kill(family(pid)[1] if self.over_ssh else pid, signal.SIGTERM)  # nsenter passes on no signal
         for program in programs:
             same(program.ends(), 0, program.log())
 

@@ -1,9 +1,8 @@
 """Follows the pages on quorum loss and on members files on the hosts of a hosts.Site."""
 
 import re
-import shutil
 
-from howto import CHECKOUT, blocks
+from howto import blocks
 from invited import suggested
 
 REPLACE, MEMBERS_FILE = "docs/howto/replace-a-member.md", "docs/howto/members-file.md"
@@ -13,8 +12,8 @@ UNITS = "/etc/systemd/system"
 
 def take_newest(site, hosts, report, compare):
     """Run the two commands, and the `take` that they print. Return its host and its output."""
-    site.lab.sh(f"mkdir -p {UNITS}")
-    shutil.copy(CHECKOUT / "debian/moat.service", UNITS)
+    for host in hosts:
+        site.sh(host, f"install -D -m 644 -t {UNITS} /run/lab/checkout/debian/moat.service")
     site.on(hosts, report)
     for host in hosts:
         site.shell.sh(f"scp root@{host}:{host}.report .")

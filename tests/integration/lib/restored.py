@@ -3,6 +3,8 @@
 Each member has its own --dir in ann's home: "old" before the loss, and "new" after it.
 """
 
+import re
+
 from harness import has, same
 from init_site import RUNNING
 from invited import Local, tokens_in, tokens_of
@@ -45,8 +47,15 @@ class Lost(Local):
     def restore(self, options="", members=1):
         return self.grow(f"{RESTORE} {options}", "new", members)
 
+    def renewal(self, client):
+        """Through sshd, the restored members are on other hosts, so clients need the printed command."""
+        printed = re.findall("moat join --renew .*--ssh-route .*", "".join(p.log() for p in self.programs))
+        return f"{printed[-1] if printed else 'moat join --renew'} --dir {client}"
+
     def serves(self, client="app", moat="moat"):
+        if self.over_ssh:
+            self.sh(self.renewal(client))
         same(self.sh(f"{moat} ctl get /app/key --print-value-only", MOAT_CLIENT_DIR=client), "first\n")
 
     def refuses(self, client):
-        has(self.fails("moat join --renew --dir " + client), "revoked")
+        has(self.fails(self.renewal(client)), "revoked")

@@ -10,6 +10,7 @@ from certificates import Certificates
 from harness import check, has, peer, same, test, wait_for
 from hosts import Site
 from howto import blocks
+from routes import both_routes
 
 AS_WRITER = "runuser -u moat-backup -- env HOME=/home/moat-backup moat ctl"
 
@@ -79,8 +80,9 @@ def restore_lost_machines(site, bucket):
     wait_for(lambda: "revoked" in site.lab.run(asks)[2], 60, "the revocation")
 
 
-@test("backup-and-restore: enrolment, a drill, an undo, new endpoints, lost data and machines, and age",
-      tier="ci")
+@both_routes(
+    "backup-and-restore: enrolment, a drill, an undo, new endpoints, lost data and machines, and age",
+    tier="ci")
 def page(scratch):
     site = Site(scratch, *MEMBERS)
     bucket = buckets.Mock(scratch)

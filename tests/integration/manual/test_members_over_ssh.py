@@ -1,4 +1,4 @@
-"""--ssh-url 'user@%h' against OpenSSH's sshd, on hosts that were prepared by hand, and members behind a hub."""
+"""--ssh-url 'user@%h' against OpenSSH's sshd, on hosts prepared by hand, and members behind a hub."""
 
 import json
 import re

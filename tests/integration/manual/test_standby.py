@@ -12,6 +12,7 @@ from howto import blocks
 from init_site import BACKUP, MEMBERS, RUNNING, Reader, finds, members, voters
 from invited import CA, Local, form, tokens_in
 from proxies import ask
+from routes import both_routes
 from watching import Stream
 
 PAGE = "docs/howto/standby.md"
@@ -111,7 +112,7 @@ def invitation(cluster, options):
     return json.loads(out)["standby"], json.loads(out)["token"], err
 
 
-@test("the status page and doctor recognize a standby, and its replacement stays a standby")
+@both_routes("the status page and doctor recognize a standby, and its replacement stays a standby")
 def replacement(scratch):
     cluster = Local(scratch).form(1)
     standby = add_standby(cluster, cluster.invite("--member --standby"))
@@ -190,7 +191,7 @@ def lose_first_site(site):
     site.on(MEMBERS, "systemctl stop moat-ca && kill -KILL $(cat /run/host/moat.pid) || true")
 
 
-@test("standby: the cluster moves to the second site", tier="ci")
+@both_routes("standby: the cluster moves to the second site", tier="ci")
 def planned_move(scratch):
     site, reader = two_sites(scratch)
     start_backup(site)
@@ -211,7 +212,7 @@ def planned_move(scratch):
     wait_for(lambda: site.run("etcd-4", "moat doctor")[0] == 0, WAIT_S, "a report without findings")
 
 
-@test("standby: after a restore, doctor reports the old standby, and the page replaces it", tier="ci")
+@both_routes("standby: after a restore, doctor reports the old standby, and the page replaces it", tier="ci")
 def restored(scratch):
     site = Site(scratch, "etcd-1", "etcd-4")
     form(site, "etcd-1")
@@ -233,7 +234,7 @@ def restored(scratch):
     site.sh("etcd-4", "moat doctor >&2")
 
 
-@test("standby: the second site takes over after a disaster, and adds a member", tier="ci")
+@both_routes("standby: the second site takes over after a disaster, and adds a member", tier="ci")
 def disaster(scratch):
     site, reader = two_sites(scratch)
     copy_recovery_key(site)

@@ -13,6 +13,7 @@ from hosts import Site
 from howto import Shell, blocks
 from invited import CA, STATE, Local, form, tokens_in, tokens_of
 from mailbox_peer import MOVED, Newcomer, Unattended, clock, value_of
+from routes import both_routes
 from sshlab import WAIT_S
 
 PAGE = "docs/howto/certificates.md"
@@ -180,7 +181,8 @@ def passphrase(scratch):
     has(cluster.sh("moat pki revoke app --dir ca --passphrase-file - < phrase"), "published in the cluster")
 
 
-@test("certificates: withdrawing a token, revoking a user and rotating both CAs work as written", tier="ci")
+@both_routes("certificates: withdrawing a token, revoking a user and rotating both CAs work as written",
+             tier="ci")
 def how_to(scratch):
     site = Site(scratch, "etcd-1", "etcd-2", "etcd-3")
     form(site, "etcd-1", "etcd-2", "etcd-3")

@@ -6,6 +6,7 @@ from harness import has, same, test, wait_for
 from hosts import Site
 from init_site import RUNNING, members, voters
 from invited import Local, form, tokens_in
+from routes import both_routes
 from sshlab import DISK, WAIT_S
 
 COPY = "runs on another machine"
@@ -18,6 +19,9 @@ def clone(site, number):
     site.sh(original, "systemctl stop moat-ca && systemctl stop moat")
     site.lab.sh(f"for d in {FILES}; do to={DISK}/10.0.0.{len(site.names)}/$d && "
                 f"find $to -mindepth 1 -delete && cp -a {DISK}/10.0.0.{number}/$d/. $to || exit; done")
+    if site.over_ssh:  # a copy also has the host keys, the forwarding account and its settings
+        etc = f"{DISK}/10.0.0.{number}/etc"
+        site.sh("clone", f"cd {etc} && cp -a ssh passwd group shadow /etc && systemctl reload ssh")
 
 
 def refused(site, line, *texts):
@@ -31,8 +35,8 @@ def healthy(site, host, count):
     wait_for(lambda: site.run(host, check)[1].count("is healthy") == count, WAIT_S, f"{count} members")
 
 
-@test("a clone cannot move, replace or remove its original, and joins as a new member after leave",
-      tier="ci")
+@both_routes("a clone cannot move, replace or remove its original, and joins as a new member after leave",
+             tier="ci")
 def member(scratch):
     site = Site(scratch, "one", "two", "three", "clone")
     form(site, "one", "two", "three")
@@ -54,7 +58,7 @@ def member(scratch):
     healthy(site, "three", 4)
 
 
-@test("a clone of the CA's machine cannot move the only voter, and leave --force revokes nothing")
+@both_routes("a clone of the CA's machine cannot move the only voter, and leave --force revokes nothing")
 def with_ca(scratch):
     site = Site(scratch, "one", "clone")
     form(site, "one")

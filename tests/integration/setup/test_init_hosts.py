@@ -12,6 +12,7 @@ from howto import blocks
 from init_site import BACKUP, MEMBERS, REPLACE, SECURE, Reader, members, voters
 from invited import form, suggested, tokens_in, tokens_of
 from quorum_howto import recover_quorum
+from routes import both_routes
 
 RUNNING = "The server runs until"
 
@@ -35,7 +36,8 @@ def wipe(site, host, *paths):
     site.sh(host, f"find {' '.join(paths)} -mindepth 1 -delete")
 
 
-@test("secure-cluster, replace-a-member: the pages create, grow and repair a cluster, also without its CA")
+@both_routes(
+    "secure-cluster, replace-a-member: the pages create, grow and repair a cluster, also without its CA")
 def pages(scratch):
     site = Site(scratch, *MEMBERS, "etcd-4")
     site.on(site.names, "systemctl start moat")
@@ -73,13 +75,14 @@ def pages(scratch):
     has(site.sh("etcd-2", "moat ctl member list"), "https://10.0.0.13:2380")
 
 
-@test("secure-cluster, replace-a-member: a single server's data is adopted, restored and recovered",
-      tier="ci")
+@both_routes("secure-cluster, replace-a-member: a single server's data is adopted, restored and recovered",
+             tier="ci")
 def adopted(scratch):
     site = Site(scratch, *MEMBERS)
     site.on(MEMBERS[:2], "systemctl start moat && moat ctl --command-timeout 30s put owner $(hostname)")
     pid = site.sh("etcd-1", "cat /run/host/moat.pid")
-    has(site.run("etcd-1", "moat init")[2], "/var/lib/moat already contains data", "moat init --adopt")
+    has(site.run("etcd-1", "moat init")[2], "/var/lib/moat already contains data",
+        "moat init --ssh --adopt" if site.over_ssh else "moat init --adopt")
     same(site.sh("etcd-1", "cat /run/host/moat.pid"), pid, "the refused server was restarted")
     site.sh("etcd-1", "systemctl stop moat && chown -R root: /var/lib/moat/moat")
     site.sh("etcd-1", suggested(site.run("etcd-1", "moat init --adopt")[2], "chown ")[0])
@@ -150,7 +153,7 @@ def behind_nat(scratch):
     site.sh("etcd-1", "moat ctl endpoint health --cluster")
 
 
-@test("cloned machines with several addresses, IPv6 and host names form one cluster", tier="ci")
+@both_routes("cloned machines with several addresses, IPv6 and host names form one cluster", tier="ci")
 def addresses(scratch):
     site = Site(scratch, *MEMBERS)
     for number, host in enumerate(MEMBERS, 1):
@@ -158,7 +161,8 @@ def addresses(scratch):
                       f"ip address add 10.0.1.{number}/24 dev eth &&"
                       f"ip address add fd00::{number}/64 dev eth nodad")
     status, _, said = site.run("etcd-1", "moat init --no-wait")
-    same((status, [line.split()[4] for line in suggested(said)]), (1, ["10.0.0.1", "10.0.1.1", "127.0.0.1"]))
+    offered = [re.search(r"--address (\S+)", line)[1] for line in suggested(said)]
+    same((status, offered), (1, ["10.0.0.1", "10.0.1.1", "127.0.0.1"]))
     tokens = tokens_in(site.sh("etcd-1", "moat init --no-wait --address '[FD00:0::1]'"))
     for program in [site.start(host, f"moat join {token}") for host, token in zip(MEMBERS[1:], tokens)]:
         same(program.ends(), 0, program.log())
@@ -167,8 +171,9 @@ def addresses(scratch):
     same(sorted(m["peerURLs"][0] for m in listed), [f"https://[fd00::{n}]:2380" for n in (1, 2, 3)])
 
 
-@test("a host name that is 127.0.1.1 on its own machine, and a second address, are reached by the others",
-      tier="ci")
+@both_routes(
+    "a host name that is 127.0.1.1 on its own machine, and a second address, are reached by the others",
+    tier="ci")
 def host_names(scratch):
     site = Site(scratch, *MEMBERS)
     site.sh("etcd-1", "sed s/10.0.0.1\\ /127.0.1.1\\ / /etc/hosts >/run/host/hosts && "
@@ -190,8 +195,9 @@ def host_names(scratch):
     has(site.sh("etcd-3", "moat join --address 10.0.0.3"), "etcd-3 has moved")
 
 
-@test("root enrols a client for an account, waits for an attendant, and with --dir leaves systemd alone",
-      tier="ci")
+@both_routes(
+    "root enrols a client for an account, waits for an attendant, and with --dir leaves systemd alone",
+    tier="ci")
 def clients(scratch):
     site = Site(scratch, "etcd-1", "db")
     form(site, "etcd-1")

@@ -12,6 +12,7 @@ from pathlib import Path
 from harness import check, has, knob, same, test, wait_for
 from invited import CA, STATE, Local, tokens_in, tokens_of
 from previous_release import LATEST, require
+from routes import both_routes
 
 RUNNING = "The server runs until"
 CALLS = "fsync,fdatasync,rename,renameat,mkdir,unlink,sendto,sendmsg,writev,clone,clone3"
@@ -44,7 +45,10 @@ def reset(cluster):
     for program in cluster.programs:
         program.kill()
     cluster.programs.clear()
-    wait_for(lambda: not cluster.sh("ss -Hltn"), 30, "the servers to exit")
+    if cluster.over_ssh:
+        cluster.lab.clear()
+    else:
+        wait_for(lambda: not cluster.sh("ss -Hltn"), 30, "the servers to exit")
     for path in (STATE, "/home/ann/.config"):
         shutil.rmtree(path)
 
@@ -87,22 +91,23 @@ def stumble(cluster, line, directory, steps):
             saves = [2, 3, 2, 4, 2, 5]
 
 
-@test("init, move, join, leave and restore continue after a kill at each of their steps", tier="ci")
+@both_routes("init, move, join, leave and restore continue after a kill at each of their steps", tier="ci")
 def every_step(scratch):
     cluster = Local(scratch)
     init = "moat init --members 1 --name a --recovery-key key"
     leave = "remove stop release-ca delete-keys"
     stumble(cluster, init, "a", "plan open-store certificates prepare-store configure start").kill()
-    stumble(cluster, "moat init --address 127.0.0.2", "a", "issuer switch start clients")
+    moved = cluster.other_address("a")
+    stumble(cluster, f"moat init --address {moved}", "a", "issuer switch start clients")
     stumble(cluster, f"moat join --name b {cluster.invite('--member')}", "b", "plan request catch-up serve")
     same(cluster.roles(), {"a": "voter", "b": "voter"})
     stumble(cluster, "moat leave --yes", "b", leave)
     cluster.start(f"{killer('b', 3)} moat join --dir b --name half {cluster.invite('--member')}").ends()
     has(cluster.sh("moat leave --dir b --yes"), "half has left")
     same(cluster.roles(), {"a": "voter"})
-    cluster.sh("moat ctl put k 1 && moat ctl --endpoints 127.0.0.2:2379 snapshot save snapshot")
+    cluster.sh(f"moat ctl put k 1 && moat ctl --endpoints {moved}:2379 snapshot save snapshot")
     stumble(cluster, "moat leave --yes --force", "a", leave)
-    stumble(cluster, f"{init} --restore snapshot", "a",
+    stumble(cluster, f"{init} --restore snapshot --address {cluster.address('a')}", "a",
             "plan take-over-ca certificates restore-data configure start")
     same(cluster.sh("moat ctl get k"), "k\n1\n")
 
@@ -125,8 +130,8 @@ def released_plan(scratch):
         has(cluster.fails(f"old/{line} --members 2"), "already created with --members 1")
 
 
-@test("an init that is killed anywhere, also while it admits a member, continues when it is repeated",
-      tier="ci")
+@both_routes("an init that is killed anywhere, also while it admits a member, continues when it is repeated",
+             tier="ci")
 def init_killed(scratch):
     cluster = Local(scratch)
     line = "moat init --members 2"
@@ -160,7 +165,7 @@ def killed_before_publishing(scratch):
     cluster.sh("moat pki revoke app")
 
 
-@test("a member's join that is killed anywhere continues when it is repeated", tier="ci")
+@both_routes("a member's join that is killed anywhere continues when it is repeated", tier="ci")
 def join_killed(scratch):
     cluster = Local(scratch)
     for prefix in trials(cluster):
@@ -172,7 +177,7 @@ def join_killed(scratch):
         reset(cluster)
 
 
-@test("a client's join that is killed anywhere continues when it is repeated")
+@both_routes("a client's join that is killed anywhere continues when it is repeated")
 def client_killed(scratch):
     cluster = Local(scratch)
     cluster.init(1)

@@ -11,6 +11,7 @@ from init_site import RUNNING
 from mailbox_peer import clock
 from previous_release import LATEST, require
 from restored import RESTORE, Lost
+from routes import both_routes
 from sshlab import WAIT_S
 
 AUTHORITY = "/_moat/authority/"
@@ -26,7 +27,8 @@ def refused(cluster, line, *parts):
     cluster.sh("test ! -e new")
 
 
-@test("older data is restored with the newest revocations, without the former members and their tokens")
+@both_routes(
+    "older data is restored with the newest revocations, without the former members and their tokens")
 def whole(scratch):
     cluster = Lost(scratch).found(3)
     cluster.add_client("thief")
@@ -37,8 +39,9 @@ def whole(scratch):
     cluster.lose()
     # The first server is killed as it starts, so these lists are the ones that it would have begun with.
     cluster.lab.needs("strace")
-    cluster.fails(f"strace -f -qq -o /dev/null -e trace=execve -e inject=execve:signal=KILL "
-                  f"{RESTORE} {wanted} || exit 1")
+    first = cluster.start(f"strace -f -qq -o /dev/null -e trace=execve -e inject=execve:signal=KILL "
+                          f"-P /proc/self/exe -P /run/lab/bin/moat {RESTORE} {wanted}")
+    check(first.ends(2 * WAIT_S) != 0, first.log())
     lists = cluster.sh("for f in new/pki/*crl.pem; do openssl crl -text -in $f; done")
     for holder in ("old/pki", "old/client", "old2/pki", "old3/client", "thief"):
         has(lists, cluster.sh(f"openssl x509 -noout -serial -in {holder}/cert.pem").strip().split("=")[1])
@@ -143,7 +146,8 @@ def existing_directory(scratch):
         cluster.sh("rm -r new")
 
 
-@test("a rotation continues in the restored cluster, which can be restored again afterwards", tier="ci")
+@both_routes("a rotation continues in the restored cluster, which can be restored again afterwards",
+             tier="ci")
 def rotation(scratch):
     cluster = Lost(scratch).found()
     rotate = "moat pki rotate-ca --recovery-key recovery.key --yes --grace"
@@ -249,7 +253,8 @@ def from_etcd(scratch):
     has(cluster.fails("moat ctl put /app/key second", MOAT_CLIENT_DIR="app"), "permission denied")
 
 
-@test("a restore that is killed before a rename continues, and never becomes an empty cluster", tier="ci")
+@both_routes("a restore that is killed before a rename continues, and never becomes an empty cluster",
+             tier="ci")
 def killed(scratch):
     cluster = Lost(scratch).found()
     cluster.lab.needs("strace")

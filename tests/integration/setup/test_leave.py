@@ -7,6 +7,7 @@ from harness import check, has, same, test, wait_for
 from hosts import Site
 from invited import STATE, Local, roles, tokens_in
 from restored import Lost
+from routes import both_routes
 
 RUNNING = "The server runs until"
 
@@ -35,7 +36,7 @@ def failure(cluster, line, status=1):
     return " ".join(json.loads(out).values())
 
 
-@test("leave removes a leader and a standby, deletes their keys and keeps their data")
+@both_routes("leave removes a leader and a standby, deletes their keys and keeps their data")
 def members_leave(scratch):
     cluster = three(scratch)
     has(failure(cluster, "moat leave --dir c"), "moat leave --dir c --write-out json --yes")
@@ -66,7 +67,7 @@ def members_leave(scratch):
              "the revocation of the CA's machine")
 
 
-@test("leave needs --force to cost the quorum, and without the cluster", tier="ci")
+@both_routes("leave needs --force to cost the quorum, and without the cluster", tier="ci")
 def quorum(scratch):
     cluster = three(scratch)
     cluster.stop(cluster.programs[1])
@@ -138,7 +139,7 @@ def recovery_key(scratch):
     cluster.start(f"moat join --dir a {cluster.tokens[0]}").logs("a/ca is kept as", RUNNING)
 
 
-@test("leave --force clears the rest of a cluster that has a dead member", tier="ci")
+@both_routes("leave --force clears the rest of a cluster that has a dead member", tier="ci")
 def dead_member(scratch):
     cluster = three(scratch)
     cluster.programs[1].kill()
@@ -147,7 +148,8 @@ def dead_member(scratch):
     cluster.sh("test -s a/data/moat.old/db -a -s c/data/moat.old/db && moat pki verify --dir a/ca")
 
 
-@test("after leave, a restore finds the recovery key, and the revocations that the backup lacks")
+@both_routes("after leave, a restore finds the recovery key, and the revocations that the backup lacks",
+             ssh_tier="ci")
 def before_restore(scratch):
     cluster = Lost(scratch).found(options="")
     cluster.add_client("thief")
@@ -197,7 +199,8 @@ def json_forms(scratch):
     cluster.stop(follower)
 
 
-@test("under systemd, init, join and leave print JSON, and change nothing when they are repeated", tier="ci")
+@both_routes("under systemd, init, join and leave print JSON, and change nothing when they are repeated",
+             tier="ci", ssh_tier="ci")
 def services(scratch):
     site = Site(scratch, "one", "two")
 

@@ -6,6 +6,7 @@ import re
 from harness import check, has, same, test, wait_for
 from hosts import Site
 from invited import CA, Local, form, tokens_in
+from routes import both_routes
 from sshlab import WAIT_S
 
 ROTATE = "moat pki rotate-ca --recovery-key key --yes --grace 0"
@@ -74,8 +75,9 @@ def locked_out(scratch):
     reaches(cluster, "none")
 
 
-@test("a former CA directory is called superseded, and a new enrolment repairs both client directories",
-      tier="ci")
+@both_routes(
+    "a former CA directory is called superseded, and a new enrolment repairs both client directories",
+    tier="ci")
 def former_holder(scratch):
     site = Site(scratch, "etcd-1", "etcd-2")
     has(site.run("etcd-1", "moat invite --user app")[2], "Move to moat's CA")

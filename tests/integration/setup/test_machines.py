@@ -12,6 +12,7 @@ from harness import check, has, same, test, wait_for
 from invited import CA, STATE, Local, tokens_in
 from mailbox_peer import MOVED, PKCS8_ED25519, Newcomer, Unattended, clock, value_of
 from previous_release import LATEST, RELEASE_0_4, require
+from routes import both_routes
 from sshlab import WAIT_S
 
 URLS = "--endpoints https://127.0.0.1:2379"
@@ -50,7 +51,7 @@ def enrol(cluster, user, *directories, ca="ca"):
 
 
 def remove(cluster, member):
-    line = f"moat ctl {URLS} member remove {member}"
+    line = f"moat ctl --endpoints https://{cluster.address()}:2379 member remove {member}"
     wait_for(lambda: cluster.lab.run(line, "ann")[0] == 0, WAIT_S, member)
 
 
@@ -91,7 +92,8 @@ def one_machine(scratch):
         has(again.request(client_csr=request).answer("refused")["note"], reason)
 
 
-@test("a member is not revoked without --force; once removed, it is revoked, and doctor reports the delay")
+@both_routes(
+    "a member is not revoked without --force; once removed, it is revoked, and doctor reports the delay")
 def removed_member(scratch):
     cluster = Unattended(scratch, 3)
     gone = others(cluster, "ca")[0]

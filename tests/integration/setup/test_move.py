@@ -9,6 +9,7 @@ from hosts import Site
 from invited import CA, Local, form, suggested, tokens_in
 from previous_release import LATEST, require
 from quorum_howto import take_newest
+from routes import both_routes
 from sshlab import WAIT_S
 
 RUNNING = "The server runs until"
@@ -50,8 +51,8 @@ def local(scratch, count, options=""):
     return grow(Local(scratch), count, options)
 
 
-@test("under systemd, members with and without the CA move, whether their old address exists or not",
-      tier="soak")
+@both_routes("under systemd, members with and without the CA move, whether their old address exists or not",
+             tier="soak")
 def under_systemd(scratch):
     site = Site(scratch, "etcd-1", "etcd-2", "etcd-3")
     form(site, "etcd-1", "etcd-2", "etcd-3")
@@ -74,8 +75,8 @@ def under_systemd(scratch):
     site.sh("etcd-3", "moat join --renew && moat ctl endpoint health")
 
 
-@test("when all addresses have changed, the printed steps keep a write that the CA's member lacks",
-      tier="soak")
+@both_routes("when all addresses have changed, the printed steps keep a write that the CA's member lacks",
+             tier="soak")
 def all_changed(scratch):
     site = Site(scratch, "etcd-1", "etcd-2", "etcd-3")
     form(site, "etcd-1", "etcd-2", "etcd-3")
@@ -149,7 +150,8 @@ def refusals(scratch):
     check(standby.alive(), standby.log())
 
 
-@test("a standby follows the only voter to its new address; one of two voters does not move", tier="ci")
+@both_routes("a standby follows the only voter to its new address; one of two voters does not move",
+             tier="ci")
 def two_members(scratch):
     site = Site(scratch, "one", "two")
     form(site, "one")
@@ -172,13 +174,14 @@ def move_and_leave(cluster, *hosts):
     same(sorted(cluster.roles()), ["m1", "m2"])
 
 
-@test("a member moves to an IPv6 address and to a host name, but not to IPv4, and leaves", tier="ci")
+@both_routes("a member moves to an IPv6 address and to a host name, but not to IPv4, and leaves", tier="ci")
 def other_kinds(scratch):
     site = Site(scratch, "etcd-1", "etcd-2", "etcd-3")
     for number, name in enumerate(site.names, 1):
         site.sh(name, f"ip address add fd00::{number}/64 dev eth nodad")
     form(site, "etcd-1", "etcd-2", "etcd-3", options="--address fd00::1")
-    has(site.run("etcd-3", "moat join --address 10.0.0.3")[2], "between IPv4 and IPv6")
+    if not site.over_ssh:  # through sshd, a peer's source address does not matter
+        has(site.run("etcd-3", "moat join --address 10.0.0.3")[2], "between IPv4 and IPv6")
     site.sh("etcd-3", "ip address del fd00::3/64 dev eth && ip address add fd00::13/64 dev eth nodad")
     site.lab.write("/etc/hosts", "fd00::13 etcd.test\n", mode="a")
     for host in ("fd00::13", "etcd.test"):

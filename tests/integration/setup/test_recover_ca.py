@@ -13,6 +13,7 @@ from hosts import Site
 from invited import CA, Local, form, tokens_in
 from mailbox_peer import clock
 from previous_release import LATEST, require
+from routes import both_routes
 from sshlab import WAIT_S
 
 RUNNING = "The server runs until"
@@ -89,7 +90,7 @@ class Members(Local):
         self.fails("moat join --renew --dir gone")
 
 
-@test("a member recovers the CA from its disk after `del --prefix /`, and the former CA is refused")
+@both_routes("a member recovers the CA from its disk after `del --prefix /`, and the former CA is refused")
 def recovers(scratch):
     cluster = Members(scratch)
     token = cluster.invite("--user late --root")
@@ -107,8 +108,8 @@ def recovers(scratch):
     cluster.fails(f"moat join --dir late {token}")
     check("invite-" not in cluster.on("b", "moat ctl user list"), "the token's user remains")
     cluster.start("moat pki attend --dir lost").logs("superseded")
-    cluster.sh("cp -r app former && cp lost/issued/moat-ca/*.pem former")
-    cluster.refuses("former")
+    cluster.sh("cp -r app b/former && cp lost/issued/moat-ca/*.pem b/former")
+    cluster.refuses("b/former")
     cluster.replace_first()
     cluster.refuses("a/client")
     cluster.finish_rotation("b", "a/recovery.key", "bcd")
@@ -178,7 +179,7 @@ def moves(scratch):
     cluster.enrol("--user back", "--dir back")
 
 
-@test("a forged heartbeat only delays a recovery, which needs no quorum", tier="soak")
+@both_routes("a forged heartbeat only delays a recovery, which needs no quorum", tier="soak")
 def forged_heartbeat(scratch):
     cluster = Members(scratch)
     cluster.stored("b")
@@ -192,7 +193,7 @@ def forged_heartbeat(scratch):
     cluster.replace_first()
 
 
-@test("a recovery that is killed can be repeated, and continues a rotation", tier="ci")
+@both_routes("a recovery that is killed can be repeated, and continues a rotation", tier="ci")
 def killed(scratch):
     cluster = Members(scratch, "a")
     cluster.lab.needs("strace")
@@ -222,7 +223,7 @@ def passphrase(scratch):
     cluster.sh(f"grep ENCRYPTED {CA}/ca/tls-1/key.pem && moat pki crl --passphrase-file right")
 
 
-@test("root's recovery gives the CA to moat-ca, and starts its service", tier="ci")
+@both_routes("root's recovery gives the CA to moat-ca, and starts its service", tier="ci", ssh_tier="ci")
 def system(scratch):
     site = Site(scratch, "etcd-1", "etcd-2")
     form(site, "etcd-1", "etcd-2")
@@ -250,10 +251,11 @@ def install_new_ca(cluster):
     cluster.move_ca("b", "b/lost")
     cluster.sh("moat pki recover --dir b --recovery-key b/recovery.key --yes --force")
     cluster.replace_first()
-    cluster.refuses("gone --endpoints https://127.0.0.1:2379")  # by the new member
+    cluster.sh("cp -r gone d")  # elsewhere, a revoked client cannot learn the new member's host key
+    cluster.refuses(f"d/gone --endpoints https://{cluster.address('d')}:2379")  # by the new member
     has(cluster.fails("moat pki revoke --dir b/ca --serial abcd --force"), "the key of its CA is lost")
     cluster.on("b", "moat pki revoke root")
-    cluster.refuses("a/client --endpoints https://127.0.0.1:4980")
+    cluster.refuses(f"a/client --endpoints https://{cluster.address('b')}:4980")
     wait_for(lambda: "rotate-ca --rec" in cluster.lab.run("MOAT_CLIENT_DIR=b/client moat doctor", "ann")[1],
              WAIT_S, "doctor's reminder")
     listed = cluster.fails("moat pki rotate-ca --dir b/ca --recovery-key b/recovery.key >&2")
@@ -266,7 +268,7 @@ def install_new_ca(cluster):
     wait_for(lambda: "c-admin" not in cluster.on("b", "moat ctl user list"), WAIT_S, "the revocation")
 
 
-@test("--new-ca needs each machine's approval, keeps revocations, and ends with a rotation", tier="ci")
+@both_routes("--new-ca needs each machine's approval, keeps revocations, and ends with a rotation", tier="ci")
 def new_ca(scratch):
     cluster = Members(scratch, options="--san lb.example.org")
     cluster.stored("b")
@@ -286,7 +288,7 @@ def never_sealed(scratch):
     install_new_ca(cluster)
 
 
-@test("after seal --new-key and its approval, only the new key recovers the CA")
+@both_routes("after seal --new-key and its approval, only the new key recovers the CA")
 def new_key(scratch):
     cluster = Members(scratch, "a")
     word = re.search(r"--trust (\S+)", cluster.sh("moat pki seal --new-key"))[1]

@@ -16,6 +16,7 @@ from init_site import finds
 from invited import CA, STATE, Local, tokens_of
 from named_members import Named, context
 from previous_release import LATEST, RELEASE_0_4, require
+from routes import both_routes
 from sshlab import WAIT_S
 
 ROTATE = "moat pki rotate-ca --recovery-key key --yes"
@@ -63,7 +64,7 @@ def refused(cluster, directory):
     has(cluster.fails(f"moat join --renew --dir {directory}"), "missed a rotation", "moat invite --user")
 
 
-@test("a rotation waits for a stopped member, and fails no request of a client that renews", tier="ci")
+@both_routes("a rotation waits for a stopped member, and fails no request of a client that renews", tier="ci")
 def three_members(scratch):
     cluster = formed(scratch, 3, "app")
     cluster.sh("cp -r app stale")
@@ -78,7 +79,7 @@ def three_members(scratch):
     load = cluster.start(f"sh -c 'until [ -e stop ]; do {put('app')} || exit 1; sleep 0.1; done'")
     watch = cluster.start("moat ctl watch /app/last", MOAT_CLIENT_DIR="app")
     unconfirmed(cluster, "app")
-    has(status(cluster)["unconfirmed"][0]["from"], "ann@")
+    has(status(cluster)["unconfirmed"][0]["from"], cluster.sh("id -un").strip() + "@")
     has(cluster.sh("moat join --renew --dir app"), "renewed the certificate")
     has(cluster.sh(ROTATE), "rotation")
     finishes(cluster)
@@ -99,7 +100,9 @@ def watching(cluster, directory):
     return watch.logs("first")
 
 
-@test("a program that is connected with an old certificate delays a rotation, and --status gives its address")
+@both_routes(
+    "a program that is connected with an old certificate delays a rotation, and --status gives its address",
+    ssh_tier="ci")
 def connected(scratch):
     cluster = formed(scratch, 1, "app")
     cluster.sh("cp -r app copy")
@@ -122,7 +125,8 @@ def connected(scratch):
     following.logs("third")
 
 
-@test("--force cuts off a program with an old certificate, and doctor says what ctl says about its files")
+@both_routes(
+    "--force cuts off a program with an old certificate, and doctor says what ctl says about its files")
 def cut_off(scratch):
     cluster = formed(scratch, 1, "app")
     cluster.sh("cp -r app copy")
@@ -235,7 +239,8 @@ def bad_input(scratch):
     check(key not in cluster.sh("moat ctl role get moat-user-app"), "the key is still lent")
 
 
-@test("a rotation whose command is killed again and again finishes with one new CA for each role", tier="ci")
+@both_routes("a rotation whose command is killed again and again finishes with one new CA for each role",
+             tier="ci")
 def killed(scratch):
     cluster = formed(scratch, 1)
     draw = random.Random(1)
