@@ -28,11 +28,18 @@ struct slice membership_local_url(struct node *n)
     return slice_str(plan_url(n->s, &local, local.client_port));
 }
 
+/* An SSH login takes more round trips than the TLS handshake and the request together. */
+static uint64_t with_login_ms(const struct node *n, uint64_t timeout_ms)
+{
+    return n->plan.ssh ? 2 * timeout_ms : timeout_ms;
+}
+
 enum rc membership_call(struct node *n, const struct slice *url, struct membership_call call,
                         struct err *err)
 {
     AUTO(profile_fini) struct profile p = {0};
-    AUTO(connect_close) struct connection c = {.calls.timeout_ms = call.timeout_ms};
+    AUTO(connect_close)
+    struct connection c = {.calls.timeout_ms = with_login_ms(n, call.timeout_ms)};
     const struct slice own = slice_str(plan_url(n->s, &n->plan, n->plan.client_port));
     struct slice urls[PROFILE_ENDPOINTS_MAX] = {url ? *url : own};
     size_t others = 0;
@@ -79,7 +86,7 @@ struct membership membership_ask(struct node *n, uint64_t timeout_ms)
     struct err why = {0};
     const struct pb_member_list_request request = {.linearizable = true};
     const struct membership_call list = {METHOD_MEMBER_LIST, &request, &m.list, timeout_ms};
-    enum rc rc = renew_dir(n->client_dir, timeout_ms, &renewed, &why);
+    enum rc rc = renew_dir(n->client_dir, with_login_ms(n, timeout_ms), &renewed, &why);
     m.revoked = rc == RC_PERMISSION && strstr(why.text, "has been revoked");
     if (m.revoked || rc == RC_TIMEOUT)
         m.why = why;

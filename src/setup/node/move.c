@@ -292,16 +292,23 @@ static enum rc start(void *arg)
                    plan_url(m->s, &m->next, m->next.peer_port));
 }
 
+static enum rc update_client(struct move *m, const struct profile *p)
+{
+    const char *route = node_ssh_route(m->n).pem;
+    enum rc rc = route ? profile_set_route(p->dir, slice_str(route), &m->s->err) : RC_OK;
+    return rc == RC_OK ? profile_set_endpoints(p, m->others.v, m->others.n, &m->s->err) : rc;
+}
+
 static enum rc update_clients(void *arg)
 {
     struct move *m = arg;
     AUTO(profile_fini) struct profile shared = {0};
     if (!m->self.is_learner)
         m->others.v[m->others.n++] = slice_str(plan_url(m->s, &m->next, m->next.client_port));
-    enum rc rc = profile_set_endpoints(&m->client, m->others.v, m->others.n, &m->s->err);
+    enum rc rc = update_client(m, &m->client);
     if (rc == RC_OK && profile_read(&shared, NULL, NULL) == RC_OK &&
         strcmp(shared.settings.cluster, m->next.cluster) == 0)
-        rc = profile_set_endpoints(&shared, m->others.v, m->others.n, &m->s->err);
+        rc = update_client(m, &shared);
     (void)node_server_renew(m->n);
     return rc;
 }
