@@ -74,7 +74,8 @@ Every command is safe to repeat, even if interrupted. Concurrent commands wait f
 	It exits with 3 if another directory has taken over.
 
 	moat-ca.service runs *--copy-ssh-key* as root before each start. If /etc/moat/moat.yaml has an *ssh-url*, that option copies the
-	SSH keys and known hosts that the member uses for its own address to /run/moat-ca. The service also reads the system's ssh_config.
+	SSH keys and known hosts that the member uses for its own address to /run/moat-ca. It runs no *Match exec* command.
+	The service also reads the system's ssh_config, and connects directly if SSH fails.
 	Restart the service after you change the key, or a known-hosts file that the account *moat-ca* cannot read.
 
 *pki seal* *--recovery-key* _FILE_ [*--yes*] [*--new-key*]

@@ -27,7 +27,7 @@ const struct pb_member *departures_find(const struct pb_member_list_response *li
     return NULL;
 }
 
-static struct reply ask(struct step *s, const struct machine *m)
+static struct reply ask_through(struct step *s, struct blocking_loop *loop, const struct machine *m)
 {
     const struct pb_member *at = departures_find(&s->members, m);
     struct tls_options files = identity_options(&s->a->identity);
@@ -43,8 +43,7 @@ static struct reply ask(struct step *s, const struct machine *m)
                                        .tls = client_tls_new(&files, &(struct err){0})};
     if (!opt.tls)
         return r;
-    CA_CALLER_SCOPE;
-    AUTO(calls_fini) struct calls c = {client_new(route_loop(s), &opt), .timeout_ms = ASK_MS};
+    AUTO(calls_fini) struct calls c = {client_new(loop, &opt), .timeout_ms = ASK_MS};
     if (calls_run_in(&c, METHOD_MEMBER_LIST, &(struct pb_member_list_request){true},
                      &s->calls.arena, &r.list) != RC_OK)
         r = (struct reply){.has_vote = !calls_failed_with(&c, ETCD_NOT_SUPPORTED_FOR_LEARNER)};
@@ -52,6 +51,15 @@ static struct reply ask(struct step *s, const struct machine *m)
         r.list.header = NULL;
     client_free(c.client);
     return r;
+}
+
+/* A member whose host key is unknown here may have an open port. */
+static struct reply ask(struct step *s, const struct machine *m)
+{
+    CA_CALLER_SCOPE;
+    struct blocking_loop *loop = route_loop(s);
+    const struct reply r = ask_through(s, loop, m);
+    return r.has_vote && !r.list.header && loop != &s->a->loop ? ask_through(s, &s->a->loop, m) : r;
 }
 
 /* Count the member lists that lack the machine. */

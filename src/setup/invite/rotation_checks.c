@@ -16,22 +16,33 @@
 
 /* ---- Members ---- */
 
-enum rc rotation_diagnose(struct step *s, const struct pb_member *m, struct slice clients_of_ca,
-                          struct pb_diagnose_response *out)
+static enum rc diagnose_through(struct step *s, struct blocking_loop *loop,
+                                const struct pb_member *m, struct slice clients_of_ca,
+                                struct pb_diagnose_response *out)
 {
-    CA_CALLER_SCOPE;
     const struct tls_options files = identity_options(&s->a->identity);
     AUTO(calls_fini) struct calls c = {.timeout_ms = DIAGNOSE_MS};
     struct tls *tls = m->client_urls_n > 0 ? client_tls_new(&files, &(struct err){0}) : NULL;
     if (!tls)
         return RC_NOT_FOUND;
     c.client = client_new(
-        route_loop(s),
-        &(struct client_options){.endpoints = m->client_urls, .endpoints_n = 1, .tls = tls});
+        loop, &(struct client_options){.endpoints = m->client_urls, .endpoints_n = 1, .tls = tls});
     enum rc rc = calls_run_in(&c, METHOD_DIAGNOSE, &(struct pb_diagnose_request){clients_of_ca},
                               &s->calls.arena, out);
     client_free(c.client);
     return rc;
+}
+
+/* A member whose host key is unknown here may have an open port. */
+enum rc rotation_diagnose(struct step *s, const struct pb_member *m, struct slice clients_of_ca,
+                          struct pb_diagnose_response *out)
+{
+    CA_CALLER_SCOPE;
+    struct blocking_loop *loop = route_loop(s);
+    enum rc rc = diagnose_through(s, loop, m, clients_of_ca, out);
+    return rc == RC_OK || loop == &s->a->loop
+               ? rc
+               : diagnose_through(s, &s->a->loop, m, clients_of_ca, out);
 }
 
 /* Returns 0 if the member does not answer. */
@@ -49,7 +60,9 @@ static const char *explain_silence(struct step *s, const struct pb_member *m, un
 {
     bool runs = false;
     if (phase != ROTATION_PREPARE)
-        return step_printf(s, "does not answer at %.*s: start or remove it", (int)url.n, url.p);
+        return step_printf(
+            s, "does not answer at %.*s: start or remove it%s", (int)url.n, url.p,
+            s->a->ssh.io ? ". If it runs, restart moat-ca.service, to copy its SSH host key" : "");
     if (members_is_connected(s, m->id, &runs) != RC_OK || !runs)
         return NULL;
     return step_printf(
@@ -69,7 +82,14 @@ static const char *check_url(struct step *s, const struct ca_dir *ca, const stru
     fetch_endpoint_parse(url, &to);
     if (!to.tls)
         return NULL;
-    probe_server(route_loop(s), &to, &(struct probe_options){.host = to.host, .out = &seen});
+    const struct probe_options opt = {.host = to.host, .out = &seen};
+    struct blocking_loop *loop = route_loop(s);
+    probe_server(loop, &to, &opt);
+    if (!seen.handshake_done && loop != &s->a->loop) {
+        probe_fini(&seen);
+        seen = (struct probe){0};
+        probe_server(&s->a->loop, &to, &opt);
+    }
     if (!seen.handshake_done)
         return explain_silence(s, m, phase, url);
     if (phase == ROTATION_PREPARE)

@@ -9,13 +9,16 @@
 #include "ssh/client/url.h"
 
 #include <stdlib.h>
+#include <unistd.h>
 
 #define SSH_DIR ATTENDANT_HOME "/.ssh"
+#define READ_S  10u /* a FIFO in place of a file must not block the start of the service */
 
 struct member {
     struct setup *s;
     struct account account;
     struct tunnel_url url;
+    const char *user; /* of the URL, or "" */
     bool per_host;
     char ssh_host[ADDRESS_NAME_MAX]; /* through which the member would reach its own address */
 };
@@ -47,11 +50,17 @@ static void read_files(void *arg, struct buf *out)
     const struct member *m = arg;
     struct arena *arena = &m->s->arena;
     struct sshconf_host *host = NULL;
-    struct err *err = &m->s->err;
+    /* This process has no sandbox, so it runs no command that the account has configured. */
+    const struct sshconf_query query = {
+        .destination = setup_text(m->s, "%s%s%s", m->user, *m->user ? "@" : "", m->ssh_host),
+        .file = m->per_host ? NULL : "none",
+        .is_dry = true};
+    alarm(READ_S);
     (void)setenv("HOME", m->account.home, 1); /* NOLINT(concurrency-mt-unsafe): one thread */
-    if ((m->per_host ? tunnel_url_resolve_host(&m->url, m->ssh_host, true, arena, &host, err)
-                     : tunnel_url_resolve(&m->url, NULL, arena, &host, err)) != RC_OK)
+    if (sshconf_host_resolve(&query, arena, &host, &m->s->err) != RC_OK)
         return;
+    if (*m->url.id)
+        tunnel_use_identity(host, m->url.id, arena);
     for (const struct sshconf_host *h = host; h; h = h->jump) {
         append_known_hosts(&h->user_known_hosts, out);
         append_known_hosts(&h->global_known_hosts, out);
@@ -80,6 +89,10 @@ static enum rc write_files(const struct member *m, struct slice files)
     if (atomic_file_make_dir(SSH_DIR, &s->err) != RC_OK)
         return s->err.rc;
     put(s, SSH_DIR "/known_hosts", slice_take_until(&files, '\0'));
+    if (files.n == 0)
+        return err_set(&s->err, RC_NOT_FOUND,
+                       "cannot find the member's SSH key for moat-ca.service. Set ssh-id "
+                       "in " PLACES_SYSTEM_CONFIG ", and run: systemctl restart moat-ca");
     buf_append_str(&config,
                    "GlobalKnownHostsFile /etc/ssh/ssh_known_hosts " SSH_DIR "/known_hosts\n");
     for (unsigned k = 1; files.n > 0; k++) {
@@ -114,9 +127,10 @@ enum rc ca_ssh_copy(struct setup *s)
     if (plan_load(s, "/etc/moat", &plan, &s->err) != RC_OK ||
         tunnel_url_parse(&m.url, &s->arena, &parts, &pin, &s->err) != RC_OK)
         return s->err.rc;
+    m.user = parts.user;
     m.per_host = host_pattern_has_host(parts.addr.name);
     const char *address = plan_exists(&plan) ? plan.address : "localhost";
-    if (m.per_host && host_pattern_expand(parts.addr.name, address, m.ssh_host, &s->err) != RC_OK)
+    if (host_pattern_expand(parts.addr.name, address, m.ssh_host, &s->err) != RC_OK)
         return s->err.rc;
     if (!account_call(&m.account, read_files, &m, &files))
         return err_set(&s->err, RC_INVALID,

@@ -395,13 +395,18 @@ def switch(scratch):
         eventually(site, host, f"--endpoints https://10.0.0.{number}:2379 put a 1")
 
 
-@test("a CA's service whose SSH login fails still revokes a removed member through open ports", tier="soak")
+@test("a CA's service uses the open port of a member that refuses its login, and runs no Match exec",
+      tier="soak")
 def failed_login(scratch):
     site = prepared(scratch)
     form(site, *MEMBERS)
     has(site.run("etcd-2", "moat pki attend --copy-ssh-key")[2], "only moat-ca.service")
-    site.sh("etcd-1", "echo 'ssh-url: nobody@%h' >>/etc/moat/moat.yaml && systemctl restart moat-ca && "
-                      "test -s /run/moat-ca/ssh.json && moat ctl put greeting hello")
+    site.sh("etcd-2", "rm ~moat-peer/.ssh/authorized_keys && moat ctl put greeting hello")
+    site.sh("etcd-1", """echo 'Match exec "touch /home/moat/ran"' >~moat/.ssh/config""")
+    restart = "systemctl restart moat-ca 2>&1"
+    has(site.sh("etcd-1", f"echo 'ssh-url: nobody@%h' >>/etc/moat/moat.yaml && {restart}"), "Set ssh-id")
+    site.sh("etcd-1", f"sed -i s/nobody@/moat-peer@/ /etc/moat/moat.yaml && {restart} && "
+                      "test -s /run/moat-ca/ssh.json && test ! -e /home/moat/ran")
     removal_revokes(site, "etcd-3")
 
 
