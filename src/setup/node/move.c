@@ -138,6 +138,9 @@ static bool is_connected(struct move *m, uint64_t id)
 
 static enum rc check_quorum(struct move *m)
 {
+    if (m->client.routed) /* it may lack the host key of a newer member */
+        (void)!renew_dir(m->client.dir, CALLS_TIMEOUT_MS, &(struct renew_result){0},
+                         &(struct err){0});
     const struct other_voters others = membership_count(m->n, &m->list, m->self.id);
     size_t voters = others.count + !m->self.is_learner;
     if (others.up > voters / 2)
