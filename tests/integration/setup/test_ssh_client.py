@@ -164,7 +164,7 @@ def rotation(scratch):
     site = cluster(scratch, members=("one",))
     site.sh("app", f"moat join {invite(site, '--user app --root')} --listen 12379")
     old = site.sh("app", f"cat {DIRECTORY}/forwarding-ca.pub")
-    site.start("one", "moat pki rotate-ca --recovery-key /etc/moat/recovery.key --yes")
+    site.start("one", "moat pki rotate-ca --recovery-key /etc/moat/recovery.key --yes --grace 0s")
     look = "moat join --renew; sleep 2; cat /etc/moat/pki/forwarding-ca.pub"  # in place of moat-renew.path
     wait_for(lambda: old not in site.sh("one", look), 200, "the end of the rotation")
     site.sh("app", f"{ETCDCTL} put key value")
