@@ -28,7 +28,4 @@ remove_ssh_account()
     fi
     remove_sshd_file /etc/ssh/sshd_config.d/00-moat-forward.conf || return 0
     echo "moat: removed the account moat-forward and its settings for sshd."
-    # A socket-activated sshd exits at a reload. Its block for a deleted account has no effect.
-    [ ! -d /run/systemd/system ] || systemctl --quiet is-active ssh.socket sshd.socket ||
-        systemctl reload ssh 2>/dev/null || systemctl reload sshd 2>/dev/null || true
 }

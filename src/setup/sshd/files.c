@@ -41,14 +41,15 @@
     "    ClientAliveInterval 30\n"                                                                 \
     "    ClientAliveCountMax 4\n"
 
-/* A line with port-forwarding but no permitopen would permit both ports. */
+/* A line with port-forwarding but no permitopen would permit both ports. The directory's owner is
+ * checked because another user could create a deleted directory again, for example in /tmp. */
 #define SCRIPT_TEXT                                                                                \
     HEADER                                                                                         \
     "# Prints the authorized keys of " ROUTE_ACCOUNT                                               \
     ". A port is permitted only while the server\n"                                                \
     "# locks its file, which the server does while the port requires mutual TLS.\n"                \
     "PATH=/usr/bin:/bin\n"                                                                         \
-    "cd %s || exit\n"                                                                              \
+    "cd %s && [ -O . ] || exit\n"                                                                  \
     "permit() {\n"                                                                                 \
     "    flock -sn -E 99 0 <\"$1\"\n"                                                              \
     "    [ $? = 99 ] && printf ',permitopen=\"127.0.0.1:%%s\"' \"$2\"\n"                           \

@@ -20,6 +20,7 @@ struct sshd_listener {
     const char *const *argv; /* the program, and those of its options that are settings */
     const char *config;      /* the main configuration file */
     const char *bound;       /* the socket's "HOST:PORT", as `sshd -T` prints it */
+    struct slice all_bound;  /* the same for all sockets of the process, separated by spaces */
     const char *host;        /* an IP address at which this machine reaches the socket */
     unsigned port;
     const char *socket; /* as /proc/PID/fd shows it */
@@ -33,6 +34,7 @@ struct sshd_job {
     struct sshd_listener sshd;
     const char *drop_in; /* the text that DROP_IN should have */
     const char *before;  /* the account's settings before the change */
+    bool reloaded;
 };
 
 /* ---- listener.c ---- */

@@ -3,6 +3,7 @@
  * sshd's units reload sshd with SIGHUP. Sending that signal directly works with
  * any unit name, and without systemd. */
 #include "core/base/ip.h"
+#include "core/base/mem.h"
 #include "core/os/dir_names.h"
 #include "core/os/disk.h"
 #include "net/io/address.h"
@@ -36,7 +37,6 @@ static const char *proc_link(struct sshd_job *j, pid_t pid, const char *name)
     return setup_text(&j->s, "%s", target);
 }
 
-/* Any user can choose a process's name and title, but not its real user ID. */
 static bool is_sshd_of(struct sshd_job *j, pid_t pid, uid_t uid)
 {
     return pid > 0 && slice_has_prefix(slice_str(proc_file(j, pid, "comm")), SLICE_LIT("sshd")) &&
@@ -53,6 +53,19 @@ static bool holds(struct sshd_job *j, pid_t pid, const char *socket)
     return false;
 }
 
+/* Root runs this program, so the title is not trusted: a user chooses the name and the title of a
+ * set-user-ID process. Returns NULL unless the kernel confirms that the process runs sshd. */
+static const char *verify_program(struct sshd_job *j, pid_t pid, struct slice titled)
+{
+    AUTO(mem_free_at) char *path = realpath(arena_string(&j->s.arena, titled), NULL);
+    const char *running = proc_link(j, pid, "exe");
+    if (!path || !slice_has_suffix(slice_str(path), SLICE_LIT("/sshd")) ||
+        (strcmp(running, path) != 0 &&
+         strcmp(running, setup_text(&j->s, "%s (deleted)", path)) != 0))
+        return NULL;
+    return setup_text(&j->s, "%s", path);
+}
+
 /* The title is "sshd: /usr/sbin/sshd -D [listener] 0 of 10-100 startups". It has no quotes, so an
  * option's value extends to the next word that starts with a hyphen. */
 static bool read_title(struct sshd_job *j, struct sshd_listener *l)
@@ -63,7 +76,9 @@ static bool read_title(struct sshd_job *j, struct sshd_listener *l)
         return false;
     title = strchr(title, '/');
     struct slice rest = slice_of(title, (size_t)(end - title));
-    const char *program = arena_string(&j->s.arena, slice_take_until(&rest, ' '));
+    const char *program = verify_program(j, l->pid, slice_take_until(&rest, ' '));
+    if (!program)
+        return false;
     l->argv = tool_concat(&j->s, ARGV(program), ARGV(NULL));
     l->config = SSHCONF_SERVER_FILE;
     while (rest.n > 0) {
@@ -80,18 +95,20 @@ static bool read_title(struct sshd_job *j, struct sshd_listener *l)
     return true;
 }
 
-/* Parse a line of /proc/net/tcp or tcp6, whose addresses are words in the host's byte order. */
+/* Parse a line of /proc/net/tcp or tcp6, whose addresses are words in the host's byte order.
+ * Returns true for a listening socket that root created. */
 static bool read_socket(struct sshd_job *j, const char *line, struct sshd_listener *l)
 {
     char hex[33];
     char port[5];
     char state[3];
+    char uid[12];
     char inode[24];
     char host[IP_TEXT_MAX];
     uint32_t words[4] = {0};
-    if (sscanf(line, "%*s %32[^:]:%4s %*s %2s %*s %*s %*s %*s %*s %23s", hex, port, state, inode) !=
-            4 ||
-        strcmp(state, TCP_LISTEN_STATE) != 0)
+    if (sscanf(line, "%*s %32[^:]:%4s %*s %2s %*s %*s %*s %11s %*s %23s", hex, port, state, uid,
+               inode) != 5 ||
+        strcmp(uid, "0") != 0 || strcmp(state, TCP_LISTEN_STATE) != 0)
         return false;
     for (size_t i = 0; i < strlen(hex) / 8; i++)
         words[i] = (uint32_t)strtoul(setup_text(&j->s, "%.8s", hex + 8 * i), NULL, 16);
@@ -122,16 +139,18 @@ static bool serves_member(const struct sshd_setup *opt, struct sshd_listener *l)
 }
 
 /* Prefer the given port or port 22, and then the lowest port. */
-static void consider_sockets(struct sshd_job *j, struct sshd_listener l, const char *table)
+static void consider_sockets(struct sshd_job *j, struct sshd_listener l, const char *table,
+                             struct buf *bound)
 {
     unsigned wanted = j->opt->ssh_port ? j->opt->ssh_port : DEFAULT_PORT;
     char line[256];
     FILE *f = fopen(table, "re");
-    while (f && j->sshd.port != wanted && fgets(line, sizeof(line), f)) {
+    while (f && fgets(line, sizeof(line), f)) {
         if (!read_socket(j, line, &l) || !holds(j, l.pid, l.socket))
             continue;
+        buf_printf(bound, "%s ", l.bound);
         l.activated = l.pid != 1 && systemd_is_booted() && holds(j, 1, l.socket);
-        if (serves_member(j->opt, &l) &&
+        if (j->sshd.port != wanted && serves_member(j->opt, &l) &&
             (!j->sshd.pid || l.port == wanted || l.port < j->sshd.port))
             j->sshd = l;
     }
@@ -156,8 +175,11 @@ static bool search(struct sshd_job *j)
         struct sshd_listener l = {.pid = (pid_t)strtol(pids.v[i], NULL, 10)};
         if (!is_sshd_of(j, l.pid, 0) || !read_title(j, &l) || !is_own_daemon(j, l.pid))
             continue;
-        consider_sockets(j, l, "/proc/self/net/tcp");
-        consider_sockets(j, l, "/proc/self/net/tcp6");
+        AUTO(buf_fini) struct buf bound = {0};
+        consider_sockets(j, l, "/proc/self/net/tcp", &bound);
+        consider_sockets(j, l, "/proc/self/net/tcp6", &bound);
+        if (j->sshd.pid == l.pid)
+            j->sshd.all_bound = arena_copy(&j->s.arena, buf_slice(&bound));
     }
     return j->sshd.pid != 0;
 }
@@ -178,6 +200,30 @@ static const char *unit_name(struct sshd_job *j)
                                                      : NULL;
 }
 
+static void advise_address(struct sshd_job *j)
+{
+    const struct sshd_listener *l = &j->sshd;
+    const char *address = j->opt->address;
+    const char *place =
+        setup_text(&j->s, strchr(address, ':') ? "[%s]:%u" : "%s:%u", address, l->port);
+    if (l->activated) {
+        setup_advise(
+            &j->s,
+            "Add this line to sshd's socket unit, restart that unit, and repeat the command:");
+        setup_advise(&j->s, "  ListenStream=%s", place);
+        return;
+    }
+    const char *settings = sshd_settings(j, l->config, "root");
+    const char *family = settings ? sshd_setting(j, settings, "AddressFamily") : "";
+    bool excluded = strcmp(family, strchr(address, ':') ? "inet" : "inet6") == 0;
+    setup_advise(&j->s,
+                 "Add this line at the top of %s, check it with `sshd -t`, reload sshd, and repeat "
+                 "the command:",
+                 l->config);
+    setup_advise(&j->s, "  %s %s", excluded ? "AddressFamily" : "ListenAddress",
+                 excluded ? "any" : place);
+}
+
 static enum rc explain_absence(struct sshd_job *j)
 {
     const struct sshd_setup *opt = j->opt;
@@ -188,9 +234,7 @@ static enum rc explain_absence(struct sshd_job *j)
                        opt->ssh_port);
     }
     if (elsewhere) {
-        setup_advise(&j->s,
-                     "Add this line to %s, reload sshd, and repeat the command:", j->sshd.config);
-        setup_advise(&j->s, "  ListenAddress %s", opt->address);
+        advise_address(j);
         return err_set(&j->s.err, RC_NOT_FOUND,
                        "sshd listens on %s, not on the member's address %s", j->sshd.bound,
                        opt->address);
@@ -241,7 +285,9 @@ enum rc sshd_listener_activate(struct sshd_job *j)
         enum rc rc = systemd_run(s, ARGV("start", setup_text(s, "%s.service", unit)));
         return rc == RC_OK ? sshd_listener_find(j) : rc;
     }
-    setup_advise(s, "Run sshd as a service, and repeat the command:");
+    setup_advise(s, "First make sure that sshd_config has the same port as `systemctl cat %s`.",
+                 socket);
+    setup_advise(s, "Then run sshd as a service, and repeat the command:");
     setup_advise(s, "  systemctl disable --now %s && systemctl enable --now %s.service", socket,
                  unit);
     return err_set(&s->err, RC_UNSUPPORTED,
@@ -271,11 +317,14 @@ enum rc sshd_listener_reload(struct sshd_job *j)
     if (old.activated)
         return restart_behind_socket(j);
     const char *addresses = setup_text(&j->s, " %s ", sshd_setting(j, settings, "ListenAddress"));
-    if (!strstr(addresses, setup_text(&j->s, " %s ", old.bound))) {
+    for (struct slice rest = old.all_bound; rest.n > 0;) {
+        const char *bound = arena_string(&j->s.arena, slice_take_until(&rest, ' '));
+        if (strstr(addresses, setup_text(&j->s, " %s ", bound)))
+            continue;
         setup_advise(&j->s, "Undo that change or reload sshd yourself, and repeat the command.");
         return err_set(&j->s.err, RC_INVALID,
                        "%s has changed since sshd read it, and a reload would close %s", old.config,
-                       old.bound);
+                       bound);
     }
     if (!holds(j, old.pid, old.socket) || kill(old.pid, SIGHUP) != 0)
         return err_set(&j->s.err, RC_IO, "cannot reload sshd (pid %d); repeat the command",

@@ -69,6 +69,11 @@ enum rc sshd_policy_check(struct sshd_job *j, const char *settings)
     }
     if (!*causes)
         return RC_OK;
+    if (strstr(lines, "AllowUsers") && strchr(sshd_setting(j, settings, "AllowUsers"), '@'))
+        setup_advise(s,
+                     "The exception admits the account from every address. To limit that, use "
+                     "AllowUsers " ROUTE_ACCOUNT "@%s,NETWORK.",
+                     j->sshd.host);
     if (sshd_file_read(j, EXCEPTIONS))
         setup_advise(s, "If a Match block has this setting, append `User *,!" ROUTE_ACCOUNT
                         "` to its Match line.");

@@ -1,6 +1,5 @@
-/* The order of the steps makes every interruption safe. The account's keys come only from the
- * script, and only the drop-in, which also has the restrictions, names the script. While the
- * account exists, one of the two files says which member it belongs to. */
+/* The order of the steps makes every interruption safe: the account is created after sshd has read
+ * its restrictions, and is deleted before them. Both files say which member they belong to. */
 #include "setup/sshd/sshd.h"
 
 #include "core/base/fd.h"
@@ -12,7 +11,11 @@
 #include "setup/sshd/inner.h"
 #include "ssh/proto/key.h"
 
+#include <errno.h>
+#include <fcntl.h>
 #include <unistd.h>
+
+#define TURN_FILE "/run/moat-sshd.lock"
 
 static enum rc run(enum rc (*work)(struct sshd_job *j), struct sshd_setup *opt, struct err *err)
 {
@@ -41,6 +44,16 @@ static enum rc check_root(struct sshd_job *j)
     return err_set(&j->s.err, RC_PERMISSION,
                    "a member that uses SSH has an account and a file in " DROP_IN_DIR
                    ", and only root can change them");
+}
+
+static enum rc take_turn(struct sshd_job *j, int *lock)
+{
+    if (check_root(j) != RC_OK)
+        return j->s.err.rc;
+    *lock = open(TURN_FILE, O_RDONLY | O_CREAT | O_CLOEXEC, 0600);
+    if (*lock < 0)
+        return err_set(&j->s.err, RC_IO, "cannot create " TURN_FILE ": %s", strerrordesc_np(errno));
+    return lock_take(*lock, TURN_FILE, LOCK_EXCLUSIVE, LOCK_TURN_MS, &j->s.err);
 }
 
 /* The files of a member whose directory is gone are taken over. */
@@ -81,21 +94,21 @@ static enum rc remove_all(struct sshd_job *j)
     return is_for_member(j, DROP_IN) ? sshd_file_set(j, DROP_IN, NULL) : RC_OK;
 }
 
-static bool reload_if_running(struct sshd_job *j)
-{
-    return sshd_listener_find(j) == RC_OK && sshd_listener_reload(j) == RC_OK;
-}
-
+/* An account from an earlier command stays, and so must its restrictions. */
 static void undo(struct sshd_job *failed, const char *script, const char *drop_in)
 {
     struct sshd_job j = {.opt = failed->opt, .pki = failed->pki};
     enum rc rc = script || drop_in ? sshd_file_set(&j, KEYS_SCRIPT, script) : remove_all(&j);
-    if (rc == RC_OK && sshd_file_set(&j, DROP_IN, drop_in) == RC_OK) {
-        reload_if_running(&j);
-        setup_advise(&failed->s, "moat has undone its changes to sshd.");
-    } else {
+    if (rc == RC_OK && drop_in)
+        rc = sshd_file_set(&j, DROP_IN, drop_in);
+    if (rc == RC_OK && failed->reloaded)
+        rc = sshd_listener_find(&j) == RC_OK ? sshd_listener_reload(&j) : j.s.err.rc;
+    if (rc != RC_OK)
         setup_advise(&failed->s, "moat could not undo its changes to sshd: %s", j.s.err.text);
-    }
+    else if (script || drop_in)
+        setup_advise(&failed->s, "The account and its restrictions remain until `moat leave`.");
+    else
+        setup_advise(&failed->s, "moat has undone its changes to sshd.");
     setup_free(&j.s);
 }
 
@@ -105,12 +118,12 @@ static void undo(struct sshd_job *failed, const char *script, const char *drop_i
 static enum rc install(struct sshd_job *j, const char *script, bool *created)
 {
     struct pki_key *ca = NULL;
-    bool passed = pki_key_new(PKI_ED25519, 0, &ca, &j->s.err) == RC_OK &&
+    j->reloaded = pki_key_new(PKI_ED25519, 0, &ca, &j->s.err) == RC_OK &&
                   sshd_file_set(j, KEYS_SCRIPT, sshd_script_text(j, ca)) == RC_OK &&
-                  sshd_locks_create(j) == RC_OK && sshd_user_create(j, created) == RC_OK &&
-                  sshd_file_set(j, DROP_IN, j->drop_in) == RC_OK &&
-                  sshd_settings_check(j, j->sshd.config) == RC_OK &&
-                  sshd_listener_reload(j) == RC_OK && sshd_trial(j, ca) == RC_OK;
+                  sshd_locks_create(j) == RC_OK && sshd_file_set(j, DROP_IN, j->drop_in) == RC_OK &&
+                  sshd_listener_reload(j) == RC_OK;
+    bool passed = j->reloaded && sshd_user_create(j, created) == RC_OK &&
+                  sshd_settings_check(j, j->sshd.config) == RC_OK && sshd_trial(j, ca) == RC_OK;
     pki_key_free(ca);
     return passed ? sshd_file_set(j, KEYS_SCRIPT, script) : j->s.err.rc;
 }
@@ -120,9 +133,7 @@ static enum rc prepare(struct sshd_job *j)
     AUTO(fd_close_at) int lock = -1;
     struct sshd_setup *opt = j->opt;
     bool created = false;
-    if ((access(SSHD_DIR, W_OK) == 0 &&
-         lock_take_dir(SSHD_DIR, LOCK_TURN_MS, &lock, &j->s.err) != RC_OK) ||
-        check(j) != RC_OK)
+    if (take_turn(j, &lock) != RC_OK || check(j) != RC_OK)
         return j->s.err.rc;
     const char *old_script = sshd_file_read(j, KEYS_SCRIPT);
     const char *old_drop_in = sshd_file_read(j, DROP_IN);
@@ -148,19 +159,17 @@ static enum rc prepare(struct sshd_job *j)
     return RC_OK;
 }
 
-/* Without a reload, sshd only keeps a block for an account that no longer exists. */
+/* A reload would apply the administrator's unfinished edits, and is not needed: sshd only keeps a
+ * block for an account that no longer exists. */
 static enum rc remove_if_prepared(struct sshd_job *j)
 {
     AUTO(fd_close_at) int lock = -1;
     if (!is_for_member(j, KEYS_SCRIPT) && !is_for_member(j, DROP_IN))
         return RC_OK;
-    if (check_root(j) != RC_OK ||
-        lock_take_dir(SSHD_DIR, LOCK_TURN_MS, &lock, &j->s.err) != RC_OK || remove_all(j) != RC_OK)
+    if (take_turn(j, &lock) != RC_OK || remove_all(j) != RC_OK)
         return j->s.err.rc;
     j->opt->changed = true;
     j->opt->say("Removed the account " ROUTE_ACCOUNT ", " KEYS_SCRIPT " and " DROP_IN ".");
-    if (!reload_if_running(j))
-        j->opt->say("sshd was not reloaded: %s.", j->s.err.text);
     return RC_OK;
 }
 

@@ -9,7 +9,7 @@ from pathlib import Path
 from harness import WAIT_S, check, has, same, test, wait_for
 from hosts import Site
 from invited import suggested, tokens_in
-from sshlab import HOST_KEY, Lab, ask
+from sshlab import HOST_KEY, OPENSSH, Lab, ask
 
 CONFIG = "/etc/ssh/sshd_config"
 INCLUDE = f"Include {CONFIG}.d/*.conf"
@@ -127,6 +127,7 @@ def stopped_server(scratch):
     session.logs("administratively prohibited")
     same(plaintext.visits, 0)
     plaintext.close()
+    same(m.sh(f"chown ann {DIR}/pki; sh {SCRIPT}; chown root {DIR}/pki"), "", "keys of another owner")
     admin = m.start(f"{SSH} ann@server 'echo here; cat'").logs("here")
     has(m.sh(LEAVE), "Removed the account moat-forward")
     same(session.ends(), 255)
@@ -159,7 +160,10 @@ def policies(scratch):
 def refusals(scratch):
     m = Machine(scratch)
     m.refuses("root", "sudo", line=INIT.replace("root", "ann"), user="ann")
-    m.refuses("sshd is not running")
+    m.sh(f"cp {OPENSSH}/usr/sbin/sshd /run/other && ln -s /run/other /run/lab/sshd")
+    other = m.start("/run/lab/sshd " + m.sshd_command(INCLUDE).split(" ", 1)[1]).logs("Server listening")
+    m.refuses("sshd is not running")  # another program file has sshd's name and process title
+    other.kill()
     sshd = m.sshd(INCLUDE, "ListenAddress 127.0.0.1")
     (line,) = suggested(m.refuses("not on the member's address 10.0.0.1"), "ListenAddress")
     sshd.kill()
@@ -183,15 +187,16 @@ def refusals(scratch):
     m.refuses("would change sshd's settings for the user root", line=REPAIR)
 
 
-@test("a failed trial login is undone, and sshd is not reloaded if that would close its port")
+@test("a failed trial login is undone, and sshd is not reloaded if that would close a port")
 def undoing(scratch):
     m = Machine(scratch)
-    m.sshd(INCLUDE, "Match User moat*", "RevokedKeys /etc/ssh/revoked")  # a missing list revokes every key
+    # A missing list revokes every key.
+    m.sshd(INCLUDE, "Port 2200", "Match User moat*", "RevokedKeys /etc/ssh/revoked")
     m.refuses("the trial login as moat-forward", "Permission denied", "undone")
     m.write("/etc/ssh/revoked", "")
-    m.sh(f"sed -i 's/Port 22/Port 23/' {CONFIG}")
-    m.refuses("a reload would close 0.0.0.0:22")
-    m.sh(f"{SSH} ann@server true && sed -i 's/Port 23/Port 22/' {CONFIG}")
+    m.sh(f"sed -i 's/2200/2300/' {CONFIG}")
+    m.refuses("a reload would close 0.0.0.0:2200")
+    m.sh(f"{SSH} ann@server true && sed -i 's/2300/2200/' {CONFIG}")
     m.init()
     os.remove("/etc/ssh/revoked")
     m.refuses("the trial login as moat-forward", line=REPAIR)
