@@ -78,9 +78,13 @@ def three_members(scratch):
     cluster.start(third.line).logs(RUNNING)
     load = cluster.start(f"sh -c 'until [ -e stop ]; do {put('app')} || exit 1; sleep 0.1; done'")
     watch = cluster.start("moat ctl watch /app/last", MOAT_CLIENT_DIR="app")
-    unconfirmed(cluster, "app")
-    has(status(cluster)["unconfirmed"][0]["from"], cluster.sh("id -un").strip() + "@")
-    has(cluster.sh("moat join --renew --dir app"), "renewed the certificate")
+    if cluster.over_ssh:  # a command that meets a slow member renews the directory by itself
+        renew = "moat join --renew --dir app && ! cmp app/cert.pem stale/cert.pem"
+        wait_for(lambda: cluster.lab.run(renew, "ann")[0] == 0, WAIT_S, "the new certificate")
+    else:
+        unconfirmed(cluster, "app")
+        has(status(cluster)["unconfirmed"][0]["from"], "ann@")
+        has(cluster.sh("moat join --renew --dir app"), "renewed the certificate")
     has(cluster.sh(ROTATE), "rotation")
     finishes(cluster)
     cluster.sh("touch stop && moat ctl put /app/last seen")
@@ -101,8 +105,7 @@ def watching(cluster, directory):
 
 
 @both_routes(
-    "a program that is connected with an old certificate delays a rotation, and --status gives its address",
-    ssh_tier="ci")
+    "a program that is connected with an old certificate delays a rotation, and --status gives its address")
 def connected(scratch):
     cluster = formed(scratch, 1, "app")
     cluster.sh("cp -r app copy")
