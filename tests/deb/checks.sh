@@ -41,7 +41,8 @@ die()
     exit 1
 }
 
-# Make $work/base, of which each machine is a copy. $release selects another Debian than this machine's.
+# Make $work/base, of which each machine is a copy. $release selects another Debian than this machine's,
+# and $include adds comma-separated packages.
 make_base()
 {
     mkdir -p "$work/archives/partial"
@@ -50,8 +51,8 @@ make_base()
         # shellcheck source=/dev/null
         . /etc/os-release
         tools/debian-source deb "${release:-$VERSION_CODENAME}" >"$work/sources"
-        mmdebstrap --quiet --variant=minbase --include=systemd-sysv,dbus "${release:-$VERSION_CODENAME}" \
-            "$work/new.tar" "$work/sources" >"$work/log" 2>&1 ||
+        mmdebstrap --quiet --variant=minbase --include="systemd-sysv,dbus${include:+,$include}" \
+            "${release:-$VERSION_CODENAME}" "$work/new.tar" "$work/sources" >"$work/log" 2>&1 ||
             die "mmdebstrap failed: $(cat "$work/log")"
         mv "$work/new.tar" "$work/bare.tar"
     fi
@@ -188,6 +189,7 @@ sees()
 nothing_forbidden()
 {
     on "$1" journalctl -u 'moat*' >"$work/journal"
+    sed -i 's/SSH certificate (Permission denied)//' "$work/journal" # from another machine's sshd
     not grep -e 'not permitted' -e 'Permission denied$' -e 'Permission denied[^ ]' -e 'Read-only file' \
         -e 'not supported by protocol' -e 'not implemented' "$work/journal"
 }

@@ -21,7 +21,7 @@ new_network()
     soon grep -qx sleep "/proc/$holder/comm"
 }
 
-# create MACHINE... - make and boot the next machines.
+# create MACHINE... - make and boot the next machines, as copies of $base_system or of $work/base.
 create()
 {
     [ -n "$groups" ] || die "systemd needs a cgroup2 file system, and none is mounted."
@@ -39,7 +39,7 @@ create()
             "$(echo "$machines" | wc -w)" | nsenter --target $holder --net ip -batch -
         echo $holder >"$work/$machine.network"
         rm -rf --one-file-system "${work:?}/$machine"
-        cp -a "$work/base" "$work/$machine"
+        cp -a "${base_system:-$work/base}" "$work/$machine"
         echo "$machine" >"$work/$machine/etc/hostname"
         printf '127.0.0.1 localhost\n::1 localhost\n127.0.1.1 %s\n' "$machine" >>"$work/$machine/etc/hosts"
         switch_on "$machine"
@@ -49,6 +49,8 @@ create()
 switch_on()
 {
     for machine; do
+        # After a power cut, systemd removes these only if the kernel's boot ID has changed.
+        rm -rf "${work:?}/$machine"/var/tmp/systemd-private-*
         nsenter --target "$(cat "$work/$machine.network")" --net \
             tests/deb/boot "$work/$machine" "$group/$machine" >"$work/$machine.pid"
     done
@@ -131,4 +133,25 @@ install()
     shift
     online "$target" apt-get -qq -y --no-install-recommends -o Dpkg::Use-Pty=0 install "$@" </dev/null || return
     find "$archives" -name '*.deb' ! -name 'moat*' -exec cp -ln -t "$work/archives" {} +
+}
+
+address_of()
+{
+    echo "10.0.0.$(echo "$machines" | xargs -n 1 | grep -nx "$1" | cut -d : -f 1)"
+}
+
+# admit_only_ssh MACHINE - without connection tracking, the rules also cut the connections that are already open.
+admit_only_ssh()
+{
+    on "$1" tee /etc/nftables.conf <<END
+table inet only22 {
+    chain in {
+        type filter hook input priority 0; policy drop;
+        iif lo accept
+        tcp dport 22 accept
+        tcp sport 22 accept
+    }
+}
+END
+    on "$1" systemctl enable --now nftables
 }

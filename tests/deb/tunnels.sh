@@ -11,7 +11,7 @@ job()
     check "the firewalls allow only outgoing connections to the hub" firewalls
     check "README: a tenant's reverse tunnel" readme_tenant
     check "README: two firewalled machines" readme_share
-    check "README: an etcd client" readme_etcd
+    check "etcd-over-ssh.md: an etcd client" etcd_client
     check "moat probe finds nothing beyond each key's invitation" probes
     check "the three jobs work after a reboot of each machine" reboot_each
     check "doctor and tunnel status report a stopped hub, and nothing else" stopped_hub
@@ -45,22 +45,8 @@ types()
 # readme TITLE - run each command below this comment, on the machine that the command's own comment names.
 readme()
 {
-    example "## Connect through SSH" README.md | sed -n "/^# $1/,/^\$/p" | sed 's/first member$/hub/' |
-        grep '^moat' >"$work/commands"
-    waiting=
-    while read -r line; do
-        case $line in
-        "moat invite"*) # waits for the join
-            : >"$work/invitation"
-            on "${line##* }" timeout 120 sh -c "umask 077; $line" >"$work/invitation" 2>&1 &
-            waiting=$!
-            soon token "$work/invitation" 1
-            token "$work/invitation" 1 >"$work/token"
-            ;;
-        *) types "${line##* }" "$line" </dev/null ;;
-        esac
-    done <"$work/commands"
-    [ -z "$waiting" ] || wait "$waiting"
+    example "## Connect through SSH" README.md | sed -n "/^# $1/,/^\$/p" | grep '^moat' >"$work/commands"
+    while read -r line; do types "${line##* }" "$line" </dev/null; done <"$work/commands"
 }
 
 # steps HEADING MACHINE... - run each block of the how-to's section on the next machine.
@@ -136,11 +122,11 @@ readme_share()
     leads laptop 5900 desktop
 }
 
-readme_etcd()
+etcd_client()
 {
     types hub 'moat init --members 1'
-    readme "An etcd client"
-    on client moat ctl put /app/greeting hello
+    types hub "$(block etcd-over-ssh "With a token" 1) --no-wait"
+    types client "$(block etcd-over-ssh "With a token" 2)"
     says "permission denied" on client moat ctl put /other hello
     on client systemctl start moat-renew@root
 }
