@@ -402,6 +402,7 @@ system_port()
 purge_members()
 {
     for host in $machines; do nothing_forbidden "$host"; done
+    login ann@app 'moat leave --yes' # a purge does not stop a user's own units
     on etcd-4 rm /etc/moat/recovery.key
     for host in new-1 new-2 etcd-3 etcd-4; do
         on $host id moat-forward
