@@ -112,8 +112,18 @@ the next command to run.
 	Install or upgrade the static program as _/usr/local/bin/moat_, with its units, accounts and sample
 	configurations (except _moat.yaml_), and start nothing. Needs root and systemd 239.
 
+*--ssh*
+	Connect all members and clients through the members' own OpenSSH servers, so that only port 22 must be open. This needs root, and
+	allows one member on each machine. The command adds an account and a drop-in file for sshd; see docs/reference/sshd.md.
+	Every token of the cluster then has the route and the host keys.
+
+	*--restore* of such a cluster implies *--ssh*, unless you give *--ssh=false* or *--new-ca*. On a finished member, the option works as in *moat-join*(1).
+
+*--ssh-port* _PORT_
+	The port at which other machines reach this machine's sshd. The default is the port on which sshd listens.
+
 *--ssh-url* _URL_, *--ssh-id* _FILE_, *--ssh-hostkey* _KEY_
-	Connect to the other members through SSH, for example *--ssh-url 'moat-peer@%h'*. These options are written to
+	Instead of *--ssh*, use an SSH account that you have prepared, for example *--ssh-url 'moat-peer@%h'*. These options are written to
 	_moat.yaml_; see *moat-server*(8). The account that runs the server needs the key and the known hosts.
 
 # FILES

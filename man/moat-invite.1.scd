@@ -74,7 +74,10 @@ foreground, or *moat pki attend*.
 	Give the user the role root.
 
 *--ssh* [*--address* _HOST_[:_PORT_]] [*--for* _TIME_] [*--key* _FILE_] [*--hub* _PATH_]
-	Also enrol an SSH key, like *moat hub invite*. The client depends on this machine's hub, and reaches only the members.
+	In a cluster from *moat init --ssh*, every token connects through the members' own sshd, so *--ssh* changes nothing, and the
+	other four options are refused.
+
+	In any other cluster, also enrol an SSH key, like *moat hub invite*. The client depends on this machine's hub, and reaches only the members.
 	The attendant updates the hub when the members change; _moat-ca.service_ does so only for the default hub.
 	After a renewal on the client, *moat join* points the local ports of removed members at current ones.
 	*--key* implies *--no-wait*. *--hub* names another hub's configuration file or state directory.

@@ -104,8 +104,15 @@ directory, and into those that the account has written with *--dir*. *moat-pki*(
 	Another address moves an existing member, with its ID and data, and revokes its old issuer. The other voters must have
 	a quorum. A single voter needs the CA on its machine.
 
-*--behind-nat*
+*--behind-nat*, *--ssh-port* _PORT_
 	As in *moat-init*(1).
+
+*--ssh*
+	Without a token, on any member: prepare or repair this machine's sshd, and publish its port and host key. Run it after either has changed.
+	Publishing needs a quorum and the CA's attendant.
+
+	In a cluster without SSH, run it on each member to move the cluster to port 22. All members must run 0.5.0 or later.
+	They keep connecting directly until the last command has reached all of them through SSH. No server is restarted.
 
 *--name* _NAME_
 	The member's name. The default is derived from the host name, with -2, -3 and so on if it is taken.
@@ -138,6 +145,10 @@ directory, and into those that the account has written with *--dir*. *moat-pki*(
 
 *--endpoints* _URLS_
 	With *--renew*, find the cluster at these comma-separated URLs, and store them in the client directories. A directory is changed only if a member of its cluster answers there.
+
+*--ssh-route* _WORD_
+	With *--renew*, first store the members' host keys from the word that a restore, or *moat join --ssh* on a member, has printed.
+	The cluster's CA has signed the word, and it is not secret.
 
 *--follow*
 	With *--renew*, keep running, and renew whenever that is due.

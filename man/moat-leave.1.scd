@@ -13,7 +13,7 @@ moat-leave - take this machine out of its cluster
 *moat leave* removes this machine's member, stops its services, deletes its keys, and renames its data and configuration
 to _FILE.old_. On a client, it deletes the client directory.
 
-It keeps a CA and a recovery key.
+In a cluster over SSH, it also removes the forwarding account and its files for sshd. It keeps a CA and a recovery key.
 
 On a copy of a machine, such as a cloned virtual machine, it clears only the copy, even with *--force*. It recognizes a copy
 because the member runs elsewhere, so start the original first.

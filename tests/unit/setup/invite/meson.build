@@ -1,11 +1,13 @@
 foreach name : [
   'authority',
+  'forwarding',
   'message',
   'request',
   'token',
 ]
   test(folder / name,
     executable('test_' + name, name + '.c',
+      c_args: '-DSAMPLE="@0@/tests/released/route-1"'.format(meson.project_source_root()),
       dependencies: [folders['setup/invite'], cmocka]),
     kwargs: tap)
 endforeach
