@@ -92,15 +92,13 @@ static bool are_same(struct texts a, struct texts b)
     return same;
 }
 
-/* Another copy of the directory may have changed the route. A thief's copy must not be able to use
- * up the numbers. */
+/* Another copy of the directory may have changed the route. */
 static struct route choose_newest(struct ca_dir *ca, const struct route *own,
                                   struct slice published)
 {
     struct route other;
     bool adopts = route_parse(published, &ca->arena, &other, NULL) == RC_OK &&
-                  !route_is_older(&other, own) && other.epoch <= route_epoch(ca->dir) &&
-                  other.number < ROUTE_NUMBER_MAX / 2 && forwarding_is_trusted(ca, &other);
+                  !route_is_older(&other, own) && forwarding_is_trusted(ca, &other);
     return adopts ? other : *own;
 }
 
@@ -154,11 +152,13 @@ enum rc forwarding_check_host(struct ca_dir *ca, const char *member, const char 
                    wanted.name, owner->name, owner->name);
 }
 
+/* A thief of the CA must not be able to use up the numbers, or those of a later epoch. */
 bool forwarding_is_trusted(const struct ca_dir *ca, const struct route *r)
 {
     AUTO(buf_fini) struct buf trusted = {0};
     ca_append_trusted(ca, CA_ROLE_TLS, &trusted);
-    return route_is_signed_by(r, buf_slice(&trusted));
+    return r->epoch <= route_epoch(ca->dir) && r->number < ROUTE_NUMBER_MAX / 2 &&
+           route_is_signed_by(r, buf_slice(&trusted));
 }
 
 /* ---- Certificates ---- */

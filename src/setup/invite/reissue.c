@@ -1,6 +1,7 @@
 #include "setup/invite/reissue.h"
 
 #include "core/base/ip.h"
+#include "core/base/text.h"
 #include "core/x509/member.h"
 #include "core/x509/request.h"
 #include "pki/ca/machines.h"
@@ -178,6 +179,8 @@ enum rc reissue_grant(struct step *s, const char *member, const struct request *
     enum rc rc = step_list_members(s);
     if (rc == RC_OK)
         rc = revoke_useless(s, *r->csr ? member : "");
+    if (rc == RC_OK && text_is_set(r->ssh_host)) /* an older copy learns the current route */
+        rc = publish_all(s);
     if (rc == RC_OK && *r->csr)
         rc = grant(s, member, r, out);
     return rc == RC_OK ? publish_all(s) : rc;

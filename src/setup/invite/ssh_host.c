@@ -54,6 +54,12 @@ static enum rc update(struct step *s, struct ca_dir *ca, const char *member,
                        "the member %s has no valid certificate for %s. To add the machine again, "
                        "run: moat invite --member --replace %s",
                        member, peer.name, member);
+    /* Without a key, the lost CA cannot give its members an SSH certificate. */
+    if (ca_issuer_of(ca, issuer)->last_crl && !route_read(ca->dir, &ca->arena).active)
+        return err_set(s->err, RC_INVALID,
+                       "the member %s still has a certificate from the lost CA: finish `moat pki "
+                       "rotate-ca` before you move the cluster to SSH",
+                       member);
     struct forwarding_change change = {
         .ssh_host = r->ssh_host, .peer_url = r->subject, .owner = issuer->key->hash};
     rc = forwarding_update(ca, &change, &route, s->err);

@@ -389,6 +389,13 @@ static enum rc try_each_alone(struct step *s)
     enum rc rc = RC_TIMEOUT;
     if (!texts_contain(s->cluster.endpoints, LOCAL_URL))
         texts_add(&urls, &s->calls.arena, LOCAL_URL);
+    /* No sshd accepts a new CA until the attendant has published it through the local member. */
+    for (size_t i = 0; s->a->has_route && i < s->cluster.endpoints.n; i++) {
+        const char *url =
+            step_printf(s, "https://127.0.0.1%s", strrchr(s->cluster.endpoints.v[i], ':'));
+        if (!texts_contain(urls, url))
+            texts_add(&urls, &s->calls.arena, url);
+    }
     s->calls.timeout_ms = DIAL_MS;
     for (size_t i = 0; i < urls.n && rc == RC_TIMEOUT && !is_refused(s); i++) {
         rc = update_client(s, &(struct texts){&urls.v[i], 1});

@@ -33,6 +33,7 @@ lib = static_library(folder.underscorify(), install_files, files(
   'siblings.c',
   'ssh.c',
   'ssh_publish.c',
+  'ssh_reach.c',
   'steps.c',
   'store.c',
   'whereabouts.c',

@@ -16,6 +16,7 @@
 #include "setup/node/membership.h"
 #include "setup/node/remains.h"
 #include "setup/node/siblings.h"
+#include "setup/node/ssh.h"
 #include "setup/node/store.h"
 #include "setup/profile/profile.h"
 #include "setup/service/systemd.h"
@@ -247,6 +248,21 @@ static enum rc check_copy(struct recovery *r)
     return err_set(&r->s->err, RC_NOT_FOUND, "found no current sealed copy of the CA");
 }
 
+/* No sshd accepts a new CA until it is published, and a learner serves no attendant. */
+static enum rc check_can_publish(struct recovery *r)
+{
+    const struct slice url = membership_local_url(&r->n);
+    struct pb_status_response status = {0};
+    const struct membership_call ask = {METHOD_STATUS, &(struct pb_status_request){0}, &status,
+                                        MEMBERSHIP_ASK_MS};
+    if (!node_ssh_route(&r->n).active || membership_call(&r->n, &url, ask, NULL) != RC_OK ||
+        !status.is_learner)
+        return RC_OK;
+    return err_set(&r->s->err, RC_INVALID,
+                   "in a cluster over SSH, a standby cannot introduce a new CA: run the command on "
+                   "a voting member");
+}
+
 static enum rc confirm(struct recovery *r)
 {
     if (r->opt.new_ca)
@@ -279,7 +295,7 @@ static enum rc make_key(struct recovery *r)
 
 static enum rc create(struct recovery *r)
 {
-    enum rc rc = r->opt.new_ca ? RC_OK : check_copy(r);
+    enum rc rc = r->opt.new_ca ? check_can_publish(r) : check_copy(r);
     if (rc == RC_OK)
         rc = confirm(r);
     if (rc == RC_OK && !r->opt.force)

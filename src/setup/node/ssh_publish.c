@@ -3,17 +3,16 @@
 #include "core/os/atomic_file.h"
 #include "core/text/url_split.h"
 #include "pki/trust/route_files.h"
-#include "setup/invite/identity.h"
 #include "setup/invite/ssh_host.h"
 #include "setup/node/membership.h"
 #include "setup/node/siblings.h"
 #include "setup/node/ssh.h"
+#include "setup/node/ssh_reach.h"
 #include "setup/node/steps.h"
 #include "setup/node/store.h"
 #include "setup/node/whereabouts.h"
 
 #define FIRST_RELEASE "0.5.0" /* whose servers follow a route */
-#define REACH_MS      10000u  /* includes the time that a member needs to apply the route */
 
 struct publishing {
     struct node *n;
@@ -66,7 +65,7 @@ static enum rc find_quorum(struct publishing *p)
         setup_advise(p->s,
                      "If changed host keys have cost the quorum, first run this on each member. "
                      "Mutual TLS alone then verifies the members, until a key is published:");
-        setup_advise(p->s, "  cp /dev/null %s",
+        setup_advise(p->s, "  sed -i 's/ .*//' %s",
                      setup_word(p->s, setup_text(p->s, "%s/" ROUTE_HOSTS_FILE, n->places.pki)));
     }
     return err_set(&p->s->err, RC_TIMEOUT,
@@ -143,35 +142,6 @@ static enum rc ask_ca(struct publishing *p, bool activate)
 
 /* ---- The move ---- */
 
-/* sshd forwards only after the server has begun to accept peers that arrive that way. */
-static enum rc reach_through_ssh(struct publishing *p, const struct pb_member *m)
-{
-    const struct profile *own = &p->client;
-    const struct slice texts[IDENTITY_PARTS] = {
-        [IDENTITY_TRUSTED] = slice_str(route_hosts_text(&p->route, &p->s->arena))};
-    AUTO(identity_close) struct identity hosts = {0};
-    AUTO(connect_close) struct connection c = {.calls.retry = CALLS_RETRY_UNAVAILABLE};
-    const struct connect_settings to = {
-        m->client_urls,
-        1,
-        {.cacert = own->servers, .cert = own->cert, .key = own->key},
-        .ssh = {.url = {ROUTE_URL, hosts.paths[IDENTITY_TRUSTED], own->key},
-                .unattended = true,
-                .also_local = true},
-        .timeout_ms = REACH_MS};
-    enum rc rc = identity_open(&hosts, texts, &p->s->err);
-    if (rc == RC_OK)
-        rc = connect_open(&c, &to, &p->s->err);
-    if (rc != RC_OK ||
-        calls_run(&c.calls, METHOD_STATUS, &(struct pb_status_request){0}, NULL) == RC_OK)
-        return rc;
-    setup_advise(p->s,
-                 "The members still connect directly. Fix the cause, and repeat the command.");
-    return err_set(&p->s->err, RC_TIMEOUT, "cannot reach the member %s through SSH: %s",
-                   arena_string(&p->s->arena, m->name),
-                   c.calls.lost.rc ? c.calls.lost.text : "it does not answer");
-}
-
 static enum rc advance_move(struct publishing *p)
 {
     struct setup *s = p->s;
@@ -185,8 +155,11 @@ static enum rc advance_move(struct publishing *p)
             missing = setup_text(s, "%s%s%s", missing, *missing ? ", " : "",
                                  arena_string(&s->arena, m->name));
         else if (!is_own || !p->n->plan.behind_nat) /* NAT may not lead back to this machine */
-            rc = reach_through_ssh(p, m);
+            rc = ssh_reach_member(p->n, &p->client, m->client_urls[0], m->peer_urls[0]);
     }
+    if (rc != RC_OK)
+        setup_advise(s,
+                     "The members still connect directly. Fix the cause, and repeat the command.");
     if (rc == RC_OK && !*missing)
         rc = ask_ca(p, true);
     if (rc != RC_OK)
@@ -234,6 +207,19 @@ static enum rc update(struct publishing *p)
     return RC_OK;
 }
 
+static enum rc reach_self(struct publishing *p)
+{
+    const struct plan *plan = &p->n->plan;
+    enum rc rc =
+        ssh_reach_member(p->n, &p->client, slice_str(plan_url(p->s, plan, plan->client_port)),
+                         slice_str(plan_url(p->s, plan, plan->peer_port)));
+    if (rc != RC_OK)
+        setup_advise(p->s, "Check that %s has both ports on 127.0.0.1, and restart the server%s",
+                     p->n->places.config,
+                     service_is_unit(&p->n->server) ? ": systemctl restart moat" : ".");
+    return rc;
+}
+
 /* A damaged setup of sshd may be why there is no quorum, so it is repaired first. A move changes
  * nothing until the cluster has been checked. */
 static enum rc publish(struct node *n)
@@ -263,6 +249,8 @@ static enum rc publish(struct node *n)
         rc = find_quorum(&p);
     if (rc == RC_OK)
         rc = update(&p);
+    if (rc == RC_OK && !moves && !n->plan.behind_nat)
+        rc = reach_self(&p);
     connect_close(&p.c);
     profile_fini(&p.client);
     return rc;

@@ -109,6 +109,7 @@ struct bastion_host {
         uint64_t stamp;       /* of the settings for the last login */
         struct err rejection; /* of that login, which is not repeated with the same settings */
         uint64_t rejected_ns;
+        unsigned rejections;  /* in a row, with the same settings */
         uint64_t unlisted_ns; /* since when the host is missing from the list, or 0 */
         uint64_t relogin_ns;  /* when a session that may not forward is replaced, or 0 */
         unsigned relogins;

@@ -8,6 +8,7 @@
 /* The wait before a session is replaced grows by a step each time, up to the maximum. */
 #define RELOGIN_STEP_MS 100u
 #define RELOGIN_MS_MAX  3000u
+#define REJECTIONS_MAX  12u /* each rejection adds BASTION_BACKOFF_MS to the pause */
 
 static uint64_t now_ns(const struct bastion_host *h)
 {
@@ -19,8 +20,10 @@ enum rc bastion_listed_admit(struct bastion_host *h, struct sshconf_host *settin
 {
     struct bastion_listed *l = &h->listed;
     if (l->rejection.rc != RC_OK && stamp == l->stamp &&
-        now_ns(h) - l->rejected_ns < (uint64_t)BASTION_BACKOFF_MS * NS_PER_MS)
+        now_ns(h) - l->rejected_ns < (uint64_t)l->rejections * BASTION_BACKOFF_MS * NS_PER_MS)
         return err_set(err, l->rejection.rc, "%s", l->rejection.text);
+    if (stamp != l->stamp || l->rejection.rc == RC_OK)
+        l->rejections = 0;
     l->stamp = stamp;
     l->rejection = (struct err){0};
     if (settings->pinned_host_key) {
@@ -47,13 +50,16 @@ const char *bastion_listed_closed(struct bastion_host *h, enum rc rc, const char
     if (rc != RC_FOREIGN && rc != RC_PERMISSION && rc != RC_INVALID)
         return why;
     l->rejected_ns = now_ns(h);
+    l->rejections += l->rejections < REJECTIONS_MAX;
     if (rc == RC_INVALID || host->jump || host->proxy_url) /* another host may be the cause */
         bastion_join_lines(&l->rejection, rc, slice_str(why));
     else if (rc == RC_FOREIGN)
         err_set(&l->rejection, rc,
                 "ssh: the host key of %s " BASTION_KEY_UNKNOWN
-                ". If that member has a new host key, run `moat join --ssh` there",
-                h->name);
+                ". If that member has a new host key, run `moat join --ssh` there%s",
+                h->name,
+                h->bastion->accepts_unlisted ? ", and also here if this member was down meanwhile"
+                                             : "");
     else
         err_set(&l->rejection, rc,
                 "ssh: %s " BASTION_CERT_REFUSED

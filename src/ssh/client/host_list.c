@@ -10,7 +10,7 @@
 
 struct entry {
     const char *port;
-    const char *key; /* NULL if the host is not listed */
+    const char *key; /* NULL if the host or its key is not listed */
 };
 
 bool host_list_is_named(const struct tunnel_url *url)
@@ -22,10 +22,10 @@ bool host_list_is_named(const struct tunnel_url *url)
 static struct entry find_entry(struct slice list, const char *name, struct arena *arena)
 {
     struct entry e = {SSH_PORT, NULL};
-    while (list.n > 0 && !e.key) {
+    while (list.n > 0) {
         struct slice line = text_trim(slice_take_until(&list, '\n'));
         struct slice host = slice_take_until(&line, ' ');
-        if (line.n == 0)
+        if (host.n == 0)
             continue;
         e.port = SSH_PORT;
         if (slice_has_prefix(host, SLICE_LIT("["))) {
@@ -35,7 +35,7 @@ static struct entry find_entry(struct slice list, const char *name, struct arena
             e.port = arena_string(arena, rest);
         }
         if (ip_is_same_host(arena_string(arena, host), name))
-            e.key = arena_string(arena, line);
+            return (struct entry){e.port, line.n > 0 ? arena_string(arena, line) : NULL};
     }
     return e;
 }

@@ -57,7 +57,7 @@ def changed_key(scratch):
     site.lab.sh(f"moat join {invite(site)} && moat ctl put /app/a 1")
     change_host_keys(site, "etcd-3")
     third = "moat ctl --endpoints https://10.0.0.3:2379 get /app/a"
-    fails(site.lab.run(third + " --command-timeout 2s"), "host key of 10.0.0.3", "moat join --ssh")
+    fails(site.lab.run(third), "host key of 10.0.0.3", "moat join --ssh")
     wait_for(lambda: "host key of 10.0.0.3" in site.log("etcd-1"), WAIT_S, "the member's warning")
     check("Accepted publickey for moat-forward" not in site.sshd["etcd-3"].log(), "a machine has logged in")
 
@@ -109,7 +109,8 @@ def credentials(scratch):
 
     before = authority()
     check(before, "sshd does not accept exactly the certificates' CA")
-    rotation = site.start("etcd-1", "moat pki rotate-ca --recovery-key /etc/moat/recovery.key --grace 0 --yes")
+    rotation = site.start("etcd-1",
+                          "moat pki rotate-ca --recovery-key /etc/moat/recovery.key --grace 0 --yes")
     same(rotation.ends(), 0, rotation.log())
     eventually(site, "etcd-1", "moat join --renew && test ! -e /var/lib/moat-ca/rotation")
     wait_for(lambda: authority() not in (None, before), WAIT_S, "the new CA alone")
@@ -173,10 +174,44 @@ def all_keys(scratch):
     form(site)
     change_host_keys(site, *MEMBERS)
     site.on(MEMBERS, suggested(fails(site.run("etcd-2", "moat join --ssh"), "no member with a quorum"),
-                               "cp ")[0])
+                               "sed ")[0])
     for name in MEMBERS:
         eventually(site, name, "moat join --ssh")
     site.switch_off(*MEMBERS)
     site.boot(*MEMBERS)
     eventually(site, "etcd-2", "moat join --renew && " + HEALTH)
     same(site.sh("etcd-2", "wc -l </etc/moat/pki/member-hosts"), "3\n")
+
+
+@test("the move stops while sshd cannot reach a peer port, and continues after the fix", tier="soak")
+def unreachable_peer_port(scratch):
+    site = Site(scratch, *MEMBERS, separate=True)
+    form(site, "")
+    site.sh("etcd-2",
+            "sed -i.whole 's|,https://127.0.0.1:2380||' /etc/moat/moat.yaml; systemctl restart moat")
+    eventually(site, "etcd-1", HEALTH)
+    site.sh("etcd-1", "moat join --ssh")
+    for name in MEMBERS[1:]:
+        fails(site.run(name, "moat join --ssh"), "10.0.0.2:2380 through SSH", "still connect directly")
+    site.on(MEMBERS, "test ! -e /etc/moat/pki/member-hosts && moat ctl put a 1")
+    site.sh("etcd-2", "mv /etc/moat/moat.yaml.whole /etc/moat/moat.yaml; systemctl restart moat")
+    has(site.sh("etcd-2", "moat join --ssh"), "All members now connect through SSH")
+
+
+@test("the move finishes when all members run its command at once", tier="soak")
+def move_at_once(scratch):
+    site = Site(scratch, *MEMBERS, separate=True)
+    form(site, "")
+    site.on(MEMBERS, "moat join --ssh")
+    for name in MEMBERS:
+        eventually(site, name, "moat join --renew && test -e /etc/moat/pki/member-hosts")
+    site.only_port_22()
+    eventually(site, "etcd-2", HEALTH)
+
+
+@test("join --ssh names the restart that a deleted lock file needs", tier="soak")
+def deleted_lock(scratch):
+    site = Site(scratch, "etcd-1", separate=True)
+    form(site, names=site.names)
+    fails(site.run("etcd-1", "rm /etc/moat/pki/port-2380.lock && moat join --ssh"), "systemctl restart moat")
+    site.sh("etcd-1", "systemctl restart moat && moat join --ssh")

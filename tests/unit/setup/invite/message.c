@@ -74,6 +74,7 @@ static void test_requests_are_compared_by_their_proven_keys(void **state)
                                           .peer_url = "",
                                           .client_url = "",
                                           .issuer_csr = "",
+                                          .ssh_host = "",
                                           .client_csr = csr_of(keys[0], &arena)};
     struct message_request second = first;
     char *again = csr_of(keys[0], &arena);
