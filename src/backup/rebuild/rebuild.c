@@ -123,6 +123,9 @@ static enum rc verify(void *arg)
     if (plan_has_prepared_data(p) && !plan_has_failed(p)) {
         setup_say("This member's data is already restored. To restore again, first run `moat leave "
                   "--force`.");
+        if (p->ssh && !r->opt->new_ca)
+            setup_say("On each client that has not found this cluster yet, run: %s",
+                      node_client_command(&c->n));
         return RC_OK;
     }
     bool begun = plan_exists(p) && *p->restores && authority_exists(p->ca_dir);

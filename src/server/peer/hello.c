@@ -35,6 +35,8 @@ void peer_hello_encode(const struct peer_hello *h, struct buf *out)
     buf_append_u8(out, h->for_state);
     buf_append_u8(out, (uint8_t)h->level);
     buf_append_u8(out, (uint8_t)h->founding_level);
+    if (h->instance)
+        buf_append_u64(out, h->instance);
     frame_end(out, begun);
 }
 
@@ -49,6 +51,7 @@ enum rc peer_hello_decode(struct slice in, struct peer_hello *out)
     out->urls = take_text(&r);
     out->for_state = rd_u8(&r) != 0;
     take_levels(&r, &out->level, &out->founding_level);
+    out->instance = r.in.n >= sizeof(out->instance) ? rd_u64(&r) : 0;
     return r.failed ? RC_MALFORMED : RC_OK;
 }
 
@@ -62,6 +65,8 @@ void peer_answer_encode(const struct peer_answer *a, struct buf *out)
     buf_append_u8(out, (uint8_t)a->founding_level);
     for (size_t i = 0; a->refusal == PEER_REMOVED && i < ARRAY_LEN(a->marks); i++)
         buf_append_u64(out, a->marks[i]);
+    if (a->instance && a->refusal != PEER_REMOVED)
+        buf_append_u64(out, a->instance);
     frame_end(out, begun);
 }
 
@@ -76,6 +81,8 @@ enum rc peer_answer_decode(struct slice in, struct peer_answer *out)
     bool has_marks = out->refusal == PEER_REMOVED && r.in.n >= sizeof(out->marks);
     for (size_t i = 0; i < ARRAY_LEN(out->marks); i++)
         out->marks[i] = has_marks ? rd_u64(&r) : 0;
+    out->instance =
+        out->refusal != PEER_REMOVED && r.in.n >= sizeof(out->instance) ? rd_u64(&r) : 0;
     return r.failed ? RC_MALFORMED : RC_OK;
 }
 

@@ -34,6 +34,7 @@ struct peer_hello {
     /* The highest cluster feature level that the sender supported when it bootstrapped the cluster
      * (state_founding_level). */
     unsigned founding_level;
+    uint64_t instance; /* as in struct peers_options; 0 unless the sender dials through SSH */
 };
 
 enum peer_refusal {
@@ -50,6 +51,7 @@ struct peer_answer {
     /* With PEER_REMOVED: random numbers that prove that the responder shares the removed member's
      * Raft history (member_prove_history). */
     uint64_t marks[3];
+    uint64_t instance; /* as in struct peers_options; not sent with PEER_REMOVED */
 };
 
 /* Encode or decode a message of the peer handshake: the hello or its answer. Encoding appends the

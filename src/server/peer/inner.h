@@ -65,6 +65,8 @@ void sources_store(struct peers *p, const struct peer_source *s);
 void peers_note_announced(struct peers *p, uint64_t id, struct slice urls);
 /* Return true if the member has accepted this member's outgoing connection. */
 bool peers_is_connected(const struct peers *p, uint64_t id);
+/* Return false, and dial the member, unless this instance has answered at the member's peer URL. */
+bool peers_confirm_instance(struct peers *p, uint64_t id, uint64_t instance);
 /* Append the preface and the hello that open a connection to member `to`. */
 void peers_append_hello(const struct peers *p, uint64_t to, bool for_state, struct buf *out);
 /* Check all peer connections again at the end of this event loop iteration. Call this after an

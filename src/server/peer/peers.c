@@ -82,6 +82,15 @@ void peers_note_announced(struct peers *p, uint64_t id, struct slice urls)
     peers_review(p);
 }
 
+bool peers_confirm_instance(struct peers *p, uint64_t id, uint64_t instance)
+{
+    size_t at = find_sender(p, id);
+    if (!instance || at == p->n || sender_instance(p->senders[at]) == instance)
+        return true;
+    sender_hurry(p->senders[at]);
+    return false;
+}
+
 void peers_reconnect(struct peers *p)
 {
     p->opt.sources = NULL;
@@ -128,6 +137,7 @@ void peers_append_hello(const struct peers *p, uint64_t to, bool for_state, stru
                                            .from = opt->self,
                                            .to = to,
                                            .urls = slice_str(urls),
+                                           .instance = p->opt.sources ? 0 : p->opt.instance,
                                            .for_state = for_state,
                                            .level = own.level,
                                            .founding_level = own.founding},

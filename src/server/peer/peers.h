@@ -41,6 +41,9 @@ struct peers_options {
     enum peers_identity identity;
     const char *keys;    /* path of the file of pinned keys (pins.h) */
     const char *sources; /* path of the file of source addresses; NULL: dial only peer URLs */
+    /* A random number of this process, or 0. SSH hides source addresses, so the other members use
+     * it to tell this server from one on a copy of its machine. */
+    uint64_t instance;
     /* ---- Snapshots, for a member that is too far behind to catch up from the log ---- */
 
     /* Path prefix for temporary files, on the same file system as the database. */

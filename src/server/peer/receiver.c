@@ -107,6 +107,11 @@ static enum peer_refusal check_hello(struct receiver *i, const struct peer_hello
                 "the connecting peer claims member ID %" PRIx64
                 ", which is the receiving member's own ID",
                 h->from);
+    else if (!peers_confirm_instance(p, h->from, h->instance))
+        err_set(why, RC_NOT_FOUND,
+                "this server has not answered at the peer URL of member %" PRIx64
+                ": make that URL reachable, or run `moat leave` if this machine is a copy",
+                h->from);
     if (removed)
         return PEER_REMOVED;
     return why->rc == RC_OK && admit(p, &i->claim, h->urls, why) == RC_OK &&
@@ -188,13 +193,16 @@ static enum rc take_hello(struct receiver *i, struct slice message, bool may_wai
     const struct member_support own = member_support(p->opt.member, p->opt.self);
     a.why = slice_str(why.text);
     a.level = own.level;
+    a.instance = p->opt.instance;
     a.founding_level = own.founding;
     /* A member that was itself replaced at this URL must not stop the cluster that replaced it. */
     if (h.to == p->opt.self)
         member_prove_history(p->opt.member, a.marks);
     peer_answer_encode(&a, &i->out);
     i->layer.below->wake(i->layer.below);
-    if (h.newest == 0) { /* the probe of a member that is about to take over (probe.h) */
+    /* Neither the probe of a member that is about to take over (probe.h) nor the first attempt of a
+     * new instance is worth a warning. */
+    if (h.newest == 0 || (h.instance && why.rc == RC_NOT_FOUND && !peers_is_connected(p, h.from))) {
         end_connection(i);
         return RC_OK;
     }

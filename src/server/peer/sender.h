@@ -45,12 +45,14 @@ void sender_set_urls(struct sender *o, const char *urls);
 /* The member has connected; `moved` means from another address than that of peers_source. */
 void sender_follow(struct sender *o, bool moved);
 void sender_reconnect(struct sender *o);
+void sender_hurry(struct sender *o); /* ends the pause before the next attempt */
 void sender_wake(struct sender *o);
 /* Send a message. It is dropped if there is no connection. */
 void sender_send(struct sender *o, struct slice message);
 
 uint64_t sender_id(const struct sender *o);
-bool sender_is_up(const struct sender *o); /* the other member has accepted the handshake */
+uint64_t sender_instance(const struct sender *o); /* of the server that has answered last */
+bool sender_is_up(const struct sender *o);        /* the other member has accepted the handshake */
 uint64_t sender_rtt_ns(const struct sender *o);
 const char *sender_last_error(const struct sender *o);
 

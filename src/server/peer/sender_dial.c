@@ -116,3 +116,9 @@ void sender_reconnect(struct sender *o)
     else
         sender_hang_up(o);
 }
+
+void sender_hurry(struct sender *o)
+{
+    if (o->state == SENDER_BACKOFF)
+        sender_start_timer(o, 0);
+}

@@ -51,6 +51,7 @@ enum rc sender_take_answer(struct sender *o, struct slice message)
     char why[ERR_TEXT_MAX];
     if (peer_answer_decode(message, &a) != RC_OK)
         return RC_MALFORMED;
+    o->instance = a.instance;
     if (a.refusal == PEER_ACCEPTED)
         return take_welcome(o, &a);
     if (o->guessing) /* the address may belong to another server now */
@@ -70,4 +71,9 @@ enum rc sender_take_answer(struct sender *o, struct slice message)
     else if (a.refusal == PEER_REMOVED)
         removal_reported(o->peers, o->id, o->claim.certificate, why);
     return RC_CLOSED;
+}
+
+uint64_t sender_instance(const struct sender *o)
+{
+    return o->instance;
 }

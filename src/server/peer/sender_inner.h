@@ -37,6 +37,7 @@ struct sender {
     unsigned quick_retries; /* attempts left before the backoff applies */
     uint64_t heard_ns;
     uint64_t rtt_ns;
+    uint64_t instance;              /* from the last answer */
     char address[IO_PEER_TEXT_MAX]; /* that its name had last */
     char last_error[ERR_TEXT_MAX];
     bool logged;       /* trouble is in the log */

@@ -160,6 +160,15 @@ static void on_foreign(void *arg, uint64_t cluster, uint64_t to, struct slice ur
         o->on_foreign(o->foreign_arg, cluster, to, urls);
 }
 
+/* On a copy of the machine, a server that listens on its own IP address cannot start. */
+static uint64_t choose_instance(const struct peer_transport *o)
+{
+    const struct conf_urls *urls = &o->conf->listen_peer_urls;
+    bool starts_anywhere =
+        urls->n > 0 && !conf_url_is_socket(urls->v) && strcmp(urls->v->host, "0.0.0.0") == 0;
+    return *o->conf->pki && starts_anywhere ? rng_u64(io_loop_env(o->loop)->rng) | 1 : 0;
+}
+
 void peer_transport_open(struct peer_transport *o)
 {
     static const struct peers_images images = {image_open, image_read, image_close, image_verify};
@@ -175,6 +184,7 @@ void peer_transport_open(struct peer_transport *o)
         .identity = identity_kind(o->conf),
         .keys = o->dir->keys,
         .sources = *o->conf->ssh_url || o->has_route ? NULL : o->dir->sources,
+        .instance = choose_instance(o),
         .spool = o->dir->spool,
         .rate = o->conf->snapshot_send_rate,
         .storage = o->storage,

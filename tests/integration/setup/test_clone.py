@@ -74,7 +74,8 @@ def with_ca(scratch):
     healthy(site, "one", 2)
 
 
-@test("a clone whose own server runs, under the same host name, does not remove its original", tier="soak")
+@both_routes("a clone whose own server runs, under the same host name, does not remove its original",
+             tier="soak")
 def running(scratch):
     site = Site(scratch, "one", "two", "three", "clone")
     form(site, "one", "two")

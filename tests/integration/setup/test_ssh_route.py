@@ -215,3 +215,35 @@ def deleted_lock(scratch):
     form(site, names=site.names)
     fails(site.run("etcd-1", "rm /etc/moat/pki/port-2380.lock && moat join --ssh"), "systemctl restart moat")
     site.sh("etcd-1", "systemctl restart moat && moat join --ssh")
+
+
+@test("members with host names move to port 22, and form a quorum after a power cut", tier="soak")
+def named(scratch):
+    site = Site(scratch, *MEMBERS, separate=True)
+    first = site.start("etcd-1", "moat init --address etcd-1")
+    for name, token in zip(MEMBERS[1:], tokens_of(first, 2)):
+        site.sh(name, f"moat join {token} --address {name}")
+    same(first.ends(), 0, first.log())
+    site.on(MEMBERS, "moat join --ssh")
+    site.only_port_22()
+    eventually(site, "etcd-2", "moat join --renew && " + HEALTH)
+    site.switch_off(*MEMBERS)
+    site.boot(*MEMBERS[1:])
+    eventually(site, "etcd-2", "moat ctl put a 1")
+    check("peer.refused" not in site.log(*MEMBERS), "a member was reported as a copy")
+
+
+@test("a member that was down while a host key was published gets that key with join --ssh", tier="soak")
+def missed_key(scratch):
+    site = Site(scratch, *MEMBERS, "etcd-4", separate=True)
+    site.only_port_22()
+    form(site)
+    site.sh("etcd-4", f"moat join {invite(site, '--member --standby')}")
+    site.switch_off("etcd-4")
+    change_host_keys(site, "etcd-3")
+    leader = json.loads(site.sh("etcd-3", "moat join --ssh -w json"))["member_id"]
+    eventually(site, "etcd-1", f"moat ctl move-leader {leader} && moat ctl put a new")
+    site.boot("etcd-4")
+    wait_for(lambda: "also here if" in site.log("etcd-4"), WAIT_S, "the advice")
+    site.sh("etcd-4", "moat join --ssh")
+    eventually(site, "etcd-4", "moat ctl --endpoints https://10.0.0.4:2379 get a --consistency s | grep new")
