@@ -267,7 +267,7 @@ enum rc members_check_lost(struct step *s, const char *name)
         return rc;
     return err_set(s->err, RC_EXISTS,
                    "the member %s is alive, so it was not removed: stop it and run this command "
-                   "again, or add a member without --replace",
+                   "again, or add a member without --replace. If it has just lost power, wait 10 s",
                    name);
 }
 

@@ -40,6 +40,20 @@ static bool is_adding_member(const struct step *s)
     return false;
 }
 
+/* They have no route, so the CA would refuse their members. */
+static enum rc cancel_member_tokens(struct step *s)
+{
+    enum rc rc = RC_OK;
+    for (size_t k = 0; k < s->list.n && rc == RC_OK; k++) {
+        struct invitation *i = &s->list.v[k];
+        if (i->state != INVITATION_OPEN || i->cancelled || i->terms.kind != TOKEN_MEMBER)
+            continue;
+        i->cancelled = true;
+        rc = step_note(s, i, "The token %s is from before the move to SSH: create another.", i->id);
+    }
+    return rc;
+}
+
 static enum rc update(struct step *s, struct ca_dir *ca, const char *member,
                       const struct request *r, struct request_answer *out)
 {
@@ -64,6 +78,8 @@ static enum rc update(struct step *s, struct ca_dir *ca, const char *member,
         .ssh_host = r->ssh_host, .peer_url = r->subject, .owner = issuer->key->hash};
     rc = forwarding_update(ca, &change, &route, s->err);
     change.activates = r->activate && lists_all_members(s, &route) && !is_adding_member(s);
+    if (rc == RC_OK && change.activates && !route.active)
+        rc = cancel_member_tokens(s);
     if (rc == RC_OK && change.activates)
         rc = forwarding_update(ca, &change, &route, s->err);
     const struct machine *m = machines_with_key(machines_list(ca, &s->calls.arena), issuer->key);

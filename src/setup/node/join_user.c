@@ -450,8 +450,9 @@ int join_user_again(struct joining *j, const char *owner)
         return setup_end(c.s, c.s->err.rc);
     enum rc rc = profile_read(&p, c.dir, &c.s->err);
     if (rc == RC_NOT_FOUND)
-        setup_advise(c.s, "Nothing has joined here. Give a token from `moat invite`, or the --dir "
-                          "of the earlier command.");
+        setup_advise(c.s,
+                     "Nothing has joined here. Give a token from `moat invite`, or the --dir "
+                     "of the earlier command. If another account has joined, use that account.");
     if (rc == RC_OK && o->listen)
         rc = client_ports_check(c.s, c.dir, &c.owner);
     if (rc == RC_OK && p.routed != o->ssh)

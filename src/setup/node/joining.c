@@ -10,9 +10,10 @@ enum rc joining_check_route(struct joining *j)
     struct setup *s = &j->s;
     const bool has_route = j->token.ssh_cert.n > 0;
     if (s->options.ssh && !has_route)
-        return err_set(&s->err, RC_INVALID,
-                       "this token has no SSH route: leave --ssh out. To move the cluster to port "
-                       "22, run `moat join --ssh` on each member, without a token");
+        return err_set(
+            &s->err, RC_INVALID,
+            "this token has no SSH route: leave --ssh out. To move the cluster to port "
+            "22, run `moat join --ssh` on each member, without a token, and create a new token");
     if (has_route && j->token.kind == TOKEN_MEMBER && !joining_uses_route(j))
         return err_set(&s->err, RC_INVALID,
                        "the members of this cluster connect through their own sshd, and the token "

@@ -203,12 +203,11 @@ enum rc plan_check_flags(struct setup *s, const char *config, const struct plan 
     }
     if (rc == RC_OK && s->options.has_ssh && s->options.ssh != p->ssh &&
         (p->ssh || !plan_is_done(p)))
-        rc = err_set(
-            &s->err, RC_EXISTS,
-            "the member %s was set up %s --ssh: repeat the command without this flag%s", p->name,
-            p->ssh ? "with" : "without",
-            p->ssh ? ""
-                   : ", and run `moat join --ssh` on each member when the cluster is complete");
+        rc =
+            err_set(&s->err, RC_EXISTS,
+                    "the member %s was set up %s --ssh: repeat the command without this flag%s",
+                    p->name, p->ssh ? "with" : "without",
+                    p->ssh ? "" : ", and run `moat join --ssh` on each member while it is running");
     if (rc == RC_OK && s->options.has_leader_priority)
         rc = check_priority(s, config, p, now.leader_priority);
     return rc;

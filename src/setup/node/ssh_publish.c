@@ -290,6 +290,8 @@ enum rc ssh_publish_if_running(struct setup *s)
         rc = node_lock(&n);
     if (rc == RC_OK)
         rc = publish(&n);
+    if (rc == RC_OK && s->result.is_init && !plan_has_joined(&n.plan) && service_is_unit(&n.server))
+        return RC_END; /* the remaining members need new tokens */
     if (rc == RC_OK)
         membership_report(&n);
     return rc;

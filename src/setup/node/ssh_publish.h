@@ -8,8 +8,8 @@
 
 #include "setup/node/node.h"
 
-/* Do the whole command, and print its result. Returns RC_END, and does nothing, unless --ssh was
- * given and the member's server is running at the wanted address. */
+/* Do the work if --ssh was given and the member's server is running at the wanted address. Returns
+ * RC_END if the command must continue as it would without this call. */
 MUST_USE enum rc ssh_publish_if_running(struct setup *s);
 /* The same after the command has started the server. A failure is only a warning, because the
  * other members may need this server for their quorum. */

@@ -42,8 +42,8 @@ static enum rc check_root(struct sshd_job *j)
         return RC_OK;
     setup_advise(&j->s, "Repeat the command with sudo.");
     return err_set(&j->s.err, RC_PERMISSION,
-                   "a member that uses SSH has an account and a file in " DROP_IN_DIR
-                   ", and only root can change them");
+                   "this command needs root, because a member over SSH has its own account and a "
+                   "file in " DROP_IN_DIR);
 }
 
 static enum rc take_turn(struct sshd_job *j, int *lock)

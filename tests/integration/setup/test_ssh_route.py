@@ -68,7 +68,7 @@ def changed_key(scratch):
 
 
 @test("the only member's new host key reaches a client in a signed word, and a forged word is refused",
-      tier="ci")
+      tier="soak")
 def only_member(scratch):
     site = Site(scratch, "etcd-1", separate=True)
     site.only_port_22()
@@ -86,7 +86,7 @@ def only_member(scratch):
 
 
 @test("SSH certificates expire with the TLS ones, and a rotation replaces their CA but not that for logins",
-      tier="ci")
+      tier="soak")
 def credentials(scratch):
     site = Site(scratch, "etcd-1", separate=True)
     form(site, names=site.names)
@@ -247,3 +247,13 @@ def missed_key(scratch):
     wait_for(lambda: "also here if" in site.log("etcd-4"), WAIT_S, "the advice")
     site.sh("etcd-4", "moat join --ssh")
     eventually(site, "etcd-4", "moat ctl --endpoints https://10.0.0.4:2379 get a --consistency s | grep new")
+
+
+@test("after an init without --ssh, repeating it with the flag prints tokens that work", tier="soak")
+def forgotten_flag(scratch):
+    site = Site(scratch, *MEMBERS, separate=True)
+    site.only_port_22()
+    direct = tokens_in(site.sh("etcd-1", "moat init --no-wait"))
+    fails(site.run("etcd-2", f"moat join {direct[0]}"), "moat init --ssh")
+    form(site)
+    same(members(site), voters(*MEMBERS))
