@@ -1,8 +1,11 @@
 #include "etcd/client/connector.h"
 
 #include "core/base/mem.h"
+#include "net/io/tunneled.h"
 
 #include <stdlib.h>
+
+#define DOUBLINGS_MAX 3u
 
 static void on_timer(struct timer *t)
 {
@@ -163,7 +166,7 @@ static void dial(struct connector *k)
     k->conn = client_conn_new(k->loop, &k->endpoints[k->at], &opt);
     k->used = k->proven = k->patient = false;
     if (k->opt->dial_timeout_ms)
-        start_timer(k, k->opt->dial_timeout_ms);
+        start_timer(k, k->opt->dial_timeout_ms << k->doublings);
 }
 
 static bool has_time(const struct connector *k)
@@ -178,6 +181,7 @@ static enum rc await_preface(struct connector *k, struct err *err)
     if (rc != RC_AGAIN || has_time(k))
         return rc;
     rc = no_answer(k, err);
+    k->timed_out = k->count > 1;
     if (k->count > 1)
         return rc;
     note_failure(k, err->text);
@@ -225,6 +229,10 @@ static void next_endpoint(struct connector *k, const char *sentence)
     if (++k->tried < k->count)
         return;
     k->tried = 0;
+    /* SSH adds round trips, so on a slow link a fixed timeout might never be enough. */
+    if (k->timed_out && !k->opt->direct && io_loop_is_tunneled(k->loop))
+        k->doublings += k->doublings < DOUBLINGS_MAX;
+    k->timed_out = false;
     start_timer(k, backoff_next(&k->backoff, CLIENT_RETRY_MS, CLIENT_RETRY_MS_MAX));
 }
 
@@ -252,6 +260,8 @@ enum rc connector_ready(struct connector *k, bool proven)
         if (!k->health_check) /* which has its time */
             stop_timer(k);
         k->tried = 0;
+        k->timed_out = false;
+        k->doublings = 0;
         k->rejection.rc = RC_OK;
         backoff_reset(&k->backoff);
         k->used = true;

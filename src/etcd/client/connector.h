@@ -20,7 +20,9 @@ struct connector {
     struct client_call *health_check; /* health check in progress, or NULL */
     struct timer timer;               /* connect timeout, or the delay between rounds */
     struct backoff backoff;
-    size_t tried; /* endpoints tried in the current pass through the list */
+    size_t tried;       /* endpoints tried in the current pass through the list */
+    bool timed_out;     /* an endpoint has exceeded the connect timeout in that pass */
+    unsigned doublings; /* of the connect timeout */
     /* Number of the current connection attempt. Failures of calls from an earlier attempt are
      * ignored. */
     unsigned turn;

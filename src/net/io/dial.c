@@ -4,6 +4,7 @@
 #include "core/base/must.h"
 #include "core/os/nss.h"
 #include "net/io/conn_private.h"
+#include "net/io/tunneled.h"
 
 #include <errno.h>
 #include <netinet/tcp.h>
@@ -355,6 +356,11 @@ static void take_route(struct io_dial *d)
     opt.on_fail = on_unrouted;
     d->route = *d->loop->route;
     d->routed = d->loop->route->dial(d->loop->route, &opt);
+}
+
+bool io_loop_is_tunneled(const struct io_loop *loop)
+{
+    return loop->route && !loop->route->replaceable;
 }
 
 void io_dial_set_route(struct io_loop *loop, struct io_route *route)

@@ -3,6 +3,7 @@
 #include "core/base/mem.h"
 #include "etcd/client/calls.h"
 #include "net/fetch/request.h"
+#include "net/io/tunneled.h"
 #include "pki/ca/event.h"
 #include "setup/invite/newcomer.h"
 #include "ssh/client/bastion.h"
@@ -235,7 +236,9 @@ enum rc greeting_send(struct blocking_loop *loop, const struct token *token, str
                       size_t *answered, struct err *err)
 {
     struct greeting g = {.loop = loop, .token = token, .tls = tls};
-    uint64_t deadline_ns = blocking_deadline(NEWCOMER_CONNECT_MS);
+    /* An SSH login triples the number of round trips. */
+    uint64_t factor = token->ssh_cert.n > 0 && io_loop_is_tunneled(loop->io) ? 3 : 1;
+    uint64_t deadline_ns = blocking_deadline(factor * NEWCOMER_CONNECT_MS);
     bool stopped = false;
     while (!stopped) {
         for (size_t i = 0; i < token->endpoints_n; i++)

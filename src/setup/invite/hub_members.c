@@ -56,13 +56,14 @@ static enum rc update_hub(const char *dir, const char *cluster, struct texts all
     AUTO(enrol_store_close) struct enrol_store store = {.dir = -1};
     enum rc rc = enrol_store_open(&store, path, err);
     bool changed = false;
-    for (size_t i = 0; rc == RC_OK && all.n > 0 && i < store.records.n; i++) {
+    for (size_t i = 0; rc == RC_OK && i < store.records.n; i++) {
         struct enrol_record *r = &store.records.v[i];
         struct texts addresses = addresses_for(r, all, &store.records.arena);
         size_t common = 0;
         for (size_t k = 0; k < r->reach.n; k++)
             common += texts_contain(addresses, r->reach.v[k]);
-        if (!*r->invitation || (*r->cluster ? strcmp(r->cluster, cluster) != 0 : common == 0))
+        if (addresses.n == 0 || !*r->invitation ||
+            (*r->cluster ? strcmp(r->cluster, cluster) != 0 : common == 0))
             continue;
         changed |= !*r->cluster || common != r->reach.n || common != addresses.n;
         r->cluster = cluster;

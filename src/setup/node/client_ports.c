@@ -69,9 +69,31 @@ static enum rc check_port(const struct service *v, const struct io_address *a)
                    strerrordesc_np(error), user ? " by " : "", user ? user : "");
 }
 
+static enum rc check_path(struct setup *s, const char *dir, const struct account *owner)
+{
+    return geteuid() == 0 ? account_check_path(owner, dir, &s->err) : RC_OK;
+}
+
+enum rc client_ports_find_owner(struct setup *s, const char *dir, const struct account *wanted,
+                                struct account *out)
+{
+    *out = wanted ? *wanted : (struct account){0};
+    if (access(wanted ? setup_text(s, "%s/" PROFILE_SETTINGS_FILE, dir) : dir, F_OK) != 0)
+        return RC_OK; /* the enrolment sets the owner */
+    *out = account_owning(dir);
+    if (wanted && wanted->uid != out->uid)
+        return err_set(&s->err, RC_PERMISSION,
+                       "%s belongs to user %u, not to the account of --owner; check the path for "
+                       "symbolic links, or correct --owner",
+                       dir, out->uid);
+    if (out->uid != 0 && account_look_up(s, setup_text(s, "%u", out->uid), out, NULL) != RC_OK)
+        out->home = "/";
+    return check_path(s, dir, out);
+}
+
 enum rc client_ports_check(struct setup *s, const char *dir, const struct account *owner)
 {
-    const struct ports_service v = service_of(s, dir, owner->name ? *owner : account_owning(dir));
+    const struct ports_service v = service_of(s, dir, *owner);
     struct local_ports ports;
     struct local_ports old;
     if (local_ports_parse(s->options.listen, &ports, &s->err) != RC_OK || ports.n == 0 ||
@@ -118,12 +140,29 @@ static enum rc start_service(struct setup *s, struct ports_service *v, const cha
     return RC_OK;
 }
 
-enum rc client_ports_start(struct setup *s, const char *dir)
+static enum rc remove_service(const struct ports_service *v, const char *dir)
 {
-    struct ports_service v = service_of(s, dir, account_owning(dir));
+    bool is_named = strcmp(v->named, dir) == 0;
+    if (geteuid() != 0 && is_named)
+        setup_say("To remove the unit of the local ports, run: sudo systemctl disable "
+                  "moat-listen@%s && sudo rm %s",
+                  v->owner, v->env);
+    if (!service_is_unit(&v->service) || (geteuid() == 0 && !is_named))
+        return RC_OK; /* a forwarder ends when its directory has no ports */
+    enum rc rc = service_remove(&v->service);
+    if (rc == RC_OK && geteuid() == 0)
+        (void)unlink(v->env);
+    return rc;
+}
+
+enum rc client_ports_start(struct setup *s, const char *dir, const struct account *owner)
+{
+    if (check_path(s, dir, owner) != RC_OK) /* the directory may be new */
+        return s->err.rc;
+    struct ports_service v = service_of(s, dir, *owner);
     const char *old = stored_ports(s, dir);
     bool differs = strcmp(old, s->options.listen) != 0;
-    enum rc rc = *s->options.listen ? RC_OK : client_ports_remove(s, dir);
+    enum rc rc = *s->options.listen || !*old ? RC_OK : remove_service(&v, dir);
     s->changed |= differs;
     account_enter(&v.service.account);
     if (rc == RC_OK && differs)
@@ -151,16 +190,9 @@ enum rc client_ports_remove(struct setup *s, const char *dir)
 {
     if (!*stored_ports(s, dir))
         return RC_OK;
-    const struct ports_service v = service_of(s, dir, account_owning(dir));
-    bool is_named = strcmp(v.named, dir) == 0;
-    if (geteuid() != 0 && is_named)
-        setup_say("To remove the unit of the local ports, run: sudo systemctl disable "
-                  "moat-listen@%s && sudo rm %s",
-                  v.owner, v.env);
-    if (!service_is_unit(&v.service) || (geteuid() == 0 && !is_named))
-        return RC_OK; /* a forwarder ends when its directory has no ports */
-    enum rc rc = service_remove(&v.service);
-    if (rc == RC_OK && geteuid() == 0)
-        (void)unlink(v.env);
-    return rc;
+    struct account owner;
+    if (client_ports_find_owner(s, dir, NULL, &owner) != RC_OK)
+        return s->err.rc;
+    const struct ports_service v = service_of(s, dir, owner);
+    return remove_service(&v, dir);
 }

@@ -35,6 +35,7 @@ struct user_join {
     const char *dir;
     bool is_default; /* `moat ctl` of the owner finds dir without a variable */
     struct account owner;
+    struct account runs_as; /* for the forwarder and the trial; also set without --owner */
     const char *pending_dir;
     const char *pending; /* the file .invitation-ID */
     struct joining_hub *hub;
@@ -375,7 +376,7 @@ static enum rc print_usage(struct user_join *c, const char *old_id)
 static enum rc open_ports(struct user_join *c, const char *old_id)
 {
     setup_forget(c->s);
-    if (client_ports_start(c->s, c->dir) != RC_OK || print_usage(c, old_id) != RC_OK)
+    if (client_ports_start(c->s, c->dir, &c->runs_as) != RC_OK || print_usage(c, old_id) != RC_OK)
         return c->s->err.rc;
     return client_ports_stay(c->s, c->dir);
 }
@@ -389,7 +390,9 @@ int join_user(struct joining *j, const char *owner, struct joining_hub *hub)
     if (rc == RC_OK && hub)
         rc = hub->check(hub, c.dir, &c.owner);
     if (rc == RC_OK && c.s->options.listen)
-        rc = client_ports_check(c.s, c.dir, &c.owner);
+        rc = client_ports_find_owner(c.s, c.dir, owner ? &c.owner : NULL, &c.runs_as);
+    if (rc == RC_OK && c.s->options.listen)
+        rc = client_ports_check(c.s, c.dir, &c.runs_as);
     if (rc != RC_OK || !c.pending)
         return setup_end(c.s, rc);
     const char *old_id = output_machine_id(c.dir, &c.s->arena);
@@ -421,6 +424,8 @@ static void try_route(void *arg, struct buf *failure)
 {
     const struct user_join *c = arg;
     struct err why = {0};
+    if (c->runs_as.uid != 0)
+        (void)setenv("HOME", c->runs_as.home, 1); /* NOLINT(concurrency-mt-unsafe): one thread */
     enum rc rc = renew_switch_route(c->dir, c->s->options.ssh, &why);
     buf_printf(failure, "%s\n", rc == RC_OK ? "" : why.text);
 }
@@ -429,8 +434,9 @@ static void try_route(void *arg, struct buf *failure)
 static enum rc switch_route(struct user_join *c)
 {
     AUTO(buf_fini) struct buf failure = {0};
-    const struct account owner = account_owning(c->dir);
-    if (!account_call(&owner, try_route, c, &failure))
+    if (geteuid() == 0 && account_check_path(&c->runs_as, c->dir, &c->s->err) != RC_OK)
+        return c->s->err.rc;
+    if (!account_call(&c->runs_as, try_route, c, &failure))
         return err_set(&c->s->err, RC_IO, "cannot run a process as the owner of %s", c->dir);
     failure.n--; /* the line break */
     c->s->changed = failure.n == 0;
@@ -453,8 +459,10 @@ int join_user_again(struct joining *j, const char *owner)
         setup_advise(c.s,
                      "Nothing has joined here. Give a token from `moat invite`, or the --dir "
                      "of the earlier command. If another account has joined, use that account.");
+    if (rc == RC_OK)
+        rc = client_ports_find_owner(c.s, c.dir, owner ? &c.owner : NULL, &c.runs_as);
     if (rc == RC_OK && o->listen)
-        rc = client_ports_check(c.s, c.dir, &c.owner);
+        rc = client_ports_check(c.s, c.dir, &c.runs_as);
     if (rc == RC_OK && p.routed != o->ssh)
         rc = switch_route(&c);
     if (rc != RC_OK)

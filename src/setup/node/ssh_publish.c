@@ -62,6 +62,7 @@ static enum rc find_quorum(struct publishing *p)
         return RC_OK;
     setup_advise(p->s, "Start the members that are down, and repeat the command.");
     if (p->route.active) {
+        setup_advise(p->s, "If sshd was just repaired, wait 30 s and repeat the command.");
         setup_advise(p->s,
                      "If changed host keys have cost the quorum, first run this on each member. "
                      "Mutual TLS alone then verifies the members, until a key is published:");

@@ -4,24 +4,49 @@
 #include "core/base/mem.h"
 #include "etcd/client/client.h"
 #include "pki/trust/route_names.h"
+#include "setup/profile/inner.h"
 #include "setup/profile/renew.h"
+#include "ssh/client/bastion_refresh.h"
 
 #include <unistd.h>
 
-void follow_renew(const char *dir)
+#define CANCEL_CHECK_MS 100u
+
+static enum rc renew_within(const char *dir, uint64_t ms)
 {
     AUTO(mem_free_at) char *route = mem_printf("%s/" ROUTE_FILE, dir);
     struct renew_result result = {0};
+    enum rc rc = RC_OK;
     if (access(route, F_OK) == 0 && access(dir, W_OK) == 0)
-        (void)!renew_dir(dir, FOLLOW_RENEW_MS, &result, &(struct err){0});
+        rc = renew_dir(dir, ms, &result, &(struct err){0});
     if (result.rotating && result.state == RENEW_RENEWED) /* confirm the new certificate */
-        (void)!renew_dir(dir, FOLLOW_RENEW_MS, &result, &(struct err){0});
+        rc = renew_dir(dir, ms, &result, &(struct err){0});
+    return rc;
+}
+
+void follow_renew(const char *dir)
+{
+    (void)renew_within(dir, FOLLOW_RENEW_MS);
+}
+
+static void renew_in_background(const char *dir)
+{
+    if (renew_within(dir, FOLLOW_SLOW_MS) != RC_OK)
+        bastion_refresh_note_failure();
+}
+
+bool follow_wait(struct blocking_loop *loop, uint64_t deadline_ns)
+{
+    if (bastion_refresh_is_canceled())
+        return false;
+    blocking_loop_wait(loop, min_u64(deadline_ns, blocking_deadline(CANCEL_CHECK_MS)), -1);
+    return true;
 }
 
 void follow_route(const struct profile *p, struct bastion_options *ssh)
 {
     ssh->fails_over = p->routed; /* members may be added while the program runs */
-    ssh->refresh = p->routed ? follow_renew : NULL;
+    ssh->refresh = p->routed ? renew_in_background : NULL;
     ssh->refresh_dir = p->dir;
 }
 
@@ -50,7 +75,8 @@ size_t follow_find_endpoint(const struct profile *p, struct blocking_loop *loop,
     uint64_t next_ns = 0;
     while (tls && find_state(conns, n, RC_OK) == n && blocking_now_ns() < deadline_ns) {
         if (find_state(conns, n, RC_AGAIN) < n && blocking_now_ns() < next_ns) {
-            blocking_loop_wait(loop, min_u64(next_ns, deadline_ns), -1);
+            if (!follow_wait(loop, min_u64(next_ns, deadline_ns)))
+                break;
             continue;
         }
         if (n == p->settings.endpoints_n)
@@ -63,4 +89,9 @@ size_t follow_find_endpoint(const struct profile *p, struct blocking_loop *loop,
         client_conn_free(conns[i]);
     tls_destroy(tls);
     return found < n ? found : 0;
+}
+
+uint64_t renew_timeout_ms(const struct profile *p)
+{
+    return p->routed ? FOLLOW_SLOW_MS : RENEW_TIMEOUT_MS;
 }

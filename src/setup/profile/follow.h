@@ -8,8 +8,9 @@
 #include "setup/profile/profile.h"
 #include "ssh/client/bastion.h"
 
-#define FOLLOW_RENEW_MS 4000u /* the timeout of follow_renew */
-#define FOLLOW_NEXT_MS  500u  /* a renewal also tries the next member after this long */
+#define FOLLOW_RENEW_MS 4000u  /* the timeout of follow_renew */
+#define FOLLOW_SLOW_MS  30000u /* the timeout of other renewals over the route */
+#define FOLLOW_NEXT_MS  500u   /* a renewal also tries the next member after this long */
 
 /* Renew the directory if it has a route. Nothing is printed, and any thread may call this. */
 void follow_renew(const char *dir);
@@ -20,5 +21,7 @@ void follow_route(const struct profile *p, struct bastion_options *ssh);
 struct blocking_loop;
 size_t follow_find_endpoint(const struct profile *p, struct blocking_loop *loop,
                             uint64_t deadline_ns);
+/* Like blocking_loop_wait, but may return early. Returns false if the renewal is canceled. */
+bool follow_wait(struct blocking_loop *loop, uint64_t deadline_ns);
 
 #endif

@@ -55,6 +55,9 @@ MUST_USE enum rc renewal_choose(const struct renewal_input *in, struct buf *out,
 /* Rotate the list until it begins with url, which it must contain. */
 void endpoints_rotate(struct url_list *list, struct slice url);
 
+/* Return the time that a renewal of p may take. An SSH login needs many round trips. */
+uint64_t renew_timeout_ms(const struct profile *p);
+
 /* Set p->ssh and p->routed from the settings and the directory's files. */
 void profile_choose_route(struct profile *p);
 

@@ -72,7 +72,7 @@ void profile_choose_route(struct profile *p)
 static const char *read_listen(struct profile *p)
 {
     AUTO(buf_fini) struct buf text = {0};
-    (void)!atomic_file_read(path_of(p, PROFILE_LISTEN_FILE), &text, NULL);
+    (void)!profile_read_file(p->dir, PROFILE_LISTEN_FILE, &text, NULL);
     return arena_string(&p->arena, slice_before(buf_slice(&text), '\n'));
 }
 

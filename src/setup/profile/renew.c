@@ -157,7 +157,8 @@ static enum rc call(struct visit *v, const struct client_request *request, void 
     v->trouble = (struct err){0};
     while ((rc = client_unary_next(u, v->arena, response, &v->status)) == RC_AGAIN &&
            v->trouble.rc == RC_OK)
-        blocking_loop_wait(v->loop, request->deadline_ns, -1);
+        if (!follow_wait(v->loop, request->deadline_ns))
+            err_set(&v->trouble, RC_CANCELED, "the renewal was canceled");
     client_unary_free(u);
     if (rc != RC_OK && v->trouble.rc == RC_OK) {
         AUTO(buf_fini) struct buf text = {0};
@@ -222,12 +223,13 @@ static enum rc ask_cluster(struct visit *v, struct err *err)
     const struct profile_settings *s = &v->profile->settings;
     struct err first = {0};
     bool answered = false;
+    bool probes = v->profile->routed && s->endpoints_n > 1;
     size_t start =
-        v->profile->routed && s->endpoints_n > 1
-            ? follow_find_endpoint(v->profile, v->loop, blocking_deadline(ms_left(v) / 2))
-            : 0;
+        probes ? follow_find_endpoint(v->profile, v->loop, blocking_deadline(ms_left(v) / 2)) : 0;
     for (size_t i = 0; i < s->endpoints_n && !v->current && (i == 0 || ms_left(v) > 0); i++) {
-        uint64_t share_ms = ms_left(v) / (s->endpoints_n - i);
+        /* After a probe, the other members are needed only if the first has no quorum. */
+        uint64_t share_ms =
+            probes && i == 0 ? ms_left(v) * 3 / 4 : ms_left(v) / (s->endpoints_n - i);
         enum rc rc = try_endpoint(v, s->endpoints[(start + i) % s->endpoints_n],
                                   share_ms > DIAL_MS_MIN ? share_ms : DIAL_MS_MIN, err);
         if (rc != RC_OK && rc != RC_AGAIN)
@@ -471,7 +473,7 @@ static enum rc renew_on(const struct profile *p, struct blocking_loop *loop, uin
                                  .due = late_s >= 0,
                                  .rotating = stage == STAGE_OLD_CERT && rejected.rc == RC_OK,
                                  .endpoints_changed = changed,
-                                 .has_route = offers_route(&v),
+                                 .lacks_route = v.current && v.offered.p && !offers_route(&v),
                                  .until_s = life.to_s};
     describe(p, &life, &rejected, out);
     return RC_OK;
@@ -524,6 +526,14 @@ enum rc renew_dir(const char *dir, uint64_t timeout_ms, struct renew_result *out
     return rc == RC_OK ? rc : err_set(err, rc, "%s", why.text);
 }
 
+static enum rc leave_route(const char *dir, struct renew_result *out, struct err *err)
+{
+    size_t n = strlen(out->text);
+    snprintf(out->text + n, sizeof(out->text) - n,
+             ". The cluster has no SSH route, so this client now connects directly");
+    return profile_use_route(dir, false, err);
+}
+
 enum rc renew_moved_dir(const char *dir, const struct slice *endpoints, size_t n,
                         struct renew_result *out, struct err *err)
 {
@@ -534,11 +544,11 @@ enum rc renew_moved_dir(const char *dir, const struct slice *endpoints, size_t n
     p.settings.endpoints = endpoints;
     p.settings.endpoints_n = n;
     struct err why = {0};
-    rc = renew_by(&p, p.ssh.url, RENEW_TIMEOUT_MS, out, &why);
+    rc = renew_by(&p, p.ssh.url, renew_timeout_ms(&p), out, &why);
     /* The cluster may have been restored from a backup that is older than its route. */
     if (rc != RC_OK && (!p.routed || renew_by(&p, NULL, FOLLOW_RENEW_MS, out, &why) != RC_OK))
         return err_set(err, rc, "%s", why.text);
-    rc = rc != RC_OK && !out->has_route ? profile_use_route(p.dir, false, err) : RC_OK;
+    rc = rc != RC_OK && out->lacks_route ? leave_route(p.dir, out, err) : RC_OK;
     if (rc != RC_OK || out->endpoints_changed) /* the member list has been stored */
         return rc;
     out->endpoints_changed = true;
@@ -564,7 +574,7 @@ enum rc renew_switch_route(const char *dir, bool use, struct err *err)
                                        : "it cannot be fetched; `moat join --renew` shows why. "
                                          "Open a member's client port for this machine once more, "
                                          "or enrol it again with a token from `moat invite`");
-    rc = renew_by(&p, p.ssh.url, RENEW_TIMEOUT_MS, &result, err);
+    rc = renew_by(&p, p.ssh.url, renew_timeout_ms(&p), &result, err);
     return rc == RC_OK ? profile_use_route(dir, use, err) : rc;
 }
 

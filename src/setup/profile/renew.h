@@ -31,7 +31,7 @@ struct renew_result {
     bool due;      /* the certificate, after this call, is old enough to be renewed */
     bool rotating; /* call again soon, to fetch or to confirm the certificate from a new CA */
     bool endpoints_changed;
-    bool has_route;          /* the cluster publishes an active SSH route */
+    bool lacks_route;        /* a quorum has confirmed that no active SSH route is published */
     int64_t until_s;         /* expiry of the certificate after this call */
     char text[ERR_TEXT_MAX]; /* one line for the user that describes the state */
 };

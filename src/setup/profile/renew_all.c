@@ -119,6 +119,7 @@ struct round {
     bool hurry;               /* a renewal is due, or a directory has failed */
     bool rotating;            /* as in struct renew_result */
     bool renewed;
+    bool brief;                /* the end of the program may have to wait for this round */
     const struct slice *moved; /* the endpoints that replace the stored ones; may be NULL */
     size_t moved_n;
 };
@@ -133,8 +134,11 @@ static void renew_one(struct round *r, const char *dir)
 {
     struct renew_result result;
     struct err err = {0};
+    AUTO(profile_fini) struct profile p = {0};
+    uint64_t ms =
+        !r->brief && profile_read(&p, dir, NULL) == RC_OK ? renew_timeout_ms(&p) : RENEW_TIMEOUT_MS;
     enum rc rc = r->moved ? renew_moved_dir(dir, r->moved, r->moved_n, &result, &err)
-                          : renew_dir(dir, RENEW_TIMEOUT_MS, &result, &err);
+                          : renew_dir(dir, ms, &result, &err);
     if (rc != RC_OK) {
         note_problem(r, rc, err.text);
         return;
@@ -253,7 +257,7 @@ void renew_follow(const char *dir, int stop_fd)
     AUTO(pki_list_fini) struct pki_list reported = {0};
     /* The first pauses are short, because members often join just after the start. */
     for (unsigned pause_s = 2;; pause_s *= 2) {
-        struct round r = {.quiet = true};
+        struct round r = {.quiet = true, .brief = stop_fd >= 0};
         struct pollfd stop = {.fd = stop_fd, .events = POLLIN};
         run_round(&r, dir);
         report_new(&r.problems, &before, &reported);

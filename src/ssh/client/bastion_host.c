@@ -132,23 +132,24 @@ static void on_notice(void *arg, const char *line, bool show)
 
 /* TCP doubles the time between its retransmissions, so after an outage a new connection works
  * sooner than an old one. Name lookups and proxies keep their longer time limits. */
-static void shorten_timeouts(struct sshconf_host *host)
+static void shorten_timeouts(struct sshconf_host *host, struct link_options *opt)
 {
     host->alive_interval_s = (uint32_t)min_u64(host->alive_interval_s, BASTION_PEER_PROBE_S);
     host->alive_count_max = (uint32_t)min_u64(host->alive_count_max, BASTION_PEER_PROBES);
     bool is_direct = !host->jump && !host->proxy_command && !host->proxy_url;
-    if (host->connect_timeout_s == 0 && is_direct && ip_is_address(host->hostname))
-        host->connect_timeout_s = BASTION_PEER_CONNECT_S;
+    if (is_direct && ip_is_address(host->hostname))
+        opt->dial_timeout_s = BASTION_PEER_CONNECT_S;
 }
 
 void bastion_host_log_in(struct bastion_host *h)
 {
     static const struct ssh_session_ops ops = {on_ready, on_closed, .notice = on_notice};
     const struct bastion *b = h->bastion;
+    struct link_options opt = {
+        b->loop, h->settings.host, b->keyring, &ops, h, .unsent_max = BASTION_UNSENT_MAX};
     if (b->per_host && b->unattended)
-        shorten_timeouts(h->settings.host);
-    h->link = link_open(&(struct link_options){b->loop, h->settings.host, b->keyring, &ops, h,
-                                               .unsent_max = BASTION_UNSENT_MAX});
+        shorten_timeouts(h->settings.host, &opt);
+    h->link = link_open(&opt);
 }
 
 /* ---- The settings ---- */

@@ -18,6 +18,10 @@ struct bastion_refresh {
     pthread_t thread;
     bool running; /* the thread has to be joined */
     _Atomic bool finished;
+    _Atomic bool ending;         /* the program waits for the thread */
+    bool failed;                 /* set by the thread */
+    unsigned failures;           /* in a row */
+    uint64_t grace_ns;           /* the call is not canceled before this time */
     uint64_t allowed_ns, due_ns; /* the earliest and the latest start of the next call */
     struct timer timer;
 };
@@ -147,7 +151,7 @@ void bastion_refresh_fini(struct bastion *b);
 /* Start a refresh, unless there was one recently. Returns true if one is running; every host then
  * handles its waiting dials afterwards. */
 bool bastion_refresh_begin(struct bastion *b);
-/* After a successful login, a host that rejects the user has probably left the list. */
+/* After a successful login, a host that is in trouble may have left the list. */
 void bastion_refresh_note_login(struct bastion *b);
 
 #endif

@@ -6,9 +6,10 @@
 #include "ssh/client/bastion_inner.h"
 
 /* The wait before a session is replaced grows by a step each time, up to the maximum. */
-#define RELOGIN_STEP_MS 100u
-#define RELOGIN_MS_MAX  3000u
-#define REJECTIONS_MAX  12u /* each rejection adds BASTION_BACKOFF_MS to the pause */
+#define RELOGIN_STEP_MS       100u
+#define RELOGIN_MS_MAX        3000u
+#define REJECTIONS_MAX        12u /* each rejection adds BASTION_BACKOFF_MS to the pause */
+#define MEMBER_REJECTIONS_MAX 3u  /* the quorum may depend on a member's next login */
 
 static uint64_t now_ns(const struct bastion_host *h)
 {
@@ -50,7 +51,8 @@ const char *bastion_listed_closed(struct bastion_host *h, enum rc rc, const char
     if (rc != RC_FOREIGN && rc != RC_PERMISSION && rc != RC_INVALID)
         return why;
     l->rejected_ns = now_ns(h);
-    l->rejections += l->rejections < REJECTIONS_MAX;
+    l->rejections +=
+        l->rejections < (h->bastion->accepts_unlisted ? MEMBER_REJECTIONS_MAX : REJECTIONS_MAX);
     if (rc == RC_INVALID || host->jump || host->proxy_url) /* another host may be the cause */
         bastion_join_lines(&l->rejection, rc, slice_str(why));
     else if (rc == RC_FOREIGN)

@@ -1,15 +1,35 @@
 /* Calls bastion_options.refresh on a thread: periodically, and early when a host is in trouble.
  *
- * A program waits for that thread at its end, because sshd penalizes abandoned logins. */
+ * A program waits briefly for that thread at its end, because sshd penalizes abandoned logins. */
+#include "ssh/client/bastion_refresh.h"
+
+#include "core/base/compare.h"
+#include "net/io/blocking.h"
 #include "net/io/workers.h"
 #include "ssh/client/bastion_inner.h"
 
-#define CHECK_MS 1000u /* how often the hosts are checked */
-#define JOIN_MS  20u   /* how often a running thread is checked */
+#define CHECK_MS      1000u /* how often the hosts are checked */
+#define JOIN_MS       20u   /* how often a running thread is checked */
+#define GRACE_MS      4000u /* the end of the program cancels a refresh at this age */
+#define DOUBLINGS_MAX 6u    /* of the pause after failures */
+
+static _Thread_local struct bastion_refresh *current;
+
+bool bastion_refresh_is_canceled(void)
+{
+    return current && current->ending && blocking_now_ns() >= current->grace_ns;
+}
+
+void bastion_refresh_note_failure(void)
+{
+    if (current)
+        current->failed = true;
+}
 
 static void *run(void *arg)
 {
     struct bastion_refresh *r = arg;
+    current = r;
     r->call(r->dir);
     r->finished = true;
     return NULL;
@@ -25,6 +45,8 @@ bool bastion_refresh_begin(struct bastion *b)
     struct bastion_refresh *r = &b->refresh;
     if (r->call && !r->running && !b->draining && env_now_ns(b->env) >= r->allowed_ns) {
         r->finished = false;
+        r->failed = false;
+        r->grace_ns = blocking_deadline(GRACE_MS);
         r->running = io_thread_start(&r->thread, run, r, "moat-renew") == 0;
         timer_start(b->env->timers, &r->timer, in_ms(b, r->running ? JOIN_MS : CHECK_MS));
     }
@@ -36,7 +58,8 @@ static void finish(struct bastion *b)
     struct bastion_refresh *r = &b->refresh;
     (void)pthread_join(r->thread, NULL);
     r->running = false;
-    r->allowed_ns = in_ms(b, BASTION_BACKOFF_MS);
+    r->failures = r->failed ? r->failures + (r->failures < DOUBLINGS_MAX) : 0;
+    r->allowed_ns = in_ms(b, (uint64_t)BASTION_BACKOFF_MS << r->failures);
     r->due_ns = in_ms(b, BASTION_REFRESH_MS);
     list_each (item, &b->hosts) {
         struct bastion_host *h = CONTAINER_OF(item, struct bastion_host, item);
@@ -45,17 +68,22 @@ static void finish(struct bastion *b)
     }
 }
 
-/* If every host rejects the user, a refresh would only add failed logins. */
+/* If every host rejects the user, a refresh would only add failed logins. A slow login
+ * counts only if a host that was dialed later already works, because the link may be slow. */
 static bool has_trouble(struct bastion *b)
 {
     bool works = false;
     bool rejected = false;
+    bool slow = false;
     list_each (item, &b->hosts) {
         const struct bastion_host *h = CONTAINER_OF(item, struct bastion_host, item);
         bool failed = h->failure.rc != RC_OK && h->failure.rc != RC_CANCELED;
-        if (!h->rejected && (h->link ? !link_session(h->link) : failed))
+        bool ready = h->link && link_session(h->link);
+        if (ready ? slow : failed && !h->rejected)
             return true;
-        works |= !h->rejected && h->link;
+        slow |= h->link && !ready &&
+                env_now_ns(b->env) - h->resolved_ns >= (uint64_t)CHECK_MS * NS_PER_MS;
+        works |= ready;
         rejected |= h->rejected;
     }
     return works && rejected;
@@ -83,14 +111,16 @@ void bastion_refresh_init(struct bastion *b, const struct bastion_options *opt)
 
 void bastion_refresh_note_login(struct bastion *b)
 {
-    list_each (item, &b->hosts)
-        if (CONTAINER_OF(item, struct bastion_host, item)->rejected)
-            (void)bastion_refresh_begin(b);
+    /* Logins work again, so a long pause is no longer needed. */
+    b->refresh.allowed_ns = min_u64(b->refresh.allowed_ns, in_ms(b, BASTION_BACKOFF_MS));
+    if (has_trouble(b))
+        (void)bastion_refresh_begin(b);
 }
 
 void bastion_refresh_fini(struct bastion *b)
 {
     timer_stop(b->env->timers, &b->refresh.timer);
+    b->refresh.ending = true;
     if (b->refresh.running)
         (void)pthread_join(b->refresh.thread, NULL);
 }

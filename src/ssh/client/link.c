@@ -135,6 +135,8 @@ static uint32_t step_limit_s(struct link *l)
         return on_transit(l).failing ? LINK_STEP_S : LINK_ANSWER_S;
     if (host->connect_timeout_s > 0)
         return host->connect_timeout_s;
+    if (!l->session && l->opt.dial_timeout_s > 0)
+        return l->opt.dial_timeout_s;
     if (l->opening && address_needs_lookup(&l->addr))
         return LINK_ANSWER_S;
     return l->session && host->proxy_command && !host->jump && !l->greeted ? LINK_SIGN_ON_S

@@ -34,6 +34,7 @@ struct link_options {
     void *arg;
     uint32_t
         unsent_max; /* limit on the unsent bytes in the socket (TCP_NOTSENT_LOWAT); 0 for none */
+    uint32_t dial_timeout_s; /* for the TCP connection alone, without ConnectTimeout; may be 0 */
 };
 
 struct link *link_open(const struct link_options *opt);

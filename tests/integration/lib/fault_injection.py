@@ -8,6 +8,7 @@ import subprocess
 from pathlib import Path
 
 from harness import WAIT_S, LeftOut, Scratch, check, run, same, wait_for
+from hosts import Site
 from network import Namespace
 
 _SUBNETS = itertools.count(1)  # the kernel removes the devices of an earlier test only after a delay
@@ -65,6 +66,22 @@ class Host(Namespace):
             f"address add 10.78.{subnet}.1/24 dev host{subnet}\n").encode())
         same(status, 0, said.decode())
         self("sh", "-ec", f"ip address add {self.client_ip}/24 dev lan; ip link set lan up")
+
+
+def delay_last_host(scratch: Scratch, site: Site, round_trip_ms: int) -> None:
+    """Put a slow link between the last host of a site and the others."""
+    if not os.access("/dev/net/tun", os.R_OK | os.W_OK):
+        raise LeftOut("needs access to /dev/net/tun")
+    *near, far = site.names
+    links = "".join(f"{a} {b} {round_trip_ms / 2} 0 0\n"
+                    for n in range(len(near)) for a, b in ((n, len(near)), (len(near), n)))
+    site.lab.write("/run/lab/links", links)
+    relay = site.lab.start(f"tail -n +1 -f /run/lab/links | {_compiled(scratch, 'packet_relay')} "
+                           + " ".join(f"/run/netns/{name}" for name in site.names))
+    wait_for(lambda: relay.log().count("0\n") == 2 * len(near), WAIT_S, "the packet relay")
+    for name in near:
+        for sender, receiver in ((name, far), (far, name)):
+            site.sh(sender, f"ip link set wan up && ip route add {site.address(receiver)} dev wan")
 
 
 class Network:

@@ -2,6 +2,7 @@
 
 import json
 
+from fault_injection import delay_last_host
 from harness import WAIT_S, check, has, same, test, wait_for
 from hosts import Site
 from invited import form, tokens_of
@@ -115,6 +116,27 @@ def local_ports(scratch):
                          "test ! -e $MOAT_CLIENT_DIR && rmdir /etc/moat/listen")
 
 
+@test("join --ssh refuses a path that another account controls, and ignores a FIFO named listen")
+def foreign_files(scratch):
+    site = cluster(scratch, members=("one",))
+    site.sh("app", f"moat join {invite(site, '--user app --root')}")
+    site.sh("app", "runuser -u postgres -- ln -sT /home/root/.config /home/postgres/.config")
+    for join in ("moat join --ssh --listen 12379", "moat join --ssh=false"):
+        refused(site, f"{join} --owner postgres", "belongs to user 0")
+        refused(site, f"{join} --dir /home/postgres/.config/moat", "could redirect")
+    site.sh("app", f"test ! -e /etc/moat/listen && mkfifo {DIRECTORY}/listen && {PATIENT} put key value")
+
+
+@test("a client over SSH with a round trip of 700 ms joins, writes and renews", tier="soak")
+def slow_link(scratch):
+    site = cluster(scratch)
+    delay_last_host(scratch, site, 700)
+    site.sh("app", f"moat join {invite(site, '--user app --root')}")
+    site.sh("app", "moat ctl --command-timeout 30s put key value")
+    forget = f"sed -i '/{site.address('three')}/d' {DIRECTORY}/client.yaml"
+    has(site.sh("app", f"{forget} && moat join --renew"), "updated the endpoints")
+
+
 @test("an enrolled client follows the move to port 22 after a trial, and then a published host key",
       tier="ci")
 def move(scratch):
@@ -181,7 +203,7 @@ def restored(scratch):
     site.sh("app", "moat join --ssh --listen 12379")
     site.switch_off("one")
     site.sh("two", "moat init --members 1 --restore copy.db --recovery-key recovery.key")
-    site.sh("app", "moat join --renew --endpoints https://10.0.0.2:2379")
+    has(site.sh("app", "moat join --renew --endpoints https://10.0.0.2:2379"), "now connects directly")
     has(site.sh("app", "moat ctl get key"), "value")
     wait_for(lambda: "start the forwarder again" in site.log("app"), WAIT_S, "the end of the forwarder")
     site.sh("app", "systemctl restart moat-listen@root")
