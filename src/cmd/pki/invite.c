@@ -6,11 +6,11 @@
 #include "core/text/shell_quote.h"
 #include "pki/trust/route.h"
 #include "setup/invite/attendant.h"
+#include "setup/invite/authority.h"
 #include "setup/profile/places.h"
 #include "setup/profile/profile.h"
 #include "setup/tunnel/client_invite.h"
 #include "setup/tunnel/print.h"
-#include "setup/invite/authority.h"
 
 #include <ctype.h>
 #include <stdio.h>

@@ -7,6 +7,9 @@
 
 /* A newcomer is not reported as waiting for a partner that has come within this time. */
 #define PARTNER_S 5
+/* A member keeps its connection to a silent peer for up to 6 s (server/peer/sender.h). */
+#define STALE_CONNECTION_MS 8000u
+#define POLL_MS             250u
 
 #define MARK_PREFIX MAILBOX_PREFIX "learner/"
 
@@ -263,11 +266,18 @@ enum rc members_check_lost(struct step *s, const char *name)
     const struct pb_member *m = members_find_replaced(s, name);
     bool alive = false;
     enum rc rc = m ? members_is_connected(s, m->id, &alive) : RC_OK;
+    const uint64_t deadline_ns = blocking_deadline(STALE_CONNECTION_MS);
+    while (rc == RC_OK && alive && blocking_now_ns() < deadline_ns &&
+           rotation_diagnose(s, m, SLICE_LIT(""), &(struct pb_diagnose_response){0}) != RC_OK) {
+        rc = calls_pause(&s->a->loop, blocking_deadline(POLL_MS));
+        if (rc == RC_OK)
+            rc = members_is_connected(s, m->id, &alive);
+    }
     if (rc != RC_OK || !alive)
         return rc;
     return err_set(s->err, RC_EXISTS,
                    "the member %s is alive, so it was not removed: stop it and run this command "
-                   "again, or add a member without --replace. If it has just lost power, wait 10 s",
+                   "again, or add a member without --replace",
                    name);
 }
 
