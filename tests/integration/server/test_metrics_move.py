@@ -262,6 +262,7 @@ def moved_leader(seen, scratch):
     cluster.client(leader).call(MAINTENANCE + "MoveLeader", target=cluster.member_id(cluster.follower()))
     seen.until(leader, "moat_leader_move_age_seconds")
     seen.until(first, "moat_leader_move_age_seconds")
+    seen.until(leader, "moat_leader_moves_total")  # the member counts the move at its next tick
     first.kill()
     second.kill()
 

@@ -227,7 +227,7 @@ def roots_hub(scratch):
     edit("app-4", reach=["remote.test:2379"])  # never gains a loopback address
     lab.sh("moat join --renew")
     same({name: r.get("reach") for name, r in records().items()},
-         {"app": [current], "app-2": [current], "app-3": [former], "app-4": None,
+         {"app": [current], "app-2": [current], "app-3": [former], "app-4": ["remote.test:2379"],
           "plain": [current, former]})
 
 
