@@ -72,24 +72,21 @@ static enum rc refuse_earlier_match(struct sshd_job *j, const char *what)
                    what);
 }
 
-static void check_variant(void *arg, const struct sshconf_rules *r)
+struct match_search {
+    struct sshd_job *job;
+    bool reached_drop_in;
+};
+
+/* sshd uses the first value of a keyword, so only the lines before the drop-in can replace one. */
+static void check_match_line(void *arg, const struct sshconf_directive *d)
 {
-    struct sshd_job *j = arg;
-    const struct {
-        const char *keyword;
-        struct sshconf_at at;
-    } limits[] = {
-        {"AllowTcpForwarding", r->allow_tcp_forwarding.at},
-        {"AllowStreamLocalForwarding", r->allow_stream_local_forwarding.at},
-        {"MaxSessions", r->max_sessions.at},
-        {"PermitOpen", r->permit_open.at},
-        {"AuthorizedKeysFile", r->authorized_keys_file.at},
-        {"TrustedUserCAKeys", r->trusted_user_ca_keys.at},
-    };
-    for (size_t i = 0; i < ARRAY_LEN(limits); i++)
-        if (limits[i].at.line && !sshd_file_member(j, limits[i].at.file))
-            refuse_earlier_match(j, setup_text(&j->s, "%s (%s, line %u)", limits[i].keyword,
-                                               limits[i].at.file, limits[i].at.line));
+    struct match_search *search = arg;
+    struct sshd_job *j = search->job;
+    const char *wanted = sshd_setting(j, j->drop_in, d->keyword);
+    search->reached_drop_in = search->reached_drop_in || sshd_file_member(j, d->at.file);
+    if (!search->reached_drop_in && *wanted && strcmp(wanted, d->value) != 0)
+        refuse_earlier_match(
+            j, setup_text(&j->s, "%s (%s, line %u)", d->keyword, d->at.file, d->at.line));
 }
 
 /* `sshd -T` answers for one client address. moat's parser finds the blocks for all others. */
@@ -100,7 +97,7 @@ static enum rc check_any_address(struct sshd_job *j, const char *config)
     AUTO(sshconf_files_fini) struct sshconf_files files = {0};
     struct sshconf_server *server = NULL;
     if (sshconf_server_read(&args, &files, &server, &j->s.err) == RC_OK) {
-        sshconf_server_variants(server, &login, check_variant, j);
+        sshconf_server_match_lines(server, &login, check_match_line, &(struct match_search){j});
         sshconf_server_free(server);
     }
     return j->s.err.rc;

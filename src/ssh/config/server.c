@@ -83,6 +83,20 @@ void sshconf_server_variants(const struct sshconf_server *s, const struct sshcon
     }
 }
 
+void sshconf_server_match_lines(const struct sshconf_server *s, const struct sshconf_connection *c,
+                                void (*visit)(void *arg, const struct sshconf_directive *d),
+                                void *arg)
+{
+    for (const struct sshd_block *b = s->whole->blocks; b; b = b->next) {
+        if (!b->match || sshd_match_fit(b->match, c) == SSHD_FITS_NOT)
+            continue;
+        for (const struct sshd_line *l = b->lines; l; l = l->next)
+            visit(arg, &(struct sshconf_directive){l->keyword->name, l->setting.rest, l->at});
+        for (const struct sshd_absent_line *l = b->absent_lines; l; l = l->next)
+            visit(arg, &l->directive);
+    }
+}
+
 bool sshconf_one_key_suffices(const struct sshconf_strings *methods)
 {
     for (size_t i = 0; i < methods->n; i++)

@@ -200,6 +200,18 @@ void sshconf_server_variants(const struct sshconf_server *s, const struct sshcon
                              void (*visit)(void *arg, const struct sshconf_rules *rules),
                              void *arg);
 
+struct sshconf_directive {
+    const char *keyword; /* as sshd_config(5) spells it */
+    const char *value;   /* as written */
+    struct sshconf_at at;
+};
+
+/* Call `visit` for the lines of each Match block that applies or might apply to a connection, in
+ * the order of the blocks. With `for_sshd`, this includes the keywords that the hub lacks. */
+void sshconf_server_match_lines(const struct sshconf_server *s, const struct sshconf_connection *c,
+                                void (*visit)(void *arg, const struct sshconf_directive *d),
+                                void *arg);
+
 /* Return true if a single public key satisfies AuthenticationMethods. */
 bool sshconf_one_key_suffices(const struct sshconf_strings *methods);
 

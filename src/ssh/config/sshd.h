@@ -29,10 +29,17 @@ struct sshd_line {
     } value;
 };
 
+/* A line whose keyword the hub does not implement. It is stored only with `for_sshd`. */
+struct sshd_absent_line {
+    struct sshd_absent_line *next;
+    struct sshconf_directive directive;
+};
+
 struct sshd_block {
     struct sshd_block *next;
     const struct sshd_match *match; /* NULL for global settings */
     struct sshd_line *lines;
+    struct sshd_absent_line *absent_lines;
 };
 
 struct sshd {

@@ -132,6 +132,13 @@ static enum rc take_keyword(struct reader *r, const struct sshd_keyword *k,
     return RC_OK;
 }
 
+static void store_absent(struct reader *r, struct sshconf_directive directive)
+{
+    struct sshd_absent_line *line = arena_alloc(&r->s->arena, sizeof(*line));
+    *line = (struct sshd_absent_line){r->block->absent_lines, directive};
+    r->block->absent_lines = line;
+}
+
 static enum rc take_absent(struct reader *r, const struct sshd_absent *a, const char *value,
                            struct sshconf_at at, struct err *why)
 {
@@ -223,6 +230,8 @@ static enum rc take_setting(struct reader *r, struct slice text, struct sshconf_
     if (k)
         return take_keyword(r, k, &setting, at, why);
     const struct sshd_absent *absent = sshd_absent_find(setting.keyword);
+    if (absent && r->s->for_sshd)
+        store_absent(r, (struct sshconf_directive){absent->name, setting.rest, at});
     if (absent)
         return take_absent(r, absent, setting.words[0], at, why);
     bool is_match = strcmp(setting.keyword, "match") == 0;

@@ -178,9 +178,14 @@ def refusals(scratch):
     m.refuses("Bad configuration option: NoSuchKeyword")
     m.write(early, "Match Address 10.9.0.0/16\nAllowTcpForwarding yes\n")
     (words,) = suggested(m.refuses(f"AllowTcpForwarding ({early}, line 2)"), "User")
-    m.write(early, "Match Group moat*\nPermitTunnel yes\n")
-    m.refuses('"PermitTunnel yes"', "undone")
-    m.write(early, f"Match Address 10.9.0.0/16 {words}\nAllowTcpForwarding yes\n")
+    for match, keyword, value in (("Group moat*", "PermitTunnel", "yes"),
+                                  ("Address 10.9.0.0/16", "PasswordAuthentication", "yes"),
+                                  ("Host *.example", "AuthorizedKeysCommandUser", "nobody")):
+        m.write(early, f"Match {match}\n{keyword} {value}\n")
+        m.refuses(f"{keyword} ({early}, line 2)")
+    m.write(early, f"Match Address 10.9.0.0/16 {words}\nAllowTcpForwarding yes\n"
+                   "Match Address 10.8.0.0/16\nPasswordAuthentication no\nPermitTTY yes\n")
+    m.write(f"{CONFIG}.d/later.conf", "Match Address 10.7.0.0/16\nPasswordAuthentication yes\n")
     m.init()
     m.refuses(f"already forwards to the member in {DIR}", line=INIT + "2 --client-port 3379 --peer-port 3380")
     m.write(DROP_IN, "Match User root\nPermitTTY no\n", mode="a")
