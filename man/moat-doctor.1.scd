@@ -394,6 +394,9 @@ _ssh-unusable_, _ssh-misleading_ (error or warning)
 _client-dir-damaged_, _client-dir-exposed_, _client-cert-expired_ (error)
 	The client directory is incomplete or writable by others, or its certificate has expired.
 
+_client-port-closed_ (error)
+	The service that forwards a port of *moat join --listen* is not running.
+
 _ssh-move-unfinished_ (warning)
 	The move to port 22 has begun, but the members still connect directly. The fix names the members that lack *moat join --ssh*.
 

@@ -14,7 +14,7 @@ from cluster import Cluster
 from harness import check, free_port, has, plain_environment, run, same, test, wait_for
 from hosts import Site
 from howto import blocks
-from invited import tokens_in
+from invited import form, tokens_in
 from patroni_node import FAILOVER_S_MAX, START_S_MAX, Node, can_run, ctl
 from processes import kill_group
 from switching import Switching
@@ -376,3 +376,35 @@ def from_a_bucket(scratch):
             same(two.sql("insert into t values (2)"), "INSERT 0 1")
             wait_for(lambda: one.sql("select count(*) from t") == "2", START_S_MAX, "both rows")
             has(ctl(one, "show-config"), "maximum_lag_on_failover: 7654321")
+
+
+@test("through join --listen and port 22, the primary stays when a member loses power, and a switchover works",
+      tier="soak")
+def through_local_port(scratch):
+    scratch.not_on("etcd-3.4", "has no route through sshd")
+    scratch.not_on("etcd-3.7", "has no route through sshd")
+    can_run()
+    site = Site(scratch, *backup_howto.MEMBERS, separate=True)
+    site.only_port_22()
+    form(site, *site.names, options="--ssh")
+    token, = tokens_in(site.sh("etcd-1", "moat invite --no-wait --user patroni --write '/service/*' --ssh"))
+    printed = site.shell.sh(f"moat join --dir patroni {token} --listen 12379")
+    one, two = node_of(scratch, "one", printed), node_of(scratch, "two", printed)
+    with one:
+        one.wait_for_role("master", "primary")
+        ctl(one, "edit-config", "--force", "--set", "ttl=30", "--set", "retry_timeout=10")  # the defaults
+        with two:
+            two.wait_for_role("replica")
+            started = one.sql("select pg_postmaster_start_time()")
+            for n, name in enumerate(site.names):
+                site.switch_off(name)
+                setting = f"{5 + n}MB"
+                ctl(one, "edit-config", "--force", "--pg", f"work_mem={setting}")
+                wait_for(lambda s=setting: one.sql("show work_mem") == two.sql("show work_mem") == s,
+                         START_S_MAX, "the new setting")
+                site.boot(name)
+                site.sh(name, "moat ctl --command-timeout 60s put back yes")
+            same(one.sql("select pg_postmaster_start_time()"), started, one.log())
+            ctl(one, "switchover", "--master", "one", "--candidate", "two", "--force")
+            two.wait_for_role("master", "primary")
+            same(two.sql("create table t (n int)"), "CREATE TABLE")

@@ -9,6 +9,8 @@
 #include "pki/trust/recovery_key.h"
 #include "setup/invite/authority.h"
 #include "setup/invite/rotation.h"
+#include "setup/node/ports.h"
+#include "setup/profile/local_ports.h"
 #include "setup/profile/places.h"
 #include "setup/profile/profile.h"
 #include "setup/profile/renew.h"
@@ -64,6 +66,23 @@ static bool is_writable_by_others(const void *subject, struct rule_values *w)
     struct stat st;
     (void)w;
     return stat(s->dir, &st) == 0 && st.st_mode & (S_IWGRP | S_IWOTH);
+}
+
+/* A test connection would reach a member, which would log a failed TLS handshake. */
+static bool has_closed_port(const void *subject, struct rule_values *w)
+{
+    const struct subject *s = subject;
+    struct local_ports ports;
+    (void)!local_ports_parse(s->profile->listen, &ports, NULL);
+    for (const struct io_address *a = ports.v; a < ports.v + ports.n; a++) {
+        int error = ports_try(io_host_is_localhost(a->host) ? "127.0.0.1" : a->host, a->port);
+        if (error != 0 && error != EADDRNOTAVAIL)
+            continue;
+        io_address_text(a, w->got, sizeof(w->got));
+        w->fix = edit_shell("moat join --ssh --listen %s --dir %s", s->profile->listen, s->dir);
+        return true;
+    }
+    return false;
 }
 
 /* ---- The rules about a CA directory ---- */
@@ -159,6 +178,9 @@ static const struct diag_rule rules[] = {
      "other users can replace the files in the client directory",
      "only its owner should be able to change a client directory", "chmod go-w {path}",
      ABOUT_CLIENT},
+    {"client-port-closed", has_closed_port, "nothing listens on the local port {got}",
+     "programs without SSH reach the cluster only through the ports of `moat join --listen`",
+     "{fix}", ABOUT_CLIENT},
     {"ca-superseded", is_superseded,
      "this CA directory is superseded: the cluster uses a newer copy, as it does after a recovery "
      "or a restore",

@@ -2,6 +2,7 @@
 
 #include "core/base/fd.h"
 #include "net/io/address.h"
+#include "setup/command/setup.h"
 
 #include <errno.h>
 #include <glob.h>

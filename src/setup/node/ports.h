@@ -2,7 +2,9 @@
 #ifndef MOAT_SETUP_NODE_PORTS_H
 #define MOAT_SETUP_NODE_PORTS_H
 
-#include "setup/command/setup.h"
+#include <stdbool.h>
+
+struct setup;
 
 /* Try to listen as the server would, without accepting connections. Returns 0 or an errno value. */
 int ports_try(const char *host, unsigned port);

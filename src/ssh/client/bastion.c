@@ -135,8 +135,9 @@ static const char *route_delay(const void *attempt)
         return NULL;
     if (d->opening)
         return "the SSH server has not connected to the port yet";
-    return d->host->resolving ? "ssh_config is still being read (Match exec, CanonicalizeHostname)"
-                              : "the SSH login has not finished";
+    return d->host->resolving
+               ? "ssh_config is still being read (Match exec, CanonicalizeHostname)"
+               : "the SSH server has not answered, or the SSH login has not finished";
 }
 
 /* After this turn, in which the channels send their last words. */

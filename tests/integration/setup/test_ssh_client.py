@@ -98,6 +98,11 @@ def local_ports(scratch):
     site.sh("app", f"systemctl is-active moat-listen@postgres && {join} --listen 12380")
     site.boot("one")
     own = "export MOAT_CLIENT_DIR=/home/postgres/db; "
+    site.sh("app", "systemctl stop moat-listen@postgres")
+    restart = "moat join --ssh --listen 12380 --dir /home/postgres/db"
+    has(finds(site, "client-port-closed", prefix=own), restart)
+    site.sh("app", restart)
+    finds(site, prefix=own)
     has(site.sh("app", f"{own}{ETCDCTL} get key"), "value")
     site.sh("app", own + "moat doctor tls && moat ctl member top --once && moat ctl web --out page && "
                          "moat pki list && moat access export && moat ctl snapshot save copy.db")
