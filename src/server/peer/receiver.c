@@ -69,6 +69,16 @@ static enum rc admit(struct peers *p, struct identity_claim *claim, struct slice
     return call_back(p, claim, urls, why);
 }
 
+/* The member may have moved while this one was down, so its announced URLs are dialed too. */
+static bool confirm_instance(struct receiver *i, const struct peer_hello *h)
+{
+    if (peers_confirm_instance(i->peers, h->from, h->instance))
+        return true;
+    if (!peers_is_connected(i->peers, h->from) && identity_holds(i->peers, &i->claim))
+        peers_note_announced(i->peers, h->from, h->urls);
+    return false;
+}
+
 /* Why we cannot talk; why is a sentence then, with RC_AGAIN if that may change soon. */
 static enum peer_refusal check_hello(struct receiver *i, const struct peer_hello *h,
                                      struct err *why)
@@ -107,7 +117,7 @@ static enum peer_refusal check_hello(struct receiver *i, const struct peer_hello
                 "the connecting peer claims member ID %" PRIx64
                 ", which is the receiving member's own ID",
                 h->from);
-    else if (!peers_confirm_instance(p, h->from, h->instance))
+    else if (!confirm_instance(i, h))
         err_set(why, RC_NOT_FOUND,
                 "this server has not answered at the peer URL of member %" PRIx64
                 ": make that URL reachable, or run `moat leave` if this machine is a copy",
@@ -200,8 +210,8 @@ static enum rc take_hello(struct receiver *i, struct slice message, bool may_wai
         member_prove_history(p->opt.member, a.marks);
     peer_answer_encode(&a, &i->out);
     i->layer.below->wake(i->layer.below);
-    /* Neither the probe of a member that is about to take over (probe.h) nor the first attempt of a
-     * new instance is worth a warning. */
+    /* Neither the probe of a member that is about to take over (probe.h) nor a new instance whose
+     * URL has not answered yet is worth a warning. The sender reports a URL that stays silent. */
     if (h.newest == 0 || (h.instance && why.rc == RC_NOT_FOUND && !peers_is_connected(p, h.from))) {
         end_connection(i);
         return RC_OK;

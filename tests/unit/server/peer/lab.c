@@ -260,6 +260,7 @@ void lab_start(struct lab *l, size_t i)
                                                  .cluster = LAB_CLUSTER,
                                                  .self = s->id,
                                                  .urls = s->url,
+                                                 .instance = l->instance ? ++l->instance : 0,
                                                  .spool = s->spool,
                                                  .arg = s,
                                                  .storage = (void *)s,

@@ -50,6 +50,7 @@ struct lab {
     struct clock clock;
     struct timers timers;
     uint64_t skipped_ns;
+    uint64_t instance; /* if not 0, each start gets the next instance number */
     char dir[64];
     struct log log;
     char logged[4096]; /* "event why\n" … */

@@ -121,10 +121,8 @@ static bool all_believe_it(struct lab *l)
 }
 
 /* That it has moved stands in an entry that the other can only get once it answers. */
-static void who_was_away_finds_a_member_that_has_moved(void **state)
+static void move_while_one_is_away(struct lab *l)
 {
-    (void)state;
-    struct lab *l = opened();
     put(l); /* by now there is a leader */
     size_t leader = lab_leader(l);
     size_t away = (leader + 1) % LAB_SIDES;
@@ -137,6 +135,23 @@ static void who_was_away_finds_a_member_that_has_moved(void **state)
     lab_until(l, lab_all_connected);
     lab_until(l, all_have_written);
     lab_close(l);
+}
+
+static void who_was_away_finds_a_member_that_has_moved(void **state)
+{
+    (void)state;
+    move_while_one_is_away(opened());
+}
+
+static void a_moved_member_confirms_its_instance_at_the_new_url(void **state)
+{
+    (void)state;
+    lab_open(&lab);
+    lab.instance = 1;
+    for (size_t i = 0; i < LAB_SIDES; i++)
+        lab_start(&lab, i);
+    lab_until(&lab, lab_all_connected);
+    move_while_one_is_away(&lab);
 }
 
 static bool is_reached(struct lab *l)
@@ -173,6 +188,7 @@ int main(void)
         cmocka_unit_test(a_member_may_be_away),
         cmocka_unit_test(who_was_removed_is_told),
         cmocka_unit_test(who_was_away_finds_a_member_that_has_moved),
+        cmocka_unit_test(a_moved_member_confirms_its_instance_at_the_new_url),
         cmocka_unit_test(the_newest_guests_count),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
