@@ -61,7 +61,8 @@ To follow replacements, commands renew a writable client directory after a membe
 After a cluster has moved to port 22, run *moat join --ssh* on each enrolled client, before you close the client port.
 *moat join --ssh=false* returns to direct connections. Both commands change the setting only after a successful trial.
 
-Programs such as etcdctl and Patroni need local ports from *--listen*. Every port leads to all members, so one is enough. The programs
+Programs such as etcdctl and Patroni need local ports from *--listen*. A port leads to all members, so one is enough.
+To reach one particular member, as Prometheus must, append its client address: *--listen 12381=10.0.0.1:2379*. The programs
 still need the client's certificate; *moat ctl env* prints their settings. As root, the command enables *moat-listen@*_ACCOUNT_, which
 serves one directory of that account. An ordinary user gets a user unit. Without systemd, the command stays in the foreground.
 
@@ -74,7 +75,7 @@ An enrolled device skips the enrolment, so a repeated command waits for an unrea
 
 The enrolment uses the proxy in *HTTPS_PROXY*, unless the hub is on loopback or matches *NO_PROXY*. The proxy is stored as *ProxyURL*.
 An enrolled device reads both variables only with *--address*; a match in *NO_PROXY* then removes the stored proxy.
-A client from *moat invite --ssh* cannot use a proxy that needs a login.
+A cluster's client that connects through a hub cannot use a proxy that needs a login.
 
 ## Renewal
 

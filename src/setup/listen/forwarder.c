@@ -14,10 +14,16 @@
 
 enum { CLIENT, MEMBER }; /* the ends of a splice */
 
+struct port {
+    struct forwarder *forwarder;
+    struct io_listener *listener;
+    struct io_address member; /* as in struct local_ports */
+};
+
 struct forwarder {
     struct daemon daemon;
     struct profile profile;
-    struct io_listener *listeners[LOCAL_PORTS_MAX];
+    struct port ports[LOCAL_PORTS_MAX];
     struct timer reload;
     size_t accepted;
     struct log_window dropped;
@@ -30,6 +36,7 @@ struct forwarder {
 struct pending {
     struct list item;
     struct forwarder *forwarder;
+    const struct io_address *member; /* NULL for any */
     struct splice *splice;
     struct timer next;
     size_t first, count, begun, failed;
@@ -95,29 +102,34 @@ static void dial_next(struct timer *t)
         return;
     AUTO(fetch_endpoint_fini) struct fetch_endpoint to;
     fetch_endpoint_parse(s->endpoints[(p->first + p->begun) % s->endpoints_n], &to);
+    AUTO(mem_free_at) char *port = p->member ? mem_printf("%u", p->member->port) : NULL;
     struct attempt *a = &p->attempts[p->begun++];
     a->pending = p;
-    a->dial = io_dial(f->daemon.loop, &(struct io_dial_options){.host = to.host,
-                                                                .port = to.port,
-                                                                .timeout_ms = FORWARDER_DIAL_MS,
-                                                                .stall_ms = IO_STALL_NEVER,
-                                                                .arg = a,
-                                                                .on_connect = on_connect,
-                                                                .on_fail = on_fail});
+    a->dial = io_dial(f->daemon.loop,
+                      &(struct io_dial_options){.host = p->member ? p->member->host : to.host,
+                                                .port = p->member ? port : to.port,
+                                                .timeout_ms = FORWARDER_DIAL_MS,
+                                                .stall_ms = IO_STALL_NEVER,
+                                                .arg = a,
+                                                .on_connect = on_connect,
+                                                .on_fail = on_fail});
     env_after(f->daemon.env, t, (uint64_t)IO_DIAL_NEXT_MS * NS_PER_MS);
 }
 
 static struct layer *on_accept(void *arg, struct io_conn *c, struct slice peer)
 {
-    struct forwarder *f = arg;
-    size_t count = f->profile.settings.endpoints_n;
+    const struct port *port = arg;
+    const struct io_address *member = port->member.port ? &port->member : NULL;
+    struct forwarder *f = port->forwarder;
+    size_t count = member ? 1 : f->profile.settings.endpoints_n;
     struct pending *p = mem_alloc(sizeof(*p) + count * sizeof(*p->attempts));
     (void)c;
     (void)peer;
     *p = (struct pending){.forwarder = f,
+                          .member = member,
                           .splice = splice_new(&(struct splice_options){.env = f->daemon.env}),
                           .next.fire = dial_next,
-                          .first = f->accepted++,
+                          .first = member ? 0 : f->accepted++,
                           .count = count};
     list_add_tail(&f->pending, &p->item);
     dial_next(&p->next);
@@ -153,10 +165,14 @@ static enum rc start(void *arg, struct err *err)
         bastion_open(f->daemon.loop, &ssh, err) != RC_OK)
         return err->rc;
     for (size_t i = 0; i < ports.n; i++) {
-        const struct io_listener_options opt = {
-            ports.v[i], {IO_CONNECTIONS_MAX, IO_PER_ADDRESS_MAX}, .arg = f, .on_accept = on_accept};
-        if (io_listener_bind(f->daemon.loop, &opt, &f->listeners[i], err) != RC_OK ||
-            io_listener_begin(f->listeners[i], err) != RC_OK)
+        struct port *port = &f->ports[i];
+        *port = (struct port){f, .member = ports.member[i]};
+        const struct io_listener_options opt = {ports.v[i],
+                                                {IO_CONNECTIONS_MAX, IO_PER_ADDRESS_MAX},
+                                                .arg = port,
+                                                .on_accept = on_accept};
+        if (io_listener_bind(f->daemon.loop, &opt, &port->listener, err) != RC_OK ||
+            io_listener_begin(port->listener, err) != RC_OK)
             return err->rc;
     }
     reload(&f->reload);
@@ -167,8 +183,8 @@ static enum rc stop(void *arg, enum rc rc)
 {
     struct forwarder *f = arg;
     timer_stop(f->daemon.env->timers, &f->reload);
-    for (size_t i = 0; i < LOCAL_PORTS_MAX && f->listeners[i]; i++)
-        io_listener_close(f->listeners[i]);
+    for (size_t i = 0; i < LOCAL_PORTS_MAX && f->ports[i].listener; i++)
+        io_listener_close(f->ports[i].listener);
     for (struct list *item; (item = list_pop(&f->pending));)
         drop(CONTAINER_OF(item, struct pending, item));
     io_loop_close_conns(f->daemon.loop);

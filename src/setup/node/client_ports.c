@@ -80,7 +80,8 @@ enum rc client_ports_find_owner(struct setup *s, const char *dir, const struct a
     *out = wanted ? *wanted : (struct account){0};
     if (access(wanted ? setup_text(s, "%s/" PROFILE_SETTINGS_FILE, dir) : dir, F_OK) != 0)
         return RC_OK; /* the enrolment sets the owner */
-    *out = account_owning(dir);
+    struct stat st;
+    *out = stat(dir, &st) == 0 ? account_of(&st) : (struct account){0};
     if (wanted && wanted->uid != out->uid)
         return err_set(&s->err, RC_PERMISSION,
                        "%s belongs to user %u, not to the account of --owner; check the path for "

@@ -8,27 +8,41 @@
 #include <netdb.h>
 #include <stdio.h>
 
+static bool parse_address(const char *prefix, struct slice word, struct io_address *out)
+{
+    AUTO(mem_free_at) char *full = mem_printf("%s%.*s", prefix, (int)word.n, (const char *)word.p);
+    struct address parsed;
+    if (address_parse(full, &parsed, NULL) != RC_OK || parsed.is_path || parsed.port == 0)
+        return false;
+    *out = (struct io_address){.port = parsed.port};
+    snprintf(out->host, sizeof(out->host), "%.*s", IO_HOST_MAX - 1, parsed.name);
+    return *out->host;
+}
+
 enum rc local_ports_parse(const char *text, struct local_ports *out, struct err *err)
 {
     out->n = 0;
     for (struct slice rest = slice_str(text); rest.n > 0;) {
         struct slice word = text_trim(slice_take_until(&rest, ','));
-        AUTO(mem_free_at)
-        char *full =
-            mem_printf("%s%.*s", slice_has_byte(word, ':') ? "" : "localhost:", (int)word.n,
-                       (const char *)word.p);
-        struct address parsed;
-        if (address_parse(full, &parsed, NULL) != RC_OK || parsed.is_path || parsed.port == 0 ||
-            !(io_host_is_localhost(parsed.name) || ip_is_address(parsed.name)))
+        struct slice remote = word;
+        struct slice local = slice_take_until(&remote, '=');
+        struct io_address a;
+        struct io_address member = {0};
+        if (!parse_address(slice_has_byte(local, ':') ? "" : "localhost:", local, &a) ||
+            !(io_host_is_localhost(a.host) || ip_is_address(a.host)))
             return err_set(err, RC_INVALID,
                            "invalid --listen \"%.*s\": expected a port number or IP-ADDRESS:PORT",
                            (int)word.n, (const char *)word.p);
-        struct io_address a = {.port = parsed.port};
-        snprintf(a.host, sizeof(a.host), "%.*s", IO_HOST_MAX - 1, parsed.name);
+        if (local.n < word.n &&
+            !(slice_has_byte(remote, ':') && parse_address("", remote, &member)))
+            return err_set(err, RC_INVALID,
+                           "invalid --listen \"%.*s\": expected a member's HOST:PORT after \"=\"",
+                           (int)word.n, (const char *)word.p);
         if (local_ports_contain(out, &a))
             return err_set(err, RC_INVALID, "--listen names the port %u twice", a.port);
         if (out->n == LOCAL_PORTS_MAX)
             return err_set(err, RC_LIMIT, "--listen accepts at most %u ports", LOCAL_PORTS_MAX);
+        out->member[out->n] = member;
         out->v[out->n++] = a;
     }
     return RC_OK;

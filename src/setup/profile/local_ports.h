@@ -9,10 +9,11 @@
 
 struct local_ports {
     struct io_address v[LOCAL_PORTS_MAX];
+    struct io_address member[LOCAL_PORTS_MAX]; /* the only destination, unless its port is 0 */
     size_t n;
 };
 
-/* Parse a comma-separated list of [ADDRESS:]PORT, which may be empty. */
+/* Parse a comma-separated list of [ADDRESS:]PORT[=MEMBER:PORT], which may be empty. */
 MUST_USE enum rc local_ports_parse(const char *text, struct local_ports *out, struct err *err);
 bool local_ports_contain(const struct local_ports *ports, const struct io_address *a);
 

@@ -5,6 +5,7 @@ import json
 from fault_injection import delay_last_host
 from harness import WAIT_S, check, has, same, test, wait_for
 from hosts import Site
+from howto import blocks
 from invited import form, tokens_of
 
 MEMBERS = ("one", "two", "three")
@@ -88,6 +89,7 @@ def local_ports(scratch):
     join = f"moat join {invite(site, '--user app --root')} --owner postgres --dir /home/postgres/db"
     for ports, why in (("x", "expected a port number"), ("0", "expected a port number"),
                        ("db:2379", "IP-ADDRESS:PORT"), ("2379,0.0.0.0:2379", "twice"),
+                       ("12379=2379", "a member's HOST:PORT"), ("12379=", "a member's HOST:PORT"),
                        ("80", "Permission denied"), ("10.0.0.1:2379", "cannot listen on 10.0.0.1:2379"),
                        (",".join(map(str, range(2000, 2017))), "at most 16")):
         refused(site, f"{join} --listen {ports}", why)
@@ -130,6 +132,30 @@ def foreign_files(scratch):
         refused(site, f"{join} --owner postgres", "belongs to user 0")
         refused(site, f"{join} --dir /home/postgres/.config/moat", "could redirect")
     site.sh("app", f"test ! -e /etc/moat/listen && mkfifo {DIRECTORY}/listen && {PATIENT} put key value")
+
+
+@test("a client directory can be root's symbolic link to another account's directory", tier="ci")
+def linked_directory(scratch):
+    site = cluster(scratch, members=("one",))
+    site.sh("app", "install -d -o postgres -g postgres /var/lib/db && ln -s /var/lib/db /etc/db")
+    join = f"moat join {invite(site, '--user app --root')} --owner postgres --dir /etc/db --listen 12379"
+    site.sh("app", f"{join} && {join} && moat leave --yes --dir /etc/db")
+    site.sh("app", "test ! -e /var/lib/db/key.pem && ! systemctl is-active moat-listen@postgres")
+
+
+@test("monitoring: each of Prometheus's local ports leads to one member, and never to another", tier="ci")
+def scraping(scratch):
+    page = "docs/howto/monitoring.md"
+    site = cluster(scratch)
+    site.sh("app", f"moat join {invite(site, '--user prometheus')} --dir /etc/prometheus/moat --owner prometheus")
+    site.sh("app", blocks(page, "Scrape through port 22")[0].text)
+    curl = "cd /etc/prometheus/moat && curl -sS --cacert servers.pem --cert cert.pem --key key.pem"
+    for member in json.loads(site.sh("one", "moat ctl member list -w json"))["members"]:
+        url = f"https://127.0.0.1:{12381 + MEMBERS.index(member['name'])}/metrics"
+        for _ in MEMBERS:
+            has(site.sh("app", f"{curl} {url}"), f'etcd_server_id{{server_id="{member["ID"]:x}"}} 1')
+    site.sh("three", "systemctl stop moat")
+    refused(site, f"{curl} https://127.0.0.1:12383/metrics", "curl: (35)")
 
 
 @test("a client over SSH with a round trip of 700 ms joins, writes and renews", tier="soak")
