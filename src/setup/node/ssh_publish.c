@@ -1,10 +1,12 @@
 #include "setup/node/ssh_publish.h"
 
+#include "core/base/ip.h"
 #include "core/os/atomic_file.h"
 #include "core/text/url_split.h"
 #include "pki/trust/route_files.h"
 #include "setup/invite/ssh_host.h"
 #include "setup/node/membership.h"
+#include "setup/node/ports.h"
 #include "setup/node/siblings.h"
 #include "setup/node/ssh.h"
 #include "setup/node/ssh_reach.h"
@@ -143,6 +145,17 @@ static enum rc ask_ca(struct publishing *p, bool activate)
 
 /* ---- The move ---- */
 
+/* NAT may not lead back to this machine, and /etc/hosts may map the member's own name to a loopback
+ * address on which sshd does not listen. */
+static bool can_dial_self(struct publishing *p)
+{
+    const struct plan *plan = &p->n->plan;
+    struct route_host h;
+    if (plan->behind_nat || !route_find_host(&p->route, plan->address, &p->s->arena, &h))
+        return false;
+    return ip_is_address(plan->address) || ports_accepts(plan->address, h.port);
+}
+
 static enum rc advance_move(struct publishing *p)
 {
     struct setup *s = p->s;
@@ -155,7 +168,7 @@ static enum rc advance_move(struct publishing *p)
             !route_find_host(&p->route, host_of(s, m), &s->arena, &(struct route_host){0}))
             missing = setup_text(s, "%s%s%s", missing, *missing ? ", " : "",
                                  arena_string(&s->arena, m->name));
-        else if (!is_own || !p->n->plan.behind_nat) /* NAT may not lead back to this machine */
+        else if (!is_own || can_dial_self(p))
             rc = ssh_reach_member(p->n, &p->client, m->client_urls[0], m->peer_urls[0]);
     }
     if (rc != RC_OK)
@@ -250,7 +263,7 @@ static enum rc publish(struct node *n)
         rc = find_quorum(&p);
     if (rc == RC_OK)
         rc = update(&p);
-    if (rc == RC_OK && !moves && !n->plan.behind_nat)
+    if (rc == RC_OK && !moves && can_dial_self(&p))
         rc = reach_self(&p);
     connect_close(&p.c);
     profile_fini(&p.client);
@@ -258,12 +271,14 @@ static enum rc publish(struct node *n)
 }
 
 /* After `moat init --no-wait`, the plan stays unfinished even when the cluster is complete. A
- * repeated `moat init` continues that plan instead. */
-static bool is_ready(const struct plan *p, bool is_init)
+ * repeated `moat init` continues that plan instead, unless its move to SSH is unfinished. */
+static bool is_ready(struct node *n)
 {
+    const struct plan *p = &n->plan;
     if (steps_are_pending(p, "leave") || steps_are_pending(p, "move"))
         return false;
-    return plan_has_joined(p) || (!*p->invitation && !(is_init && p->ssh));
+    return plan_has_joined(p) ||
+           (!*p->invitation && !(n->s->result.is_init && p->ssh && node_ssh_route(n).active));
 }
 
 /* A command that runs the server in the foreground holds the directory's lock. */
@@ -282,8 +297,7 @@ enum rc ssh_publish_if_running(struct setup *s)
     struct plan wanted = n.plan;
     if (plan_apply_flags(s, &wanted) != RC_OK)
         return s->err.rc;
-    if (!is_ready(&n.plan, s->result.is_init) || strcmp(wanted.address, n.plan.address) != 0 ||
-        !store_is_in_use(&n))
+    if (!is_ready(&n) || strcmp(wanted.address, n.plan.address) != 0 || !store_is_in_use(&n))
         return RC_END;
     s->options.has_ssh = false; /* here, --ssh may differ from the plan */
     enum rc rc = plan_check_flags(s, n.places.config, &n.plan);

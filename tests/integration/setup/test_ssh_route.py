@@ -255,5 +255,22 @@ def forgotten_flag(scratch):
     site.only_port_22()
     direct = tokens_in(site.sh("etcd-1", "moat init --no-wait"))
     fails(site.run("etcd-2", f"moat join {direct[0]}"), "moat init --ssh")
+    # The first attempt prepares sshd, but cannot finish the move.
+    site.sh("etcd-1", "nft insert rule inet only22 in ip daddr 127.0.0.1 tcp dport 2380 drop")
+    fails(site.run("etcd-1", "moat init --ssh --no-wait"), "still connect directly")
+    site.sh("etcd-1", "nft flush ruleset && nft -f /etc/nftables.conf")
     form(site)
     same(members(site), voters(*MEMBERS))
+
+
+@test("a member moves and is repaired although its own name leads to an address without sshd", tier="soak")
+def own_name_on_loopback(scratch):
+    site = Site(scratch, "etcd-1", separate=True)
+    site.sh("etcd-1", "rm /etc/hosts && printf '127.0.0.1 localhost\\n127.0.1.1 etcd-1\\n' >/etc/hosts && "
+                      "echo ListenAddress 10.0.0.1 >/etc/ssh/sshd_config.d/address.conf")
+    site.switch_off("etcd-1")
+    site.boot("etcd-1")
+    form(site, "--address etcd-1", site.names)
+    has(site.sh("etcd-1", "moat join --ssh && moat join --ssh"), "now connect through SSH", "already set up")
+    site.only_port_22()
+    site.lab.sh(f"moat join {invite(site)} && moat ctl put /app/a 1")
