@@ -32,6 +32,7 @@ job()
     step "moat leave removes the account and the drop-in file" leave_cluster
     step "a running cluster and its client move to port 22" move_cluster
     step "root's local port survives a reboot" system_port
+    check "an sshd unit with another name, and a socket with Accept=yes, get working advice" other_units
     check "no sandbox has blocked anything, and a purge removes what moat added" purge_members
 }
 
@@ -119,12 +120,12 @@ tokens_or_exit()
     token "$work/tokens" "$1" || ! grep -q '^State:.[^Z]' "/proc/$2/status"
 }
 
-# read_from MEMBER MACHINE DIRECTORY - connect with that client directory's keys. The machine is given the
+# read_from MEMBER MACHINE DIRECTORY [PORT] - connect with that directory's keys. The machine is given the
 # member's host key, and does not verify its certificate, so that only the member can refuse.
 read_from()
 {
     echo "$(address_of "$1") $(host_key "$1")" >"$work/$2/root/member-hosts"
-    on "$2" moat ctl --endpoints "https://$(address_of "$1"):2379" --insecure-skip-tls-verify \
+    on "$2" moat ctl --endpoints "https://$(address_of "$1"):${4:-2379}" --insecure-skip-tls-verify \
         --ssh-url 'moat-forward@%h' --ssh-id "$3/key.pem" --ssh-hostkey /root/member-hosts \
         --cert "$3/cert.pem" --key "$3/key.pem" --command-timeout 3s get /app/step
 }
@@ -132,6 +133,11 @@ read_from()
 tls_refuses()
 {
     soon says "remote error: tls" read_from "$@"
+}
+
+peer_port_refuses()
+{
+    soon says "tls: revoked certificate" read_from "$1" "$2" /etc/moat/pki 2380
 }
 
 sshd_refuses()
@@ -286,6 +292,7 @@ replace_first()
     for member in etcd-2 etcd-3 etcd-4; do
         read_from $member etcd-3 /etc/moat/client
         tls_refuses $member etcd-1 /etc/moat/client
+        peer_port_refuses $member etcd-1
     done
     not on etcd-1 moat invite --no-wait --user late
     not on etcd-1 moat ctl put former member
@@ -351,7 +358,11 @@ refuse_removed()
     switch_on etcd-1 etcd-2 etcd-3 etcd-4
     for member in new-1 new-2 new-3; do
         sshd_refuses $member etcd-1 /etc/moat/client
-        for host in etcd-2 etcd-3 etcd-4; do tls_refuses $member $host /etc/moat/client; done
+        sshd_refuses $member etcd-1 /etc/moat/pki 2380
+        for host in etcd-2 etcd-3 etcd-4; do
+            tls_refuses $member $host /etc/moat/client
+            peer_port_refuses $member $host
+        done
     done
     healthy new-1 3
 }
@@ -397,6 +408,24 @@ system_port()
     on app systemctl is-active moat-listen@root
     # shellcheck disable=SC2016 # for the inner shell
     [ "$(login app 'eval "$(moat ctl env)"; etcdctl get --print-value-only /app/moved')" = all ]
+}
+
+# Fedora names the units sshd.service and sshd.socket, and its socket starts one sshd per connection.
+other_units()
+{
+    on etcd-1 sh -ec 'systemctl disable --now ssh.service
+        cd /lib/systemd/system
+        grep -v ^Alias ssh.service >sshd.service
+        printf "[Socket]\nListenStream=22\nAccept=yes\n[Install]\nWantedBy=sockets.target\n" >sshd.socket
+        printf "[Service]\nExecStart=-/usr/sbin/sshd -i\nStandardInput=socket\n" >sshd@.service
+        rm ssh.service ssh.socket /etc/init.d/ssh
+        systemctl daemon-reload'
+    says "systemctl enable --now sshd.service" on etcd-1 moat init --ssh --members 1
+    on etcd-1 systemctl enable --now sshd.socket
+    not on etcd-1 moat init --ssh --members 1 >"$work/said" 2>&1
+    on etcd-1 sh -ec "$(grep 'systemctl disable --now sshd.socket' "$work/said")"
+    login etcd-1 'moat init --ssh --members 1; moat join --ssh'
+    root_is_unaffected etcd-1
 }
 
 purge_members()

@@ -1,6 +1,7 @@
 """docs/howto/backup-and-restore.md, as written. test_howto.py has its plain snapshots."""
 
 import json
+import re
 import shutil
 
 import buckets
@@ -97,6 +98,24 @@ def page(scratch):
     restore_lost_data(site, bucket)
     restore_lost_machines(site, bucket)
     recover_without_moat(site, bucket)
+
+
+@test("backup-and-restore: through port 22, the backup follows a restore onto a new machine", tier="soak")
+def new_route(scratch):
+    scratch.over_ssh = True
+    site = Site(scratch, *MEMBERS, "etcd-4")
+    create_cluster(site)
+    start_backup(site.shell, buckets.Mock(scratch))
+    site.shell.sh("moat ctl snapshot save backup.db && chmod 600 recovery.key && "
+                  "scp -p backup.db recovery.key root@etcd-4:")
+    site.switch_off(*MEMBERS)
+    said = site.sh("etcd-4", "moat init --restore backup.db --recovery-key recovery.key --members 1")
+    renew = re.search(r"moat join --renew .*(--ssh-route \S+)", said)
+    has(site.shell.fails("moat join --renew --endpoints https://10.0.0.4:2379"), "10.0.0.4")
+    site.shell.sh(f"{renew[0]} && moat ctl put /restored yes")
+    follow(site.shell, blocks(PAGE, "Change the endpoints"), {":2379": f":2379 {renew[1]}"})
+    check(await_backup(site.shell) > 10**9, "the writer does not follow the restored cluster")
+    site.shell.sh("systemctl start moat-backup-drill")
 
 
 @test("backup-and-restore: etcd 3.7 with client certificates is backed up to a directory, and restored")

@@ -82,7 +82,7 @@ def confinement(scratch):
     for part in ("Created the account moat-forward", DROP_IN, SCRIPT):
         has(said, part)
     same(lab.sh("ssh -S none root@etcd-1 sshd -T -C user=root"), settings)
-    check("00-moat-forward" not in site.run("etcd-1", "moat doctor ssh")[1], "a finding about the drop-in")
+    has(site.sh("etcd-1", "moat doctor ssh"), "nothing is wrong")
     same(site.sh("etcd-1", "stat -c %U:%a /etc/moat/pki/port-*.lock").split(), ["moat:600"] * 2)
     (token,) = tokens_in(site.sh("etcd-1", "moat invite --user app --write '/app/*' --ssh --no-wait"))
     lab.sh(f"moat join {token}", "postgres")

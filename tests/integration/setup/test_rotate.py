@@ -64,7 +64,8 @@ def refused(cluster, directory):
     has(cluster.fails(f"moat join --renew --dir {directory}"), "missed a rotation", "moat invite --user")
 
 
-@both_routes("a rotation waits for a stopped member, and fails no request of a client that renews", tier="ci")
+@both_routes("a rotation waits for a stopped member, and fails no request of a client that renews",
+             tier="ci", ssh_tier="ci")
 def three_members(scratch):
     cluster = formed(scratch, 3, "app")
     cluster.sh("cp -r app stale")
