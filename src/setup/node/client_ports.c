@@ -164,6 +164,9 @@ enum rc client_ports_start(struct setup *s, const char *dir, const struct accoun
     const char *old = stored_ports(s, dir);
     bool differs = strcmp(old, s->options.listen) != 0;
     enum rc rc = *s->options.listen || !*old ? RC_OK : remove_service(&v, dir);
+    /* After an interruption, the repeated command must not find the old ports' forwarder. */
+    if (differs && *old && *s->options.listen && service_is_unit(&v.service))
+        service_disable(&v.service);
     s->changed |= differs;
     account_enter(&v.service.account);
     if (rc == RC_OK && differs)

@@ -198,6 +198,12 @@ static bool is_listed(struct publishing *p)
            strcmp(setup_text(p->s, "%u %s", h.port, h.key), p->ssh_host) == 0;
 }
 
+static void advise_clients(struct node *n)
+{
+    setup_say("On a client that lacks this key and can reach no other member, run: %s",
+              node_client_command(n));
+}
+
 static enum rc update(struct publishing *p)
 {
     struct node *n = p->n;
@@ -207,6 +213,7 @@ static enum rc update(struct publishing *p)
     if (was_listed && p->client.routed && !moves &&
         slice_eq(*p->c.settings.endpoints, membership_local_url(n))) {
         setup_say("%s is already set up for SSH, and its host key is published.", n->plan.name);
+        advise_clients(n); /* an interrupted command may not have printed this */
         return node_ssh_store(n, p->route.pem); /* restores the files that derive from it */
     }
     enum rc rc = ask_ca(p, false);
@@ -217,7 +224,7 @@ static enum rc update(struct publishing *p)
         return rc;
     setup_say("The host key of %s is published. Clients get it from the other members.",
               n->plan.name);
-    setup_say("On a client that can reach no other member, run: %s", node_client_command(n));
+    advise_clients(n);
     return RC_OK;
 }
 
