@@ -1,34 +1,21 @@
-"""moat init, join and leave are killed at a system call, and the same command continues.
-
-strace counts each kind of call apart. CI tries a sample; MOAT_SETUP_KILLS=1000 tries every call.
-"""
+"""moat init, join and leave are killed at a system call, and the same command continues."""
 
 import json
-import random
-import re
 import shutil
 from pathlib import Path
 
-from harness import check, has, knob, same, test, wait_for
+from harness import check, has, same, test, wait_for
 from invited import CA, STATE, Local, tokens_in, tokens_of
+from kill_points import kill_points
 from previous_release import LATEST, require
 from routes import both_routes
 
 RUNNING = "The server runs until"
-CALLS = "fsync,fdatasync,rename,renameat,mkdir,unlink,sendto,sendmsg,writev,clone,clone3"
-KILLS = knob("MOAT_SETUP_KILLS", 3)
-SEED = knob("MOAT_SETUP_SEED", 1)
 
 
 def trials(cluster):
-    """Prefixes for a command: the first records its calls, and each other kills it at one of them."""
     cluster.lab.needs("strace")
-    yield f"strace -qq -o trace -e trace={CALLS}"
-    names = re.findall(r"^(\w+)\(", cluster.sh("cat trace"), re.M)
-    points = [(name, names[:i + 1].count(name)) for i, name in enumerate(names)]
-    check(len(points) > 10, points)
-    for name, count in random.Random(SEED).sample(points, min(KILLS, len(points))):
-        yield f"strace -qq -o /dev/null -e trace={name} -e inject={name}:signal=KILL:when={count}"
+    return kill_points(cluster.sh)
 
 
 def survivor(cluster, program, line):
