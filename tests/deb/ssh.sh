@@ -413,6 +413,7 @@ system_port()
 # Fedora names the units sshd.service and sshd.socket, and its socket starts one sshd per connection.
 other_units()
 {
+    on etcd-1 rm -r /var/lib/moat-ca # of the first cluster
     on etcd-1 sh -ec 'systemctl disable --now ssh.service
         cd /lib/systemd/system
         grep -v ^Alias ssh.service >sshd.service

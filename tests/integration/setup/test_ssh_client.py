@@ -7,9 +7,8 @@ from harness import WAIT_S, check, has, same, test, wait_for
 from hosts import Site
 from howto import blocks
 from invited import form, tokens_of
+from ssh_site import ETCDCTL, MEMBERS
 
-MEMBERS = ("one", "two", "three")
-ETCDCTL = 'eval "$(moat ctl env)"; /run/lab/peers/etcd-3.4/etcdctl --command-timeout 20s'
 PATIENT = "moat ctl --dial-timeout 20s --command-timeout 20s"
 DIRECTORY = "/home/root/.config/moat"
 

@@ -9,9 +9,9 @@ from hosts import Site
 from init_site import MEMBERS, members, voters
 from invited import suggested, tokens_in, tokens_of
 from previous_release import RELEASE_0_4, require
+from ssh_site import HEALTH, eventually
 from sshlab import WAIT_S
 
-HEALTH = "moat ctl endpoint health --cluster"
 NEW_HOST_KEY = "rm /etc/ssh/ssh_host_* && for t in ecdsa ed25519; do " \
                "ssh-keygen -q -t $t -N '' -f /etc/ssh/ssh_host_${t}_key; done"
 
@@ -25,10 +25,6 @@ def form(site, flags="--ssh", names=MEMBERS):
 
 def invite(site, flags="--user app --write '/app/*'"):
     return tokens_in(site.sh("etcd-1", f"moat invite --no-wait {flags}"))[0]
-
-
-def eventually(site, name, line):
-    wait_for(lambda: site.run(name, line)[0] == 0, WAIT_S, f"{line} on {name}")
 
 
 def fails(result, *parts):
