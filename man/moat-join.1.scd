@@ -130,8 +130,8 @@ directory, and into those that the account has written with *--dir*. *moat-pki*(
 *--owner* _ACCOUNT_
 	As root, give the files to _ACCOUNT_. The default directory is then _.config/moat_ in its home directory.
 
-*--listen* [_ADDRESS_:]_PORT_,...
-	In a cluster over SSH, forward these local ports to the members. _ADDRESS_ is an IP address, by default loopback; programs can
+*--listen* [_ADDRESS_:]_PORT_[=_MEMBER_:_PORT_],...
+	In a cluster over SSH, forward these local ports to the members, or only to _MEMBER_. _ADDRESS_ is an IP address, by default loopback; programs can
 	verify another one only if *moat init --san* has named it. Without a token, add *--ssh*. An empty value closes the ports.
 
 *--forward*

@@ -378,7 +378,7 @@ def from_a_bucket(scratch):
             has(ctl(one, "show-config"), "maximum_lag_on_failover: 7654321")
 
 
-@test("through join --listen and port 22, the primary stays when a member loses power, and a switchover works",
+@test("through join --listen, the primary stays when a member loses power, and a switchover works",
       tier="soak")
 def through_local_port(scratch):
     scratch.not_on("etcd-3.4", "has no route through sshd")
@@ -386,7 +386,7 @@ def through_local_port(scratch):
     can_run()
     site = Site(scratch, *backup_howto.MEMBERS, separate=True)
     site.only_port_22()
-    form(site, *site.names, options="--ssh")
+    form(site, *backup_howto.MEMBERS, options="--ssh")
     token, = tokens_in(site.sh("etcd-1", "moat invite --no-wait --user patroni --write '/service/*' --ssh"))
     printed = site.shell.sh(f"moat join --dir patroni {token} --listen 12379")
     one, two = node_of(scratch, "one", printed), node_of(scratch, "two", printed)

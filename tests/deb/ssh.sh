@@ -395,7 +395,7 @@ move_cluster()
     done
     login app "$(block $page "$heading" 2)"
     for host in etcd-2 etcd-3 etcd-4 app; do on $host systemctl start nftables; done
-    for host in etcd-2 etcd-3 etcd-4; do soon login $host "$(block $page "$heading" 3)"; done
+    for host in etcd-2 etcd-3 etcd-4; do soon login $host "$(block $page "$heading" 4)"; done
     on app moat ctl put /app/moved all
     on app systemctl start moat-renew@root
 }

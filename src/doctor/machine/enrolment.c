@@ -79,7 +79,11 @@ static bool has_closed_port(const void *subject, struct rule_values *w)
         if (error != 0 && error != EADDRNOTAVAIL)
             continue;
         io_address_text(a, w->got, sizeof(w->got));
-        w->fix = edit_shell("moat join --ssh --listen %s --dir %s", s->profile->listen, s->dir);
+        w->fix = error == 0 ? edit_shell("moat join --ssh --listen %s --dir %s", s->profile->listen,
+                                         s->dir)
+                            : edit_shell("moat join --ssh --listen ADDRESS:PORT --dir %s  # this "
+                                         "machine does not have the stored address",
+                                         s->dir);
         return true;
     }
     return false;

@@ -3,6 +3,7 @@
 #include "core/base/fnv.h"
 #include "core/os/atomic_file.h"
 #include "setup/listen/forwarder.h"
+#include "setup/node/host.h"
 #include "setup/node/ports.h"
 #include "setup/profile/local_ports.h"
 #include "setup/service/child.h"
@@ -156,6 +157,25 @@ static enum rc remove_service(const struct ports_service *v, const char *dir)
     return rc;
 }
 
+/* This is no error, because a standby or a new member may be missing from the endpoints. */
+static void warn_of_unknown_members(struct setup *s, const char *dir)
+{
+    AUTO(profile_fini) struct profile p = {0};
+    struct local_ports ports;
+    if (profile_read(&p, dir, NULL) != RC_OK || local_ports_parse(p.listen, &ports, NULL) != RC_OK)
+        return;
+    for (const struct io_address *m = ports.member; m < ports.member + ports.n; m++) {
+        const char *url = setup_text(s, "https://%s", host_and_port(s, m->host, m->port));
+        bool is_known = m->port == 0;
+        for (size_t i = 0; i < p.settings.endpoints_n; i++)
+            is_known |= slice_is(p.settings.endpoints[i], url);
+        if (!is_known)
+            setup_say("Warning: %s is not an endpoint of this client. Give --listen each address "
+                      "as `moat ctl member list` prints it.",
+                      url);
+    }
+}
+
 enum rc client_ports_start(struct setup *s, const char *dir, const struct account *owner)
 {
     if (check_path(s, dir, owner) != RC_OK) /* the directory may be new */
@@ -171,6 +191,7 @@ enum rc client_ports_start(struct setup *s, const char *dir, const struct accoun
     account_enter(&v.service.account);
     if (rc == RC_OK && differs)
         rc = profile_set_listen(dir, s->options.listen, &s->err);
+    warn_of_unknown_members(s, dir);
     account_leave(&v.service.account);
     if (differs && *old && !service_is_unit(&v.service))
         setup_sleep_ms(2 * FORWARDER_RELOAD_MS); /* until the previous forwarder has ended */

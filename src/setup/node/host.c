@@ -301,6 +301,16 @@ bool host_is_loopback(const char *address)
            (ip_parse(address, bytes) == 4 && bytes[0] == 127);
 }
 
+bool host_resolves_to_loopback(const char *name)
+{
+    struct addrinfo *all = NULL;
+    if (getaddrinfo(name, NULL, &(struct addrinfo){.ai_socktype = SOCK_STREAM}, &all) != 0)
+        return false;
+    const struct io_sockaddr first = sockaddr_of(all->ai_addr);
+    freeaddrinfo(all);
+    return io_sockaddr_is_loopback(&first);
+}
+
 const char *host_and_port(struct setup *s, const char *host, unsigned port)
 {
     return strchr(host, ':') ? setup_text(s, "[%s]:%u", host, port)

@@ -32,6 +32,7 @@ const char *host_address_towards(struct setup *s, const char *host);
 /* Return true if an IP address or a host name leads to this machine. */
 bool host_is_own(const char *host);
 bool host_is_loopback(const char *address);
+bool host_resolves_to_loopback(const char *name);
 /* Return "HOST:PORT", with brackets around an IPv6 address. */
 const char *host_and_port(struct setup *s, const char *host, unsigned port);
 

@@ -469,6 +469,9 @@ int join_user_again(struct joining *j, const char *owner)
         return setup_end(c.s, rc);
     setup_say("This client %s through the members' sshd.",
               o->ssh ? "connects" : "does not connect");
+    if (c.s->changed)
+        setup_say("Restart the running moat programs that use %s, such as a backup or a proxy.",
+                  c.dir);
     c.s->result = (struct output){.state = "client", .client_dir = c.dir};
     return setup_end(c.s, o->listen ? open_ports(&c, "") : print_usage(&c, ""));
 }

@@ -1,10 +1,10 @@
 #include "setup/node/ssh_publish.h"
 
-#include "core/base/ip.h"
 #include "core/os/atomic_file.h"
 #include "core/text/url_split.h"
 #include "pki/trust/route_files.h"
 #include "setup/invite/ssh_host.h"
+#include "setup/node/host.h"
 #include "setup/node/membership.h"
 #include "setup/node/ports.h"
 #include "setup/node/siblings.h"
@@ -153,7 +153,7 @@ static bool can_dial_self(struct publishing *p)
     struct route_host h;
     if (plan->behind_nat || !route_find_host(&p->route, plan->address, &p->s->arena, &h))
         return false;
-    return ip_is_address(plan->address) || ports_accepts(plan->address, h.port);
+    return !host_resolves_to_loopback(plan->address) || ports_accepts(plan->address, h.port);
 }
 
 static enum rc advance_move(struct publishing *p)

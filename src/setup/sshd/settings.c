@@ -77,6 +77,12 @@ struct match_search {
     bool reached_drop_in;
 };
 
+static bool has_value(const struct sshconf_setting *setting, const char *wanted)
+{
+    const char *value = setting->n == 1 ? setting->words[0] : setting->rest;
+    return strcmp(wanted, strcasecmp(value, "no") == 0 ? "no" : value) == 0;
+}
+
 /* sshd uses the first value of a keyword, so only the lines before the drop-in can replace one. */
 static void check_match_line(void *arg, const struct sshconf_directive *d)
 {
@@ -84,7 +90,7 @@ static void check_match_line(void *arg, const struct sshconf_directive *d)
     struct sshd_job *j = search->job;
     const char *wanted = sshd_setting(j, j->drop_in, d->keyword);
     search->reached_drop_in = search->reached_drop_in || sshd_file_member(j, d->at.file);
-    if (!search->reached_drop_in && *wanted && strcmp(wanted, d->value) != 0)
+    if (!search->reached_drop_in && *wanted && !has_value(&d->setting, wanted))
         refuse_earlier_match(
             j, setup_text(&j->s, "%s (%s, line %u)", d->keyword, d->at.file, d->at.line));
 }

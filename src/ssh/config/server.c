@@ -91,7 +91,7 @@ void sshconf_server_match_lines(const struct sshconf_server *s, const struct ssh
         if (!b->match || sshd_match_fit(b->match, c) == SSHD_FITS_NOT)
             continue;
         for (const struct sshd_line *l = b->lines; l; l = l->next)
-            visit(arg, &(struct sshconf_directive){l->keyword->name, l->setting.rest, l->at});
+            visit(arg, &(struct sshconf_directive){l->keyword->name, l->setting, l->at});
         for (const struct sshd_absent_line *l = b->absent_lines; l; l = l->next)
             visit(arg, &l->directive);
     }

@@ -9,6 +9,7 @@
 
 #include "ssh/config/diagnostics.h"
 #include "ssh/config/files.h"
+#include "ssh/config/lines.h"
 #include "ssh/config/permits.h"
 #include "ssh/proto/session.h"
 
@@ -202,7 +203,7 @@ void sshconf_server_variants(const struct sshconf_server *s, const struct sshcon
 
 struct sshconf_directive {
     const char *keyword; /* as sshd_config(5) spells it */
-    const char *value;   /* as written */
+    struct sshconf_setting setting;
     struct sshconf_at at;
 };
 

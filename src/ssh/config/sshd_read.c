@@ -231,7 +231,7 @@ static enum rc take_setting(struct reader *r, struct slice text, struct sshconf_
         return take_keyword(r, k, &setting, at, why);
     const struct sshd_absent *absent = sshd_absent_find(setting.keyword);
     if (absent && r->s->for_sshd)
-        store_absent(r, (struct sshconf_directive){absent->name, setting.rest, at});
+        store_absent(r, (struct sshconf_directive){absent->name, setting, at});
     if (absent)
         return take_absent(r, absent, setting.words[0], at, why);
     bool is_match = strcmp(setting.keyword, "match") == 0;

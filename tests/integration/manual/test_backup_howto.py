@@ -100,12 +100,18 @@ def page(scratch):
     recover_without_moat(site, bucket)
 
 
-@test("backup-and-restore: through port 22, the backup follows a restore onto a new machine", tier="soak")
+@test("backup-and-restore: the backup moves to port 22, and follows a restore onto a new host", tier="soak")
 def new_route(scratch):
-    scratch.over_ssh = True
-    site = Site(scratch, *MEMBERS, "etcd-4")
+    site = Site(scratch, *MEMBERS, "etcd-4", separate=True)
     create_cluster(site)
     start_backup(site.shell, buckets.Mock(scratch))
+    member, client, backup, _ = blocks("docs/howto/members-over-ssh.md", "Move a running cluster to port 22")
+    for name in MEMBERS:
+        site.sh(name, member.text)
+    follow(site.shell, [client, backup], {})
+    site.only_port_22()
+    site.shell.sh("moat ctl put /moved yes")
+    await_backup(site.shell)
     site.shell.sh("moat ctl snapshot save backup.db && chmod 600 recovery.key && "
                   "scp -p backup.db recovery.key root@etcd-4:")
     site.switch_off(*MEMBERS)

@@ -184,7 +184,7 @@ def refusals(scratch):
         m.write(early, f"Match {match}\n{keyword} {value}\n")
         m.refuses(f"{keyword} ({early}, line 2)")
     m.write(early, f"Match Address 10.9.0.0/16 {words}\nAllowTcpForwarding yes\n"
-                   "Match Address 10.8.0.0/16\nPasswordAuthentication no\nPermitTTY yes\n")
+                   "Match Address 10.8.0.0/16\nPasswordAuthentication No # policy\nPermitTTY yes\n")
     m.write(f"{CONFIG}.d/later.conf", "Match Address 10.7.0.0/16\nPasswordAuthentication yes\n")
     m.init()
     m.refuses(f"already forwards to the member in {DIR}", line=INIT + "2 --client-port 3379 --peer-port 3380")

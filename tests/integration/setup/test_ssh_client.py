@@ -146,8 +146,12 @@ def linked_directory(scratch):
 def scraping(scratch):
     page = "docs/howto/monitoring.md"
     site = cluster(scratch)
-    site.sh("app", f"moat join {invite(site, '--user prometheus')} --dir /etc/prometheus/moat --owner prometheus")
-    site.sh("app", blocks(page, "Scrape through port 22")[0].text)
+    token = invite(site, "--user prometheus")
+    site.sh("app", f"moat join {token} --dir /etc/prometheus/moat --owner prometheus")
+    listen = blocks(page, "Scrape through port 22")[0].text
+    said = site.sh("app", "exec 2>&1\n" + listen.replace("=10.0.0.2", "=two"))
+    same((said.count("Warning"), said.count("https://two:2379 is not an endpoint")), (1, 1), said)
+    site.sh("app", listen)
     curl = "cd /etc/prometheus/moat && curl -sS --cacert servers.pem --cert cert.pem --key key.pem"
     for member in json.loads(site.sh("one", "moat ctl member list -w json"))["members"]:
         url = f"https://127.0.0.1:{12381 + MEMBERS.index(member['name'])}/metrics"
