@@ -245,16 +245,16 @@ static enum rc ask_cluster(struct visit *v, struct err *err)
     if (renew_is_unknown_ca(first.text))
         return renew_explain(v->profile, first.text, err);
     /* A long cause, such as an SSH server's refusal, has its own fix, which must not be cut off. */
-    const char *moved =
-        strlen(first.text) > CAUSE_SHORT_MAX ? ""
-        : v->profile->routed
-            ? ". After a restore, run the `moat join --renew` command that the restore has printed"
-            : ". If the cluster has moved, run `moat join --renew --endpoints "
-              "https://HOST:2379`";
+    const char *moved = strlen(first.text) > CAUSE_SHORT_MAX
+                            ? ""
+                            : ". If the cluster has moved, run `moat join --renew --endpoints "
+                              "https://HOST:2379`";
     return err_set(err, RC_TIMEOUT,
                    "cannot renew %s: no member of the cluster answered (%s); to find the cause, "
-                   "run `moat doctor`%s",
-                   v->profile->dir, first.text, moved);
+                   "run `moat doctor`%s%s",
+                   v->profile->dir, first.text, moved,
+                   *moved && v->profile->routed ? "; after a restore, add its printed --ssh-route"
+                                                : "");
 }
 
 static bool differs(const struct url_list *now, const struct slice *stored, size_t n)
