@@ -42,7 +42,7 @@ struct client_options {
     size_t recv_max;
     /* Called with an error message when all endpoints have failed and are about to be retried, or
      * when a call times out before any has responded. It is not called again until an endpoint has
-     * responded. May be NULL. */
+     * responded, except once for a rejected certificate. May be NULL. */
     void (*trouble)(void *arg, const char *sentence);
     /* Called when the state of the connection or of a call changes. NULL if the caller uses the
      * blocking functions. */

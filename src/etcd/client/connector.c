@@ -81,14 +81,18 @@ void connector_call_succeeded(struct connector *k)
 {
     k->proven = true;
     k->failures = 0;
-    k->troubled = false;
+    k->troubled = k->rejection_reported = false;
 }
 
+/* A revocation first closes the connection without giving a reason. The next handshake gives the
+ * reason, so a rejected certificate is reported even after another failure. */
 static void report_failure(struct connector *k, const char *sentence)
 {
-    if (k->opt->trouble && !k->troubled)
-        k->opt->trouble(k->opt->arg, k->rejection.rc != RC_OK ? k->rejection.text : sentence);
+    bool rejected = k->rejection.rc != RC_OK;
+    if (k->opt->trouble && !(rejected ? k->rejection_reported : k->troubled))
+        k->opt->trouble(k->opt->arg, rejected ? k->rejection.text : sentence);
     k->troubled = true;
+    k->rejection_reported |= rejected;
 }
 
 static void note_failure(struct connector *k, const char *sentence)

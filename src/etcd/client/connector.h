@@ -35,6 +35,7 @@ struct connector {
     bool troubled; /* opt->trouble was called, and no call has succeeded since */
     /* The last failure about a certificate, which says more than an endpoint that is down. */
     struct err rejection;
+    bool rejection_reported; /* like `troubled`, for a rejection */
 };
 
 void connector_init(struct connector *k, struct io_loop *loop, const struct client_options *opt);

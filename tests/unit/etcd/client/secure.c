@@ -1,6 +1,7 @@
 /* A call over TLS, to a server whose layers are put together as a server's are: each end knows the
  * other. */
 #include "etcd/client/conn.h"
+#include "etcd/client/connector.h"
 #include "etcd/client/message.h"
 #include "net/http/http.h"
 #include "net/io/blocking.h"
@@ -19,6 +20,7 @@ struct server {
     struct io_listener *listener;
     struct fetch_endpoint at;
     struct io_conn *conn; /* the newest */
+    unsigned failed_handshakes;
 };
 
 static void *on_request(struct http_handler *h, struct http_stream *s, const struct http_request *r)
@@ -62,8 +64,9 @@ static struct layer *on_ready(void *arg, const struct tls_peer *peer)
 
 static void on_fail(void *arg, const struct tls_failure *failure)
 {
-    (void)arg;
-    fail_msg("%s", failure->why);
+    struct server *s = arg;
+    (void)failure;
+    s->failed_handshakes++;
 }
 
 static struct layer *on_accept(void *arg, struct io_conn *c, struct slice peer)
@@ -93,6 +96,14 @@ static void open_server(struct server *s, const struct lab *l)
     fetch_endpoint_parse(slice_str(text), &s->at);
 }
 
+static void close_server(struct server *s)
+{
+    io_listener_close(s->listener);
+    blocking_loop_fini(&s->loop);
+    tls_destroy(s->tls);
+    fetch_endpoint_fini(&s->at);
+}
+
 static void each_end_knows_the_other(void **state)
 {
     (void)state;
@@ -114,13 +125,52 @@ static void each_end_knows_the_other(void **state)
     while (client_call_next(call, &answer) == RC_AGAIN)
         blocking_loop_wait(&s.loop, BLOCKING_FOREVER, -1);
     assert_true(slice_eq(buf_slice(&answer), SLICE_LIT("common.example")));
+    assert_int_equal(s.failed_handshakes, 0);
     client_call_free(call);
     client_conn_free(c);
     tls_destroy(opt.tls);
-    io_listener_close(s.listener);
-    blocking_loop_fini(&s.loop);
-    tls_destroy(s.tls);
-    fetch_endpoint_fini(&s.at);
+    close_server(&s);
+    lab_close(&l);
+}
+
+struct reports {
+    unsigned count;
+    char last[512];
+};
+
+static void on_trouble(void *arg, const char *sentence)
+{
+    struct reports *r = arg;
+    r->count++;
+    snprintf(r->last, sizeof(r->last), "%s", sentence);
+}
+
+static void a_rejected_certificate_is_reported_once_after_a_lost_call(void **state)
+{
+    (void)state;
+    struct lab l;
+    struct server s;
+    struct connector k;
+    struct reports reports = {0};
+    lab_open(&l);
+    open_server(&s, &l);
+    const struct slice endpoint = slice_str(s.at.text);
+    const struct client_options opt = {.endpoints = &endpoint,
+                                       .endpoints_n = 1,
+                                       .tls = tls_new(&(struct tls_options){0}, NULL),
+                                       .recv_max = 1000,
+                                       .trouble = on_trouble,
+                                       .arg = &reports};
+    connector_init(&k, s.loop.io, &opt);
+    connector_call_failed(&k, k.turn, false, &(struct client_status){.code = GRPC_UNAVAILABLE});
+    assert_int_equal(reports.count, 1);
+    while (connector_ready(&k, false) == RC_AGAIN && k.failures < 4)
+        blocking_loop_wait(&s.loop, BLOCKING_FOREVER, -1);
+    assert_int_equal(reports.count, 2);
+    assert_non_null(strstr(reports.last, "certificate"));
+    connector_fini(&k);
+    close_server(&s);
+    tls_destroy(opt.tls);
     lab_close(&l);
 }
 
@@ -128,6 +178,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(each_end_knows_the_other),
+        cmocka_unit_test(a_rejected_certificate_is_reported_once_after_a_lost_call),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
