@@ -7,6 +7,7 @@
 #include "net/io/dial.h"
 #include "net/io/listener.h"
 #include "net/stream/splice.h"
+#include "setup/listen/health.h"
 #include "setup/profile/follow.h"
 #include "setup/profile/local_ports.h"
 
@@ -25,7 +26,9 @@ struct forwarder {
     struct profile profile;
     struct port ports[LOCAL_PORTS_MAX];
     struct timer reload;
-    size_t accepted;
+    struct health health;
+    bool chooses_members; /* a port leads to all members */
+    size_t turn;          /* the endpoint for the next connection */
     struct log_window dropped;
     struct list pending;
     bool rerouted; /* the directory has switched between SSH and direct connections */
@@ -39,8 +42,9 @@ struct pending {
     const struct io_address *member; /* NULL for any */
     struct splice *splice;
     struct timer next;
-    size_t first, count, begun, failed;
+    size_t count, begun, failed;
     struct attempt {
+        size_t endpoint;
         struct pending *pending;
         struct io_dial *dial;
     } attempts[];
@@ -100,10 +104,10 @@ static void dial_next(struct timer *t)
     const struct profile_settings *s = &f->profile.settings;
     if (p->begun == p->count)
         return;
-    AUTO(fetch_endpoint_fini) struct fetch_endpoint to;
-    fetch_endpoint_parse(s->endpoints[(p->first + p->begun) % s->endpoints_n], &to);
-    AUTO(mem_free_at) char *port = p->member ? mem_printf("%u", p->member->port) : NULL;
     struct attempt *a = &p->attempts[p->begun++];
+    AUTO(fetch_endpoint_fini) struct fetch_endpoint to;
+    fetch_endpoint_parse(s->endpoints[a->endpoint % s->endpoints_n], &to); /* the list may shrink */
+    AUTO(mem_free_at) char *port = p->member ? mem_printf("%u", p->member->port) : NULL;
     a->pending = p;
     a->dial = io_dial(f->daemon.loop,
                       &(struct io_dial_options){.host = p->member ? p->member->host : to.host,
@@ -113,7 +117,22 @@ static void dial_next(struct timer *t)
                                                 .arg = a,
                                                 .on_connect = on_connect,
                                                 .on_fail = on_fail});
-    env_after(f->daemon.env, t, (uint64_t)IO_DIAL_NEXT_MS * NS_PER_MS);
+    /* A member that hangs accepts at once, so it must not overtake one that is merely distant. */
+    if (p->begun < p->count && !health_is_avoided(&f->health, p->attempts[p->begun].endpoint))
+        env_after(f->daemon.env, t, (uint64_t)IO_DIAL_NEXT_MS * NS_PER_MS);
+}
+
+/* The members take turns, and the ones that fail their health checks come last. */
+static void order_attempts(struct forwarder *f, struct pending *p)
+{
+    size_t n = 0;
+    for (int avoided = 0; avoided <= 1; avoided++)
+        for (size_t i = 0; i < p->count; i++) {
+            size_t endpoint = (f->turn + i) % p->count;
+            if (health_is_avoided(&f->health, endpoint) == avoided)
+                p->attempts[n++].endpoint = endpoint;
+        }
+    f->turn = p->attempts[0].endpoint + 1;
 }
 
 static struct layer *on_accept(void *arg, struct io_conn *c, struct slice peer)
@@ -122,15 +141,16 @@ static struct layer *on_accept(void *arg, struct io_conn *c, struct slice peer)
     const struct io_address *member = port->member.port ? &port->member : NULL;
     struct forwarder *f = port->forwarder;
     size_t count = member ? 1 : f->profile.settings.endpoints_n;
-    struct pending *p = mem_alloc(sizeof(*p) + count * sizeof(*p->attempts));
+    struct pending *p = mem_zalloc(sizeof(*p) + count * sizeof(*p->attempts));
     (void)c;
     (void)peer;
     *p = (struct pending){.forwarder = f,
                           .member = member,
                           .splice = splice_new(&(struct splice_options){.env = f->daemon.env}),
                           .next.fire = dial_next,
-                          .first = member ? 0 : f->accepted++,
                           .count = count};
+    if (!member)
+        order_attempts(f, p);
     list_add_tail(&f->pending, &p->item);
     dial_next(&p->next);
     return splice_end(p->splice, CLIENT);
@@ -151,6 +171,8 @@ static void reload(struct timer *t)
     profile_fini(rc == RC_OK ? &f->profile : &now);
     if (rc == RC_OK)
         f->profile = now;
+    if (f->chooses_members)
+        health_poll(&f->health, f->daemon.loop, &f->profile);
     env_after(f->daemon.env, t, (uint64_t)FORWARDER_RELOAD_MS * NS_PER_MS);
 }
 
@@ -167,6 +189,7 @@ static enum rc start(void *arg, struct err *err)
     for (size_t i = 0; i < ports.n; i++) {
         struct port *port = &f->ports[i];
         *port = (struct port){f, .member = ports.member[i]};
+        f->chooses_members |= port->member.port == 0;
         const struct io_listener_options opt = {ports.v[i],
                                                 {IO_CONNECTIONS_MAX, IO_PER_ADDRESS_MAX},
                                                 .arg = port,
@@ -187,6 +210,7 @@ static enum rc stop(void *arg, enum rc rc)
         io_listener_close(f->ports[i].listener);
     for (struct list *item; (item = list_pop(&f->pending));)
         drop(CONTAINER_OF(item, struct pending, item));
+    health_reset(&f->health);
     io_loop_close_conns(f->daemon.loop);
     return rc;
 }
@@ -207,6 +231,7 @@ enum rc forwarder_run(const char *dir, struct err *err)
     if (rc == RC_OK && f.rerouted) /* systemd restarts a unit that has failed */
         rc = err_set(err, RC_CLOSED, "the route of %s has changed; start the forwarder again",
                      f.profile.dir);
+    health_fini(&f.health);
     profile_fini(&f.profile);
     return rc;
 }

@@ -1,6 +1,6 @@
 /* forwarder - `moat join --forward`: forwards the local ports of a client directory to the members.
  *
- * The members get new connections in turn, unless the port names one member. The forwarder
+ * The healthy members get new connections in turn, unless the port names one member. The forwarder
  * does not end TLS, so a program that connects needs a client certificate. */
 #ifndef MOAT_SETUP_LISTEN_FORWARDER_H
 #define MOAT_SETUP_LISTEN_FORWARDER_H

@@ -1,3 +1,4 @@
 lib = static_library(folder.underscorify(), files(
   'forwarder.c',
+  'health.c',
 ), kwargs: folder_options)

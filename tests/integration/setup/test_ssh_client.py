@@ -80,6 +80,26 @@ def failover(scratch):
     finds(site, prefix='eval "$(moat ctl env)"; ')
 
 
+@test("a local port avoids a member that hangs or is cut off, and uses it again afterwards", tier="ci")
+def unhealthy_member(scratch):
+    site = cluster(scratch)
+    site.sh("app", f"moat join {invite(site, '--user app --root')} && moat join --ssh --listen 12379")
+    three = json.loads(site.sh("three", "moat join --ssh -w json"))["member_id"]
+    read = 'eval "$(moat ctl env)"; for n in 1 2 3 4; do moat ctl get key -w json || exit; done'
+
+    def only_others_answer():
+        status, output, _ = site.run("app", read)
+        return status == 0 and str(int(three, 16)) not in output
+
+    cut = "nft insert rule inet only22 in ip saddr {{ {}, {} }} drop".format(*map(site.address, MEMBERS[:2]))
+    for fault, repair in (("kill -STOP $(cat /run/host/moat.pid)", "kill -CONT $(cat /run/host/moat.pid)"),
+                          (cut, "nft flush ruleset && nft -f /etc/nftables.conf")):
+        site.sh("three", fault)
+        wait_for(only_others_answer, WAIT_S, "four reads in a row")
+        site.sh("three", repair)
+        wait_for(lambda: str(int(three, 16)) in site.run("app", read)[1], WAIT_S, "the member's return")
+
+
 @test("join --listen checks its ports, returns after a reboot, waits for the cluster, and ends with leave")
 def local_ports(scratch):
     site = cluster(scratch, members=("one",))
