@@ -65,7 +65,9 @@ static bool read_url(struct setup *s, const struct profile *p, struct tunnel_tok
     t->hub = (struct token_hub){host_and_port(s, host->hostname, host->port), host->user,
                                 host->pinned_host_key};
     t->proxy = host->proxy_url ? host->proxy_url : "";
-    return t->hub.key && enrol_address_parse(t->hub.address, &(struct address){0});
+    /* Root writes these values into ssh_config, and another account may own the directory. */
+    return t->hub.key && enrol_address_parse(t->hub.address, &(struct address){0}) &&
+           route_proxy_is_valid(t->proxy);
 }
 
 /* Store the route of --address, if the hub accepts the directory's key there. */

@@ -395,7 +395,10 @@ static enum rc follow_members(struct join *j)
         texts_add(&reach, &s->arena, target);
     }
     d->token.reach = reach;
-    return d->text == before ? RC_OK : device_write(d, NULL);
+    if (d->text == before)
+        return RC_OK;
+    /* After an interruption, a repeated command would not know that a restart is needed. */
+    return tunnel_service_stop(d) == RC_OK ? device_write(d, NULL) : s->err.rc;
 }
 
 static enum rc start(struct join *j)
@@ -459,6 +462,13 @@ enum rc tunnel_join_again(struct setup *s)
     if (rc == RC_OK && access(j.device.key, F_OK) != 0)
         return err_set(&s->err, RC_INVALID, "%s is missing; repeat `moat join` with the token",
                        j.device.key);
+    /* Root may have meant a client directory, whose owner can put a tunnel's commands there. */
+    if (rc == RC_OK && s->options.address && *s->options.dir && geteuid() == 0 &&
+        account_owning(j.device.dir).uid != 0)
+        return err_set(&s->err, RC_PERMISSION,
+                       "the tunnel in %s belongs to another account; repeat the command as that "
+                       "account",
+                       j.device.dir);
     j.token = j.device.token;
     j.is_repeated = true;
     s->changed |= s->options.address != NULL; /* an interrupted command may owe a restart */

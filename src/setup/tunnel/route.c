@@ -28,6 +28,12 @@ static const char *read_variable(const char *upper, const char *lower)
     return value ? value : "";
 }
 
+bool route_proxy_is_valid(const char *proxy)
+{
+    return !*proxy || (!strpbrk(proxy, "\"\\") && !text_hidden(slice_str(proxy)) &&
+                       proxy_connect_parse(proxy, &(struct proxy_connect_url){0}, NULL) == RC_OK);
+}
+
 enum rc route_choose(struct setup *s, struct tunnel_token *t)
 {
     const char *proxy = read_variable("HTTPS_PROXY", "https_proxy");
@@ -40,8 +46,7 @@ enum rc route_choose(struct setup *s, struct tunnel_token *t)
         t->proxy = "";
     else if (*proxy && !host_is_loopback(a.name))
         t->proxy = setup_text(s, "%s%s", strstr(proxy, "://") ? "" : "http://", proxy);
-    if (*t->proxy && (strpbrk(t->proxy, "\"\\") || text_hidden(slice_str(t->proxy)) ||
-                      proxy_connect_parse(t->proxy, &(struct proxy_connect_url){0}, NULL) != RC_OK))
+    if (!route_proxy_is_valid(t->proxy))
         return err_set(&s->err, RC_INVALID,
                        "HTTPS_PROXY must have the form http://[USER:PASSWORD@]HOST:PORT; correct "
                        "it, or connect directly with NO_PROXY=%s",

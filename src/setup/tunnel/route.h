@@ -13,6 +13,8 @@
 /* Convert HOST[:PORT] to a canonical HOST:PORT. `port` is the default. */
 MUST_USE enum rc route_parse_address(struct setup *s, const char *given, unsigned port,
                                      const char **out);
+/* Return true if `proxy` is "", or a proxy's URL that can be written in ssh_config. */
+bool route_proxy_is_valid(const char *proxy);
 /* Apply --address, HTTPS_PROXY and NO_PROXY to t->hub.address and t->proxy. */
 MUST_USE enum rc route_choose(struct setup *s, struct tunnel_token *t);
 /* Set t->hub.address and t->proxy from a tunnel's configuration file, if that file is valid. */

@@ -5,6 +5,7 @@ import contextlib
 import json
 import re
 import shlex
+from urllib.parse import quote
 
 from checksum import crc32c
 from enrolled import HttpProxy, edit, records
@@ -251,6 +252,13 @@ def client_route(scratch):
     has(cluster.fails("moat join --dir app --address hub:9", NO_PROXY="*"), "cannot reach")
     cluster.start("moat join --dir app --address hub", NO_PROXY="*").logs("at the hub hub:2200")
     cluster.sh(f'{CTL} put /app/a 2 && eval "$({CTL} env)" && moat ctl put /app/a 3')
+    has(lab.run(f"moat join --dir {cluster.sh('pwd').strip()}/app --address hub")[2], "as that account")
     cluster.sh("moat tunnel remove app --dir app")
+    # A stored proxy is data, even if it looks like lines of ssh_config.
+    proxy = "http://127.0.0.1:9" + quote('"\nMatch exec "touch marker"\nMatch all\n#')
+    cluster.sh(f"cp app/client.yaml whole && sed -i 's|^ssh-url:.*|ssh-url: ssh://ann@hub:2200?proxy={proxy}|' "
+               "app/client.yaml")
+    cluster.start(f"{join} --listen 12379").logs("now leads to")
+    cluster.sh("test ! -e marker && moat tunnel remove app --dir app && cp whole app/client.yaml")
     for command, host in ((join, "127.0.0.2"), ("moat join --dir app", "127.0.0.3")):
         cluster.sh(f"{command} --address {host} && grep @{host}:2200 app/client.yaml && {CTL} put /app/a 4")
