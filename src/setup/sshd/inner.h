@@ -13,7 +13,10 @@
 #define DROP_IN      DROP_IN_DIR "/00-" ROUTE_ACCOUNT ".conf"
 #define KEYS_SCRIPT  SSHD_DIR "/" ROUTE_ACCOUNT "-keys.sh"
 #define ACCOUNT_HOME "/nonexistent/" ROUTE_ACCOUNT /* identifies the account as moat's */
-#define FILE_MARKER  "# Written by moat for the member in "
+/* sshd does not start if "all" is combined with another condition. */
+#define MATCH_ALL_ADVICE                                                                           \
+    "If that line is `Match all`, delete the word `all`. Check the file with `sshd -t`."
+#define FILE_MARKER "# Written by moat for the member in "
 
 struct sshd_listener {
     pid_t pid;

@@ -76,7 +76,7 @@ enum rc sshd_policy_check(struct sshd_job *j, const char *settings)
                      j->sshd.host);
     if (sshd_file_read(j, EXCEPTIONS))
         setup_advise(s, "If a Match block has this setting, append `User *,!" ROUTE_ACCOUNT
-                        "` to its Match line.");
+                        "` to its Match line. " MATCH_ALL_ADVICE);
     setup_advise(s, "To make an exception for this account only, run this and repeat the command:");
     setup_advise(s,
                  "  mkdir -p " DROP_IN_DIR " && printf '%%s\\n' 'Match User " ROUTE_ACCOUNT

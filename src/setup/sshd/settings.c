@@ -66,6 +66,7 @@ static enum rc refuse_earlier_match(struct sshd_job *j, const char *what)
         return j->s.err.rc;
     setup_advise(&j->s, "Append these words to that block's Match line, and repeat the command:");
     setup_advise(&j->s, "  User *,!" ROUTE_ACCOUNT);
+    setup_advise(&j->s, MATCH_ALL_ADVICE);
     return err_set(&j->s.err, RC_INVALID,
                    "cannot restrict the account " ROUTE_ACCOUNT ": a Match block that sshd reads "
                    "before " DROP_IN " sets %s",

@@ -183,7 +183,10 @@ def refusals(scratch):
                                   ("Host *.example", "AuthorizedKeysCommandUser", "nobody")):
         m.write(early, f"Match {match}\n{keyword} {value}\n")
         m.refuses(f"{keyword} ({early}, line 2)")
-    m.write(early, f"Match Address 10.9.0.0/16 {words}\nAllowTcpForwarding yes\n"
+    m.write(early, "Match all\nAllowTcpForwarding no\n")
+    m.refuses("If that line is `Match all`, delete the word `all`")
+    m.write(early, f"Match {words}\nAllowTcpForwarding no\n"
+                   f"Match Address 10.9.0.0/16 {words}\nAllowTcpForwarding yes\n"
                    "Match Address 10.8.0.0/16\nPasswordAuthentication No # policy\nPermitTTY yes\n")
     m.write(f"{CONFIG}.d/later.conf", "Match Address 10.7.0.0/16\nPasswordAuthentication yes\n")
     m.init()
