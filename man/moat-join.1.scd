@@ -62,6 +62,7 @@ After a cluster has moved to port 22, run *moat join --ssh* on each enrolled cli
 *moat join --ssh=false* returns to direct connections. Both commands change the setting only after a successful trial.
 
 Programs such as etcdctl and Patroni need local ports from *--listen*. A port leads to all members, so one is enough.
+New connections avoid a member that has failed _/readyz_ for about 4 seconds. An open connection stays with its member while that member's sshd responds.
 To reach one particular member, as Prometheus must, append its client address: *--listen 12381=10.0.0.1:2379*. The programs
 still need the client's certificate; *moat ctl env* prints their settings. As root, the command enables *moat-listen@*_ACCOUNT_, which
 serves one directory of that account. An ordinary user gets a user unit. Without systemd, the command stays in the foreground.
@@ -113,7 +114,8 @@ directory, and into those that the account has written with *--dir*. *moat-pki*(
 	Publishing needs a quorum and the CA's attendant.
 
 	In a cluster without SSH, run it on each member to move the cluster to port 22. All members must run 0.5.0 or later.
-	They keep connecting directly until the last command has reached all of them through SSH. No server is restarted.
+	They keep connecting directly until the last command has reached all of them through SSH, and the CA's machine has reached the last member.
+	No server is restarted. If the cluster has two voters, the command on the CA's machine cannot finish the move.
 
 *--name* _NAME_
 	The member's name. The default is derived from the host name, with -2, -3 and so on if it is taken.

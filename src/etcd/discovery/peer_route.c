@@ -19,12 +19,14 @@ bool peer_route_is_published(const struct conf *conf)
     return *conf->pki == '/' && !has_ssh_flags(conf) && access(hosts, F_OK) == 0;
 }
 
+/* The quorum must not depend on ssh_config, which is written for the machine's other accounts. */
 static enum rc use_published(struct io_loop *loop, const struct conf *conf, struct err *err)
 {
     AUTO(mem_free_at) char *hosts = mem_printf("%s/" ROUTE_HOSTS_FILE, conf->pki);
     AUTO(mem_free_at) char *key = mem_printf("%s/key.pem", conf->pki);
-    const struct bastion_options opt = {
-        .url = {ROUTE_URL, hosts, key}, .unattended = true, .accepts_unlisted = true};
+    const struct bastion_options opt = {.url = {ROUTE_URL, hosts, key, .ignores_config = true},
+                                        .unattended = true,
+                                        .accepts_unlisted = true};
     return bastion_open(loop, &opt, err);
 }
 

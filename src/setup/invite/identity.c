@@ -69,3 +69,10 @@ struct tunnel_url identity_ssh_url(const struct identity *id)
     return (struct tunnel_url){ROUTE_URL, id->paths[IDENTITY_TRUSTED], id->paths[IDENTITY_KEY],
                                .cert = id->paths[IDENTITY_CERT]};
 }
+
+struct tunnel_url identity_member_url(const struct identity *id)
+{
+    struct tunnel_url url = identity_ssh_url(id);
+    url.ignores_config = true;
+    return url;
+}

@@ -28,5 +28,7 @@ struct tls_options identity_options(const struct identity *id);
 MUST_USE enum rc identity_set_ssh(struct identity *id, struct slice cert, struct slice key,
                                   const char *hosts, struct err *err);
 struct tunnel_url identity_ssh_url(const struct identity *id);
+/* The same for a login as a member's server makes it, without ssh_config. */
+struct tunnel_url identity_member_url(const struct identity *id);
 
 #endif

@@ -206,7 +206,7 @@ static enum rc follow_route(struct step *s, struct slice key, struct err *err)
         return rc;
     /* The directory may be an older copy, which gets the current route from the cluster. */
     const struct bastion_options ssh = {
-        .url = identity_ssh_url(&a->ssh_identity), .unattended = true, .accepts_unlisted = true};
+        .url = identity_member_url(&a->ssh_identity), .unattended = true, .accepts_unlisted = true};
     a->has_route = true;
     return bastion_open(a->loop.io, &ssh, err);
 }

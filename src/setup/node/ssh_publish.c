@@ -171,17 +171,21 @@ static enum rc advance_move(struct publishing *p)
         else if (!is_own || can_dial_self(p))
             rc = ssh_reach_member(p->n, &p->client, m->client_urls[0], m->peer_urls[0]);
     }
-    if (rc != RC_OK)
+    const bool activates = rc == RC_OK && !*missing;
+    if (activates)
+        rc = ask_ca(p, true);
+    /* A request that was not refused may have been executed. */
+    if (rc != RC_OK && (!activates || rc == RC_PERMISSION))
         setup_advise(s,
                      "The members still connect directly. Fix the cause, and repeat the command.");
-    if (rc == RC_OK && !*missing)
-        rc = ask_ca(p, true);
     if (rc != RC_OK)
         return rc;
     if (!p->route.active) {
         setup_say("%s accepts connections through SSH. Keep its ports open until you have run "
                   "`moat join --ssh` on: %s",
-                  p->n->plan.name, *missing ? missing : "the member that has just been added");
+                  p->n->plan.name,
+                  *missing ? missing
+                           : "another member, once more, and any member that is being added");
         return RC_OK;
     }
     setup_say("All members now connect through SSH, so you can close their peer ports.");

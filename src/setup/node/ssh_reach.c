@@ -44,7 +44,7 @@ enum rc ssh_reach_member(struct node *n, const struct profile *client, struct sl
         &client_url,
         1,
         {.cacert = client->servers, .cert = client->cert, .key = client->key},
-        .ssh = {.url = identity_ssh_url(&own), .unattended = true, .also_local = true},
+        .ssh = {.url = identity_member_url(&own), .unattended = true, .also_local = true},
         .timeout_ms = REACH_MS};
     if (rc == RC_OK)
         rc = connect_open(&c, &to, &n->s->err);

@@ -57,7 +57,7 @@ enum rc host_list_resolve(const struct tunnel_url *url, const char *name, struct
         return rc;
     const struct entry e = find_entry(buf_slice(&list), name, arena);
     const struct tunnel_url one = {arena_printf(arena, "%s@%%h:%s", parts.user, e.port), e.key,
-                                   url->id};
+                                   url->id, .ignores_config = url->ignores_config};
     rc = tunnel_url_resolve_host(&one, name, true, arena, out, err);
     if (rc != RC_OK)
         return rc;

@@ -40,7 +40,8 @@ struct tunnel_url tunnel_url_copy(const struct tunnel_url *url, struct arena *ar
     return (struct tunnel_url){arena_string(arena, slice_str(url->url ? url->url : "")),
                                arena_string(arena, slice_str(url->hostkey ? url->hostkey : "")),
                                arena_string(arena, slice_str(url->id ? url->id : "")),
-                               .cert = arena_string(arena, slice_str(url->cert ? url->cert : ""))};
+                               .cert = arena_string(arena, slice_str(url->cert ? url->cert : "")),
+                               .ignores_config = url->ignores_config};
 }
 
 /* The user name is percent-encoded, so %% becomes %25 there. */
@@ -165,7 +166,8 @@ enum rc tunnel_url_resolve_host(const struct tunnel_url *url, const char *name, 
     AUTO(mem_free_at)
     char *destination = mem_printf("%s%s%s", parts.user, *parts.user ? "@" : "", name);
     AUTO(mem_free_at) char *port = mem_printf("Port=%u", parts.addr.port);
-    struct sshconf_query query = {.destination = destination};
+    struct sshconf_query query = {.destination = destination,
+                                  .file = url->ignores_config ? "none" : NULL};
     if (parts.addr.port)
         sshconf_texts_add(&query.options, arena, port);
     if (batch)

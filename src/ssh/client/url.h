@@ -14,11 +14,12 @@ struct tunnel_url {      /* A field that was not given is NULL or "". */
     const char *hostkey; /* overrides the URL's hostkey; if neither is set, known_hosts is used */
     /* a private key file; the default is the agent and each ~/.ssh/id_* with a .pub file */
     const char *id;
-    const char *host; /* replaces %h in tunnel_url_resolve */
-    const char *cert; /* with a list of hosts: the certificate, if it is not ID-cert.pub */
+    const char *host;    /* replaces %h in tunnel_url_resolve */
+    const char *cert;    /* with a list of hosts: the certificate, if it is not ID-cert.pub */
+    bool ignores_config; /* with %h: no ssh_config is read */
 };
 
-/* Copy url, hostkey, id and cert into the arena; NULL becomes "". */
+/* Copy the URL, except for `host`, with its strings in the arena; NULL becomes "". */
 struct tunnel_url tunnel_url_copy(const struct tunnel_url *url, struct arena *arena);
 
 /* Parse the URL without applying defaults. A host with %h is left as it is. *hostkey is set to the

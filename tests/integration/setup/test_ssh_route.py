@@ -14,6 +14,8 @@ from sshlab import WAIT_S
 
 NEW_HOST_KEY = "rm /etc/ssh/ssh_host_* && for t in ecdsa ed25519; do " \
                "ssh-keygen -q -t $t -N '' -f /etc/ssh/ssh_host_${t}_key; done"
+REJECT_SSH = "nft 'add table ip admins; add chain ip admins in {{ type filter hook input priority 0; }}; " \
+             "add rule ip admins in ip saddr {} tcp dport 22 reject'"
 
 
 def form(site, flags="--ssh", names=MEMBERS):
@@ -192,6 +194,32 @@ def unreachable_peer_port(scratch):
     site.on(MEMBERS, "test ! -e /etc/moat/pki/member-hosts && moat ctl put a 1")
     site.sh("etcd-2", "mv /etc/moat/moat.yaml.whole /etc/moat/moat.yaml; systemctl restart moat")
     has(site.sh("etcd-2", "moat join --ssh"), "All members now connect through SSH")
+
+
+@test("the move stops while other machines cannot reach the last member's sshd", tier="ci")
+def unreachable_last_member(scratch):
+    site = Site(scratch, *MEMBERS[:2], separate=True)
+    form(site, "", site.names)
+    site.sh("etcd-2", REJECT_SSH.format(site.address("etcd-1")))
+    site.sh("etcd-1", "moat join --ssh")
+    fails(site.run("etcd-2", "moat join --ssh"), "the CA's machine cannot reach", "still connect directly")
+    site.on(site.names, "test ! -e /etc/moat/pki/member-hosts && moat ctl put a 1")
+    site.sh("etcd-2", "nft delete table ip admins")
+    has(site.sh("etcd-1", "moat join --ssh"), "another member, once more")  # the CA's machine is not enough
+    has(site.sh("etcd-2", "moat join --ssh"), "All members now connect through SSH")
+
+
+@test("the members' logins do not depend on the system's ssh_config", tier="ci")
+def foreign_ssh_config(scratch):
+    site = Site(scratch, *MEMBERS[:2], separate=True)
+    form(site, "", site.names)
+    site.on(site.names, "printf 'Host 10.0.0.*\\nProxyCommand false\\n' >/etc/ssh/ssh_config.d/site.conf")
+    for name in site.names:
+        site.sh(name, "moat join --ssh")
+    site.only_port_22()
+    site.switch_off(*site.names)
+    site.boot(*site.names)
+    eventually(site, "etcd-2", "moat ctl --endpoints https://10.0.0.2:2379 put a 1")
 
 
 @test("the move finishes when all members run its command at once", tier="soak")
