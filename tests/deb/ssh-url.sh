@@ -69,6 +69,7 @@ revoke_over_ssh()
 {
     says "code=exited ; status=0" on a systemctl show -p ExecStartPre moat-ca
     on a moat ctl put greeting hello
+    on c moat join --renew # b may have been a learner when c joined
     soon on a moat ctl member remove "$(on a moat ctl member list | grep ', c, ' | cut -d , -f 1)"
     soon says "remote error: tls" on c moat ctl --endpoints https://10.0.0.2:2379 get greeting
 }
