@@ -62,7 +62,7 @@ After a cluster has moved to port 22, run *moat join --ssh* on each enrolled cli
 *moat join --ssh=false* returns to direct connections. Both commands change the setting only after a successful trial.
 
 Programs such as etcdctl and Patroni need local ports from *--listen*. A port leads to all members, so one is enough.
-New connections avoid a member that has failed _/readyz_ for about 4 seconds. An open connection stays with its member while that member's sshd responds.
+New connections avoid a member that has failed _/readyz_ for about 3 seconds; until then, a request can time out. An open connection stays with its member while that member's sshd responds.
 To reach one particular member, as Prometheus must, append its client address: *--listen 12381=10.0.0.1:2379*. The programs
 still need the client's certificate; *moat ctl env* prints their settings. As root, the command enables *moat-listen@*_ACCOUNT_, which
 serves one directory of that account. An ordinary user gets a user unit. Without systemd, the command stays in the foreground.

@@ -181,7 +181,7 @@ static void append_route(struct inviter *hub, const char *key_file, struct buf *
         out,
         "\n\nThe hub at %s is the only route that `moat join` sets up, with the SSH key %s.\n"
         "The client therefore depends on this machine, and cannot connect while it is down.\n"
-        "In a cluster from `moat init --ssh`, clients depend on no single machine.\n"
+        "To avoid that, first move the cluster to port 22: run `moat join --ssh` on each member.\n"
         "The certificate also works without the hub, wherever a member is reachable.",
         t->hub.address, t->name);
 }

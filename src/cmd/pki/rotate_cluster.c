@@ -23,7 +23,7 @@ static const struct {
     [ROTATION_READY] = {"confirmed"},
     [ROTATION_UNCONFIRMED] =
         {"unconfirmed", "These machines get new certificates, and must confirm the new CAs with\n"
-                        "`moat join --renew` (upgrade moat 0.3.0 first):"},
+                        "`moat join --renew` (a machine with moat 0.3.0 needs an upgrade first):"},
     [ROTATION_BY_HAND] =
         {"issued_by_hand",
          "These certificates were issued by hand, so the rotation finishes only with --force. In "

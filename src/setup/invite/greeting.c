@@ -107,12 +107,13 @@ static enum rc explain_silence(const struct greeting *g, struct err *err)
                        "by this machine's clock, the token expired at %s, and the cluster cannot "
                        "be reached at %s. Create a new token on the CA's machine: %s%s",
                        at, (const char *)list.p, invite_command(t), invite_argument(t));
-    return err_set(
-        err, RC_TIMEOUT,
-        "cannot reach the cluster at %s: check that a member is running and that no "
-        "firewall blocks its %sport, and run the command again%s",
-        (const char *)list.p, t->ssh_cert.n > 0 ? "SSH " : "",
-        t->ssh_cert.n > 0 ? "" : ". If only port 22 is open, the cluster needs `moat init --ssh`");
+    return err_set(err, RC_TIMEOUT,
+                   "cannot reach the cluster at %s: check that a member is running and that no "
+                   "firewall blocks its %sport, and run the command again%s",
+                   (const char *)list.p, t->ssh_cert.n > 0 ? "SSH " : "",
+                   t->ssh_cert.n > 0 ? ""
+                                     : ". If only port 22 is open, run `moat init --ssh` on the "
+                                       "first machine, and use a new token");
 }
 
 static enum rc explain(const struct greeting *g, struct err *err)

@@ -10,7 +10,7 @@
 #include "setup/profile/profile.h"
 
 /* A member is avoided after this many polls in which only other members have passed. */
-#define HEALTH_MISSES_MAX   3u
+#define HEALTH_MISSES_MAX   2u
 #define HEALTH_REDIAL_POLLS 5u /* the pause after a failed connection */
 
 struct health { /* {0} is empty */

@@ -137,7 +137,8 @@ static enum rc start_service(struct setup *s, struct ports_service *v, const cha
                   v->service.kind == SERVICE_USER ? "user" : "system", v->service.unit);
     if (v->service.kind == SERVICE_USER &&
         access(setup_text(s, "/var/lib/systemd/linger/%s", v->owner), F_OK) != 0)
-        setup_say("To keep the ports open while you are logged out, run: loginctl enable-linger %s",
+        setup_say("To keep the ports open while you are logged out, run (with sudo if it is "
+                  "denied): loginctl enable-linger %s",
                   setup_word(s, v->owner));
     return RC_OK;
 }

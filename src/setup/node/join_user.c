@@ -17,6 +17,7 @@
 #include "setup/node/install.h"
 #include "setup/node/joining.h"
 #include "setup/node/renew_timer.h"
+#include "setup/node/unused_server.h"
 #include "setup/profile/local_ports.h"
 #include "setup/profile/places.h"
 #include "setup/profile/profile.h"
@@ -413,6 +414,8 @@ int join_user(struct joining *j, const char *owner, struct joining_hub *hub)
     pki_key_free(c.key);
     if (rc == RC_OK && hub && hub->listen.n > 0)
         rc = hub->start_tunnel(hub, c.dir, &c.owner);
+    else if (rc == RC_OK)
+        unused_server_report(c.s);
     if (rc == RC_OK && c.s->options.listen)
         rc = open_ports(&c, old_id);
     return setup_end(c.s, rc);
@@ -458,7 +461,8 @@ int join_user_again(struct joining *j, const char *owner)
     if (rc == RC_NOT_FOUND)
         setup_advise(c.s,
                      "Nothing has joined here. Give a token from `moat invite`, or the --dir "
-                     "of the earlier command. If another account has joined, use that account.");
+                     "of the earlier command. If another account has joined, use that account. "
+                     "On a member, use sudo.");
     if (rc == RC_OK)
         rc = client_ports_find_owner(c.s, c.dir, owner ? &c.owner : NULL, &c.runs_as);
     if (rc == RC_OK && o->listen)

@@ -36,5 +36,6 @@ lib = static_library(folder.underscorify(), install_files, files(
   'ssh_reach.c',
   'steps.c',
   'store.c',
+  'unused_server.c',
   'whereabouts.c',
 ), kwargs: folder_options)

@@ -357,9 +357,9 @@ static enum rc place(struct placing *c, const char **replaced)
     if (plan.client_port == 0 || plan.peer_port == 0)
         choose_ports(c, &plan);
     n->plan = plan;
-    rc = preflight_check_ports(n);
+    rc = node_ssh_check(n, &n->plan); /* without root, other ports would not help */
     if (rc == RC_OK)
-        rc = node_ssh_check(n, &n->plan);
+        rc = preflight_check_ports(n);
     if (rc == RC_OK)
         rc = clear_earlier(c, replaced);
     return rc == RC_OK ? preflight_commit(n) : rc;

@@ -204,7 +204,8 @@ static bool is_listed(struct publishing *p)
 
 static void advise_clients(struct node *n)
 {
-    setup_say("On a client that lacks this key and can reach no other member, run: %s",
+    setup_say("On a client that already uses SSH, if it lacks this key and can reach no other "
+              "member, run: %s",
               node_client_command(n));
 }
 

@@ -12,7 +12,8 @@
 #include "ssh/proto/sign.h"
 #include "ssh/proto/wire.h"
 
-#define TRIAL_MS 60000u /* sshd may wait for DNS or PAM */
+#define TRIAL_MS   60000u /* sshd may wait for DNS or PAM */
+#define CONNECT_MS 5000u
 #define PLAIN_HOST_KEYS                                                                            \
     "ssh-ed25519,ecdsa-sha2-nistp256,ecdsa-sha2-nistp384,ecdsa-sha2-nistp521,rsa-sha2-512,"        \
     "rsa-sha2-256"
@@ -110,14 +111,19 @@ static void log_in(struct sshd_job *j, struct trial *t)
 {
     io_dial(t->loop.io, &(struct io_dial_options){.host = j->sshd.host,
                                                   .port = setup_text(&j->s, "%u", j->sshd.port),
+                                                  .timeout_ms = CONNECT_MS,
                                                   .arg = t,
                                                   .on_connect = on_connect,
                                                   .on_fail = on_closed});
     io_loop_run_until(t->loop.io, TRIAL_MS, has_ended, t);
     if (t->passed)
         return;
-    setup_advise(&j->s, "sshd's log has the cause, such as a PAM rule or a locked account:");
-    setup_advise(&j->s, "  journalctl -n 20 -t sshd -t sshd-session");
+    if (t->session) {
+        setup_advise(&j->s, "sshd's log has the cause, such as a PAM rule or a locked account:");
+        setup_advise(&j->s, "  journalctl -n 20 -t sshd -t sshd-session");
+    } else {
+        setup_advise(&j->s, "Check that the firewall lets this machine connect to its own sshd.");
+    }
     err_set(&j->s.err, RC_PERMISSION,
             "the trial login as " ROUTE_ACCOUNT " at %s port %u failed: %s", j->sshd.host,
             j->sshd.port, t->ended ? t->ended : "timed out");

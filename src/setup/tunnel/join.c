@@ -9,11 +9,11 @@
 #include "setup/node/install.h"
 #include "setup/node/ports.h"
 #include "setup/node/store.h"
+#include "setup/node/unused_server.h"
 #include "setup/profile/profile.h"
 #include "setup/tunnel/exchange.h"
 #include "setup/tunnel/route.h"
 #include "setup/tunnel/service.h"
-#include "setup/tunnel/unused_server.h"
 #include "ssh/hub/keygen.h"
 #include "ssh/proto/key.h"
 
@@ -405,7 +405,9 @@ static enum rc start(struct join *j)
 {
     if (follow_members(j) != RC_OK)
         return j->s->err.rc;
-    unused_server_report(&j->device);
+    bool offers_server = j->device.token.listen > 0 && strstr(j->device.text, ":2379\n");
+    if (!offers_server)
+        unused_server_report(j->s);
     if (strstr(j->device.text, "Forward "))
         return tunnel_service_run(&j->device, tunnel_service_choose(&j->device), report, j);
     report(j);

@@ -13,5 +13,4 @@ lib = static_library(folder.underscorify(), files(
   'service.c',
   'share.c',
   'token.c',
-  'unused_server.c',
 ), kwargs: folder_options)

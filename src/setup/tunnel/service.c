@@ -66,9 +66,10 @@ static enum rc start_units(const struct device *d, enum service_kind kind)
     if (kind == SERVICE_USER &&
         account_look_up(s, setup_text(s, "%u", geteuid()), &user, NULL) == RC_OK &&
         access(setup_text(s, "/var/lib/systemd/linger/%s", user.name), F_OK) != 0)
-        setup_say(
-            "To keep the tunnel running while you are logged out, run: loginctl enable-linger %s",
-            setup_word(s, user.name));
+        setup_say("To keep the tunnel running while you are logged out, run (with sudo if it is "
+                  "denied): loginctl "
+                  "enable-linger %s",
+                  setup_word(s, user.name));
     return RC_OK;
 }
 

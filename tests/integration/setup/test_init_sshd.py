@@ -28,7 +28,7 @@ class Machine(Lab):
 
     def __init__(self, scratch):
         super().__init__(scratch, "ann")
-        self.needs("useradd")
+        self.needs("useradd", "nft")
         self.write("/etc/shadow", "")
         self.sh("ip address add 10.0.0.1/32 dev lo")
         self.authorize("ann", self.key("root"))
@@ -202,6 +202,10 @@ def undoing(scratch):
     m.sshd(INCLUDE, "Port 2200", "Match User moat*", "RevokedKeys /etc/ssh/revoked")
     m.refuses("the trial login as moat-forward", "Permission denied", "undone")
     m.write("/etc/ssh/revoked", "")
+    m.sh("nft 'add table ip f; add chain ip f in { type filter hook input priority 0; }; "
+         "add rule ip f in tcp dport 22 reject'")
+    m.refuses("the trial login as moat-forward", "the firewall", "undone")
+    m.sh("nft delete table ip f")
     m.sh(f"sed -i 's/2200/2300/' {CONFIG}")
     m.refuses("a reload would close 0.0.0.0:2200")
     m.sh(f"{SSH} ann@server true && sed -i 's/2300/2200/' {CONFIG}")

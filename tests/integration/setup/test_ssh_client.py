@@ -83,7 +83,9 @@ def failover(scratch):
 @test("a local port avoids a member that hangs or is cut off, and uses it again afterwards", tier="ci")
 def unhealthy_member(scratch):
     site = cluster(scratch)
-    site.sh("app", f"moat join {invite(site, '--user app --root')} && moat join --ssh --listen 12379")
+    has(site.sh("app", f"systemctl start moat && moat join {invite(site, '--user app --root')}"),
+        "systemctl disable --now moat")
+    site.sh("app", "moat join --ssh --listen 12379")
     three = json.loads(site.sh("three", "moat join --ssh -w json"))["member_id"]
     read = 'eval "$(moat ctl env)"; for n in 1 2 3 4; do moat ctl get key -w json || exit; done'
 

@@ -1,6 +1,7 @@
-#include "setup/tunnel/unused_server.h"
+#include "setup/node/unused_server.h"
 
 #include "net/fetch/get.h"
+#include "setup/profile/places.h"
 #include "setup/service/systemd.h"
 
 #include <unistd.h>
@@ -24,15 +25,14 @@ static bool answers(const char *path, const char *json, const char *text)
     return found && !strstr(found + 1, text);
 }
 
-void unused_server_report(const struct device *d)
+void unused_server_report(struct setup *s)
 {
-    bool is_offered = d->token.listen > 0 && strstr(d->text, ":2379\n");
-    if (!is_offered && systemd_is_booted() &&
-        systemd_try(d->s, ARGV("is-active", "moat.service")) &&
+    bool is_member = access(PLACES_SYSTEM_PKI, F_OK) == 0; /* it would log each plain request */
+    if (!is_member && systemd_is_booted() && systemd_try(s, ARGV("is-active", "moat.service")) &&
         answers("/version?complete", "", "\"moat_has_keys\":false") &&
         answers("/v3/auth/status", "{}", "\"authRevision\":\"1\"") &&
         answers("/v3/cluster/member/list", "{}", "\"peerURLs\""))
-        setup_say("This machine also runs an empty database on localhost:2379, which the tunnel "
-                  "does not need. To stop it, run: %ssystemctl disable --now moat",
+        setup_say("This machine also runs an empty database on localhost:2379, which the "
+                  "package started. If you do not need it, run: %ssystemctl disable --now moat",
                   geteuid() == 0 ? "" : "sudo ");
 }
