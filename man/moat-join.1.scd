@@ -115,7 +115,7 @@ directory, and into those that the account has written with *--dir*. *moat-pki*(
 
 	In a cluster without SSH, run it on each member to move the cluster to port 22. All members must run 0.5.0 or later.
 	They keep connecting directly until the last command has reached all of them through SSH, and the CA's machine has reached the last member.
-	No server is restarted. If the cluster has two voters, the command on the CA's machine cannot finish the move.
+	No server is restarted. If the cluster has two voters, run the command last on the voter that does not have the CA.
 
 *--name* _NAME_
 	The member's name. The default is derived from the host name, with -2, -3 and so on if it is taken.

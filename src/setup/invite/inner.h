@@ -263,9 +263,9 @@ MUST_USE enum rc seal_superseded(struct step *s, const char *cause); /* returns 
 /* Like attendant_run's result, but RC_AGAIN while there is something to wait for. */
 MUST_USE enum rc attendant_outcome(const struct attendant *a, struct texts ids, struct err *err);
 MUST_USE enum rc respond_all(struct step *s); /* releases the attendants' lock */
-/* Execute a member's REQUEST_SSH_HOST. `is_local` says that the member is on the CA's machine. */
+/* Execute a member's REQUEST_SSH_HOST. */
 MUST_USE enum rc ssh_host_grant(struct step *s, const char *member, const struct request *r,
-                                bool is_local, struct request_answer *out);
+                                struct request_answer *out);
 /* Execute a member's REQUEST_MOVE. */
 MUST_USE enum rc reissue_grant(struct step *s, const char *member, const struct request *r,
                                struct request_answer *out);

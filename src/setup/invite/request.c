@@ -28,6 +28,7 @@ static const struct field request_fields[] = {
     {"seen", FIELD_NUMBER, REQUEST(seen)},
     {"ssh_host", FIELD_TEXT, REQUEST(ssh_host)},
     {"activate", FIELD_BOOL, REQUEST(activate)},
+    {"local", FIELD_BOOL, REQUEST(local)},
     {"cluster", FIELD_TEXT, REQUEST(cluster)},
     {"from", FIELD_TEXT, REQUEST(user)},
     {"nonce", FIELD_TEXT, REQUEST(nonce)},

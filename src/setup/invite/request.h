@@ -37,6 +37,7 @@ struct request {
     int64_t seen;         /* sentences of the invitation's history that the client has */
     const char *ssh_host; /* as in struct message_request */
     bool activate;        /* the member has reached all members through SSH */
+    bool local;           /* the member is on the CA's machine */
     /* request_send sets the following fields. */
     const char *cluster;
     const char *user;

@@ -211,7 +211,7 @@ static enum rc execute(struct step *s, const struct request *r, struct slice tex
     step_report(s, "Executing the request \"%s\" of %s on the machine %s.",
                 request_actions[r->action], r->user, m.id);
     if (r->action == REQUEST_SSH_HOST)
-        return ssh_host_grant(s, m.member, r, false, out);
+        return ssh_host_grant(s, m.member, r, out);
     return r->action == REQUEST_MOVE ? reissue_grant(s, m.member, r, out)
                                      : run_command(s, make_command(s, r, &m), out);
 }

@@ -122,7 +122,7 @@ static enum rc cancel_member_tokens(struct step *s)
 }
 
 static enum rc update(struct step *s, struct ca_dir *ca, const char *member,
-                      const struct request *r, bool is_local, struct request_answer *out)
+                      const struct request *r, struct request_answer *out)
 {
     struct address peer = {0};
     struct route route = {0};
@@ -147,8 +147,8 @@ static enum rc update(struct step *s, struct ca_dir *ca, const char *member,
     /* The CA's machine cannot try its own sshd from outside. With two voters, the quorum depends
      * on that connection, so only the other voter may finish the move. */
     change.activates = r->activate && lists_all_members(s, &route) && !is_adding_member(s) &&
-                       !(is_local && count_voters(s) == 2);
-    if (rc == RC_OK && change.activates && !route.active && !is_local)
+                       !(r->local && count_voters(s) == 2);
+    if (rc == RC_OK && change.activates && !route.active && !r->local)
         rc = try_last_member(s, ca, &route, r->subject);
     if (rc == RC_OK && change.activates && !route.active)
         rc = cancel_member_tokens(s);
@@ -159,7 +159,7 @@ static enum rc update(struct step *s, struct ca_dir *ca, const char *member,
     return rc;
 }
 
-enum rc ssh_host_grant(struct step *s, const char *member, const struct request *r, bool is_local,
+enum rc ssh_host_grant(struct step *s, const char *member, const struct request *r,
                        struct request_answer *out)
 {
     struct ca_dir ca = {.record.fd = -1};
@@ -172,7 +172,7 @@ enum rc ssh_host_grant(struct step *s, const char *member, const struct request 
     if (rc == RC_OK)
         rc = step_open_ca(s, &ca);
     if (rc == RC_OK)
-        rc = update(s, &ca, member, r, is_local, out);
+        rc = update(s, &ca, member, r, out);
     ca_close(&ca);
     fd_close_at(&s->lock_fd);
     s->lock_fd = -1;
@@ -186,5 +186,5 @@ enum rc ssh_host_locally(struct attendant *a, const char *member, const struct r
     enum rc rc = step_begin(&s, a, err);
     if (rc == RC_OK)
         rc = step_connect(&s);
-    return step_end(&s, rc == RC_OK ? ssh_host_grant(&s, member, r, true, out) : rc);
+    return step_end(&s, rc == RC_OK ? ssh_host_grant(&s, member, r, out) : rc);
 }

@@ -210,7 +210,7 @@ static enum rc stop(void *arg, enum rc rc)
         io_listener_close(f->ports[i].listener);
     for (struct list *item; (item = list_pop(&f->pending));)
         drop(CONTAINER_OF(item, struct pending, item));
-    health_reset(&f->health);
+    health_stop(&f->health);
     io_loop_close_conns(f->daemon.loop);
     return rc;
 }

@@ -12,12 +12,16 @@ static void disconnect(struct health_member *m)
     m->conn = NULL;
 }
 
-void health_reset(struct health *h)
+static void forget(struct health_member *m)
 {
-    for (size_t i = 0; i < PROFILE_ENDPOINTS_MAX; i++) {
-        disconnect(&h->members[i]);
-        h->members[i] = (struct health_member){0};
-    }
+    disconnect(m);
+    *m = (struct health_member){0};
+}
+
+void health_stop(struct health *h)
+{
+    for (size_t i = 0; i < PROFILE_ENDPOINTS_MAX; i++)
+        forget(&h->members[i]);
 }
 
 void health_fini(struct health *h)
@@ -25,14 +29,34 @@ void health_fini(struct health *h)
     tls_destroy(h->tls);
 }
 
-/* The certificate counts because a rotation waits for connections that use the old one. */
-static uint64_t basis_of(const struct profile *p)
+/* A rotation waits for the connections that use the old certificate. */
+static void follow_certificate(struct health *h, const char *path)
 {
-    AUTO(buf_fini) struct buf basis = {0};
-    (void)!atomic_file_read(p->cert, &basis, NULL);
-    for (size_t i = 0; i < p->settings.endpoints_n; i++)
-        buf_append_slice(&basis, p->settings.endpoints[i]);
-    return fnv_hash(FNV_SEED, buf_slice(&basis));
+    AUTO(buf_fini) struct buf cert = {0};
+    (void)!atomic_file_read(path, &cert, NULL);
+    const uint64_t hash = fnv_hash(FNV_SEED, buf_slice(&cert));
+    for (size_t i = 0; i < PROFILE_ENDPOINTS_MAX && hash != h->cert_hash; i++)
+        disconnect(&h->members[i]);
+    h->cert_hash = hash;
+}
+
+/* A member keeps its results, because the failure of the first member reorders the endpoints. */
+static void follow_endpoints(struct health *h, const struct profile_settings *s)
+{
+    for (size_t i = 0; i < s->endpoints_n; i++) {
+        const uint64_t hash = fnv_hash(FNV_SEED, s->endpoints[i]);
+        size_t found = i;
+        while (found < PROFILE_ENDPOINTS_MAX - 1 && h->members[found].url_hash != hash)
+            found++;
+        const struct health_member displaced = h->members[i];
+        h->members[i] = h->members[found];
+        h->members[found] = displaced;
+        if (h->members[i].url_hash != hash)
+            forget(&h->members[i]);
+        h->members[i].url_hash = hash;
+    }
+    for (size_t i = s->endpoints_n; i < PROFILE_ENDPOINTS_MAX; i++)
+        forget(&h->members[i]);
 }
 
 /* Returns true if a check has passed since the last poll. */
@@ -62,8 +86,11 @@ static void start_check(struct health_member *m, struct io_loop *loop, struct sl
     } else {
         AUTO(fetch_endpoint_fini) struct fetch_endpoint to;
         fetch_endpoint_parse(url, &to);
-        m->conn =
-            client_conn_new(loop, &to, &(struct client_conn_options){.tls = tls, .reload = true});
+        const struct client_conn_options opt = {.keepalive_ms = CLIENT_KEEPALIVE_MS_MIN,
+                                                .keepalive_timeout_ms = CLIENT_KEEPALIVE_MS_MIN,
+                                                .tls = tls,
+                                                .reload = true};
+        m->conn = client_conn_new(loop, &to, &opt);
     }
 }
 
@@ -71,12 +98,10 @@ void health_poll(struct health *h, struct io_loop *loop, const struct profile *p
 {
     const struct tls_options files = {.cacert = p->servers, .cert = p->cert, .key = p->key};
     const size_t n = p->settings.endpoints_n;
-    const uint64_t basis = basis_of(p);
     bool passed[PROFILE_ENDPOINTS_MAX];
     bool any_passed = false;
-    if (basis != h->basis)
-        health_reset(h);
-    h->basis = basis;
+    follow_certificate(h, p->cert);
+    follow_endpoints(h, &p->settings);
     if (!h->tls)
         h->tls = client_tls_new(&files, &(struct err){0});
     if (!h->tls || n < 2)

@@ -2,7 +2,8 @@
  * or have lost the quorum. A completed dial does not show that.
  *
  * Each member is asked for /readyz on a connection of its own. A member is judged only against the
- * others, so no member is avoided while the whole cluster or this machine's link is down. */
+ * others, so no further member is avoided while the whole cluster or this machine's link is down.
+ */
 #ifndef MOAT_SETUP_LISTEN_HEALTH_H
 #define MOAT_SETUP_LISTEN_HEALTH_H
 
@@ -15,8 +16,9 @@
 
 struct health { /* {0} is empty */
     struct tls *tls;
-    uint64_t basis; /* a hash of the endpoints and the certificate */
+    uint64_t cert_hash;
     struct health_member {
+        uint64_t url_hash;
         struct client_conn *conn;
         struct client_call *check;
         unsigned misses;
@@ -28,9 +30,9 @@ struct health { /* {0} is empty */
 void health_poll(struct health *h, struct io_loop *loop, const struct profile *p);
 /* `endpoint` is an index into the endpoints of the last poll. */
 bool health_is_avoided(const struct health *h, size_t endpoint);
-/* Close the connections, and forget the results. */
-void health_reset(struct health *h);
-/* Call this after health_reset, once the loop has been freed. */
+/* Close the connections. */
+void health_stop(struct health *h);
+/* Call this after health_stop, once the loop has been freed. */
 void health_fini(struct health *h);
 
 #endif

@@ -34,7 +34,9 @@ static enum rc open_route(struct joining *j)
     token_write_key(&j->token, &key);
     enum rc rc = identity_set_ssh(&j->ssh_identity, j->token.ssh_cert, buf_slice(&key),
                                   arena_string(&j->s.arena, j->token.ssh_hosts), &j->s.err);
-    const struct bastion_options ssh = {.url = identity_ssh_url(&j->ssh_identity),
+    const struct bastion_options ssh = {.url = j->token.kind == TOKEN_MEMBER
+                                                   ? identity_member_url(&j->ssh_identity)
+                                                   : identity_ssh_url(&j->ssh_identity),
                                         .unattended = true};
     return rc == RC_OK ? bastion_open(j->loop.io, &ssh, &j->s.err) : rc;
 }

@@ -120,14 +120,17 @@ static enum rc ask_ca(struct publishing *p, bool activate)
 {
     struct node *n = p->n;
     struct setup *s = p->s;
-    const struct request r = {REQUEST_SSH_HOST, .subject = plan_url(s, &n->plan, n->plan.peer_port),
-                              .ssh_host = p->ssh_host, .activate = activate};
+    struct request r = {REQUEST_SSH_HOST, .subject = plan_url(s, &n->plan, n->plan.peer_port),
+                        .ssh_host = p->ssh_host, .activate = activate};
     const struct attendant_options opt = {.dir = node_find_ca(n), .stop_fd = -1};
     struct attendant *ca = NULL;
     struct request_answer a = {0};
     enum rc rc = opt.dir ? attendant_new(&opt, &ca, &s->err) : RC_NOT_FOUND;
-    if (rc == RC_OK)
+    r.local = rc != RC_NOT_FOUND; /* a CA with a passphrase opens only for its attendant */
+    if (rc == RC_OK) {
         rc = ssh_host_locally(ca, n->plan.name, &r, &a, &s->err);
+        r.local = rc == RC_OK;
+    }
     if (rc != RC_OK && rc != RC_INVALID) {
         setup_forget(s);
         rc = request_send(&p->c, &p->client, r, &a, &s->err);
@@ -180,12 +183,17 @@ static enum rc advance_move(struct publishing *p)
                      "The members still connect directly. Fix the cause, and repeat the command.");
     if (rc != RC_OK)
         return rc;
-    if (!p->route.active) {
+    if (*missing && !p->route.active) {
         setup_say("%s accepts connections through SSH. Keep its ports open until you have run "
                   "`moat join --ssh` on: %s",
-                  p->n->plan.name,
-                  *missing ? missing
-                           : "another member, once more, and any member that is being added");
+                  p->n->plan.name, missing);
+        return RC_OK;
+    }
+    if (!p->route.active) {
+        setup_say(
+            "%s accepts connections through SSH, but keep its ports open. To finish the move, "
+            "run `moat join --ssh` once more on another member.",
+            p->n->plan.name);
         return RC_OK;
     }
     setup_say("All members now connect through SSH, so you can close their peer ports.");

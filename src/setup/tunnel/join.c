@@ -38,12 +38,24 @@ struct join {
 
 /* ---- Before the token is used ---- */
 
+/* A configuration can run commands. Root may have meant a client directory, whose owner can put a
+ * configuration there. */
+static enum rc check_owner(const struct device *d)
+{
+    if (d->is_system || account_owning(d->config).uid == 0)
+        return RC_OK;
+    return err_set(&d->s->err, RC_PERMISSION,
+                   "%s belongs to another account; repeat the command as that account", d->config);
+}
+
 static enum rc open_device(struct join *j)
 {
     struct setup *s = j->s;
     const struct tunnel_token *old = &j->device.token;
     const char *name = s->options.name ? s->options.name : j->token.name;
     enum rc rc = device_open(s, name, &j->device);
+    if (rc == RC_OK)
+        rc = check_owner(&j->device);
     if (rc == RC_OK && old->name &&
         (strcmp(old->hub.key, j->token.hub.key) != 0 ||
          strcmp(old->client_dir, j->token.client_dir) != 0 ||
@@ -464,13 +476,8 @@ enum rc tunnel_join_again(struct setup *s)
     if (rc == RC_OK && access(j.device.key, F_OK) != 0)
         return err_set(&s->err, RC_INVALID, "%s is missing; repeat `moat join` with the token",
                        j.device.key);
-    /* Root may have meant a client directory, whose owner can put a tunnel's commands there. */
-    if (rc == RC_OK && s->options.address && *s->options.dir && geteuid() == 0 &&
-        account_owning(j.device.dir).uid != 0)
-        return err_set(&s->err, RC_PERMISSION,
-                       "the tunnel in %s belongs to another account; repeat the command as that "
-                       "account",
-                       j.device.dir);
+    if (rc == RC_OK && check_owner(&j.device) != RC_OK)
+        return s->err.rc;
     j.token = j.device.token;
     j.is_repeated = true;
     s->changed |= s->options.address != NULL; /* an interrupted command may owe a restart */

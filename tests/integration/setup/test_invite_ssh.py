@@ -252,7 +252,7 @@ def client_route(scratch):
     has(cluster.fails("moat join --dir app --address hub:9", NO_PROXY="*"), "cannot reach")
     cluster.start("moat join --dir app --address hub", NO_PROXY="*").logs("at the hub hub:2200")
     cluster.sh(f'{CTL} put /app/a 2 && eval "$({CTL} env)" && moat ctl put /app/a 3')
-    has(lab.run(f"moat join --dir {cluster.sh('pwd').strip()}/app --address hub")[2], "as that account")
+    has(lab.run(f"moat join --dir {cluster.sh('pwd').strip()}/app")[2], "as that account")
     cluster.sh("moat tunnel remove app --dir app")
     # A stored proxy is data, even if it looks like lines of ssh_config.
     proxy = "http://127.0.0.1:9" + quote('"\nMatch exec "touch marker"\nMatch all\n#')

@@ -98,6 +98,9 @@ def unhealthy_member(scratch):
                           (cut, "nft flush ruleset && nft -f /etc/nftables.conf")):
         site.sh("three", fault)
         wait_for(only_others_answer, WAIT_S, "four reads in a row")
+        prefer(site, "three" if fault == cut else "two")  # a member keeps its results in a new order
+        for _ in range(3):
+            check(only_others_answer(), "a read went to the failed member")
         site.sh("three", repair)
         wait_for(lambda: str(int(three, 16)) in site.run("app", read)[1], WAIT_S, "the member's return")
 

@@ -7,7 +7,7 @@ from harness import by_tier, check, has, same, test
 from hosts import Site
 from invited import form
 from kill_points import kill_points
-from ssh_site import ETCDCTL, HEALTH, eventually, token, with_client
+from ssh_site import ETCDCTL, HEALTH, MEMBERS, eventually, token, with_client
 from sshlab import DISK, HOST_KEY
 
 CHANGES = "/^rename,kill,pidfd_send_signal"
@@ -30,16 +30,17 @@ def repeats(site, host, line, prepare, *, calls=CHANGES, flags=""):
     check(kills, "no command was killed")
 
 
-def move(scratch, first, last):
-    site = Site(scratch, "one", "two", separate=True)
+def move(scratch, *order):
+    site = Site(scratch, *MEMBERS[:len(order)], separate=True)
+    first, last = order[0], order[-1]
 
     def new_cluster():
         site.switch_off(*site.names)
         for host in site.names:
             shutil.rmtree(f"{DISK}/{site.address(host)}")
         site.boot(*site.names)
-        form(site, "one", "two")
-        site.sh(first, "moat join --ssh")
+        form(site, *site.names)
+        site.on(order[:-1], "moat join --ssh")
 
     for _ in repeats(site, last, "moat join --ssh", new_cluster):
         eventually(site, first, "test -e /etc/moat/pki/member-hosts")
@@ -49,7 +50,7 @@ def move(scratch, first, last):
 
 @test("a move to port 22 that is killed on the CA's machine finishes when it is repeated", tier="soak")
 def move_with_ca(scratch):
-    move(scratch, "two", "one")
+    move(scratch, "two", "three", "one")
 
 
 @test("a move to port 22 that is killed on another member finishes when it is repeated", tier="soak")

@@ -205,7 +205,7 @@ def unreachable_last_member(scratch):
     fails(site.run("etcd-2", "moat join --ssh"), "the CA's machine cannot reach", "still connect directly")
     site.on(site.names, "test ! -e /etc/moat/pki/member-hosts && moat ctl put a 1")
     site.sh("etcd-2", "nft delete table ip admins")
-    has(site.sh("etcd-1", "moat join --ssh"), "another member, once more")  # the CA's machine is not enough
+    has(site.sh("etcd-1", "moat join --ssh"), "once more on another member")  # the CA's machine is not enough
     has(site.sh("etcd-2", "moat join --ssh"), "All members now connect through SSH")
 
 
