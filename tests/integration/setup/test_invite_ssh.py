@@ -256,8 +256,8 @@ def client_route(scratch):
     cluster.sh("moat tunnel remove app --dir app")
     # A stored proxy is data, even if it looks like lines of ssh_config.
     proxy = "http://127.0.0.1:9" + quote('"\nMatch exec "touch marker"\nMatch all\n#')
-    cluster.sh(f"cp app/client.yaml whole && sed -i 's|^ssh-url:.*|ssh-url: ssh://ann@hub:2200?proxy={proxy}|' "
-               "app/client.yaml")
+    cluster.sh("cp app/client.yaml whole && "
+               f"sed -i 's|^ssh-url:.*|ssh-url: ssh://ann@hub:2200?proxy={proxy}|' app/client.yaml")
     cluster.start(f"{join} --listen 12379").logs("now leads to")
     cluster.sh("test ! -e marker && moat tunnel remove app --dir app && cp whole app/client.yaml")
     for command, host in ((join, "127.0.0.2"), ("moat join --dir app", "127.0.0.3")):

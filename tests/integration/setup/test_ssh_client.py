@@ -93,7 +93,7 @@ def unhealthy_member(scratch):
         status, output, _ = site.run("app", read)
         return status == 0 and str(int(three, 16)) not in output
 
-    cut = "nft insert rule inet only22 in ip saddr {{ {}, {} }} drop".format(*map(site.address, MEMBERS[:2]))
+    cut = f"nft insert rule inet only22 in ip saddr {site.address('one')}-{site.address('two')} drop"
     for fault, repair in (("kill -STOP $(cat /run/host/moat.pid)", "kill -CONT $(cat /run/host/moat.pid)"),
                           (cut, "nft flush ruleset && nft -f /etc/nftables.conf")):
         site.sh("three", fault)

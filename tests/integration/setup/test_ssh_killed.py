@@ -39,7 +39,7 @@ def move(scratch, *order):
         for host in site.names:
             shutil.rmtree(f"{DISK}/{site.address(host)}")
         site.boot(*site.names)
-        form(site, *site.names)
+        form(site, "one", *site.names[1:])
         site.on(order[:-1], "moat join --ssh")
 
     for _ in repeats(site, last, "moat join --ssh", new_cluster):
