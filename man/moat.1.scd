@@ -18,8 +18,30 @@ A link named *etcdutl*, *etcd-ca*, *cfssl* or *cfssljson* runs the command of th
 
 # COMMANDS
 
+## Everyday commands
+
+*ctl*
+	Run etcdctl's commands: *moat-ctl*(1), *moat-ctl-v2*(1).
+
+*doctor*
+	Examine this machine and the cluster, and suggest fixes: *moat-doctor*(1).
+
+*server*
+	Run a cluster member: *moat-server*(8).
+
+*help* [_COMMAND_], *--help*, *-h*
+	Print help.
+
+*version* [*--libraries*], *--version*
+	Print moat's version, and optionally each library's.
+
+## Create and change a cluster
+
 *init*
 	Create a secure cluster: *moat-init*(1).
+
+*invite*
+	Create a token with which a member or a client joins: *moat-invite*(1).
 
 *join*
 	Join a cluster as a member or as a client: *moat-join*(1).
@@ -27,14 +49,21 @@ A link named *etcdutl*, *etcd-ca*, *cfssl* or *cfssljson* runs the command of th
 *leave*
 	Leave a cluster: *moat-leave*(1).
 
-*server*
-	Run a cluster member: *moat-server*(8).
+*bootstrap* *--members-file* _FILE_ [*--cacert* _FILE_ *--cert* _FILE_ *--key* _FILE_]
+	Create a cluster of the servers that the members file lists, unless they already have one. If the servers use TLS
+	for their peers, give a peer certificate.
 
-*ctl*
-	Run etcdctl's commands: *moat-ctl*(1), *moat-ctl-v2*(1).
+*pki*
+	Issue, renew and revoke certificates: *moat-pki*(1).
 
-*etcdutl*
-	Work on snapshots offline: *moat-etcdutl*(1).
+## Back up, recover and copy data
+
+*backup*
+	Back up a cluster continuously to S3 or a directory, and restore any revision: *moat-backup*(1),
+	*moat-backup.yaml*(5).
+
+*recover*
+	Recover from quorum loss: *moat-recover*(1).
 
 *import*
 	Import data from etcd: *moat-import*(1).
@@ -42,14 +71,35 @@ A link named *etcdutl*, *etcd-ca*, *cfssl* or *cfssljson* runs the command of th
 *verify*
 	Compare two servers' keys: *moat-verify*(1).
 
-*bootstrap* *--members-file* _FILE_ [*--cacert* _FILE_ *--cert* _FILE_ *--key* _FILE_]
-	Let the listed servers create their cluster, unless one exists. Use a peer certificate.
+## Control and review access
 
-*recover*
-	Recover from quorum loss: *moat-recover*(1).
+*access*
+	Test, apply and query one file of users and rights: *moat-access*(1), *moat-access.yaml*(5).
 
-*doctor*
-	Examine this machine and the cluster, and suggest fixes: *moat-doctor*(1).
+*audit*
+	Show, verify and compare a server's audit log of changes: *moat-audit*(1).
+
+*probe*
+	Report what your own credential can really do on one server: *moat-probe*(1).
+
+## Connect machines through SSH tunnels
+
+*hub*
+	Run an SSH server for tunnels: *moat-hub*(8).
+
+*share*
+	Offer ports to a guest through a hub: *moat-share*(1).
+
+*tunnel*
+	Forward ports through SSH: *moat-tunnel*(1).
+
+*relay*
+	Forward connections through a command's pipes: *moat-relay*(1).
+
+## Compatibility with the tools of etcd and cfssl
+
+*etcdutl*
+	Work on snapshots offline: *moat-etcdutl*(1).
 
 *gateway*
 	Run a TCP proxy for a cluster: *moat-gateway*(1).
@@ -57,27 +107,8 @@ A link named *etcdutl*, *etcd-ca*, *cfssl* or *cfssljson* runs the command of th
 *grpc-proxy*
 	Run a proxy for the v3 API: *moat-grpc-proxy*(1).
 
-*access*
-	Test, apply and query one file of users and rights: *moat-access*(1), *moat-access.yaml*(5).
-
-*probe*
-	Report what your own credential can really do on one server: *moat-probe*(1).
-
-*audit*
-	Show, verify and compare a server's audit log of changes: *moat-audit*(1).
-
-*backup*
-	Back up a cluster continuously to S3 or a directory, and restore any revision: *moat-backup*(1),
-	*moat-backup.yaml*(5).
-
 *proxy*
 	Run a proxy for the v2 API: *moat-proxy*(1).
-
-*invite*
-	Create a token with which a member or a client joins: *moat-invite*(1).
-
-*pki*
-	Issue, renew and revoke certificates: *moat-pki*(1).
 
 *cfssl*,
 *cfssljson*
@@ -85,24 +116,6 @@ A link named *etcdutl*, *etcd-ca*, *cfssl* or *cfssljson* runs the command of th
 
 *etcd-ca*
 	Run etcd-ca's commands: *moat-etcd-ca*(1).
-
-*hub*
-	Run an SSH server for tunnels: *moat-hub*(8).
-
-*tunnel*
-	Forward ports through SSH: *moat-tunnel*(1).
-
-*share*
-	Offer ports to a guest through a hub: *moat-share*(1).
-
-*relay*
-	Forward connections through a command's pipes: *moat-relay*(1).
-
-*version* [*--libraries*], *--version*
-	Print moat's version, and optionally each library's.
-
-*help* [_COMMAND_], *--help*, *-h*
-	Print help.
 
 # ENVIRONMENT
 

@@ -100,7 +100,7 @@ def completion(scratch):
     script_path = place + "/share/bash-completion/completions/moat"
     status, out, said = run(["bash", "-c", script, "bash", script_path])
     commands = re.findall("(?m)^  ([a-z-]+)  ", run([MOAT, "help"])[1].decode())
-    same((status, out.decode()), (0, " ".join([*commands, "--help"]) + "\ngrant\n"), said)
+    same((status, out.decode()), (0, " ".join([*sorted(commands), "--help"]) + "\ngrant\n"), said)
 
 
 def pages_named(text):
@@ -120,6 +120,22 @@ def help_and_manuals(_scratch):
     commands = {"moat-" + command for command in re.findall("(?m)^  ([a-z-]+)  ", said)}
     others = {"moat", "moat-ctl-v2", "moat-access.yaml", "moat-backup.yaml"}
     same({Path(page).stem for page in MAN_PAGES | MAN_LINKS}, commands | others)
+
+
+def command_groups(text, heading, command):
+    """The sorted commands below each heading, in the order of the headings."""
+    _, *parts = re.split(heading, text, flags=re.M)
+    names = (sorted(re.findall(command, body, re.M)) for body in parts[1::2])
+    return [group for group in zip(parts[::2], names) if group[1]]
+
+
+@test("moat help and moat(1) group the commands alike: everyday commands first, compatibility commands last")
+def help_groups(_scratch):
+    groups = command_groups(run([MOAT, "help"])[1].decode(), r"^(\S.*):$", "^  ([a-z][a-z-]*)  ")
+    same(groups[0], ("Everyday commands", ["ctl", "doctor", "help", "server", "version"]))
+    same(groups[-1][1], ["cfssl", "cfssljson", "etcd-ca", "etcdutl", "gateway", "grpc-proxy", "proxy"])
+    overview = Path(CHECKOUT, "man/moat.1.scd").read_text("utf-8").partition("# ENVIRONMENT")[0]
+    same(command_groups(overview, "^## (.*)$", r"^\*([a-z-]+)\*"), groups)
 
 
 @test("the installed documents are complete, their links work, and they include what the man pages cite")
