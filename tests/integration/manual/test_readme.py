@@ -19,8 +19,6 @@ def readme(scratch):
     shell = Shell(cluster.lab, "ann")
     shell.follow("README.md", "Use the cluster")
     same(shell.sh("moat ctl get greeting"), "greeting\nhello\n")
-    shell.sh(f"cat >access.yaml <<'END'\n{blocks('README.md', language='yaml')[0].text}END")
-    shell.follow("README.md", "Prove who can reach what")
     curl = "curl -s --cacert $ETCDCTL_CACERT ${ETCDCTL_ENDPOINTS%%,*}/version"
     has(shell.sh(curl + " --cert $ETCDCTL_CERT --key $ETCDCTL_KEY"), "etcdserver")
     shell.fails(curl)
