@@ -227,7 +227,9 @@ def kubeadm(host):
     pid = host.daemon("kubelet --config kubelet.yaml -v 3")
     try:
         host.soon(f"{ctl} put k v")
-        host.sh(blocks("docs/howto/migrate-from-etcd.md", "kubeadm")[0].text)
+        swap, has_started, _ = blocks("docs/howto/migrate-from-etcd.md", "kubeadm")
+        host.sh(swap.text)
+        host.soon(has_started.text)
         host.soon("grep switch.finished /var/log/pods/*/etcd/0.log")
         pod = host.sh("grep -l switch.finished /var/log/pods/*/etcd/0.log").split("_")[-1].split("/")[0]
         for probe in ("Startup", "Liveness", "Readiness"):

@@ -23,6 +23,12 @@ def secure_cluster(scratch, *others, **options):
     return site
 
 
+def repeat(shell, block):
+    """Run a block of which the page says "repeat the command until it succeeds"."""
+    *before, last = block.text.splitlines()
+    shell.sh("\n".join([*before, f"until {last}; do sleep 0.1; done"]))
+
+
 def ctl(site, host, words):
     return site.shell.sh(f"ETCDCTL_ENDPOINTS=https://{host}:2379 moat ctl {words}")
 
@@ -195,14 +201,17 @@ initial-cluster-state: new
 
 # Stand-ins for Debian's packages and etcd.service. tests/deb/etcd.sh uses the real ones.
 ETCD_HOST = f"""
-apt() {{ if [ $1 = install ]; then ln -sf moat /run/host/etcd; else ln -sf {PEERS}/etcd-3.4/etcd /run/host; fi; }}
+apt() {{
+    case $* in
+    install*moat-etcd*) ln -sf moat /run/host/etcd ;;
+    remove*moat-etcd) ln -sf {PEERS}/etcd-3.4/etcd /run/host ;;
+    esac
+}}
 systemctl() {{
     command systemctl stop etcd
     /run/host/etcd --config-file /etc/etcd/etcd.yaml &>>/var/log/$(hostname).journal &
     echo $! >/run/host/etcd.pid
 }}
-export ETCDCTL_ENDPOINTS=https://$(hostname):2379
-export ETCDCTL_CACERT=ca.pem ETCDCTL_CERT=root.pem ETCDCTL_KEY=root-key.pem
 """
 
 
@@ -217,8 +226,9 @@ def etcd_cluster(site):
     for host in site.names:
         site.shell.sh(f"scp ca.pem root.pem root-key.pem root@{host}:")
     shells = [Shell(site.lab, command=f"ssh root@{host} bash") for host in MEMBERS]
+    install, variables, *_ = blocks(MIGRATE, "Prepare")
     for shell in shells:
-        shell.sh(ETCD_HOST + "apt remove moat-etcd; systemctl restart etcd")
+        shell.sh(ETCD_HOST + "apt remove moat-etcd; systemctl restart etcd\n" + install.text + variables.text)
     shells[0].sh("until moat ctl put greeting hello; do sleep 0.1; done")
     return shells
 
@@ -231,20 +241,33 @@ def switch(scratch):
     site = Site(scratch, *MEMBERS)
     first, *others = etcd_cluster(site)
     wait_for(lambda: all("capabilities for version 3.4" in site.log(h) for h in MEMBERS), 30, "the version")
-    swap, back = blocks(MIGRATE, "Debian packages")
-    first.follow(MIGRATE, "Prepare")
+    _, _, doctor, save, find_leader = blocks(MIGRATE, "Prepare")
+    swap, health, level = blocks(MIGRATE, "Swap each member")
+    (back,) = blocks(MIGRATE, "Put etcd back before the takeover")
+    doctor.check_output(first.fails(doctor.text.splitlines()[0]))  # with warnings about etcd's settings
+    first.run(save)
+    first.run(find_leader)
     for shell, step in ((first, swap), (first, back), *((each, swap) for each in (*others, first))):
         shell.run(step)
         if step is swap:
-            shell.follow(MIGRATE, "Swap each member")
+            repeat(shell, health)
+            said = shell.run(level)
+            check(shell is first or "etcd-1  still runs etcd" in said, said)
         shell.sh("until moat ctl put last $(hostname); do sleep 0.1; done")
     wait_for(lambda: all("switch.finished" in site.log(host) for host in MEMBERS), 30, "the takeover")
+    for shell in (first, *others):
+        shell.follow(MIGRATE, "Verify that the takeover has finished")
     first.sh(f"ln -s {PEERS}/etcd-3.7/etcdutl /run/host/")
     first.follow(MIGRATE, "Go back to etcd")
     first.sh("command systemctl stop etcd; unset ${!ETCDCTL_*}\n"
              f"{PEERS}/etcd-3.7/etcd --data-dir /var/lib/etcd/restored &>etcd.log &")
     first.sh("until moat ctl endpoint health; do kill -0 $!; sleep 0.1; done")
     same(first.sh("moat ctl get --prefix ''").split(), ["greeting", "hello", "last", "etcd-1"])
+
+
+def revision(hashkv):
+    """The second number in the output of `moat etcdutl hashkv`."""
+    return int(hashkv.split(",")[1])
 
 
 @test("migrate-from-etcd: an import copies v3 and v2 keys, and its last step finds a forgotten writer")
@@ -256,16 +279,20 @@ def migrate(scratch):
               "https://etcd-1:2379/v2/keys/old")
     site.on(["new"], "systemctl start moat")
     reader = Shell(site.lab, command="ssh root@new bash")
-    start, finish, copy_v2, mask, compare = blocks(MIGRATE, "Import instead")
-    reader.run(start)
+    clear, copy, note, start, copy_v2, mask, compare = blocks(MIGRATE, "Import instead")
+    reader.run(clear)
+    reader.sh(copy.text.strip() + " & IMPORT=$!")
     # The database exists before the import follows changes, and until then SIGTERM aborts the import.
     reader.sh("until [[ $(ls -l /proc/$IMPORT/fd) == *signalfd* ]]; do kill -0 $IMPORT; sleep 0.1; done")
     third.sh("moat ctl put last write")
-    reader.run(finish)
+    reader.sh("kill -INT $IMPORT; wait $IMPORT")
+    copied = revision(reader.run(note))
+    reader.run(start)
     reader.run(copy_v2)
     site.on(["etcd-3"], "systemctl stop etcd")
     client.sh("until moat ctl put forgotten write; do sleep 0.1; done")
-    reader.run(mask)
-    has(reader.run(compare), "etcd-1: NOT COPIED", "etcd-3: copied")
+    site.on(MEMBERS, "set -e\n" + mask.text)
+    check(revision(reader.run(compare)) > copied, "etcd-1 has the forgotten write")
+    same(revision(reader.sh(compare.text.replace("etcd-1", "etcd-3"))), copied)
     same(reader.sh("moat ctl get last"), "last\nwrite\n")
     has(reader.sh("curl -sSf http://localhost:2379/v2/keys/old"), '"value":"two"')

@@ -442,7 +442,7 @@ def through_hub(scratch, start_hub):
            "ip link set internet up")
     lab.write("/etc/ssh/sshd_config", "")
     members = [behind_nat(lab, n) for n in (1, 2, 3)]
-    certificates, key, authorize, start, write = blocks(PAGE, "Connect members through a hub")
+    certificates, key, authorize, start, health, write = blocks(PAGE, "Connect members through a hub")
     Shell(lab).run(certificates)
     for n, member in enumerate(members, 1):
         member.run(key)
@@ -452,7 +452,9 @@ def through_hub(scratch, start_hub):
     hub = start_hub(lab, *Path("/etc/ssh/sshd_config").read_text("ascii").splitlines())
     for member in members:
         member.run(start)
+    *variables, is_healthy = health.text.splitlines()
     for member in members:
+        member.sh("\n".join([*variables, f"until {is_healthy}; do sleep 0.1; done"]))
         member.run(write)
     hub.logs("203.0.113.1", "203.0.113.2", "203.0.113.3")
     check("192.168.0.2" not in hub.log(), "the hub sees the members' own address")
