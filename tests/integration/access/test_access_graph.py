@@ -90,7 +90,8 @@ def of_cluster(scratch):
     same((status, out), (2, b""), err.decode())
 
 
-@test("the status page follows users and roles, adds the SSH keys of a file, and hides both from others")
+@test("the status page follows users and roles, adds the SSH keys of a file, and hides both from others",
+      tier="ci")
 def page(scratch):
     server = scratch.server("--bcrypt-cost=4")
     server.start()

@@ -65,7 +65,8 @@ def ignored(scratch):
     check("edge" not in access("who-can", "root", "--endpoints", server.url))
 
 
-@test("who-can finds a proxy that only another member trusts, and names a member that it cannot ask")
+@test("who-can finds a proxy that only another member trusts, and names a member that it cannot ask",
+      tier="ci")
 def other_member(scratch):
     cluster = Local(scratch).form(1)
     (token,) = tokens_in(cluster.sh("moat invite --no-wait --member --standby"))

@@ -42,7 +42,8 @@ def puts_begun(member):
         return int(re.search(rb'^grpc_server_started_total{grpc_method="Put".* (\d+)$', page.read(), re.M)[1])
 
 
-@test("without a quorum, the server explains before the caller's deadline, with the same code and text")
+@test("without a quorum, the server explains before the caller's deadline, with the same code and text",
+      tier="ci")
 def explained_in_time(scratch):
     left, gone = without_quorum(scratch)
 
@@ -66,7 +67,7 @@ def explained_in_time(scratch):
              "DEADLINE_EXCEEDED")
 
 
-@test("top --cluster says that there is no leader and fails, also if there never was a quorum")
+@test("top --cluster says that there is no leader and fails, also if there never was a quorum", tier="ci")
 def top_without_leader(scratch):
     first = Cluster(scratch).members[0]
     first.start(ready=False)

@@ -64,7 +64,7 @@ def watched(endpoints, server):
             process.kill()
 
 
-@test("who answers 503, says nothing or hangs up is passed over, by every command")
+@test("who answers 503, says nothing or hangs up is passed over, by every command", tier="ci")
 def passed_over(scratch):
     server = scratch.server()
     server.start()

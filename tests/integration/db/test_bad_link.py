@@ -53,7 +53,7 @@ def slow_link(scratch: Scratch) -> None:
     all_serve(cluster)
 
 
-@test("puts that travel for longer than the election timeout succeed without an election")
+@test("puts that travel for longer than the election timeout succeed without an election", tier="ci")
 def large_puts(scratch: Scratch) -> None:
     cluster = Degraded(scratch, tls=True, volume_mb=VOLUME_MB).start()
     leader, follower, third = cluster.roles()

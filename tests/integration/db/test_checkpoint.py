@@ -152,7 +152,7 @@ def revision_out_of_range(scratch):
     is_repaired(server)
 
 
-@test("a compaction finds a damaged revision number that is still in order")
+@test("a compaction finds a damaged revision number that is still in order", tier="ci")
 def revision_in_order(scratch):
     server = with_damaged_revision(scratch, 10, 99 + 256)
     with server.client() as client:
@@ -162,7 +162,7 @@ def revision_in_order(scratch):
         same(client.value(b"/k/008/99"), b"second")
 
 
-@test("with the initial corruption check, a start does not use the checkpoint")
+@test("with the initial corruption check, a start does not use the checkpoint", tier="ci")
 def verifying(scratch):
     server = scratch.server()
     server.start()

@@ -232,7 +232,7 @@ class BreaksOff(http.server.BaseHTTPRequestHandler):
         pass
 
 
-@test("who joins hears who is there from the next address, if the first one breaks off")
+@test("who joins hears who is there from the next address, if the first one breaks off", tier="ci")
 def asks_on(scratch):
     broken = http.server.HTTPServer(("127.0.0.1", 0), BreaksOff)
     threading.Thread(target=broken.serve_forever, daemon=True).start()

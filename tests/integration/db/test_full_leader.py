@@ -59,7 +59,8 @@ def leader_full(scratch: Scratch) -> None:
     cluster.same_data()
 
 
-@test("a full follower forwards puts while it can apply them, and then sends its clients to other members")
+@test("a full follower forwards puts while it can apply them, and then sends its clients to other members",
+      tier="ci")
 def follower_full(scratch: Scratch) -> None:
     cluster = on_volumes(scratch, "--enable-v2=true")
     full, client, acknowledged = cluster.follower(), cluster.client(cluster.leader()), {}

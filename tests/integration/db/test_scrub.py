@@ -145,7 +145,8 @@ def for_follower(scratch):
     cluster.same_data()
 
 
-@test("a damaged segment with an uncommitted entry stays, and doctor reports it, until there is a quorum")
+@test("a damaged segment with an uncommitted entry stays, and doctor reports it, until there is a quorum",
+      tier="ci")
 def uncommitted(scratch):
     cluster = Cluster(scratch, 2, "--election-timeout=2000", OFTEN).start()
     leader, follower = cluster.leader(), cluster.follower()

@@ -575,7 +575,8 @@ def range_stream(scratch):
         same(backwards[0], whole[0][::-1])
 
 
-@test("RangeStream keeps its revision while keys change and history is compacted, and little memory")
+@test("RangeStream keeps its revision while keys change and history is compacted, and little memory",
+      tier="ci")
 def range_stream_pinned(scratch):
     server, value = with_megabytes(scratch, 60)
     with server.client() as c:
@@ -676,7 +677,7 @@ def verify_pages(scratch):
         has(out.decode(), f'the first differing key is "x", which only {servers[0].url} has')
 
 
-@test("import --from --until-level ends by itself, and takes moat's own servers as well")
+@test("import --from --until-level ends by itself, and takes moat's own servers as well", tier="ci")
 def from_moat(scratch):
     first = scratch.server()
     first.start()

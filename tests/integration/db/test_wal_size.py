@@ -67,7 +67,8 @@ def kubernetes_load(scratch):
     check(member.log().count("peer.state_asked") == snapshots, member.log())
 
 
-@test("the leader keeps any amount of WAL for a member that installs a snapshot, until it has caught up")
+@test("the leader keeps any amount of WAL for a member that installs a snapshot, until it has caught up",
+      tier="ci")
 def writes_during_a_snapshot(scratch):
     cluster = Grown(scratch)
     leader, hold = cluster.first, scratch.sub("hold")

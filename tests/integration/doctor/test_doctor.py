@@ -593,7 +593,7 @@ def several(scratch):
     same(found(["one", "old"], ["key", "key"]), [("old", "cert-expired")])
 
 
-@test("doctor takes a server that is silent after the handshake for content")
+@test("doctor takes a server that is silent after the handshake for content", tier="ci")
 def content(scratch):
     lab = Lab(scratch)
     lab.issue("client", FOR_CLIENTS)

@@ -69,7 +69,7 @@ def incomplete(scratch):
     finds(cluster.lab, "moat doctor")
 
 
-@test("a member that was replaced is told so, and joins again with the suggested token")
+@test("a member that was replaced is told so, and joins again with the suggested token", tier="ci")
 def removed(scratch):
     cluster = Local(scratch)
     init = cluster.init()
@@ -88,7 +88,7 @@ def removed(scratch):
     finds(cluster.lab, f"{own} doctor")
 
 
-@test("a certificate without a user and a revoked one are found from both sides")
+@test("a certificate without a user and a revoked one are found from both sides", tier="ci")
 def users(scratch):
     cluster = Local(scratch).form(1)
     lab = cluster.lab

@@ -61,7 +61,8 @@ def access(scratch):
     same(web.process.wait(), 0, web.log())
 
 
-@test("the page has prefixes and slow watchers, but no values, and stays small with very long keys")
+@test("the page has prefixes and slow watchers, but no values, and stays small with very long keys",
+      tier="ci")
 def contents(scratch):
     server = started(scratch)
     client = server.client()
@@ -107,7 +108,7 @@ def ssh_host_down(scratch):
     check(lab.run(line, "ann")[0] != 0, "web runs with a rejected key")
 
 
-@test("the page does not count its own requests, and browsers that do not read delay nothing")
+@test("the page does not count its own requests, and browsers that do not read delay nothing", tier="ci")
 def own_requests(scratch):
     server = started(scratch)
     web = Web(scratch, "--endpoints", server.url)
@@ -118,7 +119,7 @@ def own_requests(scratch):
         web.shows("verdict", "Unreachable")
 
 
-@test("web starts while the cluster is down, and follows members that stop, hang and return")
+@test("web starts while the cluster is down, and follows members that stop, hang and return", tier="ci")
 def outages(scratch):
     cluster = Cluster(scratch)
     first, second, third = cluster.members

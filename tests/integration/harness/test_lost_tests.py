@@ -50,7 +50,7 @@ class Tree:
         return output
 
 
-@test("a unit test program fails if it reports fewer or more checks than it planned, or none")
+@test("a unit test program fails if it reports fewer or more checks than it planned, or none", tier="ci")
 def unit_programs(scratch):
     tree = Tree(scratch, "tools/unit-tests", "tools/test-summary")
     programs = {"good": "echo 1..1; echo ok 1", "good_simulator": PASSES, "silent": "",

@@ -25,7 +25,7 @@ def filled(scratch, n, *flags):
     return server, values
 
 
-@test("a range is read slowly to its end, as it was, and a compaction does not wait for it")
+@test("a range is read slowly to its end, as it was, and a compaction does not wait for it", tier="ci")
 def slow_range(scratch):
     server, values = filled(scratch, 40)
     http_client = http.client.HTTPConnection("127.0.0.1", server.port)

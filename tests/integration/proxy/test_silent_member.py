@@ -60,7 +60,8 @@ def grpc_leaves(scratch):
     proxy.stop()
 
 
-@test("an idle watch is enough for the gRPC proxy to leave; without a replacement or keepalive, proxies wait")
+@test("an idle watch is enough for the gRPC proxy to leave; without a replacement or keepalive, proxies wait",
+      tier="ci")
 def waiting(scratch):
     server, spare = started(scratch.server()), started(scratch.server(data="spare", log="spare.log"))
     leaving = started(Proxy(scratch, [server, spare], "--dial-keepalive-time=1h"))
@@ -150,7 +151,8 @@ def gateway_leaves(scratch):
     gateway.stop()
 
 
-@test("the gateway keeps its connection to a relay that ignores half-closes or has stopped listening")
+@test("the gateway keeps its connection to a relay that ignores half-closes or has stopped listening",
+      tier="ci")
 def gateway_relays(scratch):
     with contextlib.ExitStack() as stack:
         keep = stack.enter_context

@@ -56,7 +56,7 @@ def leaders(scratch):
     logged(last, "cluster.leader_lost", old_leader=ids[last], why="the old leader lost contact with a quorum")
 
 
-@test("a transfer to a member that does not answer is logged as failed")
+@test("a transfer to a member that does not answer is logged as failed", tier="ci")
 def failed_transfer(scratch):
     cluster = Cluster(scratch, 3, *JSON).start()
     ids = ids_of(cluster)

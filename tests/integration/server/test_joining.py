@@ -177,7 +177,8 @@ def kubeadm_calls(scratch):
     same([m.is_learner for m in listed], [False] * 3)
 
 
-@test("/health and /readyz fail on a member that knows a leader, but cannot do a linearizable read")
+@test("/health and /readyz fail on a member that knows a leader, but cannot do a linearizable read",
+      tier="ci")
 def probes(scratch):
     cluster = Cluster(scratch, 3, *QUICK).start()
     member = cluster.follower()

@@ -12,7 +12,7 @@ from stateful_set import NEW, NOT_PERMITTED, StatefulSet, lines, succeed
 EXPIRED = "bootstrap-until=2020-01-01T00:00:00Z\n"
 
 
-@test("a cluster is created only when every listed server is empty and has the same valid file")
+@test("a cluster is created only when every listed server is empty and has the same valid file", tier="ci")
 def unanimous(scratch):
     db = StatefulSet(scratch, 3, NEW)
     first, second, third = db.pods
@@ -31,7 +31,7 @@ def unanimous(scratch):
     check(log.index("action=promote") < log.index("ready to serve"), "one of three served clients:", log)
 
 
-@test("a single server that has lost its volume waits, and a new cluster gets new IDs")
+@test("a single server that has lost its volume waits, and a new cluster gets new IDs", tier="ci")
 def single(scratch):
     db = StatefulSet(scratch, 1)
     pod = db.pods[0]
@@ -49,7 +49,7 @@ def single(scratch):
     check(db.install() != members and db.cluster != cluster, "the IDs are not random")
 
 
-@test("a server with an outdated file creates no cluster while a seed answers")
+@test("a server with an outdated file creates no cluster while a seed answers", tier="ci")
 def seeds(scratch):
     db = StatefulSet(scratch, 4)
     first, *late = db.pods
@@ -116,7 +116,7 @@ def unusable_volume(scratch):
     db.settled()
 
 
-@test("moat ctl and moat doctor show why a server waits, and advise no manual membership change")
+@test("moat ctl and moat doctor show why a server waits, and advise no manual membership change", tier="ci")
 def tools(scratch):
     db = StatefulSet(scratch, 4)
     first, second, *_, last = db.pods

@@ -15,7 +15,7 @@ def steps(pod):
     return re.findall(r"members\.step +action=(add|promote|remove|transfer) +name=(\w+)", pod.log())
 
 
-@test("no write is lost by scaling, a deleted pod or volume, an update, a full stop or a restore")
+@test("no write is lost by scaling, a deleted pod or volume, an update, a full stop or a restore", tier="ci")
 def life_cycle(scratch):
     db = StatefulSet(scratch, 5)
     three = db.pods[:3]
@@ -60,7 +60,7 @@ def life_cycle(scratch):
         pod.stop()
 
 
-@test("the cluster moves to a list without any of its members, and back")
+@test("the cluster moves to a list without any of its members, and back", tier="ci")
 def disjoint(scratch):
     db = StatefulSet(scratch, 2)
     old, new = db.pods
@@ -73,7 +73,7 @@ def disjoint(scratch):
     has(old.ctl("get", "moved"), "twice")
 
 
-@test("an unlisted leader hands over, and removed servers wait, keep their data and join again")
+@test("an unlisted leader hands over, and removed servers wait, keep their data and join again", tier="ci")
 def retained(scratch):
     db = StatefulSet(scratch, 3)
     before = db.install()
@@ -98,7 +98,7 @@ def retained(scratch):
     load.verify(*db.pods)
 
 
-@test("unlisted pods wait, a Pending pod blocks no other, and a stopped voter stays a member")
+@test("unlisted pods wait, a Pending pod blocks no other, and a stopped voter stays a member", tier="ci")
 def scaled_by_hand(scratch):
     db = StatefulSet(scratch, 4)
     first, pending, *others = db.pods
@@ -118,7 +118,7 @@ def scaled_by_hand(scratch):
     same(db.settled(first, *others), members)
 
 
-@test("an empty, malformed, missing or differing file, or one of absent servers, changes nothing")
+@test("an empty, malformed, missing or differing file, or one of absent servers, changes nothing", tier="ci")
 def bad_files(scratch):
     db = StatefulSet(scratch, 3)
     members = db.install()
@@ -140,7 +140,7 @@ def bad_files(scratch):
     same(db.settled(), members)
 
 
-@test("manual membership changes are refused with the file's name, in v3 and v2")
+@test("manual membership changes are refused with the file's name, in v3 and v2", tier="ci")
 def manual_changes(scratch):
     db = StatefulSet(scratch, 1, {"enable-v2": "true", "initial-auth": None})
     members = db.install()
@@ -155,7 +155,7 @@ def manual_changes(scratch):
     same(db.settled(), members)
 
 
-@test("restarted pods become ready while their names still lead to their old addresses")
+@test("restarted pods become ready while their names still lead to their old addresses", tier="ci")
 def stale_names(scratch):
     db = StatefulSet(scratch, 3)
     members = db.install()
@@ -165,7 +165,7 @@ def stale_names(scratch):
         same(db.settled(), members)
 
 
-@test("empty pods join while their names lead to an old address or to none")
+@test("empty pods join while their names lead to an old address or to none", tier="ci")
 def stale_names_of_empty_pods(scratch):
     db = StatefulSet(scratch, 4)
     three = db.pods[:3]

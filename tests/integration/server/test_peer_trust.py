@@ -142,7 +142,7 @@ def say_hello(certificates, member, status, url):
         return connection.recv(4096)[4:]
 
 
-@test("by default a client's certificate of the peers' CA is refused under an unknown ID")
+@test("by default a client's certificate of the peers' CA is refused under an unknown ID", tier="ci")
 def unknown_id(scratch):
     pairs = Pairs(scratch)
     certificates, cluster = pairs.certificates, pairs.cluster
@@ -367,7 +367,7 @@ def renewal(scratch):
     cluster.client(cluster.follower()).put(b"a", b"c")
 
 
-@test("a TLS file whose reading hangs stops neither heartbeats nor new connections")
+@test("a TLS file whose reading hangs stops neither heartbeats nor new connections", tier="ci")
 def hung_file(scratch):
     pairs = Pairs(scratch)
     cluster = pairs.cluster

@@ -162,7 +162,7 @@ def lost_v2_watch(scratch):
         same(watch.read(), b"")
 
 
-@test("a connection that fills the memory outside any share is closed, and the others are served")
+@test("a connection that fills the memory outside any share is closed, and the others are served", tier="ci")
 def eviction(scratch):
     server = started(scratch)
     set_up(server, tenants=True)
@@ -282,7 +282,8 @@ def client_of(cluster):
     return client, "https://" + target
 
 
-@test("invite, join, renewal and doctor work; a certificate without a user gets only health and version")
+@test("invite, join, renewal and doctor work; a certificate without a user gets only health and version",
+      tier="ci")
 def certificates(scratch):
     cluster = Local(scratch).form(1)
     client, url = client_of(cluster)

@@ -29,7 +29,7 @@ def awaits_copy(cluster):
     wait_for(lambda: cluster.get(SEALED) in cluster.members[0].read(STORED), WAIT_S, "the stored copy")
 
 
-@test("a member adopts each newer issuer, and no older, forged or revoked one")
+@test("a member adopts each newer issuer, and no older, forged or revoked one", tier="ci")
 def issuers(scratch):
     cluster, member = unattended(scratch)
     cluster.sh("for n in 1 2 3; do moat pki names --dir a/ca --san $n.test && cp a/ca/issued/a/cert.pem a/$n;"
@@ -64,7 +64,8 @@ def other_host(scratch):
     check(not cluster.members[0].presents("lb.test"), "the issuer was adopted")
 
 
-@test("a member installs a new bundle once it can write, and ignores replayed, forged and deleted values")
+@test("a member installs a new bundle once it can write, and ignores replayed, forged and deleted values",
+      tier="ci")
 def bundles(scratch):
     cluster, member = unattended(scratch)
     old = {key: cluster.get(key) for key in (TRUST, SEALED)}

@@ -88,7 +88,7 @@ def new_member(scratch):
     has((client.dir / "client.yaml").read_text("ascii"), *client.urls)
 
 
-@test("flags win, and other endpoints and the name etcdctl do not get the certificate")
+@test("flags win, and other endpoints and the name etcdctl do not get the certificate", tier="ci")
 def precedence(scratch):
     client = Client(scratch)
     same(client("ctl", "--endpoints", client.site.first.address, "put", "a", "1"), "OK\n")

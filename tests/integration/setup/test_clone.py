@@ -58,7 +58,8 @@ def member(scratch):
     healthy(site, "three", 4)
 
 
-@both_routes("a clone of the CA's machine cannot move the only voter, and leave --force revokes nothing")
+@both_routes("a clone of the CA's machine cannot move the only voter, and leave --force revokes nothing",
+             tier="ci")
 def with_ca(scratch):
     site = Site(scratch, "one", "clone")
     form(site, "one")

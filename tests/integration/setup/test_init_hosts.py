@@ -37,7 +37,8 @@ def wipe(site, host, *paths):
 
 
 @both_routes(
-    "secure-cluster, replace-a-member: the pages create, grow and repair a cluster, also without its CA")
+    "secure-cluster, replace-a-member: the pages create, grow and repair a cluster, also without its CA",
+             tier="ci")
 def pages(scratch):
     site = Site(scratch, *MEMBERS, "etcd-4")
     site.on(site.names, "systemctl start moat")

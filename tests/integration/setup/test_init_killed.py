@@ -164,7 +164,7 @@ def join_killed(scratch):
         reset(cluster)
 
 
-@both_routes("a client's join that is killed anywhere continues when it is repeated")
+@both_routes("a client's join that is killed anywhere continues when it is repeated", tier="ci")
 def client_killed(scratch):
     cluster = Local(scratch)
     cluster.init(1)
@@ -190,7 +190,8 @@ def adopt_killed(scratch):
         reset(cluster)
 
 
-@test("an init that is killed while it revokes a used token finishes that, although the receipt is deleted")
+@test("an init that is killed while it revokes a used token finishes that, although the receipt is deleted",
+      tier="ci")
 def withdrawal_killed(scratch):
     cluster = Local(scratch)
     cluster.lab.needs("strace")

@@ -136,7 +136,8 @@ def stopped_server(scratch):
     same(admin.ends(), 0)
 
 
-@test("an administrator's policy is refused with a command that makes an exception for the account alone")
+@test("an administrator's policy is refused with a command that makes an exception for the account alone",
+      tier="ci")
 def policies(scratch):
     m = Machine(scratch)
     policy = ["AllowUsers ann", "AllowGroups ann", "DenyUsers moat*@10.0.0.0/8", "DenyGroups moat*",
@@ -156,7 +157,7 @@ def policies(scratch):
     same(m.sh(show), before)
 
 
-@test("init refuses without root or sshd, and does not touch a foreign account, file or member")
+@test("init refuses without root or sshd, and does not touch a foreign account, file or member", tier="ci")
 def refusals(scratch):
     m = Machine(scratch)
     m.refuses("root", "sudo", line=INIT.replace("root", "ann"), user="ann")
@@ -195,7 +196,7 @@ def refusals(scratch):
     m.refuses("would change sshd's settings for the user root", line=REPAIR)
 
 
-@test("a failed trial login is undone, and sshd is not reloaded if that would close a port")
+@test("a failed trial login is undone, and sshd is not reloaded if that would close a port", tier="ci")
 def undoing(scratch):
     m = Machine(scratch)
     # A missing list revokes every key.
@@ -214,7 +215,8 @@ def undoing(scratch):
     m.refuses("the trial login as moat-forward", line=REPAIR)
 
 
-@test("doctor finds a missing or ineffective drop-in and a changed host key, and its fix repairs them")
+@test("doctor finds a missing or ineffective drop-in and a changed host key, and its fix repairs them",
+      tier="ci")
 def doctor(scratch):
     m = Machine(scratch)
     m.sshd(INCLUDE)
@@ -233,7 +235,8 @@ def doctor(scratch):
     has(m.findings()[0][1], "no Include line")
 
 
-@test("the packages' removal script ends the account's connections, and removes only what moat added")
+@test("the packages' removal script ends the account's connections, and removes only what moat added",
+      tier="ci")
 def purge(scratch):
     m = Machine(scratch)
     remove = "set -e; . /run/lab/checkout/debian/sshd.sh; remove_ssh_account"

@@ -50,7 +50,7 @@ def huge_request(scratch):
     newcomer.request().answer("granted")
 
 
-@test("an invitation with patterns grants neither the role root nor a deleted user's rights")
+@test("an invitation with patterns grants neither the role root nor a deleted user's rights", tier="ci")
 def earlier_rights(scratch):
     cluster = Local(scratch).form(1)
     cluster.sh("moat ctl user add ops --no-password && moat ctl user grant-role ops root")
@@ -66,7 +66,8 @@ def earlier_rights(scratch):
     has(cluster.fails("MOAT_CLIENT_DIR=new moat ctl put /old/a 1"), "permission denied")
 
 
-@test("a voter and its user survive an old copy of the CA directory, an interrupted undo and --cancel")
+@test("a voter and its user survive an old copy of the CA directory, an interrupted undo and --cancel",
+      tier="ci")
 def voter_stays(scratch):
     cluster = Unattended(scratch)
     attendant = cluster.attend()

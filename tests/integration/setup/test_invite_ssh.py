@@ -73,7 +73,7 @@ def how_to(scratch):
     lab.sh("! grep -r 'PRIVATE KEY' ~bob")
 
 
-@test("revoking a machine or cancelling an invitation revokes its SSH key and no other")
+@test("revoking a machine or cancelling an invitation revokes its SSH key and no other", tier="ci")
 def revocation(scratch):
     cluster = Local(scratch).form(1)
     first, second, third, fourth = (invite(cluster) for _ in range(4))
@@ -101,7 +101,8 @@ def revocation(scratch):
     same(keys(cluster), {"app-4": "unused"})
 
 
-@test("a failed invite leaves no token, and a failed or killed join can be repeated, also with --owner")
+@test("a failed invite leaves no token, and a failed or killed join can be repeated, also with --owner",
+      tier="ci")
 def failures(scratch):
     cluster = Local(scratch, "bob").form(1)
     lab = cluster.lab
@@ -137,7 +138,8 @@ def failures(scratch):
     same(tunnel.ends(), 0)
 
 
-@test("the hub and the client's local ports follow the members, and a new token keeps the tunnel's port")
+@test("the hub and the client's local ports follow the members, and a new token keeps the tunnel's port",
+      tier="ci")
 def new_member(scratch):
     cluster = Local(scratch).form(1)
     old = cluster.start(f"moat join --dir app --listen 12379 {invite(cluster)['token']}").logs("now leads to")
@@ -173,7 +175,7 @@ def new_member(scratch):
     cluster.sh("moat leave --dir ./app/ --yes && ! grep -r 'PRIVATE KEY' app")
 
 
-@test("--key prints commands that work with OpenSSH, at the hub that --hub names")
+@test("--key prints commands that work with OpenSSH, at the hub that --hub names", tier="ci")
 def own_key(scratch):
     cluster = Local(scratch).form(1)
     cluster.sh("moat hub keygen host && ssh-keygen -q -t ecdsa -N '' -f k && mkdir -p .ssh && printf"
@@ -199,7 +201,7 @@ def own_key(scratch):
     has(cluster.lab.sh(revoke.replace("777", "700")), "Revoked the unused token of app")
 
 
-@test("--for ends the client's open connections, and limits both halves of a token")
+@test("--for ends the client's open connections, and limits both halves of a token", tier="ci")
 def limited(scratch):
     cluster = Local(scratch).form(1)
     cluster.sh(f"moat join --dir app {invite(cluster, APP + ' --for 8h')['token']}")
@@ -212,7 +214,8 @@ def limited(scratch):
     same(unused.ends(), 1)
 
 
-@test("root's renewal updates the hub for an attendant that may not, also in a record of release 0.4")
+@test("root's renewal updates the hub for an attendant that may not, also in a record of release 0.4",
+      tier="ci")
 def roots_hub(scratch):
     cluster = Local(scratch, "moat-tunnel").form(1)
     lab = cluster.lab
@@ -232,7 +235,7 @@ def roots_hub(scratch):
           "plain": [current, former]})
 
 
-@test("a client enrols through a proxy and changes the hub's address, and sshd's port is refused")
+@test("a client enrols through a proxy and changes the hub's address, and sshd's port is refused", tier="ci")
 def client_route(scratch):
     cluster = Local(scratch).form(1)
     lab = cluster.lab

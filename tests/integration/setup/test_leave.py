@@ -36,7 +36,7 @@ def failure(cluster, line, status=1):
     return " ".join(json.loads(out).values())
 
 
-@both_routes("leave removes a leader and a standby, deletes their keys and keeps their data")
+@both_routes("leave removes a leader and a standby, deletes their keys and keeps their data", tier="ci")
 def members_leave(scratch):
     cluster = three(scratch)
     has(failure(cluster, "moat leave --dir c"), "moat leave --dir c --write-out json --yes")
@@ -105,7 +105,7 @@ def removed(scratch):
     cluster.start("moat init --dir c --members 1 --client-port 5379 --peer-port 5380").logs(RUNNING)
 
 
-@test("init creates a private recovery key once, and shows it only on a terminal")
+@test("init creates a private recovery key once, and shows it only on a terminal", tier="ci")
 def recovery_key(scratch):
     cluster = Local(scratch)
     line = "moat init --members 1 --dir a"
@@ -149,6 +149,7 @@ def dead_member(scratch):
 
 
 @both_routes("after leave, a restore finds the recovery key, and the revocations that the backup lacks",
+             tier="ci",
              ssh_tier="ci")
 def before_restore(scratch):
     cluster = Lost(scratch).found(options="")
@@ -159,7 +160,7 @@ def before_restore(scratch):
     cluster.refuses("thief")
 
 
-@test("a member's repeated leave keeps another key in the default client directory")
+@test("a member's repeated leave keeps another key in the default client directory", tier="ci")
 def other_key(scratch):
     cluster = Local(scratch).form(1)
     cluster.enrol("--user app --read /a", "--dir app")
@@ -170,7 +171,7 @@ def other_key(scratch):
     cluster.sh("test ! -e .config/moat/key.pem")
 
 
-@test("leave finishes inside a container, whose restarted command creates no new cluster")
+@test("leave finishes inside a container, whose restarted command creates no new cluster", tier="ci")
 def container(scratch):
     cluster = Local(scratch)
     line = "unshare --pid --kill-child moat init --members 1 --dir a"

@@ -65,7 +65,7 @@ def switch_ca(cluster):
     wait_for(lambda: cluster.lab.run(f"moat pki rotate-ca --dir ca {URLS}", "ann")[0] == 0, WAIT_S, "step 2")
 
 
-@test("each machine of a user has a row, and --machine or --serial revokes all its certificates")
+@test("each machine of a user has a row, and --machine or --serial revokes all its certificates", tier="ci")
 def one_machine(scratch):
     cluster = Local(scratch).form(1)
     for directory in ("one", "two", "three"):
@@ -93,7 +93,8 @@ def one_machine(scratch):
 
 
 @both_routes(
-    "a member is not revoked without --force; once removed, it is revoked, and doctor reports the delay")
+    "a member is not revoked without --force; once removed, it is revoked, and doctor reports the delay",
+             tier="ci")
 def removed_member(scratch):
     cluster = Unattended(scratch, 3)
     gone = others(cluster, "ca")[0]
@@ -287,7 +288,8 @@ def replaced_record(scratch, program):
     cluster.sh("moat pki verify --dir two")
 
 
-test("an outdated copy revokes a certificate after other copies have replaced the cluster's record")(
+test("an outdated copy revokes a certificate after other copies have replaced the cluster's record",
+     tier="ci")(
     lambda scratch: replaced_record(scratch, "moat"))
 test("0.4.0 passes on what a record says about other copies' certificates", tier="ci")(
     lambda scratch: replaced_record(scratch, require(RELEASE_0_4)))
@@ -462,7 +464,7 @@ def previous_release(scratch):
     cluster.sh("./moat pki crl && ./moat pki verify")
 
 
-@test("messages name the fix for a deleted user moat-ca, and for ca.pem in place of servers.pem")
+@test("messages name the fix for a deleted user moat-ca, and for ca.pem in place of servers.pem", tier="ci")
 def messages(scratch):
     cluster = Local(scratch).form(1)
     files = f"{URLS} --cert .config/moat/cert.pem --key .config/moat/key.pem --cacert {CA}"

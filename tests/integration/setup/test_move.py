@@ -136,7 +136,7 @@ def passphrase(scratch):
     single(scratch, "--passphrase-file passphrase")
 
 
-@test("a standby moves, but not to another member's address or a shared name, or while it runs")
+@test("a standby moves, but not to another member's address or a shared name, or while it runs", tier="ci")
 def refusals(scratch):
     cluster = local(scratch, 1, "--san 10.7.0.9")
     token = cluster.invite("--member --standby")
@@ -209,7 +209,8 @@ def rotating(scratch):
     move_and_leave(cluster, "10.7.0.5")
 
 
-@test("the attendant revokes the old issuer of an unfinished move, and another move corrects the address")
+@test("the attendant revokes the old issuer of an unfinished move, and another move corrects the address",
+      tier="ci")
 def corrected(scratch):
     cluster = local(scratch, 3)
     old = cluster.sh("openssl x509 -noout -serial -in m3/pki/cert.pem").strip().partition("=")[2]

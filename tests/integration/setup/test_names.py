@@ -6,7 +6,7 @@ from harness import check, has, same, test
 from named_members import HOME, Named
 
 
-@test("shared names reach present and future members, but no certificate for peers")
+@test("shared names reach present and future members, but no certificate for peers", tier="ci")
 def reach(scratch):
     cluster = Named(scratch).form(3, "--san lb.test --san 10.77.0.9")
     check(all(m.presents("lb.test") and m.presents("10.77.0.9") for m in cluster.members), "the first names")
@@ -33,7 +33,8 @@ def parent(scratch):
     check("DNS:a.etcd.test" in limits and "DNS:etcd.test" not in limits, limits)
 
 
-@test("a peer host and a malformed name are refused as names, and a name is refused as a peer host")
+@test("a peer host and a malformed name are refused as names, and a name is refused as a peer host",
+      tier="ci")
 def refused(scratch):
     cluster = Named(scratch)
     first, second, _ = cluster.members

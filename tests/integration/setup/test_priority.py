@@ -9,7 +9,7 @@ def configured(cluster: Local, directory: str) -> str:
     return cluster.sh(f"sed -n 's/^leader-priority: //p' {directory}/moat.yaml").strip()
 
 
-@test("init and join store the priority; a restart, a move and a replacement keep it")
+@test("init and join store the priority; a restart, a move and a replacement keep it", tier="ci")
 def kept(scratch: Scratch) -> None:
     cluster = Local(scratch)
     has(cluster.fails("moat init --leader-priority 1001"), "must be between -1000 and 1000")

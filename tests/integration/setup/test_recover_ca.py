@@ -90,7 +90,8 @@ class Members(Local):
         self.fails("moat join --renew --dir gone")
 
 
-@both_routes("a member recovers the CA from its disk after `del --prefix /`, and the former CA is refused")
+@both_routes("a member recovers the CA from its disk after `del --prefix /`, and the former CA is refused",
+             tier="ci")
 def recovers(scratch):
     cluster = Members(scratch)
     token = cluster.invite("--user late --root")
@@ -115,7 +116,7 @@ def recovers(scratch):
     cluster.finish_rotation("b", "a/recovery.key", "bcd")
 
 
-@test("recover refuses a wrong key, another cluster's or an outdated copy, and foreign files")
+@test("recover refuses a wrong key, another cluster's or an outdated copy, and foreign files", tier="ci")
 def refusals(scratch):
     cluster = Members(scratch, "a")
     cluster.start("moat init --members 1 --dir o --client-port 7000 --peer-port 7001 "
@@ -392,7 +393,7 @@ def step_by_step(scratch):
         check("ca-bundle-outdated" not in cluster.lab.run("moat doctor", "ann")[1], "the finding remains")
 
 
-@test("a recovered CA revokes its clients' SSH keys, or prints the command for the hub's machine")
+@test("a recovered CA revokes its clients' SSH keys, or prints the command for the hub's machine", tier="ci")
 def ssh_keys(scratch):
     cluster = Members(scratch, "a")
     for user in ("near", "far"):

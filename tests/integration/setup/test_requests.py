@@ -52,7 +52,8 @@ def signed(lab, user, fields):
     return lab.sh("openssl dgst -sha256 -sign .config/moat/key.pem body | base64 -w0", user) + " " + body
 
 
-@test("a root client invites, lists, revokes and changes names, with the output of the CA's machine")
+@test("a root client invites, lists, revokes and changes names, with the output of the CA's machine",
+      tier="ci")
 def commands(scratch):
     cluster, lab = with_admin(scratch)
     invite = lab.start("moat invite --user app --write '/app/*,/b'", "bob")
@@ -103,7 +104,8 @@ def slow_command(scratch):
     same(invite.ends(), 0, invite.log())
 
 
-@test("a member's certificate, a role that the CA did not grant, a wrong clock and the policy are refused")
+@test("a member's certificate, a role that the CA did not grant, a wrong clock and the policy are refused",
+      tier="ci")
 def refusals(scratch):
     cluster, lab = with_admin(scratch)
     lab.needs("faketime")
@@ -195,7 +197,7 @@ def through_ssh(scratch):
     invite.logs("the invitation continues")
 
 
-@test("join --ssh-hostkey replaces known_hosts, also for ctl and the renewal")
+@test("join --ssh-hostkey replaces known_hosts, also for ctl and the renewal", tier="ci")
 def pinned_host_key(scratch):
     _, lab = with_admin(scratch)
     other = lab.key("eve")

@@ -106,7 +106,8 @@ def watching(cluster, directory):
 
 
 @both_routes(
-    "a program that is connected with an old certificate delays a rotation, and --status gives its address")
+    "a program that is connected with an old certificate delays a rotation, and --status gives its address",
+             tier="ci")
 def connected(scratch):
     cluster = formed(scratch, 1, "app")
     cluster.sh("cp -r app copy")
@@ -130,7 +131,8 @@ def connected(scratch):
 
 
 @both_routes(
-    "--force cuts off a program with an old certificate, and doctor says what ctl says about its files")
+    "--force cuts off a program with an old certificate, and doctor says what ctl says about its files",
+             tier="ci")
 def cut_off(scratch):
     cluster = formed(scratch, 1, "app")
     cluster.sh("cp -r app copy")
@@ -196,7 +198,7 @@ def forced(scratch):
     cluster.sh(put("old"))
 
 
-@test("a rotation renews a machine that a copy of the CA has enrolled only with --keep")
+@test("a rotation renews a machine that a copy of the CA has enrolled only with --keep", tier="ci")
 def adopted(scratch):
     cluster = formed(scratch, 1)
     cluster.copy_ca(CA, "copy")

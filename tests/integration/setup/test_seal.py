@@ -52,7 +52,7 @@ def check_gap_follows(before, after):
     same([json.loads(line[65:]).get("profile") for line in after[len(before):].splitlines()], ["gap"])
 
 
-@test("a deleted, forged or replayed copy is reported by doctor, and restored by the attendant")
+@test("a deleted, forged or replayed copy is reported by doctor, and restored by the attendant", tier="ci")
 def tampering(scratch):
     cluster = Unattended(scratch)
     old = stored(cluster)
@@ -92,7 +92,7 @@ def sequence(scratch):
     same(cluster.sh("moat ctl get none -w json"), header)
 
 
-@test("doctor and the status page report a missing attendant, and doctor mentions recovery.key")
+@test("doctor and the status page report a missing attendant, and doctor mentions recovery.key", tier="ci")
 def missing(scratch):
     cluster = Local(scratch).form(1)
     has(cluster.sh("moat doctor"), "No problems found", "Note: the recovery key is still in")
@@ -125,7 +125,7 @@ def by_hand(scratch):
         cluster.stop(server)
 
 
-@test("an older copy takes over the sealed revocations, and stops after a rotation")
+@test("an older copy takes over the sealed revocations, and stops after a rotation", tier="ci")
 def older_copy(scratch):
     cluster = Unattended(scratch)
     cluster.sh("cp -r ca copy; moat pki issue web --profile client --dir ca; moat pki revoke web --dir ca")
@@ -259,7 +259,7 @@ def upgraded(scratch):
     has(findings(cluster)["ca-copy-invalid"], "outdated")
 
 
-@test("a record of several transactions is sealed completely")
+@test("a record of several transactions is sealed completely", tier="ci")
 def large_record(scratch):
     cluster = Unattended(scratch)
     record = Path(MOVED, "record").read_text("ascii")

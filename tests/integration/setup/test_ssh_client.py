@@ -56,7 +56,8 @@ def cluster(scratch, *spares, members=MEMBERS):
     return site
 
 
-@test("a client over SSH and its local port survive a power cut of their member, and follow its replacement")
+@test("a client over SSH and its local port survive a power cut of their member, and follow its replacement",
+      tier="ci")
 def failover(scratch):
     site = cluster(scratch, "four")
     site.sh("app", f"moat join {invite(site, '--user app --root')}")
@@ -147,7 +148,7 @@ def local_ports(scratch):
                          "test ! -e $MOAT_CLIENT_DIR && rmdir /etc/moat/listen")
 
 
-@test("join --ssh refuses a path that another account controls, and ignores a FIFO named listen")
+@test("join --ssh refuses a path that another account controls, and ignores a FIFO named listen", tier="ci")
 def foreign_files(scratch):
     site = cluster(scratch, members=("one",))
     site.sh("app", f"moat join {invite(site, '--user app --root')}")

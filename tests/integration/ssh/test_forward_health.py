@@ -79,7 +79,8 @@ def forgotten(scratch):
     lab.shows("refused", False)
 
 
-@test("hub release warns that a connected owner returns, which it does unless another key was faster")
+@test("hub release warns that a connected owner returns, which it does unless another key was faster",
+      tier="ci")
 def released(scratch):
     lab = Site(scratch)
     lab.open()
@@ -109,7 +110,8 @@ def local(scratch):
     ann.logs_exactly(1, "\nCould not request local forwarding")
 
 
-@test("the hub shows the addresses that it cannot bind or publish, and binds them when they are free")
+@test("the hub shows the addresses that it cannot bind or publish, and binds them when they are free",
+      tier="ci")
 def unbound(scratch):
     lab = Site(scratch)
     others = [lab.service(port) for port in (23, 8001)]

@@ -50,7 +50,8 @@ def revoked(scratch):
     has(lab.sh("moat hub audit show"), "transfer")
 
 
-@test("an expired certificate keeps its endpoint, even against a shared line, until a new key has its ID")
+@test("an expired certificate keeps its endpoint, even against a shared line, until a new key has its ID",
+      tier="ci")
 def expired(scratch):
     lab = Site(scratch)
     KEYS.write_text(f"cert-authority,{NAMED} {lab.key('root', 'ca')}\n", "ascii")
@@ -122,7 +123,8 @@ def invited(scratch):
     lab.shows("endpoints 0")
 
 
-@test("a stopped forward takes no endpoint that was transferred or reserved, and ends with its revoked key")
+@test("a stopped forward takes no endpoint that was transferred or reserved, and ends with its revoked key",
+      tier="ci")
 def stopped(scratch):
     lab = Site(scratch)
     lab.open()

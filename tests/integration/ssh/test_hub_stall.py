@@ -101,7 +101,8 @@ def waiting_requests(scratch):
     same(lab.reaches(1007, b"?"), b"?")
 
 
-@test("a wildcard that matches 20,000 slow links delays neither other logins nor the key's removal")
+@test("a wildcard that matches 20,000 slow links delays neither other logins nor the key's removal",
+      tier="ci")
 def slow_wildcard(scratch):
     lab, _ = two_accounts(scratch)
     hub = lab.hub("AuthorizedKeysFile .ssh/authorized_keys .ssh/keys.d/*")

@@ -81,7 +81,8 @@ class Countryside(Lab):
         return address
 
 
-@test("uploads and downloads at 48 kbit/s complete: directly, through a jump host and through a command")
+@test("uploads and downloads at 48 kbit/s complete: directly, through a jump host and through a command",
+      tier="ci")
 def transfers(scratch):
     lab = Countryside(scratch, "" if FULL else SCALED)
     interval = 3 if FULL else 1
@@ -112,7 +113,7 @@ def transfers(scratch):
     return f"{len(lines)} transfers of {SIZE} bytes"
 
 
-@test("a host on a slow link is reported as up during an upload, and as lost when the link breaks")
+@test("a host on a slow link is reported as up during an upload, and as lost when the link breaks", tier="ci")
 def broken(scratch):
     lab = Countryside(scratch, SCALED)
     lab.sshd()

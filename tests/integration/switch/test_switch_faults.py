@@ -59,7 +59,8 @@ def longer_log(scratch):
         same(cluster.etcd_leader(), 1)
 
 
-@test("a member that misses the takeover entry gets it from the others, even after they have restarted")
+@test("a member that misses the takeover entry gets it from the others, even after they have restarted",
+      tier="ci")
 def misses_the_entry(scratch):
     needs_preload()
     library = scratch.sub("kill.so")

@@ -53,7 +53,8 @@ def finishes(cluster):
     cluster.same_data()
 
 
-@test("an outdated peer URL stops the takeover on all members, until the printed command has corrected it")
+@test("an outdated peer URL stops the takeover on all members, until the printed command has corrected it",
+      tier="ci")
 def outdated_url(scratch):
     cluster = Switching(scratch, tls=True).start()
     member, outdated = cluster.members[0], f"https://127.0.0.1:{free_port()}"
