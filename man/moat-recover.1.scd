@@ -10,16 +10,22 @@ moat-recover - recover a cluster that has permanently lost its quorum
 
 # DESCRIPTION
 
-Run *report --stop* on every member that still has its disk, and *compare* the reports. Run *take* on the member with
-the newest data, and add the others as new members.
+*moat recover* turns one surviving member into a new cluster, to which you add the other members again. To rebuild a lost
+CA, use *moat pki recover* instead; see *moat-pki*(1).
 
-An acknowledged write is on the disks of a quorum, but perhaps not on the disk of the member that answered.
-Do not choose a member for *take* or *--force-new-cluster* because clients used it; compare the reports.
+If only one member still has its disk, stop its server, and run *take* on its machine.
 
-*report* and *take* find this machine's member as *moat-doctor*(1) does, including one that runs as etcd.service. They need
-*--data-dir* only if no service or usual configuration names the directory, or if the machine has several members. If root
-runs them, they switch to the account that owns the data. They refuse if a directory or link on the way to the data belongs to an
-account other than that owner, root or the user who ran *sudo*, because that account could redirect them to other files.
+If several members still have their disks, run *report --stop* on each of them, and *compare* the reports. Then run *take*
+on the member with the newest data. An acknowledged write is on the disks of a quorum, but perhaps not on the disk of the
+member that answered the client. Therefore, do not choose a member for *take* or *--force-new-cluster* because clients used
+that member.
+
+*report* and *take* find this machine's member as *moat-doctor*(1) does, including a member that runs as etcd.service. They
+need *--data-dir* only if no service or usual configuration file names the directory, or if the machine has several members.
+
+If root runs *report* or *take*, the command switches to the account that owns the data. Every directory and link in the
+path to the data must belong to that account, to root, or to the user who ran *sudo*. Otherwise the command fails, because
+another account could redirect it to other files.
 
 # COMMANDS
 
@@ -28,22 +34,26 @@ account other than that owner, root or the user who ran *sudo*, because that acc
 	data. *--stop* first stops the member's systemd service.
 
 *recover compare* _FILE_ ... [*--moved*] [*--write-out* json]
-	Print which member's JSON report shows the newest data, what the others lack, when the quorum was
-	lost, and whether the survivors still form a quorum. If they do not, or if *--moved* says that their addresses have
-	changed, print the *take* command.
+	Compare the reports that *report -w json* has written. The output shows which member has the newest data, what the
+	other members lack, when the quorum was lost, and whether the survivors still form a quorum. If the survivors form no
+	quorum, the output ends with the *take* command to run. *--moved* declares that the members' addresses have changed, so
+	that the *take* command is printed even if a quorum survives.
 
 *recover take* [*--data-dir* _DIR_] [*--wal-dir* _DIR_] [*--yes*] [*--moved*] [*--anyway*] [*--keep-revision*] [_FILE_ ...]
-	Turn this member into a new single-member cluster, keeping its data. Members of the old cluster shut down
-	when they contact the recovered member. Without *--anyway*, *take* fails if the reports show newer data
-	elsewhere or a surviving quorum. *--moved* permits only the latter. *--yes* skips the confirmation.
+	Turn this stopped member into a new cluster of one member, and keep its data. Each _FILE_ is a survivor's report.
+	Members of the old cluster shut down when they contact the recovered member. *--yes* skips the confirmation.
 	If *take* is interrupted, run it again.
 
-	Unless the reports prove that this member has every acknowledged write, *take* raises the revision by 1,000,000,000 and compacts the history,
-	so that no client sees a revision twice. Watchers must then list their keys again. *--keep-revision* prevents this.
+	*take* fails if the reports show that another member has newer data, or that a quorum survives. *--moved* permits
+	a surviving quorum. *--anyway* permits both cases.
 
-	*take* prints the command that starts the member, and one for each other member: *moat invite --replace* if *moat init* or *moat join* has set up this
-	member, and otherwise *moat ctl member add*.
+	Unless the reports prove that this member has every acknowledged write, *take* raises the revision by 1,000,000,000 and
+	compacts the history, so that no client sees a revision twice. Clients that watch keys must then read those keys again.
+	*--keep-revision* keeps the revision and the history.
+
+	*take* prints the command that starts the member. It also prints a command that adds each other member again:
+	*moat invite --replace* if *moat init* or *moat join* has set up this member, and otherwise *moat ctl member add*.
 
 # SEE ALSO
 
-*moat*(1), docs/howto/replace-a-member.md
+*moat*(1), *moat-pki*(1), docs/howto/recovery.md, docs/howto/replace-a-member.md

@@ -1,7 +1,7 @@
 """Follows docs/howto/backup-and-restore.md on the admin host of a hosts.Site."""
 
 import buckets
-from howto import Shell, blocks
+from howto import blocks
 from init_site import Reader
 from invited import form, tokens_in
 
@@ -66,13 +66,11 @@ def restore(site, bucket, remaining=MEMBERS):
     return program.log()
 
 
-def restore_snapshot(site, hosts, settings=None):
-    """Restore the admin host's backup.db in a cluster that has a members file."""
-    _, clear, restore_one, start = blocks(PAGE, "Plain snapshots")
-    shells = [Shell(site.lab, command=f"ssh root@{host} bash") for host in hosts]
-    for shell in shells:
-        follow(shell, [clear], {clear.text.splitlines()[0]: settings} if settings else {})
+def restore_snapshot(site, hosts):
+    """Restore the admin host's backup.db in a cluster that was created by hand, and has a members file."""
+    stop, rename, restore_one, start = blocks(PAGE, "Restore a cluster that was created by hand")
+    site.on(hosts, stop.text)
+    site.on([host for host in hosts if site.run(host, "test -e /var/lib/moat/moat")[0] == 0], rename.text)
     site.shell.sh(f"scp backup.db root@{hosts[0]}:")
-    shells[0].run(restore_one)
-    for shell in shells:
-        shell.run(start)
+    site.sh(hosts[0], "set -e\n" + restore_one.text)
+    site.on(hosts, start.text)

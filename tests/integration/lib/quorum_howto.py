@@ -10,11 +10,16 @@ EXISTING = "Use the file in an existing cluster"
 UNITS = "/etc/systemd/system"
 
 
+def install_unit(site, host):
+    """`moat recover` finds the member through its service."""
+    site.sh(host, f"install -D -m 644 -t {UNITS} /run/lab/checkout/debian/moat.service")
+
+
 def take_newest(site, hosts, report, compare):
     """Run the two commands, and the `take` that they print. Return its host and its output."""
     for host in hosts:
-        site.sh(host, f"install -D -m 644 -t {UNITS} /run/lab/checkout/debian/moat.service")
-    site.on(hosts, report)
+        install_unit(site, host)
+        site.sh(host, report.replace("etcd-1", host))
     for host in hosts:
         site.shell.sh(f"scp root@{host}:{host}.report .")
     for host in hosts:
@@ -26,8 +31,14 @@ def take_newest(site, hosts, report, compare):
 
 
 def recover_quorum(site, survivors):
-    """Follow the page until the recovered member runs. Return its host."""
-    report, compare = blocks(REPLACE, "Recover from the loss of a quorum")
+    """Follow the page until the recovered member runs as moat.service. Return its host."""
+    take = blocks(REPLACE, "Recover from the loss of a quorum")[0]
+    if len(survivors) == 1:
+        newest = survivors[0]
+        install_unit(site, newest)
+        take.check_output(site.sh(newest, "set -e\n" + take.text))
+        return newest
+    report, compare = blocks(REPLACE, "Compare several survivors")
     newest, said = take_newest(site, survivors, report.text, compare.text)
     site.sh(newest, suggested(said, "  systemctl ")[0])
     return newest

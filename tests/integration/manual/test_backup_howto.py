@@ -25,7 +25,7 @@ def undo(site):
     mistake = await_backup(site.shell)
     site.shell.sh("moat ctl put /app/newer yes")
     numbers = {"revision 42": f"revision {mistake}", "revision 41": f"revision {mistake - 1}"}
-    follow(site.shell, blocks(PAGE, "Undo a mistake"), numbers)
+    follow(site.shell, blocks(PAGE, "Undo a mistake")[:3], numbers)
     same((value(site, "/app/config"), value(site, "/app/newer")), ("v1", "yes"))
 
 
@@ -35,7 +35,9 @@ def recover_without_moat(site, bucket):
         with open(site.lab.write(f"download/{name}", ""), "wb") as file:
             file.write(body)
     site.shell.sh("cd download/etcd")
-    site.shell.follow(PAGE, "Recover without moat")
+    manifests, extract = blocks(PAGE, "Recover without moat")
+    newest = site.shell.run(manifests).split()[-1]
+    follow(site.shell, [extract], {"BASE": newest.removesuffix(".manifest")})
     site.shell.sh("cd && moat etcdutl snapshot status recovered.db && grep -q /app/config recovered.db")
 
 

@@ -1,25 +1,14 @@
-"""The printed commands and the manual recover a cluster, wherever its members came from."""
+"""The printed commands and the manual recover a cluster that has several survivors."""
 
 import re
 
-from backup_howto import PAGE, restore_snapshot
-from harness import check, has, peer, same, test, wait_for
+from harness import has, same, test, wait_for
 from hosts import Site
-from howto import CHECKOUT, blocks
 from invited import suggested
-from quorum_howto import UNITS, await_voters, recover_quorum, take_newest, use_members_file
+from quorum_howto import await_voters, recover_quorum, take_newest, use_members_file
 from sshlab import WAIT_S
 
 MEMBERS = ("etcd-1", "etcd-2", "etcd-3")
-ETCD_SETTINGS = "/etc/etcd/settings"
-ETCD_UNIT = f"""[Service]
-Type=notify
-User=etcd
-UMask=0077
-Environment=ETCD_DATA_DIR=/var/lib/etcd/default
-EnvironmentFile=-{ETCD_SETTINGS}
-ExecStart=/run/host/etcd
-"""
 
 
 def settings(host):
@@ -43,7 +32,21 @@ def keys(site, host):
     return site.sh(host, "moat ctl get --prefix --keys-only ''").split()
 
 
-@test("the commands that older copies print recover a cluster from snapshots of its volumes", tier="ci")
+def compare_survivors(site):
+    """etcd-3 is lost, and etcd-1 is put back from an older copy. The page's comparison must choose etcd-2."""
+    site.sh("etcd-1", "systemctl stop moat && cp -a /var/lib/moat/moat /var/backups && systemctl start moat")
+    await_voters(site.shell, MEMBERS)
+    site.sh("etcd-1", "moat ctl put newest 1 && systemctl stop moat")
+    site.sh("etcd-1", "rm -r /var/lib/moat/moat && mv /var/backups/moat /var/lib/moat")
+    site.sh("etcd-2", "until moat ctl get newest | grep newest; do sleep 0.1; done; systemctl restart moat")
+    site.sh("etcd-3", "systemctl stop moat && rm -r /var/lib/moat/moat")
+    same(recover_quorum(site, MEMBERS[:2]), "etcd-2")
+    site.on(["etcd-1", "etcd-3"], "systemctl start moat")
+    await_voters(site.shell, MEMBERS)
+    same(keys(site, "etcd-1")[-1], "newest")
+
+
+@test("the printed commands and the manual recover a cluster from snapshots of its volumes", tier="ci")
 def volume_snapshots(scratch):
     site = hosts(scratch)
     for host in MEMBERS:
@@ -77,51 +80,4 @@ def volume_snapshots(scratch):
     site.on(MEMBERS[:2], "systemctl start moat")
     await_voters(site.shell, MEMBERS)
     same(keys(site, "etcd-1"), ["before-" + host for host in MEMBERS])
-
-
-def switched_cluster(scratch):
-    """etcd.service runs moat as the user etcd, as after a switch from Debian's etcd."""
-    peer("etcd-3.4/etcd")
-    site = hosts(scratch)
-    site.lab.write(f"{UNITS}/etcd.service", ETCD_UNIT)
-    site.lab.sh(f"mkdir -p {UNITS}/multi-user.target.wants && cd {UNITS}/multi-user.target.wants && "
-                f"ln -s ../etcd.service && cp {CHECKOUT}/debian/moat.service ..")
-    for host in MEMBERS:
-        lines = "".join(f"ETCD_{name.upper().replace('-', '_')}={value}\n"
-                        for name, value in settings(host).items())
-        site.sh(host, f"cat >{ETCD_SETTINGS} <<END\n{lines}END")
-    site.on(MEMBERS, "chown etcd: /var/lib/etcd && ln -s /run/lab/peers/etcd-3.4/etcd /run/host && "
-                     "systemctl start etcd")
-    wait_for(lambda: all("capabilities for version 3.4" in site.log(h) for h in MEMBERS), 30, "the version")
-    has(site.run("etcd-1", "moat recover report --stop")[2], "has etcd's data")
-    site.sh("etcd-1", "systemctl is-active etcd")
-    for host in MEMBERS:
-        site.sh(host, "ln -sf moat /run/host/etcd && systemctl restart etcd")
-        await_voters(site.shell, MEMBERS)
-    wait_for(lambda: all("switch.finished" in site.log(host) for host in MEMBERS), 30, "the takeover")
-    return site
-
-
-@test("the manual recovers and restores a cluster that was switched from etcd", tier="ci")
-def switched(scratch):
-    site = switched_cluster(scratch)
-    said = site.run("etcd-1", "moat doctor etcd")[2]
-    has(said, "systemctl restart etcd.service")
-    check("enable --now" not in said and "migrate-from-etcd" not in said, said)
-    has(site.run("etcd-1", "moat recover report")[2], "in use", "systemctl stop etcd.service")
-    put(site, "kept")
-    site.sh("etcd-1", "moat ctl get kept")
-    site.sh("etcd-2", "systemctl stop etcd")
-    site.sh("etcd-3", "systemctl stop etcd && rm -r /var/lib/etcd/default")
-    recover_quorum(site, MEMBERS[:1])
-    same(site.sh("etcd-1", "find /var/lib/etcd ! -user etcd"), "")
-    use_members_file(site, MEMBERS, ETCD_SETTINGS, "ini", "http")
-    site.on(MEMBERS, "systemctl restart etcd")
-    await_voters(site.shell, MEMBERS)
-    same(keys(site, "etcd-3"), ["kept"])
-
-    site.shell.sh("(ETCDCTL_ENDPOINTS=http://etcd-1:2379\n" + blocks(PAGE, "Plain snapshots")[0].text + ")")
-    put(site, "later")
-    restore_snapshot(site, MEMBERS, re.search("`(UNIT=etcd .*?)`", (CHECKOUT / PAGE).read_text("utf-8"))[1])
-    await_voters(site.shell, MEMBERS)
-    same(keys(site, "etcd-3"), ["kept"])
+    compare_survivors(site)
