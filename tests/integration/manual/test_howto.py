@@ -16,10 +16,27 @@ MANUAL, USERS, CERTIFICATES, BACKUP, UPGRADE, MIGRATE = (
 PEERS = "/run/lab/peers"
 
 
+def write(site, hosts, path, text):
+    site.on(hosts, f"cat >{path} <<'END'\n{text}END")
+
+
+def create_cluster(site):
+    create_ca, issue, restart, health, verify = blocks(MANUAL, "Create the cluster")
+    (settings,) = blocks(MANUAL, "Create the cluster", language="yaml")
+    site.shell.run(create_ca)
+    for host in MEMBERS:
+        site.shell.sh(issue.text.replace("etcd-1", host))
+        write(site, [host], "/etc/moat/moat.yaml", settings.text.replace("etcd-1", host, 3))
+    for host in MEMBERS:
+        site.sh(host, restart.text)
+    repeat(site.shell, health)
+    site.shell.run(verify)
+
+
 def secure_cluster(scratch, *others, **options):
     """Three members, and other hosts. site.shell keeps the variables of the page."""
     site = Site(scratch, *MEMBERS, *others, **options)
-    site.shell.follow(MANUAL, "Create the cluster")
+    create_cluster(site)
     return site
 
 
@@ -62,7 +79,12 @@ def requires_certificates(site):
 def from_single_servers(scratch):
     site = Site(scratch, *MEMBERS)
     site.on(MEMBERS, "systemctl start moat && moat ctl --command-timeout 30s put owner $(hostname)")
-    site.shell.follow(MANUAL, "From single servers to a cluster", "Create the cluster")
+    save, load = blocks(MANUAL, "From single servers to a cluster")
+    site.sh("etcd-1", save.text)
+    for host in MEMBERS[1:]:
+        site.shell.sh(f"scp -3 root@etcd-1:/var/backups/single.db root@{host}:/var/backups/")
+    site.on(MEMBERS, "set -e\n" + load.text)
+    create_cluster(site)
     same([value(site, host, "owner") for host in MEMBERS], ["etcd-1"] * 3)
     same(voters(site), list(MEMBERS))
 
@@ -71,7 +93,7 @@ def from_single_servers(scratch):
 def users(scratch):
     site = Site(scratch, *MEMBERS)
     site.on(MEMBERS, "systemctl start moat")
-    site.shell.follow(MANUAL, "Create the cluster")
+    create_cluster(site)
     requires_certificates(site)
 
     reader = Shell(site.lab)
@@ -79,6 +101,24 @@ def users(scratch):
     has(reader.fails("as_app get greeting"), "permission denied")
     has(reader.sh("ETCDCTL_USER=ann:$PASSWORD as_app get greeting"), "hello")
     has(reader.fails("ETCDCTL_USER=ann:$PASSWORD as_app put /app/color red"), "permission denied")
+
+
+def update_members(shell):
+    (update,) = blocks(CERTIFICATES, "Update the members")
+    for host in MEMBERS:
+        shell.sh(update.text.replace("etcd-1", host))
+
+
+def rotate(shell, option):
+    urls, create, status, sign, finish, health = (
+        block._replace(text=block.text.replace("rotate-ca", f"rotate-ca {option}"))
+        for block in blocks(CERTIFICATES, "Rotate a CA"))
+    shell.run(urls)
+    for phase, is_ready in ((create, status), (sign, status), (finish, health)):
+        shell.run(phase)
+        update_members(shell)
+        repeat(shell, is_ready)
+        shell.sh("moat ctl --command-timeout 30s put rotating yes")
 
 
 @test("manual-certificates: renewal, revocation and the rotation of both CAs keep the cluster usable",
@@ -89,26 +129,26 @@ def certificates(scratch):
                   "moat pki issue app --profile client; cp policy pki/policy.yaml")
     lasts = "openssl x509 -checkend 8640000 -in pki/issued/app/cert.pem"  # 100 days
     site.shell.fails(lasts)
-    reader = Shell(site.lab)
-    reader.follow(CERTIFICATES, "Before you start", "Renew certificates")
+    reader = site.shell
+    reader.follow(CERTIFICATES, "Renew certificates")
+    update_members(reader)
     site.shell.sh(f"{lasts}; cp -r pki/issued/app revoked")
     check(all(accepts(site, host, "revoked") for host in MEMBERS), "the renewed certificate")
 
     revoke, verify, issue = blocks(CERTIFICATES, "Revoke a certificate")
+    check("rejected" not in reader.sh(verify.text), "the certificate before its revocation")
     reader.run(revoke)
-    reader.sh("test -s pki/issued/$NAME/cert.pem -a -s pki/issued/$NAME/key.pem")  # curl reads them
+    update_members(reader)
+    reader.sh("test -s pki/issued/app/cert.pem -a -s pki/issued/app/key.pem")  # curl reads them
+    wait_for(lambda: not any(accepts(site, host, "revoked") for host in MEMBERS), 30, "the revocation")
     reader.run(verify)
     reader.run(issue)
     for host in MEMBERS:
         same((accepts(site, host, "revoked"), accepts(site, host, "pki/issued/app")), (False, True), host)
 
     site.shell.sh("cp -r pki/issued/app before")
-    choose, *phases = blocks(CERTIFICATES, "Rotate a CA")
-    for choice in (choose.text, "CA=--members"):
-        reader.sh(choice)
-        for phase in phases:
-            reader.run(phase)
-            reader.sh("moat ctl --command-timeout 30s put rotating yes")
+    rotate(reader, "")
+    rotate(reader, "--members")
     wait_for(lambda: not any(accepts(site, host, "before") for host in MEMBERS), 30, "the old CA's removal")
     for host in MEMBERS:
         check(accepts(site, host, "pki/issued/app"), host)
@@ -146,9 +186,13 @@ def replace(scratch):
         await_voters(site.shell, MEMBERS)
     site.on(["etcd-3"], "systemctl stop moat")
     hosts = ["etcd-1", "etcd-2", "etcd-4"]
-    *add, revoke = blocks(MANUAL, "Replace a member")
-    for step in add:
-        site.shell.run(step)
+    clear, issue, start, revoke = blocks(MANUAL, "Replace a member")
+    site.sh("etcd-4", "set -e\n" + clear.text)
+    site.shell.run(issue)
+    members, settings = (blocks(MANUAL, "Replace a member", language=kind)[0] for kind in ("text", "yaml"))
+    write(site, hosts, "/etc/moat/members", members.text)
+    write(site, ["etcd-4"], "/etc/moat/moat.yaml", settings.text)
+    site.sh("etcd-4", start.text)
     await_voters(site.shell, hosts)
     site.shell.run(revoke)
     same(value(site, "etcd-4", "greeting"), "hello")
@@ -165,13 +209,13 @@ def replace(scratch):
 def upgrade(scratch):
     require(PREVIOUS)
     site = secure_cluster(scratch, program=PREVIOUS)
-    variables, save, install, verify = blocks(UPGRADE, "Upgrade the members")
-    reader = Shell(site.lab)
-    reader.run(variables)
-    reader.run(save)
+    save, install, health, verify = blocks(UPGRADE, "Upgrade the members")
+    reader = site.shell
+    reader.sh(f"(ETCDCTL_ENDPOINTS=https://etcd-1:2379\n{save.text})")
     for program in ("/run/lab/bin/moat", "/run/lab/installed", "/run/lab/bin/moat"):
-        reader.sh(f"cp {program} $PACKAGE")
-        reader.run(install)
+        for host in MEMBERS:
+            site.sh(host, f"cp {program} moat_0.5.0-1_amd64.deb && {install.text}")
+            repeat(reader, health)
         site.on(MEMBERS, f"cmp {program} /proc/$(cat /run/host/moat.pid)/exe")
     reader.run(verify)
     same(json.loads(reader.sh("moat ctl level -w json"))["level"], 3)

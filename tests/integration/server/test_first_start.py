@@ -150,7 +150,7 @@ class Packaged(Server):
 def how_to():
     """The commands that the guide runs on the hosts, step by step. test_howto.py runs the whole page."""
     steps = blocks("docs/howto/manual-cluster.md", HOW_TO)
-    save, load = [re.findall(r"^ *ssh root@\S+ (.*)", step.text, re.M) for step in steps]
+    save, load = [step.text.splitlines() for step in steps]
     return save, load, ["systemctl restart moat"], ["moat ctl endpoint health"]
 
 
