@@ -2,7 +2,7 @@
 
 import re
 
-from harness import check, has, same, test, wait_for
+from harness import check, has, peer, same, test, wait_for
 from hosts import Site
 from howto import CHECKOUT, Shell, blocks
 from sshlab import WAIT_S, Lab
@@ -11,6 +11,14 @@ PAGE = "docs/howto/troubleshooting.md"
 CONFIG = "/etc/moat/moat.yaml"
 DATA = "/var/lib/moat/moat"
 MEMBERS = "etcd-1", "etcd-2", "etcd-3"
+ETCD_DATA = "/var/lib/etcd/default"
+ETCD_UNIT = f"""[Service]
+Type=notify
+User=etcd
+UMask=0077
+Environment=ETCD_DATA_DIR={ETCD_DATA}
+ExecStart=/run/host/etcd
+"""
 C_STRING = r'"((?:[^"\\\n]|\\.)*)"'
 
 
@@ -68,7 +76,11 @@ def full_quota(scratch):
     fill = "for i in $(seq 100); do printf '%0500000d' 0 | moat ctl put /old/$i || exit; done"
     shows(shell.fails(fill), "etcdserver: mvcc: database space exceeded")
     shows(shell.sh("moat ctl alarm list"), "NOSPACE")
-    shell.follow(PAGE, "The disk or the quota is full")
+    revision = ""
+    for block in blocks(PAGE, "The disk or the quota is full"):
+        printed = shell.run(block._replace(text=block.text.replace("REVISION", revision)))
+        if found := re.search(r'"Revision" : (\d+)', printed):
+            revision = found[1]
     same(shell.sh("moat ctl put b 2; moat ctl get a"), "OK\na\n1\n")
 
 
@@ -93,6 +105,27 @@ def damaged_database(scratch):
     shows(site.log("etcd-1"), "storage.no_intact_copy")
     shell.follow(PAGE, "The database is lost or damaged")
     same(shell.sh("moat ctl get a"), "a\n1\n")
+
+
+@test("a server that was switched from etcd is salvaged, without its WAL and with a damaged database",
+      tier="ci")
+def switched_server(scratch):
+    peer("etcd-3.4/etcd")
+    site = Site(scratch, "etcd-1")
+    site.lab.write("/etc/systemd/system/etcd.service", ETCD_UNIT)
+    shell = host_shell(site, "etcd-1")
+    shell.sh("chown etcd: /var/lib/etcd; ln -s /run/lab/peers/etcd-3.4/etcd /run/host; "
+             "systemctl start etcd; moat ctl put a 1")
+    wait_for(lambda: "capabilities for version 3.4" in site.log("etcd-1"), WAIT_S, "etcd's version")
+    shell.sh("ln -sf moat /run/host/etcd; systemctl restart etcd")
+    wait_for(lambda: "switch.finished" in site.log("etcd-1"), WAIT_S, "the end of the switch")
+    for damage in ("true", f"sed -i s/intact-value/broken-value/g {ETCD_DATA}/member/snap/db"):
+        shell.sh(f"moat ctl put b intact-value; systemctl stop etcd; {damage}; "
+                 f"rm -rf {ETCD_DATA}/member/wal {ETCD_DATA}/member.old")
+        shell.fails("systemctl start etcd")
+        shell.follow(PAGE, "Salvage a server that was switched from etcd")
+        same(shell.sh(f"moat ctl get a; test -s {ETCD_DATA}/member/snap/db"), "a\n1\n")
+        same(shell.sh("moat ctl get b"), "b\nintact-value\n" if damage == "true" else "")
 
 
 @test("a cluster ID mismatch and a lost quorum are cured")
