@@ -258,4 +258,6 @@ def howto(scratch):
     shell = Shell(lab)
     starts = f"$(grep -c 'Server listening on 0' {sshd.log_path})"
     shell.sh(f"systemctl() {{ kill -HUP {sshd.process.pid}; until [ {starts} = 2 ]; do sleep 0.1; done; }}")
-    shell.follow(HOWTO)
+    shell.follow(HOWTO, "Describe the access", "Use the hub", "Use OpenSSH's sshd")
+    shell.sh("sed -i '/^  web:/,+1d' access.yaml")
+    shell.follow(HOWTO, "Remove a key")

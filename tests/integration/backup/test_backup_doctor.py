@@ -279,8 +279,10 @@ def monitoring(scratch):
     site.lab.write("/etc/hosts", "127.0.0.1 localhost\n10.0.0.1 backup\n")
     site.sh("backup", "systemctl start moat")
     site.sh("backup", "moat backup init /var/backups/moat/etcd --config /etc/moat/backup.yaml")
+    setting, job = (block.text for block in blocks(*howto, language="yaml"))
+    site.sh("backup", "sed -i /^listen-metrics-urls:/d /etc/moat/backup.yaml && "
+                      f"echo '{setting}' >>/etc/moat/backup.yaml")
     Shell(site.lab, command="ssh root@backup bash").follow(*howto)
-    job = blocks(*howto, language="yaml")[0].text
     name, target = re.search(r"(?s)job_name: (\S+).*targets: \[(.*)\]", job).groups()
     rules = (CHECKOUT / "docs/alerts.yml").read_text("utf-8")
     has(rules, f'job="{name}"')

@@ -10,6 +10,7 @@ from pathlib import Path
 from harness import MOAT, LeftOut, check, has, run, same, test
 from hosts import Site
 from howto import CHECKOUT, Shell, blocks
+from init_site import Reader
 from invited import form
 
 DEBIAN = CHECKOUT / "debian"
@@ -71,6 +72,8 @@ def hub_and_tunnel(scratch):
     request = "printf 'GET /version HTTP/1.0\\r\\n\\r\\n'"
     has(shell.sh(f"{request} | moat hub connect moat-tunnel/localhost:8001"), "etcdserver")
     has(shell.sh("moat hub check"), "1 key, 0 errors, 0 warnings")
+    options = blocks(MONITORING, "Monitor a hub", language="ini")[0].text.strip()
+    shell.sh(f"sed -i 's/^OPTIONS=.*/{options}/' /etc/moat/hub.env")
     shell.follow(MONITORING, "Monitor a hub")
     job = blocks(MONITORING, "Monitor a hub", language="yaml")[0].text
     name, target = re.search(r"(?s)job_name: (\S+).*targets: \[(.*)\]", job).groups()
@@ -84,7 +87,7 @@ def monitoring(scratch):
     members = ("etcd-1", "etcd-2", "etcd-3")
     site = Site(scratch, *members, "monitor")
     form(site, *members)
-    site.shell.follow(MONITORING, "Scrape the metrics")
+    Reader(site).follow(blocks(MONITORING, "Scrape the metrics"))
     settings = blocks(MONITORING, "Scrape the metrics", language="yaml")[0].text
     files = dict(re.findall(r"(\w+)_files?: \[?([^\]\n]+)", settings))
     targets = re.search(r"targets: \[(.*)\]", settings)[1].split(", ")

@@ -1,5 +1,7 @@
 """docs/howto/audit.md on a cluster that `moat init` has built."""
 
+import re
+
 from harness import has, test, wait_for
 from hosts import Site
 from howto import blocks
@@ -10,15 +12,37 @@ PAGE = "docs/howto/audit.md"
 HOSTS = ("etcd-1", "etcd-2", "etcd-3")
 
 
+def follow(site, block):
+    """Run a block on the members that its first line names, or else on the admin host."""
+    place = re.match("# On (.*):", block.text)
+    if not place:
+        site.shell.run(block)
+        return
+    for host in HOSTS if place[1] == "each member" else [place[1]]:
+        block.check_output(site.sh(host, "set -e\n" + block.text))
+
+
+def turn_on(site):
+    setting, everybody = blocks(PAGE, "Turn on the audit log", language="yaml")
+    restart, health, export, apply = blocks(PAGE, "Turn on the audit log")
+    for host in HOSTS:
+        site.sh(host, f"echo '{setting.text}' >>/etc/moat/moat.yaml\n{restart.text}")
+        wait_for(lambda h=host: site.run(h, health.text)[0] == 0, WAIT_S, "a healthy cluster")
+    follow(site, export)
+    site.sh("etcd-1", f"echo '{everybody.text}' >>access.yaml")
+    follow(site, apply)
+
+
 @test("the audit log is turned on, searched, compared and rotated as the guide says")
 def guide(scratch):
     site = Site(scratch, *HOSTS)
     form(site, *HOSTS)
     site.lab.write("/etc/logrotate.d/moat-audit", blocks(PAGE, language="text")[0].text)
-    for block in blocks(PAGE):
+    turn_on(site)
+    for block in blocks(PAGE, "Search the log", "Check for tampering", "Rotate the log"):
         if "logrotate" in block.text:
             site.lab.needs("logrotate")
-        site.shell.run(block)
+        follow(site, block)
         if "moat ctl del" in block.text:  # a reader is slower than a follower
             wait_for(lambda: "/app0" in site.sh("etcd-2", "cat /var/log/moat/audit.log"), WAIT_S, "the line")
 

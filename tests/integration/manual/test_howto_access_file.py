@@ -1,7 +1,9 @@
 """docs/howto/access-file.md, and the access commands through an SSH host."""
 
+import shlex
+
 from harness import has, same, test
-from howto import Shell
+from howto import Shell, blocks
 from invited import Local
 from sshlab import Lab
 
@@ -14,8 +16,15 @@ def page(scratch):
     local = Local(scratch).form(1)
     local.enrol("--user app --write '/app/*'", "--dir ~/app")
     shell = Shell(local.lab, "ann")
-    shell.follow(PAGE, "Export the cluster", "Change the file", "Check changes in CI", "Apply the file",
-                 "Remove a user")
+    *before, test_again = blocks(PAGE, "Export the cluster", "Change the file")
+    for block in before:
+        shell.run(block)
+    line = blocks(PAGE, "Change the file", language="yaml")[0].text.strip()
+    shell.sh(f"sed -i {shlex.quote(f's|monitor: .*|{line}|')} access.yaml")
+    shell.run(test_again)
+    shell.follow(PAGE, "Check changes in CI", "Apply the file")
+    shell.sh("sed -i /monitor/d access.yaml")
+    shell.follow(PAGE, "Remove a user")
     same(shell.sh("moat ctl user list").split(), ["app", "moat-ca", "root"])
     local.sh("MOAT_CLIENT_DIR=~/app moat ctl put /app/a 1")
 

@@ -9,14 +9,16 @@ from sshlab import HOST_KEY, WAIT_S, Lab
 
 HUB = "docs/howto/hub.md"
 OVER_SSH = "docs/howto/etcd-over-ssh.md"
-TOUR = "Start a hub", "Keep tenants apart"
 
 
 @test("hub.md works for a user without privileges")
 def hub_tour(scratch):
     lab = Lab(scratch, "ann")
     shell = Shell(lab, "ann")
-    shell.follow(HUB, *TOUR)
+    *before, connect = blocks(HUB, "Start a hub", "Keep tenants apart")
+    for block in before:
+        shell.run(block)
+    connect.check_output(shell.sh(f"until {connect.text.splitlines()[0]}; do sleep 0.2; done"))
     lines = shell.sh("moat hub who-can -f hub.conf reach ann/localhost:8001").splitlines()
     same(sorted(line.split()[2] for line in lines), ["client1", "client2"])
     has(shell.sh("moat hub check -f hub.conf"), "0 errors, 0 warnings")
