@@ -113,8 +113,7 @@ deliberate()
 migrated()
 {
     on a cp /lib/systemd/system/etcd.service /etc/systemd/system
-    sed -n '/ UNIT=/p; /"systemctl disable --now etcd/,/mask etcd"/p' $howto |
-        sed 's/ssh [^ ]*/sh -c/' | on a sh -e
+    sed -n '/^ *systemctl disable --now etcd$/,/mask etcd$/p' $howto | on a sh -e
     on a mv /var/lib/moat/moat /var/lib/moat/moat.old
     on a moat import --snapshot /root/etcd.db --data-dir /var/lib/moat
     on a chown -R moat: /var/lib/moat/moat
@@ -162,7 +161,7 @@ runs_moat()
 swap()
 {
     case $format in
-    deb) online a env -C /opt sh -ec "$(example "### Debian packages" $howto | sed 's/_\*//g')" ;;
+    deb) online a env -C /opt sh -ec "$(block migrate-from-etcd "Swap each member" 1 | sed 's/_\*//g')" ;;
     rpm) example "### rpm or tarball" $howto | on a sh -e ;;
     esac
     runs_moat
@@ -173,7 +172,7 @@ swap()
 swap_back()
 {
     case $format in
-    deb) online a sh -ec "$(example "To go back before the takeover:" $howto)" ;;
+    deb) online a sh -ec "$(block migrate-from-etcd "Put etcd back before the takeover" 1)" ;;
     rpm) example "An update of etcd's package" $howto | on a sh -e ;;
     esac
 }
@@ -184,10 +183,11 @@ swapped()
     install a etcd-server etcd-client
     on a etcdctl put greeting hello
     add moat
-    says "can be switched" on a sh -ec "$(example "## Prepare" $howto)"
+    says "can be switched" on a sh -ec "$(block migrate-from-etcd Prepare 3)"
+    for step in 4 5; do on a sh -ec "$(block migrate-from-etcd Prepare $step)"; done
     echo MOAT_HOLD_TAKEOVER=true | on a tee -a /etc/default/etcd
     swap
-    on a sh -ec "$(example "## Swap each member" $howto)"
+    for step in 2 3; do soon on a sh -ec "$(block migrate-from-etcd "Swap each member" $step)"; done
     [ "$(on a systemctl show -P TimeoutStartUSec etcd)" = infinity ]
     on a etcdctl put writer moat
     is_down
@@ -239,22 +239,15 @@ upgraded()
     is_down
 }
 
-# printed TEXT FILE - run the command that begins with this text, and confirm it.
-printed()
-{
-    echo yes | on a env -C /root sh -c "$(grep "^    $1" "$2")"
-}
-
 recovered()
 {
     on a moat ctl member add other --peer-urls http://localhost:12380
     not on a moat ctl --command-timeout 1s put lost quorum
-    for step in 1 2; do
-        on a env -C /root sh -ec "$(block replace-a-member "Recover from the loss of a quorum" $step)"
-    done >"$work/compared"
+    on a env -C /root sh -ec "$(block replace-a-member "Compare several survivors" 1)"
     not on a systemctl is-active etcd
-    printed "moat recover take" "$work/compared" >"$work/taken"
-    printed systemctl "$work/taken"
+    says "The most up-to-date member is" on a moat recover compare /root/etcd-1.report
+    on a sh -ec "$(block replace-a-member "Recover the quorum of a cluster that came from etcd" 1)" >"$work/taken"
+    grep '^    systemctl ' "$work/taken" | on a sh -e
     has_greeting
     [ -z "$(on a find /var/lib/etcd ! -user etcd)" ]
 }
