@@ -17,6 +17,15 @@ BASE_EVERY_S, KEEP_S = 60, 60
 BACKUP_PERIOD_S = BASE_EVERY_S + KEEP_S  # the history that the backup holds after its writer has pruned
 
 
+def thread_count(pid):
+    """A server starts two threads for disk reads when it first needs them. They count only beyond two."""
+    names = []
+    for task in os.listdir(f"/proc/{pid}/task"):
+        with contextlib.suppress(OSError):
+            names.append(Path(f"/proc/{pid}/task/{task}/comm").read_text("utf-8"))
+    return len(names) - min(2, sum(name.startswith("moat-read-") for name in names))
+
+
 def disk_kib(top):
     """The space of the files below a directory, some of which may vanish meanwhile."""
     blocks = 0
@@ -31,7 +40,7 @@ def process_use(pid):
     """Memory excludes mapped files, such as the database, and includes what is swapped out."""
     status = dict(line.split(":", 1) for line in Path(f"/proc/{pid}/status").read_text("utf-8").splitlines())
     return {"memory": sum(int(status[name].split()[0]) for name in ("RssAnon", "VmSwap")),
-            "descriptors": len(os.listdir(f"/proc/{pid}/fd")), "threads": int(status["Threads"])}
+            "descriptors": len(os.listdir(f"/proc/{pid}/fd")), "threads": thread_count(pid)}
 
 
 class Deployment:

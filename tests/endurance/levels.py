@@ -10,15 +10,16 @@ from typing import NamedTuple
 
 # A value must last for most of this many rounds to count. A snapshot's thread and buffers do not.
 WINDOW = 31
-# By resource: the unit, and how many units the peak may rise.
+# By resource: the unit, and how many units the peak may rise. A member keeps the space of its largest
+# burst, and gets more in steps, so a late step must be acceptable. A third of a full run writes 400 MB.
 TOLERANCES = {
-    "memory": ("KiB", 512),
+    "memory": ("KiB", 1024),  # the heap grows by buffers of 256 KiB
     "descriptors": ("", 1),
     "threads": ("", 0),
-    "database": ("KiB", 4096),
-    "WAL": ("KiB", 1024),
-    "other files": ("KiB", 256),
-    "backup": ("KiB", 4096),
+    "database": ("KiB", 10240),  # two steps of 4 to 5 MiB, while a snapshot delays the reuse of pages
+    "WAL": ("KiB", 5120),  # one segment of 4 MiB
+    "other files": ("KiB", 256),  # the log grows until it is rotated at 10 MB
+    "backup": ("KiB", 4096),  # pruning and the samples are not in step
 }
 
 

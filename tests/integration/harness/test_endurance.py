@@ -1,12 +1,13 @@
-"""The verdict of tests/endurance/run, on made-up samples of a 30-minute run."""
+"""tests/endurance/run: its verdict on made-up samples of a 30-minute run, and the runner itself."""
 
 import runpy
 from types import SimpleNamespace
 
 import catalog
-from harness import check, same, test
+from harness import MOAT, check, has, plain_environment, run, same, test
 
-levels = SimpleNamespace(**runpy.run_path(str(catalog.TOP.parent / "endurance/levels.py")))
+FOLDER = catalog.TOP.parent / "endurance"
+levels = SimpleNamespace(**runpy.run_path(str(FOLDER / "levels.py")))
 ROUNDS = 1800
 
 
@@ -48,3 +49,23 @@ def speed(_):
     slower = [*range(1200), *range(1200, 2400, 2)]
     same([round(levels.speedup(times, 120), 1) for times in (steady, faster, slower)], [1, 2, 1])
     same([levels.judge([100] * 1200 + [last] * 600, 0, 2).level for last in (200, 201)], [True, False])
+
+
+def short_run(scratch, program):
+    """Return the exit status and the closing line, and the whole output."""
+    environment = {**plain_environment(), "MOAT": program, "TMPDIR": scratch.path}
+    status, out, err = run([FOLDER / "run", "--minutes", "0.01"], env=environment, text=True, timeout=220)
+    return (status, *out.splitlines()[-1:]), out + err
+
+
+@test("the runner fails if the program exits without starting a cluster")
+def no_cluster(scratch):
+    result, output = short_run(scratch, "/bin/true")
+    same(result, (1, "0 passed, 1 failed, 4 skipped"), output)
+
+
+@test("a short run passes its checks of correctness, and gives no verdict on growth", tier="ci")
+def real_cluster(scratch):
+    result, output = short_run(scratch, MOAT)
+    same(result, (0, "4 passed, 0 failed, 1 skipped"), output)
+    has(output, "a verdict needs a run of at least")
