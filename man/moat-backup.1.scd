@@ -20,129 +20,161 @@ moat-backup - back up a cluster continuously to S3 or a directory, and restore a
 
 *moat backup* works with moat and etcd. Backups are compressed with zstd, encrypted in the age format, and signed.
 
-The _writer_ is an ordinary client that uploads full snapshots (_bases_) and new revisions (_logs_). A _timeline_ is one
-unbroken history of bases and logs; the _current_ timeline is the one last written to. The backup's _age_ is the time since
-a linearizable read last confirmed that it was complete, so the age grows without a quorum, but not in an idle cluster.
+The _writer_ is the process *moat backup run*. It connects to the cluster as an ordinary client, and uploads full
+snapshots (_bases_) and new revisions (_logs_). A _timeline_ is one unbroken history of bases and logs, and the
+_current_ timeline is the one that was written to last. A _gap_ is a range of revisions that cannot be restored,
+although they were not pruned. A _drill_ is a test restore (see DRILL).
+
+The backup's _age_ is the time since a linearizable read last confirmed that the backup had all of the cluster's data.
+The age therefore grows while the cluster has no quorum, but does not grow while the cluster is only idle.
 
 _URL_ is *s3://*_BUCKET_*/*_PREFIX_, *file:///*_DIR_ or _DIR_. Each cluster needs its own _URL_.
 
 # COMMON OPTIONS
 
 *--config* _FILE_
-	The settings (*moat-backup.yaml*(5)), which options override. The default is $MOAT\_BACKUP\_CONFIG, then _./backup.yaml_, then
-	_/etc/moat/backup.yaml_. A _./backup.yaml_ that names a command or file is used by default only if you or root own it.
+	The file with the settings (*moat-backup.yaml*(5)). Options on the command line override the file. The default is
+	$MOAT\_BACKUP\_CONFIG, then _./backup.yaml_, then _/etc/moat/backup.yaml_. If _./backup.yaml_ names a command or
+	another file, it is used as the default only if you or root own it.
 
 *--key* _FILE_
-	The restore key, which *log*, *restore* and *drill* need; *-* is standard input. Every command accepts the backup's _URL_
-	as its argument, and the key file's comments name it. With the key, the URL and the bucket's credentials, only *run* needs
-	_backup.yaml_. In the key file, only the *AGE-SECRET-KEY-1* line matters; it may be wrapped, quoted,
-	grouped or in lower case. If one character is mistyped, the error names its position.
+	The file with the restore key, which decrypts and verifies the backup; *-* is standard input. *log*, *restore* and
+	*drill* need this key. Every command accepts the backup's _URL_ as its argument, and a comment in the key file gives
+	that URL. If you have the key, the URL and the bucket's credentials, all commands except *run* work without
+	_backup.yaml_.
+
+	In the key file, only the line that begins with *AGE-SECRET-KEY-1* is required. The key may be split across lines,
+	quoted, divided into groups of characters, or in lower case. If one character is mistyped, the error gives that
+	character's position.
 
 *--scratch-dir* _DIR_
-	Where *log*, *restore* and *drill* keep decrypted data, in unnamed temporary files. The default is the output's directory,
-	then *TMPDIR*, then _/var/tmp_. A restore needs space for the base and log, and a drill also for twice the database.
+	Where *log*, *restore* and *drill* keep decrypted data, in unnamed temporary files. The default is the output's
+	directory, then *TMPDIR*, then _/var/tmp_. A restore needs space there for the base and the log. A drill also needs
+	space for twice the size of the database.
 
 *--accept-gaps-before* _TIME_, *--accept-compaction-gaps*
-	Accept gaps and lost data before this past date and time, or all gaps from compaction. Accepted gaps are listed, but fail no check.
+	*--accept-gaps-before* accepts the gaps and the data loss from before _TIME_, which must be a date and time in the
+	past. *--accept-compaction-gaps* accepts all gaps that a compaction has caused. Accepted gaps are still listed, but
+	do not make a check fail.
 
 *-w json*
 	Print JSON (except for *run*).
 
-_TIME_ is a date and time (2026-01-05T09:30 or '2026-01-05 09:30'), a time within the last 24 hours (14:00), or a duration
-before now (90m). Times without a zone, such as +01:00, are UTC. Commands print the time that they understood (*restore* also
-in the local zone), and refuse a future *--since* or *--time* with status 2.
+_TIME_ is a date and time (2026-01-05T09:30 or '2026-01-05 09:30'), a time within the last 24 hours (14:00), or a
+duration before now (90m). A time is in UTC, unless you append a zone such as +01:00. Each command prints the time that
+it understood, and *restore* also prints that time in the local zone. If *--since* or *--time* is in the future, the
+command exits with status 2.
 
-*run*, *drill* and *restore --to-cluster* accept the connection options of *moat-ctl*(1), with the precedence in
-docs/reference/connecting.md, and:
+*run*, *drill* and *restore --to-cluster* accept the connection options of *moat-ctl*(1). docs/reference/connecting.md
+says which settings take precedence. These three commands also accept the following options:
 
 *--cert-key* _FILE_
-	The private key for *--cert*. With *--cert*, *--key* also accepts a PEM file; repeat *--key* for the restore key.
+	The private key for *--cert*. If you give *--cert*, you can also name the certificate's PEM key with *--key*, as in
+	etcdctl. In that case, give *--key* a second time for the restore key.
 
 *--password-file* _FILE_
 	Read the password from the first line of _FILE_.
 
 # INIT
 
-*backup init* tests putting, listing, reading and deleting at _URL_, and creates the backup. It writes _backup.yaml_ and
-_restore.key_, with mode 0600, to the current directory or that of *--config*. It never overwrites a file or a backup.
+*backup init* checks that it can put, list, read and delete objects at _URL_, and creates the backup. The command writes
+_backup.yaml_ and _restore.key_ with mode 0600. Both files go to the current directory, or to the directory of the
+*--config* file. It never overwrites a file or a backup.
 
-_restore.key_ decrypts and verifies the backup, and *no restore is possible without it*. Keep a copy away from the cluster and the bucket.
-The writer does not need this key, and nothing in _backup.yaml_ can decrypt the backup.
+*No restore is possible without* _restore.key_. Keep a copy of this key away from the cluster and the bucket. The writer
+does not need this key, and nothing in _backup.yaml_ can decrypt the backup.
 
-*init* stores its options, including *--every*, *--base-every*, *--keep*, *--no-prune* and *--listen-metrics-urls*, and any
-*ETCDCTL\_* variables, but never the bucket's credentials. Without *--password-file*, a password goes into _backup.password_.
-Given connection settings, *init* warns if the cluster does not answer or the user lacks the writer's rights. A malformed
-address or unusable certificate is an error.
+*init* stores its options in _backup.yaml_, including *--every*, *--base-every*, *--keep*, *--no-prune* and
+*--listen-metrics-urls*. It also stores the values of *ETCDCTL\_* variables, but never the bucket's credentials. If you
+give a password without *--password-file*, *init* stores the password in _backup.password_. If you give connection
+settings, *init* tests them, and warns if the cluster does not answer or the user lacks the rights that the writer
+needs. A malformed address or unusable certificate is an error.
 
 *--key* _FILE_
-	Use an existing key, which may come from *age-keygen*(1). If _URL_ already holds this key's backup, *init* recreates
-	_backup.yaml_ and, if missing, the marker object _moat-backup_.
+	Use an existing key, which may come from *age-keygen*(1). If _URL_ already holds a backup for this key, *init*
+	recreates _backup.yaml_. *init* also recreates a missing _marker_, which is the object _moat-backup_ that identifies
+	the backup.
 
 *--recipient* _KEY_
-	Also encrypt for this age public key (*age1*...), up to 15 times. The matching secret key works with *age*(1), and as
-	*--key* of *log* and *restore* together with _backup.yaml_.
+	Also encrypt for this age public key (*age1*...). You can give this option up to 15 times. The matching secret key
+	decrypts objects with *age*(1). If you have _backup.yaml_, that secret key also works as the *--key* of *log* and
+	*restore*.
 
 *--plaintext*
 	Sign, but do not encrypt: whoever can read the bucket can read all data. This choice is permanent.
 
 # RUN
 
-*backup run* is the writer. Its user must be allowed to read all keys and take snapshots, which on etcd requires root. It logs
-to standard error, and notifies systemd when ready. It prefers followers, skips learners, and changes endpoints after 2 seconds
-of silence or a failed snapshot.
+*backup run* is the writer. The writer's user must be allowed to read all keys and take snapshots, which on etcd
+requires the role root. The writer logs to standard error, and notifies systemd when it is ready. The writer prefers to
+read from a follower, and skips learners. It changes to another endpoint if a member does not respond for 2 seconds, or
+if a snapshot fails.
 
 *--every* _DURATION_
-	Upload a log this often (default 10s), even while uploading a base. A disaster loses at most the writes of this
-	interval and of one upload.
+	Upload a log this often (default 10s), even while uploading a base. If the cluster is destroyed, you lose at most
+	the writes of one such interval plus the duration of one upload.
 
 *--base-every* _DURATION_
 	Upload a base this often (default 24h). A restore reads one base and the logs after it.
 
 *--keep* _DURATION_, *--no-prune*
-	The writer prunes at least hourly, keeping 14d by default. With *--no-prune*, it needs no permission to delete.
+	At least once an hour, the writer deletes the objects that are not needed to restore the last _DURATION_ (default
+	14d); see PRUNE. With *--no-prune*, the writer deletes nothing, and needs no permission to delete.
 
 *--once*
-	Exit once everything that the cluster had at the start is stored. A failure that lasts half of *--command-timeout* gives status 1.
+	Exit as soon as the backup has all data that the cluster had when the command started. If a failure lasts for half
+	of *--command-timeout*, the command exits with status 1.
 
 *--listen-metrics-urls* _URL_,...
 	Serve */metrics* and */health* at these *http://* or *unix://* URLs, without authentication.
 
 *--log-level* _LEVEL_, *--log-format* _FORMAT_
-	As in *moat-server*(8). The level *debug* logs each uploaded log and mark.
+	As in *moat-server*(8). At the level *debug*, the writer reports each log and each mark that it uploads.
 
-While the cluster is idle, the writer uploads small _marks_ to record the age. From moat, it also uploads _metadata_ (users,
-roles, leases, limits and the v2 store) within a minute of a change or a base. From etcd, only bases have metadata.
+While the cluster is idle, the writer uploads small objects (_marks_) that record that the backup is still complete. If
+the cluster runs moat, the writer also uploads _metadata_: users, roles, leases, limits and the v2 store. That upload
+happens within a minute after the metadata changes, and within a minute after each base. If the cluster runs etcd, only
+the bases contain metadata.
 
-On SIGTERM or SIGINT, the writer keeps uploading for up to 10 seconds, or until a second signal. It exits with 1 if
-received revisions remain unsaved.
+On SIGTERM or SIGINT, the writer keeps uploading for up to 10 seconds, or until a second signal. The writer exits with
+status 1 if it could not upload all revisions that it had received.
 
 ## Failures
 
-Wrong settings, keys, credentials or permissions at startup give status 2. After other failures, the writer logs
-*backup.failed*, and retries until it can log *backup.recovered*. If a base exists, a missing snapshot right is such a failure;
-with etcd, it appears only when the next base is due. While the bucket is slow or unavailable, the writer buffers 8 MiB of
-compressed revisions, then pauses reading, and catches up later.
+If settings, keys, credentials or permissions are wrong at startup, the writer exits with status 2. After any other
+failure, the writer logs *backup.failed* and keeps retrying. When a retry succeeds, the writer logs *backup.recovered*.
 
-The writer begins a new timeline with a base, leaving the old one restorable, if:
+If the backup already has a base, and the user lacks the right to take snapshots, the writer also retries instead of
+exiting. With etcd, the writer notices that missing right only when the next base is due.
 
-- The cluster was restored or replaced (*backup.timeline\_ended*). At each connection, the writer compares the cluster's ID,
-  Raft term, revision and last changes.
-- The cluster compacted unread revisions (*backup.gap*). Keep more history than the longest outage of the writer or bucket.
+While the bucket is slow or unavailable, the writer buffers up to 8 MiB of compressed revisions. When the buffer is
+full, the writer stops reading from the cluster, and catches up later.
+
+In the following cases, the writer begins a new timeline with a new base. The old timeline stays restorable.
+
+- The cluster was restored or replaced (*backup.timeline\_ended*). To detect this, the writer compares the cluster's ID,
+  Raft term, revision and last changes with the backup each time that it connects.
+- The cluster compacted revisions that the writer had not read (*backup.gap*). To prevent this, keep history for longer
+  than the longest outage of the writer or bucket.
 - One revision compresses to over 16 MiB, as when millions of keys are deleted.
-- The writer's clock was set back by over a minute (*backup.timeline\_ended*). Times can then overlap, so give *--timeline*
-  with *--time*. After a smaller step, the writer adjusts its time gradually within 10 minutes.
+- The writer's clock was set back by over a minute (*backup.timeline\_ended*). The times of the two timelines can then
+  overlap, so give *--timeline* when you restore with *--time*. If the clock was set back by less, the writer adjusts
+  its own time gradually within 10 minutes.
 
-The writer lists the bucket at least every 10 minutes. It uploads a base if the newest revision is no longer restorable, and
-metadata if the last copy is missing or damaged (*backup.objects\_lost*). It also replaces a missing marker
-(*backup.marker\_lost*). It does not notice altered older objects; a drill does.
+The writer lists the bucket at least every 10 minutes. If the newest revision is no longer restorable, the writer
+uploads a new base. If the last copy of the metadata is missing or damaged, the writer uploads the metadata again. In
+both cases, it logs *backup.objects\_lost*. The writer also replaces a missing marker (*backup.marker\_lost*). The
+writer does not notice if older objects were altered, but a drill does.
 
-Two writers at one URL leave the backup valid, and log *backup.other\_writer*. If they follow different clusters simultaneously,
-*restore* needs *--timeline* until that period is pruned. If they alternate with *--once*, each run begins a timeline.
+If two writers use the same URL, the backup stays valid, and the writers log *backup.other\_writer*. If the two writers
+back up different clusters at the same time, *restore* needs *--timeline* until that period is pruned. If those writers
+take turns with *--once*, each run begins a new timeline.
 
 ## Metrics
 
-*/health* returns 200, or 503 with the reason: following or uploading fails, no base exists yet, or the age exceeds twice
-*--every* plus 10 seconds.
+*/health* returns 200 if the writer is healthy. It returns 503 with the reason if the writer cannot read from the
+cluster, cannot upload, or has no base yet. It also returns 503 if the backup's age exceeds twice *--every* plus 10
+seconds.
 
 *moat\_backup\_age\_seconds*
 	The backup's age.
@@ -151,22 +183,24 @@ Two writers at one URL leave the backup valid, and log *backup.other\_writer*. I
 	The current timeline's newest and oldest restorable revisions, and the cluster's revision.
 
 *moat\_backup\_gaps*, *moat\_backup\_other\_writers*
-	The number of unaccepted gaps, and 1 if another writer has uploaded in the last few minutes.
+	The first metric is the number of gaps that you have not accepted. The second is 1 if another writer has uploaded in
+	the last few minutes.
 
 *moat\_backup\_last\_base\_timestamp\_seconds*, *moat\_backup\_last\_drill\_timestamp\_seconds*, *moat\_backup\_last\_drill\_success*
-	The times of the newest base and of the last drill, or 0, and 1 if that drill passed.
+	The first two metrics are the times of the newest base and of the last drill, or 0 if there is none. The third is 1
+	if the last drill passed.
 
 *moat\_backup\_untested\_timeline\_timestamp\_seconds*
-	When the current timeline began, if the last drill tested an earlier one; otherwise 0.
+	If the last drill tested an earlier timeline, the time at which the current timeline began. Otherwise 0.
 
 *moat\_backup\_lost\_revision*
-	The last revision before *data-lost*, or 0.
+	If *status* reports *data-lost*, the last revision before the loss. Otherwise 0.
 
 *moat\_backup\_every\_seconds*, *moat\_backup\_base\_every\_seconds*
 	The values of *--every* and *--base-every*.
 
 *moat\_backup\_objects*, *moat\_backup\_size\_bytes*
-	The objects' number and size at the last listing.
+	The number of objects and their total size, when the writer last listed the bucket.
 
 *moat\_backup\_errors\_total*, *moat\_backup\_timelines\_total*, *moat\_backup\_uploaded\_bytes\_total*
 	Failed attempts, new timelines and uploaded bytes since the writer started.
@@ -174,61 +208,69 @@ Two writers at one URL leave the backup valid, and log *backup.other\_writer*. I
 # STATUS
 
 *backup status* shows the revisions of the newest restorable timeline, the age, gaps and last drill, and then any other
-restorable timelines. It reads only the backup, and needs _backup.yaml_ or the restore key. It notes, without failing, if the
-last drill tested an earlier timeline or the cluster ID has changed; both are expected after a restore.
+restorable timelines. The command does not contact the cluster, and needs either _backup.yaml_ or the restore key. The
+command prints a note if the last drill tested an earlier timeline, or if the cluster ID has changed. Both notes are
+expected after a restore, and do not change the exit status.
 
-*status* verifies all manifests, the sizes of the bases' parts, and the newest 1000 objects, up to 64 MiB. It notices missing
-older logs, but altered ones only with *--verify*. These findings give status 1:
+*status* verifies all manifests, the sizes of the bases' parts, and the newest 1000 objects, up to 64 MiB. Among the
+older logs, *status* notices missing logs, but notices altered logs only with *--verify*. The following findings give
+exit status 1:
 
 *no-base*
 	The backup or its current timeline has no usable base.
 
 *data-lost*
-	The history was replaced without a snapshot restore. Until you restore the cluster or accept the loss, *restore*
-	needs *--timeline*, drills fail, and *prune* keeps the last lost revision.
+	The cluster's history was replaced, but not by restoring a snapshot. Either restore the cluster, or accept the loss
+	with *--accept-gaps-before*. Until then, *restore* needs *--timeline*, drills fail, and *prune* keeps the last
+	revision of the lost history.
 
 *stale*
-	The age exceeds *--max-age*.
+	The backup's age exceeds *--max-age*.
 
 *clock*
 	The backup's newest time, or the last drill, is over 5 minutes in the future.
 
 *gap*
-	Unpruned revisions cannot be restored, because of a missing or damaged object, or an early compaction. A gap is reported
-	until the revisions before it are pruned. If something other than *prune* deleted the oldest base, the gap may understate
-	the loss, and lasts until *prune* would have deleted that base.
+	Some revisions cannot be restored, although they were not pruned. Either an object is missing or damaged, or the
+	cluster compacted the revisions before the writer read them. A gap is reported until the revisions before the gap
+	are pruned. If something other than *prune* has deleted the oldest base, more revisions may be lost than the gap
+	shows. Such a gap is reported until *prune* would have deleted that base.
 
 *damaged*
-	An object is unreadable, truncated, altered or forged, even if others cover its revisions. Deleted metadata also counts, if a restore
-	needs it and a verified object names it.
+	An object is unreadable, truncated, altered or forged. This is reported even if other objects contain the same
+	revisions. A deleted metadata object also counts as damaged, if a restore needs it and a verified object refers to
+	it.
 
 *drill-failed*
 	The last drill failed.
 
 *two-clusters*
-	Writers of two clusters have used this URL within *--max-age* (at least 5 minutes).
+	Writers of two clusters have used this URL within *--max-age*, or within the last 5 minutes if *--max-age* is
+	shorter.
 
 *--max-age* _DURATION_
-	The default is *every* plus 5 minutes; *0* accepts any age. With *run --once*, choose more than the timer's interval.
+	The highest acceptable age of the backup. The default is the setting *every* plus 5 minutes, and *0* accepts any
+	age. If a timer starts *run --once*, choose a value above the timer's interval.
 
 *--wait* _DURATION_
-	Wait this long for the first snapshot.
+	Wait up to this long for the writer to upload the first base.
 
 *--verify*
 	Read and verify all objects.
 
 The JSON object has *ok*, *target*, *encrypted*, *first\_revision*, *last\_revision*, *age\_seconds*,
-*last\_base\_time*, *last\_drill*, *objects*, *bytes*, *unread\_objects*, *damaged\_objects*, *timelines*, *gaps* and *findings*.
-Each finding has *id*, *message* and *fix*, each timeline has *cluster\_id*, and *last\_drill* has the boolean *earlier\_timeline*.
-An unknown age or time is null.
+*last\_base\_time*, *last\_drill*, *objects*, *bytes*, *unread\_objects*, *damaged\_objects*, *timelines*, *gaps* and
+*findings*. Each finding has *id*, *message* and *fix*, each timeline has *cluster\_id*, and *last\_drill* has the
+boolean *earlier\_timeline*. An unknown age or time is null.
 
 # LOG
 
-*backup log* lists the uploaded puts and deletes, including those caused by leases, oldest first, without contacting the cluster. Each
-line has the arrival time at the writer, revision, operation and key. Standard error shows the revision and time at which the
-backup or selected timeline ends.
+*backup log* lists the uploaded puts and deletes, including those caused by leases, oldest first, without contacting the
+cluster. Each line has the time at which the change reached the writer, the revision, the operation and the key.
+Standard error shows the revision and time at which the backup or selected timeline ends.
 
-Uncompacted changes from before a timeline's first base show "-" as their time, and are selected by the base's time.
+A timeline's first base can contain earlier changes that the cluster had not compacted. *log* shows "-" as the time of
+those changes, and *--since* and *--until* treat them as having the base's time.
 
 *--prefix* _PREFIX_
 	Show only keys with this prefix.
@@ -240,71 +282,81 @@ Uncompacted changes from before a timeline's first base show "-" as their time, 
 	Show values, not only their sizes.
 
 *--timeline* _ID_
-	Show only this timeline, instead of each under its ID.
+	Show only this timeline. By default, *log* shows every timeline under its ID.
 
-Values, and keys with blanks or unprintable bytes, are quoted, with escapes such as \\xff. In JSON, each change is a line with
-*timeline*, *revision*, *time*, *op*, *key*, *size*, *version*, *value* and *lease*, where applicable. Data that is not UTF-8 is
-in *key_base64* or *value_base64*.
+Values, and keys with blanks or unprintable bytes, are quoted, with escapes such as \\xff. In JSON, each change is a
+line with *timeline*, *revision*, *time*, *op*, *key*, *size*, *version*, *value* and *lease*, where applicable. Data
+that is not UTF-8 is in *key_base64* or *value_base64*.
 
-*log* names and skips revisions that are missing, damaged or pruned meanwhile, and without *--timeline* also gaps between
-timelines. Missing or damaged objects in the selected period give status 1; pruning does not.
+*log* reports and skips revisions that are missing or damaged, or that are pruned while the command runs. Without
+*--timeline*, *log* also reports the gaps between timelines. The exit status is 1 if an object in the selected period is
+missing or damaged. Pruned revisions do not change the exit status.
 
 # RESTORE
 
-*backup restore* restores the newest revision by default, and needs no cluster. It verifies each object. A damaged or unreadable object is
-reported, and is bypassed if other objects have its revisions.
-Otherwise the restore fails, writes nothing, and prints the command for the last intact
-revision. Without *--revision*, it also fails if a damaged or forged object may hold a later revision.
+*backup restore* restores the newest revision by default, and needs no cluster. The command verifies each object, and
+reports any object that is damaged or unreadable. If other objects contain the same revisions, the restore uses those
+objects instead. If no other object contains them, the restore fails, writes nothing, and prints the command that
+restores the last intact revision. Without *--revision*, the restore also fails if a damaged or forged object may hold a
+revision that is newer than the newest intact one.
 
 *--revision* _N_
-	Restore revision _N_. The oldest base also restores earlier revisions, back to the last compaction before that base.
+	Restore revision _N_. You can also restore a revision from before the oldest base, back to the last compaction
+	before that base.
 
 *--time* _TIME_
-	Restore the last revision that had reached the writer by _TIME_. *restore* warns if the writer was not following the cluster
-	then, and fails if that log is missing. If the local clock is behind, use *--revision*.
+	Restore the last revision that had reached the writer by _TIME_. *restore* warns if the writer was not receiving the
+	cluster's changes at that time. *restore* fails if the log for that time is missing. If this machine's clock is
+	behind, use *--revision* instead.
 
 *--timeline* _ID_
-	Use this timeline instead of the most recently active one that has the revision. Without this option, a note names an
-	earlier timeline from another cluster ID.
+	Restore from this timeline. The default is the most recently active timeline that has the revision. Without this
+	option, the command prints a note if an earlier timeline has a different cluster ID.
 
 *--out* _FILE_
-	Write a snapshot for *etcdutl snapshot restore*, with mode 0600 and the history since the base's last compaction.
-	A non-empty file is never replaced. *-* is standard output.
+	Write a snapshot file for *etcdutl snapshot restore*. The file has mode 0600, and contains the history since the
+	last compaction before the base. A non-empty file is never replaced. *-* is standard output.
 
 *--compact*
-	Omit earlier history, for example to fit the server's quota.
+	Omit the history before the restored revision, for example so that the data fits in the server's quota.
 
 *--data-dir* _DIR_
 	Write a moat data directory. With *--initial-cluster* and without *--name*, write _DIR_/_NAME_ for every member.
 
 *--name*, *--initial-cluster*, *--initial-cluster-token*, *--initial-advertise-peer-urls*, *--wal-dir*
-	As for *etcdutl snapshot restore*; peer URLs default to those in *--initial-cluster*. Members that are restored separately
-	need the same *--timeline*, *--bump-revision*, and *--revision* or *--time*; the first restore prints them.
+	As for *etcdutl snapshot restore*; peer URLs default to those in *--initial-cluster*. If you restore each member
+	with a separate command, give every command the same *--timeline*, the same *--bump-revision*, and the same
+	*--revision* or *--time*. The first restore prints the values to use.
 
 *--bump-revision* _N_, *--mark-compacted*
-	A data directory starts at the restored revision plus _N_, and all earlier revisions are marked compacted, so that watchers
-	notice the restore. The default is 1000000000, or a multiple of it that passes every revision in the backup.
-	*--bump-revision 0* keeps the revision and the history.
+	A data directory starts at the restored revision plus _N_, and all earlier revisions are marked compacted, so that
+	watchers notice the restore. The default _N_ is 1000000000. If necessary, the command uses a multiple of that
+	number, so that the new revision is higher than every revision in the backup. *--bump-revision 0* keeps the revision
+	and the history.
 
 *--older-metadata*
-	Use older metadata if the revision's copy is missing or damaged, instead of failing. Users deleted in between exist again.
+	If the metadata for the revision is missing or damaged, use an older copy of the metadata instead of failing. Users
+	that were deleted after that older copy then exist again.
 
 *restore* refuses to write into the directory of an encrypted backup.
 
-Keys are restored exactly, with their versions and leases. Metadata comes from the last copy before the revision, which the
-output names. A lease that ended before the writer learned its TTL gets 60 seconds. Alarms are not restored.
+Keys are restored exactly, with their versions and leases. Metadata comes from the last copy that was uploaded before
+the revision, and the output names that copy. If a lease ended before the writer learned the lease's TTL, the restored
+lease gets a TTL of 60 seconds. Alarms are not restored.
 
-A restore cannot notice that _all_ objects after some time were deleted. Check the times in the output, and enable bucket versioning.
+If someone has deleted _all_ objects after some point in time, *restore* cannot detect the deletion. Check the times in
+the output, and enable bucket versioning.
 
 # RESTORE TO A RUNNING CLUSTER
 
-*restore --to-cluster* needs read and write permission for *--prefix* _PREFIX_. It lists the keys there that were deleted (+) or
-overwritten (~) since *--revision* or *--time*, asks for confirmation, and writes the old values as ordinary puts. It deletes
-nothing, and skips /\_moat/authority/. It cannot know which changes were mistakes, so choose the narrowest prefix, and read the list.
+*restore --to-cluster* needs read and write permission for *--prefix* _PREFIX_. The command lists the keys with that
+prefix that were deleted (+) or overwritten (~) since *--revision* or *--time*. After you confirm, the command writes
+the old values with ordinary puts. It deletes no key, and skips the keys below /\_moat/authority/. The command cannot
+know which changes were mistakes, so choose the narrowest prefix, and read the list.
 
-A key that has changed since the comparison is skipped (!); the other keys are written, and the exit status is 1.
-Each transaction writes up to 128 keys, so
-clients can see a partly restored prefix. After an interruption, repeat the command.
+If a key changes again after the command has listed it, the command skips that key (!), writes the other keys, and exits
+with status 1. Each transaction writes up to 128 keys, so clients can see a partly restored prefix. After an
+interruption, repeat the command.
 
 Keys keep their leases. A key whose lease has ended is skipped, so that no lock returns without its owner.
 
@@ -312,35 +364,41 @@ Keys keep their leases. A key whose lease has ended is skipped, so that no lock 
 	List the changes, and write nothing.
 
 *--yes*
-	Do not ask. Writing requires this flag without a terminal, or with *-w json*.
+	Do not ask for confirmation. This option is required for writing if the command has no terminal, or if you give
+	*-w json*.
 
 *--values*
 	Show old and current values, not only their sizes.
 
 *--grant-leases*
-	Grant ended leases again, with their old IDs and TTLs, and restore their keys. They expire unless renewed.
+	Grant ended leases again, with their old IDs and TTLs, and restore their keys. These leases expire again unless a
+	client renews them.
 
-The JSON array *changes* is encoded as by *log*. Each key's *state* is *pending*, *written*, *lease-ended*, *conflict* or *too-large*.
+The JSON array *changes* uses the same encoding as the JSON output of *log*. Each key's *state* is *pending*, *written*,
+*lease-ended*, *conflict* or *too-large*.
 
 # DRILL
 
-*backup drill* proves that the backup can be restored, and only reads from the cluster:
+*backup drill* proves that the backup can be restored, and writes nothing to the cluster. A drill has four steps:
 
 . It restores the newest revision, and loads it into a database, as a server would.
-. It compares the result with the cluster's hash, which covers all uncompacted revisions. Without permission for the hash (root on etcd), it
-  compares each key. Users, roles and lease TTLs are not compared.
+. It compares the result with the cluster's hash, which covers all uncompacted revisions. If the user may not request
+  the hash (on etcd, only root may), the drill compares each key instead. Users, roles and lease TTLs are not compared.
 . It verifies the other objects, newest first, up to 20000 objects or 2 GiB.
 . It stores a signed, unencrypted result, which names no key.
 
-The status is 1 if a step finds a fault, or a missing object makes older revisions unrestorable. It is also 1 if the cluster has compacted
-the backup's newest revision and no newer one arrives within *--every*. An unreachable cluster gives status 2; but without
-_backup.yaml_ and any endpoint setting, the drill then passes without the comparison.
+The exit status is 1 if a step finds a fault, or if older revisions cannot be restored because an object is missing. The
+status is also 1 if the cluster has compacted the backup's newest revision, and no newer revision reaches the backup
+within *--every*. The status is 2 if the cluster is unreachable. However, if you have neither _backup.yaml_ nor any
+endpoint setting, and the cluster is unreachable, the drill passes without the comparison.
 
-A concurrent prune restarts the drill. If the cluster compacts the revision while keys are compared, only unchanged keys
-are compared. The result says what was compared.
+If *prune* deletes objects during a drill, the drill starts again. If the cluster compacts the restored revision during
+the comparison, the drill compares only the keys that have not changed since that revision. The result says what was
+compared.
 
-*status* shows the result at once. The writer's metrics and reports follow at its next listing: within three times *--every*, or
-5 seconds per 1000 objects if longer, and at most 10 minutes.
+*status* shows a drill's result at once. The writer's metrics and reports show the result after the writer next lists
+the bucket. The delay is at most three times *--every*, or 5 seconds per 1000 objects if that is longer. The delay never
+exceeds 10 minutes.
 
 *--no-compare*
 	Do not contact the cluster.
@@ -353,22 +411,25 @@ The JSON object has *passed*, *message*, *timeline*, *revision*, *compared* (*ha
 
 # PRUNE
 
-*backup prune* keeps the newest intact base that is older than *--keep*, and everything after it, so the last base
-always stays. It first verifies that base;
-if the base is damaged, *prune* also keeps the previous one, warns, and exits with 1. It deletes older objects, timelines that ended earlier,
-old drill results except the last, and abandoned uploads. It ignores unknown names, and timelines signed with another key.
+*backup prune* keeps the newest intact base that is older than *--keep*, and everything after that base. The last base
+is therefore never deleted. *prune* first verifies the oldest base that it will keep. If that base is damaged, *prune*
+also keeps the previous base, prints a warning, and exits with status 1. *prune* deletes the objects and timelines from
+before the kept base, old drill results except the last one, and abandoned uploads. It ignores objects with unknown
+names, and timelines that are signed with another key.
 
-The period of *--keep* ends now, or one day after the last upload if earlier, so a wrong clock on a machine that only prunes
-costs at most one day of history. If the writer's clock is ahead by more than *--keep*, only the previously newest base and later objects
-remain. Objects are pruned by their stored time, even a wrong one. After a prune with a future time, the loss of the oldest
-bases goes unnoticed until that time.
+*prune* counts the period of *--keep* back from the current time, or from one day after the last upload if that is
+earlier. A wrong clock on a machine that only prunes therefore deletes at most one extra day of history. If the writer's
+clock jumps ahead by more than *--keep*, only the base that was the newest before the jump and the later objects remain.
+*prune* uses the time that is stored with each object, even if that time is wrong. If *prune* has run with a clock that
+was ahead, moat cannot detect a loss of the oldest bases until that future time has come.
 
-*prune* may be interrupted, and may run alongside the writer. To withhold the right to delete from the writer, start it with
-*--no-prune*, and run *prune* elsewhere with other credentials. These must also allow
-putting objects below _pruned/_, where *prune* records its progress.
+*prune* may be interrupted, and may run alongside the writer. If the writer must not have the right to delete, start the
+writer with *--no-prune*, and run *prune* elsewhere with other credentials. Those credentials must also allow putting
+objects below _pruned/_, where *prune* records its progress.
 
 *--keep* _DURATION_
-	Keep this period restorable; required without _backup.yaml_. *0* keeps only the newest base and what follows it.
+	Keep this period restorable. This option is required if there is no _backup.yaml_. *0* keeps only the newest base
+	and the objects after that base.
 
 *--dry-run*
 	Only list the objects to delete.
@@ -378,43 +439,50 @@ and *would\_delete* (the names, in a dry run).
 
 # FORGET
 
-Every moat member stores the writer's last report for up to 16 backups, so that *moat-doctor*(1), the status page and alerts
-notice a dead writer. Members identify a backup by its URL and marker, so a copy with the same URL counts as the same backup.
-A report sent before the marker was read is replaced by the next for its URL.
+The writer sends status reports to the cluster. Every moat member stores the last report of each of up to 16 backups, so
+that *moat-doctor*(1), the status page and alerts notice a writer that has stopped. Members identify a backup by its URL
+and its marker object, so a copy of a backup at the same URL counts as the same backup. If the writer sent a report
+before it could read the marker, the next report for the same URL replaces that report.
 
-*backup forget* _URL_|_ID_ removes a retired backup's report; stop the writer first. It needs the role root or moat:snapshot,
-but neither the backup nor _backup.yaml_. It exits with 1 if no member has the report, if a member is unreachable (repeat the
-command later), or if several backups have the URL; it then only lists their IDs.
+*backup forget* _URL_|_ID_ removes the report of a backup that you no longer use. Stop the writer first. The command
+needs the role root or moat:snapshot, but needs neither the backup nor _backup.yaml_. The command exits with status 1 if
+no member has the report, or if a member is unreachable. If a member was unreachable, repeat the command later. If
+several backups have the given URL, the command only lists their IDs, and exits with status 1.
 
-The writer and *forget* also contact members that are not endpoints, but send them passwords or tokens only over verified TLS.
+The writer and *forget* also contact members that are not among the configured endpoints, but send those members
+passwords or tokens only over verified TLS.
 
 # STORAGE
 
 ## Directory
 
-Use another disk than the cluster's. Files are named only after syncing, so a crash leaves no partial object. They belong to the
-directory's owner, even under root, and have mode 0600, plus group access if the directory is open to its group but not to others.
-Only *init* creates the directory, so a missing or unmounted disk is an error until it returns.
+Put the backup's directory on a disk that the cluster does not use. A file gets its final name only after it is synced
+to disk, so a crash leaves no partial object. The files belong to the directory's owner, even if root writes them. The
+files have mode 0600. If the directory is accessible to its group but not to others, the group can access the files too.
+Only *init* creates the directory, so the other commands fail while the disk is missing or unmounted.
 
 ## S3 bucket
 
 The bucket must exist. The credentials need *s3:ListBucket* for the bucket, and *s3:GetObject*, *s3:PutObject* and
-*s3:DeleteObject* for the prefix. *status*, *log* and *restore* only list and get. Do not let a lifecycle rule delete or
-archive current objects; use *prune*. In a bucket with versioning, add a rule that expires noncurrent versions.
+*s3:DeleteObject* for the prefix. *status*, *log* and *restore* need only the permissions to list and get. Do not let a
+lifecycle rule delete or archive current objects; use *prune*. In a bucket with versioning, add a rule that expires
+noncurrent versions.
 
 Each option overrides the variables and the _~/.aws/config_ setting in parentheses.
 
 *--s3-endpoint* _URL_
-	The S3 server, such as *https://s3.example.org*, without the bucket's name (*AWS\_ENDPOINT\_URL\_S3*, *AWS\_ENDPOINT\_URL*,
-	*endpoint\_url*). The default is AWS. *init* stores the endpoint wherever it came from.
+	The S3 server, such as *https://s3.example.org*, without the bucket's name (*AWS\_ENDPOINT\_URL\_S3*,
+	*AWS\_ENDPOINT\_URL*, *endpoint\_url*). The default is AWS. *init* stores the endpoint in _backup.yaml_, even if the
+	endpoint came from a variable or from _~/.aws/config_.
 
 *--s3-region* _REGION_
 	The bucket's region (*AWS\_REGION*, *AWS\_DEFAULT\_REGION*, *region*). The default is us-east-1. If the server names
-	another region, that region is used, with a warning if a different one was set.
+	another region, moat uses the server's region, and warns if you had set a different region.
 
 *--s3-path-style*
-	Always put the bucket's name in the path. By default it is in the host name for AWS, for servers that reject the path style,
-	and with *addressing\_style = virtual* in the profile. With https, a name with a dot is always in the path.
+	Always put the bucket's name in the path. Without this option, the name is in the host name in three cases: for AWS,
+	for servers that reject the path style, and if the profile has *addressing\_style = virtual*. With https, a bucket
+	name that contains a dot is always in the path.
 
 *--s3-cacert* _FILE_
 	Verify the server's certificate with these CAs instead of the system's (*AWS\_CA\_BUNDLE*, *ca\_bundle*).
@@ -434,7 +502,7 @@ Each option overrides the variables and the _~/.aws/config_ setting in parenthes
 
 ## Credentials
 
-The first source that is set applies:
+moat takes the bucket's credentials from the first of these sources that is set:
 
 . *--s3-credential-command*
 . *--s3-profile*
@@ -443,54 +511,63 @@ The first source that is set applies:
 . *AWS\_WEB\_IDENTITY\_TOKEN\_FILE* with *AWS\_ROLE\_ARN* (IRSA)
 . *AWS\_CONTAINER\_CREDENTIALS\_RELATIVE\_URI* or *AWS\_CONTAINER\_CREDENTIALS\_FULL\_URI* (ECS, EKS Pod Identity)
 
-The writer rereads the files every minute, renews credentials 5 minutes before *Expiration*, and does both when credentials
-are rejected, so rotation needs no restart.
+The writer rereads the credential files every minute, and renews credentials 5 minutes before their *Expiration*. If the
+server rejects the credentials, the writer rereads and renews them at once. You can therefore replace credentials in
+these files without restarting the writer.
 
 For instance metadata, other roles or single sign-on, use
 *--s3-credential-command 'aws configure export-credentials'*.
 
 ## Requests
 
-By default, a busy cluster has about 121,000 objects. *status* and *prune* then make 121 LIST requests, *run --once* 243, and the
-writer 17,000 a day. *status* adds 1,000 GETs, so one per minute makes 1.6 million requests a day; monitor */health* instead.
+With the default settings, the backup of a busy cluster has about 121,000 objects. For such a backup, *status* and
+*prune* each make 121 LIST requests, *run --once* makes 243, and the writer makes 17,000 a day. *status* also makes
+1,000 GET requests, so running *status* once a minute causes 1.6 million requests a day. For monitoring, use the
+writer's */health* instead.
 
 ## Retries and timeouts
 
-Network errors, timeouts, conflicts and HTTP 408, 429 and 5xx are retried with growing delays for 20 seconds, or 5 if the bucket
-has never responded. The writer keeps trying. *AWS\_MAX\_ATTEMPTS* sets a number of attempts instead.
+Network errors, timeouts, conflicts and HTTP 408, 429 and 5xx are retried with growing delays for 20 seconds, or for 5
+seconds if the bucket has never responded. The writer keeps retrying after that time. *AWS\_MAX\_ATTEMPTS* limits the
+number of attempts instead of the time.
 
-A request times out if no byte moves for *MOAT\_S3\_TIMEOUT* (default 30s), or after twice that time plus a second per 8 KiB.
-Uploads get up to 32 seconds more.
+A request times out if no data is transferred for *MOAT\_S3\_TIMEOUT* (default 30s). A request also times out when its
+total duration exceeds twice that timeout plus one second per 8 KiB. Uploads get up to 32 seconds more.
 
-A request that is rejected for clock skew is signed with the server's time, with a warning (*backup.storage\_warning*).
-Correct the clock anyway, because *--time*, *--keep* and the age depend on it.
+If the server rejects a request because of clock skew, moat signs the request again with the server's time, and logs a
+warning (*backup.storage\_warning*). Correct this machine's clock anyway, because *--time*, *--keep* and the backup's
+age depend on the clock.
 
 A temporary redirect is followed only to the same host or within S3 at AWS, and never from https to http.
 
 # SERVICES
 
-docs/reference/services.md describes _moat-backup.service_ and _moat-backup-drill.timer_. They use separate accounts, so that
-the writer cannot obtain the restore key. Both have the group *moat-backup*. Each has its own home below _/var/lib_,
-with a client directory (*moat join --owner* _ACCOUNT_) and _~/.aws_.
+docs/reference/services.md describes _moat-backup.service_ and _moat-backup-drill.timer_. The two services use separate
+accounts, so that the writer cannot obtain the restore key. Both accounts are in the group *moat-backup*. Each account
+has its own home below _/var/lib_, with a client directory (*moat join --owner* _ACCOUNT_) and _~/.aws_.
 
 _/etc/moat/backup.yaml_
-	When root's *init* writes this file, it gets the group *moat-backup* and mode 0640, and an empty backup directory gets
-	*moat-backup:moat-backup* and 0770. Give files that the settings name *root:moat-backup* and 0640; *init* warns if the group
-	cannot read them, or the writer can change them. Credential and SSH commands must also belong to root.
+	If root runs *init* to write this file, the file gets the group *moat-backup* and mode 0640. If the backup is in an
+	empty directory, that directory gets the owner *moat-backup:moat-backup* and mode 0770. If the settings name other
+	files, give those files the owner *root:moat-backup* and mode 0640. *init* warns if the group cannot read those
+	files, or if the writer can change them. Credential and SSH commands must also belong to root.
 
 _/etc/moat/backup.env_
-	Optional: the bucket's credentials, as _NAME_=_VALUE_ lines. Create it with mode 0600. *init* warns about what systemd rejects:
-	*export*, trailing comments, byte-order marks and UTF-16. Only systemd reads the file; in a shell, run *set -a; . /etc/moat/backup.env; set +a*.
-	Commands without credentials suggest this, if only you or root can change the file.
+	This optional file holds the bucket's credentials, as _NAME_=_VALUE_ lines. Create the file with mode 0600. *init*
+	warns if the file contains something that systemd rejects: *export*, trailing comments, byte-order marks or UTF-16.
+	Only systemd reads the file. To use the credentials in a shell, run *set -a; . /etc/moat/backup.env; set +a*. A
+	command that finds no credentials suggests that line, provided that only you or root can change the file.
 
 _/etc/moat/restore.key_
-	Keep this file only where drills run, readable only by root; systemd passes it to the drill.
+	Keep this file only on the machine that runs the drills, and make it readable only by root. systemd passes the key
+	to the drill.
 
 # EXIT STATUS
 
-0 on success, 1 for a finding or a failed operation, and 2 for invalid usage or settings, such as a wrong key, or an unreadable backup.
+0 on success, 1 for a finding or a failed operation, and 2 for invalid usage, invalid settings (such as a wrong key) or
+an unreadable backup.
 
 # SEE ALSO
 
-*moat*(1), *moat-backup.yaml*(5), *moat-ctl*(1), *moat-doctor*(1), *age*(1), *zstd*(1), docs/howto/backup-and-restore.md,
-docs/internals/formats/backup.md
+*moat*(1), *moat-backup.yaml*(5), *moat-ctl*(1), *moat-doctor*(1), *age*(1), *zstd*(1),
+docs/howto/backup-and-restore.md, docs/howto/recovery.md, docs/internals/formats/backup.md

@@ -7,11 +7,12 @@ moat-backup.yaml - the settings of moat backup
 # DESCRIPTION
 
 *moat backup init* writes _backup.yaml_, and the other commands of *moat-backup*(1) read it. Each line has the form
-_NAME_*:* _VALUE_. A setting has the same name and meaning as the option that overrides it. Restart the writer after a
-change.
+_NAME_*:* _VALUE_. A setting has the same name and meaning as the option that overrides it. After you change the file,
+restart the _writer_, which is the process *moat backup run*.
 
-An unknown or repeated setting is an error. A relative file name starts from the directory of _backup.yaml_. A duration
-has a unit, such as *10s*, *90m*, *24h* or *14d*. A list is a YAML list or comma-separated.
+An unknown or repeated setting is an error. A relative file name is relative to the directory of _backup.yaml_. A
+duration has a unit, such as *10s*, *90m*, *24h* or *14d*. Write a list either as a YAML list or as comma-separated
+values.
 
 Nothing in the file decrypts the backup. Only *signing-key* is secret.
 
@@ -26,10 +27,10 @@ Nothing in the file decrypts the backup. Only *signing-key* is secret.
 # THE WRITER
 
 *every*, *base-every*, *keep*, *no-prune*
-	When the writer uploads and prunes; see RUN in *moat-backup*(1).
+	How often the writer uploads data, and when it deletes old data; see RUN in *moat-backup*(1).
 
 *accept-gaps-before*, *accept-compaction-gaps*
-	Accepted losses.
+	Which missing revisions you accept, so that they do not make checks fail; see COMMON OPTIONS in *moat-backup*(1).
 
 *listen-metrics-urls*
 	The list of URLs at which the writer serves /metrics and /health.
@@ -37,10 +38,10 @@ Nothing in the file decrypts the backup. Only *signing-key* is secret.
 # THE CLUSTER
 
 *endpoints*, *seeds*, *discovery-srv*, *discovery-srv-name*, *discovery-srv-require-domain*, *insecure-discovery*
-	Where the members are, as in *moat-ctl*(1).
+	How to find the members, as in *moat-ctl*(1).
 
 *cacert*, *cert*, *cert-key*, *insecure-skip-tls-verify*, *insecure-transport*
-	TLS, as in *moat-ctl*(1). *cert-key* is etcdctl's *--key*.
+	The TLS settings for connections to the cluster, as in *moat-ctl*(1). *cert-key* is etcdctl's *--key*.
 
 *user*, *password-file*
 	The user's name, and the file whose first line is the password.
@@ -49,29 +50,31 @@ Nothing in the file decrypts the backup. Only *signing-key* is secret.
 	The SSH host through which the members are reached, as in *moat-ctl*(1). The bucket is reached directly.
 
 *client-dir*
-	The client directory (*moat-join*(1)) that supplies what is not set here. $MOAT\_CLIENT\_DIR overrides it. The default
-	is that of the account that runs the command.
+	The client directory (*moat-join*(1)) that supplies the connection settings that this file does not set.
+	$MOAT\_CLIENT\_DIR overrides this setting. The default is the client directory of the account that runs the command.
 
 *command-timeout*
 	The timeout of one request. The default is 10s.
 
 # KEYS
 
-No option overrides these settings. Every command checks them against the signed object _moat-backup_ in the backup.
+No option overrides these settings. Every command checks these settings against the signed object _moat-backup_ in the
+backup.
 
 *recipients*
-	The list of age public keys for which objects are encrypted, at most 16. It must include the public key of
+	The list of age public keys for which objects are encrypted, at most 16. The list must include the public key of
 	_restore.key_. A key that you add decrypts only the objects that are written afterwards.
 
 *plaintext*
 	*true* for a backup that was created with *--plaintext*. Either this or *recipients* is required.
 
 *verify-key*, *drill-verify-key*
-	The public keys that verify the writer's signatures and the results of drills. Required.
+	The public keys that verify the writer's signatures and the results of restore tests (*moat backup drill*). Both
+	settings are required.
 
 *signing-key*
-	The secret key with which the writer signs objects. Whoever has it and can write to the bucket can forge objects. Only
-	*moat backup run* needs it, so remove it from copies of the file.
+	The secret key with which the writer signs objects. Whoever has this key and can write to the bucket can forge
+	objects. Only *moat backup run* needs this key, so remove the setting from copies of the file.
 
 # EXAMPLE
 

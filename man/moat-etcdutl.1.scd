@@ -16,16 +16,21 @@ moat-etcdutl - work on snapshots and stopped members
 *snapshot restore* _FILE_ *--data-dir* _DIR_
 	Create a data directory from a snapshot. *--help* lists etcdutl's options.
 
-	With *--skip-hash-check*, _FILE_ may be a stopped member's moat/db. The writes that are only in its write-ahead log (WAL) are replayed, unless
-	the file was renamed. *--from-wal-dir* _DIR_ names the WAL of a server that used *--wal-dir*. To restore several members, give each the same database
-	and the same WAL. As in etcdutl, only *--bump-revision* raises the revision.
+	With *--skip-hash-check*, _FILE_ may be a stopped member's moat/db. The command then also replays the writes that
+	are only in that member's write-ahead log (WAL), unless you have renamed the database file. If the member used
+	*--wal-dir*, name its WAL with *--from-wal-dir* _DIR_. To restore several members, restore each from the same
+	database and the same WAL. As in etcdutl, the command raises the revision only if you give *--bump-revision*.
 
-	With *--salvage*, the database and its WAL may be damaged, and _FILE_ may have any name. The intact rows are restored, except a key's versions before a lost one,
-	and the intact WAL entries are replayed. Authentication stays enabled unless a warning says otherwise. The revision is raised by 1,000,000,000 and the history
-	is compacted, so that no client sees a revision twice; *--bump-revision 0* keeps the revision and the history.
+	With *--salvage*, the database and its WAL may be damaged, and _FILE_ may have any name. The command restores the
+	intact rows of the database, and replays the intact WAL entries. If one version of a key is lost, the command also
+	drops that key's earlier versions. If authentication was enabled, it stays enabled, unless the command prints a
+	warning about it. The command raises the revision by 1,000,000,000 and compacts the history, so that no client sees
+	a revision twice. To keep the revision and the history, give *--bump-revision 0*.
 
-	Lines that begin with *lost:* and *doubtful:* list the losses. A transaction that compares a lost key is dropped, and the keys that it may have written count as lost.
-	After a loss, every other transaction with a comparison is replayed and listed as doubtful, because the lost data may have belonged to any key.
+	*--salvage* lists the losses in output lines that begin with *lost:* and *doubtful:*. If a transaction in the WAL
+	compares a lost key, the command drops the transaction, and lists the keys that the transaction may have written as
+	lost. If any data is lost, the command replays the other transactions that have a comparison, but lists them as
+	doubtful. Their results are uncertain because the lost data may have belonged to any key.
 
 *hashkv* _FILE_ [*--rev* _N_]
 	Print the hash of the key history in a snapshot, or in a stopped member's moat/db.

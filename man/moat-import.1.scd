@@ -10,12 +10,15 @@ moat-import - create a data directory from etcd's data
 
 # DESCRIPTION
 
-*moat import* imports keys, revisions, leases, users, roles and alarms from etcd 3.4 to 3.7, or from
-moat. Give *moat import* the *moat-server*(8) flags with which you will start the server. With *--data-dir*, they override *ETCD\_* variables. A damaged
-snapshot is rejected. Except with *--v2*, the data directory must not already contain moat's data.
+*moat import* imports keys, revisions, leases, users, roles and alarms from etcd 3.4 to 3.7, or from moat. Give
+*moat import* the *moat-server*(8) flags with which you will start the server. If you give *--data-dir*, the flags
+override the *ETCD\_* variables. The command rejects a damaged snapshot. Except with *--v2*, the data directory must not
+already contain moat's data.
 
-All founding members must import the same file, and none may start empty. The first start determines the membership.
-With *--initial-cluster-state=existing*, *--force-new-cluster* or a discovery token, imported data starts as a single member.
+To create a cluster, import the same file on every member in *--initial-cluster*, and do not start any of those members
+with an empty data directory. The flags of the server's first start determine the cluster's members. If the first start
+has *--initial-cluster-state=existing*, *--force-new-cluster* or a discovery token, the server starts as a cluster of
+one member.
 
 # OPTIONS
 
@@ -23,18 +26,19 @@ With *--initial-cluster-state=existing*, *--force-new-cluster* or a discovery to
 	Import a snapshot file.
 
 *--skip-hash-check*
-	Accept a file without a checksum, such as _DIR_/member/snap/db of a stopped etcd. With
-	*--data-dir* _DIR_, etcd's data directory is converted in place, and etcd's files are kept in
-	_DIR_/etcd-backup. The import, like *snapshot restore*, refuses if etcd is running or has v2 data, or its WAL is unreadable or has later
-	writes. To accept that loss, import a copy of the file.
+	Accept a file without a checksum, such as _DIR_/member/snap/db of a stopped etcd. With *--data-dir* _DIR_, etcd's
+	data directory is converted in place, and etcd's files are kept in _DIR_/etcd-backup. *moat import* and
+	*moat etcdutl snapshot restore* refuse etcd's database file if etcd is still running. They also refuse the file if
+	data could be lost: if etcd has v2 data, or if etcd's write-ahead log (WAL) is unreadable or has writes that the
+	file lacks. To import the file without that data, copy the file elsewhere, and import the copy.
 
 *--bump-revision* _N_ *--mark-compacted*
 	Increase the revision by _N_, and compact earlier revisions.
 
 *--from* _URL_ [*--until-level*]
-	Import from a running server, then replicate its changes until SIGINT or SIGTERM.
-	*--until-level* exits once the copy has caught up. The source server must respond within ten seconds at
-	startup; afterwards, moat reconnects indefinitely.
+	Import from a running server, then replicate its changes until SIGINT or SIGTERM. With *--until-level*, the command
+	exits as soon as the imported data has caught up with the source server. When the command starts, the source server
+	must respond within ten seconds. If the connection fails later, the command keeps trying to reconnect.
 
 *--from-user* _NAME_:_PASSWORD_, *--from-cacert*, *--from-cert*, *--from-key*
 	Credentials and TLS files for *--from*.

@@ -10,51 +10,57 @@ moat-init - create a secure cluster and start its first member
 
 # DESCRIPTION
 
-*moat init* creates a CA, the first member, and a client certificate for the user _root_. It prints one
-*moat join* command for each other member, and waits until they have joined. See *moat-join*(1).
+*moat init* creates a certificate authority (CA), the first member, and a client certificate for the user _root_. It
+prints one *moat join* command for each other member, and waits until those members have joined. Each printed command
+contains a _token_, a secret with which one machine can join. See *moat-join*(1).
 
-The cluster requires mutual TLS and authentication. The v2 API is off, and history is compacted after an hour.
-Afterwards *moat ctl* needs no options on this machine.
+The new cluster requires mutual TLS and authentication. The v2 API is off, and history is compacted after an hour. After
+*moat init*, *moat ctl* needs no connection options on this machine.
 
-If the command is interrupted, run it again to continue. On a finished member, the
-command only starts the server, and needs no option but *--dir*.
+If *moat init* is interrupted, run it again to continue. If the member is already set up, the command only starts the
+server, and needs no option except *--dir*.
 
 ## With and without systemd
 
-If root runs the command without *--dir*, and systemd has moat's units, *moat init* enables and
-starts _moat.service_, _moat-ca.service_ and _moat-renew@root.timer_. It exits when the cluster is complete.
-If the units are missing, the static program first does what *--install-only* does.
+If root runs the command without *--dir*, and systemd has moat's units, *moat init* enables and starts _moat.service_,
+_moat-ca.service_ and _moat-renew@root.timer_. The command exits when all members have joined. If the units are missing
+and you run moat's statically linked program, the program first installs itself and the units, as with *--install-only*.
 
-Otherwise the command stays in the foreground, and runs the server as its child. It also does the work of
-*moat pki attend* and *moat join --renew*. SIGINT and SIGTERM stop the server.
-As root without *--dir*, the server runs as the account _moat_ if that account exists.
+Without systemd, without root, or with *--dir*, the command stays in the foreground, and runs the server as its child
+process. In the foreground, the command also admits new members and renews certificates, as *moat pki attend* and
+*moat join --renew* do. SIGINT and SIGTERM stop the server. If root runs the command without *--dir*, and the account
+_moat_ exists, the server runs as that account.
 
-In the image _localhost/moat_, the default
-directories are on the volume _/var/lib/moat_, and *moat server* refuses to create a new server on a volume that
-holds a member. In another image, give *--dir* a volume that the container's account can write to.
+In the container image _localhost/moat_, the default directories are on the volume _/var/lib/moat_. If that volume
+already holds a member, *moat server* refuses to create a new server there. In any other image, set *--dir* to a volume
+that the container's account can write to.
 
 ## Existing files
 
-The package's unchanged _moat.yaml_ is replaced, and kept as _moat.yaml.old_. A database that no client has
-written to is deleted. Any other configuration, key, CA or data is left alone, and the command fails with
-the next command to run.
+If _moat.yaml_ is still the file that the package installed, *moat init* replaces it, and keeps the old file as
+_moat.yaml.old_. The command deletes an existing database only if no client has written to that database. If the command
+finds any other configuration, key, CA or data, it leaves them unchanged, fails, and prints the command to run next.
 
 # OPTIONS
 
 *--members* _N_
-	The number of members, from 1 to 9. The default is 3. New members become voters
-	in pairs, so that the cluster never rests at two voters, unless _N_ is even.
+	The number of members, from 1 to 9. The default is 3. New members become voters in pairs, so the cluster never stays
+	at two voters, unless _N_ is even.
 
 *--address* _HOST_
-	The IP address or host name by which members and clients reach this member. The default is the
-	machine's only address, preferring IPv4, and ignoring link-local addresses and the bridges of
-	containers and virtual machines. If there are several, the command lists them. If there is none, the
-	default is 127.0.0.1. The server listens on this address and on 127.0.0.1; for a host name, it listens on
-	all addresses. Another address moves an existing member, as in *moat-join*(1).
+	The IP address or host name by which members and clients reach this member. By default, the command looks for this
+	machine's address. It prefers IPv4, and ignores link-local addresses and the bridges of containers and virtual
+	machines. If the machine has several suitable addresses, the command lists them for you to choose from. If the
+	machine has no suitable address, the default is 127.0.0.1.
+
+	If _HOST_ is an IP address, the server listens on that address and on 127.0.0.1. If _HOST_ is a host name, the
+	server listens on all addresses. If the member already exists with a different address, the command moves the member
+	to _HOST_, as described in *moat-join*(1).
 
 *--behind-nat*
-	Accept an *--address* that is not this machine's own but is forwarded to it, and listen on all
-	addresses. The forwarded ports must have the same numbers, and must also be reachable from this machine.
+	Accept an *--address* that belongs to another device, which forwards connections to this machine (NAT). The server
+	then listens on all addresses. The forwarded ports must have the same numbers as the member's own ports. This
+	machine must also be able to reach the forwarded ports.
 
 *--name* _NAME_
 	The member's name. The default is derived from the host name.
@@ -64,10 +70,11 @@ the next command to run.
 
 *--leader-priority* _N_
 	The preference for this member as the leader, from -1000 to 1000. The default is 0, and a higher priority is
-	preferred. To change it later, set _leader-priority_ in _moat.yaml_, and restart the member.
+	preferred. To change the priority later, set _leader-priority_ in _moat.yaml_, and restart the member.
 
 *--dir* _DIR_
-	Keep the member's files and the CA in _DIR_. The system's service is not touched, even for root.
+	Keep the member's files and the CA in _DIR_. The command then does not change or start _moat.service_, even if root
+	runs the command.
 
 *--ca-dir* _DIR_
 	Create the CA in _DIR_, for example on a removable disk. _moat-ca.service_ is then not enabled.
@@ -77,54 +84,64 @@ the next command to run.
 	_moat-ca.service_ is then not enabled.
 
 *--recovery-key* _FILE_
-	Use or create this recovery key instead of _recovery.key_ beside _moat.yaml_.
+	Use _FILE_ as the recovery key, and create the file if it does not exist. The recovery key decrypts the copy of the
+	CA that is stored in the cluster. The default is _recovery.key_ in the directory of _moat.yaml_.
 
 *-w*, *--write-out* json
-	Print one object before waiting: *changed*, *name*, *member_id* (hexadecimal), *machine_id*, *state*, *endpoints*, *tokens* and
-	*recovery_key_file*, or *error* and *fix*.
+	Print one JSON object before waiting for the other members. The object has the fields *changed*, *name*, *member_id*
+	(hexadecimal), *machine_id*, *state*, *endpoints*, *tokens* and *recovery_key_file*. After a failure, the object has
+	the fields *error* and *fix*.
 
 *--adopt*
-	Keep the keys, leases, users and roles of the single server that ran in the data directory. That server
-	must have authentication disabled. Its clients need certificates afterwards, and v2 keys are no longer
-	served.
+	Keep the keys, leases, users and roles of the single server that ran in the data directory. That server must have
+	authentication disabled. That server's clients need certificates afterwards, and v2 keys are no longer served.
 
 *--restore* _URL_|_SNAPSHOT_
-	Restore the data with a raised revision, and revoke all former members. *--recovery-key* opens the backup's
-	newest copy of the CA, so restoring older data undoes no revocation. Revocations in an existing CA directory are kept. For a backup
-	from before *moat pki seal*, name a copy of the CA with *--ca-dir*. The command refuses while the former cluster has a leader.
+	Create the cluster from a backup or a snapshot file. The command raises the revision, and revokes the certificates
+	of all former members. The command refuses to run while the former cluster has a leader.
+
+	The command decrypts the backup's newest copy of the CA with *--recovery-key*. Certificates that were revoked
+	therefore stay revoked, even if you restore older data. Revocations in an existing CA directory are kept too. If the
+	backup was made before *moat pki seal* stored the CA in the cluster, name a copy of the CA directory with
+	*--ca-dir*.
 
 *--new-ca*
-	Restore with a new CA, for a test copy or without the recovery key. Clients must enrol again.
+	With *--restore*, create a new CA. Use this option for a test copy of the cluster, or if the recovery key is lost.
+	Every client must then join again with a new token.
 
 *--key*, *--revision*, *--time*, *--timeline*, *--older-metadata*, *--scratch-dir*, *--s3-endpoint*, *--s3-region*, *--s3-profile*, *--s3-path-style*, *--s3-cacert*, *--s3-credential-command*
-	As in *moat-backup*(1).
+	With *--restore*, these options have the same meaning as in *moat-backup*(1).
 
 *--valid* _TIME_
-	How long the tokens are valid. The default is 1h. After that, repeat the command for new tokens.
+	How long the tokens are valid. The default is 1h. If the tokens have expired, repeat the command to get new tokens.
 
 *--san* _NAME_
-	Add a name for all members, like *moat pki names*.
+	Add a DNS name or IP address, such as a load balancer's, to the certificates that all members present to clients.
+	See also *moat pki names*.
 
 *--no-wait*
 	Under systemd, exit after printing the tokens. _moat-ca.service_ then admits the other members.
 
 *--install-only*
-	Install or upgrade the static program as _/usr/local/bin/moat_, with its units, accounts and sample
-	configurations (except _moat.yaml_), and start nothing. Needs root and systemd 239.
+	Install or upgrade the statically linked program as _/usr/local/bin/moat_, and start nothing. The command also
+	installs moat's systemd units, accounts and sample configuration files, except _moat.yaml_. This option requires
+	root and systemd 239 or later.
 
 *--ssh*
-	Connect all members and clients through the members' own OpenSSH servers, so that only port 22 must be open. This needs root, and
-	allows one member on each machine. The command adds an account and a drop-in file for sshd; see docs/reference/sshd.md.
-	Every token of the cluster then has the route and the host keys.
+	Connect all members and clients through the members' own OpenSSH servers, so that only port 22 must be open. This
+	option requires root, and allows only one member on each machine. The command adds an account and a drop-in file for
+	sshd; see docs/reference/sshd.md. Every token of the cluster then contains the members' SSH ports and host keys.
 
-	*--restore* of such a cluster implies *--ssh*, unless you give *--ssh=false* or *--new-ca*. On a finished member, the option works as in *moat-join*(1).
+	If you restore a cluster that was created with *--ssh*, *--restore* implies *--ssh*, unless you give *--ssh=false*
+	or *--new-ca*. On a member that is already set up, *--ssh* works as described in *moat-join*(1).
 
 *--ssh-port* _PORT_
 	The port at which other machines reach this machine's sshd. The default is the port on which sshd listens.
 
 *--ssh-url* _URL_, *--ssh-id* _FILE_, *--ssh-hostkey* _KEY_
-	Instead of *--ssh*, use an SSH account that you have prepared, for example *--ssh-url 'moat-peer@%h'*. These options are written to
-	_moat.yaml_; see *moat-server*(8). The account that runs the server needs the key and the known hosts.
+	Instead of *--ssh*, use an SSH account that you have prepared, for example *--ssh-url 'moat-peer@%h'*. These options
+	are written to _moat.yaml_; see *moat-server*(8). The account that runs the server must be able to read the SSH key
+	and the known_hosts file.
 
 # FILES
 
@@ -150,17 +167,21 @@ the next command to run.
 :  journal, or standard error
 :  DIR/moat.log
 
-Without *--dir*, _DIR_ is _~/.local/state/moat/NAME_, or is below *XDG_STATE_HOME*.
+The member's _issuer_ is an intermediate CA with which the member renews its own certificates. A _client directory_
+holds the endpoints, certificate, private key and CA certificates with which one user connects to the cluster.
 
-The CA is in _/var/lib/moat-ca_ for root, in _~/.local/state/moat/ca_ for other accounts, and in _DIR/ca_ with
-*--dir*.
+For an account other than root, _DIR_ is _~/.local/state/moat/NAME_ by default. If *XDG_STATE_HOME* is set, the default
+is below that directory.
 
-The member's client directory is copied to _~/.config/moat_, or to *MOAT_CLIENT_DIR*, where *moat ctl* finds it.
-A directory of another cluster is never overwritten.
+The CA is in _/var/lib/moat-ca_ for root, in _~/.local/state/moat/ca_ for other accounts, and in _DIR/ca_ with *--dir*.
+
+*moat init* copies the member's client directory to _~/.config/moat_, or to *MOAT_CLIENT_DIR*, where *moat ctl* finds
+it. The command never overwrites the client directory of another cluster.
 
 # EXIT STATUS
 
-As in *moat*(1). In the foreground, the exit status is the server's.
+The exit statuses are those of *moat*(1). If the command runs the server in the foreground, the command exits with the
+server's exit status.
 
 # EXAMPLES
 
@@ -182,4 +203,4 @@ systemctl daemon-reload
 
 # SEE ALSO
 
-*moat*(1), *moat-join*(1), *moat-invite*(1), *moat-server*(8), docs/howto/secure-cluster.md
+*moat*(1), *moat-join*(1), *moat-invite*(1), *moat-server*(8), docs/howto/secure-cluster.md, docs/howto/recovery.md

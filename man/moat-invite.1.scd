@@ -16,92 +16,108 @@ moat-invite - create a token with which a member or a client joins the cluster
 
 # DESCRIPTION
 
-*moat invite* prints a *moat join* command with a token, and waits until the token has been used. Run it on the machine
-that has the CA, as the account that ran *moat init*. The cluster must be running.
+*moat invite* prints a *moat join* command with a token, and waits until the token has been used. Run *moat invite* on
+the machine that has the CA, as the account that ran *moat init*. The cluster must be running.
 
-A client that was invited with *--root* can also run this command, *pki list*, *pki revoke* and *pki names*, through the
-attendant. *remote-requests: false* in policy.yaml refuses these requests, and members' requests for a new address.
+A token works once. Keep an unused token secret, because whoever has the token gets the access that the invitation
+grants. A member's token gives access to read and change all data.
 
-A token works once. Until then it is a secret: whoever has it gets what the invitation grants, and a member can read and
-change all data.
+A new member or client can join only while an _attendant_ is running. The attendant is the process that acts for the CA:
+it signs the new machine's keys, and adds the member or the user. While *moat invite* waits on the CA's machine, it acts
+as an attendant. If you interrupt the wait, the token stays valid, but another attendant must run. The other attendants
+are moat-ca.service, *moat pki attend*, and a *moat init* or *moat join* that runs in the foreground.
 
-While the command waits, it is the CA's _attendant_: it signs the newcomer's keys and adds the member or the user.
-Interrupting the wait loses nothing. The token then needs another attendant: moat-ca.service, a *moat init* or *moat join* in the
-foreground, or *moat pki attend*.
+A client that was invited with *--root* can also run *moat invite*, *moat pki list*, *moat pki revoke* and
+*moat pki names*. The client sends these commands to the attendant as remote requests. If the CA's policy.yaml contains
+*remote-requests: false*, the attendant refuses remote requests, and also refuses to move a member to a new address.
 
 # MEMBERS
 
 *--member*
-	Invite a member. *moat-join*(1) describes how it becomes a voter.
+	Invite a member. *moat-join*(1) describes how the member becomes a voter.
 
-	The member's issuer covers the host of its peer URL and the loopback addresses. The member cannot take the name of another member or of a user.
+	The new member gets an _issuer_, an intermediate CA with which the member renews its own certificates. The issuer
+	can sign only for the host of the member's peer URL and for the loopback addresses. The new member cannot have the
+	same name as another member or a user.
 
 *--host* _HOST_
 	Accept only a member whose peer URL has this IP address or DNS name.
 
 *--replace* _NAME_
-	Remove this member now, revoke its certificates and delete its user. The newcomer takes its name, unless *moat join*
-	is given *--name*. A member that is still connected to the cluster is not removed. _NAME_ may also be a member's ID,
-	or the name of a member that was already removed. Repeating the command prints the same token.
+	Remove this member now, revoke its certificates and delete its user. The new member gets the removed member's name,
+	unless *moat join* is given *--name*. A member that is still connected to the cluster is not removed. _NAME_ may
+	also be a member's ID, or the name of a member that was already removed. Repeating the command prints the same
+	token.
 
 *--standby*
-	Keep the member a learner, which has all data but no vote. *moat ctl member promote* makes it a voter. See
-	docs/howto/standby.md. With *--replace*, this is the default if the replaced member is a standby, or if it was
-	already removed and its last invitation was for a standby; *--standby=false* invites a voter instead. If the CA
-	directory no longer has that invitation, the command only warns.
+	Keep the member a learner, which has all data but no vote. *moat ctl member promote* makes such a standby a voter.
+	See docs/howto/standby.md.
+
+	With *--replace*, *--standby* is the default if the replaced member is a standby. If the replaced member was already
+	removed, *--standby* is the default if that member's last invitation was for a standby. If the CA directory no
+	longer has that invitation, the command only prints a warning. To replace a standby with a voter, give
+	*--standby=false*.
 
 # USERS
 
 *--user* _NAME_
-	Invite a client that authenticates as this user. When the token is used, the user is created without a password, with
-	the role moat-user-_NAME_. _NAME_ has up to 64 letters, digits and the characters . \_ - @ and :.
-	Without *--read*, *--write*, *--may* or *--root*, a new user can read only metrics, and the command warns about that.
+	Invite a client that authenticates as this user. When the token is used, the user is created without a password,
+	with the role moat-user-_NAME_. _NAME_ has up to 64 letters, digits and the characters . \_ - @ and :. Without
+	*--read*, *--write*, *--may* or *--root*, a new user can read only metrics, and the command warns about that.
 
-	Invite an existing user again for each further machine, or after its certificate has expired. The user keeps its
-	rights and its other certificates. If a key was stolen, revoke it.
-	*--read*, *--write* and *--may* are refused for a user that has the role root. If the user was deleted, its old role is deleted too.
+	To add another machine for an existing user, or to replace an expired certificate, invite the user again. The user
+	keeps its rights and its other certificates. A new invitation therefore does not disable a stolen key; revoke such a
+	key with *moat pki revoke*. *--read*, *--write* and *--may* are refused for a user that has the role root. If you
+	invite a user that was deleted earlier, the user's old role is deleted too.
 
 *--read* _PATTERN_, *--write* _PATTERN_
-	Allow reading, or reading and writing. A pattern that ends in \* is a prefix, and any other pattern is one key. Put
-	the pattern in quotation marks. For several patterns, repeat the option or separate them with commas.
+	*--read* allows the user to read the keys that match _PATTERN_, and *--write* allows the user to read and write
+	them. A pattern that ends in \* is a prefix, and any other pattern is one key. Put the pattern in quotation marks.
+	For several patterns, repeat the option or separate them with commas.
 
 *--may* _TASK_
-	Allow the task *snapshot*, *compact* or *inspect* without the role root, by granting its reserved role; see
-	*moat-server*(8). The option can be repeated.
-	A snapshot contains every key and all password hashes, so *--read* does not limit a user with *--may snapshot*.
+	Allow the user to perform the task *snapshot*, *compact* or *inspect* without the role root. The user gets the
+	task's role, such as moat:snapshot; see RESERVED ROLES in *moat-server*(8). The option can be repeated. A snapshot
+	contains every key and all password hashes, so *--read* does not limit a user with *--may snapshot*.
 
 *--root*
 	Give the user the role root.
 
 *--ssh* [*--address* _HOST_[:_PORT_]] [*--for* _TIME_] [*--key* _FILE_] [*--hub* _PATH_]
-	In a cluster from *moat init --ssh*, every token connects through the members' own sshd, so *--ssh* changes nothing, and the
-	other four options are refused.
+	Let the client connect through the hub (*moat-hub*(8)) on this machine. The invitation then also registers an SSH
+	key for the client, as *moat hub invite* does. Through the hub, the client can reach only the members, and only
+	while the hub is running. *--key* implies *--no-wait*. *--hub* names the configuration file or state directory of a
+	hub other than the default hub.
 
-	In any other cluster, also enrol an SSH key, like *moat hub invite*. The client depends on this machine's hub, and reaches only the members.
-	The attendant updates the hub when the members change; _moat-ca.service_ does so only for the default hub.
-	After a renewal on the client, *moat join* points the local ports of removed members at current ones.
-	*--key* implies *--no-wait*. *--hub* names another hub's configuration file or state directory.
+	When the members change, the attendant updates the hub. _moat-ca.service_ updates only the default hub. If a local
+	port on the client leads to a removed member, run *moat join* on the client after a renewal, to forward that port to
+	a current member.
 
-	*moat pki revoke* and *--cancel* also revoke the key, or fail and print the command. A recovered CA
-	forgets unused invitations, and with *--new-ca* all: use *moat hub revoke*.
+	*moat pki revoke* and *--cancel* also revoke the SSH key. If they cannot revoke the SSH key, they fail and print the
+	command that revokes it. After *moat pki recover*, the CA does not know the unused invitations, and after
+	*moat pki recover --new-ca* it knows no earlier invitation. Revoke the SSH keys of such invitations with
+	*moat hub revoke*.
+
+	In a cluster from *moat init --ssh*, every client already connects through the members' own sshd. In such a cluster,
+	*--ssh* has no effect, and *--address*, *--for*, *--key* and *--hub* are refused.
 
 # OPTIONS
 
 *--list*
-	List the invitations with their state, and who used them and when. Tokens are not shown. An invitation is listed until
-	30 days after its expiry, and until its SSH key is revoked.
-	The states are *open*, *adding*, *joining*, *undoing*, *held* (the member waits for another
-	to be promoted with), *used*, *expired* and *cancelled*.
+	List the invitations with their state, and who used them and when. Tokens are not shown. An invitation stays in the
+	list for 30 days after it expires. An invitation with an SSH key also stays until that key is revoked. The states
+	are *open*, *adding*, *joining*, *undoing*, *held*, *used*, *expired* and *cancelled*. In the state *held*, the new
+	member waits as a learner, so that it can become a voter together with the next new member.
 
 *--cancel* _ID_
-	Cancel an invitation, given by its ID or its token. A newcomer that is still joining is removed. The token grants
-	nothing from then on, even if the cluster cannot be reached.
+	Cancel an invitation, given by its ID or its token. A member or client that is still joining with the token is
+	removed. A cancelled token grants no access, even if the command could not reach the cluster.
 
 *--valid* _TIME_
 	How long the token can be used, up to 30d (default: 1h).
 
 *--inviter* _ID_
-	Set by the attendant for remote requests.
+	The attendant sets this option when it runs the command for a remote request.
 
 *--no-wait*
 	Exit after printing the token.
@@ -113,8 +129,8 @@ foreground, or *moat pki attend*.
 	As in *moat-pki*(1).
 
 *-w*, *--write-out* *simple*|*json*
-	With *json*, standard output has one object with *id*, *token*, *expires* and the invitation's terms, and progress
-	goes to standard error. *--list* prints an object with the array *invitations*.
+	With *json*, standard output has one object with *id*, *token*, *expires* and the invitation's settings. Progress
+	messages then go to standard error. *--list* prints an object with the array *invitations*.
 
 # EXIT STATUS
 

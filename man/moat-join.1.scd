@@ -16,160 +16,195 @@ moat-join - join a cluster as a member or client, or set up a tunnel
 
 # DESCRIPTION
 
-*moat join* uses a token from *moat-init*(1), *moat-invite*(1), *moat-hub*(8) or *moat-share*(1). The token decides whether this machine
-becomes a member or a client, or gets a tunnel. With *-*, the token is read from standard input, which keeps it out of the
-process list and the shell's history. Line breaks and quotation marks in a token are ignored.
+*moat join* uses a token from *moat-init*(1), *moat-invite*(1), *moat-hub*(8) or *moat-share*(1). The token determines
+whether this machine becomes a member or a client, or gets a tunnel. With *-*, the token is read from standard input,
+which keeps the token out of the process list and the shell's history. Line breaks and quotation marks in a token are
+ignored.
 
-The command generates its own keys, and sends only the public keys. The clock, the ports,
-the directories and the free disk space are checked before the token is used.
+*moat join* generates the private keys on this machine, and sends only the public keys. Before it uses the token, the
+command checks the clock, the ports, the directories and the free disk space.
 
-The CA's attendant (see *moat-invite*(1)) answers a cluster's token. If none is running, *moat join* says so and waits.
+To join a cluster, the command needs the cluster's _attendant_. The attendant is the process that signs certificates on
+the CA's machine, usually _moat-ca.service_ (see *moat-invite*(1)). If no attendant is running, *moat join* reports that
+and waits.
 
-The command can be repeated on the same machine, even with a used token.
+You can repeat *moat join* on the same machine, even if that machine has already used the token.
 
-Without a token, *moat join* starts the member, or else the tunnel, that has joined here. If an ordinary user has several stopped
-members, it lists a command for each.
+Without a token, *moat join* starts the member that was set up on this machine. If the machine has no member, the
+command starts the machine's tunnel. If a user other than root has several stopped members, *moat join* lists the
+command that starts each member.
 
 ## A member
 
-The new member starts as a learner, and becomes a voter when it has caught up. A standby stays a learner. So does
-the second member of a new cluster until the third has caught up, but the command does not wait for that.
+The new member starts as a learner, and becomes a voter when it has caught up. A member that was invited with
+*--standby* stays a learner. The second member of a new cluster stays a learner until the third member has caught up,
+but *moat join* does not wait for the third member.
 
-If the cluster cannot reach the new member's peer port for 30 seconds, it removes and revokes the member. Open the
-port, and repeat the command. If the token has expired meanwhile, use a new one.
+If the cluster cannot reach the new member's peer port for 30 seconds, the cluster removes the member and revokes its
+certificates. In that case, open the peer port, and repeat the command. If the token has expired meanwhile, use a new
+one.
 
-The server and its files are as in *moat-init*(1). If the directory holds an earlier member that the cluster no longer has, its data is
-renamed to _moat.old_.
+*moat join* runs the server and stores its files in the same way as *moat-init*(1). If the directory holds the data of a
+member that was removed from the cluster, the command renames that data to _moat.old_.
 
-A member also gets the user _NAME-admin_ with the role root, so that *moat ctl* works on its machine.
+Each member also gets the user _NAME-admin_ with the role root, so that *moat ctl* works on the member's machine.
 
 ## A client
 
-The command writes a client directory, _~/.config/moat_ or *MOAT_CLIENT_DIR* by default. It prints the settings for etcdctl and Patroni. A directory of
-another user or cluster is never overwritten.
+With a client's token, the command writes a _client directory_, which holds the endpoints, the certificate, the private
+key and the CA certificates. The default directory is _~/.config/moat_, or *MOAT_CLIENT_DIR* if that variable is set.
+The command also prints the settings for etcdctl and Patroni. It never overwrites the client directory of another user
+or cluster.
 
-Under systemd, the command enables a timer that renews the certificate. An ordinary user's timer runs only
-while that user is logged in, unless *loginctl enable-linger* is set. Without a timer, the command prints a line for
-*crontab*(5). Missing units are installed as in *moat-init*(1).
+Under systemd, the command enables a timer that renews the certificate. An ordinary user's timer runs only while that
+user is logged in, unless *loginctl enable-linger* is set. If the command cannot enable a timer, it prints a line for
+*crontab*(5) instead. If moat's systemd units are missing, the command installs them as *moat-init*(1) does.
 
 ## A client over SSH
 
-In a cluster from *moat init --ssh*, a client connects through the members' sshd. It gives up a member that is silent for 3 seconds.
-To follow replacements, commands renew a writable client directory after a member has failed, every minute while they run, and before
-*moat doctor* and *moat ctl endpoint*.
+In a cluster from *moat init --ssh*, a client connects through the members' sshd. If a member does not respond for 3
+seconds, the client stops using that member. To learn about replaced members, moat's commands renew the client
+directory, if they can write to it. They renew the directory after a member has failed, and once a minute while they
+run. *moat doctor* and *moat ctl endpoint* also renew the directory when they start.
 
-After a cluster has moved to port 22, run *moat join --ssh* on each enrolled client, before you close the client port.
-*moat join --ssh=false* returns to direct connections. Both commands change the setting only after a successful trial.
+After you have moved a cluster to port 22, run *moat join --ssh* on each existing client, before you close the client
+port. *moat join --ssh=false* makes the client connect directly again. Both commands test the new connection first, and
+change the setting only if the test succeeds.
 
-Programs such as etcdctl and Patroni need local ports from *--listen*. A port leads to all members, so one is enough.
-New connections avoid a member that has failed _/readyz_ for about 3 seconds; until then, a request can time out. An open connection stays with its member while that member's sshd responds.
-To reach one particular member, as Prometheus must, append its client address: *--listen 12381=10.0.0.1:2379*. The programs
-still need the client's certificate; *moat ctl env* prints their settings. As root, the command enables *moat-listen@*_ACCOUNT_, which
-serves one directory of that account. An ordinary user gets a user unit. Without systemd, the command stays in the foreground.
+Other programs, such as etcdctl and Patroni, connect through a local port that you open with *--listen*. One local port
+is enough, because each port forwards to all members. The programs still need the client's certificate, and
+*moat ctl env* prints their settings.
+
+When a member's _/readyz_ check has failed for about 3 seconds, new connections to the local port go to other members.
+During those seconds, a request can time out. An open connection stays with its member as long as that member's sshd
+responds. To reach one particular member, as Prometheus must, append the member's client address:
+*--listen 12381=10.0.0.1:2379*.
+
+If root runs *moat join --listen*, the command enables the service *moat-listen@*_ACCOUNT_, which forwards the ports of
+one client directory of that account. For any other user, the command enables a systemd user unit. Without systemd, the
+command stays in the foreground and forwards the ports itself.
 
 ## A tunnel
 
-The command verifies the hub's host key, enrols a new key, and starts *moat-tunnel@*_NAME_ (see *moat-tunnel*(1)).
-An ordinary user gets a user unit, with files in _~/.config/moat/tunnels_. Without systemd, or with *--dir*, the tunnel runs in the foreground.
+A tunnel keeps port forwards open to a _hub_, which is moat's SSH server (*moat-hub*(8)). With a hub's token, the
+command verifies the hub's host key, registers a new SSH key with the hub, and starts the service *moat-tunnel@*_NAME_
+(see *moat-tunnel*(1)). A user other than root gets a systemd user unit, with files in _~/.config/moat/tunnels_. Without
+systemd, or with *--dir*, the tunnel runs in the foreground.
 
-An enrolled device skips the enrolment, so a repeated command waits for an unreachable hub.
+If this machine has already joined the hub, a repeated command only starts the tunnel. If the hub is unreachable, the
+repeated command therefore waits for the hub.
 
-The enrolment uses the proxy in *HTTPS_PROXY*, unless the hub is on loopback or matches *NO_PROXY*. The proxy is stored as *ProxyURL*.
-An enrolled device reads both variables only with *--address*; a match in *NO_PROXY* then removes the stored proxy.
-A cluster's client that connects through a hub cannot use a proxy that needs a login.
+When it first joins a hub, the command connects through the proxy in *HTTPS_PROXY*, unless the hub's address is a
+loopback address or matches *NO_PROXY*. The command stores the proxy in the tunnel's setting *ProxyURL*. Later, the
+command reads the two variables only if you give *--address*. If that address matches *NO_PROXY*, the command removes
+the stored proxy. A cluster's client that connects through a hub cannot use a proxy that requires a login.
 
 ## Renewal
 
-*moat join --renew* fetches renewed certificates, new CAs and the current members' URLs into the default client
-directory, and into those that the account has written with *--dir*. *moat-pki*(1) gives the schedule. The key does not change.
+*moat join --renew* fetches renewed certificates, new CAs and the URLs of the current members. The command updates the
+default client directory, and each client directory that this account has created with *--dir*. The client's private key
+does not change. *moat-pki*(1) says when certificates are renewed.
 
 # OPTIONS
 
 *--dir* _DIR_
-	For a member, keep its files in _DIR_, and do not touch the system's service. For a client, write the
-	client directory to _DIR_. With *--renew*, renew only _DIR_.
+	For a member, keep its files in _DIR_, and do not change or start _moat.service_. For a client, write the client
+	directory to _DIR_. With *--renew*, renew only _DIR_.
 
 *--ssh-url* _URL_, *--ssh-id* _FILE_, *--ssh-hostkey* _KEY_
-	Connect to the members through SSH, for example *--ssh-url 'moat-peer@%h'*. A member's server and
-	*moat ctl* then do the same.
+	Connect to the members through SSH, for example *--ssh-url 'moat-peer@%h'*. If this machine joins as a member, its
+	server and *moat ctl* then also connect through SSH.
 
 *-w*, *--write-out* json
-	As in *moat-init*(1). *replaced_machine_id* names an earlier key, which stays valid until you revoke it.
+	Print one JSON object, as in *moat-init*(1). If the command has replaced an earlier key, *replaced_machine_id* has
+	that key's machine ID. The earlier key stays valid until you run *moat pki revoke --machine* with that ID.
 
 ## For a member
 
 *--address* _HOST_
-	As in *moat-init*(1), but the default is the host that
-	*moat invite --host* named, or else the address from which this machine reaches the cluster. A loopback
-	address is refused if the cluster has a member on another machine, unless *--ssh-url* is given.
+	The member's address, as in *moat-init*(1). The default is the host that *moat invite --host* named. If the
+	invitation names no host, the default is the address from which this machine reaches the cluster. If the cluster has
+	a member on another machine, a loopback address is refused, unless you give *--ssh-url*.
 
-	Another address moves an existing member, with its ID and data, and revokes its old issuer. The other voters must have
-	a quorum. A single voter needs the CA on its machine.
+	If the member already exists with a different address, the command moves the member to _HOST_. The member keeps its
+	ID and data. The member's old issuer (the intermediate CA for its old address) is revoked. During the move, the
+	other voters must have a quorum. If the member is the only voter, the CA must be on the member's machine.
 
 *--behind-nat*, *--ssh-port* _PORT_
 	As in *moat-init*(1).
 
 *--ssh*
-	Without a token, on any member: prepare or repair this machine's sshd, and publish its port and host key. Run it after either has changed.
-	Publishing needs a quorum and the CA's attendant.
+	Prepare or repair this member's sshd, and publish the sshd's port and host key in the cluster. Give this option
+	without a token. Run the command after the port or the host key has changed. Publishing requires a quorum and a
+	running attendant.
 
-	In a cluster without SSH, run it on each member to move the cluster to port 22. All members must run 0.5.0 or later.
-	They keep connecting directly until the last command has reached all of them through SSH, and the CA's machine has reached the last member.
-	No server is restarted. If the cluster has two voters, run the command last on the voter that does not have the CA.
+	To move a cluster that does not use SSH to port 22, run *moat join --ssh* on each member. All members must run moat
+	0.5.0 or later. The members keep connecting directly until two checks have passed: the last member must reach all
+	members through SSH, and the CA's machine must reach the last member through SSH. No server is restarted. If the
+	cluster has two voters, run the command last on the voter that does not have the CA.
 
 *--name* _NAME_
-	The member's name. The default is derived from the host name, with -2, -3 and so on if it is taken.
+	The member's name. The default is derived from the host name. If that name is already in use, the command
+	appends -2, -3 and so on.
 
 *--client-port* _PORT_, *--peer-port* _PORT_
-	The defaults are 2379 and 2380. If another member of the cluster uses them on this machine, the
-	defaults are 22379 and 22380, then 32379 and 32380, and so on. A port that any other program uses is an error.
+	The defaults are 2379 and 2380. If another member of the cluster uses those ports on this machine, the defaults are
+	22379 and 22380, then 32379 and 32380, and so on. If any other program uses one of the ports, the command fails.
 
 *--leader-priority* _N_
-	As in *moat-init*(1). A member that is replaced in its own directory keeps its priority by default.
+	As in *moat-init*(1). If the new member replaces an earlier member in the same directory, the default is the earlier
+	member's priority.
 
 ## For a client
 
 *--owner* _ACCOUNT_
-	As root, give the files to _ACCOUNT_. The default directory is then _.config/moat_ in its home directory.
+	As root, give the files to _ACCOUNT_. The default directory is then _.config/moat_ in that account's home directory.
 
 *--listen* [_ADDRESS_:]_PORT_[=_MEMBER_:_PORT_],...
-	In a cluster over SSH, forward these local ports to the members, or only to _MEMBER_. _ADDRESS_ is an IP address, by default loopback; programs can
-	verify another one only if *moat init --san* has named it. Without a token, add *--ssh*. An empty value closes the ports.
+	In a cluster over SSH, forward these local ports to the members, or only to _MEMBER_. _ADDRESS_ is the local IP
+	address to listen on, and the default is loopback. If you choose another address, programs can verify the members'
+	certificates only if *moat init --san* has named that address. To change the ports of an existing client, give
+	*--ssh* and no token. An empty value closes the ports.
 
 *--forward*
-	Serve the ports from an earlier *--listen* in the foreground, even while no member is reachable.
+	Stay in the foreground, and forward the ports that an earlier *--listen* has set. The ports stay open even while no
+	member is reachable.
 
 *--renew*
-	Renew instead of joining.
+	Renew the client directories instead of joining; see *Renewal* above.
 
 *--trust* _BUNDLE_
-	Approve the result of *--new-ca* or *--new-key* (*moat-pki*(1)) for this account's member and client directories.
-	_BUNDLE_ is the text that they print, a file, or *-*. Whoever created the bundle gains full access.
+	Make this account's member and client directories trust a new CA or a new recovery key. _BUNDLE_ is the text that
+	*moat pki recover --new-ca* or *moat pki seal --new-key* has printed, a file with that text, or *-* for standard
+	input. Whoever created the bundle gains full access, so check where it came from. See docs/howto/recovery.md.
 
 *--endpoints* _URLS_
-	With *--renew*, find the cluster at these comma-separated URLs, and store them in the client directories. A directory is changed only if a member of its cluster answers there.
+	With *--renew*, find the cluster at these comma-separated URLs, and store the URLs in the client directories. A
+	client directory is changed only if a member of that directory's cluster answers at one of the URLs.
 
 *--ssh-route* _WORD_
-	With *--renew*, first store the members' host keys from the word that a restore, or *moat join --ssh* on a member, has printed.
-	The cluster's CA has signed the word, and it is not secret.
+	With *--renew*, store the members' SSH host keys from _WORD_ before connecting. *moat init --restore* prints _WORD_,
+	and so does *moat join --ssh* on a member. _WORD_ is signed by the cluster's CA, and is not secret.
 
 *--follow*
-	With *--renew*, keep running, and renew whenever that is due.
+	With *--renew*, keep running, and renew the client directories whenever a renewal is due.
 
 ## For a tunnel
 
 *--address* _HOST_[:_PORT_]
-	Reach the hub at this address. The default port is the current one. An enrolled device or client needs no token, keeps its key, and changes its
-	route only after a successful login. On a member's machine, select the tunnel with *--name*.
+	Reach the hub at this address. Without _PORT_, the hub's port stays the same. A machine that has already joined the
+	hub needs no token, and keeps its key. The command stores the new address only after a successful login at that
+	address. If the machine also has a cluster member, select the tunnel with *--name*.
 
 *--to* [_HOST_:]_PORT_
-	The service to offer, for a token from *hub invite --listen*.
+	The service that this machine offers through the hub. Use this option with a token from *moat hub invite --listen*.
 
 *--listen* [_ADDRESS_:]_PORT_,...
-	The local port for each address that the token reaches. The default is the same port on loopback, plus 10000 if it is below 1024.
+	The local port for each remote address that the token gives access to. By default, the tunnel listens on loopback,
+	on the same port number as the remote address. If that number is below 1024, the tunnel adds 10000.
 
 *--name* _NAME_
-	The tunnel's local name, if the token's is taken.
+	The tunnel's name on this machine. Use this option if another tunnel already has the name in the token.
 
 # EXIT STATUS
 

@@ -10,13 +10,17 @@ moat-leave - take this machine out of its cluster
 
 # DESCRIPTION
 
-*moat leave* removes this machine's member, stops its services, deletes its keys, and renames its data and configuration
-to _FILE.old_. On a client, it deletes the client directory.
+On a member's machine, *moat leave* removes the member from the cluster, stops the member's services, and deletes its
+private keys. The command renames the member's data and configuration by appending _.old_ to their names. It never
+deletes a CA or a recovery key. In a cluster from *moat init --ssh*, the command also removes the account _moat-forward_
+and that account's files for sshd.
 
-In a cluster over SSH, it also removes the forwarding account and its files for sshd. It keeps a CA and a recovery key.
+On a client's machine, *moat leave* deletes the client directory, which holds the client's certificate, key and
+endpoints.
 
-On a copy of a machine, such as a cloned virtual machine, it clears only the copy, even with *--force*. It recognizes a copy
-because the member runs elsewhere, so start the original first.
+On a copy of a member's machine, such as a cloned virtual machine, *moat leave* cleans up only the copy. The original
+member stays in the cluster, even with *--force*. The command can recognize a copy only while the original member is
+running, so start the original first.
 
 # OPTIONS
 
@@ -24,11 +28,11 @@ because the member runs elsewhere, so start the original first.
 	Do not ask for confirmation.
 
 *--force*
-	Leave even if the cluster is unreachable, or would lose its quorum or CA. A stopped member also needs this option if the
-	machine no longer has the member's IP address.
+	Leave even if the cluster is unreachable, or if the cluster would lose its quorum or its CA. A stopped member also
+	needs this option if the machine no longer has the member's IP address.
 
 *--dir* _DIR_, *--name* _NAME_
-	Choose among several members on this machine.
+	If this machine has several members, select one by its directory or its name.
 
 *-w*, *--write-out* json
 	As in *moat-init*(1).

@@ -10,10 +10,13 @@ moat-pki - issue, renew and revoke TLS and SSH certificates
 
 # DESCRIPTION
 
-*moat pki* manages a certificate authority (CA) in one directory. The CA's key can certify any name, so
-keep its directory on a dedicated machine and back it up.
+*moat pki* manages a certificate authority (CA) in one directory. The CA's key can certify any name, so keep the CA
+directory on a dedicated machine, and back it up.
 
-Every command is safe to repeat, even if interrupted. Concurrent commands wait for each other.
+In a cluster from *moat init*, a process called the _attendant_ acts for the CA (see CLUSTERS). In such a cluster, a
+_machine_ is one key that *moat init* or *moat join* has enrolled.
+
+You can safely repeat every command, even after an interruption. Commands that run at the same time wait for each other.
 
 # OPTIONS
 
@@ -29,90 +32,104 @@ Every command is safe to repeat, even if interrupted. Concurrent commands wait f
 # COMMANDS
 
 *pki init* [*--key* _TYPE_] [*--life* _TIME_] [*--name* _TEXT_] [*--passphrase*] [*--permit* _HOST_,...]
-	Create a CA, valid for 3650d by default. _TYPE_ is *ecdsa-256* (default), *ecdsa-384*,
-	*ecdsa-521*, *ed25519*, or *rsa-2048* to *rsa-8192*. *--name* sets the common name, and
-	*--passphrase* encrypts the key. *--permit* adds name constraints that limit the CA to these
-	domains and networks. BoringSSL clients reject IP addresses below a permitted network.
+	Create a CA, valid for 3650d by default. _TYPE_ is *ecdsa-256* (default), *ecdsa-384*, *ecdsa-521*, *ed25519*, or
+	*rsa-2048* to *rsa-8192*. *--name* sets the common name, and *--passphrase* encrypts the key. *--permit* adds name
+	constraints that limit the CA to these domains and networks. If *--permit* lists a network, BoringSSL clients reject
+	this CA's certificates that contain an IP address.
 
-	*--ca* _FILE_ *--ca-key* _FILE_ import an existing CA, such as kubeadm's. An intermediate CA's file must
-	contain its whole chain, but ca.pem includes its issuers only with *--trust-issuers*.
-	Before distributing crl.pem, run *pki revoke --serial* for each certificate that
-	the imported CA had revoked.
+	*--ca* _FILE_ *--ca-key* _FILE_ import an existing CA, such as kubeadm's. If you import an intermediate CA, the file
+	must contain the CA's whole chain. moat adds the higher CAs of that chain to ca.pem only if you give
+	*--trust-issuers*. Before distributing crl.pem, run *pki revoke --serial* for each certificate that the imported CA
+	had revoked.
 
 *pki issue* _NAME_ *--profile* _PROFILE_ [*--host* _HOST_,...] [*--replace*]
-	Create a key and a certificate in issued/_NAME_. _NAME_ is the common name, which
-	*--client-cert-auth* uses as the user name. *--host* lists a server's names and addresses;
-	wildcards are allowed. Reissuing a valid certificate with different settings requires *--replace*.
-	The CA of a cluster publishes the certificate, and warns if it cannot; see COPIES OF THE CA.
+	Create a key and a certificate in issued/_NAME_. _NAME_ is the common name, which *--client-cert-auth* uses as the
+	user name. *--host* lists a server's names and addresses; wildcards are allowed. Reissuing a valid certificate with
+	different settings requires *--replace*. If the CA belongs to a cluster, the command also publishes the certificate
+	in the cluster, and warns if publishing fails; see COPIES OF THE CA.
 
 	The default profiles are *server* (client URLs), *peer* (peer and client URLs), *client*, *member*
 	(see MEMBERS) and *proxy* (etcd's grpc-proxy). etcd with *--client-cert-auth* needs a *peer* certificate
 	on its client URLs, because its JSON gateway also uses that certificate as a client.
 
 *pki list* [*--all*]
-	List machines and certificates with their expiry and state. *--all* includes the certificates in tokens, and replaced
-	certificates, which remain valid until they expire or are revoked.
+	List machines and certificates with their expiry and state. *--all* also lists the certificates in tokens, and
+	replaced certificates. A replaced certificate remains valid until it expires or is revoked.
 
 *pki inspect* _NAME_
 	Show a certificate, or a CA such as *tls-1*.
 
 *pki renew* _NAME_ ... | *--all* [*--before* _TIME_] [*--new-key*] [*--keep* _ID_]
-	Reissue certificates for the same hosts under their current profiles.
-	*--before* selects only certificates that expire within _TIME_. Servers warn 30 days before expiry. Unless *--new-key* is given, renewal keeps the private keys
-	and does not need their files.
+	Reissue certificates for the same hosts under their current profiles. *--before* selects only certificates that
+	expire within _TIME_. Servers warn 30 days before expiry. Unless *--new-key* is given, renewal keeps the private
+	keys and does not need the key files.
 
 *pki revoke* _NAME_ | *--machine* _ID_ | *--serial* _HEX_ [*--force*]
-	Revoke every TLS certificate of _NAME_ and cancel its open invitations, or revoke one machine or certificate.
-	The serial number of an enrolled certificate selects its whole machine.
-	A current member or your own machine needs *--force*. So does an unknown serial number, unless the CA was imported.
-	If you have several copies of the CA directory, see COPIES OF THE CA.
-	Without an attendant, copy crl.pem to each server's *--client-crl-file* and *--peer-crl-file*. moat
+	Revoke every TLS certificate of _NAME_, and cancel the unused invitations for _NAME_. *--machine* revokes one
+	machine, and *--serial* revokes one certificate. If that certificate belongs to an enrolled machine, *--serial*
+	revokes all certificates of the machine.
+
+	To revoke a current member or your own machine, give *--force*. A serial number that the CA does not know also
+	requires *--force*, unless the CA was imported. If you have several copies of the CA directory, see COPIES OF THE
+	CA. If the CA has no attendant, copy crl.pem to each server's *--client-crl-file* and *--peer-crl-file*. moat
 	reloads crl.pem within 10 seconds. etcd 3.7 needs crl.der instead.
 
 *pki attend* [*--copy-ssh-key*]
-	Run the attendant (see CLUSTERS) until SIGINT or SIGTERM.
-	It exits with 3 if another directory has taken over.
+	Run the attendant (see CLUSTERS) until SIGINT or SIGTERM. The command exits with status 3 if another copy of the CA
+	directory has become the cluster's CA, for example after *pki recover*.
 
-	moat-ca.service runs *--copy-ssh-key* as root before each start. If /etc/moat/moat.yaml has an *ssh-url*, that option copies the
-	SSH keys and known hosts that the member uses for its own address to /run/moat-ca. It runs no *Match exec* command.
-	The service also reads the system's ssh_config, and connects directly if SSH fails.
-	Restart the service after you change the key, or a known-hosts file that the account *moat-ca* cannot read.
+	Before each start, moat-ca.service runs the command with *--copy-ssh-key* as root. If /etc/moat/moat.yaml sets
+	*ssh-url*, that option copies SSH keys and known hosts to /run/moat-ca. The copied files are those that the member
+	would use to connect to its own address. The option runs no *Match exec* command from ssh_config. The service also
+	reads the system's ssh_config, and connects to the members directly if SSH fails. Restart the service after you
+	change the SSH key, or after you change a known-hosts file that the account *moat-ca* cannot read.
 
 *pki seal* *--recovery-key* _FILE_ [*--yes*] [*--new-key*]
-	Keep an encrypted copy of the CA in the cluster. Run it again after rotating a CA by hand.
-	*--new-key* replaces the recovery key.
+	Store an encrypted (_sealed_) copy of the CA in the cluster. Only the recovery key in _FILE_ decrypts that copy. Run
+	*pki seal* again after you rotate a CA by hand. *--new-key* replaces a lost or stolen recovery key; see
+	docs/howto/recovery.md.
 
 *pki recover* *--recovery-key* _FILE_ | *--new-ca* [*--ca-dir* _DIR_] [*--yes*] [*--force*]
-	Rebuild the lost CA on this member, even without a quorum. Here, *--dir* names the member's directory.
-	*--force* moves a CA whose attendant still runs. *--new-ca* creates a new CA and recovery key.
+	Rebuild a lost CA on this member from the sealed copy. The command works even without a quorum. For this command,
+	*--dir* names the member's directory. To move the CA to this member while the old CA's attendant is still running,
+	give *--force*. If the recovery key is lost too, *--new-ca* creates a new CA and a new recovery key; see
+	docs/howto/recovery.md.
 
 *pki names* [*--san* _NAME_] [*--remove* _NAME_]
-	List or change the DNS names and IP addresses that all members present to clients, such as a load balancer's.
-	Peer hosts are refused.
+	List or change the DNS names and IP addresses that all members present to clients, such as a load balancer's. The
+	command refuses a name that is the host of a member's peer URL.
 
 *pki crl*
-	Create a certificate revocation list (CRL). Every command that uses the CA's key replaces a CRL that is
-	incomplete or past half its lifetime.
+	Create a certificate revocation list (CRL). Every command that uses the CA's key also replaces the CRL if the CRL is
+	incomplete or more than half of its lifetime has passed.
 
 *pki rotate-ca --recovery-key* _FILE_ [*--grace* _7d_] [*--keep* _ID_] [*--force*] [*--yes*]
-	Replace a cluster's CAs, and cancel open tokens. Clients follow with *moat join --renew*. After the grace period, the attendant
-	drops the old CAs once all clients have confirmed, or with *--force*, which leaves the rest _locked-out_. *--status* lists
-	the unconfirmed clients. A client is also unconfirmed while a program is connected with its old certificate; *--status*
-	then gives the program's address (_connected\_from_ in JSON). For *--keep*, see CLUSTERS. Repeat the command to change these options.
-	Rotating within ten minutes may need *--again*.
+	Replace the CAs of a cluster from *moat init*, and cancel all unused tokens. Each client confirms the new CAs when
+	it runs *moat join --renew*. The attendant removes the old CAs when the grace period (*--grace*) is over and all
+	clients have confirmed. With *--force*, the attendant does not wait for the clients, and the unconfirmed clients get
+	the state _locked-out_. For *--keep*, see COPIES OF THE CA. To change these options during a rotation, repeat the
+	command.
+
+	*--status* lists the unconfirmed clients. A client also counts as unconfirmed while a program is connected with the
+	client's old certificate. *--status* then shows that program's address (_connected\_from_ in JSON).
+
+	To start another rotation within ten minutes of the previous one, you may need *--again*.
 
 *pki rotate-ca* [*--endpoints* _URL_,...] [*--status*] [*--members*] [*--again*]
-	Replace one CA by hand. Each call performs one step of docs/howto/manual-certificates.md, and prints which files to copy.
+	Replace one CA by hand. Each call performs one step of docs/howto/manual-certificates.md, and prints which files to
+	copy.
 
-	*--endpoints* lists the client and peer URLs of all servers, including etcd servers. Before a rotation
-	step, moat asks each server, without logging in, which CAs it trusts. *--status* only lists servers
-	unready for the next rotation step. The new CA signs only when all members trust it. moat cannot check clients, or certificates that an imported CA
-	issued elsewhere.
+	*--endpoints* lists the client and peer URLs of all servers, including etcd servers. Before a rotation step, moat
+	asks each server, without logging in, which CAs it trusts. With *--status*, the command changes nothing, and lists
+	the servers that are not ready for the next step. The new CA starts to sign certificates only when all members trust
+	the new CA. moat cannot check whether clients are ready. It also cannot check certificates that an imported CA
+	issued outside moat.
 
 	Once the new CA signs, the old CA key is needed only for revocation. A second rotation requires *--again*
 	while the new CA is under 30 days old.
 
-	*--members* rotates the members' CA instead, and requires every member's URLs.
+	*--members* rotates the CA that signs the members' issuers (see MEMBERS) instead. *--endpoints* must then list every
+	member's URLs.
 
 *pki verify* [*--noted* _HASH_]
 	Check that the log of issued certificates (_record_) is unmodified and matches the keys,
@@ -132,70 +149,97 @@ Every command is safe to repeat, even if interrupted. Concurrent commands wait f
 *moat server --pki* _DIR_ renews its own certificates. _DIR_ must contain the files issued with the
 profile *member*, have mode 0700, and belong to the server's user.
 
-Each member has an _issuer_: an intermediate CA, valid for 10 years and limited to the member's hosts and
-their subdomains. Each member signs its own 30-day certificates and renews them after 20 days, without
-restarting. Copy renewed issuers, server-cert.pem, crl.pem and members-crl.pem to the members.
+Each member has an _issuer_, which is an intermediate CA that can sign only for the member's hosts and their subdomains.
+An issuer is valid for 10 years. With its issuer, the member signs its own 30-day certificates, and renews them after 20
+days without a restart. If the CA has no attendant, copy the issuers, server-cert.pem, crl.pem and members-crl.pem to
+the members whenever you renew them.
 
-BoringSSL (Python's grpcio) and Java can reject issuers, so clients get server-cert.pem, which the CA signs for 825 days
-and renews yearly. Without a valid one, the member logs *tls.server_cert_missing* and uses its issuer.
+BoringSSL (which Python's grpcio uses) and Java can reject an issuer. A member therefore presents a different
+certificate, server-cert.pem, to clients. The CA itself signs server-cert.pem for 825 days, and renews it yearly. If a
+member has no valid server-cert.pem, the member logs *tls.server_cert_missing*, and presents a certificate from its
+issuer.
 
-*--pki* implies *--client-cert-auth*, unless both *--cert-file* and *--trusted-ca-file* are set. To identify users by password only, set
-*--client-cert-auth=false*.
+*--pki* implies *--client-cert-auth*, unless both *--cert-file* and *--trusted-ca-file* are set. To identify users by
+password only, set *--client-cert-auth=false*.
 
 By default, a server with *--pki* advertises port 2379 on the hosts in its issuer certificate, except the
-*--discovery-srv* domain. The server listens on those addresses in its issuer certificate that are local,
-or else on 0.0.0.0. If the issuer certificate names a loopback host, the server uses only that host.
+*--discovery-srv* domain. The server listens on each address in its issuer certificate that belongs to this machine. If
+there is no such address, the server listens on 0.0.0.0. If the issuer certificate names a loopback host, the server
+uses only that host.
 
-Clients accept a member's revoked intermediate CA until it expires (see SECURITY.md), so consider a
-shorter *life* for the profile *member*.
+Even after you revoke a member's issuer, clients accept that issuer until it expires (see SECURITY.md). To shorten that
+time, set a shorter *life* for the profile *member* in policy.yaml.
 
 # CLUSTERS
 
-The CA of a cluster that *moat init* created needs no files to be copied. Its _attendant_ connects to
-the cluster as the user *moat-ca*, opens no port, and does the following:
+In a cluster that *moat init* created, you do not copy certificates or CRLs to the machines. The attendant
+(*pki attend*, usually run by moat-ca.service) connects to the cluster as the user *moat-ca*, and opens no port. The
+attendant has these tasks:
 
 - It answers *moat join*, adds and promotes members, and deletes used and expired tokens. See *moat-invite*(1).
-- It renews the certificates that *moat init* and *moat join* gave to clients when they are 90 days old. They have the
-  profile *enrolled* and are valid for 825 days, unless policy.yaml defines that profile.
-- It renews its own certificate, even after it has expired. It renews the CRLs after 45 of their 90 days.
+- It renews the client certificates from *moat init* and *moat join* when the certificates are 90 days old. These
+  certificates have the profile *enrolled*. They are valid for 825 days, unless policy.yaml defines that profile
+  differently.
+- It renews its own certificate, even after that certificate has expired. It renews the CRLs, which are valid for 90
+  days, after 45 days.
 - It publishes certificates and CRLs below /\_moat/, and restores these keys if they are changed.
 
-*pki attend* must reach the members' client URLs, and waits for a cluster
-that is down. Several attendants can use one directory at the same time. The log goes to standard error, as JSON with
-*-w json*. Its events are *ca.attending*, *ca.invitation*, *ca.published*, *ca.failed*, *ca.recovered* and *ca.stopped*.
+*pki attend* must be able to reach the members' client URLs. If the cluster is down, the command waits. Several
+attendants can use one directory at the same time. The log goes to standard error, as JSON with *-w json*. The log's
+events are *ca.attending*, *ca.invitation*, *ca.published*, *ca.failed*, *ca.recovered* and *ca.stopped*.
 
-*pki revoke*, *pki crl* and *pki renew* publish their result themselves. If the cluster cannot be reached, they say so and
-exit with 1; the change is stored, and the next attendant publishes it. The attendant revokes a removed member and deletes
-_NAME_-admin once a majority of the other members confirms the removal. A member's issuer from *moat join* does not cover subdomains.
+*pki revoke*, *pki crl* and *pki renew* publish their changes in the cluster themselves. If these commands cannot reach
+the cluster, they report that and exit with status 1. The change is still stored in the CA directory, and an attendant
+publishes it later.
 
-If the directory belongs to another account, root accesses it with that account's rights.
+When a member is removed from the cluster, the attendant revokes the member's certificates and deletes the user
+_NAME_-admin. The attendant first waits until a majority of the other members confirms the removal.
+
+An issuer that a member got from *moat join* cannot sign for subdomains of the member's host.
+
+If root runs a command on a CA directory that belongs to another account, the command accesses the directory with that
+account's rights.
 
 # COPIES OF THE CA
 
-The cluster holds the CA's record. *pki issue*, *pki renew* and the attendant add each certificate to that record at once.
-If the cluster is unreachable, *pki issue* warns, and the next attendant or *pki crl* publishes the certificate.
-A copy of the CA directory catches up from that record, and keeps all of its certificates when it publishes.
-*pki revoke* _NAME_ in an older copy therefore also revokes the certificates that other copies have issued.
+The cluster holds a copy of the CA's _record_ (the log of issued and revoked certificates), and *pki issue*, *pki renew*
+and the attendant add each new certificate to it at once. If the cluster is unreachable, *pki issue* warns, and an
+attendant or *pki crl* publishes the certificate later. Each copy of the CA directory updates itself from the cluster's
+record, and keeps all certificates of that record when it publishes. *pki revoke* _NAME_ in an older copy therefore also
+revokes the certificates that other copies have issued.
 
-A machine that the CA finds only in the cluster is listed as _adopted_. A thief could have enrolled it, so a rotation renews it only with *--keep*.
-A copy does not list or renew what another copy has issued with *pki issue*.
+If a machine is known in the cluster but not in the CA directory, *pki list* shows the machine as _adopted_. Someone
+with a stolen CA key could have enrolled that machine. A rotation therefore renews an adopted machine only if *--keep*
+names the machine's ID. One copy of the CA directory does not list or renew the certificates that another copy has
+issued with *pki issue*.
 
-*pki revoke* with a name or serial number revokes what it knows, but exits with 1, if it cannot reach the cluster, or if the file
-*maybe-outdated* exists. *moat leave* and *moat invite --replace* then warn. A directory creates that file in these cases:
+A revocation by name or serial number may be incomplete if the cluster is unreachable, or if the CA directory contains
+the file *maybe-outdated*. *pki revoke* then revokes the certificates that it knows, but exits with status 1. In the
+same situations, *moat leave* and *moat invite --replace* print a warning. moat creates the file *maybe-outdated* in
+these cases:
 
-- The members use a newer revocation list.
-- /\_moat/authority/ was deleted while no attendant ran. Other copies inherit the file, unless they have a certificate that the first copy lacked.
+- The members use a newer revocation list than this CA directory has.
+- The keys below /\_moat/authority/ were deleted while no attendant was running. The first copy that notices the
+  deletion gets the file. Each other copy gets the file too, unless that copy has a certificate that the first copy
+  lacked.
 - The cluster was restored from a snapshot.
-- *pki recover* or a restore brings back a record in which one of the last two cases has happened since the last rotation.
+- *pki recover* or a restore has brought back a record that shows such a deletion or such a snapshot restore since the
+  last rotation of the CAs.
 
-Use the current directory, or rotate the CAs. Delete the file after a rotation, or if no other copy has issued certificates.
+If the file *maybe-outdated* exists, repeat the revocation in the current CA directory, or rotate the CAs. You may
+delete the file after a rotation, or if no other copy has issued certificates.
 
-No copy can know of the following certificates. Repeat the revocation in the copy that has issued them, or rotate the CAs.
+A copy of the CA directory cannot learn of the following certificates from the cluster. To revoke such a certificate,
+repeat the revocation in the copy that issued it, or rotate the CAs.
 
-- Certificates of other copies of a CA that belongs to no cluster, or that *pki seal* has not sealed. The output says so, and _scope_ is _directory_ in JSON.
-- Certificates that another copy has not published yet: after a warning of *pki issue*, after a command that has failed or was interrupted, or from *pki ssh*.
-- Certificates that release 0.4 has not published, or has dropped from the cluster's record, until the issuing copy publishes again.
-- Certificates that are newer than a restored backup, or than old values that a client has written back to /\_moat/.
+- Certificates from other copies, if the CA belongs to no cluster, or if *pki seal* has not sealed the CA. The output of
+  *pki revoke* then says so, and _scope_ is _directory_ in JSON.
+- Certificates that another copy has not published yet. This can happen if *pki issue* has warned, or if a command has
+  failed or was interrupted. It also applies to certificates from *pki ssh*.
+- Certificates that moat 0.4 did not publish, or dropped from the cluster's record. They stay unknown until the copy
+  that issued them publishes again.
+- Certificates that were issued after the backup from which the cluster was restored. Likewise, if a client has written
+  old values back to /\_moat/, the certificates that are newer than those values.
 - The certificate of another copy's attendant (*moat-ca*). That copy has the CA's key anyway.
 
 # SSH
@@ -204,9 +248,9 @@ No copy can know of the following certificates. Repeat the revocation in the cop
 CA's key; revoking needs no key. *list*, *inspect* and *verify* include SSH certificates.
 
 *pki ssh init*
-	Create the host and user CAs after *pki init*, and print the lines for known_hosts and sshd_config. Copy
-	ssh/user_ca.pub and ssh/revoked_keys to /etc/ssh first: sshd rejects all keys if revoked_keys
-	is missing.
+	Create the host and user CAs after *pki init*, and print the lines for known_hosts and sshd_config. Before you
+	change sshd_config, copy ssh/user_ca.pub and ssh/revoked_keys to /etc/ssh, because sshd rejects all keys if
+	revoked_keys is missing.
 
 *pki ssh host* _NAME_ *--host* _HOST_,... *--key* _FILE_ [*--valid* _TIME_] [*--out* _FILE_]
 	Sign a host's public key (Ed25519, ECDSA or RSA) for 365d by default. The certificate is written
@@ -219,8 +263,9 @@ CA's key; revoking needs no key. *list*, *inspect* and *verify* include SSH cert
 	*--no-user-rc* and *--no-x11-forwarding* restrict the certificate as in *ssh-keygen*(1).
 
 *pki ssh revoke* _NAME_
-	Revoke all certificates of a host or user. Copy ssh/revoked_keys to all servers and, after revoking a
-	host, to the clients' *RevokedHostKeys*. A cluster's CA first catches up from the cluster, if that answers.
+	Revoke all certificates of a host or user. Then copy ssh/revoked_keys to all SSH servers. If you have revoked a
+	host, also copy the file to the clients' *RevokedHostKeys*. If the CA belongs to a cluster that is reachable, the
+	command first updates the CA directory from the cluster's record.
 
 # FILES
 
@@ -246,7 +291,7 @@ crl.pem, crl.der
 	The CRL for servers.
 
 cluster, invitations/
-	The client URLs of the cluster that *moat init* created, and its invitations.
+	The client URLs of the cluster that *moat init* created, and the cluster's invitations.
 
 ca/
 	The CAs' keys and certificates: tls-1, members-1, ssh-host-1 and ssh-user-1.
@@ -281,4 +326,5 @@ moat pki ssh user ann --principal deploy --key ~/.ssh/id_ed25519.pub
 
 # SEE ALSO
 
-*moat*(1), *moat-init*(1), *moat-invite*(1), docs/howto/certificates.md, docs/howto/manual-certificates.md
+*moat*(1), *moat-init*(1), *moat-invite*(1), docs/howto/certificates.md, docs/howto/manual-certificates.md,
+docs/howto/recovery.md

@@ -10,9 +10,10 @@ moat-verify - compare the keys of two running servers
 
 # DESCRIPTION
 
-*moat verify* compares two moat or etcd servers at revision _N_, by default the lower of their
-current revisions. If the servers' history hashes differ, *moat verify* compares the keys and prints the
-first differing key. Compacting only one server changes its history hash, but not its keys.
+*moat verify* compares two moat or etcd servers at revision _N_. The default revision is the lower of the two servers'
+current revisions. The command first compares the hashes of the servers' key histories. If the hashes differ, the
+command compares the keys, and prints the first key that differs. The hashes can differ although the keys are equal, for
+example if only one server was compacted.
 
 # OPTIONS
 
@@ -23,8 +24,8 @@ first differing key. Compacting only one server changes its history hash, but no
 	Connect to *--against* through SSH, as in *moat-ctl*(1).
 
 *--user*, *--cacert*, *--cert*, *--key*
-	Credentials and TLS files for *--endpoint* (default: 127.0.0.1:2379). The client directory supplies
-	the defaults for *--endpoint* and its TLS files, as in *moat-ctl*(1).
+	Credentials and TLS files for *--endpoint* (default: 127.0.0.1:2379). If you have a client directory from
+	*moat-join*(1), the defaults for *--endpoint* and its TLS files come from that directory, as in *moat-ctl*(1).
 
 # EXIT STATUS
 
