@@ -15,7 +15,7 @@ static void print_member(const struct pb_level_member *m)
     }
     printf("  supports level %" PRIu64, m->supported_level);
     if (m->release.n > 0)
-        printf(" (moat %.*s)", (int)m->release.n, (const char *)m->release.p);
+        printf(" (moat %.*s or later)", (int)m->release.n, (const char *)m->release.p);
     printf("\n");
 }
 

@@ -82,7 +82,8 @@ def raised(scratch):
     install(cluster, second, MOAT)
     wait_until_connected(first)
     shown = ctl(MOAT, "--endpoints", first.url, "level")
-    has(shown, "Feature level 3: moat 0.2 and later", "m3  supports level 3", "level 4: login tokens")
+    has(shown, "Feature level 3: moat 0.2 and later", "level 4: login tokens",
+        "m3  supports level 3 (moat 0.2 or later)")
     has(refused_raise(first), "member m3 (", "supports only level 3")
     third.stop()
     wait_for(lambda: "m3  not connected" in ctl(MOAT, "--endpoints", first.url, "level"), 30, "m3 to be gone")
