@@ -6,8 +6,9 @@ moat-access.yaml - users, rights, limits and tests for moat access
 
 # DESCRIPTION
 
-An access file states who can reach what in one cluster. Keep it in version control; it holds no passwords. Servers
-do not read it: *moat-access*(1) tests it, and turns it into etcd's users and roles.
+An access file lists the users of one cluster, with their rights and limits. The file holds no passwords, so you can
+keep it in version control. Servers do not read the file. Instead, *moat-access*(1) tests the file, and creates etcd
+users and roles from it.
 
 ```
 users:
@@ -21,8 +22,10 @@ tests:
   - {only: [root, patroni], can: 'write /service/*'}
 ```
 
-A user has only the rights that its entry lists. There are no roles, denials or conditions. The one exception is a user
-from *moat-invite*(1), who keeps the right to read its own public certificate, the key /\_moat/cert/_NAME_. Tests ignore that right.
+A user has only the rights that its entry lists. The file format has no roles, denials or conditions.
+
+A user that *moat-invite*(1) created has one additional right: it may read its own public certificate, which is in the
+key /\_moat/cert/_NAME_. Tests ignore that right.
 
 # SECTIONS
 
@@ -34,13 +37,14 @@ from *moat-invite*(1), who keeps the right to read its own public certificate, t
 	The default limits, and whether limits are enforced (see LIMITS).
 
 *tenants*
-	If *true*, users are separated as docs/reference/tenants.md describes.
+	If *true*, moat isolates users that do not trust each other, as docs/reference/tenants.md describes.
 
 *audit*
 	If *true*, the changes of all callers, including root, go to the audit log.
 
 *hub*
-	The sections of the hub's policy (*moat-hub*(8), POLICY): *grants*, *owners*, *publish*, *pool*, *reserve* and *limits*.
+	The sections of the policy of moat's SSH server, the hub (*moat-hub*(8), POLICY): *grants*, *owners*, *publish*,
+	*pool*, *reserve* and *limits*.
 
 *tests*
 	A list of statements that must be true of the rights (see TESTS).
@@ -84,8 +88,9 @@ A pattern is one key, or a prefix followed by \*. Put patterns in single quotes.
 '\*'
 	All keys.
 
-A \* anywhere else is an error. A pattern that looks like another notation, such as '/app/.\*' or '/a, /b', gets a warning,
-and is an error in a question. The following forms are exact for any keys, and have no wildcard:
+A \* anywhere but at the end of a pattern is an error. A pattern that looks like another notation, such as '/app/.\*' or
+'/a, /b', causes a warning. In a test's question (see TESTS), such a pattern is an error. The following exact forms have
+no wildcard, and can express any key:
 
 {key: _KEY_}
 	Only this key.
@@ -96,7 +101,8 @@ and is an error in a question. The following forms are exact for any keys, and h
 {from: _KEY_, to: _KEY_}
 	The keys from the first up to, but not including, the second, in byte order. Without *to*, the range has no end.
 
-A final star in a prefix or a bound is an error, or in double quotes a literal star with a warning. Use *hex* to avoid both.
+In these forms, a \* at the end of a prefix, *from* or *to* is an error. If the value is in double quotes, the \* is a
+literal character, and causes a warning. To avoid both the error and the warning, use *hex* (see below).
 
 A _KEY_ in these forms, or a user name, may be written in double quotes with YAML's escapes, as in "a\\tb". For bytes
 that are not valid UTF-8, write {hex: '6162ff'}.
@@ -119,7 +125,7 @@ Only moat enforces limits.
 	The total size of the keys and values in the ranges that the user may write.
 
 *keys*
-	The number of keys in these ranges.
+	The number of keys in the ranges that the user may write.
 
 *writes*, *reads*
 	Requests per second, on each member.
@@ -128,7 +134,7 @@ Only moat enforces limits.
 	Bytes written per second, on each member.
 
 *watches*, *connections*
-	The number that are open at once, on each member.
+	The number of watches or connections that the user has open at once, on each member.
 
 *leases*
 	The number of leases that the user holds.
@@ -152,16 +158,16 @@ An SSH entry lets one key forward ports in one account of the SSH server. *moat 
 
 *key*
 	The user's public key, or the path of its file, relative to the access file. Required. The key is in OpenSSH's format or in
-	that of RFC 4716. A private key, a certificate, key options, a second key in the file, and a key that another user also has are
-	errors.
+	that of RFC 4716. moat rejects a private key, a certificate, a key with options, a file with more than one key, and
+	a key that another user also has.
 
 *reach*
-	The addresses that the key may connect to, with *ssh -L*, *-W*, *-J* or *-D*. The key reaches a service at such an
-	address, or the tunnel of a key that may listen on it.
+	The addresses that the key may connect to, with *ssh -L*, *-W*, *-J* or *-D*. At such an address, the key can
+	connect to an ordinary service, or to the tunnel of another key that may listen on the address.
 
 *listen*
-	The addresses that the key may listen on, with *ssh -R*. The host must be localhost, and *hub.reserve* takes precedence.
-	On the hub, a key can also connect to its own tunnels.
+	The addresses that the key may listen on, with *ssh -R*. The host must be localhost. A key can never listen on an
+	address that *hub.reserve* lists. On the hub, a key can also connect to its own tunnels.
 
 A key can have 1,000 addresses in each list. An address has one of these forms:
 
@@ -180,15 +186,18 @@ unix:_PATH_
 	A Unix socket, only on the hub. A \* in the path does not match a slash.
 
 _ACCOUNT_/_ADDRESS_
-	The tunnel endpoint of one account, only for *reach* and only on the hub.
+	The address on which a remote forward of _ACCOUNT_ listens (a tunnel endpoint). This form works only for *reach*,
+	and only on the hub.
 
-Tests about SSH ask the hub's own decision code about the generated files, and cover every address that a wildcard matches. They
-assume that each owner shares its tunnels as far as *hub.owners* allows. If a question and a rule have different wildcards inside a
-host or path, the test may be refused as undecidable; it is never guessed.
+To evaluate a test about SSH, moat applies the hub's own authorization code to the files that *moat access ssh* would
+write. The test covers every address that a wildcard matches. It assumes that each tunnel's owner shares the tunnel with
+every key that *hub.owners* allows. If a question and a rule have different wildcards inside a host or path, moat may be
+unable to evaluate the test. moat then refuses the test, and never guesses the result.
 
 # TESTS
 
-Each test is decided for every possible key, not for samples.
+moat evaluates each test for every possible key, not only for samples. A _QUESTION_ names a right, such as 'write
+/app/\*'.
 
 {user: _USER_, can: _QUESTION_}
 	The user has the right for every key of the pattern.
@@ -199,21 +208,23 @@ Each test is decided for every possible key, not for samples.
 {only: [_USER_, ...], can: _QUESTION_}
 	No other user has the right for any key of the pattern. Users with *may: [root]* must be listed too. A certificate
 	whose name is not a user has none of these rights. The test does not require that the listed users have the right.
-	It counts only the users in the file, so not moat-ca or another user that *apply* always keeps (*moat-access*(1)).
+	The test considers only the users in the file. It ignores unlisted users, such as moat-ca, that *apply* always keeps
+	(*moat-access*(1)).
 
 {fits: _SIZE_, retention: _TIME_}
 	The users cannot fill the quota _SIZE_ (the server's *--quota-backend-bytes*) if the history is compacted after _TIME_
-	(*--auto-compaction-retention*). The test adds up *bytes*, and *write-bytes* times _TIME_, for all users that can write.
-	It fails if such a user lacks one of the two limits, or if the user's limits are not enforced. Without *retention*, it fails
-	because nothing compacts. Users with *may: [root]* count only with their own limits.
+	(*--auto-compaction-retention*). For each user that can write, the test counts the limit *bytes*, plus the limit
+	*write-bytes* multiplied by _TIME_. The test fails if such a user lacks one of the two limits, or if the user's
+	limits are not enforced. Without *retention*, the test fails, because the history would never be compacted. A user
+	with *may: [root]* is counted only if its own entry sets limits.
 
 	Every user can grant leases, even without a permission. The test therefore adds 80 bytes and the length of the user's name
 	for each lease that *leases* allows. If a user lacks that limit, the test adds the cluster's maximum of one million leases.
-	It fails if a user that cannot write has neither an enforced *leases* nor an enforced *write-bytes* limit.
+	The test fails if a user that cannot write has neither an enforced *leases* nor an enforced *write-bytes* limit.
 
-	Release 0.4.0 did not count leases, so a file that passed there may fail, and *apply* then changes nothing. To make it pass, add
-	*leases:* _N_ under *limits.default*, with _N_ above every user's leases in *moat ctl limits*. To apply the file without a
-	new limit, remove the *fits* test.
+	Release 0.4.0 did not count leases, so a *fits* test that passed with that release may now fail. *apply* then
+	changes nothing. To make the test pass, add *leases:* _N_ under *limits.default*. Choose an _N_ above the number of
+	leases that *moat ctl limits* shows for any user. To apply the file without a new limit, remove the *fits* test.
 
 	The sum does not include the database's overhead, and assumes that a user writes through one member at a time.
 	Choose a _SIZE_ below the real quota.
@@ -225,15 +236,16 @@ Each test is decided for every possible key, not for samples.
 - 'reach _ADDRESS_' or 'listen _ADDRESS_' (see SSH)
 - {read: _PATTERN_} or {write: _PATTERN_}, which accept the exact forms of patterns
 
-A key or prefix with a space or a star goes in double quotes, as in 'read "my dir/"\*'. A counterexample can be pasted
-in this form.
+A key or prefix with a space or a star goes in double quotes, as in 'read "my dir/"\*'. You can paste the example key
+from a failed test's message into a question in this form.
 
-A snapshot contains every key. A user with *may: [snapshot]* therefore fails *cannot* and *only* tests about reading, but
-passes a *can* test only with *read* or *write*.
+A snapshot contains every key. A user with *may: [snapshot]* therefore fails *cannot* and *only* tests about reading.
+However, that user passes a *can* test about reading only if its *read* or *write* list gives the right.
 
 # YAML
 
-One value may stand in place of a list, and a list may contain lists. Anchors, aliases and merge keys share rights between users:
+You can write a single value instead of a list, and a list may contain lists. Anchors, aliases and merge keys share
+rights between users:
 
 ```
 users:
@@ -243,8 +255,9 @@ users:
   web3: {<<: *web, audit: true}
 ```
 
-A key next to *<<* replaces the merged key; it does not add to it. If two merged mappings have the same key, the first
-wins, with a warning. A user name such as *no* or *123* is always a string.
+If a mapping has a YAML key that *<<* also supplies, the mapping's own value replaces the merged value. The two values
+are not combined. If two merged mappings have the same key, moat uses the first one and prints a warning. A user name
+such as *no* or *123* is always a string.
 
 The file may be UTF-8 or UTF-16, with any line endings. The following are errors, reported with line and column:
 

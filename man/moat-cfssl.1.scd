@@ -13,7 +13,8 @@ moat-cfssl - create keys and certificates with cfssl's commands
 
 *moat cfssl* and *moat cfssljson* accept cfssl 1.6.5's command lines and files. *cfssl* prints JSON, and
 *cfssljson -bare* _NAME_ writes that output atomically to _NAME_.pem, _NAME_-key.pem, _NAME_.csr and
-_NAME_-bundle.pem. Key files get mode 0600, but a replaced file with mode 0640 keeps that mode.
+_NAME_-bundle.pem. Key files get mode 0600, but if *cfssljson* replaces a key file that has mode 0640, the file keeps
+that mode.
 
 ```
 cfssl gencert -initca ca-csr.json | cfssljson -bare ca
@@ -21,9 +22,9 @@ cfssl gencert -ca=ca.pem -ca-key=ca-key.pem node-csr.json | cfssljson -bare node
 ```
 
 The file name *-* means standard input, and *env:*_NAME_ reads a key or certificate from an environment
-variable. *CFSSL_CA_PK_PASSWORD* supplies a key's passphrase. Flags take one or two dashes, may appear
-anywhere, and are ignored if empty. *-loglevel* 2 prints only warnings and errors, 3 only errors, and 4
-nothing.
+variable. *CFSSL_CA_PK_PASSWORD* supplies a key's passphrase. Flags begin with one or two dashes, and may appear
+anywhere on the command line. A flag with an empty value is ignored. *-loglevel* 2 prints only warnings and errors, 3
+only errors, and 4 nothing.
 
 # COMMANDS
 
@@ -38,7 +39,7 @@ nothing.
 	Renew the CA certificate with the same lifetime. Issued certificates remain valid.
 
 *genkey* [*-initca*] _CSRJSON_
-	Create a key and a certificate signing request (CSR), or a CA.
+	Create a key and a certificate signing request (CSR). With *-initca*, create a CA.
 
 *gencsr* *-key* _FILE_ _CSRJSON_|*-cert* _FILE_
 	Create a CSR for an existing key.
@@ -51,20 +52,20 @@ nothing.
 	Create a self-signed test certificate, valid for three months.
 
 *bundle* *-cert* _FILE_ [*-ca-bundle* _FILE_] [*-int-bundle* _FILE_] [*-key* _FILE_] [*-flavor* _FLAVOR_]
-	Verify a certificate and print its chain. *bundle* reads root CAs from *-ca-bundle*, *SSL_CERT_FILE* or
-	the system, and intermediates from *-int-bundle*, then *-cert*. The flavor *optimal* selects the shortest
-	chain, *ubiquitous* (default) prefers widely supported algorithms, and *force* keeps the given chain and
+	Verify a certificate and print its chain. *bundle* reads the root CAs from *-ca-bundle*, *SSL_CERT_FILE* or the
+	system. It looks for intermediate CAs first in *-int-bundle*, and then in *-cert*. The flavor *optimal* selects the
+	shortest chain, *ubiquitous* (default) prefers widely supported algorithms, and *force* keeps the given chain and
 	checks only signatures. *bundle -key* also verifies and prints the private key.
 
 *serve* *-ca* _FILE_ *-ca-key* _FILE_ *-config* _FILE_ [*-address* _ADDRESS_] [*-port* _PORT_]
 	Run a signing server (default: 127.0.0.1:8888) with routes under /api/v1/cfssl/. *-disable* turns routes
-	off. Signing requests must be authenticated with the profile's *auth_key*. A repeated signing request
-	returns the same certificate for the first two thirds of its lifetime. With *-ca-bundle* and
-	*-int-bundle*, *authsign* also returns the chain if the request sets *"bundle": true*.
+	off. Signing requests must be authenticated with the profile's *auth_key*. If a client repeats a signing request
+	during the first two thirds of the certificate's lifetime, the server returns the same certificate. With
+	*-ca-bundle* and *-int-bundle*, the route *authsign* also returns the chain if the request sets *"bundle": true*.
 
 	*-tls-cert* and *-tls-key* enable TLS, and *-min-tls-version* 1.3 rejects TLS 1.2.
-	*-mutual-tls-ca* requires client certificates; removing a CA from that file disconnects its
-	clients. *-mutual-tls-cn* _REGEX_ restricts the clients' common names.
+	*-mutual-tls-ca* requires client certificates. If you remove a CA from that file, the server disconnects the clients
+	with certificates from that CA. *-mutual-tls-cn* _REGEX_ restricts the clients' common names.
 
 *info* *-remote* _URL_ [*-label* _NAME_]
 	Print a signing server's CA and profile.
@@ -75,8 +76,8 @@ nothing.
 *gencrl* _SERIALS_ _CERT_ _KEY_ [_SECONDS_]
 	Print a revocation list as base64 DER, valid for a week by default. _SERIALS_ has one number
 	per line. A serial number is decimal unless it begins with *serial=* or *0x*, or contains colons or
-	letters. *gencrl* rejects an all-digit serial number as ambiguous if _SERIALS_ has an equally long,
-	unprefixed hexadecimal one.
+	letters. If _SERIALS_ contains a hexadecimal number without a prefix, *gencrl* rejects any number of the same length
+	that has only digits, because that number could be decimal or hexadecimal.
 
 *print-defaults* *config*|*csr*
 	Print an example file.
@@ -112,8 +113,8 @@ ignored.
 Profiles also accept *backdate* (default: five minutes), *not_before*, *not_after*, *ocsp_url*,
 *crl_url*, *issuer_urls*, *ocsp_no_check*, *ca_constraint* (*is_ca*, *max_path_len*,
 *max_path_len_zero*), *name_whitelist* and *policies*. *name_whitelist* is a regular expression that all
-names except IP addresses must match. It matches bytes, and lacks \\b, \\p, \\x, \\D, named groups, and flags other than a
-leading (?i). *policies* lists certificate policies:
+names except IP addresses must match. The expression is matched against bytes, and does not support \\b, \\p, \\x, \\D,
+named groups, and flags other than a leading (?i). *policies* lists certificate policies:
 
 ```
 "policies": [{"id": "2.23.140.1.2.1", "qualifiers":
@@ -129,10 +130,10 @@ With *-remote* _URL_,..., or a profile that names a remote, *gencert* and *sign*
 servers in order.
 
 Client and server configurations define a shared hexadecimal key at the top level:
-*"auth_keys": {"k": {"type": "standard", "key": "file:/etc/k"}}*. The server's profile sets
-*"auth_key": "k"*, and *prev_auth_key* during key rotation. The client's profile sets
-*"auth_remote": {"remote": "r", "auth_key": "k"}*, with the URL of _r_ in *remotes*.
-*-tls-remote-ca*, *-mutual-tls-client-cert* and *-mutual-tls-client-key* configure the client's TLS.
+*"auth_keys": {"k": {"type": "standard", "key": "file:/etc/k"}}*. The server's profile sets *"auth_key": "k"*. While you
+rotate the key, *prev_auth_key* in that profile names the previous key. The client's profile sets *"auth_remote":
+{"remote": "r", "auth_key": "k"}*, with the URL of _r_ in *remotes*. *-tls-remote-ca*, *-mutual-tls-client-cert* and
+*-mutual-tls-client-key* configure the client's TLS.
 
 # DIFFERENCES FROM CFSSL
 
@@ -143,9 +144,9 @@ Client and server configurations define a shared hexadecimal key at the top leve
   *ClientProvidesSerialNumbers*.
 - moat rejects DER, PKCS #7 and PKCS #12 certificates.
 - *serve* has only the routes *info*, *authsign* and *health*, not *sign* or *newcert*.
-- A missing *-ca* or *-ca-key* gives exit status 1, not 0.
+- If *-ca* or *-ca-key* is missing, moat exits with status 1, where cfssl exits with 0.
 - Serial numbers have 128 bits. Extensions and key usages may be ordered differently.
-- Host names are trimmed, and empty ones are skipped.
+- moat removes spaces around host names, and skips empty host names.
 - Ed25519 keys are written with the standard label *PRIVATE KEY*. moat also reads cfssl's PEM label.
 - A CA's *pathlen* never exceeds the requested value.
 - *selfsign* adds _HOSTNAME_ to the hosts, and applies *max_path_len*.
@@ -156,7 +157,8 @@ Client and server configurations define a shared hexadecimal key at the top leve
   checking *name_whitelist*.
 - *bundle* does not download missing issuers.
 - *certinfo -csr* prints only the subject and hosts, with URIs as strings.
-- *serve* requires TLS 1.2 or later. Clients that fail *-mutual-tls-cn* get disconnected, not status 403.
+- *serve* requires TLS 1.2 or later. If a client's common name does not match *-mutual-tls-cn*, moat closes the
+  connection, where cfssl returns status 403.
 
 # SEE ALSO
 

@@ -14,8 +14,8 @@ With *ETCDCTL\_API=2*, *moat ctl* has the commands, output and exit codes of etc
 A v2-only command or option, such as *ls* or *get --quorum*, also selects v2 mode. The v2 and v3 APIs have
 separate keys, users and roles.
 
-The client fetches the members' URLs and tries them in order. The client never retries a
-write that a server may have received. An endpoint without a scheme uses https if TLS files are given.
+The client fetches the members' URLs from the cluster, and tries these URLs in order. The client never retries a write
+that a server may have received. An endpoint without a scheme uses https if TLS files are given.
 
 # COMMANDS
 
@@ -36,18 +36,18 @@ write that a server may have received. An endpoint without a scheme uses https i
 	*updatedir* sets a directory's TTL.
 
 *rm*, *rmdir* <key>
-	Remove a key or, with *rmdir*, also an empty directory. *rm* accepts *--dir* and *--recursive*, and
-	performs a compare-and-delete with *--with-value* or *--with-index*.
+	Remove a key. *rmdir* also removes an empty directory. *rm* accepts *--dir* and *--recursive*, and performs a
+	compare-and-delete with *--with-value* or *--with-index*.
 
 *watch* <key> [*--forever*] [*--recursive*] [*--after-index* index]
-	Print the next change, or every change with *--forever* (*-f*).
+	Print the key's next change, or every change with *--forever* (*-f*).
 
 *exec-watch* <key> [*--recursive*] [*--after-index* index] -- <command>
 	Start the command for each change, without waiting for it. *exec-watch* gives the command the variables
 	*ETCD\_WATCH\_ACTION*, *ETCD\_WATCH\_KEY*, *ETCD\_WATCH\_VALUE* and *ETCD\_WATCH\_MODIFIED\_INDEX*.
 
 *cluster-health* [*--forever*]
-	Check each member's health, once or every 10 seconds.
+	Check each member's health once, or with *--forever* every 10 seconds.
 
 *member list*, *member add* <name> <peerURL>, *member remove* <ID>, *member update* <ID> <peerURLs>
 	List or change the members.
@@ -62,7 +62,7 @@ write that a server may have received. An endpoint without a scheme uses https i
 	user in *--username*.
 
 *user add* <user>[:<password>], *user passwd*, *user get*, *user remove* <user>, *user list*
-	Manage users. A missing password is read from the terminal or standard input.
+	Manage users. If the command line has no password, the password is read from the terminal or standard input.
 
 *user grant*, *user revoke* <user> *--roles* <role>,...
 	Grant or revoke roles.
@@ -78,9 +78,9 @@ write that a server may have received. An endpoint without a scheme uses https i
 
 # OPTIONS
 
-Global options go before the command or, where unambiguous, after it. The
-endpoint, TLS, discovery, user name and SSH options also have environment variables, such as
-*ETCDCTL\_CA\_FILE*; an option overrides its variable.
+Global options go before the command or, if their meaning is unambiguous there, after the command. The endpoint, TLS,
+discovery, user name and SSH options also have environment variables, such as *ETCDCTL\_CA\_FILE*; an option overrides
+its variable.
 
 *--endpoints*, *--endpoint*, *--peers*, *-C*
 	Comma-separated server URLs (default: http://127.0.0.1:2379,http://127.0.0.1:4001).
@@ -99,13 +99,14 @@ endpoint, TLS, discovery, user name and SSH options also have environment variab
 	Connect through SSH, as in *moat-ctl*(1).
 
 *--no-sync*
-	Use only the given endpoints, such as proxies.
+	Use only the given endpoints, and do not fetch the members' URLs. Use this option with a proxy.
 
 *--output* (*-o*)
 	The output format: simple, extended or json.
 
 *--timeout*, *--total-timeout*
-	The timeouts for a response to begin (default: 2s), and for a whole command except watches (5s).
+	*--timeout* limits the wait for the start of a response (default: 2s). *--total-timeout* limits the duration of a
+	whole command, except a watch (default: 5s).
 
 *--debug*
 	Print a curl command for each request. Unless the program is named *etcdctl*, *--debug* reports whether
@@ -116,9 +117,13 @@ endpoint, TLS, discovery, user name and SSH options also have environment variab
 
 # EXIT STATUS
 
-1 for an invalid command line, or a failed member, user, role or backup command. 2 if the first connection
-fails. 3 for an unknown command. 4 if a key request fails, or *cluster-health* cannot list the members.
-5 if a member is unhealthy.
+The exit status shows the kind of failure:
+
+- 1: The command line is invalid, or a member, user, role or backup command failed.
+- 2: The first connection failed.
+- 3: The command is unknown.
+- 4: A request for a key failed, or *cluster-health* could not list the members.
+- 5: A member is unhealthy.
 
 # SEE ALSO
 

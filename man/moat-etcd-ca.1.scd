@@ -22,17 +22,17 @@ first remove _NAME_.host.crt. For renewal and revocation, use *moat-pki*(1).
 	Create a host's key and certificate request. *--ip* defaults to 127.0.0.1.
 
 *sign* _NAME_ [*--years* _N_]
-	Issue a server and client certificate that expires no later than the CA.
+	Issue one certificate for both server and client use. The certificate expires no later than the CA.
 
 *chain* _NAME_
 	Print the host and CA certificates.
 
 *export* [_NAME_] [*--insecure*]
-	Print a tar archive with the host's or CA's certificate and key. *--insecure* decrypts
-	the key.
+	Print a tar archive with the certificate and key of the host _NAME_, or of the CA if you omit _NAME_. *--insecure*
+	decrypts the key.
 
 *status*
-	Print when each certificate expires, with WARN in its last 90 days.
+	Print when each certificate expires. A certificate that expires within 90 days is marked WARN.
 
 # OPTIONS
 

@@ -15,11 +15,12 @@ moat-gateway - forward TCP connections to cluster members
 	half-closes unchanged. TLS runs between client and member, so the members' certificates must be valid for
 	the gateway's name. The gateway does not check membership or leadership, and logs to standard error.
 
-If connecting to an endpoint fails or takes 5 seconds, the gateway deactivates it and tries the next.
+If connecting to an endpoint fails or takes 5 seconds, the gateway tries the next endpoint. The failed endpoint is
+_deactivated_: it gets no new connections until *--retry-delay* has passed.
 
-The gateway rejects or deactivates endpoints that lead back to itself. To detect loops, the gateway sends
-a plaintext *GET /version?moat-gateway=*_NUMBER_ to any endpoint that sent no data on 64 consecutive
-connections. A TLS member may log loop and health checks as failed handshakes.
+The gateway rejects or deactivates endpoints that lead back to the gateway itself. To detect loops, the gateway sends a
+plaintext *GET /version?moat-gateway=*_NUMBER_ to any endpoint that sent no data on 64 consecutive connections. A member
+that uses TLS may log the gateway's loop checks and health checks as failed handshakes.
 
 # OPTIONS
 
@@ -41,10 +42,12 @@ connections. A TLS member may log loop and health checks as failed handshakes.
 	Do not verify discovered endpoints' certificates, and also read the \_etcd-client SRV records.
 
 *--health-checks*
-	Disconnect an endpoint that is silent for 4 seconds, if another is active (default: true).
+	If an endpoint does not respond for 4 seconds and another endpoint is active, close the connections to the
+	unresponsive endpoint (default: true).
 
 *--retry-delay* _DURATION_
-	How long an endpoint stays deactivated, unless no active endpoint remains (default: 1m).
+	How long a failed endpoint stays deactivated (default: 1m). If no active endpoint remains, the gateway does not wait
+	for this delay.
 
 # SERVICE
 

@@ -11,9 +11,13 @@ moat-hub - SSH server for tunnels, with isolation between keys
 
 # DESCRIPTION
 
-*moat hub* replaces *sshd*(8) where only forwarding is needed. The hub reads OpenSSH's files and serves
-OpenSSH clients, but has no shell, exec, sftp, agent or X11 support. Each denial message names the
-configuration line that would allow the request.
+*moat hub* replaces *sshd*(8) where only forwarding is needed. The hub serves OpenSSH clients, but has no shell, exec,
+sftp, agent or X11 support. When the hub denies a request, its message names the configuration line that would allow the
+request.
+
+The hub reads an sshd_config file (see CONFIGURATION) and authorized_keys files. An optional YAML file, the _policy_,
+adds access rules and limits (see POLICY). You can also add a machine with a token instead of editing files. Such a
+machine is called a _device_, and its key is an _enrolled_ key (see INVITATIONS).
 
 Clients must use *ssh -N*. A client that requests a shell or command gets a notice and exit status 1. A
 forced command of the form _echo 'TEXT'_ or _echo 'TEXT'; exit_ prints TEXT and exits with 0. *ssh -v*
@@ -42,8 +46,8 @@ shows why a remote forward was denied.
 *--metrics* [_ADDRESS_:]_PORT_
 	Serve Prometheus metrics, on localhost by default. The metrics contain no account, key or endpoint names.
 
-The exit status is 0 after SIGTERM or SIGINT, 1 without a host key, 2 for an invalid command line, and
-otherwise 255.
+The exit status is 0 after SIGTERM or SIGINT, 1 without a host key, 2 for an invalid command line, and 255 after any
+other error.
 
 # CONFIGURATION
 
@@ -74,10 +78,11 @@ Limits
 All logins fail while any of the *RevokedKeys* files is unreadable or invalid. Expired
 accounts cannot log in. As on Debian, *StrictModes* accepts a group-writable file if the account is the
 group's only member. In paths, _%h_ is the client account's home, and _~_ is the home of whoever started
-the hub. Link-local addresses include their zone, as in _fe80::1%eth0_. The *Banner* does not reveal
-whether an account exists, unless it depends on *Match Group*.
+the hub. Link-local addresses include their zone, as in _fe80::1%eth0_. The *Banner* does not reveal whether an account
+exists, unless you set *Banner* in a *Match Group* block.
 
-Keywords for unsupported features, such as UsePAM and vendor extensions, are logged and ignored. These prevent startup:
+Keywords for unsupported features, such as UsePAM and vendor extensions, are logged and ignored. The hub refuses to
+start if the configuration contains any of the following:
 
 - unknown keywords, invalid values and NUL bytes (as in UTF-16)
 - _PubkeyAuthentication no_, or algorithm lists that prevent every login
@@ -87,50 +92,54 @@ Keywords for unsupported features, such as UsePAM and vendor extensions, are log
 - *Match* on _RDomain_ or _Version_
 - a global AuthenticationMethods that requires several keys
 
-To share a file with sshd, override such keywords: _-o PasswordAuthentication=no_.
+To share a configuration file with sshd, override such keywords on the hub's command line, as in _-o
+PasswordAuthentication=no_.
 
-Rules that lock everyone out fail *-t* and *hub check*; a running hub enforces them and logs an error. These are
-_DenyUsers \*_, _DenyGroups \*_, _RefuseConnection yes_, _MaxAuthTries 0_, _AuthorizedKeysFile none_ without a readable
-*TrustedUserCAKeys*, an unusable *RevokedKeys* file, and *AllowUsers* or *AllowGroups* without a usable account or a wildcard.
-The check skips rules that a *Match* block overrides.
+The following rules lock everyone out, so *-t* and *hub check* fail on them, unless a *Match* block overrides the rule.
+A running hub enforces these rules and logs an error.
+
+- _DenyUsers \*_, _DenyGroups \*_, _RefuseConnection yes_ or _MaxAuthTries 0_
+- _AuthorizedKeysFile none_ without a readable *TrustedUserCAKeys* file
+- an unusable *RevokedKeys* file
+- *AllowUsers* or *AllowGroups* without a usable account or a wildcard
 
 ## Reloading
 
-The hub reloads its configuration, policy and key files on change or SIGHUP. An invalid
-configuration or policy leaves the previous one in force. A reload with an unusable *HostKeyAlgorithms*
-still applies the other settings. New host keys, host certificates and ports below 1024 require a restart.
-If the hub cannot rebind a port after you narrow *ListenAddress*, it keeps the old socket and closes
-connections to removed addresses.
+The hub reloads its configuration, policy and key files when they change, and on SIGHUP. If the new configuration or
+policy is invalid, the hub keeps using the previous one. If only *HostKeyAlgorithms* is unusable, the hub still applies
+the other settings. New host keys, host certificates and ports below 1024 require a restart. If you restrict
+*ListenAddress* to fewer addresses and the hub cannot bind the port again, the hub keeps its old socket, and closes
+connections to the removed addresses.
 
-A session ends within a second after its key loses authorization; huge key files or long chains of
-symbolic links delay this. After a reload, open forwarded connections continue, and new ones follow the
-new rules. A remote forward that loses its permission stops until it is permitted again.
+A session ends within a second after its key loses authorization. With huge key files or long chains of symbolic links,
+the session can last longer. After a reload, open forwarded connections continue, and new ones follow the new rules. A
+remote forward that loses its permission stops until it is permitted again.
 
 ## Connection limits
 
-When unauthenticated connections exceed *MaxStartups* (its last number, default: 1024) or
-*PerSourceMaxStartups*, the hub closes those that have stalled longest instead of rejecting new ones.
-Waiting for the hub is not stalling.
+When the number of unauthenticated connections exceeds *MaxStartups* (its last number, default: 1024) or
+*PerSourceMaxStartups*, the hub still accepts new connections. To make room, it closes the connections that have gone
+longest without progress in their login. The time that a client waits for the hub does not count against the client.
 
-*PerSourcePenalties* never blocks an authorized key, because many users may share an address. The hub
-delays rejecting logins from a penalized address, and reports the remaining penalty time. When the
+*PerSourcePenalties* never blocks an authorized key, because many users may share an address. If a login from a
+penalized address fails, the hub delays the rejection, and reports the remaining penalty time. When the
 *PerSourcePenalties* table is full, the oldest address is dropped, regardless of the *overflow* setting.
 
 # AUTHORIZED KEYS
 
 The format follows *sshd*(8). Invalid lines in key, principals and CA files are logged and
-skipped. For UTF-16 files, the log suggests a conversion command. Unlisted key options are ignored.
+skipped. For UTF-16 files, the log suggests a conversion command. The hub ignores key options that are not listed below.
 
 *restrict*, *no-port-forwarding*, *port-forwarding*
-	The last one on a line decides whether the key may forward.
+	The last of these options on a line decides whether the key may forward.
 
 *permitopen*, *permitlisten*
 	See ENDPOINTS and REACH. Without *--strict-openssh*, *permitopen* and *permitlisten* also accept "none",
 	"any", "unix:_PATH_" and "unix:any". sshd skips lines with those values.
 
 *cert-authority*, *principals*
-	Accept this CA's certificates for the listed principals (default: the account name). The authorized_keys
-	line's and the certificate's restrictions both apply. Unknown critical options are rejected.
+	Accept this CA's certificates for the listed principals (default: the account name). Both the restrictions on the
+	authorized_keys line and those in the certificate apply. Unknown critical options are rejected.
 
 *command*, *from*, *expiry-time*, *no-touch-required*, *verify-required*
 	As in sshd, but *command* supports only _echo_.
@@ -140,61 +149,77 @@ skipped. For UTF-16 files, the log suggests a conversion command. Unlisted key o
 A remote forward (*ssh -R*) creates a _tunnel endpoint_ ("endpoint" below): an address within the login account, such as
 _tun/localhost:8001_ or _tun/unix:/home/tun/web.sock_. The host is always localhost. Socket paths must be absolute, without "..".
 
-The client's key owns the endpoint across disconnections and hub restarts, until the client cancels the forward, the plain key or the CA is
-removed or revoked, or you run *hub release*. A new session of that key takes over if the old one does not respond within a second
-(longer on slow links). *-R 0* reuses the key's earlier port, if free.
+The key that creates an endpoint is its _owner_, and stays the owner across disconnections and hub restarts. The
+ownership ends in these cases:
 
-An empty or missing key file frees nothing. If the owner would now be refused, another key of the account can take
-the endpoint if its own *permitlisten* names it, or its certificate has the same CA and ID.
+- The client cancels the forward.
+- You remove or revoke the key or, for a certificate, its CA.
+- You run *hub release*.
 
-Endpoints are _virtual_, without a real port or file, unless the policy's *publish* section lists them. A _published_
-endpoint has a real port or socket, which local users can reach. Any
-*GatewayPorts* line, even "no", publishes all remotely forwarded ports, on the addresses that sshd would
-use. Two accounts cannot publish the same address. Only root's keys can publish ports below 1024, and only
-if the hub's unprivileged user may bind them.
+A new session of the owner takes over the endpoint if the old session does not respond within a second (longer on slow
+networks). With *-R 0*, a key gets its earlier port again, if that port is free.
 
-While its owner is disconnected, a published endpoint stays bound and closes incoming connections. A port may be published on
-up to 16 addresses, but a reload or restart during a disconnection keeps only the last. Two keys can publish one port on different
-addresses only with *--strict-openssh*.
+An empty or missing key file does not end the ownership of any endpoint. If the hub would now refuse the owner, another
+key of the same account can take over the endpoint. That key's own *permitlisten* must name the endpoint, or its
+certificate must have the same CA and ID as the owner's.
 
-A key without *permitlisten* may normally listen anywhere. For a key with *restrict* or *command*,
-*permitopen* alone denies remote forwards by default, and *permitlisten* alone denies local forwards.
-Setting *permitopen* to "none" or 255.255.255.255 does not deny remote forwards; likewise for
-*permitlisten* and local forwards.
+By default an endpoint is _virtual_: it exists only inside the hub, without a real port or socket file. To publish an
+endpoint, list it in the policy's *publish* section. A _published_ endpoint has a real port or socket, which local users
+can reach. Any *GatewayPorts* line, even "no", publishes all remotely forwarded ports, on the addresses that sshd would
+use. Two accounts cannot publish the same address. Only root's keys can publish ports below 1024, and only if the hub's
+unprivileged user may bind them.
+
+While its owner is disconnected, a published endpoint stays bound and closes incoming connections. A port may be
+published on up to 16 addresses. If the hub reloads or restarts while the owner is disconnected, only the last of these
+addresses stays bound. Two keys can publish one port on different addresses only with *--strict-openssh*.
+
+A key without *permitlisten* may normally listen anywhere. However, if a key has *restrict* or *command*, then
+*permitopen* without *permitlisten* denies remote forwards by default. For such a key, *permitlisten* without
+*permitopen* likewise denies local forwards. Setting *permitopen* to "none" or 255.255.255.255 does not deny remote
+forwards. Setting *permitlisten* to one of these values does not deny local forwards.
 
 ## Unix sockets
 
 The hub binds and connects with the account's permissions, and follows no symbolic links except
-/var/run. A published socket has mode 0600 by default and is removed on exit. The hub replaces stale
-sockets (with _StreamLocalBindUnlink yes_, also live ones), but never other files. Hard links cannot
+/var/run. A published socket has mode 0600 by default and is removed on exit. The hub replaces stale sockets, but never
+other kinds of files. With _StreamLocalBindUnlink yes_, the hub also replaces sockets that are in use. Hard links cannot
 bypass the access rules for published sockets or the control socket.
 
-With *--strict-openssh*, symbolic links are followed and only *StreamLocalBindUnlink* replaces sockets.
+With *--strict-openssh*, the hub follows symbolic links, and replaces an existing socket only if *StreamLocalBindUnlink*
+is set.
 
 # REACH
 
-A key's local forward (*-L*, *-W*, *-J*, *-D*) may connect to an endpoint only if:
+A key's local forward (*-L*, *-W*, *-J*, *-D*) may connect to a tunnel endpoint only if one of these conditions is true:
 
 . The key owns the endpoint.
 . The policy grants the key access.
 . The key's *permitopen* names the endpoint without wildcards, and the endpoint is in the same account or is a published port.
 . The key is in the owner's account and has no *restrict*, *no-port-forwarding* or *permitopen*, and the owner's
-  *permitlisten* names the exact port or path. This excludes enrolled owners.
+  *permitlisten* names the exact port or path. This condition does not apply if the owner is an enrolled key.
 . The owner shared the endpoint using *allow=* (see POLICY).
 
-Among endpoints with the same address, the hub chooses in this order, except that wildcard grants and other accounts' published ports
-outrank only *allow=*. A denial does not reveal whether an endpoint exists, but an authorized client learns when the owner is disconnected.
+If a key may connect to several endpoints with the same address, the hub prefers the endpoint that meets the earliest
+condition in this list. There are two exceptions: a grant with a wildcard, and a *permitopen* that names another
+account's published port. Both rank below the fourth condition and above the fifth.
 
-Connecting to an ordinary service requires *permitopen*, a policy grant or, for keys without *permitopen*, *PermitOpen*.
-Wildcard permissions for services never match another key's published endpoint. A service outranks another key's
-virtual endpoint at the same address, unless the owner's *permitlisten* or a grant names the endpoint. List a service's address under
-*reserve* so that no key takes it while the service is stopped.
+A denial does not reveal whether an endpoint exists. However, if an authorized client connects while the owner is
+disconnected, the hub reports that cause.
+
+An _ordinary service_ is any destination that is not a tunnel endpoint, such as a database server. To connect to an
+ordinary service, a key needs a matching *permitopen* option or a grant in the policy. For a key without *permitopen*,
+the keyword *PermitOpen* can also allow the connection. A wildcard permission for services never matches another key's
+published endpoint.
+
+If a service and another key's virtual endpoint have the same address, the hub connects to the service, unless the
+owner's *permitlisten* or a grant names the endpoint. To keep keys from listening on a service's address while the
+service is stopped, list the address in the policy's *reserve* section.
 
 Forwarding rules ignore case and trailing dots in host names, and treat localhost, 127.0.0.1 and ::1 as
-one name. The hub connects to the address that the client requested; for localhost, it uses the loopback
-address in the matching rule, if any. A trailing dot in the requested or permitted host name disables DNS
-search domains. In _unix:PATH_ rules, wildcards do not match a slash, and _unix:any_ matches every path
-that the account can access.
+one name. The hub connects to the address that the client requested. If the client requested localhost and the matching
+rule names a loopback address, the hub connects to the rule's address. A trailing dot in the requested or permitted host
+name disables DNS search domains. In _unix:PATH_ rules, wildcards do not match a slash, and _unix:any_ matches every
+path that the account can access.
 
 *DisableForwarding*, *AllowTcpForwarding*, *AllowStreamLocalForwarding*, *no-port-forwarding*, and an
 explicit *PermitOpen* or *PermitListen* override policy grants and key permissions.
@@ -223,9 +248,9 @@ limits:
 ```
 
 *endpoint* and *to* accept lists. Accounts, hosts, ports and paths accept wildcards; 10.0.0.\* matches
-only IP addresses. An *endpoint* without an account acts like *permitopen* in *grants*, and elsewhere matches all accounts.
-*to* is _account:NAME_
-(including its restricted keys), _key:FINGERPRINT_, _NAME/key:FINGERPRINT_ or _any_.
+only IP addresses. In *grants*, an *endpoint* without an account acts like the key option *permitopen*. In the other
+sections, such an *endpoint* matches all accounts. *to* is _account:NAME_ (all keys of that account, including
+restricted keys), _key:FINGERPRINT_, _NAME/key:FINGERPRINT_ or _any_.
 
 *grants*
 	The keys that may connect to a tunnel endpoint. A CA's fingerprint matches all its certificates.
@@ -238,7 +263,8 @@ only IP addresses. An *endpoint* without an account acts like *permitopen* in *g
 	Tunnel endpoints that get a real port or socket.
 
 *pool*
-	Tunnel endpoints served by several sessions of one key, with round-robin and failover.
+	Tunnel endpoints that several sessions of one key may serve at once. The hub distributes connections among the
+	sessions in round-robin order, and fails over between them.
 
 *reserve*
 	Addresses on which no key may listen.
@@ -248,31 +274,35 @@ only IP addresses. An *endpoint* without an account acts like *permitopen* in *g
 	*channels*, *endpoints* and *sessions*. A key gets each limit from the first matching entry that sets it. A
 	*limits* entry without *to* matches every key.
 
-	*memory* (default: 512M) limits the data buffered for a key's outgoing connections and published endpoints, including data
-	left by closed sessions and the endpoints' stored certificates. Twice a second, the hub closes connections with slow readers until the key is
-	within the limit. The key's sessions may use as much again for copies of its authorized_keys lines.
+	*memory* (default: 512M) limits the data that the hub buffers for a key's outgoing connections and published
+	endpoints. The limit also counts data that closed sessions have left, and the certificates that are stored for the
+	key's endpoints. Twice a second, the hub checks the limit, and closes connections with slow readers until the key is
+	within the limit. In addition, the key's sessions may use the same amount of memory for copies of the key's
+	authorized_keys lines.
 
 # COMMANDS
 
-To address a running hub, pass the *-f*, *--state-dir* or *--control* option it was started with.
+To select a running hub for a command, pass the *-f*, *--state-dir* or *--control* option with which that hub was
+started.
 
-*check*, *explain*, *who-can* and *graph* use the running hub's options, policy and endpoints; *-o* (*--option*) and
-*--policy* override them. If no hub is running, pass the hub's startup options. Only root can inspect
-other accounts' keys. *from=* and *Match Address* are ignored unless *--from* gives a client address, and
-*Match LocalPort* uses the first port.
+*check*, *explain*, *who-can* and *graph* use the running hub's options, policy and endpoints. *-o* (*--option*) and
+*--policy* override the hub's options and policy. If no hub is running, pass the hub's startup options. Only root can
+inspect other accounts' keys. *from=* and *Match Address* are ignored unless *--from* gives a client address, and *Match
+LocalPort* uses the first port.
 
 A _TARGET_ is a device's name, [_ACCOUNT_/]_HOST_:_PORT_ or [_ACCOUNT_/]unix:_PATH_. If _TARGET_ is a tunnel endpoint, the
 output omits wildcard permissions for an ordinary service at the same address. An _ENDPOINT_ argument may
 be just a port, if unambiguous.
 
 *hub check*
-	Check the configuration, policy and keys, and list the keys that may connect to each *permitlisten* address. Unusable lines give
-	status 1. Unsafe or overridden lines, and keys that cannot log in, cause warnings.
+	Check the configuration, policy and keys, and list the keys that may connect to each *permitlisten* address. The
+	command exits with status 1 if a line is unusable. Unsafe or overridden lines, and keys that cannot log in, cause
+	warnings.
 
 *hub explain* _KEY_ _TARGET_ [*--user* _ACCOUNT_]
-	For each of the key's accounts, print whether the connection is allowed, the deciding rule, and
-	the destination or the missing configuration line. _KEY_ is a fingerprint, key file, key line or comment.
-	*hub explain* exits with 0 (allowed), 1 (denied) or 2 (error).
+	For each account that has _KEY_, print whether the key may connect to _TARGET_, and which rule decides. The output
+	also shows where an allowed connection leads, or which configuration line would allow a denied one. _KEY_ is a
+	fingerprint, key file, key line or comment. *hub explain* exits with 0 (allowed), 1 (denied) or 2 (error).
 
 *hub who-can* reach _TARGET_
 	List the keys and CAs that may connect to _TARGET_, with their rules.
@@ -296,13 +326,15 @@ be just a port, if unambiguous.
 	Create an unencrypted Ed25519 host or client key in OpenSSH's format, unless _FILE_ exists. Print the public key, and write it to _FILE_.pub.
 
 *hub release* _ENDPOINT_
-	Free an endpoint for another key, without closing sessions. A connected, authorized owner retakes it after 5 to 10 seconds.
+	Free an endpoint for another key, without closing sessions. If the owner is still connected and authorized, it takes
+	the endpoint again after 5 to 10 seconds.
 
 *hub audit* _COMMAND_
 	Read the audit log (_FILE_, by default in the state directory), even without a running hub.
 
 *hub audit verify* [_FILE_]
-	Check the hash chain and print the last hash; exit with 1 if broken. An incomplete last line causes only a warning.
+	Check the hash chain and print the last hash. Exit with status 1 if the chain is broken. An incomplete last line
+	causes only a warning.
 
 *hub audit show* [_FILE_] [*--since* _TIME_] [*--key* _KEY_] [*--follow*]
 	Verify the whole audit log and print its events.
@@ -310,55 +342,64 @@ be just a port, if unambiguous.
 	*--since* selects recent events. _TIME_ is a duration (90m, 2d) or a time (2026-01-05,
 	"2026-01-05 09:30", RFC 3339). A time without a zone is in UTC, like the log's times.
 
-	*--key* selects events by fingerprint, public key file or comment. A comment also finds a removed key, from its first login
-	with that comment. Comments are not unique, and a key's owner can often choose them; only a fingerprint or key file selects
-	exactly one key.
+	*--key* selects events by fingerprint, public key file or comment. A comment also finds the events of a removed key,
+	starting at the key's first login with that comment. Comments are not unique, and a key's owner can often choose
+	them; only a fingerprint or key file selects exactly one key.
 
-	*--follow* then prints each new event, also after the log is rotated.
+	With *--follow*, the command keeps running and prints each new event, even after the log is rotated.
 
 # INVITATIONS
 
-*hub invite* _NAME_ prints a token with which *moat-join*(1) enrols one key. Without *-f*, *--state-dir* and *--control*, it starts the hub if necessary.
-_NAME_ has up to 48 letters, digits, - and \_, including a letter.
-The configuration and policy apply to enrolled keys, except grants to _any_ or an account. A hub with *--strict-openssh* or the files of *moat access ssh* accepts no invitations.
+*hub invite* _NAME_ prints a single-use token. On the device, *moat-join*(1) uses the token to enrol one SSH key in the
+hub. Unless you give *-f*, *--state-dir* or *--control*, *hub invite* also starts the hub if necessary. _NAME_ consists
+of up to 48 letters, digits, - and \_, and must contain a letter.
+
+The configuration and the policy also apply to enrolled keys, except for grants to _any_ or to an account. A hub accepts
+no invitations if it runs with *--strict-openssh*, or uses the files that *moat access ssh* writes.
 
 *--listen* _PORT_ [*--publish*]
-	Reserve this endpoint for the device. *GatewayPorts* alone does not publish it. For a second port, invite the device under a second name.
+	Reserve the tunnel endpoint with this port for the device. *--publish* makes the endpoint a real port.
+	*GatewayPorts* alone does not publish it. For a second port, invite the device under a second name.
 
 *--reach* _NAME_|_HOST_:_PORT_,...
-	Let the device connect to another device, until that one is revoked, or to an address.
-	_HOST_ cannot be a device's name, except with that device's *--listen* port.
+	Let the device connect to an address, or to the device _NAME_. The right to connect to a device ends when that
+	device is revoked. _HOST_ cannot be a device's name, except with that device's *--listen* port.
 
-	For an enrolled name, replace its destinations, and keep its key. The change applies to new connections; to end open ones, use *--replace*.
-	The printed command updates the device's local ports. Repeating the device's first token does not undo that.
+	If the invited device is already enrolled, *--reach* replaces its list of destinations, and the device keeps its
+	key. The change applies only to new connections. To end open connections too, use *--replace*. Run the printed
+	command on the device to update the device's local ports. Joining again with the device's first token does not undo
+	the update.
 
 *--share*
 	Let the device use *moat-share*(1). Its guests are named _NAME_/_GUEST_.
 
 *--replace*
-	Revoke the name's key and guests, and keep its rights. *--reach* replaces its destinations.
+	Revoke the device's key and its guests, and invite a new key with the same name and rights. If you also give
+	*--reach*, its list replaces the previous destinations.
 
 *--address* _HOST_[:_PORT_]
 	The hub's address for devices, preferably a DNS name. It becomes the default for later invitations, including *--replace*.
-	An address of this machine with a port on which the hub does not listen causes a warning, and does not become the default.
-	Port 22 is refused if sshd listens there.
+	If the address belongs to this machine but the hub does not listen on its port, the command warns, and the address
+	does not become the default. The command refuses port 22 if sshd listens on that port.
 
 *--valid* _DURATION_
 	The token's lifetime (default: 1h).
 
 *--for* _DURATION_
-	End the access this long from now (default: never).
+	End the device's access when this time has passed, counted from now (default: never).
 
 *--key* _FILE_
-	Enrol this public key, and print an *ssh* command.
+	Enrol this public key, and print an OpenSSH *ssh* command for the device.
 
 *--account* _ACCOUNT_
-	All enrolled keys' account, set by the first invitation (default: _moat-tunnel_, or else yours).
+	The account to which all enrolled keys log in. The first invitation sets the account. The default is _moat-tunnel_
+	if that account exists, and otherwise your own account.
 
 *--list*
-	List the keys and tokens.
+	List the enrolled keys and the unused tokens.
 
-*hub revoke* _NAME_ deletes a key or token with its guests, and ends their connections. Both commands accept *-w json*.
+*hub revoke* _NAME_ deletes a device's key or unused token, together with the device's guests, and ends their
+connections. *hub invite* and *hub revoke* accept *-w json*.
 
 # LOGS
 
@@ -366,35 +407,35 @@ The log gives the reason for each rejected login after "Failed publickey", "Refu
 user" or "Disconnecting".
 
 _audit.log_ records invitations, logins, forwards and denials as hash-chained JSON lines. If denials are too frequent
-or the disk is full, the hub skips audit records, keeps serving, and later records their number. Rotate
+or the disk is full, the hub skips audit records, keeps serving, and later records how many it skipped. Rotate
 _audit.log_ with logrotate's *copytruncate*.
 
 # PROCESSES
 
-Started by root, the hub binds its ports and switches to the user _moat-hub_, or else _nobody_. Started by
-another user, the hub serves only that user's account.
+Started by root, the hub binds its ports and switches to the user _moat-hub_, or to _nobody_ if that user does not
+exist. Started by another user, the hub serves only that user's account.
 
-The privileged helper _moat-keeper_ reads files and opens Unix sockets for accounts. _moat-keeper_ has no
-network access, so accounts from a directory service need a local daemon such as sssd. Only _moat-signer_
-holds the host keys, and it skips key files that others can read. The hub logs its processes' sandboxes as
-_hub.sandbox_; see SECURITY.md.
+If root starts the hub, the privileged helper process _moat-keeper_ keeps running as root. _moat-keeper_ reads files and
+opens Unix sockets for accounts. It has no network access, so accounts from a directory service need a local daemon such
+as sssd. Only the process _moat-signer_ holds the host keys. It skips host key files that other users can read. The hub
+logs its processes' sandboxes in the event _hub.sandbox_; see SECURITY.md.
 
 # FILES
 
 The state directory contains the socket _control_ (mode 0600), _audit.log_, _enrolled_, and _own/names_, which records
 each tunnel endpoint's key. The hub logs the state directory at startup.
 
-For root with /etc/ssh/sshd_config or /etc/moat/hub.conf, the default state directory is
-/var/lib/moat-hub. Other hubs use
-_CONFIG_.state if writable and outside /etc and /usr, or else a subdirectory of /var/lib/moat-hub (root),
-~/.local/state/moat-hub or /var/tmp.
+If root starts the hub with /etc/ssh/sshd_config or /etc/moat/hub.conf, the default state directory is
+/var/lib/moat-hub. Any other hub uses _CONFIG_.state, if that path is writable and is outside /etc and /usr. Otherwise
+the hub uses a subdirectory of /var/lib/moat-hub (for root), ~/.local/state/moat-hub or /var/tmp.
 
-A second hub with the same _CONFIG_ uses a subdirectory of the first's state directory. Give each hub
-its own *--state-dir*, so that it finds its state after restarting.
+A second hub with the same _CONFIG_ uses a subdirectory of the first hub's state directory. Give each hub its own
+*--state-dir*, so that it finds its state after restarting.
 
 # SERVICE
 
-*moat-hub.service* (docs/reference/services.md) uses none of sshd's files. While it runs, root's *hub* commands need no options.
+*moat-hub.service* (docs/reference/services.md) uses none of sshd's files. While the service runs, root can use the
+*moat hub* commands without options to select the hub.
 
 /etc/moat/hub.conf, /etc/moat/hub-policy.yaml
 	The configuration and the policy.
@@ -413,10 +454,12 @@ its own *--state-dir*, so that it finds its state after restarting.
 *moat-probe*(1) asks about its key's rights with two global requests that change nothing.
 
 *check-forward@moat*
-	Checks one forward. It is logged only if another key owns the endpoint.
+	Checks whether the hub would allow one forward. The hub logs the request only if another key owns the endpoint.
 
 *list-rules@moat*
-	Lists the addresses in the key's options and grants, or else in the *Permit* keywords, which also narrow wildcards.
+	Lists the addresses that the key's options and grants name. If the key has no *permitopen* or *permitlisten* option,
+	the list has the addresses of the corresponding *Permit* keywords. After a rule with a wildcard, the list also has
+	the addresses to which the *Permit* keywords restrict that rule.
 
 # DIFFERENCES FROM SSHD
 
@@ -432,7 +475,7 @@ sshd. *--strict-openssh* removes the differences *own-options*, *one-name*, *vir
 	apply.
 
 *saved-text*
-	Byte-order marks, carriage returns and other invisible characters at line ends are ignored.
+	The hub ignores byte-order marks. It also ignores carriage returns and other invisible characters at line ends.
 
 *bad-ca-line*
 	An invalid line in *TrustedUserCAKeys* is skipped; sshd stops reading there.
@@ -453,7 +496,7 @@ sshd. *--strict-openssh* removes the differences *own-options*, *one-name*, *vir
 ## The hub allows less
 
 *default-deny*
-	Forwards need a permission, and remote forwards get no real port by default.
+	The hub denies forwards that no rule permits (see REACH), and remote forwards get no real port by default.
 
 *missing-features*
 	The hub rejects unsupported settings, has fewer algorithms, and usually cannot publish ports below

@@ -12,85 +12,94 @@ moat-probe - report what your own credential can really do on one server
 
 # DESCRIPTION
 
-*moat probe* tries each operation in a form that changes nothing, and prints what the server allowed.
+*moat probe* logs in to one server with your credential, tries each operation in a form that changes nothing, and prints
+what the server allowed. With *--access*, the probe compares the results with an _access file_, which lists the rights
+that each user should have (*moat-access.yaml*(5)).
 
 _URL_ is *https://*_HOST_*:*_PORT_, *http://*_HOST_*:*_PORT_, *unix://*_PATH_ or *unixs://*_PATH_. The server may be moat or
-etcd 3.4 to 3.7. For an *ssh://* URL, see *SSH SERVERS*. *moat probe* connects only to this server. It accepts no lists, ranges or wildcards of hosts or ports,
-follows no member list or redirect, and logs in once, with the password that you give.
+etcd 3.4 to 3.7. For an *ssh://* URL, see *SSH SERVERS*. *moat probe* connects only to this server. It accepts no lists,
+ranges or wildcards of hosts or ports, and follows no member list or redirect. The probe logs in only once, with the
+password that you give.
 
 # OPTIONS
 
 *--access* _FILE_
-	Fail if the credential can do more than its user's entry in this *moat-access.yaml*(5) allows; *-* is standard input.
-	A user without an entry has no rights.
+	Fail if the credential can do more than its user's entry in this *moat-access.yaml*(5) allows. If _FILE_ is *-*, the
+	probe reads standard input. A user without an entry has no rights.
 
 *--strict*
 	Also fail on the verdicts _missing_ and _inherent_.
 
 *--cacert*, *--cert*, *--key*, *--user*, *--password*, *--insecure-skip-tls-verify*
 	As in *moat-ctl*(1), with the defaults in docs/reference/connecting.md. The report names the credential's source.
-	A missing password is read from the terminal or standard input. With *--user*, the report shows that user's rights, so
-	probe a certificate's own user separately. Without TLS or *--user*, a certificate's rights are _unknown_.
+	If you give no password, the probe reads it from the terminal or standard input. With *--user*, the report shows the
+	rights of that user. To see the rights of the certificate's user, run the probe again without *--user*. If you use
+	neither TLS nor *--user*, the rights of a certificate are reported as _unknown_.
 
 *--command-timeout* _TIME_
 	The timeout for each attempt. The default is 30s.
 
 *-w*, *--write-out* *json*
 	Print one object with _url_, _server_, _user_, _file_, _status_ (the exit status), _notes_ and _findings_. Each finding
-	has _action_ and _verdict_, and where they apply _target_, _line_, _detail_ and _keys_. _keys_ is a list of intervals
-	with the base64 keys _from_ (included) and _to_ (excluded; absent if there is no upper bound).
+	has _action_ and _verdict_, and may have _target_, _line_, _detail_ and _keys_. _keys_ is a list of intervals with
+	the base64 keys _from_ (included) and _to_ (excluded; absent if there is no upper bound).
 
-The server is never taken from a variable or a default.
+You must name the server on the command line. The probe never takes the server from an environment variable or a
+default.
 
 # VERDICTS
 
-The JSON name comes first, and the text form follows in parentheses.
+The probe gives each attempted operation one of the following verdicts. The list shows each verdict's name in JSON,
+followed by its wording in the text output.
 
 _allowed_, _denied_
-	The server agrees with the file, or the file says nothing about the operation.
+	The server allowed or denied the operation as the access file specifies, or the file says nothing about the
+	operation.
 
 _excess_ (ALLOWED, but not in the file)
 	The credential can do more than the file says. The finding names the responsible roles.
 
 _missing_ (DENIED, but in the file)
-	The file gives a right that the server does not. This is usual before *moat access apply*, and for *may:* entries
-	other than root on etcd.
+	The access file gives a right, but the server denies the operation. This verdict is usual before *moat access
+	apply*, and for *may:* entries other than root on etcd.
 
 _inherent_ (allowed by the server itself)
-	No access file can remove the right. etcd 3.4 lets every client compact, and v3 users do not protect its v2 API. See also
-	*nested*.
+	The server allows the operation by design, so no access file can remove the right. For example, etcd 3.4 lets every
+	client compact, and its v3 authentication does not protect its v2 API. See also *nested*.
 
 _unknown_ (could not tell)
-	The attempt proves nothing, for example after a timeout. A request that a rate limit refuses is repeated until it
-	times out, and never counts as denied.
+	The attempt proves nothing, for example after a timeout. If a rate limit refuses a request, the probe repeats the
+	request until the timeout, and never reports it as denied.
 
 _not-tried_ (not tried)
-	The operation has no harmless form, or the server does not have it.
+	The operation has no harmless form, or the server does not support the operation.
 
 # ATTEMPTS ON MOAT AND ETCD
 
 *everybody*
-	Appears if authentication is disabled. That is in excess of every file, even for root.
+	This finding appears if authentication is disabled. With any access file, its verdict is _excess_, even for the user
+	root.
 
 *read*, *write*
-	The probe reads the user's own roles, and cuts the key space at each bound of the user's permissions on the server and
-	in the file. It then tries each piece, so it finds a permission that is one key wide. A read only counts keys. A write
-	is a delete in the failure branch of a transaction without comparisons: the server authorizes that branch, but never
-	executes it.
+	The probe reads the user's own roles, and divides the key space into ranges, at each bound of the user's permissions
+	on the server and in the access file. The probe then tries each range, so it finds even a permission for a single
+	key. A read attempt only counts keys. A write attempt is a delete in the failure branch of a transaction without
+	comparisons: the server authorizes that branch, but never executes it.
 
-	If the roles cannot be read, as behind a proxy that logs in with its own certificate, a denied range can still contain
-	allowed keys. Its verdict is then _unknown_.
+	Sometimes the probe cannot read the user's roles, for example behind a proxy that logs in with its own certificate.
+	A denied range can then still contain allowed keys, so the range's verdict is _unknown_.
 
-	*moat invite* lets a user read /\_moat/cert/_NAME_, which holds the user's public certificate. That permission is
-	never in excess.
+	*moat invite* lets a user read /\_moat/cert/_NAME_, which holds the user's public certificate. The probe never
+	reports that permission as _excess_.
 
 *nested*
-	After a denied read or write, tries all keys inside a nested transaction, again in a branch that is never executed. The
-	finding appears only if this attempt is not denied. etcd 3.4.23 checks no permission there, so *every client that can
-	connect can read and write every key*. The verdict is _inherent_: use *--strict* to fail on it.
+	After a denied read or write, the probe tries all keys inside a nested transaction, again in a branch that is never
+	executed. The finding appears only if this attempt is not denied. etcd 3.4.23 checks no permission in a nested
+	transaction, so *every client that can connect can read and write every key*. The verdict is _inherent_: use
+	*--strict* to fail on it.
 
 *root*
-	Lists the users. While a NOSPACE alarm is active, etcd 3.4 allows this to every client.
+	Lists the users. While a NOSPACE alarm is active, etcd 3.4 allows every client to list the users.
 
 *snapshot*
 	Starts a snapshot, and cancels it at the first message. Nothing is saved. A snapshot contains every key.
@@ -102,45 +111,54 @@ _not-tried_ (not tried)
 	Requests the findings of *moat doctor* from a moat server.
 
 *status*, *leases*, *members*, *alarms*
-	Request the status or the list. An access file does not control these operations, except that with *tenants: true*
-	they are in excess for a certificate whose name is not a user.
+	Request the server's status, or the list of leases, members or alarms. An access file does not normally control
+	these operations. If the file has *tenants: true* and the certificate's name is not a user, an allowed operation
+	gets the verdict _excess_.
 
 *gateway*
 	Counts all keys and lists the users through the JSON gateway, with the certificate but without a token.
 
 *proxy*
-	Reports a certificate in *--trusted-proxy* as root.
+	If the server's *--trusted-proxy* lists the certificate's name, the probe reports that the certificate has the
+	rights of root.
 
 *v2*, *metrics*
 	Request a missing v2 key and /metrics, with the certificate but without a password.
 
 *anonymous*
-	Connects without the certificate and the password, and tries to count all keys, to compact, and the *nested* attempts.
+	Connects without the certificate and the password, and then tries to count all keys and to compact. The probe also
+	makes the *nested* attempts on this connection.
 
 # EFFECTS ON THE SERVER
 
-Keys, revisions, leases, alarms, users and roles stay as they are. The attempts count towards the user's rate limits, and
-the server may log the denials. The audit log gets no line. Write attempts and a login pass through the Raft log, like any other request of their kind.
+The probe changes no keys, revisions, leases, alarms, users or roles. The attempts count towards the user's rate limits,
+and the server may log the denials. The attempts add no line to the audit log. Write attempts and a login pass through
+the Raft log, like any other request of their kind.
 
 If the database of etcd before 3.4.20 or 3.5.7 has reached its quota, any transaction raises the NOSPACE alarm. On these
-releases, the probe reads the quota from /metrics, and tries no write if the quota is unknown or less than 64 KiB away.
-It cannot see the other members' databases, so do not probe such a cluster while another member is at its quota.
+releases, the probe reads the quota from /metrics. It tries no write if the quota is unknown, or if the database is
+within 64 KiB of the quota. The probe cannot see the other members' databases, so do not probe such a cluster while
+another member is at its quota.
 
 # SSH SERVERS
 
 With an *ssh://* URL, *moat probe* logs in once to *moat-hub*(8) or OpenSSH's sshd, with a key, a certificate or the SSH
-agent. Passwords are not supported. Other SSH servers do not explain their refusals, so more verdicts are _unknown_.
+agent. Passwords are not supported. Other SSH servers do not explain their refusals, so the probe reports more verdicts
+as _unknown_ for them.
 
-With *--access*, the probe finds the key and the account among the file's *ssh:* entries. Without *--access*, a right is
-in excess if a key for tunnels should not have it: any use of a session, and any forward with a wildcard. The exception
-is a virtual tunnel endpoint of the hub, which occupies no port. Each excess right comes with the change that removes it.
+With *--access*, the probe finds the key and the account among the file's *ssh:* entries. Without *--access*, the probe
+assumes that the key is meant only for tunnels. Any use of a session, and any forward that a wildcard allows, then gets
+the verdict _excess_. The exception is a remote forward that exists only inside the hub (a virtual tunnel endpoint),
+because it occupies no real port. For each excess right, the report gives the configuration change that removes the
+right.
 
 ## Options
 
 *-i*, *--ssh-id* _KEY_
 	Offer only this private key, and the certificate _KEY_-cert.pub. The default is the keys of the agent and of
-	~/.ssh; the report names the key that logged in. For the account *moat-forward* of a cluster from *moat init --ssh*, the
-	default is the client directory's key, and the file member-hosts next to the key replaces ~/.ssh/known\_hosts.
+	~/.ssh; the report names the key that logged in. For the account *moat-forward* of a cluster from *moat init --ssh*,
+	the default is the key in the client directory (see *moat-ctl*(1)). In that case, the file member-hosts next to the
+	key replaces ~/.ssh/known\_hosts.
 
 *--ssh-hostkey* _KEY_
 	Accept only this host key: a public key, or its SHA256 fingerprint. *?hostkey=*_KEY_ at the end of the URL
@@ -151,8 +169,9 @@ is a virtual tunnel endpoint of the hub, which occupies no port. Each excess rig
 	*StrictHostKeyChecking* defaults to yes, and *UpdateHostKeys* to no.
 
 *-F*, *--ssh-config* _FILE_
-	Read this ssh\_config. No other is read, so that no default can select the server.
-	A joined tunnel's _NAME_.conf needs no URL; *ssh://hub.jump* selects a guest's public hub.
+	Read this ssh\_config. The probe reads no other ssh\_config, so that no default can select the server. If _FILE_ is
+	the _NAME_.conf that *moat-join*(1) wrote for a tunnel, you can omit the URL. With the file of a guest
+	(*moat-share*(1)), the URL *ssh://hub.jump* selects the public hub.
 
 *--reach* _ADDRESS_, *--listen* _ADDRESS_
 	Also try one address: _HOST_*:*_PORT_, a _PORT_ of localhost, or *unix:*_PATH_. May be repeated.
@@ -163,18 +182,21 @@ is a virtual tunnel endpoint of the hub, which occupies no port. Each excess rig
 	Opens a session channel. The channel alone gives no access.
 
 *exec*, *shell*, *sftp*
-	Send an *echo* command as a command and as the input of a shell, and request the SFTP version. The attempt is allowed
-	only if the output proves it. Otherwise the finding quotes the forced command or the nologin shell that ran instead.
+	*exec* sends an *echo* command as the remote command, and *shell* sends it as the input of a shell. *sftp* requests
+	the SFTP version. The verdict is _allowed_ only if the output proves that the request ran. Otherwise the finding
+	quotes the forced command or the nologin shell that ran instead.
 
 *pty*, *agent*, *x11*
 	Request a terminal, agent forwarding and X11 forwarding, in a session that starts no program.
 
 *reach*
-	Opens a local forward to each address of every user in the file, and to a listener of the probe. The server's rules
-	deny an address if the reply is "administratively prohibited", and allow it if the reply is "connect failed".
+	Opens a local forward to each address of every user in the file, and to a listener of the probe. The reply
+	"administratively prohibited" means that the server's rules deny the address. The reply "connect failed" means that
+	the rules allow it.
 
 	Wildcard rules are tried with port 0 and with an invalid host name, which reach no service. sshd does not say why a
-	Unix socket fails, so a socket that the rules may allow is _unknown_ unless the connection succeeds.
+	connection to a Unix socket fails. A socket that the rules may allow therefore gets the verdict _unknown_, unless
+	the connection succeeds.
 
 *listen*
 	Requests a remote forward for each address on the server's machine that the file names, for any port, and for any
@@ -185,31 +207,35 @@ is a virtual tunnel endpoint of the hub, which occupies no port. Each excess rig
 
 If localhost is denied, the probe also tries 127.0.0.1 and ::1, because sshd compares hosts as text.
 
-The hub lists the key's own rules, so the probe finds a rule for any address, and shows a grant of another account's
-tunnel endpoint as _ACCOUNT_/_ADDRESS_. It does not compare the policy's *owners*, *publish*, *pool* and *limits*. *sshd has no such list.* On sshd, the probe
-finds every wildcard rule for the hosts and ports that it knows, but it finds a rule for one address only if the file,
-*--reach* or *--listen* names that address. *moat doctor ssh* reads sshd's files on the server.
+The hub sends the probe a list of the key's own rules, so on a hub the probe finds the rules for all addresses. The
+report shows a right to another account's tunnel endpoint as _ACCOUNT_/_ADDRESS_. The probe does not compare the
+sections *owners*, *publish*, *pool* and *limits* of the hub's policy.
+
+*sshd does not list a key's rules.* On sshd, the probe finds every wildcard rule that covers the hosts and ports that
+the probe knows. It finds a rule for a single address only if the access file, *--reach* or *--listen* names that
+address. *moat doctor ssh* reads sshd's files on the server.
 
 ## Effects
 
 The probe closes each forwarded connection at once and sends no data. A service sees an empty connection. The server
 logs the login and the denials, and sshd records a granted terminal in wtmp.
 
-If sshd grants a session, *the forced command runs* up to three times, as it would for ssh. It receives the *echo*
-command or the SFTP request as input. A forced command that ignores the end of its input keeps running.
+If sshd grants a session, *the forced command runs* up to three times, as it would for ssh. The forced command receives
+the *echo* command or the SFTP request as input. A forced command that ignores the end of its input keeps running.
 
-The probe only asks the hub about listeners, so it reserves no name and disturbs no tunnel. sshd binds a permitted port,
-and closes it before accepting a connection, because the cancellation is sent with the request. The path that the probe
-uses for a Unix socket cannot exist, so sshd creates and replaces no file.
+On a hub, the probe only asks whether a remote forward would be allowed, so it reserves no address and disturbs no
+tunnel. On sshd, the probe sends each request for a remote forward together with its cancellation. sshd therefore binds
+a permitted port, but closes the port before it accepts a connection. The path that the probe uses for a Unix socket
+cannot exist, so sshd creates and replaces no file.
 
 # EXIT STATUS
 
 *0*
-	The probe is complete, and found nothing beyond the file. Without *--access*, only an SSH key can have
-	rights in excess.
+	The probe is complete, and found no excess right. Without *--access*, the probe reports excess rights only for an
+	SSH key.
 
 *1*
-	A right is in excess, or *--strict* failed.
+	The probe found an excess right, or with *--strict* a verdict is _missing_ or _inherent_.
 
 *2*
 	An attempt proved nothing, the connection or the login failed, or the command line or the file is invalid.

@@ -14,11 +14,11 @@ moat-relay - forward connections, directly or through a command's pipes
 # DESCRIPTION
 
 In a pair of relays, the *--listen* process accepts connections, and the *--connect* process forwards them
-to its address. One relay starts the other through _COMMAND_, usually ssh, and uses that command's
-standard input and output.
+to its address. One relay starts the other through _COMMAND_, which is usually ssh. The two relays communicate through
+that command's standard input and output.
 
-Two relays carry up to 2048 connections, each with its own flow control and half-close. The
-relay does not encrypt. A relay exits when its partner exits or is unresponsive for a minute.
+A pair of relays carries up to 2048 connections. Each connection has its own flow control and can be half-closed. The
+relays do not encrypt the data. A relay exits when the other relay exits or does not respond for a minute.
 
 With both *--listen* and *--connect*, one process forwards connections, like *socat*. With only an
 address, the relay connects standard input and output to that address, like *nc -N*.
@@ -29,15 +29,15 @@ optionally prefixed with *unix:*.
 # OPTIONS
 
 *-l*, *--listen* _ADDRESS_
-	Listen on an IP address, localhost, \* (all addresses) or a socket. Port 0 selects and prints
-	a free port. The socket file is replaced if stale, and removed on exit.
+	Listen on an IP address, localhost, \* (all addresses) or a Unix socket. With port 0, the relay selects a free port
+	and prints it. The relay replaces a stale socket file, and removes its socket file on exit.
 
 *-c*, *--connect* _ADDRESS_
 	Forward connections to this address.
 
 *--each*
-	Run _COMMAND_ with each connection as its standard input and output. _COMMAND_ is terminated two seconds
-	after its connection closes.
+	Run _COMMAND_ once for each connection, with the connection as its standard input and output. _COMMAND_ is
+	terminated two seconds after its connection closes.
 
 *--mode* _OCTAL_
 	The socket's permissions (default: 600).
@@ -47,8 +47,8 @@ optionally prefixed with *unix:*.
 
 # EXIT STATUS
 
-0 after a signal or the end of standard input. 1 if the relay cannot listen, its only connection fails,
-or the relay that it started exits. 2 for an invalid command line.
+The exit status is 0 after a signal or the end of standard input, and 2 for an invalid command line. The status is 1 if
+the relay cannot listen, if its only connection fails, or if the other relay, which it started, exits.
 
 # EXAMPLES
 

@@ -11,11 +11,13 @@ moat-share - let a guest reach ports of this machine through a hub
 
 # DESCRIPTION
 
-*moat share* prints a token for the guest's *moat-join*(1). This machine must have joined with a token from
-*moat hub invite --share*, and can have 16 guests.
+*moat share* lets another machine, the _guest_, connect to the given ports through a hub (*moat-hub*(8)). The command
+prints a token, which the guest passes to *moat-join*(1). The sharing machine must have joined the hub with a token from
+*moat hub invite --share*, and can have up to 16 guests.
 
-The first call starts the tunnel and *moat-share@*_NAME_, an unprivileged hub on loopback. The guest logs in to that hub through
-the public one. Without systemd, the first call stays in the foreground.
+The first *moat share* command starts this machine's tunnel to the public hub. It also starts *moat-share@*_NAME_, a
+second, unprivileged hub that listens on this machine's loopback address. The guest logs in to the second hub through
+the public hub. Without systemd, the first *moat share* command stays in the foreground.
 
 # OPTIONS
 
@@ -23,14 +25,14 @@ the public one. Without systemd, the first call stays in the foreground.
 	End the guest's access and connections, even while the public hub is down.
 
 *--list*, *--replace*, *--valid*, *--for*, *--key*, *-w*, *--write-out*
-	As for *hub invite* in *moat-hub*(8). *--key* needs an Ed25519 key.
+	These options work as they do for *hub invite* in *moat-hub*(8). *--key* needs an Ed25519 key.
 
 *--name* _NAME_, *--dir* _DIR_
 	Select the tunnel, as in *moat-join*(1).
 
 # EXAMPLES
 
-Offer this machine's sshd for a day:
+Let the guest _support_ connect to this machine's sshd for a day:
 
 ```
 moat share 22 --with support --for 24h

@@ -16,10 +16,10 @@ moat-tunnel - SSH client for forwards that reconnect automatically
 
 *moat tunnel* uses the options, destinations, configuration and keys of *ssh*(1), with any SSH server.
 *moat tunnel* supports only public key authentication, and no terminal, X11 or agent forwarding. Without
-*-N* or *-W*, moat runs _COMMAND_ or a shell, and exits once it and all forwarded connections end.
+*-N* or *-W*, moat runs _COMMAND_ or a shell, and exits when that program and all forwarded connections have ended.
 
-When the program is named *ssh*, *status* and *remove* are host names, a failed first connection is fatal, and
-*--ssh-try-loopback-names* defaults to false.
+When the program is named *ssh*, it treats the words *status* and *remove* as host names, and exits if the first
+connection fails. Under that name, *--ssh-try-loopback-names* defaults to false.
 
 # FORWARDS
 
@@ -28,15 +28,15 @@ When the program is named *ssh*, *status* and *remove* are host names, a failed 
 	or the address \* selects all addresses.
 
 *-R* [_ADDRESS_:]_PORT_:_HOST_:_PORT_
-	Forward a remote port. For port 0, the allocated port is printed, and requested again after
-	reconnecting.
+	Forward a remote port. With port 0, the server allocates a port. moat prints that port, and requests the same port
+	again after reconnecting.
 
 *-D* [_ADDRESS_:]_PORT_
 	Run a local SOCKS 4, 4a and 5 proxy. The server resolves names.
 
 *-R* [_ADDRESS_:]_PORT_
-	Offer a SOCKS proxy on the server; this machine connects to any target that *PermitRemoteOpen* and
-	*--permit-remote-open* allow (default: all).
+	Offer a SOCKS proxy on the server. For the proxy's clients, this machine connects to any target that
+	*PermitRemoteOpen* and *--permit-remote-open* allow (default: all).
 
 *--permit-remote-open* _TARGET_,...
 	Limit every *-R* to these targets: _HOST_:_PORT_ (either may be \*), *unix:*_PATTERN_, *any* or
@@ -51,22 +51,23 @@ When the program is named *ssh*, *status* and *remove* are host names, a failed 
 	server reports the client's address.
 
 *--ssh-try-loopback-names*=false
-	Never substitute another loopback name; see SSH in *moat-ctl*(1).
+	If the server denies a connection to localhost, 127.0.0.1 or ::1, do not use another of these names instead. See SSH
+	in *moat-ctl*(1).
 
 A Unix socket path, which must contain a slash, can replace any address and port. Local sockets have mode
-0600 (see *StreamLocalBindMask*). moat replaces stale sockets and, with *StreamLocalBindUnlink*, live
-ones. A failed forward is only a warning, unless *ExitOnForwardFailure* is set.
+0600 (see *StreamLocalBindMask*). moat replaces stale sockets. With *StreamLocalBindUnlink*, moat also replaces sockets
+that are in use. A failed forward is only a warning, unless *ExitOnForwardFailure* is set.
 
 # RECONNECTING
 
-With *-N*, moat reconnects more than once a second for two minutes, then every 5 to 10 seconds.
-If the host reports too many connections, the longer delay applies at once. When SSH
-disconnects, forwarded connections are lost, but local listeners stay bound. moat retries a refused
-forward within 30 seconds, and never exits because of one that has worked before.
+With *-N*, moat reconnects when the SSH connection is lost. It tries more than once a second for two minutes, and then
+every 5 to 10 seconds. If the host reports too many connections, moat uses the longer delay from the start. When SSH
+disconnects, forwarded connections are lost, but local listeners stay bound. If the server refuses a forward, moat
+requests it again within 30 seconds. moat never exits because the server refuses a forward that has worked before.
 
-moat gives up on a host after *ConnectionAttempts* failed attempts, or if its key or yours is rejected at
-the first login. With *-f*, *--seeds* or *ExitOnForwardFailure*, *ConnectionAttempts* defaults to 1,
-unless *--reconnect* or *--also* is given.
+moat gives up on a host after *ConnectionAttempts* failed attempts. It also gives up if the host's key or your key is
+rejected at the first login. With *-f*, *--seeds* or *ExitOnForwardFailure*, *ConnectionAttempts* defaults to 1, unless
+*--reconnect* or *--also* is given.
 
 *--reconnect*[=false]
 	*--reconnect=false* exits when the connection is lost. An explicit *--reconnect* also reruns _COMMAND_,
@@ -84,17 +85,20 @@ host has answered its forward requests.
 
 # TIMEOUTS
 
-A host that is silent for 12 seconds is considered lost (*ServerAliveInterval* and *ServerAliveCountMax*
-are both 3). Data that the host acknowledges counts as activity, so slow links do not time out.
+By default, moat treats the connection as lost if the host does not respond for 12 seconds (*ServerAliveInterval* and
+*ServerAliveCountMax* are both 3). Data that the host acknowledges counts as activity, so slow links do not time out.
 
-While TCP still responds, moat waits 15 minutes for a key exchange queued behind an upload. While TCP
-still responds, moat waits 2 minutes for a server other than *moat-hub*(8) to resolve a forward's host
-name; IP addresses avoid this wait. The 2-minute and 15-minute timeouts also delay noticing a link failure
-beyond a proxy or jump host.
+In two cases, moat waits longer, provided that the TCP connection still responds:
 
-*ConnectTimeout* covers connecting and key exchange. By default, connecting and key exchange may take 15
-seconds each, but a jump host gets 2 minutes to connect to a host name, and a *ProxyCommand* gets 10
-minutes. moat waits 2 minutes for each authentication response. Timeouts exclude time spent at prompts.
+- moat waits 15 minutes for a key exchange that is queued after an upload.
+- moat waits 2 minutes for a server other than *moat-hub*(8) to resolve the host name of a forward. To avoid this wait,
+  use IP addresses in forwards.
+
+If the network fails beyond a proxy or jump host, these longer timeouts also delay the detection of the failure.
+
+*ConnectTimeout* covers connecting and key exchange. By default, connecting and key exchange may take 15 seconds each.
+However, a jump host gets 2 minutes to connect to a host name, and a *ProxyCommand* gets 10 minutes. moat waits 2
+minutes for each authentication response. Timeouts exclude time spent at prompts.
 
 *KnownHostsCommand* runs up to three times per login, for at most 30 seconds each. If *KnownHostsCommand*
 fails, the host is not trusted. *Match exec* runs only at startup, without a timeout.
@@ -103,13 +107,14 @@ fails, the host is not trusted. *Match exec* runs only at startup, without a tim
 
 *tunnel status* lists your running tunnels with their hosts (*up*, *silent* or *away*), forwards
 (*listening*, *waiting* or *refused*), traffic, reconnections and last errors. *tunnel status* exits with
-1 if no tunnel is running or one does not respond.
+1 if no tunnel is running or if a tunnel does not respond.
 
 *--check*
 	Also exit with 1 unless all hosts are connected and all forwards are listening.
 
 *--strict*
-	Like *--check*, but also exit with 1 if a forward is *failing*: its latest connection to a fixed target failed.
+	Like *--check*, but also exit with 1 if a forward is *failing*. A forward with a fixed target is failing if its
+	latest connection to that target failed.
 
 *-w*, *--write-out* *simple*|*json*
 	The output format.
@@ -122,13 +127,13 @@ fails, the host is not trusted. *Match exec* runs only at startup, without a tim
 
 *--ssh-url* _URL_, *--ssh-hostkey*, *--ssh-id*
 	Specify the SSH host as in *moat-ctl*(1). With *--ssh-url*, no remote command runs, and configuration
-	files are read only with *-F*. *%h* is the host of *--seeds*, which must all be on one host; the SSH host
-	then connects to their ports on localhost.
+	files are read only with *-F*. If the URL contains *%h*, all servers in *--seeds* must be on one host, and *%h*
+	stands for that host. The SSH host then connects to the servers' ports on localhost.
 
 *--seeds* _URL_,... [*--listen* [_ADDRESS_:]_PORT_,...]
-	Forward to these servers, as seen from the SSH host. Each *--seeds* server gets a port on 127.0.0.1: its
-	own port number, raised if necessary above the previous server's. *--listen* chooses other local
-	addresses, in order.
+	Forward to these servers, as seen from the SSH host. Each server gets a local port on 127.0.0.1, normally with the
+	server's own port number. If that number is not above the previous server's local port, moat uses a higher number.
+	*--listen* chooses other local addresses, in order.
 
 *-4*, *-6*, *-B*, *-b*, *-c*, *-E*, *-F*, *-f*, *-G*, *-i*, *-J*, *-l*, *-m*, *-n*, *-o*, *-P*, *-p*, *-Q*,
 *-q*, *-s*, *-V* and *-v* work as in ssh. Other ssh options are ignored, except those under DIFFERENCES
@@ -150,8 +155,9 @@ Connection
 	canonicalization keywords (applied at startup), TCPKeepAlive, RefuseConnection, ProxyCommand,
 	ProxyJump. Jump hosts inherit *ConnectTimeout*, but not *-i* or *-o*.
 
-	moat adds *ProxyURL* http|socks5://[_USER_:_PASSWORD_@]_HOST_[:_PORT_] for the first hop. In a file
-	shared with ssh, precede *ProxyURL* with *IgnoreUnknown ProxyURL*. *--ssh-url* accepts a proxy as ssh://_USER_@_HOST_?proxy=_URL_.
+	moat adds the keyword *ProxyURL* http|socks5://[_USER_:_PASSWORD_@]_HOST_[:_PORT_], which sets a proxy for the
+	connection to the first SSH host. In a file shared with ssh, precede *ProxyURL* with *IgnoreUnknown ProxyURL*.
+	*--ssh-url* accepts a proxy as ssh://_USER_@_HOST_?proxy=_URL_.
 
 User keys
 	IdentityFile (OpenSSH, PEM or PKCS#8), CertificateFile, IdentitiesOnly, IdentityAgent,
@@ -183,8 +189,8 @@ values, and trusts a host only if ssh does.
 
 *defaults*
 	*ServerAliveInterval* is 3 and *RequiredRSASize* is 2048. The default identities are id_rsa, id_ecdsa
-	and id_ed25519; *-i* disables them even if its file is missing. *UpdateHostKeys ask* prompts even
-	without a shell.
+	and id_ed25519. *-i* disables the default identities, even if the file that *-i* names is missing. *UpdateHostKeys
+	ask* prompts even without a shell.
 
 *unsupported*
 	*-M*, *-O*, *-S* (except *none*), *-w*, *-o ControlMaster=yes* and *ProxyUseFdpass* are errors.
@@ -194,8 +200,9 @@ values, and trusts a host only if ssh does.
 	errors at startup, even with *-G*.
 
 *ssh-bugs*
-	moat follows OpenSSH's manual where ssh does not. The first matching *StreamLocalBindMask* applies,
-	*User* may contain tokens with an ssh:// destination, and *-v* always overrides an earlier *-q*.
+	moat follows OpenSSH's manual in the following cases, in which ssh itself does not. The first matching
+	*StreamLocalBindMask* applies, *User* may contain tokens with an ssh:// destination, and *-v* always overrides an
+	earlier *-q*.
 
 *tilde*
 	~ and %d expand to $HOME. In forwards, ~ is expanded in local paths and rejected in remote paths.
@@ -205,8 +212,8 @@ values, and trusts a host only if ssh does.
 	byte-order marks, for example.
 
 *key-order*
-	Unless *HostKeyAlgorithms* sets the order, moat prefers host key types that it already knows, even from a
-	known_hosts line without the port. ssh may negotiate a different host key.
+	Unless *HostKeyAlgorithms* sets the order, moat prefers the key types that known_hosts already lists for the host,
+	even in a line without the port. ssh may therefore negotiate a different host key.
 
 *stricter-trust*
 	Changed or revoked host keys are rejected even with *StrictHostKeyChecking no*. A host key revocation
@@ -216,19 +223,20 @@ values, and trusts a host only if ssh does.
 
 *openssh-10*
 	Where OpenSSH 9.2 and 10 differ, moat follows 10. Host certificates need a principal, which may be a
-	pattern. An invalid host certificate's key is used only if *HostKeyAlgorithms* allows its type.
-	*UserKnownHostsFile none* accepts no new keys. *User* and *Include* expand tokens, %C includes the jump
+	pattern. If a host certificate is invalid, moat uses the certificate's key only if *HostKeyAlgorithms* allows that
+	key's type. *UserKnownHostsFile none* accepts no new keys. *User* and *Include* expand tokens, %C includes the jump
 	host, *Match !final* causes no second pass, and *ProxyJump none* does not disable canonicalization.
 
 # EXIT STATUS
 
-The remote command's status, 255 on error, or 0 when SIGTERM, SIGINT or SIGHUP ends a tunnel with *-N*.
+*moat tunnel* exits with the status of the remote command, or with 255 after an error. The status is 0 when SIGTERM,
+SIGINT or SIGHUP ends a tunnel that runs with *-N*.
 
 # SERVICE
 
 moat has the template unit *moat-tunnel@*_NAME_*.service*, which runs *moat tunnel -N* with
-the destination _NAME_. Root's *tunnel status* also lists these tunnels. *moat-join*(1) creates one, and
-*tunnel remove* stops it and deletes its files and key.
+the destination _NAME_. Root's *tunnel status* also lists these tunnels. *moat-join*(1) creates such a service. *tunnel
+remove* stops the service, and deletes its files and its key.
 
 /etc/moat/tunnels/_NAME_.conf
 	The tunnel's configuration. example.conf in the same directory is a commented sample.
