@@ -46,7 +46,7 @@ def draw_panel(panel: Panel, left: float, top: float) -> List[str]:
 
 def draw(caption: str, panels: List[Panel]) -> str:
     """Return the SVG document. It has its own background, so it is readable on any page."""
-    step = TITLE_HEIGHT + BAR_STEP * max(len(panel.bars) for panel in panels) + PANEL_GAP
+    step = TITLE_HEIGHT + BAR_STEP * max((len(panel.bars) for panel in panels), default=0) + PANEL_GAP
     height = HEAD_HEIGHT + step * -(-len(panels) // COLUMNS)
     elements = [
         f'<svg xmlns="http://www.w3.org/2000/svg" width="{WIDTH}" height="{height}" '

@@ -6,9 +6,11 @@ import platform
 import re
 import subprocess
 from pathlib import Path
-from typing import Dict
+from typing import Dict, Iterator
 
 from .load import MOAT, PEERS, ROOT
+
+SOURCES = ("src", "meson.build", "meson_options.txt")
 
 
 def first_line(*command: str) -> str:
@@ -24,6 +26,30 @@ def field(path: str, pattern: str) -> str:
     """Return a pattern's group from a file, or "unknown"."""
     found = re.search(pattern, Path(path).read_text("utf-8"), re.M)
     return found[1] if found else "unknown"
+
+
+def git(*words: str) -> str:
+    """Return the first line that git prints about this checkout, or "unknown"."""
+    return first_line("git", "-C", str(ROOT), *words)
+
+
+def doubts() -> Iterator[str]:
+    """Yield each reason why the program may not be the build of the checkout's commit."""
+    if Path(MOAT).resolve() != (ROOT / "build" / "moat").resolve():
+        yield f"MOAT names {MOAT} instead of build/moat"
+    if git("status", "--porcelain", "--", *SOURCES, "bench", "charts", ":!bench/results.md"):
+        yield "the sources or the benchmarks have uncommitted changes, or this is not a git checkout"
+    planned = subprocess.run(["ninja", "-C", ROOT / "build", "-n", "src/cmd/moat"], capture_output=True,
+                             text=True, check=False).stdout
+    if "no work to do" not in planned:
+        yield "build/moat is older than its sources; run make"
+
+
+def older_than_sources(program: Path) -> bool:
+    """Return whether a source file has changed since a program was built."""
+    files = (path for name in SOURCES for path in (ROOT / name, *(ROOT / name).rglob("*")))
+    return any(path.stat().st_mtime > program.stat().st_mtime
+               for path in files if path.is_file() and path.suffix != ".md")
 
 
 def build_type() -> str:

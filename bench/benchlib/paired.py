@@ -3,7 +3,7 @@ import math
 import statistics
 from typing import Iterator, List, NamedTuple, Tuple
 
-from .table import LABELS, Table
+from .table import HIGHER, LABELS, Table
 
 NEW, OLD = "moat", "other"
 CHANCE_MAX = 0.005  # about 200 figures are tested, so a laxer bound would flag several by chance
@@ -35,7 +35,7 @@ def loss(old: float, new: float, key: str) -> float:
     if old == new:
         return 0
     change = (new - old) / abs(old) if old else math.copysign(math.inf, new)
-    return -change if key == "rate" else change
+    return -change if key in HIGHER else change
 
 
 def judge(losses: List[float]) -> str:

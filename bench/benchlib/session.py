@@ -8,13 +8,12 @@ import resource
 import signal
 import sys
 import tempfile
-from pathlib import Path
 from typing import Callable, Dict, Iterator, List, Optional, Protocol, Sequence, Tuple, TypeVar
 
 from .cluster import Cluster
 from .load import BUILD, KVLOAD, MOAT, PEERS, Failed, Figures, build, say
 from .server import Server
-from .table import Table
+from .table import Table, add_json_option
 
 
 class Named(Protocol):
@@ -40,7 +39,7 @@ def parser(description: Optional[str], seconds: float = 3, rounds: int = 3) -> a
     p.add_argument("--no-34", action="store_true", help="leave etcd 3.4 out")
     p.add_argument("--no-37", action="store_true", help="leave etcd 3.7 out")
     p.add_argument("--turn", type=int, default=0, help="number of the server that goes first (0)")
-    p.add_argument("--json", type=Path, help="also save every round's figures in this file")
+    add_json_option(p)
     p.add_argument("--markdown", action="store_true", help=argparse.SUPPRESS)  # now the only form
     return p
 

@@ -1,12 +1,17 @@
 """The results of a benchmark: each round's figures by row and server, and the failures."""
+import argparse
+import json
 import statistics
-from typing import Any, Dict, Iterator, List, Optional
+from pathlib import Path
+from typing import Any, Dict, Iterator, List, Optional, Tuple
 
 from .load import Figures
 
 FAILED = "FAILED"
 FLOOR = "echo"  # the column of bench/echo.c
-# Lower is better for every figure except the rate and the share of prompt requests.
+TARGET = "target"  # the column of the highest figures that moat aims at
+Cell = Tuple[str, str, str]  # row, server and key
+# Lower is better for every figure that is not in HIGHER or NEUTRAL.
 LABELS = {
     "rate": "operations/s", "cpu_us": "CPU µs/operation", "p50_ms": "p50 ms", "p99_ms": "p99 ms",
     "ms": "ms", "worst_ms": "worst ms", "cpu_ms": "CPU ms",
@@ -25,9 +30,33 @@ LABELS = {
     "p50_before_ms": "p50 ms before", "p90_ms": "p90 ms", "sent_ratio": "bytes sent ÷ data",
     "leases_lost": "leases lost", "pause_ms": "longest pause ms", "exits": "members that exited",
     "idle_ms": "CPU ms/s",
+    "s": "s", "worst_s": "worst s", "requests": "requests", "late_s": "s beyond the grace period",
+    "growth": "time ÷ time for the fewer users", "gb_per_cpu_s": "GB per CPU second",
+    "watchers": "watchers at the member", "member_us": "member's CPU µs/operation",
+    "proxy_us": "proxy's CPU µs/operation",
+    "mb_per_s": "MB/s", "cpu_ms_per_mb": "CPU ms/MB, both ends", "server_ms_per_mb": "CPU ms/MB, server",
+    "trips": "round trips/s", "tunnels": "tunnels", "tunnels_mb": "server's MB", "tunnel_kb": "kB/tunnel",
+    "warm_mb": "VmRSS MB before", "logins_s": "server's CPU s for the first logins",
+    "back_s": "s until all are back after a restart", "restart_s": "server's CPU s after the restart",
+    "restart_kb": "kB/tunnel after the restart", "invite_s": "s for an invitation",
+    "join_s": "s from a join until its forward listens", "revoke_s": "s from a revocation until its session ends",
+    "loop_ms": "hold of the hub, ms", "helper_ms": "hold of the helper, ms",
+    "quiet_login_ms": "quiet login, ms", "login_ms": "login under load, ms",
+    "quiet_echo_ms": "quiet echo, ms", "echo_ms": "echo under load, ms",
+    "sent": "ann's requests sent/s", "served": "ann's requests served/s", "cpu_percent": "server's CPU %",
+    "quiet_put_ms": "bob's put before the flood, p99 ms", "put_ms": "bob's put during the flood, p99 ms",
+    "put_ratio": "bob's put, during ÷ before",
+    "quiet_get_ms": "bob's get before the flood, p99 ms", "get_ms": "bob's get during the flood, p99 ms",
+    "get_ratio": "bob's get, during ÷ before", "alarms": "alarms",
 }
+HIGHER = ("rate", "prompt", "gb_per_cpu_s", "mb_per_s", "trips")
+# These figures describe the load or the disk, so neither direction is better. The memory of idle tunnels
+# is among them because the servers get different numbers of tunnels.
+NEUTRAL = ("writes", "payload_mb", "compactions", "requests", "sent", "served", "tunnels", "tunnels_mb",
+           "disk_ms", "copying_ms")
 # One bad round must show in these figures, so a cell is their maximum instead of their median.
-MAXIMA = ("worst_ms", "longest_ms", "elections", "failures", "leases_lost", "pause_ms", "exits")
+MAXIMA = ("worst_ms", "longest_ms", "elections", "failures", "leases_lost", "pause_ms", "exits", "worst_s",
+          "invite_s", "join_s", "revoke_s")
 
 
 def number(value: float) -> str:
@@ -45,11 +74,17 @@ def markdown(head: List[str], lines: List[List[str]], text_columns: int = 1) -> 
         for line in (head, rule, *lines))
 
 
+def add_json_option(parser: argparse.ArgumentParser) -> None:
+    """Add the option with which bench/all gets a script's table."""
+    parser.add_argument("--json", type=Path, help="also save every round's figures in this file")
+
+
 class Table:
     """`data` is the JSON form. A cell with a failed round has no figures, whatever the others had."""
 
     def __init__(self, data: Optional[Dict[str, Any]] = None) -> None:
         self.data = data or {"servers": [], "rows": {}, "failed": {}, "left_out": {}}
+        self.moved: Dict[Cell, str] = {}  # what render() prints instead of a figure that another table has
 
     def _cell(self, row: str, server: str) -> Any:
         if server not in self.data["servers"]:
@@ -102,14 +137,37 @@ class Table:
         for row, why in self.data["left_out"].items():
             yield f"- Not measured: {row}: {why}"
 
+    def misses_target(self) -> bool:
+        """Return whether one of moat's figures is above its target."""
+        return any((self.value(row, "moat", key) or 0) > targets[0] for row, cells in self.data["rows"].items()
+                   for key, targets in cells.get(TARGET, {}).items())
+
+    def finish(self, path: Optional[Path]) -> int:
+        """Print the table, and save it. Return the exit status: 1 after a failure or a missed target."""
+        self.data["complete"] = True
+        print(self.render())
+        if path:
+            path.write_text(json.dumps(self.data), "utf-8")
+        return int(bool(self.data["failed"]) or self.misses_target())
+
+    def _shown(self, row: str, server: str, key: str) -> str:
+        return self.moved.get((row, server, key)) or self.text(row, server, key)
+
+    def _wide(self) -> str:
+        keys = list({key: None for row in self.data["rows"] for key in self.keys(row)}) or ["ms"]
+        lines = [[row, *(self._shown(row, "moat", key) for key in keys)] for row in self.data["rows"]]
+        return markdown(["load", *(LABELS[key] for key in keys)], lines)
+
     def _loads(self, rows: List[str], keys: List[str], servers: List[str]) -> str:
         columns = [(key, server) for key in keys for server in servers]
         head = [f"{LABELS[key]}: {s}" if s == servers[0] else s for key, s in columns]
-        lines = [[row, *(self.text(row, s, key) for key, s in columns)] for row in rows]
+        lines = [[row, *(self._shown(row, s, key) for key, s in columns)] for row in rows]
         return markdown(["load", *head], lines)
 
     def render(self) -> str:
-        """Return all rows as Markdown."""
+        """Return all rows as Markdown. A "wide" table has only moat's figures, each in its own column."""
+        if self.data.get("wide"):
+            return "\n\n".join(filter(None, [self._wide(), "\n".join(self.notes())]))
         everyone = self.data["servers"]
         servers = [server for server in everyone if server != FLOOR]
         loads = [row for row in self.data["rows"] if "rate" in self.keys(row)]
@@ -117,7 +175,7 @@ class Table:
         if loads:
             parts.append(self._loads(loads, ["rate", "cpu_us"], everyone))
             parts.append(self._loads(loads, ["p50_ms", "p99_ms"], servers))
-        lines = [[row * (i == 0), LABELS.get(key, ""), *(self.text(row, s, key) for s in servers)]
+        lines = [[row * (i == 0), LABELS.get(key, ""), *(self._shown(row, s, key) for s in servers)]
                  for row in self.data["rows"] if row not in loads
                  for i, key in enumerate(self.keys(row) or [""])]
         if lines:

@@ -4,6 +4,7 @@ import contextlib
 import json
 import os
 import re
+import shutil
 import sys
 from importlib import import_module
 from pathlib import Path
@@ -13,9 +14,10 @@ from harness import MOAT, check, has, peer, root_or_leave_out, run, same, test
 
 BENCH = Path(__file__).resolve().parents[3] / "bench"
 sys.path.append(str(BENCH))
-load, paired, session, summary, tables = (
-    import_module(f"benchlib.{name}") for name in ("load", "paired", "session", "summary", "table"))
+load, paired, parts, session, summary, tables = (
+    import_module(f"benchlib.{name}") for name in ("load", "paired", "parts", "session", "summary", "table"))
 
+PAGES = ("README.md", "docs/reference/performance.md", "bench/results.md")
 ALONE = ["--no-34", "--no-37", "--seconds=0.05"]
 
 
@@ -82,7 +84,8 @@ def fleet(_):
     root_or_leave_out()
     status, out, err = bench("fleet", "--devices=30", "--sshd-devices=3")
     same(status, 0, out + err)
-    has(out, "| devices | 30 | 3 | 3 |")
+    has(out, "| 30 devices ")
+    check(re.search(r"\| 3 devices .*\| +[\d.]+ \| +[\d.]+ \| +– \|", out), out)
 
 
 @test("bench/switch measures each of its rows", tier="ci")
@@ -157,52 +160,127 @@ def verdicts(_):
     same(verdict("cpu_us", [110] * 11 + [99]), ["worse"])
 
 
-@test("bench/all records a failed part, repeats it by name, and refuses the results of another program",
-      tier="ci")
+@test("bench/all records a failed part, repeats it by name, and refuses another program", tier="ci")
 def all_parts(scratch):
+    peer("etcd-3.4/etcd")
     out = Path(scratch.sub("results.json"))
     small = ["v2", f"--out={out}", "--set=v2 --no-34 --rounds=1 --seconds=0.05 --rows=quorum"]
-    same(bench("all", *small, "--set=v2 --moat=/bin/false")[0], 1)
-    has(json.loads(out.read_text("utf-8"))["parts"]["v2"]["output"], "FAILED")
-    same(bench("all", *small)[0], 0)
     status, _, err = bench("all", *small, MOAT="/bin/true")
+    same((status, out.exists()), (1, False))
+    has(err, "/bin/true instead of build/moat")
+    same(bench("all", *small, "--force", "--set=v2 --moat=/bin/false")[0], 1)
+    has(json.loads(out.read_text("utf-8"))["parts"]["v2"]["output"], "FAILED")
+    same(bench("all", *small, "--force")[0], 0)
+    status, _, err = bench("all", *small, "--force", MOAT="/bin/true")
     same(status, 1)
     has(err, "measured with a different", "moat sha256")
 
 
-@test("bench/report replaces the marked text, draws the chart, and shows a failed cell as FAILED")
-def report(scratch):
-    parts = {line.part: tables.Table() for line in summary.LINES}
-    for line in summary.LINES:
-        for server, value in (("moat", 2), ("3.4", 30), ("3.7", 10)):
-            parts[line.part].add(re.sub(r"\(?\.\*\)?", "7", line.row), server, {line.key: value})
-    parts["run"].fail("put 10x100", "3.7", "on purpose")
-    machine = {"cores": "2", "processor": "<cpu>", "etcd 3.4": "3.4.0", "etcd 3.7": "3.7.0"}
-    root = Path(scratch.path)
-    (root / "results").write_text(json.dumps({"machine": machine, "parts": {
-        name: {"table": table.data, "command": f"bench/{name}", "output": "", "status": 0}
-        for name, table in parts.items()}}), "utf-8")
-    (root / "bench").mkdir()
-    (root / "docs/reference").mkdir(parents=True)
-    pages = {"headline": root / "README.md", "overview": root / "docs/reference/performance.md",
-             "run": root / "bench/results.md"}
-    for name, page in pages.items():
-        page.write_text(f"before\n<!-- bench: {name} -->\nstale\n<!-- bench: end -->\nafter\n", "utf-8")
-    same(bench("report", root / "results", f"--root={root}"), (0, "", ""))
-    readme, manual, full = (re.sub(" +", " ", page.read_text("utf-8")) for page in pages.values())
-    check("stale" not in readme + manual + full)
-    has(full, "`bench/run`:", "| put 10x100 |", "FAILED")
-    has(readme, "before\n", "| Memory with 7 keys | 2 MB | 30 MB | 10 MB |", "\nafter\n")
-    has(manual, "| 2 MB | 30 MB | 10 MB | – | 5.0 |", "| 2 µs | 30 µs | FAILED | – | – |")
-    has("".join(ElementTree.parse(root / "docs/reference/performance.svg").getroot().itertext()),
-        "etcd 3.4.0", "30 MB", "FAILED")
+class Results:
+    """A whole run in which moat wins every figure of the overview, and a copy of the real pages."""
 
-    for key in ("cpu_s", "VmRSS", "written_mb", "probe_ms"):
-        parts["apiserver"].add("update 7 nodes and 7 pods", "moat", {key: 4})
-    (root / "results").write_text(json.dumps({"machine": machine, "parts": {
-        "apiserver": {"table": parts["apiserver"].data}}}), "utf-8")
-    same(bench("report", root / "results", f"--root={root}")[0], 1)
-    same(bench("report", root / "results", f"--root={root}", "--only=apiserver"), (0, "", ""))
-    new_readme, _, new_full = (re.sub(" +", " ", page.read_text("utf-8")) for page in pages.values())
-    has(new_readme, "| Kubernetes: peak memory | 3 MB |")
-    same((new_readme.replace("| 3 ", "| 2 "), new_full), (readme, full))
+    def __init__(self, scratch):
+        self.root = Path(scratch.path)
+        for page in PAGES:
+            (self.root / page).parent.mkdir(parents=True, exist_ok=True)
+            shutil.copy(BENCH.parent / page, self.root / page)
+        facts = {key: "x" for key in ("cores", "memory", "file system", "system", "kernel", "build")}
+        facts.update({"processor": "<cpu>", "moat sha256": "ab" * 32,
+                      "etcd 3.4": "3.4.0", "etcd 3.7": "3.7.0"})
+        self.parts = {name: {"command": f"the part {name}", "output": "text", "status": 0, "forced": False,
+                             "facts": dict(facts), "began": "2001-02-03T04:05:06Z", "commit": "c0ffee"}
+                      for name in parts.PARTS}
+        self.tables = {name: tables.Table() for name, part in parts.PARTS.items() if part.table}
+        for name, table in self.tables.items():
+            table.data["complete"] = True
+            self.parts[name]["table"] = table.data
+        for line in summary.LINES:
+            self.add(line.part, re.sub(r"\(?\.\*\)?", "7", line.row), line.key,
+                     {"moat": 99 if line.key == "prompt" else 2, "3.4": 30, "3.7": 10})
+
+    def add(self, part, row, key, values):
+        for column, value in values.items():
+            self.tables[part].add(row, column, {key: value})
+
+    def report(self, *words):
+        (self.root / "results").write_text(json.dumps({"format": 2, "parts": self.parts}), "utf-8")
+        return bench("report", self.root / "results", f"--root={self.root}", *words)
+
+    def pages(self):
+        return [re.sub(" +", " ", (self.root / page).read_text("utf-8")) for page in PAGES]
+
+    def block(self, name):
+        return "".join(self.pages()).split(f"<!-- bench: {name} -->")[1].split("<!--")[0].strip()
+
+
+@test("bench/report writes every part and the chart, names the run, and shows a failed cell as FAILED")
+def report(scratch):
+    results = Results(scratch)
+    results.tables["run"].fail("put 10x100", "3.7", "on purpose")
+    same(results.report(), (0, "", ""))
+    _, manual, full = results.pages()
+    has(full, "FAILED: put 10x100, 3.7: on purpose", *(f"`the part {name}`:" for name in parts.PARTS))
+    has(results.block("headline"), "| Memory of a member with 7 million keys | 2 MB | 30 MB | 10 MB |")
+    has(results.block("machine"), "are from one run", "2001-02-03", "c0ffee", "abababababab", "<cpu>")
+    has(manual, "| 2 MB | 30 MB | 10 MB | – | 5.0 |", "| 2 µs | 30 µs | FAILED | – | – |")
+    has("".join(ElementTree.parse(results.root / "docs/reference/performance.svg").getroot().itertext()),
+        "etcd 3.4.0", "30 MB", "FAILED")
+    with_method, with_tables = (set(re.findall("^##+ (.*)", page, re.M)) for page in (manual, full))
+    same(with_tables - with_method, set(), "sections without a method")
+    same(re.findall(r"\| (?:2|30|10|99) \|", full), [], "figures of the overview in the full tables")
+
+
+@test("bench/report lists each loss and missed target as unfavourable, and prints each figure once")
+def unfavourable(scratch):
+    results = Results(scratch)
+    for part, row, key, values in (
+            ("run", "slower", "ms", {"moat": 702, "3.4": 703, "3.7": 701}),
+            ("run", "faster", "ms", {"moat": 704, "3.4": 705, "echo": 1}),
+            ("run", "equal in print", "ms", {"moat": 3.001, "3.4": 3}),
+            ("run", "memory when idle", "VmRSS", {"moat": 98}),  # the median is now 50
+            ("v2", "fewer", "rate", {"moat": 706, "3.4": 707}),
+            ("v2", "more", "rate", {"moat": 709, "3.4": 708}),
+            ("large", "endless", "unfinished_ms", {"moat": 710}),
+            ("switch", "longest pause in a rolling restart of etcd", "ms", {"3.4": 711, "3.7": 714}),
+            ("switch", "longest pause in the switch", "ms", {"3.4": 712, "3.7": 713}),
+            ("apiserver", "load", "writes", {"moat": 716, "3.7": 715}),
+            ("ssh", "upload", "mb_per_s", {"ssh → sshd": 718, "ssh → hub": 717, "moat tunnel → hub": 719}),
+            ("setup", "late", "s", {"moat": 721, "target": 720}),
+            ("setup", "in time", "s", {"moat": 722, "target": 723})):
+        results.add(part, row, key, values)
+    results.tables["limits"].fail("broken", "moat", "on purpose")
+    same(results.report(), (0, "", ""))
+    same(results.block("unfavourable").splitlines()[2:], [
+        "| [One member](#one-member) | memory when idle | VmRSS MB | see the overview "
+        "| etcd 3.7: see the overview |",
+        "| [One member](#one-member) | slower | ms | 702 | etcd 3.7: 701 |",
+        "| [Data larger than memory](#data-larger-than-memory) | endless | still running after ms "
+        "| 710 | – |",
+        "| [Switch from etcd](#switch-from-etcd) | longest pause in the switch | ms | from etcd 3.4: 712 "
+        "| rolling restart of etcd 3.4: 711 |",
+        "| [The v2 API](#the-v2-api) | fewer | operations/s | 706 | etcd 3.4: 707 |",
+        "| [Tunnels](#tunnels) | upload | MB/s | ssh → hub: 717 | ssh → sshd: 718 |",
+        "| [Setup, doctor and status page](#setup-doctor-and-status-page) | late | s | 721 | target: 720 |",
+        "| [Access, limits and audit](#access-limits-and-audit) | broken | | FAILED | – |"])
+    same(sorted(map(int, re.findall(r" (7\d\d) \|", "".join(results.pages()[1:])))), list(range(701, 724)))
+
+
+@test("bench/report refuses incomplete or mixed results, and with --force the pages state the fault",
+      tier="ci")
+def refusals(scratch):
+    for fault, spoil in {
+            "missing or unfinished: cluster": lambda p: p.pop("cluster"),
+            "missing or unfinished: web": lambda p: p["web"].update(status=1),
+            "missing or unfinished: v2": lambda p: p["v2"]["table"].update(complete=False),
+            "the part large lacks the row": lambda p: p["large"]["table"]["rows"].clear(),
+            "with a different moat sha256": lambda p: p["ssh"]["facts"].update({"moat sha256": ""}),
+            "ssh was measured with a different processor": lambda p: p["ssh"]["facts"].update(processor=""),
+            "perhaps on other code: calm": lambda p: p["calm"].update(forced=True)}.items():
+        results = Results(scratch)
+        before = results.pages()
+        spoil(results.parts)
+        status, _, err = results.report()
+        same((status, results.pages() == before), (1, True), fault)
+        has(err, fault)
+        same(results.report("--force"), (0, "", ""))
+        has(" ".join(results.block("machine").split()), "not from one whole run", fault)
