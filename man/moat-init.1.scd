@@ -100,8 +100,9 @@ finds any other configuration, key, CA or data, it leaves them unchanged, fails,
 	Create the cluster from a backup or a snapshot file. The command raises the revision, and revokes the certificates
 	of all former members. The command refuses to run while the former cluster has a leader.
 
-	The command decrypts the backup's newest copy of the CA with *--recovery-key*. Certificates that were revoked
-	therefore stay revoked, even if you restore older data. Revocations in an existing CA directory are kept too. If the
+	The command decrypts the backup's newest copy of the CA with *--recovery-key*. The revocations in that copy
+	therefore apply, even if you restore older data from the backup. A snapshot file contains only the revocations from
+	before the snapshot, so repeat any later revocation. Revocations in an existing CA directory are kept. If the
 	backup was made before *moat pki seal* stored the CA in the cluster, name a copy of the CA directory with
 	*--ca-dir*.
 
