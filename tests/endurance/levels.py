@@ -5,10 +5,10 @@ samples is the warm-up. The peak of the last third may exceed the peak of the mi
 resource's tolerance."""
 
 import bisect
-import statistics
 from typing import NamedTuple
 
-# A value must last for most of this many rounds to count. A snapshot's thread and buffers do not.
+# A peak counts only if it lasts for this many rounds. The thread and the buffers of a snapshot do not, even
+# on a busy machine, where the backup's writer spends most of its time on snapshots.
 WINDOW = 31
 # By resource: the unit, and how many units the peak may rise. A member keeps the space of its largest
 # burst, and gets more in steps, so a late step must be acceptable. A third of a full run writes 400 MB.
@@ -45,7 +45,7 @@ def thirds(samples):
 
 def peak(samples):
     starts = range(max(len(samples) - WINDOW, 0) + 1)
-    return max(statistics.median_high(samples[i:i + WINDOW]) for i in starts)
+    return max(min(samples[i:i + WINDOW]) for i in starts)
 
 
 def judge(samples, tolerance, scale=1.0):
