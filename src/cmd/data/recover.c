@@ -455,25 +455,34 @@ static void print_invite(const struct pb_member *m, struct buf *out)
 }
 
 static void print_next_steps(const struct pb_recover_report *own, const struct local_member *local,
-                             struct buf *out)
+                             bool moved, struct buf *out)
 {
     bool invited = places_has_plan(local->data_dir);
     static const char by_invite[] =
         "Then replace the other members one at a time: run `moat invite` as shown below on the\n"
-        "machine with the CA, and run the command that it prints on the member's machine.\n\n";
+        "machine with the CA, and run the command that it prints on the member's machine.\n"
+        "If the CA's machine is lost, first run `moat pki recover --recovery-key FILE` here.\n\n";
     static const char by_hand[] =
-        "Then run all servers, including this one, with --members-file in place of\n"
-        "--initial-cluster (docs/howto/members-file.md). The others set their old data aside, and\n"
-        "join by themselves.\n"
+        "Then restart all servers, including this one, with --members-file (ETCD_MEMBERS_FILE)\n"
+        "in place of --initial-cluster. The others set their old data aside, and join by\n"
+        "themselves. See \"Recover the quorum\" in docs/howto/replace-a-member.md.\n"
         "Without that file, add them one at a time: move the member's old data away, run\n"
         "`member add` as shown below, and start the member with the settings that it prints.\n"
-        "After the first `member add`, the cluster has no quorum until that member starts.\n\n";
+        "If a member has a new name or address, change its command. After the first `member add`,\n"
+        "the cluster has no quorum until that member starts.\n\n";
     append_member(own, own->member_id, out);
     buf_printf(out, " is the only member of the new cluster %" PRIx64 ". ", own->cluster_id);
     if (*local->start)
         buf_printf(out, "Start it:\n\n    %s\n\n", local->start);
     else
         buf_append_str(out, "Start it with its usual flags.\n");
+    if (moved && !invited)
+        buf_printf(out,
+                   "The member keeps its old peer URL. If that URL has changed, start the member\n"
+                   "without --members-file, and run this command with the new URL. Use the other\n"
+                   "members' new URLs in the steps that follow.\n\n"
+                   "    moat ctl member update %" PRIx64 " --peer-urls=URL\n\n",
+                   own->member_id);
     if (own->members_n < 2)
         return;
     buf_append_str(out, invited ? by_invite : by_hand);
@@ -546,7 +555,7 @@ static int take_over(const struct cli *cli, struct reports *r)
                    "Other members may have had later writes, so the revision was raised by %" PRIu64
                    "\nand the history was compacted. No client sees a revision twice.\n",
                    bump);
-    print_next_steps(own, &local, &out);
+    print_next_steps(own, &local, flag_bool(&cli->flags, "moved"), &out);
     cli_print(&out, stdout);
     return 0;
 }

@@ -346,6 +346,7 @@ int moat_doctor_etcd(struct cli *cli)
         return 0;
     if (err.rc == RC_EXISTS)
         return cli_fail(1, "%s", err.text);
-    return cli_fail(1, "%s\nTo start moat.service after that, run: systemctl enable --now moat",
-                    err.text);
+    return cli_fail(
+        1, "%s\nIf you are not switching from etcd, afterwards run: systemctl enable --now moat",
+        err.text);
 }

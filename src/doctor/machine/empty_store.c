@@ -33,8 +33,9 @@ static enum rc refuse(const struct err *found, const struct local_member *switch
                        "systemctl restart %s",
                        switched->unit, switched->data_dir, switched->unit);
     return err_set(err, RC_FOREIGN,
-                   "refusing to start an empty store in place of etcd: %s. %s"
-                   "To switch etcd to moat, follow docs/howto/migrate-from-etcd.md. "
+                   "refusing to start an empty store in place of etcd: %s. "
+                   "To switch etcd to moat, leave moat.service disabled, and follow "
+                   "docs/howto/migrate-from-etcd.md. %s"
                    "To start without etcd's data, first run: touch " IGNORE_FILE,
                    found->text, detail);
 }

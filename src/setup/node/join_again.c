@@ -26,9 +26,10 @@ static enum rc open_member(struct setup *s, const struct siblings *all, struct n
         return node_open(n, s, chosen->dir_name);
     for (size_t i = 0; i < all->n; i++)
         plan_advise_start(s, &all->v[i].plan, all->v[i].dir);
-    return err_set(&s->err, RC_INVALID, "the token is missing, and %s",
-                   chosen ? "several members on this machine are stopped"
-                          : "the member here was created by `moat init`");
+    return err_set(&s->err, RC_INVALID, "%s",
+                   chosen ? "the token is missing, and several members on this machine are stopped"
+                          : "the member on this machine was created by `moat init`, so `moat join` "
+                            "cannot start or change it");
 }
 
 static enum rc start(struct node *n)

@@ -106,6 +106,23 @@ def two_are_lost(scratch):
     return f"{KEYS} keys"
 
 
+@test("the commands that take --moved prints give a member its new peer URL, at which others can join")
+def moved(scratch):
+    cluster = Cluster(scratch).start()
+    fill(cluster)
+    cluster.same_data()
+    cluster.kill()
+    left = cluster.members[0]
+    said = recover("take", "--data-dir", left.data, "--yes", "--moved")
+    left.peer_url = cluster.make().peer_url
+    del cluster.members[1:]
+    cluster.introduce(left, [left])
+    cluster.start_member(left)
+    update = re.search("moat ctl (member update .*)", said)[1]
+    cluster.ctl(left)(*update.replace("URL", left.peer_url).split())
+    same(values(cluster, cluster.add(cluster.ctl(left))), WANTED)
+
+
 @test("a take raises the revision unless the reports prove that the member has every write")
 def raises_revision(scratch):
     cluster = Cluster(scratch).start()
