@@ -30,8 +30,8 @@ key /\_moat/cert/_NAME_. Tests ignore that right.
 # SECTIONS
 
 *users*
-	Maps each user's name to its entry (see USERS). This is the only required section. With client certificates, the name
-	is the certificate's common name.
+	Maps each user's name to its entry (see USERS). *users* is the only required section. With client certificates, the
+	user's name is the certificate's common name.
 
 *limits*
 	The default limits, and whether limits are enforced (see LIMITS).
@@ -47,11 +47,11 @@ key /\_moat/cert/_NAME_. Tests ignore that right.
 	*pool*, *reserve* and *limits*.
 
 *tests*
-	A list of statements that must be true of the rights (see TESTS).
+	A list of assertions about the users' rights (see TESTS).
 
 # USERS
 
-An entry is a mapping with the following keys. Write *{}* for a user without rights.
+A user's entry is a YAML mapping with the following fields. Write *{}* for a user without rights.
 
 *read*
 	A list of patterns: the keys that the user may read and watch.
@@ -60,11 +60,12 @@ An entry is a mapping with the following keys. Write *{}* for a user without rig
 	A list of patterns: the keys that the user may read, watch, put and delete.
 
 *write-only*
-	A list of patterns: the keys that the user may put and delete, but not read. This is etcd's permission type *write*.
+	A list of patterns: the keys that the user may put and delete, but not read. *write-only* corresponds to etcd's
+	permission type *write*.
 
 *may*
 	A list of administrative rights. *root* allows everything. For *snapshot*, *compact* and *inspect*, see
-	RESERVED ROLES in *moat-server*(8). etcd knows only *root*.
+	RESERVED ROLES in *moat-server*(8). On etcd, *may* supports only *root*.
 
 *limits*
 	The user's own limits (see LIMITS).
@@ -83,14 +84,14 @@ A pattern is one key, or a prefix followed by \*. Put patterns in single quotes.
 	Only this key.
 
 '/app/\*'
-	All keys that begin with /app/. The key /app is not one of them.
+	All keys that begin with /app/. '/app/\*' does not match the key /app.
 
 '\*'
 	All keys.
 
-A \* anywhere but at the end of a pattern is an error. A pattern that looks like another notation, such as '/app/.\*' or
-'/a, /b', causes a warning. In a test's question (see TESTS), such a pattern is an error. The following exact forms have
-no wildcard, and can express any key:
+A \* anywhere but at the end of a pattern is an error. A pattern that looks like a regular expression or a list, such as
+'/app/.\*' or '/a, /b', causes a warning. In a test's question (see TESTS), a pattern such as '/app/.\*' is an error.
+The following exact forms have no wildcard, and can express any key:
 
 {key: _KEY_}
 	Only this key.
@@ -101,11 +102,12 @@ no wildcard, and can express any key:
 {from: _KEY_, to: _KEY_}
 	The keys from the first up to, but not including, the second, in byte order. Without *to*, the range has no end.
 
-In these forms, a \* at the end of a prefix, *from* or *to* is an error. If the value is in double quotes, the \* is a
-literal character, and causes a warning. To avoid both the error and the warning, use *hex* (see below).
+A value of *prefix*, *from* or *to* must not end with \*, unless the value is in double quotes. In a double-quoted
+value, a final \* is a literal character, and causes a warning. To write a final \* without a warning, use *hex* (see
+below).
 
-A _KEY_ in these forms, or a user name, may be written in double quotes with YAML's escapes, as in "a\\tb". For bytes
-that are not valid UTF-8, write {hex: '6162ff'}.
+A user name, or a value of *key*, *prefix*, *from* or *to*, may be written in double quotes with YAML's escapes, as in
+"a\\tb". For bytes that are not valid UTF-8, write {hex: '6162ff'}.
 
 # LIMITS
 
@@ -117,9 +119,9 @@ users:
   loader: {write: '/import/*', limits: {bytes: unlimited, enforce: true}}
 ```
 
-Each limit under *default* applies to every user that does not set this limit and does not have *may: [root]*. A value is
-a positive number, or *unlimited*. Sizes accept the units B, K, M, G and T, which are powers of 1024. Rates end with /s.
-Only moat enforces limits.
+Each limit under *default* applies to every user that does not set this limit and does not have *may: [root]*. A limit
+is a positive number, or *unlimited*. Sizes accept the units B, K, M, G and T, which are powers of 1024. Rates end with
+/s. Only moat enforces limits.
 
 *bytes*
 	The total size of the keys and values in the ranges that the user may write.
@@ -140,7 +142,8 @@ Only moat enforces limits.
 	The number of leases that the user holds.
 
 *enforce*
-	If *false*, an exceeded limit is only reported. The default is *true*. A user's own setting overrides the top-level one.
+	If *false*, an exceeded limit is only reported. The default is *true*. *enforce* in a user's entry overrides the
+	top-level *enforce*.
 
 # SSH
 
@@ -151,10 +154,12 @@ users:
 hub: {reserve: ['localhost:2379']}
 ```
 
-An SSH entry lets one key forward ports in one account of the SSH server. *moat access ssh* writes the server's files.
+An SSH entry lets one key forward ports in one account of the SSH server. *moat access ssh* writes the SSH server's
+configuration and authorized\_keys files.
 
 *account*
-	The account that the user logs in to. Required. The name consists of letters, digits and the characters \_ . @ and -.
+	The account that the user logs in to. Required. An account name consists of letters, digits and the characters \_ .
+	@ and -.
 
 *key*
 	The user's public key, or the path of its file, relative to the access file. Required. The key is in OpenSSH's format or in
@@ -162,37 +167,37 @@ An SSH entry lets one key forward ports in one account of the SSH server. *moat 
 	a key that another user also has.
 
 *reach*
-	The addresses that the key may connect to, with *ssh -L*, *-W*, *-J* or *-D*. At such an address, the key can
-	connect to an ordinary service, or to the tunnel of another key that may listen on the address.
+	The addresses that the key may connect to, with *ssh -L*, *-W*, *-J* or *-D*. An address in *reach* can lead to an
+	ordinary service, or to the remote forward of another key that may listen on that address.
 
 *listen*
-	The addresses that the key may listen on, with *ssh -R*. The host must be localhost. A key can never listen on an
-	address that *hub.reserve* lists. On the hub, a key can also connect to its own tunnels.
+	The addresses that the key may listen on, with *ssh -R*. The host of a *listen* address must be localhost. A key can
+	never listen on an address that *hub.reserve* lists. On the hub, a key can also connect to its own tunnels.
 
-A key can have 1,000 addresses in each list. An address has one of these forms:
+*reach* and *listen* can each list up to 1,000 addresses for one key. An address has one of these forms:
 
 _HOST_:_PORT_, [_IPV6_]:_PORT_
-	The host, the port or both may be \*. localhost, 127.0.0.1 and ::1 are the same host. Other hosts are compared by name, so
-	a right to _db_ is not a right to the IP address of _db_. Only the hub supports a \* inside a host, as in 10.0.0.\*.
-	Other addresses that lead to 127.0.0.1 or ::1, such as 0.0.0.0 and 127.1, are errors.
+	The host, the port or both may be \*. localhost, 127.0.0.1 and ::1 are the same host. Hosts other than localhost are
+	compared by name, so a right to _db_ is not a right to the IP address of _db_. Only the hub supports a \* inside a
+	host, as in 10.0.0.\*. Unusual ways to write the loopback address, such as 0.0.0.0 and 127.1, are errors.
 
 _PORT_
 	The same as localhost:_PORT_.
 
 \*
-	Every TCP address. In a *cannot* or *only* test, it also covers Unix sockets.
+	Every TCP address. In a *cannot* or *only* test, the address \* also covers Unix sockets.
 
 unix:_PATH_
 	A Unix socket, only on the hub. A \* in the path does not match a slash.
 
 _ACCOUNT_/_ADDRESS_
-	The address on which a remote forward of _ACCOUNT_ listens (a tunnel endpoint). This form works only for *reach*,
-	and only on the hub.
+	The address on which a remote forward of _ACCOUNT_ listens (a tunnel endpoint). The form _ACCOUNT_/_ADDRESS_ works
+	only for *reach*, and only on *moat hub*.
 
 To evaluate a test about SSH, moat applies the hub's own authorization code to the files that *moat access ssh* would
-write. The test covers every address that a wildcard matches. It assumes that each tunnel's owner shares the tunnel with
-every key that *hub.owners* allows. If a question and a rule have different wildcards inside a host or path, moat may be
-unable to evaluate the test. moat then refuses the test, and never guesses the result.
+write. The test covers every address that a wildcard matches. If *hub.owners* lets a tunnel be shared with a key, tests
+assume that the tunnel is shared with that key. If a test and a rule have different wildcards inside a host or path,
+moat may refuse the test instead of guessing its result.
 
 # TESTS
 
@@ -200,47 +205,49 @@ moat evaluates each test for every possible key, not only for samples. A _QUESTI
 /app/\*'.
 
 {user: _USER_, can: _QUESTION_}
-	The user has the right for every key of the pattern.
+	Passes if the user has the right for every key that the question matches.
 
 {user: _USER_, cannot: _QUESTION_}
-	The user has the right for no key of the pattern.
+	Passes if the user lacks the right for every key that the question matches.
 
 {only: [_USER_, ...], can: _QUESTION_}
-	No other user has the right for any key of the pattern. Users with *may: [root]* must be listed too. A certificate
-	whose name is not a user has none of these rights. The test does not require that the listed users have the right.
-	The test considers only the users in the file. It ignores unlisted users, such as moat-ca, that *apply* always keeps
-	(*moat-access*(1)).
+	Passes if no other user has the right for any key that the question matches. An *only* test must also list the users
+	with *may: [root]*. A client whose certificate names no existing user has none of the tested rights. An *only* test
+	passes even if the listed users lack the right. An *only* test ignores users that are not in the access file, even
+	those, such as moat-ca, that *apply* always keeps (*moat-access*(1)).
 
 {fits: _SIZE_, retention: _TIME_}
-	The users cannot fill the quota _SIZE_ (the server's *--quota-backend-bytes*) if the history is compacted after _TIME_
-	(*--auto-compaction-retention*). For each user that can write, the test counts the limit *bytes*, plus the limit
-	*write-bytes* multiplied by _TIME_. The test fails if such a user lacks one of the two limits, or if the user's
-	limits are not enforced. Without *retention*, the test fails, because the history would never be compacted. A user
-	with *may: [root]* is counted only if its own entry sets limits.
+	Passes if the users cannot fill the quota _SIZE_ (the server's *--quota-backend-bytes*) if the history is compacted
+	after _TIME_ (*--auto-compaction-retention*). For each user that can write, a *fits* test counts the user's *bytes*
+	limit, plus the *write-bytes* limit multiplied by the retention time. A *fits* test fails if a user that can write
+	lacks an enforced *bytes* or *write-bytes* limit. Without *retention*, a *fits* test fails, because the history
+	would never be compacted. A *fits* test counts a user with *may: [root]* only if that user's entry sets limits.
 
-	Every user can grant leases, even without a permission. The test therefore adds 80 bytes and the length of the user's name
-	for each lease that *leases* allows. If a user lacks that limit, the test adds the cluster's maximum of one million leases.
-	The test fails if a user that cannot write has neither an enforced *leases* nor an enforced *write-bytes* limit.
+	Every user can grant leases, even without a permission. For each lease that a user's *leases* limit allows, a *fits*
+	test counts 80 bytes plus the length of the user's name. If a user has no *leases* limit, a *fits* test counts the
+	cluster's maximum of one million leases. A *fits* test fails if a user that cannot write has neither an enforced
+	*leases* nor an enforced *write-bytes* limit.
 
 	Release 0.4.0 did not count leases, so a *fits* test that passed with that release may now fail. *apply* then
-	changes nothing. To make the test pass, add *leases:* _N_ under *limits.default*. Choose an _N_ above the number of
-	leases that *moat ctl limits* shows for any user. To apply the file without a new limit, remove the *fits* test.
+	changes nothing. If a *fits* test fails because of leases, add *leases:* _N_ under *limits.default*. Choose a
+	*leases* limit above the number of leases that *moat ctl limits* shows for any user. To apply the file without a
+	*leases* limit, remove the *fits* test.
 
-	The sum does not include the database's overhead, and assumes that a user writes through one member at a time.
-	Choose a _SIZE_ below the real quota.
+	A *fits* test ignores the database's overhead, and assumes that a user writes through one member at a time. In a
+	*fits* test, choose a _SIZE_ below the server's real quota.
 
 *user*, *can* and *cannot* also accept lists. A _QUESTION_ is one of:
 
 - 'read _PATTERN_' or 'write _PATTERN_'
 - *root*, *snapshot*, *compact* or *inspect*
 - 'reach _ADDRESS_' or 'listen _ADDRESS_' (see SSH)
-- {read: _PATTERN_} or {write: _PATTERN_}, which accept the exact forms of patterns
+- {read: _PATTERN_} or {write: _PATTERN_}, which also accept forms such as {prefix: _KEY_} (see PATTERNS)
 
 A key or prefix with a space or a star goes in double quotes, as in 'read "my dir/"\*'. You can paste the example key
-from a failed test's message into a question in this form.
+from a failed test's message into a question.
 
 A snapshot contains every key. A user with *may: [snapshot]* therefore fails *cannot* and *only* tests about reading.
-However, that user passes a *can* test about reading only if its *read* or *write* list gives the right.
+However, *may: [snapshot]* does not satisfy a *can* test about reading; only a *read* or *write* list does.
 
 # YAML
 
@@ -255,9 +262,9 @@ users:
   web3: {<<: *web, audit: true}
 ```
 
-If a mapping has a YAML key that *<<* also supplies, the mapping's own value replaces the merged value. The two values
-are not combined. If two merged mappings have the same key, moat uses the first one and prints a warning. A user name
-such as *no* or *123* is always a string.
+If a mapping has a YAML key that *<<* also supplies, the mapping's own value completely replaces the merged value. If
+two merged mappings have the same key, moat uses the first one and prints a warning. A user name such as *no* or *123*
+is always a string.
 
 The file may be UTF-8 or UTF-16, with any line endings. The following are errors, reported with line and column:
 
@@ -266,7 +273,7 @@ The file may be UTF-8 or UTF-16, with any line endings. The following are errors
 - a limit of 0, or a rate without /s
 - a tab in the indentation, an invisible character such as a no-break space, or typographic quotation marks around a value
 - a YAML tag, or a second document
-- more than 64 MiB, 4,000,000 values after aliases are expanded, or 1,000,000 tests
+- a file with more than 64 MiB, more than 4,000,000 values after aliases are expanded, or more than 1,000,000 tests
 
 # SEE ALSO
 

@@ -45,17 +45,17 @@ only errors, and 4 nothing.
 	Create a CSR for an existing key.
 
 *sign* *-ca* _FILE_ *-ca-key* _FILE_ [*-config* _FILE_ *-profile* _NAME_] [*-csr*] _CSR_ [_SUBJECT_]
-	Sign a CSR. The *CN* and *names* in the file _SUBJECT_ override the CSR's. With _SUBJECT_, subject
-	attributes other than CN, C, ST, L, O, OU and serial number are dropped with a warning.
+	Sign a CSR. The fields *CN* and *names* in the file _SUBJECT_ override the CSR's subject. If you give a _SUBJECT_
+	file, *sign* drops subject attributes other than CN, C, ST, L, O, OU and serial number, with a warning.
 
 *selfsign* _HOSTNAME_ _CSRJSON_
 	Create a self-signed test certificate, valid for three months.
 
 *bundle* *-cert* _FILE_ [*-ca-bundle* _FILE_] [*-int-bundle* _FILE_] [*-key* _FILE_] [*-flavor* _FLAVOR_]
 	Verify a certificate and print its chain. *bundle* reads the root CAs from *-ca-bundle*, *SSL_CERT_FILE* or the
-	system. It looks for intermediate CAs first in *-int-bundle*, and then in *-cert*. The flavor *optimal* selects the
-	shortest chain, *ubiquitous* (default) prefers widely supported algorithms, and *force* keeps the given chain and
-	checks only signatures. *bundle -key* also verifies and prints the private key.
+	system. *bundle* looks for intermediate CAs first in *-int-bundle*, and then in *-cert*. The flavor *optimal*
+	selects the shortest chain, *ubiquitous* (default) prefers widely supported algorithms, and *force* keeps the given
+	chain and checks only signatures. *bundle -key* also verifies and prints the private key.
 
 *serve* *-ca* _FILE_ *-ca-key* _FILE_ *-config* _FILE_ [*-address* _ADDRESS_] [*-port* _PORT_]
 	Run a signing server (default: 127.0.0.1:8888) with routes under /api/v1/cfssl/. *-disable* turns routes
@@ -64,8 +64,9 @@ only errors, and 4 nothing.
 	*-ca-bundle* and *-int-bundle*, the route *authsign* also returns the chain if the request sets *"bundle": true*.
 
 	*-tls-cert* and *-tls-key* enable TLS, and *-min-tls-version* 1.3 rejects TLS 1.2.
-	*-mutual-tls-ca* requires client certificates. If you remove a CA from that file, the server disconnects the clients
-	with certificates from that CA. *-mutual-tls-cn* _REGEX_ restricts the clients' common names.
+	*-mutual-tls-ca* requires client certificates. If you remove a CA from the *-mutual-tls-ca* file, the server
+	disconnects the clients with certificates from that CA. *-mutual-tls-cn* _REGEX_ restricts the clients' common
+	names.
 
 *info* *-remote* _URL_ [*-label* _NAME_]
 	Print a signing server's CA and profile.
@@ -76,8 +77,8 @@ only errors, and 4 nothing.
 *gencrl* _SERIALS_ _CERT_ _KEY_ [_SECONDS_]
 	Print a revocation list as base64 DER, valid for a week by default. _SERIALS_ has one number
 	per line. A serial number is decimal unless it begins with *serial=* or *0x*, or contains colons or
-	letters. If _SERIALS_ contains a hexadecimal number without a prefix, *gencrl* rejects any number of the same length
-	that has only digits, because that number could be decimal or hexadecimal.
+	letters. *gencrl* rejects a serial number of only digits as ambiguous if _SERIALS_ also has an unprefixed
+	hexadecimal number of the same length.
 
 *print-defaults* *config*|*csr*
 	Print an example file.
@@ -113,8 +114,8 @@ ignored.
 Profiles also accept *backdate* (default: five minutes), *not_before*, *not_after*, *ocsp_url*,
 *crl_url*, *issuer_urls*, *ocsp_no_check*, *ca_constraint* (*is_ca*, *max_path_len*,
 *max_path_len_zero*), *name_whitelist* and *policies*. *name_whitelist* is a regular expression that all
-names except IP addresses must match. The expression is matched against bytes, and does not support \\b, \\p, \\x, \\D,
-named groups, and flags other than a leading (?i). *policies* lists certificate policies:
+names except IP addresses must match. The *name_whitelist* expression is matched against bytes, and does not support
+\\b, \\p, \\x, \\D, named groups, and flags other than a leading (?i). *policies* lists certificate policies:
 
 ```
 "policies": [{"id": "2.23.140.1.2.1", "qualifiers":
@@ -131,9 +132,9 @@ servers in order.
 
 Client and server configurations define a shared hexadecimal key at the top level:
 *"auth_keys": {"k": {"type": "standard", "key": "file:/etc/k"}}*. The server's profile sets *"auth_key": "k"*. While you
-rotate the key, *prev_auth_key* in that profile names the previous key. The client's profile sets *"auth_remote":
-{"remote": "r", "auth_key": "k"}*, with the URL of _r_ in *remotes*. *-tls-remote-ca*, *-mutual-tls-client-cert* and
-*-mutual-tls-client-key* configure the client's TLS.
+rotate the shared key, *prev_auth_key* in the server's profile names the previous key. The client's profile sets
+*"auth_remote": {"remote": "r", "auth_key": "k"}*, and the client's *remotes* section maps the name _r_ to the server's
+URL. *-tls-remote-ca*, *-mutual-tls-client-cert* and *-mutual-tls-client-key* configure the client's TLS.
 
 # DIFFERENCES FROM CFSSL
 
@@ -145,17 +146,17 @@ rotate the key, *prev_auth_key* in that profile names the previous key. The clie
 - moat rejects DER, PKCS #7 and PKCS #12 certificates.
 - *serve* has only the routes *info*, *authsign* and *health*, not *sign* or *newcert*.
 - If *-ca* or *-ca-key* is missing, moat exits with status 1, where cfssl exits with 0.
-- Serial numbers have 128 bits. Extensions and key usages may be ordered differently.
+- Serial numbers have 128 bits. Extensions and key usages may appear in a different order than in cfssl's certificates.
 - moat removes spaces around host names, and skips empty host names.
 - Ed25519 keys are written with the standard label *PRIVATE KEY*. moat also reads cfssl's PEM label.
 - A CA's *pathlen* never exceeds the requested value.
 - *selfsign* adds _HOSTNAME_ to the hosts, and applies *max_path_len*.
 - *selfsign*, *gencert -renewca* and *gencsr -cert* keep all subject attributes.
-- *gencert -initca -ca-key* applies *backdate* and *crl_url*, *sign* applies *-crl*, and
-  *genkey -initca* applies *-ca-key*.
+- Unlike cfssl, moat honors *backdate* and *crl_url* in *gencert -initca -ca-key*, *-crl* in *sign*, and *-ca-key* in
+  *genkey -initca*.
 - With *copy_extensions*, *-hostname* replaces the CSR's hosts. cfssl keeps the CSR's hosts without
   checking *name_whitelist*.
-- *bundle* does not download missing issuers.
+- *bundle* does not download missing issuer certificates.
 - *certinfo -csr* prints only the subject and hosts, with URIs as strings.
 - *serve* requires TLS 1.2 or later. If a client's common name does not match *-mutual-tls-cn*, moat closes the
   connection, where cfssl returns status 403.

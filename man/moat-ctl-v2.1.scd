@@ -27,13 +27,13 @@ that a server may have received. An endpoint without a scheme uses https if TLS 
 	appends a slash to directories.
 
 *set*, *mk*, *update* <key> [value] [*--ttl* seconds]
-	Write a key; the value defaults to standard input. *mk* requires a new key, and *update* an existing key.
-	*set* performs a compare-and-swap with *--swap-with-value* or *--swap-with-index*. With *--in-order*,
+	Write a key; the value defaults to standard input. *mk* fails if the key exists, and *update* fails if the key does
+	not exist. *set* performs a compare-and-swap with *--swap-with-value* or *--swap-with-index*. With *--in-order*,
 	*mk* creates a sequentially numbered key in the directory.
 
 *setdir*, *mkdir*, *updatedir* <key> [*--ttl* seconds]
-	*setdir* creates a directory, replacing a key if necessary. *mkdir* fails if the name exists.
-	*updatedir* sets a directory's TTL.
+	*setdir* creates a directory, replacing a key if necessary. *mkdir* fails if a key or directory with that name
+	exists. *updatedir* sets a directory's TTL.
 
 *rm*, *rmdir* <key>
 	Remove a key. *rmdir* also removes an empty directory. *rm* accepts *--dir* and *--recursive*, and performs a
@@ -53,12 +53,11 @@ that a server may have received. An endpoint without a scheme uses https if TLS 
 	List or change the members.
 
 *backup* *--data-dir* _DIR_ *--backup-dir* _NEW_ [*--wal-dir* _DIR_] [*--backup-wal-dir* _DIR_]
-	Copy the v2 and v3 data into a new data directory; *--with-v3* is implied. A server started on _NEW_
-	forms a new single-member cluster, even without *--force-new-cluster*.
-	After starting from a backup, set the peer URLs with *member update*. A failed backup leaves
-	_NEW_/backup.part.
+	Copy the v2 and v3 data into a new data directory; *--with-v3* is implied. A server started on the backup directory
+	forms a new single-member cluster, even without *--force-new-cluster*. After starting from a backup, set the peer
+	URLs with *member update*. A failed backup leaves _NEW_/backup.part.
 
-	To back up a running server, point *--endpoints* at it. With v3 authentication, *backup* needs a v3 root
+	To back up a running server, give its URL in *--endpoints*. With v3 authentication, *backup* needs a v3 root
 	user in *--username*.
 
 *user add* <user>[:<password>], *user passwd*, *user get*, *user remove* <user>, *user list*
@@ -78,9 +77,9 @@ that a server may have received. An endpoint without a scheme uses https if TLS 
 
 # OPTIONS
 
-Global options go before the command or, if their meaning is unambiguous there, after the command. The endpoint, TLS,
-discovery, user name and SSH options also have environment variables, such as *ETCDCTL\_CA\_FILE*; an option overrides
-its variable.
+Put global options before the command. A global option also works after the command, if its meaning is unambiguous
+there. The endpoint, TLS, discovery, user name and SSH options also have environment variables, such as
+*ETCDCTL\_CA\_FILE*; an option overrides its variable.
 
 *--endpoints*, *--endpoint*, *--peers*, *-C*
 	Comma-separated server URLs (default: http://127.0.0.1:2379,http://127.0.0.1:4001).
@@ -89,8 +88,8 @@ its variable.
 	The CA bundle, client certificate and key.
 
 *--discovery-srv* (*-D*), *--discovery-srv-name*, *--discovery-srv-require-domain*, *--insecure-discovery*
-	Read the endpoints from SRV records, as in *moat-ctl*(1). Without *--insecure-discovery*, only https
-	endpoints are used, and their certificates must match the SRV domain, not the host.
+	Read the endpoints from SRV records, as in *moat-ctl*(1). Without *--insecure-discovery*, the client uses only
+	discovered https endpoints, whose certificates must be valid for the SRV domain rather than the host name.
 
 *--username* (*-u*)
 	Log in as name[:password].
@@ -99,7 +98,7 @@ its variable.
 	Connect through SSH, as in *moat-ctl*(1).
 
 *--no-sync*
-	Use only the given endpoints, and do not fetch the members' URLs. Use this option with a proxy.
+	Use only the given endpoints, and do not fetch the members' URLs. Use *--no-sync* when you connect through a proxy.
 
 *--output* (*-o*)
 	The output format: simple, extended or json.

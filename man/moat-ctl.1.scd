@@ -14,11 +14,11 @@ moat-ctl - command-line client for moat and etcd
 *moat-ctl-v2*(1).
 
 Commands may be abbreviated, and *--* ends the options. Each global option *--some-option* has an
-environment variable, *ETCDCTL\_SOME\_OPTION*. Setting both an option and its variable is an error.
+environment variable, *ETCDCTL\_SOME\_OPTION*. Setting both an option and its environment variable is an error.
 Invalid environment variables are ignored with a warning. *NO\_COLOR* disables colored output.
 
-The client uses the first endpoint that responds. If that endpoint fails, the client changes to the next one. The client
-retries reads and resumes watches, but never repeats a write that a server may have received.
+The client uses the first endpoint that responds. If the endpoint in use fails, the client changes to the next endpoint.
+The client retries reads and resumes watches, but never repeats a write that a server may have received.
 
 TLS is used for https and unixs endpoints. For unix endpoints and endpoints without a scheme, the client uses TLS if you
 give *--cacert*, *--cert*, *--key* or *--insecure-transport=false*. Without *--cacert*, the client trusts the system's
@@ -27,54 +27,60 @@ CAs.
 # CLIENT DIRECTORY
 
 *moat-init*(1) and *moat-join*(1) write a _client directory_, usually ~/.config/moat, which holds one user's endpoints
-and credentials for one cluster. *moat ctl* uses these settings unless an option or a variable overrides them.
-docs/reference/connecting.md says where the directory is, and when each command uses it.
+and credentials for one cluster. *moat ctl* uses the client directory's settings unless an option or an environment
+variable overrides them. For details, see docs/reference/connecting.md.
 
 If the client directory's certificate is due for renewal and the directory is writable, *moat ctl* tries to fetch the
-renewed certificate after a successful command. This attempt takes at most 1.5 seconds, and does not change the
-command's output or exit status.
+renewed certificate after a successful command. Fetching the certificate takes at most 1.5 seconds, and does not change
+the command's output or exit status.
 
 # DNS DISCOVERY
 
 *--discovery-srv*=_DOMAIN_ reads https endpoints from the SRV records \_etcd-client-ssl.\_tcp._DOMAIN_,
 then http endpoints from \_etcd-client.\_tcp._DOMAIN_. *--discovery-srv-name*=blue
-appends -blue to both SRV service names. Without usable SRV records, the client uses *--endpoints*.
+appends -blue to the SRV service names, as in \_etcd-client-ssl-blue. Without usable SRV records, the client uses
+*--endpoints*.
 
 Because DNS records can be forged, each server's certificate must also be valid for _DOMAIN_.
-*--discovery-srv-require-domain=false* with *--cacert* lifts this requirement, unless *--insecure-discovery=false* is given.
-*--debug* reports whether DNSSEC validated the SRV records. That report requires *options trust-ad* in /etc/resolv.conf.
+To accept certificates that are not valid for _DOMAIN_, give *--discovery-srv-require-domain=false* and *--cacert*, and
+do not give *--insecure-discovery=false*. *--debug* reports whether DNSSEC validated the SRV records. The DNSSEC check
+requires *options trust-ad* in /etc/resolv.conf.
 
 # SSH
 
 With *--ssh-url*, all connections go through one SSH session, without a local port. The SSH host connects
-to the endpoints, and TLS runs inside the SSH session. Unless the URL contains *%h* (see below), the SSH user defaults
-to root, the port defaults to 22, and ssh\_config is not read. If the SSH session is lost, the client reconnects.
+to the endpoints, and TLS runs inside the SSH session. Unless *--ssh-url* contains *%h* (see below), the SSH user
+defaults to root, the port defaults to 22, and ssh\_config is not read. If the SSH session is lost, the client
+reconnects.
 
 The expected host key comes from *--ssh-hostkey*, the SSH URL or known\_hosts, in that order. Give the
 host key as base64, a public key line or a SHA256 fingerprint.
 
 OpenSSH's *permitopen* treats localhost, 127.0.0.1 and ::1 as different hosts. If the SSH host denies a connection to
 one of these loopback names but allows another, moat uses the allowed name and reports it. With
-*--ssh-try-loopback-names=false*, moat reports the allowed name and fails.
+*--ssh-try-loopback-names=false*, moat fails if the requested loopback name is denied, and reports which name is
+allowed.
 
 ## One SSH host for each endpoint
 
-In the host of *--ssh-url*, *%h* is the host of each endpoint, and *%%* is a percent sign. With
+In the host part of *--ssh-url*, *%h* stands for each endpoint's host name, and *%%* for a percent sign. With
 *--ssh-url 'ann@%h'* or *--ssh-url 'ssh://ann@%h:2222'*, a connection to https://etcd-2:2379 logs in at
-etcd-2. Each host has one SSH session. TLS still verifies the endpoint's name.
+etcd-2. moat opens one SSH session to each host. TLS still verifies the endpoint's name.
 
-- The SSH host connects to the endpoint's port on localhost. If that connection is denied or refused, the SSH host
-  connects to the endpoint's own address. With *--ssh-command*, only localhost is tried.
+- The SSH host connects to the endpoint's port on localhost. If the connection to localhost is denied or refused, the
+  SSH host connects to the endpoint's own address. With *--ssh-command*, the SSH host connects only to localhost.
 - ~/.ssh/config and /etc/ssh/ssh\_config apply to each host, and supply the settings that the URL and the flags do not
-  give. The default user is the local user. Forwards in these files are ignored.
+  give. The SSH user defaults to your local user name. Port forwards in ssh\_config are ignored.
 - An unknown host key is rejected, unless *StrictHostKeyChecking* accepts it. *--ssh-hostkey* applies to
   all hosts.
-- The host must be an IP address, or a name of letters, digits, dots, hyphens and underscores.
+- An endpoint's host must be an IP address, or a name of letters, digits, dots, hyphens and underscores.
 - The time for the SSH logins counts towards *--dial-timeout*. If your SSH key has a passphrase, add the key to
-  ssh-agent. Alternatively, name the key with *--ssh-id*, so that moat asks for the passphrase before the first login.
+  ssh-agent. Without ssh-agent, name the key with *--ssh-id*, so that moat asks for its passphrase before the first
+  login.
 
-With *--ssh-command*, moat runs an external SSH program with the option *-W* for each connection. The value may include
-further options for the program. The external program verifies the host key, and moat does not try other loopback names.
+With *--ssh-command*, moat runs an external SSH program with the option *-W* for each connection. *--ssh-command* may
+include further options for the program. The external SSH program verifies the host key. With *--ssh-command*, moat does
+not retry a denied connection to localhost as 127.0.0.1 or ::1.
 
 # STATUS PAGE
 
@@ -90,23 +96,23 @@ a status page there until SIGINT or SIGTERM. The page shows:
 The page never shows the values of keys. If the user lacks the permission for a section, or etcd does not report the
 section's data, the section shows a note instead.
 
-The section "Who can reach what" is the picture of *moat access graph*, drawn from the cluster's users and
-roles. The section requires the root role, and shows a note if authentication is disabled. With *--access* _FILE_, the
-graph also shows the SSH keys in that access file (*moat-access.yaml*(5)), which *web* reads once at startup. The graph
-shows changes to users and roles within 10 seconds, or within a minute on etcd 3.4. If there are many users, the status
-page shows only the first ones, and links to a page with all users.
+The section "Who can reach what" shows the users' permissions as a graph, like *moat access graph*. The permissions
+graph requires the root role, and shows a note if authentication is disabled. With *--access* _FILE_, the graph also
+shows the SSH keys in that access file (*moat-access.yaml*(5)), which *web* reads once at startup. The graph shows
+changes to users and roles within 10 seconds, or within a minute on etcd 3.4. If there are many users, the status page
+shows only the first ones, and links to a page with all users.
 
 *web* also starts while the cluster or the host of *--ssh-url* is down. *web* asks every member for its status each
-second and for its metrics every 5 seconds. *web* updates the findings about configuration once a minute, and does not
-compare the members' data. Sizes by prefix are updated at most every 10 seconds, and less often if the server needs
-longer to compute them. *--command-timeout*, if given, is the time that a member has to answer.
+second and for its metrics every 5 seconds. *web* updates its findings about configuration problems once a minute, and
+does not compare the members' data. The storage use of each key prefix is updated at most every 10 seconds, and less
+often if the server needs longer to compute it. *--command-timeout*, if given, is the time that a member has to answer.
 
 *web* listens only on 127.0.0.1 and answers only GET requests. Each request must contain the URL's _SECRET_, which
 consists of 128 random bits and changes at each start. The request's Host header must be 127.0.0.1, localhost or [::1],
 with any port. The page has no scripts and loads nothing from other hosts.
 
-With *--out*, *web* writes the page once, without charts. The exit status is 0 if the page was written,
-whatever the state of the cluster.
+With *--out*, *web* writes the status page once, without charts, and exits with 0 if the page was written, even if the
+cluster is unhealthy.
 
 # COMMANDS
 
@@ -119,7 +125,7 @@ whatever the state of the cluster.
 
 *put* <key> <value>
 	Writes a key.
-	The value defaults to standard input.
+	If you omit the value, *put* reads it from standard input.
 
 ; ctl-options put
 
@@ -130,10 +136,10 @@ whatever the state of the cluster.
 
 *txn*
 	Runs requests as one transaction.
-	*txn* reads three parts from standard input, each ended by an empty line. The first part has comparisons such as
-	mod("key") > "0". The second part has the requests to run if all comparisons are true, and the third has the
-	requests to run otherwise. A comparison tests *mod*, *create*, *version*, *value* or *lease* with =, !=, < or >. A
-	request is a *get*, *put* or *del* command. Quote arguments that contain spaces.
+	*txn* reads three parts from standard input, each ended by an empty line. The first part of the input has
+	comparisons such as mod("key") > "0". The requests in the second part of the input run if all comparisons are true;
+	otherwise the requests in the third part run. A comparison tests *mod*, *create*, *version*, *value* or *lease* with
+	=, !=, < or >. A request is a *get*, *put* or *del* command. Quote arguments that contain spaces.
 
 ; ctl-options txn
 
@@ -145,8 +151,8 @@ whatever the state of the cluster.
 *watch* [key or prefix] [range\_end] [--] [exec-command arg1 arg2 ...]
 	Prints changes to keys as they happen.
 	If you give an exec-command, *watch* runs it with the variables *ETCD\_WATCH\_REVISION*, *ETCD\_WATCH\_EVENT\_TYPE*,
-	*ETCD\_WATCH\_KEY* and *ETCD\_WATCH\_VALUE*; the last three are quoted as Go strings. Without arguments,
-	*ETCDCTL\_WATCH\_KEY* and *ETCDCTL\_WATCH\_RANGE\_END* select the keys.
+	*ETCD\_WATCH\_KEY* and *ETCD\_WATCH\_VALUE*; the last three are quoted as Go strings. Without arguments, *watch*
+	reads the key range from the variables *ETCDCTL\_WATCH\_KEY* and *ETCDCTL\_WATCH\_RANGE\_END*.
 
 ; ctl-options watch
 
@@ -199,8 +205,8 @@ advertised client URL, including *http* URLs, even if the endpoints use TLS.
 
 *move-leader* <memberID | name>
 	Transfers leadership to another member.
-	Until the next election, moat does not move the leadership again because of *--leader-priority* or latency. moat
-	still moves the leadership if the new leader's disk or network connection fails.
+	After *move-leader*, moat ignores *--leader-priority* and latency until the next election. However, moat moves the
+	leadership if the new leader's disk or network connection fails.
 
 *member add* <memberName>
 	Adds a member.
@@ -225,22 +231,24 @@ advertised client URL, including *http* URLs, even if the endpoints use TLS.
 
 *member top* [--once]
 	Shows the status of all members, refreshed every second.
-	The columns show each member's role, lag, request rates, latencies, size and alarms. The command also works with
-	etcd members. Without a terminal, or with *-w json*, the command prints once. It exits with 1 if there is no leader.
+	The columns show each member's role, lag, request rates, latencies, size and alarms. *member top* also works with
+	etcd members. Without a terminal, or with *-w json*, *member top* prints the status only once. *member top* exits
+	with 1 if there is no leader.
 
-	If one of the endpoints uses TLS, the command sends no password or token to a member's URL without TLS, unless that URL
-	is also an endpoint. Such a member's row has a note, and shows only what the member reports without a login. To see
-	everything, add the member's *https* URL to *--endpoints*.
+	If any endpoint uses TLS, *member top* sends no password or token to a member's *http* URL, unless that URL is also
+	an endpoint. The row of a member that got no password or token has a note, and shows only what needs no login. To
+	see a member's full status, add its *https* URL to *--endpoints*.
 
 ; ctl-options member top
 
 *snapshot save* <filename>
 	Saves a snapshot of a member's database to a file, or with - to standard output.
-	If the endpoints come from the client directory, *snapshot save* uses the first member that responds. If you save to
-	standard output, check the exit status, because a failed command leaves a partial snapshot there. If the file is a
-	pipe or a device, the command writes to it directly. The pipe or device must belong to you or to root. The command
-	fails if it cannot connect within 5 s, or within *--dial-timeout* if that is longer; *--dial-timeout 0* waits
-	forever. The download has no time limit, unless *--command-timeout* is given.
+	If the endpoints come from your saved settings (see CLIENT DIRECTORY), *snapshot save* uses the first member that
+	responds. If you save a snapshot to standard output, check the exit status, because a failed command leaves a
+	partial snapshot there. If the output file is a pipe or a device, which must belong to you or to root, *snapshot
+	save* writes to it directly. *snapshot save* fails if it cannot connect within 5 s, or within *--dial-timeout* if
+	that is longer; *--dial-timeout 0* waits forever. The snapshot's download has no time limit, unless
+	*--command-timeout* is given.
 
 *snapshot status* <filename>
 	Prints the hash, revision, key count and size of a snapshot file.
@@ -258,8 +266,8 @@ advertised client URL, including *http* URLs, even if the endpoints use TLS.
 
 *top* [--watch [seconds]]
 	Prints a moat server's busiest prefixes, slow watchers and largest leases.
-	With authentication, *top* requires the role root or moat:inspect, and shows only keys that the user may read. *top*
-	then also lists the busiest users, in the same form as *limits*.
+	With authentication, *top* requires the role root or moat:inspect, and shows only keys that the user may read. If
+	authentication is enabled, *top* also lists the busiest users, in the format of *moat ctl limits*.
 
 ; ctl-options top
 
@@ -271,24 +279,24 @@ advertised client URL, including *http* URLs, even if the endpoints use TLS.
 
 *limits* [user]
 	Prints each user's limits and usage.
-	A cell such as "12 of 50" is the usage and its limit. Bytes, keys and leases are counted for the whole cluster. The
-	size units K, M, G and T are powers of 1024. Rates, watches and connections are counted only on the member that
-	answers. Rates are averages over the last 5 to 10 seconds. The last column counts the requests that have exceeded a
-	limit since that member started: *delayed*, *refused*, and *reported* (allowed because of *enforce: false*). Without
-	the role root or moat:inspect, *limits* shows only the caller's own usage. To change limits, use *moat access
-	apply*; see *moat-access.yaml*(5).
+	In the output of *limits*, "12 of 50" means a usage of 12 and a limit of 50. A user's bytes, keys and leases are
+	counted for the whole cluster. The size units K, M, G and T are powers of 1024. A user's request rates, watches and
+	connections are counted only on the member that answers. Rates are averages over the last 5 to 10 seconds. The last
+	column of *limits* counts the requests that have exceeded a limit since the answering member started: *delayed*,
+	*refused*, and *reported* (allowed because of *enforce: false*). Without the role root or moat:inspect, *limits*
+	shows only the caller's own usage. To change limits, use *moat access apply*; see *moat-access.yaml*(5).
 
 *level* [raise <level>]
 	Prints or raises the cluster's feature level.
 	The feature level is a cluster-wide number that enables features which older releases of moat cannot handle. *level*
-	lists the highest level that each member supports, and the protections that are off until the level is raised.
+	lists the highest level that each member supports, and the safety features that stay off until the level is raised.
 
-	After you raise the level, releases that do not support the new level can never run in the cluster again. To raise
-	the level, all members, including learners, must be connected and must support the new level. With authentication,
-	you also need the root role.
+	After you raise the feature level, releases that do not support the new level can never run in the cluster again. To
+	raise the feature level, all members, including learners, must be connected and must support the new level. With
+	authentication, raising the feature level requires the root role.
 
-	During a switch from etcd to moat, a member that already runs moat reports the state of the switch instead of the
-	level.
+	While you migrate a running cluster from etcd to moat, *level* on a moat member prints the migration's state instead
+	of the feature level.
 
 *downgrade validate* <TARGET\_VERSION>
 	Checks whether the cluster can report an older etcd version.
@@ -401,7 +409,7 @@ advertised client URL, including *http* URLs, even if the endpoints use TLS.
 
 *env*
 	Prints the client directory's settings as variables for etcdctl.
-	The output consists of *export* commands for a POSIX shell or, with *-w json*, one object. *env* ignores
+	*env* prints *export* commands for a POSIX shell or, with *-w json*, one JSON object. *env* ignores
 	*ETCDCTL\_* variables that are already set.
 
 *options*
@@ -426,8 +434,8 @@ numbers, and omits zero values. *protobuf* prints the raw response. *table* is a
 
 *1*
 	The server rejected the request or timed out, or the command is unknown. If a moat server sends an explanation of an
-	error, *moat ctl* prints the explanation after the error, unless the program is named *etcdctl*. Under the name
-	*etcdctl*, an unknown subcommand prints help and exits with 0.
+	error, *moat ctl* prints the explanation after the error, unless the program is named *etcdctl*. If the program is
+	named *etcdctl*, an unknown subcommand prints help and exits with 0.
 
 *2*
 	The login failed, or a command without a timeout could not connect.

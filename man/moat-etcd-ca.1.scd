@@ -37,7 +37,7 @@ first remove _NAME_.host.crt. For renewal and revocation, use *moat-pki*(1).
 # OPTIONS
 
 *--key-bits* _N_, *--organization* _NAME_, *--country* _NAME_
-	The key size (default: 4096) and subject.
+	The key size (default: 4096), and the organization and country in the certificate's subject.
 
 *--passphrase* _TEXT_
 	The key's passphrase; "" means none. By default, the passphrase is read from the terminal or standard

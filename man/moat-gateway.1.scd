@@ -11,9 +11,9 @@ moat-gateway - forward TCP connections to cluster members
 # COMMANDS
 
 *gateway start*
-	Forward client connections to the endpoints in round-robin order. The gateway forwards data and
-	half-closes unchanged. TLS runs between client and member, so the members' certificates must be valid for
-	the gateway's name. The gateway does not check membership or leadership, and logs to standard error.
+	Forward client connections to the endpoints in round-robin order. The gateway passes data through unchanged, and
+	supports half-closed TCP connections. TLS runs between client and member, so the members' certificates must be valid
+	for the gateway's name. The gateway does not check membership or leadership, and logs to standard error.
 
 If connecting to an endpoint fails or takes 5 seconds, the gateway tries the next endpoint. The failed endpoint is
 _deactivated_: it gets no new connections until *--retry-delay* has passed.
@@ -46,8 +46,8 @@ that uses TLS may log the gateway's loop checks and health checks as failed hand
 	unresponsive endpoint (default: true).
 
 *--retry-delay* _DURATION_
-	How long a failed endpoint stays deactivated (default: 1m). If no active endpoint remains, the gateway does not wait
-	for this delay.
+	How long a failed endpoint stays deactivated (default: 1m). If no active endpoint remains, the gateway tries failed
+	endpoints again without waiting for *--retry-delay*.
 
 # SERVICE
 

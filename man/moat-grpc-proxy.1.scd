@@ -16,22 +16,25 @@ moat-grpc-proxy - proxy etcd's v3 gRPC API
 
 # DESCRIPTION
 
-The proxy uses one endpoint at a time. If that endpoint does not respond for 4 seconds, the proxy changes to another.
-Reads, watches and keep-alives fail over to the next endpoint. A write is retried only if no member can have received
-it. The client gets *Unavailable* if a write cannot be retried, or no endpoint is reachable for 7 seconds.
+The proxy uses one endpoint at a time. If the endpoint in use does not respond for 4 seconds, the proxy changes to
+another endpoint. Reads, watches and keep-alives fail over to the next endpoint. A write is retried only if no member
+can have received it. The client gets *Unavailable* if a write cannot be retried, or no endpoint is reachable for 7
+seconds.
 
-Unary calls share one connection to the cluster, on which the proxy never cancels a call. Streams, locks
-and elections use up to 64 more connections. If none of these connections has room for another stream, a new stream
-waits up to 7 seconds.
+Unary (non-streaming) calls share one connection to the cluster, and the proxy never cancels a call on that connection.
+For streams, locks and elections, the proxy opens up to 64 more connections to the cluster. If all 64 connections for
+streams are full, a new stream waits up to 7 seconds.
 
 The proxy combines requests in the following ways, but only among clients with the same token and certificate name:
 
-- Watches on the same keys share one watch on the cluster. The cluster authorizes each client of a shared watch. A slow
-  watcher does not delay other watchers. It later receives the events that it missed, unless they were compacted.
+- Watches on the same keys share one watch on the cluster. When clients share a watch, the cluster still checks each
+  client's permissions. A slow watcher does not delay other watchers. A slow watcher later receives the events that it
+  missed, unless they were compacted.
 - Keep-alives for the same lease share one renewal. A keep-alive response may be delayed by 5% of the TTL
   (at most 0.5 s) and arrive out of order.
-- Serializable ranges are cached for one second. A write through this proxy invalidates the cache
-  immediately. Other writes and permission changes take effect when the cache entry expires.
+- The results of serializable range requests are cached for one second. A write through this proxy invalidates the cache
+  immediately. After a write that bypasses this proxy, or a permission change, clients can get the cached result until
+  it expires.
 
 # OPTIONS
 
@@ -49,9 +52,9 @@ The proxy combines requests in the following ways, but only among clients with t
 	TLS settings for cluster connections. Any TLS setting enables TLS for endpoints without a scheme.
 
 *--dial-keepalive-time*, *--dial-keepalive-timeout* _DURATION_
-	*--dial-keepalive-time* is the idle time after which the proxy pings a member (default and minimum: 10s). The value
-	0 disables both the pings and the health checks. *--dial-keepalive-timeout* is the timeout for a ping (default:
-	20s).
+	*--dial-keepalive-time* is the idle time after which the proxy pings a member (default and minimum: 10s). A
+	*--dial-keepalive-time* of 0 disables both the pings and the health checks. *--dial-keepalive-timeout* is the
+	timeout for a ping (default: 20s).
 
 *--max-send-bytes*, *--max-recv-bytes* _N_
 	The largest request (default: 1.5 MiB) and response (2 GiB). The proxy buffers whole messages.
@@ -68,8 +71,8 @@ The proxy combines requests in the following ways, but only among clients with t
 	and roles remain cluster-wide; see SECURITY.md.
 
 *--cert-file*, *--key-file*, *--allow-loose-key-permissions*
-	Serve TLS. A world-readable key requires *--allow-loose-key-permissions*, unless the key is on a read-only tmpfs or
-	the program is named etcd.
+	Serve TLS. A world-readable *--key-file* requires *--allow-loose-key-permissions*, unless the key is on a read-only
+	tmpfs or the program is named etcd.
 
 *--trusted-ca-file*, *--client-crl-file*
 	Require client certificates that these CAs issued and have not revoked.
@@ -81,17 +84,17 @@ The proxy combines requests in the following ways, but only among clients with t
 	See *moat-server*(8).
 
 *--advertise-client-url* _ADDRESS_
-	The address that the proxy returns to a MemberList request (default: the listen address). If the value is empty, the
-	proxy returns the cluster's real members.
+	The address that the proxy returns to a MemberList request (default: the listen address). If
+	*--advertise-client-url* is empty, MemberList returns the cluster's real members.
 
 *--resolver-prefix* _PREFIX_, *--resolver-ttl* _SECONDS_
 	Register the proxy under this key prefix, and return all registered proxies in MemberList. With
-	authentication, the user of *--cert* needs read and write permission on the resolver prefix.
+	authentication, the user of *--cert* needs read and write permission on the keys under *--resolver-prefix*.
 
 *--metrics-addr* _URL_
 	An additional listener for */metrics*, */proxy/metrics*, */health* and */proxy/health*. */metrics* returns the
-	metrics of the member that the proxy currently uses. The health checks succeed only if a linearizable read completes
-	within one second.
+	metrics of the member that the proxy currently uses. The paths */health* and */proxy/health* report success only if
+	a linearizable read completes within one second.
 
 *--debug*, *--experimental-enable-grpc-logging*
 	*--debug* logs debug events. *--experimental-enable-grpc-logging* logs each call that the proxy forwards directly to
@@ -105,9 +108,10 @@ rejected.
 If the proxy's certificate (*--cert*) has no common name, clients must log in with a password.
 
 If the proxy's certificate has a common name, the members must be moat servers with *--client-cert-auth*. Each member
-must also trust the proxy, by listing that common name in *--trusted-proxy*. Through a trusted proxy, a call without a
-token runs as the user in the client's certificate. The proxy requests */version* from each member's endpoint to learn
-whether the member trusts the proxy. For that reason, the members must not use *--listen-client-http-urls*.
+must also trust the proxy, by listing the proxy's common name in *--trusted-proxy*. If the members trust the proxy, a
+call without a token runs as the user that the client's certificate names. The proxy requests */version* from each
+member's endpoint to learn whether the member trusts the proxy. Because the proxy needs */version* on the gRPC port,
+members must not use *--listen-client-http-urls*.
 
 If the first responding member does not trust the proxy, the proxy exits with "cert has non empty Common
 Name". After startup, the proxy logs and skips members that do not trust it, and endpoints that lead back to the proxy

@@ -16,8 +16,8 @@ sftp, agent or X11 support. When the hub denies a request, its message names the
 request.
 
 The hub reads an sshd_config file (see CONFIGURATION) and authorized_keys files. An optional YAML file, the _policy_,
-adds access rules and limits (see POLICY). You can also add a machine with a token instead of editing files. Such a
-machine is called a _device_, and its key is an _enrolled_ key (see INVITATIONS).
+adds access rules and limits (see POLICY). You can also add a machine with a token instead of editing files. A machine
+that was added with a token is called a _device_, and its SSH key is an _enrolled_ key (see INVITATIONS).
 
 Clients must use *ssh -N*. A client that requests a shell or command gets a notice and exit status 1. A
 forced command of the form _echo 'TEXT'_ or _echo 'TEXT'; exit_ prints TEXT and exits with 0. *ssh -v*
@@ -92,34 +92,35 @@ start if the configuration contains any of the following:
 - *Match* on _RDomain_ or _Version_
 - a global AuthenticationMethods that requires several keys
 
-To share a configuration file with sshd, override such keywords on the hub's command line, as in _-o
+To share a configuration file with sshd, override the keywords that the hub refuses on the hub's command line, as in _-o
 PasswordAuthentication=no_.
 
-The following rules lock everyone out, so *-t* and *hub check* fail on them, unless a *Match* block overrides the rule.
-A running hub enforces these rules and logs an error.
+A running hub enforces even a setting that locks everyone out, and logs an error. *-t* and *hub check* fail on the
+following settings, which lock everyone out, unless a *Match* block overrides the setting:
 
 - _DenyUsers \*_, _DenyGroups \*_, _RefuseConnection yes_ or _MaxAuthTries 0_
 - _AuthorizedKeysFile none_ without a readable *TrustedUserCAKeys* file
 - an unusable *RevokedKeys* file
-- *AllowUsers* or *AllowGroups* without a usable account or a wildcard
+- an *AllowUsers* or *AllowGroups* list that has neither a usable account nor a wildcard
 
 ## Reloading
 
 The hub reloads its configuration, policy and key files when they change, and on SIGHUP. If the new configuration or
-policy is invalid, the hub keeps using the previous one. If only *HostKeyAlgorithms* is unusable, the hub still applies
-the other settings. New host keys, host certificates and ports below 1024 require a restart. If you restrict
-*ListenAddress* to fewer addresses and the hub cannot bind the port again, the hub keeps its old socket, and closes
-connections to the removed addresses.
+policy is invalid, the hub keeps using the previous one. If *HostKeyAlgorithms* is the only unusable setting, a reload
+still applies the other settings. New host keys, host certificates and ports below 1024 require a restart. If you narrow
+*ListenAddress* and the hub cannot bind the port again, the hub keeps listening as before, but closes connections that
+arrive at a removed address.
 
 A session ends within a second after its key loses authorization. With huge key files or long chains of symbolic links,
-the session can last longer. After a reload, open forwarded connections continue, and new ones follow the new rules. A
-remote forward that loses its permission stops until it is permitted again.
+the hub can need more than a second to end a removed key's session. After a reload, open forwarded connections continue,
+and new ones follow the new rules. A remote forward that loses its permission stops until it is permitted again.
 
 ## Connection limits
 
 When the number of unauthenticated connections exceeds *MaxStartups* (its last number, default: 1024) or
-*PerSourceMaxStartups*, the hub still accepts new connections. To make room, it closes the connections that have gone
-longest without progress in their login. The time that a client waits for the hub does not count against the client.
+*PerSourceMaxStartups*, the hub still accepts new connections. To make room, the hub closes the
+unauthenticated connections whose logins have been stalled longest. A login does not count as stalled while the client
+waits for the hub's reply.
 
 *PerSourcePenalties* never blocks an authorized key, because many users may share an address. If a login from a
 penalized address fails, the hub delays the rejection, and reports the remaining penalty time. When the
@@ -128,55 +129,59 @@ penalized address fails, the hub delays the rejection, and reports the remaining
 # AUTHORIZED KEYS
 
 The format follows *sshd*(8). Invalid lines in key, principals and CA files are logged and
-skipped. For UTF-16 files, the log suggests a conversion command. The hub ignores key options that are not listed below.
+skipped. If a key file is in UTF-16, the log suggests a command that converts it. The hub ignores key options that are
+not listed below.
 
 *restrict*, *no-port-forwarding*, *port-forwarding*
 	The last of these options on a line decides whether the key may forward.
 
 *permitopen*, *permitlisten*
 	See ENDPOINTS and REACH. Without *--strict-openssh*, *permitopen* and *permitlisten* also accept "none",
-	"any", "unix:_PATH_" and "unix:any". sshd skips lines with those values.
+	"any", "unix:_PATH_" and "unix:any". OpenSSH's sshd skips lines with those values.
 
 *cert-authority*, *principals*
 	Accept this CA's certificates for the listed principals (default: the account name). Both the restrictions on the
-	authorized_keys line and those in the certificate apply. Unknown critical options are rejected.
+	authorized_keys line and those in the certificate apply. A certificate with an unknown critical option is rejected.
 
 *command*, *from*, *expiry-time*, *no-touch-required*, *verify-required*
 	As in sshd, but *command* supports only _echo_.
 
 # ENDPOINTS
 
-A remote forward (*ssh -R*) creates a _tunnel endpoint_ ("endpoint" below): an address within the login account, such as
-_tun/localhost:8001_ or _tun/unix:/home/tun/web.sock_. The host is always localhost. Socket paths must be absolute, without "..".
+A remote forward (*ssh -R*) creates a _tunnel endpoint_ ("endpoint" below): a listening address that belongs to the
+login account, such as _tun/localhost:8001_ or _tun/unix:/home/tun/web.sock_. An endpoint's host is always localhost.
+Socket paths must be absolute, without "..".
 
-The key that creates an endpoint is its _owner_, and stays the owner across disconnections and hub restarts. The
-ownership ends in these cases:
+The key that creates an endpoint is its _owner_, and stays the owner across disconnections and hub restarts. A key stops
+owning an endpoint in these cases:
 
 - The client cancels the forward.
 - You remove or revoke the key or, for a certificate, its CA.
 - You run *hub release*.
 
-A new session of the owner takes over the endpoint if the old session does not respond within a second (longer on slow
-networks). With *-R 0*, a key gets its earlier port again, if that port is free.
+A new session of an endpoint's owner takes over the endpoint if the old session does not respond within
+a second (longer on slow networks). With *ssh -R* and port 0, a key gets the same port as before, if that port is free.
 
-An empty or missing key file does not end the ownership of any endpoint. If the hub would now refuse the owner, another
-key of the same account can take over the endpoint. That key's own *permitlisten* must name the endpoint, or its
-certificate must have the same CA and ID as the owner's.
+Keys keep their endpoints even if the authorized_keys file is empty or missing. If the hub would now refuse an
+endpoint's owner, another key of the same account can take over the endpoint. To take over an endpoint, a key needs a
+*permitlisten* that names the endpoint, or a certificate with the same CA and ID as the owner's.
 
-By default an endpoint is _virtual_: it exists only inside the hub, without a real port or socket file. To publish an
-endpoint, list it in the policy's *publish* section. A _published_ endpoint has a real port or socket, which local users
-can reach. Any *GatewayPorts* line, even "no", publishes all remotely forwarded ports, on the addresses that sshd would
-use. Two accounts cannot publish the same address. Only root's keys can publish ports below 1024, and only if the hub's
-unprivileged user may bind them.
+By default an endpoint is _virtual_: it exists only inside the hub, without a real port or socket file. To _publish_ an
+endpoint as a real port or socket, list it in the policy file's *publish* section. Any user of the hub's machine can
+reach a published endpoint. Any *GatewayPorts* line, even "no", makes all remote TCP forwards real ports, on the
+addresses that sshd would use. Two accounts cannot publish the same address. Only root's keys can publish ports below
+1024, and only if the hub's unprivileged user may bind them.
 
-While its owner is disconnected, a published endpoint stays bound and closes incoming connections. A port may be
-published on up to 16 addresses. If the hub reloads or restarts while the owner is disconnected, only the last of these
-addresses stays bound. Two keys can publish one port on different addresses only with *--strict-openssh*.
+While the owner of a published endpoint is disconnected, the hub keeps the port bound, and closes incoming connections.
+A forwarded port may be bound on up to 16 IP addresses. If the hub reloads or restarts while a port's owner is
+disconnected, the port stays bound only on the last of its IP addresses. Two keys can publish one port on different
+addresses only with *--strict-openssh*.
 
-A key without *permitlisten* may normally listen anywhere. However, if a key has *restrict* or *command*, then
-*permitopen* without *permitlisten* denies remote forwards by default. For such a key, *permitlisten* without
-*permitopen* likewise denies local forwards. Setting *permitopen* to "none" or 255.255.255.255 does not deny remote
-forwards. Setting *permitlisten* to one of these values does not deny local forwards.
+A key without *permitlisten* may normally listen anywhere. However, a key with *restrict* or *command* gets no remote
+forwards by default if it has *permitopen* but no *permitlisten*. Likewise, a key with *restrict* or *command* gets no
+local forwards by default if it has *permitlisten* but no *permitopen*. Setting *permitopen* to "none" or
+255.255.255.255 does not deny remote forwards. Setting *permitlisten* to "none" or 255.255.255.255 does not deny local
+forwards.
 
 ## Unix sockets
 
@@ -194,26 +199,28 @@ A key's local forward (*-L*, *-W*, *-J*, *-D*) may connect to a tunnel endpoint 
 
 . The key owns the endpoint.
 . The policy grants the key access.
-. The key's *permitopen* names the endpoint without wildcards, and the endpoint is in the same account or is a published port.
-. The key is in the owner's account and has no *restrict*, *no-port-forwarding* or *permitopen*, and the owner's
-  *permitlisten* names the exact port or path. This condition does not apply if the owner is an enrolled key.
+. The key's *permitopen* names the endpoint without wildcards, and the endpoint is in the key's own account or is a real
+  (published) port.
+. The key is in the same account as the endpoint's owner, whose *permitlisten* names the exact port or path. The
+  connecting key must have no *restrict*, *no-port-forwarding* or *permitopen*, and the owner must not have joined
+  through *hub invite*.
 . The owner shared the endpoint using *allow=* (see POLICY).
 
-If a key may connect to several endpoints with the same address, the hub prefers the endpoint that meets the earliest
-condition in this list. There are two exceptions: a grant with a wildcard, and a *permitopen* that names another
-account's published port. Both rank below the fourth condition and above the fifth.
+If a key may connect to several endpoints with the same address, the hub prefers them in the order above, starting with
+the key's own. An endpoint that is allowed only by a wildcard grant, or by a *permitopen* for another account's
+published port, is preferred only to one shared with *allow=*.
 
-A denial does not reveal whether an endpoint exists. However, if an authorized client connects while the owner is
-disconnected, the hub reports that cause.
+A denial does not reveal whether an endpoint exists. However, if an authorized client connects to an endpoint whose
+owner is disconnected, the hub says that the owner is disconnected.
 
 An _ordinary service_ is any destination that is not a tunnel endpoint, such as a database server. To connect to an
 ordinary service, a key needs a matching *permitopen* option or a grant in the policy. For a key without *permitopen*,
-the keyword *PermitOpen* can also allow the connection. A wildcard permission for services never matches another key's
-published endpoint.
+the keyword *PermitOpen* can also allow the connection. A wildcard that allows ordinary services never allows another
+key's published tunnel endpoint.
 
-If a service and another key's virtual endpoint have the same address, the hub connects to the service, unless the
-owner's *permitlisten* or a grant names the endpoint. To keep keys from listening on a service's address while the
-service is stopped, list the address in the policy's *reserve* section.
+If a real service and another key's virtual endpoint have the same address, the hub connects to the service, unless a
+grant or the *permitlisten* of the endpoint's owner names the endpoint. To keep keys from listening on a service's
+address while the service is stopped, list the address in the policy's *reserve* section.
 
 Forwarding rules ignore case and trailing dots in host names, and treat localhost, 127.0.0.1 and ::1 as
 one name. The hub connects to the address that the client requested. If the client requested localhost and the matching
@@ -227,8 +234,8 @@ explicit *PermitOpen* or *PermitListen* override policy grants and key permissio
 also restrict Unix sockets, unless the corresponding *PermitStreamLocal* keyword is set.
 
 With *--strict-openssh*, the hub follows sshd: every remote forward is published, anything not forbidden
-is allowed, hosts are compared literally, and permit lists do not limit Unix socket listeners.
-*--strict-openssh* ignores all policy sections except *limits*.
+is allowed, hosts are compared literally, and *permitlisten* and *PermitListen* do not restrict listening on Unix
+sockets. *--strict-openssh* ignores all policy sections except *limits*.
 
 # POLICY
 
@@ -248,15 +255,15 @@ limits:
 ```
 
 *endpoint* and *to* accept lists. Accounts, hosts, ports and paths accept wildcards; 10.0.0.\* matches
-only IP addresses. In *grants*, an *endpoint* without an account acts like the key option *permitopen*. In the other
-sections, such an *endpoint* matches all accounts. *to* is _account:NAME_ (all keys of that account, including
-restricted keys), _key:FINGERPRINT_, _NAME/key:FINGERPRINT_ or _any_.
+only IP addresses. In *grants*, an *endpoint* without an account acts like the key option *permitopen*. Outside
+*grants*, an *endpoint* without an account matches all accounts. *to* is _account:NAME_ (all keys of that account,
+including restricted keys), _key:FINGERPRINT_, _NAME/key:FINGERPRINT_ or _any_.
 
 *grants*
 	The keys that may connect to a tunnel endpoint. A CA's fingerprint matches all its certificates.
 
 *owners*
-	The keys with which a client may share its tunnel endpoint for one session, using _ssh -R
+	The keys to which a client may give access to its own remote forward, for one session, with _ssh -R
 	8001:localhost:80 tun@hub allow=SHA256:..._
 
 *publish*
@@ -275,10 +282,10 @@ restricted keys), _key:FINGERPRINT_, _NAME/key:FINGERPRINT_ or _any_.
 	*limits* entry without *to* matches every key.
 
 	*memory* (default: 512M) limits the data that the hub buffers for a key's outgoing connections and published
-	endpoints. The limit also counts data that closed sessions have left, and the certificates that are stored for the
-	key's endpoints. Twice a second, the hub checks the limit, and closes connections with slow readers until the key is
-	within the limit. In addition, the key's sessions may use the same amount of memory for copies of the key's
-	authorized_keys lines.
+	endpoints. The *memory* limit also counts data that is still buffered from closed sessions, and the certificates
+	that are stored for the key's endpoints. Twice a second, the hub closes a key's connections that have slow readers,
+	until the key is within its *memory* limit. Copies of a key's authorized_keys lines count against a second limit of
+	the same size as *memory*.
 
 # COMMANDS
 
@@ -286,23 +293,24 @@ To select a running hub for a command, pass the *-f*, *--state-dir* or *--contro
 started.
 
 *check*, *explain*, *who-can* and *graph* use the running hub's options, policy and endpoints. *-o* (*--option*) and
-*--policy* override the hub's options and policy. If no hub is running, pass the hub's startup options. Only root can
-inspect other accounts' keys. *from=* and *Match Address* are ignored unless *--from* gives a client address, and *Match
-LocalPort* uses the first port.
+*--policy* override the hub's options and policy. If no hub is running, give *check*, *explain*, *who-can* or *graph*
+the options with which you would start the hub. Only root can inspect other accounts' keys. Commands such as *explain*
+ignore *from=* and *Match Address*, unless *--from* gives a client address, and evaluate *Match LocalPort* for the hub's
+first port.
 
-A _TARGET_ is a device's name, [_ACCOUNT_/]_HOST_:_PORT_ or [_ACCOUNT_/]unix:_PATH_. If _TARGET_ is a tunnel endpoint, the
-output omits wildcard permissions for an ordinary service at the same address. An _ENDPOINT_ argument may
-be just a port, if unambiguous.
+A _TARGET_ is a device's name, [_ACCOUNT_/]_HOST_:_PORT_ or [_ACCOUNT_/]unix:_PATH_. If _TARGET_ is a tunnel endpoint,
+the output omits wildcard rules that would only allow a real service at the same address. An _ENDPOINT_ argument may be
+just a port, if unambiguous.
 
 *hub check*
-	Check the configuration, policy and keys, and list the keys that may connect to each *permitlisten* address. The
-	command exits with status 1 if a line is unusable. Unsafe or overridden lines, and keys that cannot log in, cause
-	warnings.
+	Check the configuration, policy and keys, and list the keys that may connect to each *permitlisten* address. *hub
+	check* exits with 1 if any line of the hub's files is unusable. *hub check* warns about unsafe or overridden lines,
+	and about keys that cannot log in.
 
 *hub explain* _KEY_ _TARGET_ [*--user* _ACCOUNT_]
-	For each account that has _KEY_, print whether the key may connect to _TARGET_, and which rule decides. The output
-	also shows where an allowed connection leads, or which configuration line would allow a denied one. _KEY_ is a
-	fingerprint, key file, key line or comment. *hub explain* exits with 0 (allowed), 1 (denied) or 2 (error).
+	For each account that has _KEY_, print whether the key may connect to _TARGET_, and which rule decides. *hub
+	explain* also shows where an allowed connection leads, or which configuration line would allow a denied one. _KEY_
+	is a fingerprint, key file, key line or comment. *hub explain* exits with 0 (allowed), 1 (denied) or 2 (error).
 
 *hub who-can* reach _TARGET_
 	List the keys and CAs that may connect to _TARGET_, with their rules.
@@ -313,11 +321,11 @@ be just a port, if unambiguous.
 
 *hub status* [*-w*, *--write-out* *simple*|*json*]
 	List sessions, endpoints and their keys, with each key's fingerprint and its comment or certificate ID.
-	Whoever can edit authorized\_keys chooses the comment.
-	Stopped forwards, failed connections and unbound addresses appear with their causes.
+	A key's comment proves nothing, because whoever can edit authorized\_keys chooses it. *hub status* also shows why a
+	forward is stopped, a connection failed, or an address is not bound.
 
-	The JSON object has the lists _sessions_ and _endpoints_, whose entries have _account_, _key_ and _comment_.
-	An endpoint's list _sessions_ is empty while its owner is not connected.
+	The JSON output of *hub status* has the lists _sessions_ and _endpoints_, whose entries have _account_, _key_ and
+	_comment_. In JSON, an endpoint's list _sessions_ is empty while the endpoint's owner is not connected.
 
 *hub connect* _ENDPOINT_
 	Connect standard input and output to a tunnel endpoint, for use as a *ProxyCommand*.
@@ -326,15 +334,15 @@ be just a port, if unambiguous.
 	Create an unencrypted Ed25519 host or client key in OpenSSH's format, unless _FILE_ exists. Print the public key, and write it to _FILE_.pub.
 
 *hub release* _ENDPOINT_
-	Free an endpoint for another key, without closing sessions. If the owner is still connected and authorized, it takes
-	the endpoint again after 5 to 10 seconds.
+	Free an endpoint for another key, without closing sessions. If the previous owner is still connected and authorized,
+	it takes the endpoint back 5 to 10 seconds after *hub release*.
 
 *hub audit* _COMMAND_
 	Read the audit log (_FILE_, by default in the state directory), even without a running hub.
 
 *hub audit verify* [_FILE_]
-	Check the hash chain and print the last hash. Exit with status 1 if the chain is broken. An incomplete last line
-	causes only a warning.
+	Check the audit log's hash chain and print the last hash. Exit with status 1 if the hash chain is broken. An
+	incomplete last line in the audit log causes only a warning.
 
 *hub audit show* [_FILE_] [*--since* _TIME_] [*--key* _KEY_] [*--follow*]
 	Verify the whole audit log and print its events.
@@ -342,9 +350,9 @@ be just a port, if unambiguous.
 	*--since* selects recent events. _TIME_ is a duration (90m, 2d) or a time (2026-01-05,
 	"2026-01-05 09:30", RFC 3339). A time without a zone is in UTC, like the log's times.
 
-	*--key* selects events by fingerprint, public key file or comment. A comment also finds the events of a removed key,
-	starting at the key's first login with that comment. Comments are not unique, and a key's owner can often choose
-	them; only a fingerprint or key file selects exactly one key.
+	*--key* selects events by fingerprint, public key file or comment. *--key* with a comment also finds the events of a
+	key that has been removed, starting at the key's first login with that comment. SSH key comments are not unique, and
+	a key's owner can often choose them; only a fingerprint or key file selects exactly one key.
 
 	With *--follow*, the command keeps running and prints each new event, even after the log is rotated.
 
@@ -354,33 +362,36 @@ be just a port, if unambiguous.
 hub. Unless you give *-f*, *--state-dir* or *--control*, *hub invite* also starts the hub if necessary. _NAME_ consists
 of up to 48 letters, digits, - and \_, and must contain a letter.
 
-The configuration and the policy also apply to enrolled keys, except for grants to _any_ or to an account. A hub accepts
-no invitations if it runs with *--strict-openssh*, or uses the files that *moat access ssh* writes.
+The hub's configuration and policy also apply to the keys of invited devices, but grants to _any_ or to a whole account
+do not. A hub accepts no invitations if it runs with *--strict-openssh*, or uses the files that *moat access ssh*
+writes.
 
 *--listen* _PORT_ [*--publish*]
-	Reserve the tunnel endpoint with this port for the device. *--publish* makes the endpoint a real port.
-	*GatewayPorts* alone does not publish it. For a second port, invite the device under a second name.
+	Reserve the tunnel endpoint with this port for the device. *--publish* makes the device's endpoint a real port on
+	the hub's machine. *GatewayPorts* alone does not give a device a real port. To give a device a
+	second port, invite the device under a second name.
 
 *--reach* _NAME_|_HOST_:_PORT_,...
 	Let the device connect to an address, or to the device _NAME_. The right to connect to a device ends when that
-	device is revoked. _HOST_ cannot be a device's name, except with that device's *--listen* port.
+	device is revoked. If _HOST_ is a device's name, _PORT_ must be that device's *--listen* port.
 
 	If the invited device is already enrolled, *--reach* replaces its list of destinations, and the device keeps its
-	key. The change applies only to new connections. To end open connections too, use *--replace*. Run the printed
-	command on the device to update the device's local ports. Joining again with the device's first token does not undo
-	the update.
+	key. A changed *--reach* list applies only to new connections. To end a device's open connections too, use
+	*--replace*. After you change *--reach*, run the command that *hub invite* prints on the device, to update the
+	device's local ports. Joining again with the device's first token does not undo a change of *--reach*.
 
 *--share*
 	Let the device use *moat-share*(1). Its guests are named _NAME_/_GUEST_.
 
 *--replace*
-	Revoke the device's key and its guests, and invite a new key with the same name and rights. If you also give
-	*--reach*, its list replaces the previous destinations.
+	Revoke the device's key and its guests, and invite a new key with the same name and rights. With *--replace*, a
+	*--reach* list replaces the device's previous destinations.
 
 *--address* _HOST_[:_PORT_]
-	The hub's address for devices, preferably a DNS name. It becomes the default for later invitations, including *--replace*.
-	If the address belongs to this machine but the hub does not listen on its port, the command warns, and the address
-	does not become the default. The command refuses port 22 if sshd listens on that port.
+	The hub's address for devices, preferably a DNS name. *--address* becomes the default for later invitations,
+	including those with *--replace*. If *--address* names a port of this machine on which the hub does not listen, *hub
+	invite* warns, and does not save the address as the default. *--address* refuses port 22 if sshd listens on that
+	port.
 
 *--valid* _DURATION_
 	The token's lifetime (default: 1h).
@@ -392,8 +403,8 @@ no invitations if it runs with *--strict-openssh*, or uses the files that *moat 
 	Enrol this public key, and print an OpenSSH *ssh* command for the device.
 
 *--account* _ACCOUNT_
-	The account to which all enrolled keys log in. The first invitation sets the account. The default is _moat-tunnel_
-	if that account exists, and otherwise your own account.
+	The account to which all enrolled keys log in. The first invitation sets the login account for all devices.
+	*--account* defaults to _moat-tunnel_ if that account exists, and otherwise your own account.
 
 *--list*
 	List the enrolled keys and the unused tokens.
@@ -416,9 +427,10 @@ Started by root, the hub binds its ports and switches to the user _moat-hub_, or
 exist. Started by another user, the hub serves only that user's account.
 
 If root starts the hub, the privileged helper process _moat-keeper_ keeps running as root. _moat-keeper_ reads files and
-opens Unix sockets for accounts. It has no network access, so accounts from a directory service need a local daemon such
-as sssd. Only the process _moat-signer_ holds the host keys. It skips host key files that other users can read. The hub
-logs its processes' sandboxes in the event _hub.sandbox_; see SECURITY.md.
+opens Unix sockets for accounts. The privileged helper has no network access, so accounts from a directory service such
+as LDAP need a local daemon such as sssd. Only the process _moat-signer_ holds the host keys. The hub skips host key
+files that other users can read. The hub logs how each of its processes is sandboxed in the event _hub.sandbox_; see
+SECURITY.md.
 
 # FILES
 
@@ -426,16 +438,17 @@ The state directory contains the socket _control_ (mode 0600), _audit.log_, _enr
 each tunnel endpoint's key. The hub logs the state directory at startup.
 
 If root starts the hub with /etc/ssh/sshd_config or /etc/moat/hub.conf, the default state directory is
-/var/lib/moat-hub. Any other hub uses _CONFIG_.state, if that path is writable and is outside /etc and /usr. Otherwise
-the hub uses a subdirectory of /var/lib/moat-hub (for root), ~/.local/state/moat-hub or /var/tmp.
+/var/lib/moat-hub. For other hubs, the state directory is the configuration file's path plus ".state", if that path is
+writable and is outside /etc and /usr. If _CONFIG_.state cannot be used, the state directory is a subdirectory of
+/var/lib/moat-hub (for root), ~/.local/state/moat-hub or /var/tmp.
 
 A second hub with the same _CONFIG_ uses a subdirectory of the first hub's state directory. Give each hub its own
 *--state-dir*, so that it finds its state after restarting.
 
 # SERVICE
 
-*moat-hub.service* (docs/reference/services.md) uses none of sshd's files. While the service runs, root can use the
-*moat hub* commands without options to select the hub.
+*moat-hub.service* (docs/reference/services.md) uses none of sshd's files. While the service runs, root's *moat hub*
+commands find the hub without *-f* or *--state-dir*.
 
 /etc/moat/hub.conf, /etc/moat/hub-policy.yaml
 	The configuration and the policy.
@@ -454,12 +467,13 @@ A second hub with the same _CONFIG_ uses a subdirectory of the first hub's state
 *moat-probe*(1) asks about its key's rights with two global requests that change nothing.
 
 *check-forward@moat*
-	Checks whether the hub would allow one forward. The hub logs the request only if another key owns the endpoint.
+	Checks whether the hub would allow one forward. The hub logs a *check-forward@moat* request only if it names another
+	key's tunnel endpoint.
 
 *list-rules@moat*
-	Lists the addresses that the key's options and grants name. If the key has no *permitopen* or *permitlisten* option,
-	the list has the addresses of the corresponding *Permit* keywords. After a rule with a wildcard, the list also has
-	the addresses to which the *Permit* keywords restrict that rule.
+	Lists the addresses in the key's authorized_keys options and policy grants. For a key without *permitopen* or
+	*permitlisten*, *list-rules@moat* returns the addresses in *PermitOpen* or *PermitListen* instead. If *PermitOpen*
+	or *PermitListen* narrows a wildcard rule, *list-rules@moat* also returns the addresses that remain allowed.
 
 # DIFFERENCES FROM SSHD
 
@@ -471,21 +485,22 @@ sshd. *--strict-openssh* removes the differences *own-options*, *one-name*, *vir
 
 *system-rules*
 	PAM, hosts.allow, hosts.deny, locked passwords and missing shells are ignored. The hub warns about sshd
-	rules in hosts.allow and hosts.deny. TCP forwards use the hub's uid, so per-user firewall rules do not
-	apply.
+	rules in hosts.allow and hosts.deny. TCP forwards run under the hub's user ID, not the login account's, so per-user
+	firewall rules do not apply.
 
 *saved-text*
-	The hub ignores byte-order marks. It also ignores carriage returns and other invisible characters at line ends.
+	The hub ignores byte-order marks. The hub also ignores carriage returns and other invisible characters at line ends.
 
 *bad-ca-line*
 	An invalid line in *TrustedUserCAKeys* is skipped; sshd stops reading there.
 
 *lenient-syntax*
 	The hub accepts OpenSSH 10 and vendor syntax, "true" and "false", wildcards and unknown names in
-	algorithm lists, and unknown key types in *RevokedKeys*. Ignored keywords are not validated.
+	algorithm lists, and unknown key types in *RevokedKeys*. The hub does not check the values of keywords that it
+	ignores.
 
 *own-options*
-	The hub adds the policy, the *PermitStreamLocal* keywords, and more values for key options.
+	The hub adds the policy file, the *PermitStreamLocal* keywords, and more values for *permitopen* and *permitlisten*.
 
 *one-name*
 	Forwarding rules treat localhost and 127.0.0.1, for example, as equal; see REACH.

@@ -17,32 +17,32 @@ what the server allowed. With *--access*, the probe compares the results with an
 that each user should have (*moat-access.yaml*(5)).
 
 _URL_ is *https://*_HOST_*:*_PORT_, *http://*_HOST_*:*_PORT_, *unix://*_PATH_ or *unixs://*_PATH_. The server may be moat or
-etcd 3.4 to 3.7. For an *ssh://* URL, see *SSH SERVERS*. *moat probe* connects only to this server. It accepts no lists,
-ranges or wildcards of hosts or ports, and follows no member list or redirect. The probe logs in only once, with the
-password that you give.
+etcd 3.4 to 3.7. For an *ssh://* URL, see *SSH SERVERS*. *moat probe* connects only to the server in _URL_. The probe
+accepts no lists, ranges or wildcards of hosts or ports, and follows no member list or redirect. The probe logs in only
+once, with the password that you give.
 
 # OPTIONS
 
 *--access* _FILE_
 	Fail if the credential can do more than its user's entry in this *moat-access.yaml*(5) allows. If _FILE_ is *-*, the
-	probe reads standard input. A user without an entry has no rights.
+	probe reads standard input. A user that the access file does not list is expected to have no rights.
 
 *--strict*
 	Also fail on the verdicts _missing_ and _inherent_.
 
 *--cacert*, *--cert*, *--key*, *--user*, *--password*, *--insecure-skip-tls-verify*
-	As in *moat-ctl*(1), with the defaults in docs/reference/connecting.md. The report names the credential's source.
-	If you give no password, the probe reads it from the terminal or standard input. With *--user*, the report shows the
-	rights of that user. To see the rights of the certificate's user, run the probe again without *--user*. If you use
-	neither TLS nor *--user*, the rights of a certificate are reported as _unknown_.
+	As in *moat-ctl*(1), with the defaults in docs/reference/connecting.md. The report says where the probe found the
+	credential. If you give no password, the probe reads it from the terminal or standard input. With *--user*, the
+	report shows the rights of that user. To see the rights of the certificate's user, run the probe again without
+	*--user*. If you use neither TLS nor *--user*, the rights of a certificate are reported as _unknown_.
 
 *--command-timeout* _TIME_
 	The timeout for each attempt. The default is 30s.
 
 *-w*, *--write-out* *json*
-	Print one object with _url_, _server_, _user_, _file_, _status_ (the exit status), _notes_ and _findings_. Each finding
-	has _action_ and _verdict_, and may have _target_, _line_, _detail_ and _keys_. _keys_ is a list of intervals with
-	the base64 keys _from_ (included) and _to_ (excluded; absent if there is no upper bound).
+	Print one object with _url_, _server_, _user_, _file_, _status_ (the exit status), _notes_ and _findings_. In JSON,
+	each finding has the fields _action_ and _verdict_, and may have _target_, _line_, _detail_ and _keys_. _keys_ is a
+	list of intervals with the base64 keys _from_ (included) and _to_ (excluded; absent if there is no upper bound).
 
 You must name the server on the command line. The probe never takes the server from an environment variable or a
 default.
@@ -57,11 +57,11 @@ _allowed_, _denied_
 	operation.
 
 _excess_ (ALLOWED, but not in the file)
-	The credential can do more than the file says. The finding names the responsible roles.
+	The credential can do more than the file says. An _excess_ finding names the roles that give the extra right.
 
 _missing_ (DENIED, but in the file)
-	The access file gives a right, but the server denies the operation. This verdict is usual before *moat access
-	apply*, and for *may:* entries other than root on etcd.
+	The access file gives a right, but the server denies the operation. The verdict _missing_ is normal before you run
+	*moat access apply*, and on etcd for *may:* rights other than root.
 
 _inherent_ (allowed by the server itself)
 	The server allows the operation by design, so no access file can remove the right. For example, etcd 3.4 lets every
@@ -77,26 +77,26 @@ _not-tried_ (not tried)
 # ATTEMPTS ON MOAT AND ETCD
 
 *everybody*
-	This finding appears if authentication is disabled. With any access file, its verdict is _excess_, even for the user
-	root.
+	This finding appears if authentication is disabled. With *--access*, disabled authentication always gets the verdict
+	_excess_, even for the user root.
 
 *read*, *write*
-	The probe reads the user's own roles, and divides the key space into ranges, at each bound of the user's permissions
-	on the server and in the access file. The probe then tries each range, so it finds even a permission for a single
-	key. A read attempt only counts keys. A write attempt is a delete in the failure branch of a transaction without
+	The probe splits the key space into ranges wherever one of the user's permissions, on the server or in the access
+	file, begins or ends. The probe tries each key range separately, so it finds even a permission for a single key. A
+	read attempt only counts keys. A write attempt is a delete in the failure branch of a transaction without
 	comparisons: the server authorizes that branch, but never executes it.
 
-	Sometimes the probe cannot read the user's roles, for example behind a proxy that logs in with its own certificate.
-	A denied range can then still contain allowed keys, so the range's verdict is _unknown_.
+	The probe cannot always read the user's roles, for example behind a proxy that logs in with its own certificate.
+	Without the user's roles, a denied key range gets the verdict _unknown_, because some keys in it may be allowed.
 
 	*moat invite* lets a user read /\_moat/cert/_NAME_, which holds the user's public certificate. The probe never
-	reports that permission as _excess_.
+	reports read access to /\_moat/cert/_NAME_ as _excess_.
 
 *nested*
-	After a denied read or write, the probe tries all keys inside a nested transaction, again in a branch that is never
-	executed. The finding appears only if this attempt is not denied. etcd 3.4.23 checks no permission in a nested
-	transaction, so *every client that can connect can read and write every key*. The verdict is _inherent_: use
-	*--strict* to fail on it.
+	After a denied read or write, the probe tries to access all keys from a nested transaction, in a branch that is
+	never executed. The report has a *nested* finding only if the server does not deny the nested transaction. Release
+	3.4.23 of etcd checks no permission in a nested transaction, so *every client that can connect can read and write
+	every key*. An unchecked nested transaction gets the verdict _inherent_, which fails the probe only with *--strict*.
 
 *root*
 	Lists the users. While a NOSPACE alarm is active, etcd 3.4 allows every client to list the users.
@@ -111,9 +111,8 @@ _not-tried_ (not tried)
 	Requests the findings of *moat doctor* from a moat server.
 
 *status*, *leases*, *members*, *alarms*
-	Request the server's status, or the list of leases, members or alarms. An access file does not normally control
-	these operations. If the file has *tenants: true* and the certificate's name is not a user, an allowed operation
-	gets the verdict _excess_.
+	Request the server's status, or the list of leases, members or alarms. If the access file has *tenants: true*, and a
+	certificate that names no user may request the status or these lists, the verdict is _excess_ (on etcd, _inherent_).
 
 *gateway*
 	Counts all keys and lists the users through the JSON gateway, with the certificate but without a token.
@@ -127,7 +126,7 @@ _not-tried_ (not tried)
 
 *anonymous*
 	Connects without the certificate and the password, and then tries to count all keys and to compact. The probe also
-	makes the *nested* attempts on this connection.
+	tries nested transactions (see *nested*) without credentials.
 
 # EFFECTS ON THE SERVER
 
@@ -135,43 +134,45 @@ The probe changes no keys, revisions, leases, alarms, users or roles. The attemp
 and the server may log the denials. The attempts add no line to the audit log. Write attempts and a login pass through
 the Raft log, like any other request of their kind.
 
-If the database of etcd before 3.4.20 or 3.5.7 has reached its quota, any transaction raises the NOSPACE alarm. On these
-releases, the probe reads the quota from /metrics. It tries no write if the quota is unknown, or if the database is
-within 64 KiB of the quota. The probe cannot see the other members' databases, so do not probe such a cluster while
-another member is at its quota.
+If the database of etcd before 3.4.20 or 3.5.7 has reached its quota, any transaction raises the NOSPACE alarm. On etcd
+before 3.4.20 or 3.5.7, the probe tries no write if the database is within 64 KiB of the quota, or if /metrics does not
+show the quota. The probe sees only one member's database, so do not probe etcd before 3.4.20 or 3.5.7 while any member
+is at its quota.
 
 # SSH SERVERS
 
 With an *ssh://* URL, *moat probe* logs in once to *moat-hub*(8) or OpenSSH's sshd, with a key, a certificate or the SSH
-agent. Passwords are not supported. Other SSH servers do not explain their refusals, so the probe reports more verdicts
-as _unknown_ for them.
+agent. Passwords are not supported. SSH servers other than *moat hub* and sshd do not explain their refusals, so they
+get more _unknown_ verdicts.
 
 With *--access*, the probe finds the key and the account among the file's *ssh:* entries. Without *--access*, the probe
-assumes that the key is meant only for tunnels. Any use of a session, and any forward that a wildcard allows, then gets
-the verdict _excess_. The exception is a remote forward that exists only inside the hub (a virtual tunnel endpoint),
-because it occupies no real port. For each excess right, the report gives the configuration change that removes the
-right.
+assumes that the key is meant only for tunnels. Without *--access*, any use of a session, such as a shell, and any
+forward that a wildcard allows, gets the verdict _excess_. A remote forward that exists only inside *moat hub* is exempt
+from the check for wildcards, because it occupies no real port. For each excess right, the report gives the
+configuration change that removes the right.
 
 ## Options
 
 *-i*, *--ssh-id* _KEY_
-	Offer only this private key, and the certificate _KEY_-cert.pub. The default is the keys of the agent and of
-	~/.ssh; the report names the key that logged in. For the account *moat-forward* of a cluster from *moat init --ssh*,
-	the default is the key in the client directory (see *moat-ctl*(1)). In that case, the file member-hosts next to the
-	key replaces ~/.ssh/known\_hosts.
+	Offer only this private key, and the certificate _KEY_-cert.pub. Without *-i*, the probe offers the keys in
+	ssh-agent and ~/.ssh, and the report names the key that logged in. For the account *moat-forward* (from
+	*moat init --ssh*), the probe defaults to the SSH key in your client directory, usually ~/.config/moat. With the client
+	directory's SSH key, the probe reads host keys from the file member-hosts next to that key, not from
+	~/.ssh/known\_hosts.
 
 *--ssh-hostkey* _KEY_
-	Accept only this host key: a public key, or its SHA256 fingerprint. *?hostkey=*_KEY_ at the end of the URL
-	does the same. Otherwise the host key must be in known\_hosts.
+	Accept only this host key: a public key, or its SHA256 fingerprint. *?hostkey=*_KEY_ at the end of the URL is
+	equivalent to *--ssh-hostkey*. If you give no host key, the server's key must be in known\_hosts.
 
 *-o*, *--ssh-option* _KEYWORD_=_VALUE_
 	Set an option of *moat-tunnel*(1), such as *UserKnownHostsFile*, *CertificateFile* or *ProxyJump*. May be repeated.
 	*StrictHostKeyChecking* defaults to yes, and *UpdateHostKeys* to no.
 
 *-F*, *--ssh-config* _FILE_
-	Read this ssh\_config. The probe reads no other ssh\_config, so that no default can select the server. If _FILE_ is
-	the _NAME_.conf that *moat-join*(1) wrote for a tunnel, you can omit the URL. With the file of a guest
-	(*moat-share*(1)), the URL *ssh://hub.jump* selects the public hub.
+	Read this ssh\_config. Without *-F*, the probe reads no ssh\_config, so that no default setting can redirect it to
+	another server. If _FILE_ is the _NAME_.conf that *moat-join*(1) wrote for a tunnel, you can omit the URL. If _FILE_
+	belongs to a guest of *moat-share*(1), use the URL *ssh://hub.jump* to probe the public hub through which the guest
+	connects.
 
 *--reach* _ADDRESS_, *--listen* _ADDRESS_
 	Also try one address: _HOST_*:*_PORT_, a _PORT_ of localhost, or *unix:*_PATH_. May be repeated.
@@ -179,28 +180,28 @@ right.
 ## Attempts
 
 *session*
-	Opens a session channel. The channel alone gives no access.
+	Opens a session channel. An open session channel alone gives no access.
 
 *exec*, *shell*, *sftp*
 	*exec* sends an *echo* command as the remote command, and *shell* sends it as the input of a shell. *sftp* requests
-	the SFTP version. The verdict is _allowed_ only if the output proves that the request ran. Otherwise the finding
-	quotes the forced command or the nologin shell that ran instead.
+	the SFTP version. The verdict is _allowed_ only if the output proves that the request ran. If a forced command or a
+	nologin shell ran instead of the request, the finding quotes it.
 
 *pty*, *agent*, *x11*
 	Request a terminal, agent forwarding and X11 forwarding, in a session that starts no program.
 
 *reach*
-	Opens a local forward to each address of every user in the file, and to a listener of the probe. The reply
-	"administratively prohibited" means that the server's rules deny the address. The reply "connect failed" means that
-	the rules allow it.
+	Opens a local forward to each address that the access file lists for any user, and to a port on which the probe
+	listens. The reply "administratively prohibited" means that the server's rules deny the address. The reply "connect
+	failed" means that the server's rules allow the address.
 
-	Wildcard rules are tried with port 0 and with an invalid host name, which reach no service. sshd does not say why a
-	connection to a Unix socket fails. A socket that the rules may allow therefore gets the verdict _unknown_, unless
-	the connection succeeds.
+	To find wildcard rules without reaching a service, the probe tries port 0 and an invalid host name. Because sshd
+	does not say why a connection to a Unix socket fails, a failed connection to a socket that the rules may allow gets
+	the verdict _unknown_.
 
 *listen*
-	Requests a remote forward for each address on the server's machine that the file names, for any port, and for any
-	Unix socket.
+	Requests remote forwards: for each of the server's addresses that the access file names, for an arbitrary port, and
+	for an arbitrary Unix socket.
 
 *expose*
 	Checks whether a permitted listener would be bound to an address other than loopback (*GatewayPorts*).
@@ -208,25 +209,25 @@ right.
 If localhost is denied, the probe also tries 127.0.0.1 and ::1, because sshd compares hosts as text.
 
 The hub sends the probe a list of the key's own rules, so on a hub the probe finds the rules for all addresses. The
-report shows a right to another account's tunnel endpoint as _ACCOUNT_/_ADDRESS_. The probe does not compare the
-sections *owners*, *publish*, *pool* and *limits* of the hub's policy.
+report shows a right to another account's tunnel endpoint as _ACCOUNT_/_ADDRESS_. The probe does not check the sections
+*owners*, *publish*, *pool* and *limits* of the hub's policy.
 
-*sshd does not list a key's rules.* On sshd, the probe finds every wildcard rule that covers the hosts and ports that
-the probe knows. It finds a rule for a single address only if the access file, *--reach* or *--listen* names that
-address. *moat doctor ssh* reads sshd's files on the server.
+*sshd does not list a key's rules.* On sshd, the probe finds a wildcard rule if the rule covers a host and port that the
+probe tries. On sshd, the probe finds a rule for a single address only if the access file, *--reach* or *--listen* names
+that address. To check sshd's files directly, run *moat doctor ssh* on the server.
 
 ## Effects
 
-The probe closes each forwarded connection at once and sends no data. A service sees an empty connection. The server
-logs the login and the denials, and sshd records a granted terminal in wtmp.
+The probe closes each forwarded connection at once and sends no data. The service at a forward's target sees a
+connection without data. The server logs the login and the denials, and sshd records a granted terminal in wtmp.
 
 If sshd grants a session, *the forced command runs* up to three times, as it would for ssh. The forced command receives
 the *echo* command or the SFTP request as input. A forced command that ignores the end of its input keeps running.
 
 On a hub, the probe only asks whether a remote forward would be allowed, so it reserves no address and disturbs no
-tunnel. On sshd, the probe sends each request for a remote forward together with its cancellation. sshd therefore binds
-a permitted port, but closes the port before it accepts a connection. The path that the probe uses for a Unix socket
-cannot exist, so sshd creates and replaces no file.
+tunnel. On sshd, the probe sends each request for a remote forward together with its cancellation. If the probe's remote
+forward is permitted, sshd binds the port, but closes it before accepting any connection. The path that the probe uses
+for a Unix socket cannot exist, so sshd creates and replaces no file.
 
 # EXIT STATUS
 
@@ -248,7 +249,7 @@ Check that the certificate of a monitoring job has only the rights in the file:
 moat probe https://10.0.0.1:2379 --cert monitor/cert.pem --key monitor/key.pem --access access.yaml
 ```
 
-Check that a tunnel's key can only forward:
+Check that a tunnel's SSH key can do nothing but forward ports:
 
 ```
 moat probe ssh://etcd@10.0.0.1 -i monitor --reach localhost:2379

@@ -17,10 +17,11 @@ proxy adds the headers *X-Forwarded-For* and *Via*.
 
 If a member fails or does not respond for 4 seconds, the proxy retries GET and HEAD requests on the next member. A write
 that may have reached a member is never retried: the client gets status 502, and the write may have been applied. Status
-503 means that nothing was sent because no endpoint was available. The *Moat-Explain* header gives an error's cause.
+503 means that the proxy did not forward the request, because no member was available. The *Moat-Explain* header gives
+an error's cause.
 
 The proxy itself serves */metrics*, and lists its active endpoints at */v2/config/local/proxy*. On
-*--listen-metrics-urls*, */health* returns 503 while no endpoint is active.
+*--listen-metrics-urls*, */health* returns 503 while the proxy has no working member.
 
 # OPTIONS
 
@@ -34,8 +35,8 @@ The logging, SSH and client listener flags of *moat-server*(8) apply, including 
 	The source of peer URLs at the first start. The proxy needs only one member's peer URL.
 
 *--proxy-refresh-interval* _MS_
-	How often to check the member list and the current member's health (default: 30000). During failures, the interval
-	is at most 1000 milliseconds.
+	How often to check the member list and the current member's health (default: 30000). During failures, the proxy
+	refreshes the member list at least every 1000 milliseconds.
 
 *--proxy-failure-wait* _MS_
 	How long a failed endpoint is skipped (default: 5000).
@@ -46,20 +47,20 @@ The logging, SSH and client listener flags of *moat-server*(8) apply, including 
 
 # TLS
 
-The proxy presents *--cert-file* to clients, and verifies them with *--trusted-ca-file*. Connections to
+The proxy presents *--cert-file* to clients, and verifies client certificates with *--trusted-ca-file*. Connections to
 peer URLs use *--peer-cert-file* and *--peer-trusted-ca-file*. Connections to the members' client URLs use
-*--client-cert-file* (or *--cert-file*) and *--trusted-ca-file*. If those flags are not set, these connections use the
-peer files. The proxy reloads TLS files when they change. With *--auto-tls* or *--peer-auto-tls* and no CA, members are
-not verified, and the proxy logs *proxy.unverified*.
+*--client-cert-file* (or *--cert-file*) and *--trusted-ca-file*. Without client TLS flags, connections to client URLs
+use *--peer-cert-file* and *--peer-trusted-ca-file*. The proxy reloads TLS files when they change. With *--auto-tls* or
+*--peer-auto-tls* and no CA, members are not verified, and the proxy logs *proxy.unverified*.
 
 A member with *--client-cert-auth* should list the common name of the proxy's certificate in *--trusted-proxy*.
-Otherwise, clients without a password get the proxy's own permissions, and the proxy logs *proxy.not_trusted* (see
-SECURITY.md).
+If *--trusted-proxy* does not list the proxy, clients without a password get the proxy's own permissions, and the proxy
+logs *proxy.not_trusted* (see SECURITY.md).
 
 # FILES
 
 _DATA-DIR_/proxy/cluster stores the peer URLs, which take precedence over the flags. To point the proxy at another
-cluster, remove this file.
+cluster, remove _DATA-DIR_/proxy/cluster.
 
 As in etcd, an existing data directory determines whether a proxy or a member starts, regardless of
 *--proxy*. *moat proxy* refuses to start on a member's data directory.

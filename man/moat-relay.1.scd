@@ -15,7 +15,7 @@ moat-relay - forward connections, directly or through a command's pipes
 
 In a pair of relays, the *--listen* process accepts connections, and the *--connect* process forwards them
 to its address. One relay starts the other through _COMMAND_, which is usually ssh. The two relays communicate through
-that command's standard input and output.
+_COMMAND_'s standard input and output.
 
 A pair of relays carries up to 2048 connections. Each connection has its own flow control and can be half-closed. The
 relays do not encrypt the data. A relay exits when the other relay exits or does not respond for a minute.
@@ -48,7 +48,7 @@ optionally prefixed with *unix:*.
 # EXIT STATUS
 
 The exit status is 0 after a signal or the end of standard input, and 2 for an invalid command line. The status is 1 if
-the relay cannot listen, if its only connection fails, or if the other relay, which it started, exits.
+the relay cannot listen, if its only connection fails, or if the relay that it started through _COMMAND_ exits.
 
 # EXAMPLES
 
@@ -58,7 +58,7 @@ Expose local port 8080 as a private socket on the host _proxy_:
 moat relay --connect 8080 -- ssh -T proxy moat relay --listen test.sock
 ```
 
-Restrict a key to one relay command in authorized\_keys:
+Restrict an SSH key to one relay command in authorized\_keys:
 
 ```
 restrict,command="moat relay --listen test.sock" ssh-ed25519 AAAA...

@@ -11,13 +11,14 @@ moat-share - let a guest reach ports of this machine through a hub
 
 # DESCRIPTION
 
-*moat share* lets another machine, the _guest_, connect to the given ports through a hub (*moat-hub*(8)). The command
+*moat share* lets another machine, the _guest_, connect to the given ports through a hub (*moat-hub*(8)). *moat share*
 prints a token, which the guest passes to *moat-join*(1). The sharing machine must have joined the hub with a token from
 *moat hub invite --share*, and can have up to 16 guests.
 
-The first *moat share* command starts this machine's tunnel to the public hub. It also starts *moat-share@*_NAME_, a
-second, unprivileged hub that listens on this machine's loopback address. The guest logs in to the second hub through
-the public hub. Without systemd, the first *moat share* command stays in the foreground.
+The first *moat share* command starts this machine's tunnel to the public hub. *moat share* also starts the service
+*moat-share@*_NAME_, an unprivileged SSH server (a local hub) on this machine's loopback address. The guest logs in to
+the sharing machine's local hub, with the public hub as a jump host. Without systemd, the first *moat share* command
+stays in the foreground.
 
 # OPTIONS
 

@@ -19,7 +19,7 @@ moat-tunnel - SSH client for forwards that reconnect automatically
 *-N* or *-W*, moat runs _COMMAND_ or a shell, and exits when that program and all forwarded connections have ended.
 
 When the program is named *ssh*, it treats the words *status* and *remove* as host names, and exits if the first
-connection fails. Under that name, *--ssh-try-loopback-names* defaults to false.
+connection fails. When the program is named *ssh*, *--ssh-try-loopback-names* defaults to false.
 
 # FORWARDS
 
@@ -35,20 +35,20 @@ connection fails. Under that name, *--ssh-try-loopback-names* defaults to false.
 	Run a local SOCKS 4, 4a and 5 proxy. The server resolves names.
 
 *-R* [_ADDRESS_:]_PORT_
-	Offer a SOCKS proxy on the server. For the proxy's clients, this machine connects to any target that
+	Offer a SOCKS proxy on the server. For clients of the remote SOCKS proxy, this machine connects to any target that
 	*PermitRemoteOpen* and *--permit-remote-open* allow (default: all).
 
 *--permit-remote-open* _TARGET_,...
 	Limit every *-R* to these targets: _HOST_:_PORT_ (either may be \*), *unix:*_PATTERN_, *any* or
-	*none*. *--permit-remote-open* does not resolve names, and treats loopback names as equal.
+	*none*. *--permit-remote-open* does not resolve names, and treats localhost, 127.0.0.1 and ::1 as equal.
 
 *-W* _HOST_:_PORT_
-	Connect standard input and output to the target. Unlike ssh, moat keeps sending non-terminal input
-	after the target half-closes.
+	Connect standard input and output to the target. Unlike ssh, *-W* keeps sending standard input after the target
+	half-closes the connection, unless the input is a terminal.
 
 *--proxy-protocol*
-	Send a PROXY protocol v2 header with the client's address to each *-L* or *-R* target. For *-R*, the SSH
-	server reports the client's address.
+	Send a PROXY protocol v2 header with the client's address to each *-L* or *-R* target. For *-R*, the PROXY header
+	has the client address that the SSH server reports.
 
 *--ssh-try-loopback-names*=false
 	If the server denies a connection to localhost, 127.0.0.1 or ::1, do not use another of these names instead. See SSH
@@ -60,14 +60,15 @@ that are in use. A failed forward is only a warning, unless *ExitOnForwardFailur
 
 # RECONNECTING
 
-With *-N*, moat reconnects when the SSH connection is lost. It tries more than once a second for two minutes, and then
-every 5 to 10 seconds. If the host reports too many connections, moat uses the longer delay from the start. When SSH
-disconnects, forwarded connections are lost, but local listeners stay bound. If the server refuses a forward, moat
-requests it again within 30 seconds. moat never exits because the server refuses a forward that has worked before.
+With *-N*, moat reconnects when the SSH connection is lost. The tunnel tries to reconnect more than once a second for
+two minutes, and then every 5 to 10 seconds. If the host reports too many connections, moat waits 5 to 10 seconds
+between attempts from the start. When SSH disconnects, forwarded connections are lost, but local listeners stay bound.
+If the server refuses a forward, moat requests it again within 30 seconds. moat never exits because the server refuses a
+forward that has worked before.
 
-moat gives up on a host after *ConnectionAttempts* failed attempts. It also gives up if the host's key or your key is
-rejected at the first login. With *-f*, *--seeds* or *ExitOnForwardFailure*, *ConnectionAttempts* defaults to 1, unless
-*--reconnect* or *--also* is given.
+moat gives up on a host after *ConnectionAttempts* failed attempts. The tunnel also gives up on a host if the host key
+or your SSH key is rejected at the first login. With *-f*, *--seeds* or *ExitOnForwardFailure*, *ConnectionAttempts*
+defaults to 1, unless *--reconnect* or *--also* is given.
 
 *--reconnect*[=false]
 	*--reconnect=false* exits when the connection is lost. An explicit *--reconnect* also reruns _COMMAND_,
@@ -77,8 +78,8 @@ rejected at the first login. With *-f*, *--seeds* or *ExitOnForwardFailure*, *Co
 	How long a new forwarded connection waits for SSH to reconnect (default: 15s).
 
 *--also* _DESTINATION_,...
-	Connect to these hosts too. With *--also*, every host gets each *-R* forward; *-L* and *-D* use the first
-	connected host.
+	Connect to these SSH hosts in addition to the main destination. With *--also*, every host gets each *-R* forward;
+	*-L* and *-D* use the first connected host.
 
 systemd's *Type=notify* and *WatchdogSec* are supported. The tunnel notifies systemd of readiness once one
 host has answered its forward requests.
@@ -88,13 +89,14 @@ host has answered its forward requests.
 By default, moat treats the connection as lost if the host does not respond for 12 seconds (*ServerAliveInterval* and
 *ServerAliveCountMax* are both 3). Data that the host acknowledges counts as activity, so slow links do not time out.
 
-In two cases, moat waits longer, provided that the TCP connection still responds:
+In two cases, moat waits longer than 12 seconds, provided that the TCP connection still responds:
 
-- moat waits 15 minutes for a key exchange that is queued after an upload.
-- moat waits 2 minutes for a server other than *moat-hub*(8) to resolve the host name of a forward. To avoid this wait,
-  use IP addresses in forwards.
+- moat waits 15 minutes for an SSH key exchange whose messages are queued behind data that is being uploaded.
+- moat waits 2 minutes for a server other than *moat-hub*(8) to resolve the host name of a forward. To avoid waiting for
+  the server's DNS lookups, use IP addresses in forwards.
 
-If the network fails beyond a proxy or jump host, these longer timeouts also delay the detection of the failure.
+If the network fails beyond a proxy or jump host, moat can need up to 15 minutes (during a key exchange) or 2 minutes
+(during a DNS lookup) to detect the failure.
 
 *ConnectTimeout* covers connecting and key exchange. By default, connecting and key exchange may take 15 seconds each.
 However, a jump host gets 2 minutes to connect to a host name, and a *ProxyCommand* gets 10 minutes. moat waits 2
@@ -105,9 +107,9 @@ fails, the host is not trusted. *Match exec* runs only at startup, without a tim
 
 # STATUS
 
-*tunnel status* lists your running tunnels with their hosts (*up*, *silent* or *away*), forwards
-(*listening*, *waiting* or *refused*), traffic, reconnections and last errors. *tunnel status* exits with
-1 if no tunnel is running or if a tunnel does not respond.
+*tunnel status* lists your running tunnels with their hosts (*up*, *silent* if not responding, or *away* if
+disconnected), forwards (*listening*, *waiting* or *refused*), traffic, reconnections and last errors. *tunnel status*
+exits with 1 if no tunnel is running or if a tunnel does not respond.
 
 *--check*
 	Also exit with 1 unless all hosts are connected and all forwards are listening.
@@ -127,17 +129,18 @@ fails, the host is not trusted. *Match exec* runs only at startup, without a tim
 
 *--ssh-url* _URL_, *--ssh-hostkey*, *--ssh-id*
 	Specify the SSH host as in *moat-ctl*(1). With *--ssh-url*, no remote command runs, and configuration
-	files are read only with *-F*. If the URL contains *%h*, all servers in *--seeds* must be on one host, and *%h*
-	stands for that host. The SSH host then connects to the servers' ports on localhost.
+	files are read only with *-F*. If *--ssh-url* contains *%h*, all servers in *--seeds* must be on one host, and *%h*
+	stands for that host. With *%h*, the SSH host connects to each server's port on localhost.
 
 *--seeds* _URL_,... [*--listen* [_ADDRESS_:]_PORT_,...]
-	Forward to these servers, as seen from the SSH host. Each server gets a local port on 127.0.0.1, normally with the
-	server's own port number. If that number is not above the previous server's local port, moat uses a higher number.
-	*--listen* chooses other local addresses, in order.
+	Forward to these servers, as seen from the SSH host. Each server in *--seeds* gets a local port on 127.0.0.1,
+	normally with the server's own port number. Where necessary, moat uses a higher local port, so that the local ports
+	ascend in the order of *--seeds*. *--listen* chooses other local addresses for the servers, in the order of
+	*--seeds*.
 
 *-4*, *-6*, *-B*, *-b*, *-c*, *-E*, *-F*, *-f*, *-G*, *-i*, *-J*, *-l*, *-m*, *-n*, *-o*, *-P*, *-p*, *-Q*,
-*-q*, *-s*, *-V* and *-v* work as in ssh. Other ssh options are ignored, except those under DIFFERENCES
-FROM SSH.
+*-q*, *-s*, *-V* and *-v* work as in ssh. The remaining options of ssh are ignored, except those listed under
+DIFFERENCES FROM SSH.
 
 # CONFIGURATION
 
@@ -156,8 +159,8 @@ Connection
 	ProxyJump. Jump hosts inherit *ConnectTimeout*, but not *-i* or *-o*.
 
 	moat adds the keyword *ProxyURL* http|socks5://[_USER_:_PASSWORD_@]_HOST_[:_PORT_], which sets a proxy for the
-	connection to the first SSH host. In a file shared with ssh, precede *ProxyURL* with *IgnoreUnknown ProxyURL*.
-	*--ssh-url* accepts a proxy as ssh://_USER_@_HOST_?proxy=_URL_.
+	connection to the first SSH host. If ssh reads the same configuration file, put *IgnoreUnknown ProxyURL* before
+	*ProxyURL*. *--ssh-url* accepts a proxy as ssh://_USER_@_HOST_?proxy=_URL_.
 
 User keys
 	IdentityFile (OpenSSH, PEM or PKCS#8), CertificateFile, IdentitiesOnly, IdentityAgent,
@@ -190,7 +193,7 @@ values, and trusts a host only if ssh does.
 *defaults*
 	*ServerAliveInterval* is 3 and *RequiredRSASize* is 2048. The default identities are id_rsa, id_ecdsa
 	and id_ed25519. *-i* disables the default identities, even if the file that *-i* names is missing. *UpdateHostKeys
-	ask* prompts even without a shell.
+	ask* prompts even if the session runs no shell.
 
 *unsupported*
 	*-M*, *-O*, *-S* (except *none*), *-w*, *-o ControlMaster=yes* and *ProxyUseFdpass* are errors.
@@ -201,8 +204,8 @@ values, and trusts a host only if ssh does.
 
 *ssh-bugs*
 	moat follows OpenSSH's manual in the following cases, in which ssh itself does not. The first matching
-	*StreamLocalBindMask* applies, *User* may contain tokens with an ssh:// destination, and *-v* always overrides an
-	earlier *-q*.
+	*StreamLocalBindMask* applies. *User* may contain %-tokens even if the destination is an ssh:// URL. *-v* always
+	overrides an earlier *-q*.
 
 *tilde*
 	~ and %d expand to $HOME. In forwards, ~ is expanded in local paths and rejected in remote paths.
@@ -213,19 +216,20 @@ values, and trusts a host only if ssh does.
 
 *key-order*
 	Unless *HostKeyAlgorithms* sets the order, moat prefers the key types that known_hosts already lists for the host,
-	even in a line without the port. ssh may therefore negotiate a different host key.
+	even in a line without the port. As a result, moat and ssh may negotiate different host keys with the same server.
 
 *stricter-trust*
 	Changed or revoked host keys are rejected even with *StrictHostKeyChecking no*. A host key revocation
-	applies to all ports, and a damaged *@revoked* line blocks the hosts it names. moat does not treat a host
-	as new if its known_hosts entry is unusable (ssh-dss, UTF-16) or could not be saved. Certificates signed
-	with SHA-1 are invalid. If a host certificate is untrusted, its key is checked like a plain host key.
+	applies to all ports, and a damaged *@revoked* line blocks the hosts it names. If a host's known_hosts entry is
+	unusable (ssh-dss, UTF-16) or could not be saved, moat does not treat the host as new. Certificates signed with
+	SHA-1 are invalid. If a host certificate is untrusted, its key is checked like a plain host key.
 
 *openssh-10*
 	Where OpenSSH 9.2 and 10 differ, moat follows 10. Host certificates need a principal, which may be a
 	pattern. If a host certificate is invalid, moat uses the certificate's key only if *HostKeyAlgorithms* allows that
-	key's type. *UserKnownHostsFile none* accepts no new keys. *User* and *Include* expand tokens, %C includes the jump
-	host, *Match !final* causes no second pass, and *ProxyJump none* does not disable canonicalization.
+	key's type. With *UserKnownHostsFile none*, moat accepts no new host keys. *User* and *Include* expand %-tokens, and
+	the token %C includes the jump host. *Match !final* does not make moat read the configuration a second time.
+	*ProxyJump none* does not disable host name canonicalization.
 
 # EXIT STATUS
 
@@ -235,8 +239,8 @@ SIGINT or SIGHUP ends a tunnel that runs with *-N*.
 # SERVICE
 
 moat has the template unit *moat-tunnel@*_NAME_*.service*, which runs *moat tunnel -N* with
-the destination _NAME_. Root's *tunnel status* also lists these tunnels. *moat-join*(1) creates such a service. *tunnel
-remove* stops the service, and deletes its files and its key.
+the destination _NAME_. Run as root, *tunnel status* also lists the tunnels that run as services. *moat-join*(1) creates
+such a service. *tunnel remove* stops the service, and deletes its files and its key.
 
 /etc/moat/tunnels/_NAME_.conf
 	The tunnel's configuration. example.conf in the same directory is a commented sample.
@@ -245,7 +249,8 @@ remove* stops the service, and deletes its files and its key.
 	The host keys that the sample configuration trusts.
 
 /var/lib/moat-tunnel/_NAME_
-	The tunnel's home directory. The first start creates the key .ssh/id_ed25519 there.
+	The tunnel's home directory. The service's first start creates the SSH key .ssh/id_ed25519 in the tunnel's home
+	directory.
 
 # EXAMPLES
 
