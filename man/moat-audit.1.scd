@@ -13,8 +13,9 @@ moat-audit - show, verify and compare a server's audit log of changes
 # DESCRIPTION
 
 With *--audit-log* _FILE_ (*moat-server*(8)), each member appends a line to _FILE_ for each audited change that the
-member applies. The line has the time, Raft index, revision, user, operation, key and size of the value. A line never
-contains a value, a password or a token. *moat audit* reads these files, and needs no running server.
+member applies. Each line of the audit log has the time, Raft index, revision, user, operation, key and size of the
+value. A line never contains a value, a password or a token. *moat audit* reads the audit log files, and needs no
+running server.
 
 The default _FILE_ is $ETCD\_AUDIT\_LOG, or else /var/log/moat/audit.log; *-* is standard input. If you name one log,
 the command also reads that log's rotated files in the same directory, such as audit.log.1 and audit.log-20260105.gz. If
@@ -31,8 +32,8 @@ including root and callers without a user, set *audit: true* at the top level of
 
 For audited users
 	Puts, deletes, the executed operations of transactions, locks and elections, lease grants and revocations,
-	compactions and v2 writes. A range delete is one line, with the number of deleted keys. If a bound of the range is
-	longer than 1024 bytes, the line has a slightly wider range, and *detail=widened*.
+	compactions and v2 writes. A range delete is one line, with the number of deleted keys. If the start key or end key
+	of a range delete is longer than 1024 bytes, the line has a slightly wider range, and *detail=widened*.
 
 For the leases of audited users
 	The revocation or expiry of the lease, and one line for each key that is deleted with the lease. If at least one
@@ -43,8 +44,8 @@ Always
 	the list of audited users.
 
 Reads, logins, lease renewals, failed requests and requests that change nothing are not logged. While authentication is
-disabled, changes have no user. A line's time is the time on the member's clock when the member wrote the line. If the
-member was down, that time is later than the time of the request.
+disabled, changes have no user. A line's time is the time on the member's clock when the member wrote the line. If a
+member applies a change late, for example after downtime, the logged time is later than the time of the request.
 
 # COMMANDS
 
@@ -52,47 +53,48 @@ member was down, that time is later than the time of the request.
 	Print one line for each change: the time, the user (*-* if there is none), the operation, and then the key and other
 	fields. Text with spaces, control characters or invalid UTF-8 is quoted, with escapes such as *\\n* and *\\xff*.
 	With *-w json*, print one JSON object on each line; a field that is not plain text is in base64, under a name such
-	as *key_base64*. The command reports lines that fail verification on standard error. It also reports there any gaps
-	in the log that may hide matching changes (see GAPS).
+	as *key_base64*. The command reports lines that fail verification on standard error. On standard error, *show* also
+	reports any gaps in the log that may hide changes that you have selected (see GAPS).
 
 	*--key* _PATTERN_ selects a key, or a prefix if _PATTERN_ ends with *\**. *--key* also selects range deletes that
 	covered the key, whether or not the key existed. *--user* _NAME_ selects the changes of one user, and *--user -*
-	selects the changes without a user. *--key* and *--user* also accept the quoted form that *show* prints. In the
-	quoted form, a *\** is an ordinary character.
+	selects the changes without a user. *--key* and *--user* also accept the quoted form that *show* prints. In a quoted
+	key, a *\** is an ordinary character, not a wildcard.
 
 	*--since* _TIME_ and *--until* _TIME_ accept a time in UTC, such as 2026-01-05T09:30, or a duration before now, such
-	as 2h. A time of day, such as 09:30, is in UTC and within the last 24 hours; the command prints the time that it
-	understood.
+	as 2h. A time of day, such as 09:30, is in UTC and within the last 24 hours; the command prints how it has
+	interpreted the time.
 
 	With *--follow*, the command keeps running and prints each new change, even after the log is rotated.
 
 *audit verify*
-	Check the hash chain, the order of the lines, and that each rotated file continues the previous one. Print the file
-	and line number of each bad line (at most 20), the gaps, and the last hash. The hash chain uses no secret key, so
-	whoever can write the file can recompute the chain, or remove the last lines. To detect such tampering, use
-	*compare*.
+	Check the hash chain, the order of the lines, and that each rotated file continues the previous one. *verify* prints
+	the file and line number of each bad line (at most 20), the gaps, and the last hash. The hash chain uses no secret
+	key, so whoever can write the file can recompute the chain, or remove the last lines. To detect a rewritten or
+	shortened log, use *audit compare*.
 
 *audit compare*
 	Verify the logs of two or more members, and compare them change by change. A line that was changed, removed or
 	inserted on one member is a difference, even if the chain was recomputed. Times are not compared.
 
 	If one log begins later than another, ends earlier or has a gap line, the command lists the changes that this log
-	lacks as *not compared*. The exit status is then 3. The cause can be a lagging member, a snapshot, log rotation or
-	tampering, and the files do not show which. The command gives the same result if the logs have different lines from
-	before a restore of the cluster.
+	lacks as *not compared*. If some changes were not compared, and no line differs, the exit status is 3. A log can
+	lack changes because of a lagging member, a snapshot, log rotation or tampering, and the files do not show which. If
+	the logs differ in lines from before a restore of the cluster, those lines also count as *not compared*.
 
 	With *--since* _TIME_ and *--until* _TIME_, the command tolerates missing changes that are outside the given period.
-	It takes the time of a missing change from the logs that have the change. Use *--until 1m* while clients are
-	writing. Use *--since* to skip a gap whose cause you know. The command still reports differences that are outside
-	the period.
+	If one log lacks a change, *compare* takes the time of that change from the other logs. While clients are writing,
+	use *compare --until 1m*, because some logs may not have the newest changes yet. Use *--since* to skip a gap whose
+	cause you know. *compare* reports lines that differ even if they are outside the period of *--since* and *--until*.
 
 # GAPS
 
-A line with the operation *gap* says that the log may lack changes up to the line's index. The line gives one of these
-reasons:
+A line with the operation *gap* says that the log may lack changes up to the line's index. A *gap* line gives one of
+these reasons:
 
 *snapshot*
-	The member lagged and installed a snapshot. The other members' logs have the changes.
+	The member lagged and installed a snapshot. The changes that a member skipped by installing a snapshot are in the
+	other members' logs.
 
 *not-enabled*
 	The member ran without *--audit-log*, or with another file.
@@ -108,19 +110,19 @@ reasons:
 
 # ROTATION
 
-To rotate the log, rename the file. The server creates a new file at the next change or at SIGHUP. The hash chain
-continues from the last line of the old file to the first line of the new file. With logrotate, use *nocreate* and
-*delaycompress*. *copytruncate* also works, but loses the lines that are written between the copy and the truncation;
-*verify* reports such a loss.
+To rotate the log, rename the file. After you rename the audit log, the server creates a new file at the next change or
+at SIGHUP. The hash chain continues from the last line of the old file to the first line of the new file. With
+logrotate, use *nocreate* and *delaycompress*. *copytruncate* also works, but loses the lines that are written between
+the copy and the truncation; *verify* reports such a loss.
 
 # FAILURES
 
-After a crash or power failure, no line is lost or duplicated. At the next start, the member writes the missing lines
-from its write-ahead log (WAL).
+After a crash or power failure, no line is lost or duplicated. When a member starts after a crash, it rebuilds the
+missing audit lines from its write-ahead log (WAL).
 
-If the file cannot be written, for example on a full disk, the member logs the cause and exits with status 1. The member
-does not start again until the file can be written. When the member starts, it writes the missing lines. To keep a full
-data disk from stopping a member, put the audit log on another file system.
+If the audit log cannot be written, for example on a full disk, the member logs the cause and exits with status 1. The
+member does not start again until the audit log can be written, and then writes the missing lines. To keep a full data
+disk from stopping a member, put the audit log on another file system.
 
 Any audited user who can write or grant leases can make the log grow, and compaction does not shrink the log. A line
 takes about 200 bytes plus the key. Give untrusted users *writes* and *write-bytes* limits (*moat-access.yaml*(5)), and

@@ -7,14 +7,14 @@ moat-backup.yaml - the settings of moat backup
 # DESCRIPTION
 
 *moat backup init* writes _backup.yaml_, and the other commands of *moat-backup*(1) read it. Each line has the form
-_NAME_*:* _VALUE_. A setting has the same name and meaning as the option that overrides it. After you change the file,
-restart the _writer_, which is the process *moat backup run*.
+_NAME_*:* _VALUE_. A setting has the same name and meaning as a command-line option, and the option overrides the
+setting. After you change the file, restart the _writer_, which is the process *moat backup run*.
 
 An unknown or repeated setting is an error. A relative file name is relative to the directory of _backup.yaml_. A
 duration has a unit, such as *10s*, *90m*, *24h* or *14d*. Write a list either as a YAML list or as comma-separated
 values.
 
-Nothing in the file decrypts the backup. Only *signing-key* is secret.
+Nothing in _backup.yaml_ decrypts the backup. Only *signing-key* is secret.
 
 # THE BACKUP
 
@@ -47,34 +47,36 @@ Nothing in the file decrypts the backup. Only *signing-key* is secret.
 	The user's name, and the file whose first line is the password.
 
 *ssh-url*, *ssh-id*, *ssh-hostkey*, *ssh-command*
-	The SSH host through which the members are reached, as in *moat-ctl*(1). The bucket is reached directly.
+	The SSH host through which the members are reached, as in *moat-ctl*(1). Connections to the bucket do not go through
+	SSH.
 
 *client-dir*
-	The client directory (*moat-join*(1)) that supplies the connection settings that this file does not set.
-	$MOAT\_CLIENT\_DIR overrides this setting. The default is the client directory of the account that runs the command.
+	A client directory from *moat-join*(1), which supplies any connection settings that _backup.yaml_ does not set. The
+	variable MOAT\_CLIENT\_DIR overrides *client-dir*. By default, *client-dir* is the client directory of the account
+	that runs the command.
 
 *command-timeout*
 	The timeout of one request. The default is 10s.
 
 # KEYS
 
-No option overrides these settings. Every command checks these settings against the signed object _moat-backup_ in the
-backup.
+No command-line option overrides the settings in this section. Every command checks that the keys in _backup.yaml_ match
+the signed object _moat-backup_ in the backup.
 
 *recipients*
-	The list of age public keys for which objects are encrypted, at most 16. The list must include the public key of
-	_restore.key_. A key that you add decrypts only the objects that are written afterwards.
+	The list of age public keys for which objects are encrypted, at most 16. *recipients* must include the public key of
+	_restore.key_. If you add a key to *recipients*, its owner can decrypt only the objects that are written afterwards.
 
 *plaintext*
-	*true* for a backup that was created with *--plaintext*. Either this or *recipients* is required.
+	*true* for a backup that was created with *--plaintext*. Either *plaintext* or *recipients* is required.
 
 *verify-key*, *drill-verify-key*
 	The public keys that verify the writer's signatures and the results of restore tests (*moat backup drill*). Both
 	settings are required.
 
 *signing-key*
-	The secret key with which the writer signs objects. Whoever has this key and can write to the bucket can forge
-	objects. Only *moat backup run* needs this key, so remove the setting from copies of the file.
+	The secret key with which the writer signs objects. Whoever has *signing-key* and can write to the bucket can forge
+	objects. Only *moat backup run* needs *signing-key*, so remove that setting from copies of _backup.yaml_.
 
 # EXAMPLE
 

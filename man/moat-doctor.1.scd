@@ -23,32 +23,36 @@ instead of "No problems found".
 
 On this machine, *moat doctor* examines the running moat and etcd processes, the enabled systemd services, and the
 members in ~/.local/state/moat. It also examines hubs, tunnels, proxies, the client directory (see *moat-join*(1)) and
-the CA directory. If the command finds no server in those places, it reads /etc/moat/moat.yaml, /etc/default/etcd and
-/etc/kubernetes/manifests/etcd.yaml. The command skips a moat service that is disabled and stopped, unless the service
-has a member's certificates. On a client's machine, the command also skips an etcd service that is disabled and stopped.
-To see the problems in the settings of a moat member on another machine, you need the role root or moat:inspect.
+the CA directory. If the command finds no server among the processes, services and members on this machine, it reads
+/etc/moat/moat.yaml, /etc/default/etcd and /etc/kubernetes/manifests/etcd.yaml. The command skips a moat service that is
+disabled and stopped, unless the service has a member's certificates. On a client's machine, the command also skips an
+etcd service that is disabled and stopped. To see the problems in the settings of a moat member on another machine, you
+need the role root or moat:inspect.
 
 Any user can start a process that is named etcd, so *moat doctor* does not trust the processes of other users. If root
-runs the command, it examines such a process with the file access of the process's owner, and the suggested commands run
-as that owner. The command sends no password or token to endpoints that it found in such a process's settings. The
-command trusts system services, and processes of the accounts moat and etcd.
+runs the command, it examines another user's process with that user's file permissions, and the suggested fixes run as
+that user. The command sends no password or token to endpoints that it found in the settings of an untrusted user's
+process. The command trusts system services, and processes of the accounts moat and etcd.
 
-The output's section _Switch from etcd_ says whether moat can replace an etcd server. It shows whether moat accepts that
-server's settings, TLS files and data, and what would behave differently. The verdict is "refused" if the cluster has no
-quorum, or if its members have different data. The verdict is "unchecked" unless the command has read a data directory
-and all voting members have reported the same hash. For a stopped cluster of one member, reading the data directory is
-enough.
+The output's section _Switch from etcd_ says whether moat can replace an etcd server. The section _Switch from etcd_
+shows whether moat accepts the etcd server's settings, TLS files and data, and what would behave differently. The
+verdict on a switch from etcd is "refused" if the cluster has no quorum, or if its members have different data. The
+verdict on a switch from etcd is "unchecked" unless the command has read a data directory and all voting members have
+reported the same hash of their data. For a stopped etcd cluster of one member, the verdict needs only the data
+directory.
 
-During a switch, the same section shows whether each member runs etcd or moat, and whether you can still put etcd back.
-It also shows what blocks the _takeover_, the final step in which the members convert their data to moat's own format.
+During a switch, the section _Switch from etcd_ shows whether each member runs etcd or moat, and whether you can still
+put etcd back. The output also shows what blocks the _takeover_, the final step in which the members convert their data
+to moat's own format.
 
 # OPTIONS
 
 *moat doctor* accepts the connection options of *moat-ctl*(1), and reports where its connection settings came from
-(docs/reference/connecting.md). SECURITY.md says which members receive credentials. Fixes never contain the password.
+(docs/reference/connecting.md). SECURITY.md says to which members *moat doctor* sends your credentials. The suggested
+fixes never contain your password.
 
 *--backup* _FILE_
-	Also read the bucket or directory that this *moat-backup.yaml*(5) describes, for up to 20 s. The default is
+	Also read the bucket or directory that this *moat-backup.yaml*(5) describes, for up to 20 s. *--backup* defaults to
 	$MOAT\_BACKUP\_CONFIG, or else /etc/moat/backup.yaml if it exists. See *Backups* below.
 
 *--config-file* _FILE_
@@ -58,23 +62,24 @@ It also shows what blocks the _takeover_, the final step in which the members co
 	Examine only this etcd data directory, its server and its cluster.
 
 *--command-timeout* _TIME_
-	Wait this long for the members. The default is 1.4 s, or up to four times that if connecting is slow. If _TIME_ is 5
-	minutes or more, the command also compares the hashes of databases above 256 MiB. Computing those hashes slows the
-	members down.
+	Wait this long for the members. The default timeout is 1.4 s, or up to four times that if connecting is slow. If
+	*--command-timeout* is 5 minutes or more, the command also compares the hashes of databases above 256 MiB. Computing
+	the hash of a large database slows a member down.
 
 *-w*, *--write-out* *json*
 	Print one object with the list _findings_. Each finding has _id_, _severity_ (_error_ or _warning_), _where_,
-	_cause_, _rule_, _fix_, and possibly _cis_. Without a subcommand, the object also has the lists _checked_ and
+	_cause_, _rule_, _fix_, and possibly _cis_. Without a subcommand, the JSON object also has the lists _checked_ and
 	_not\_checked_ (_what_, _why_), _connection_ (_source_, _endpoints_) and _backups_.
 
-	If the leadership was handed over, _leader\_move_ gives the reason. The object _switch_ has _details_ and a _state_:
-	_unchecked_, _possible_, _refused_, _reversible_, _irreversible_ or _finished_.
+	If a leader has handed over the leadership, the JSON field _leader\_move_ gives the reason. The JSON object _switch_
+	describes a switch from etcd, and has _details_ and a _state_: _unchecked_, _possible_, _refused_, _reversible_,
+	_irreversible_ or _finished_.
 
-	Each backup has _id_, _target_, _source_ (_report_ or _bucket_), _oldest\_revision_, _newest\_revision_,
+	In JSON, each backup has _id_, _target_, _source_ (_report_ or _bucket_), _oldest\_revision_, _newest\_revision_,
 	_earlier\_timelines_, _age\_seconds_, _gaps\_total_, _gaps_ (the newest 8, with _first_ and _last_),
-	_base\_age\_seconds_, _drill\_age\_seconds_, _drill\_passed_ and _drill\_earlier\_timeline_. An age is null if the
-	event has never happened. If a member has a report from *moat backup run*, the object _writer_ has _host_,
-	_report\_age\_seconds_, _stopped_ and _error_.
+	_base\_age\_seconds_, _drill\_age\_seconds_, _drill\_passed_ and _drill\_earlier\_timeline_. An age field, such as
+	_drill\_age\_seconds_, is null if the event has never happened. If a member has a report from *moat backup run*, the
+	backup's JSON object _writer_ has _host_, _report\_age\_seconds_, _stopped_ and _error_.
 
 # COMMANDS
 
@@ -82,8 +87,8 @@ It also shows what blocks the _takeover_, the final step in which the members co
 	Check the client certificate against its key, the CA and the revocation list.
 	With *--endpoint*, also connect to that server and verify its certificate.
 
-	With *--server*, check offline that *--cert* is a valid server certificate for *--endpoint*. *--cert* and *--key*
-	then accept comma-separated lists, and *--cert* may be a member's issuer (its intermediate CA).
+	With *--server*, check offline that *--cert* is a valid server certificate for *--endpoint*. With *--server*,
+	*--cert* and *--key* accept comma-separated lists, and *--cert* may be a member's issuer (its intermediate CA).
 
 	Without *--server*, ETCDCTL\_ENDPOINTS, ETCDCTL\_CACERT, ETCDCTL\_CERT and ETCDCTL\_KEY supply the values of options
 	that you omit. However, if you name files but no *--endpoint*, *doctor tls* ignores ETCDCTL\_ENDPOINTS, and reports
@@ -92,21 +97,21 @@ It also shows what blocks the _takeover_, the final step in which the members co
 
 *doctor ssh* [*--user* _NAME_] [*--hub*] [_FILE_ ...] [-- ssh _ARGUMENT_ ...]
 	Find lines in OpenSSH's files that cannot work, such as misspelled or overridden keywords. If you give an ssh
-	command, also check that command against the files. The type of each _FILE_ is recognized by its name. To state the
-	type yourself, give the file with *--sshd-config* (*-f*), *--authorized-keys*, *--ssh-config* (*-F*) or
-	*--known-hosts*. The default is OpenSSH's standard files.
+	command, also check that command against the files. The type of each _FILE_ is recognized by its name. To state a
+	file's type yourself, give the file with *--sshd-config* (*-f*), *--authorized-keys*, *--ssh-config* (*-F*) or
+	*--known-hosts*. If you name no file, *doctor ssh* checks OpenSSH's standard files.
 
-	If a key is meant only for tunnels, the report shows what else sshd allows that key to do, such as opening a shell.
-	The command assumes that keys log in as *--user*, or as the owner of their authorized\_keys file.
+	If an SSH key is meant only for tunnels, the report shows what else sshd allows that key to do, such as opening a
+	shell. *doctor ssh* assumes that an SSH key logs in to the account *--user*, or to the account that owns the
+	authorized\_keys file.
 
-	With *--hub*, *doctor ssh* reports the keys that *moat-hub*(8) would reject. Account-specific
-	login rules are checked only with *--user*, or for a file in its owner's ~/.ssh.
+	With *--hub*, *doctor ssh* reports the keys that *moat-hub*(8) would reject. Rules that depend on the login account
+	are checked only if you give *--user*, or if the file is in its owner's ~/.ssh.
 
 *doctor etcd*
 	Exit with status 1 if moat.service would serve an empty store on port 2379, although this machine has etcd's data or
-	another server uses that port. moat.service runs this check, and does not start if the check fails. To start the
-	service anyway, create /etc/moat/ignore-etcd. If moat has already replaced etcd on this machine, the message names
-	the service that runs the member.
+	another server uses that port. moat.service runs this check, and does not start if the check fails. To start
+	moat.service although *doctor etcd* fails, create /etc/moat/ignore-etcd.
 
 # RULES
 
@@ -116,7 +121,7 @@ _no-cluster_ (warning)
 	No server, endpoints, hub, tunnel or proxy was found.
 
 _connection-failed_ (error)
-	The client directory, the SRV records or the SSH host cannot be used.
+	The command cannot connect, because the client directory, the DNS SRV records or the SSH host cannot be used.
 
 _endpoint-unreachable_, _endpoint-foreign_, _endpoint-not-ready_ (error)
 	An endpoint does not answer, is not a client URL, or does not report its status.
@@ -150,8 +155,8 @@ _member-isolated_, _member-lag_ (error)
 	A member has no leader, reads on the member time out, or the member lags behind the leader by 5000 entries.
 
 _peer-link-down_ (warning)
-	The network link between two working members is down in one or both directions. A member's links are not checked in
-	its first 10 seconds.
+	The network link between two working members is down in one or both directions. A member's network links are not
+	checked in the first 10 seconds after the member starts.
 
 _peer-link-lossy_, _peer-link-slow_ (warning)
 	The link between two members loses packets, or takes over twice as long as the route through a third member. A link
@@ -164,8 +169,7 @@ _member-unreachable_, _member-url-wrong_, _client-url-dead_ (warning)
 	A running member cannot be reached at its advertised client URL.
 
 _learner-no-leader_ (error)
-	A running learner, such as a standby, cannot reach the voters, or is no longer in the member list. The finding gives
-	the learner's revision.
+	A running learner, such as a standby, cannot reach the voters, or is no longer in the member list.
 
 _learner-not-promoted_ (warning)
 	A learner is not a standby (a permanent learner), and is not waiting to be promoted by *moat init* or *moat invite*.
@@ -175,8 +179,8 @@ _member-removed_ (error)
 	The cluster has revoked the user of this machine's member, as *moat invite --member --replace* does.
 
 _cluster-incomplete_ (warning)
-	The tokens that *moat init* printed have expired before all members joined. This rule is checked only on the CA's
-	machine.
+	The tokens that *moat init* printed have expired before all members joined. The rule _cluster-incomplete_ is checked
+	only on the CA's machine.
 
 _voters-even_ (warning)
 	The number of voting members is even.
@@ -188,16 +192,16 @@ _quota-nearly-full_ (warning)
 	A member uses 80 % of its quota.
 
 _limit-refuses-user_ (warning)
-	A limit refused a user's request in the last 10 minutes. The warning ends earlier if the limit changes, or if the
-	user frees space. Each member reports up to 10 users, and omits the temporary users of invitations.
+	In the last 10 minutes, a request was refused because its user had reached a per-user limit. The warning
+	_limit-refuses-user_ ends early if the limit changes, or if the user frees space. Each member reports up to 10 users
+	that have reached a limit, and omits the temporary users of invitations.
 
 _limits-exceed-quota_ (warning)
-	Together, the users' limits allow more keys, leases and history than fit in a member's quota. *moat access plan*
-	gives the same warning.
+	Together, the users' limits allow more keys, leases and history than fit in a member's quota.
 
 _history-not-compacted_ (warning)
-	An etcd server has 10000 revisions and was never compacted. This rule applies only if *moat doctor* cannot read that
-	server's settings.
+	An etcd server has 10000 revisions and was never compacted. The rule _history-not-compacted_ applies only if
+	*moat doctor* cannot read the etcd server's settings.
 
 _clock-skew_ (warning)
 	A member's clock differs from the median of the clocks by more than 1 s.
@@ -213,8 +217,8 @@ _switch-suspended_ (error)
 	During a switch from etcd, a member that already runs moat has stopped serving clients.
 
 _switch-last-etcd_ (warning)
-	Only one member still runs etcd, and no member has MOAT\_HOLD\_TAKEOVER set. After you replace etcd on that member,
-	the takeover starts, and you cannot put etcd back.
+	Only one member still runs etcd, and no member has MOAT\_HOLD\_TAKEOVER set. After you replace etcd on the last
+	member, the members convert their data to moat's format, and you cannot put etcd back.
 
 _auth-off_ (warning)
 	Authentication is off.
@@ -223,8 +227,8 @@ _login-refused_ (error)
 	The password or token is wrong.
 
 _cert-ignored_ (error, CIS 2.2)
-	Authentication is on, but the server does not identify users by certificates. A root user without a password is then
-	locked out.
+	Authentication is on, but the server does not identify users by certificates. If the server ignores certificates, a
+	root user without a password cannot log in.
 
 _cert-no-user_ (error or warning)
 	The client's certificate, or a valid certificate in the CA directory, does not name a user of the cluster.
@@ -235,31 +239,31 @@ _revocation-pending_ (warning)
 _crl-not-published_, _crl-differs_ (error)
 	All or some members that use *--pki* lack the newest revocation list.
 
-The rules of *doctor tls* apply to the client's files and to the certificate at each client URL. If *moat doctor* cannot
-read a member's settings, it checks _clients-plaintext_, _peers-plaintext_, _clients-no-certificates_ and _v2-open_ over
-the network.
+The checks of *doctor tls* also cover the client's TLS files, and the certificate at each client URL. If *moat doctor*
+cannot read a member's settings, it checks _clients-plaintext_, _peers-plaintext_, _clients-no-certificates_
+and _v2-open_ over the network.
 
 ## Backups
 
-The output has one line for each backup. The line shows the revisions of the current timeline, the number of earlier
-restorable timelines, and the backup's age, gaps, last drill and ID. *moat-backup*(1) defines these terms. If no backup
-of the cluster is known, the output has a hint under _Not checked_.
+The output has one line for each backup. A backup's line shows its ID, age, gaps, last drill (restore test), current
+revisions and number of earlier restorable timelines. *moat-backup*(1) defines these terms.
 
 The _writer_ (*moat backup run*) sends reports to the members, and *moat doctor* reads the last report. Reading the
-report requires the role root or moat:inspect. With *--backup*, the command reads the bucket, which also works for a
-backup of etcd. If the command cannot access the default file /etc/moat/backup.yaml or that file's bucket, it says so
-under _Not checked_. The command runs the credential command in that file only if no account except root can change the
-file.
+backup writer's report requires the role root or moat:inspect. With *--backup*, the command reads the bucket itself, so
+it can also check the backup of an etcd cluster. If the command cannot access the default file /etc/moat/backup.yaml or
+that file's bucket, it says so under _Not checked_. The command runs the *s3-credential-command* in
+/etc/moat/backup.yaml only if no account except root can change the file.
 
 _backup-writer-down_ (error)
-	The writer has stopped, or has not reported for 60 s. *moat backup forget* removes the report of a retired backup.
+	*moat backup run* has stopped, or has not reported for 60 s. *moat backup forget* removes the report of a retired
+	backup.
 
 _backup-stale_ (error)
-	The backup's age exceeds the writer's *--every* by 5 minutes. For a writer that runs with *--once*, the age exceeds
-	*--base-every* by an hour.
+	The backup is older than the upload interval (*--every*) plus 5 minutes. With *moat backup run --once*, the backup
+	is stale if it is older than *--base-every* plus one hour.
 
 _backup-failing_ (warning)
-	The writer reports an error, but the backup is not stale yet.
+	*moat backup run* reports an error, but the backup is not stale yet.
 
 _backup-base-old_ (warning)
 	The age of the newest full snapshot exceeds twice *--base-every* plus one hour.
@@ -271,20 +275,21 @@ _backup-gap_ (warning)
 	Some revisions cannot be restored.
 
 _backup-drill-failed_ (error), _backup-drill-overdue_ (warning)
-	The last drill (restore test) has failed, or no drill has run for 50 hours. If the last drill tested an earlier
-	timeline, the backup's line says so. In that case, a drill is also overdue when the current timeline is 50 hours
-	old. The writer's report shows new drills with a delay; see DRILL in *moat-backup*(1).
+	The last drill (restore test) has failed, or no drill has run for 50 hours. A drill is also overdue if the current
+	timeline is 50 hours old and no drill has tested it. A new drill result reaches the report of *moat backup run* with
+	a delay; see DRILL in *moat-backup*(1).
 
 _backup-unreadable_, _backup-damaged_ (error)
-	The bucket cannot be read, or an object fails verification. Only the manifests and the newest objects are verified.
+	The bucket cannot be read, or an object fails verification. *moat doctor* verifies only the newest objects, and the
+	manifests, which list the parts of each full snapshot.
 
 _backup-other-cluster_ (warning)
 	The backup that *--backup* names holds the data of another cluster.
 
 ## A server's settings and files
 
-When a server starts, it logs the same cause and fix for most of these rules. The rules of *doctor tls* apply to each
-TLS file.
+When a server starts, it checks most of the rules in this section itself, and logs the same cause and fix as
+*moat doctor*. The checks of *doctor tls* also cover the server's TLS files.
 
 _config-refused_ (error)
 	The server would refuse the configuration.
@@ -323,7 +328,7 @@ _pki-wrong-profile_ (error)
 	The *--pki* directory was not issued with the member profile.
 
 _clients-no-crl_ (warning)
-	Client certificates are accepted without a revocation list. This rule is skipped if the server uses
+	Client certificates are accepted without a revocation list. The rule _clients-no-crl_ is skipped if the server uses
 	*--members-file*, and its CA is in a Kubernetes Secret that has no revocation list; see "Replace a leaked key" in
 	docs/howto/kubernetes.md.
 
@@ -337,7 +342,8 @@ _http-with-pki_, _http-with-files_, _http-with-cert-auth_ (warning)
 	The server has TLS settings, but also an http URL, to which those settings do not apply.
 
 _limits-unchecked_ (warning)
-	Allowed names or a revocation list are set, but have no effect, because the server requires no certificate.
+	A list of allowed certificate names or a revocation list is set, but has no effect, because the server requires no
+	certificate.
 
 _file-denied_ (error)
 	The server's account cannot read a file.
@@ -376,7 +382,7 @@ _data-dir-other-member_ (error)
 	The data directory belongs to another member.
 
 _data-dir-conflict_ (error)
-	A single server's data directory is configured as a member of a cluster.
+	initial-cluster names several members, but the data directory holds a cluster of one member.
 
 _bootstrap-refused_ (error)
 	initial-cluster does not match the member's name or peer URLs.
@@ -396,8 +402,8 @@ _hub-stopped_ (warning)
 	Machines have joined the default hub (*moat-hub*(8)), but the hub is stopped.
 
 _hub-key-duplicated_ (warning)
-	Two machines log in to the hub with the same enrolled key. The finding lasts for up to 10 minutes after the second
-	machine has stopped.
+	Two machines log in to the hub with the same enrolled key. The finding _hub-key-duplicated_ lasts for up to 10
+	minutes after the second machine has stopped.
 
 _config-changed_ (warning)
 	The configuration file has changed since the server started.
@@ -415,9 +421,10 @@ _ssh-host-unknown_ (error)
 	*--ssh-url* is set, but neither a host key nor a known_hosts file is available to verify the SSH server.
 
 _sshd-unprepared_, _sshd-host-key-changed_ (error)
-	These rules apply to a member of a cluster from *moat init --ssh*. Either the account moat-forward or its sshd
-	settings are missing or not in effect, or sshd no longer has the host key that is published in the cluster. Only
-	root can check these rules. Run *moat join --ssh* on that member.
+	The sshd of a member in a cluster from *moat init --ssh* is not set up correctly. _sshd-unprepared_ means that the
+	account moat-forward or its sshd settings are missing or not in effect. _sshd-host-key-changed_ means that sshd no
+	longer has the host key that is published in the cluster. Only root can check a member's sshd. To repair a member's
+	sshd, run *moat join --ssh* on the member.
 
 _ssh-unusable_, _ssh-misleading_ (error or warning)
 	*moat hub check* or *moat doctor ssh* finds a problem in the files of a hub or a tunnel.
@@ -429,12 +436,12 @@ _client-port-closed_ (error)
 	The service that forwards a port of *moat join --listen* is not running.
 
 _ssh-move-unfinished_ (warning)
-	You have begun to move the cluster to port 22, but the members still connect directly. The fix names the members on
-	which you must still run *moat join --ssh*.
+	You have begun to switch the cluster to SSH (port 22), but the members still connect directly. Run *moat join --ssh*
+	on the remaining members.
 
 _client-locked-out_ (error)
-	The cluster does not use the CAs of the client directory, for example after a rotation with *--force*. Enrol the
-	client again.
+	The client directory has CAs that the cluster does not use, for example after *moat pki rotate-ca --force*. Enrol
+	the client again.
 
 _client-renewal-overdue_ (warning)
 	The client certificate is overdue for renewal. Run *moat join --renew*.
@@ -453,7 +460,7 @@ _ca-superseded_ (warning)
 	Another copy of the CA directory has become the cluster's CA, for example after *moat pki recover*.
 
 _ca-not-sealed_ (warning)
-	The cluster holds no encrypted copy of the CA. *moat pki seal* creates that copy.
+	The cluster holds no encrypted copy of the CA. Run *moat pki seal*.
 
 _ca-copy-invalid_ (warning)
 	The cluster's encrypted copy of the CA was deleted, is outdated, or is forged.

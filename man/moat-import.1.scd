@@ -11,14 +11,14 @@ moat-import - create a data directory from etcd's data
 # DESCRIPTION
 
 *moat import* imports keys, revisions, leases, users, roles and alarms from etcd 3.4 to 3.7, or from moat. Give
-*moat import* the *moat-server*(8) flags with which you will start the server. If you give *--data-dir*, the flags
-override the *ETCD\_* variables. The command rejects a damaged snapshot. Except with *--v2*, the data directory must not
-already contain moat's data.
+*moat import* the *moat-server*(8) flags with which you will start the server. The server flags that you give to
+*moat import* override the *ETCD\_* variables, and *--data-dir* also overrides *ETCD\_CONFIG\_FILE*. The command rejects
+a damaged snapshot. Except with *--v2*, the data directory must not already contain moat's data.
 
 To create a cluster, import the same file on every member in *--initial-cluster*, and do not start any of those members
-with an empty data directory. The flags of the server's first start determine the cluster's members. If the first start
-has *--initial-cluster-state=existing*, *--force-new-cluster* or a discovery token, the server starts as a cluster of
-one member.
+with an empty data directory. The flags with which you first start the server after the import determine the cluster's
+members. If you first start the server with *--initial-cluster-state=existing*, *--force-new-cluster* or a discovery
+token, the server starts as a cluster of one member.
 
 # OPTIONS
 
@@ -28,9 +28,10 @@ one member.
 *--skip-hash-check*
 	Accept a file without a checksum, such as _DIR_/member/snap/db of a stopped etcd. With *--data-dir* _DIR_, etcd's
 	data directory is converted in place, and etcd's files are kept in _DIR_/etcd-backup. *moat import* and
-	*moat etcdutl snapshot restore* refuse etcd's database file if etcd is still running. They also refuse the file if
-	data could be lost: if etcd has v2 data, or if etcd's write-ahead log (WAL) is unreadable or has writes that the
-	file lacks. To import the file without that data, copy the file elsewhere, and import the copy.
+	*moat etcdutl snapshot restore* refuse etcd's database file if etcd is still running. etcd's database file is also
+	refused if data could be lost: if etcd has v2 data, or if etcd's write-ahead log (WAL) is unreadable or has writes
+	that the file lacks. To import etcd's database file without the v2 data and the WAL's writes, copy the file
+	elsewhere, and import the copy.
 
 *--bump-revision* _N_ *--mark-compacted*
 	Increase the revision by _N_, and compact earlier revisions.
@@ -38,7 +39,8 @@ one member.
 *--from* _URL_ [*--until-level*]
 	Import from a running server, then replicate its changes until SIGINT or SIGTERM. With *--until-level*, the command
 	exits as soon as the imported data has caught up with the source server. When the command starts, the source server
-	must respond within ten seconds. If the connection fails later, the command keeps trying to reconnect.
+	must respond within ten seconds. If the connection to the source server fails after the start, the command keeps
+	trying to reconnect.
 
 *--from-user* _NAME_:_PASSWORD_, *--from-cacert*, *--from-cert*, *--from-key*
 	Credentials and TLS files for *--from*.

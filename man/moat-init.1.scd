@@ -14,67 +14,69 @@ moat-init - create a secure cluster and start its first member
 prints one *moat join* command for each other member, and waits until those members have joined. Each printed command
 contains a _token_, a secret with which one machine can join. See *moat-join*(1).
 
-The new cluster requires mutual TLS and authentication. The v2 API is off, and history is compacted after an hour. After
-*moat init*, *moat ctl* needs no connection options on this machine.
+The new cluster requires mutual TLS and authentication. In the new cluster, the v2 API is off, and history is compacted
+after an hour. After *moat init*, *moat ctl* needs no connection options on this machine.
 
-If *moat init* is interrupted, run it again to continue. If the member is already set up, the command only starts the
+If *moat init* is interrupted, run it again to continue. If the member is already set up, *moat init* only starts the
 server, and needs no option except *--dir*.
 
 ## With and without systemd
 
 If root runs the command without *--dir*, and systemd has moat's units, *moat init* enables and starts _moat.service_,
-_moat-ca.service_ and _moat-renew@root.timer_. The command exits when all members have joined. If the units are missing
-and you run moat's statically linked program, the program first installs itself and the units, as with *--install-only*.
+_moat-ca.service_ and _moat-renew@root.timer_. Under systemd, *moat init* exits when all members have joined. If the
+units are missing and you run moat's statically linked program, the program first installs itself and the units, as with
+*--install-only*.
 
 Without systemd, without root, or with *--dir*, the command stays in the foreground, and runs the server as its child
 process. In the foreground, the command also admits new members and renews certificates, as *moat pki attend* and
 *moat join --renew* do. SIGINT and SIGTERM stop the server. If root runs the command without *--dir*, and the account
 _moat_ exists, the server runs as that account.
 
-In the container image _localhost/moat_, the default directories are on the volume _/var/lib/moat_. If that volume
-already holds a member, *moat server* refuses to create a new server there. In any other image, set *--dir* to a volume
-that the container's account can write to.
+In the container image _localhost/moat_, the default directories are on the volume _/var/lib/moat_. If _/var/lib/moat_
+already holds a member, *moat server* refuses to create a new server there. In any other container image, set *--dir* to
+a volume that the container's account can write to.
 
 ## Existing files
 
 If _moat.yaml_ is still the file that the package installed, *moat init* replaces it, and keeps the old file as
-_moat.yaml.old_. The command deletes an existing database only if no client has written to that database. If the command
-finds any other configuration, key, CA or data, it leaves them unchanged, fails, and prints the command to run next.
+_moat.yaml.old_. The command deletes an existing database only if no client has written to that database. If *moat init*
+finds a configuration, key, CA or data that it may not replace, it leaves those files unchanged, fails, and prints the
+command to run next.
 
 # OPTIONS
 
 *--members* _N_
 	The number of members, from 1 to 9. The default is 3. New members become voters in pairs, so the cluster never stays
-	at two voters, unless _N_ is even.
+	at two voters, unless *--members* is even.
 
 *--address* _HOST_
-	The IP address or host name by which members and clients reach this member. By default, the command looks for this
-	machine's address. It prefers IPv4, and ignores link-local addresses and the bridges of containers and virtual
+	The IP address or host name by which members and clients reach this member. Without *--address*, the command looks
+	for this machine's address, prefers IPv4, and ignores link-local addresses and the bridges of containers and virtual
 	machines. If the machine has several suitable addresses, the command lists them for you to choose from. If the
-	machine has no suitable address, the default is 127.0.0.1.
+	machine has no suitable address, *--address* defaults to 127.0.0.1.
 
-	If _HOST_ is an IP address, the server listens on that address and on 127.0.0.1. If _HOST_ is a host name, the
-	server listens on all addresses. If the member already exists with a different address, the command moves the member
-	to _HOST_, as described in *moat-join*(1).
+	If *--address* is an IP address, the server listens on that address and on 127.0.0.1. If *--address* is a host name,
+	the server listens on all addresses. If the member already exists with a different address, the command moves the
+	member to the new address, as described in *moat-join*(1).
 
 *--behind-nat*
-	Accept an *--address* that belongs to another device, which forwards connections to this machine (NAT). The server
-	then listens on all addresses. The forwarded ports must have the same numbers as the member's own ports. This
-	machine must also be able to reach the forwarded ports.
+	Accept an *--address* that belongs to another device, which forwards connections to this machine (NAT). With
+	*--behind-nat*, the server listens on all addresses. The ports that the NAT device forwards must have the same
+	numbers as the member's own ports. This machine must also be able to reach its own ports through the NAT device.
 
 *--name* _NAME_
-	The member's name. The default is derived from the host name.
+	The member's name. The default name is derived from the host name.
 
 *--client-port* _PORT_, *--peer-port* _PORT_
 	The ports for clients and for the other members. The defaults are 2379 and 2380.
 
 *--leader-priority* _N_
-	The preference for this member as the leader, from -1000 to 1000. The default is 0, and a higher priority is
-	preferred. To change the priority later, set _leader-priority_ in _moat.yaml_, and restart the member.
+	The preference for this member as the leader, from -1000 to 1000. The default priority is 0, and a higher priority
+	is preferred. To change the priority later, set _leader-priority_ in _moat.yaml_, and restart the member.
 
 *--dir* _DIR_
-	Keep the member's files and the CA in _DIR_. The command then does not change or start _moat.service_, even if root
-	runs the command.
+	Keep the member's files and the CA in _DIR_. With *--dir*, the command does not change or start _moat.service_, even
+	if root runs the command.
 
 *--ca-dir* _DIR_
 	Create the CA in _DIR_, for example on a removable disk. _moat-ca.service_ is then not enabled.
@@ -85,36 +87,38 @@ finds any other configuration, key, CA or data, it leaves them unchanged, fails,
 
 *--recovery-key* _FILE_
 	Use _FILE_ as the recovery key, and create the file if it does not exist. The recovery key decrypts the copy of the
-	CA that is stored in the cluster. The default is _recovery.key_ in the directory of _moat.yaml_.
+	CA that is stored in the cluster. By default, the recovery key is the file _recovery.key_ in the directory of
+	_moat.yaml_.
 
 *-w*, *--write-out* json
-	Print one JSON object before waiting for the other members. The object has the fields *changed*, *name*, *member_id*
-	(hexadecimal), *machine_id*, *state*, *endpoints*, *tokens* and *recovery_key_file*. After a failure, the object has
-	the fields *error* and *fix*.
+	Print one JSON object before waiting for the other members. The JSON object has the fields *changed*, *name*,
+	*member_id* (hexadecimal), *machine_id*, *state*, *endpoints*, *tokens* and *recovery_key_file*. After a failure,
+	the JSON object has the fields *error* and *fix*.
 
 *--adopt*
-	Keep the keys, leases, users and roles of the single server that ran in the data directory. That server must have
-	authentication disabled. That server's clients need certificates afterwards, and v2 keys are no longer served.
+	Keep the keys, leases, users and roles of a standalone server that used the data directory before. *--adopt*
+	requires that the old server has authentication disabled. After *--adopt*, the old server's clients need
+	certificates, and v2 keys are no longer served.
 
 *--restore* _URL_|_SNAPSHOT_
-	Create the cluster from a backup or a snapshot file. The command raises the revision, and revokes the certificates
-	of all former members. The command refuses to run while the former cluster has a leader.
+	Create the cluster from a backup or a snapshot file. *--restore* raises the revision, and revokes the certificates
+	of all members of the former cluster. *--restore* refuses to run while the former cluster has a leader.
 
-	The command decrypts the backup's newest copy of the CA with *--recovery-key*. The revocations in that copy
-	therefore apply, even if you restore older data from the backup. A snapshot file contains only the revocations from
-	before the snapshot, so repeat any later revocation. Revocations in an existing CA directory are kept. If the
-	backup was made before *moat pki seal* stored the CA in the cluster, name a copy of the CA directory with
-	*--ca-dir*.
+	*--restore* decrypts the backup's newest copy of the CA with *--recovery-key*. Revoked certificates therefore stay
+	revoked, even if you restore older data from the backup. After you restore a snapshot file, revoke again each
+	certificate that you revoked after the snapshot was taken. If the CA directory still exists, *--restore* keeps the
+	revocations in it. If the backup was made before *moat pki seal* stored the CA in the cluster, name a copy of the CA
+	directory with *--ca-dir*.
 
 *--new-ca*
-	With *--restore*, create a new CA. Use this option for a test copy of the cluster, or if the recovery key is lost.
-	Every client must then join again with a new token.
+	With *--restore*, create a new CA. Use *--new-ca* for a test copy of the cluster, or if the recovery key is lost.
+	After *--new-ca*, every client must join again with a new token.
 
 *--key*, *--revision*, *--time*, *--timeline*, *--older-metadata*, *--scratch-dir*, *--s3-endpoint*, *--s3-region*, *--s3-profile*, *--s3-path-style*, *--s3-cacert*, *--s3-credential-command*
 	With *--restore*, these options have the same meaning as in *moat-backup*(1).
 
 *--valid* _TIME_
-	How long the tokens are valid. The default is 1h. If the tokens have expired, repeat the command to get new tokens.
+	How long the tokens are valid. The default is 1h. If the tokens have expired, repeat *moat init* to get new tokens.
 
 *--san* _NAME_
 	Add a DNS name or IP address, such as a load balancer's, to the certificates that all members present to clients.
@@ -124,25 +128,26 @@ finds any other configuration, key, CA or data, it leaves them unchanged, fails,
 	Under systemd, exit after printing the tokens. _moat-ca.service_ then admits the other members.
 
 *--install-only*
-	Install or upgrade the statically linked program as _/usr/local/bin/moat_, and start nothing. The command also
-	installs moat's systemd units, accounts and sample configuration files, except _moat.yaml_. This option requires
-	root and systemd 239 or later.
+	Install or upgrade the statically linked program as _/usr/local/bin/moat_, and start nothing. *--install-only* also
+	installs moat's systemd units, accounts and sample configuration files, except _moat.yaml_. *--install-only*
+	requires root and systemd 239 or later.
 
 *--ssh*
-	Connect all members and clients through the members' own OpenSSH servers, so that only port 22 must be open. This
-	option requires root, and allows only one member on each machine. The command adds an account and a drop-in file for
-	sshd; see docs/reference/sshd.md. Every token of the cluster then contains the members' SSH ports and host keys.
+	Connect all members and clients through the members' own OpenSSH servers, so that only port 22 must be open. *--ssh*
+	requires root, and allows only one member on each machine. With *--ssh*, the command adds an account and a drop-in
+	file for sshd; see docs/reference/sshd.md. In a cluster created with *--ssh*, every token contains the members' SSH
+	ports and host keys.
 
 	If you restore a cluster that was created with *--ssh*, *--restore* implies *--ssh*, unless you give *--ssh=false*
 	or *--new-ca*. On a member that is already set up, *--ssh* works as described in *moat-join*(1).
 
 *--ssh-port* _PORT_
-	The port at which other machines reach this machine's sshd. The default is the port on which sshd listens.
+	The port at which other machines reach this machine's sshd. *--ssh-port* defaults to the port on which sshd listens.
 
 *--ssh-url* _URL_, *--ssh-id* _FILE_, *--ssh-hostkey* _KEY_
-	Instead of *--ssh*, use an SSH account that you have prepared, for example *--ssh-url 'moat-peer@%h'*. These options
-	are written to _moat.yaml_; see *moat-server*(8). The account that runs the server must be able to read the SSH key
-	and the known_hosts file.
+	Instead of *--ssh*, use an SSH account that you have prepared, for example *--ssh-url 'moat-peer@%h'*. These three
+	SSH options are written to _moat.yaml_; see *moat-server*(8). The account that runs the server must be able to read
+	the SSH key and the known_hosts file.
 
 # FILES
 
@@ -171,8 +176,8 @@ finds any other configuration, key, CA or data, it leaves them unchanged, fails,
 The member's _issuer_ is an intermediate CA with which the member renews its own certificates. A _client directory_
 holds the endpoints, certificate, private key and CA certificates with which one user connects to the cluster.
 
-For an account other than root, _DIR_ is _~/.local/state/moat/NAME_ by default. If *XDG_STATE_HOME* is set, the default
-is below that directory.
+For an account other than root, the member's directory (_DIR_) is _~/.local/state/moat/NAME_ by default. If
+*XDG_STATE_HOME* is set, the member's default directory is below *XDG_STATE_HOME*.
 
 The CA is in _/var/lib/moat-ca_ for root, in _~/.local/state/moat/ca_ for other accounts, and in _DIR/ca_ with *--dir*.
 

@@ -17,22 +17,22 @@ moat-join - join a cluster as a member or client, or set up a tunnel
 # DESCRIPTION
 
 *moat join* uses a token from *moat-init*(1), *moat-invite*(1), *moat-hub*(8) or *moat-share*(1). The token determines
-whether this machine becomes a member or a client, or gets a tunnel. With *-*, the token is read from standard input,
-which keeps the token out of the process list and the shell's history. Line breaks and quotation marks in a token are
-ignored.
+whether this machine becomes a member or a client, or gets a tunnel. If you give *-* instead of the token, the token is
+read from standard input, which keeps the token out of the process list and the shell's history. Line breaks and
+quotation marks in a token are ignored.
 
 *moat join* generates the private keys on this machine, and sends only the public keys. Before it uses the token, the
 command checks the clock, the ports, the directories and the free disk space.
 
-To join a cluster, the command needs the cluster's _attendant_. The attendant is the process that signs certificates on
-the CA's machine, usually _moat-ca.service_ (see *moat-invite*(1)). If no attendant is running, *moat join* reports that
-and waits.
+To join a cluster, the command needs the cluster's _attendant_, the process that signs certificates. The attendant runs
+on the CA's machine, usually as _moat-ca.service_ (see *moat-invite*(1)). If no attendant is running, *moat join*
+reports that and waits.
 
 You can repeat *moat join* on the same machine, even if that machine has already used the token.
 
-Without a token, *moat join* starts the member that was set up on this machine. If the machine has no member, the
-command starts the machine's tunnel. If a user other than root has several stopped members, *moat join* lists the
-command that starts each member.
+Without a token, *moat join* starts the member that was set up on this machine. If the machine has a tunnel but no
+member, *moat join* without a token starts the tunnel. If a user other than root has several stopped members,
+*moat join* lists the command that starts each member.
 
 ## A member
 
@@ -41,11 +41,11 @@ The new member starts as a learner, and becomes a voter when it has caught up. A
 but *moat join* does not wait for the third member.
 
 If the cluster cannot reach the new member's peer port for 30 seconds, the cluster removes the member and revokes its
-certificates. In that case, open the peer port, and repeat the command. If the token has expired meanwhile, use a new
-one.
+certificates. If the peer port was unreachable, open it, and repeat *moat join*, with a new token if the old one has
+expired.
 
-*moat join* runs the server and stores its files in the same way as *moat-init*(1). If the directory holds the data of a
-member that was removed from the cluster, the command renames that data to _moat.old_.
+*moat join* runs the server and stores its files in the same way as *moat-init*(1). If the data directory still holds
+the data of a removed member, *moat join* renames the subdirectory _moat_ to _moat.old_.
 
 Each member also gets the user _NAME-admin_ with the role root, so that *moat ctl* works on the member's machine.
 
@@ -53,57 +53,60 @@ Each member also gets the user _NAME-admin_ with the role root, so that *moat ct
 
 With a client's token, the command writes a _client directory_, which holds the endpoints, the certificate, the private
 key and the CA certificates. The default directory is _~/.config/moat_, or *MOAT_CLIENT_DIR* if that variable is set.
-The command also prints the settings for etcdctl and Patroni. It never overwrites the client directory of another user
-or cluster.
+The command also prints the settings for etcdctl and Patroni. *moat join* never overwrites the client directory of
+another user or cluster.
 
-Under systemd, the command enables a timer that renews the certificate. An ordinary user's timer runs only while that
-user is logged in, unless *loginctl enable-linger* is set. If the command cannot enable a timer, it prints a line for
-*crontab*(5) instead. If moat's systemd units are missing, the command installs them as *moat-init*(1) does.
+Under systemd, the command enables a timer that renews the certificate. For a user other than root, the renewal timer
+runs only while that user is logged in, unless *loginctl enable-linger* is set. If the command cannot enable the renewal
+timer, it prints a line for *crontab*(5) instead. If moat's systemd units are missing, the command installs them as
+*moat-init*(1) does.
 
 ## A client over SSH
 
 In a cluster from *moat init --ssh*, a client connects through the members' sshd. If a member does not respond for 3
-seconds, the client stops using that member. To learn about replaced members, moat's commands renew the client
-directory, if they can write to it. They renew the directory after a member has failed, and once a minute while they
-run. *moat doctor* and *moat ctl endpoint* also renew the directory when they start.
+seconds, the client stops using that member. To learn about replaced members, moat's commands update the list of members
+in the client directory, if that directory is writable. A running command updates the client directory after a member
+has failed, and once a minute. *moat doctor* and *moat ctl endpoint* also update the client directory when they start.
 
-After you have moved a cluster to port 22, run *moat join --ssh* on each existing client, before you close the client
-port. *moat join --ssh=false* makes the client connect directly again. Both commands test the new connection first, and
-change the setting only if the test succeeds.
+After you have switched a cluster to SSH, run *moat join --ssh* on each existing client, before you block the members'
+client port. *moat join --ssh=false* makes the client connect directly again. *--ssh* and *--ssh=false* test the new
+connection first, and change the client's setting only if the test succeeds.
 
 Other programs, such as etcdctl and Patroni, connect through a local port that you open with *--listen*. One local port
-is enough, because each port forwards to all members. The programs still need the client's certificate, and
-*moat ctl env* prints their settings.
+is enough, because each port forwards to all members. A program that uses the local port still needs the client's TLS
+certificate, and *moat ctl env* prints the settings for such programs.
 
 When a member's _/readyz_ check has failed for about 3 seconds, new connections to the local port go to other members.
-During those seconds, a request can time out. An open connection stays with its member as long as that member's sshd
-responds. To reach one particular member, as Prometheus must, append the member's client address:
-*--listen 12381=10.0.0.1:2379*.
+In the first 3 seconds after a member fails, a request can time out. An open connection is not moved to another member
+as long as the sshd of its current member responds. To reach one particular member, as Prometheus must, append the
+member's client address to the local port: *--listen 12381=10.0.0.1:2379*.
 
-If root runs *moat join --listen*, the command enables the service *moat-listen@*_ACCOUNT_, which forwards the ports of
-one client directory of that account. For any other user, the command enables a systemd user unit. Without systemd, the
-command stays in the foreground and forwards the ports itself.
+If root runs *moat join --listen*, the command enables the service *moat-listen@*_ACCOUNT_, which keeps the local ports
+open. Each _ACCOUNT_ can have *moat-listen@* for only one client directory. For a user other than root,
+*moat join --listen* enables a systemd user unit. Without systemd, *moat join --listen* stays in the foreground and
+forwards the ports itself.
 
 ## A tunnel
 
 A tunnel keeps port forwards open to a _hub_, which is moat's SSH server (*moat-hub*(8)). With a hub's token, the
 command verifies the hub's host key, registers a new SSH key with the hub, and starts the service *moat-tunnel@*_NAME_
-(see *moat-tunnel*(1)). A user other than root gets a systemd user unit, with files in _~/.config/moat/tunnels_. Without
-systemd, or with *--dir*, the tunnel runs in the foreground.
+(see *moat-tunnel*(1)). For a user other than root, the tunnel runs as a systemd user unit, with its files in
+_~/.config/moat/tunnels_. Without systemd, or with *--dir*, the tunnel runs in the foreground.
 
-If this machine has already joined the hub, a repeated command only starts the tunnel. If the hub is unreachable, the
-repeated command therefore waits for the hub.
+If this machine has already joined the hub, repeating *moat join* only starts the tunnel, and waits while the hub is
+unreachable.
 
 When it first joins a hub, the command connects through the proxy in *HTTPS_PROXY*, unless the hub's address is a
-loopback address or matches *NO_PROXY*. The command stores the proxy in the tunnel's setting *ProxyURL*. Later, the
-command reads the two variables only if you give *--address*. If that address matches *NO_PROXY*, the command removes
-the stored proxy. A cluster's client that connects through a hub cannot use a proxy that requires a login.
+loopback address or matches *NO_PROXY*. The command stores the proxy in the tunnel's setting *ProxyURL*. After the first
+join, the command reads *HTTPS_PROXY* and *NO_PROXY* only if you give *--address*. If the new *--address* matches
+*NO_PROXY*, the command removes the setting *ProxyURL*. A client that reaches a cluster through a hub cannot use an HTTP
+proxy that requires a login.
 
 ## Renewal
 
 *moat join --renew* fetches renewed certificates, new CAs and the URLs of the current members. The command updates the
-default client directory, and each client directory that this account has created with *--dir*. The client's private key
-does not change. *moat-pki*(1) says when certificates are renewed.
+default client directory, and each client directory that the same account has created with *moat join --dir*. A renewal
+does not change the client's private key. *moat-pki*(1) says when certificates are renewed.
 
 # OPTIONS
 
@@ -112,63 +115,68 @@ does not change. *moat-pki*(1) says when certificates are renewed.
 	directory to _DIR_. With *--renew*, renew only _DIR_.
 
 *--ssh-url* _URL_, *--ssh-id* _FILE_, *--ssh-hostkey* _KEY_
-	Connect to the members through SSH, for example *--ssh-url 'moat-peer@%h'*. If this machine joins as a member, its
-	server and *moat ctl* then also connect through SSH.
+	Connect to the members through SSH, for example *--ssh-url 'moat-peer@%h'*. If this machine joins as a member with
+	*--ssh-url*, its server and *moat ctl* also connect through SSH.
 
 *-w*, *--write-out* json
-	Print one JSON object, as in *moat-init*(1). If the command has replaced an earlier key, *replaced_machine_id* has
-	that key's machine ID. The earlier key stays valid until you run *moat pki revoke --machine* with that ID.
+	Print one JSON object, as in *moat-init*(1). If the command has replaced this machine's earlier TLS key, the JSON
+	field *replaced_machine_id* identifies the earlier key. A replaced key stays valid until you pass its
+	*replaced_machine_id* to *moat pki revoke --machine*.
 
 ## For a member
 
 *--address* _HOST_
-	The member's address, as in *moat-init*(1). The default is the host that *moat invite --host* named. If the
-	invitation names no host, the default is the address from which this machine reaches the cluster. If the cluster has
-	a member on another machine, a loopback address is refused, unless you give *--ssh-url*.
+	The member's address, as in *moat-init*(1). *--address* defaults to the host that *moat invite --host* named. If the
+	invitation names no host, *--address* defaults to the address from which this machine reaches the cluster. If the
+	cluster has a member on another machine, a loopback *--address* is refused, unless you give *--ssh-url*.
 
-	If the member already exists with a different address, the command moves the member to _HOST_. The member keeps its
-	ID and data. The member's old issuer (the intermediate CA for its old address) is revoked. During the move, the
-	other voters must have a quorum. If the member is the only voter, the CA must be on the member's machine.
+	If the member already exists with a different address, the command moves the member to the new address. A member
+	that changes its address keeps its ID and data. After an address change, the member's old issuer (the intermediate
+	CA for its old address) is revoked. While a member changes its address, the other voters must have a quorum. To
+	change the address of the only voter, the CA must be on that voter's machine.
 
 *--behind-nat*, *--ssh-port* _PORT_
 	As in *moat-init*(1).
 
 *--ssh*
-	Prepare or repair this member's sshd, and publish the sshd's port and host key in the cluster. Give this option
-	without a token. Run the command after the port or the host key has changed. Publishing requires a quorum and a
-	running attendant.
+	Prepare or repair this member's sshd, and publish the sshd's port and host key in the cluster. Run
+	*moat join --ssh*, without a token, after sshd's port or host key has changed. Publishing the port and host key
+	requires a quorum and a running attendant.
 
-	To move a cluster that does not use SSH to port 22, run *moat join --ssh* on each member. All members must run moat
-	0.5.0 or later. The members keep connecting directly until two checks have passed: the last member must reach all
-	members through SSH, and the CA's machine must reach the last member through SSH. No server is restarted. If the
-	cluster has two voters, run the command last on the voter that does not have the CA.
+	To switch an existing cluster to SSH, so that it needs only port 22, run *moat join --ssh* on each member. For the
+	switch to SSH, all members must run moat 0.5.0 or later. The members start to use SSH only when the last prepared
+	member can reach all members through SSH, and the CA's machine can reach that member through SSH. No server is
+	restarted. If the cluster has two voters, run *moat join --ssh* first on the voter that has the CA.
 
 *--name* _NAME_
-	The member's name. The default is derived from the host name. If that name is already in use, the command
-	appends -2, -3 and so on.
+	The member's name. The default name is derived from the host name. If the default name is already in use, the
+	command appends -2, -3 and so on.
 
 *--client-port* _PORT_, *--peer-port* _PORT_
-	The defaults are 2379 and 2380. If another member of the cluster uses those ports on this machine, the defaults are
-	22379 and 22380, then 32379 and 32380, and so on. If any other program uses one of the ports, the command fails.
+	The defaults are 2379 and 2380. If another member of the cluster uses ports 2379 and 2380 on this machine, the
+	default ports are 22379 and 22380, then 32379 and 32380, and so on. If any other program uses the client port or the
+	peer port, the command fails.
 
 *--leader-priority* _N_
-	As in *moat-init*(1). If the new member replaces an earlier member in the same directory, the default is the earlier
-	member's priority.
+	As in *moat-init*(1). If the new member replaces an earlier member in the same directory, *--leader-priority*
+	defaults to the earlier member's priority.
 
 ## For a client
 
 *--owner* _ACCOUNT_
-	As root, give the files to _ACCOUNT_. The default directory is then _.config/moat_ in that account's home directory.
+	As root, give the files to _ACCOUNT_. With *--owner*, the default client directory is _.config/moat_ in the owner's
+	home directory.
 
 *--listen* [_ADDRESS_:]_PORT_[=_MEMBER_:_PORT_],...
 	In a cluster over SSH, forward these local ports to the members, or only to _MEMBER_. _ADDRESS_ is the local IP
-	address to listen on, and the default is loopback. If you choose another address, programs can verify the members'
-	certificates only if *moat init --san* has named that address. To change the ports of an existing client, give
-	*--ssh* and no token. An empty value closes the ports.
+	address to listen on, and the default is loopback. If *--listen* names an address other than loopback, programs can
+	verify the members' certificates only if *moat init --san* has named that address. To change the local ports of an
+	existing client, run *moat join --ssh --listen* _PORTS_ without a token. *--listen* with an empty value closes the
+	local ports.
 
 *--forward*
-	Stay in the foreground, and forward the ports that an earlier *--listen* has set. The ports stay open even while no
-	member is reachable.
+	Stay in the foreground, and forward the ports that an earlier *--listen* has set. The local ports stay open even
+	while no member is reachable.
 
 *--renew*
 	Renew the client directories instead of joining; see *Renewal* above.
@@ -176,15 +184,17 @@ does not change. *moat-pki*(1) says when certificates are renewed.
 *--trust* _BUNDLE_
 	Make this account's member and client directories trust a new CA or a new recovery key. _BUNDLE_ is the text that
 	*moat pki recover --new-ca* or *moat pki seal --new-key* has printed, a file with that text, or *-* for standard
-	input. Whoever created the bundle gains full access, so check where it came from. See docs/howto/recovery.md.
+	input. Whoever created the bundle for *--trust* gains full access, so check where the bundle came from. See
+	docs/howto/recovery.md.
 
 *--endpoints* _URLS_
-	With *--renew*, find the cluster at these comma-separated URLs, and store the URLs in the client directories. A
-	client directory is changed only if a member of that directory's cluster answers at one of the URLs.
+	With *--renew*, find the cluster at these comma-separated URLs, and store the URLs in the client directories.
+	*--endpoints* changes a client directory only if a member of that directory's cluster answers at one of the URLs.
 
 *--ssh-route* _WORD_
-	With *--renew*, store the members' SSH host keys from _WORD_ before connecting. *moat init --restore* prints _WORD_,
-	and so does *moat join --ssh* on a member. _WORD_ is signed by the cluster's CA, and is not secret.
+	With *--renew*, store the members' SSH host keys before connecting; _WORD_ is a text that encodes those keys.
+	*moat init --restore*, and *moat join --ssh* on a member, print the value for *--ssh-route*. The *--ssh-route* value
+	is signed by the cluster's CA, and is not secret.
 
 *--follow*
 	With *--renew*, keep running, and renew the client directories whenever a renewal is due.
@@ -192,19 +202,21 @@ does not change. *moat-pki*(1) says when certificates are renewed.
 ## For a tunnel
 
 *--address* _HOST_[:_PORT_]
-	Reach the hub at this address. Without _PORT_, the hub's port stays the same. A machine that has already joined the
-	hub needs no token, and keeps its key. The command stores the new address only after a successful login at that
-	address. If the machine also has a cluster member, select the tunnel with *--name*.
+	Reach the hub at this address. If *--address* has no port, the hub's port stays the same. To change the hub's
+	address, a machine that has already joined needs no token, and keeps its SSH key. The command stores the hub's new
+	address only after a successful login at that address. If the machine also has a cluster member, select the tunnel
+	with *--name*.
 
 *--to* [_HOST_:]_PORT_
-	The service that this machine offers through the hub. Use this option with a token from *moat hub invite --listen*.
+	The service that this machine offers through the hub. Use *--to* with a token from *moat hub invite --listen*.
 
 *--listen* [_ADDRESS_:]_PORT_,...
 	The local port for each remote address that the token gives access to. By default, the tunnel listens on loopback,
-	on the same port number as the remote address. If that number is below 1024, the tunnel adds 10000.
+	on the same port number as the remote address. If the remote port is below 1024, the default local port is the
+	remote port plus 10000.
 
 *--name* _NAME_
-	The tunnel's name on this machine. Use this option if another tunnel already has the name in the token.
+	The tunnel's name on this machine. Use *--name* if the token's tunnel name is already in use on this machine.
 
 # EXIT STATUS
 

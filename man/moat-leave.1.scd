@@ -11,16 +11,16 @@ moat-leave - take this machine out of its cluster
 # DESCRIPTION
 
 On a member's machine, *moat leave* removes the member from the cluster, stops the member's services, and deletes its
-private keys. The command renames the member's data and configuration by appending _.old_ to their names. It never
-deletes a CA or a recovery key. In a cluster from *moat init --ssh*, the command also removes the account _moat-forward_
-and that account's files for sshd.
+private keys. The command renames the member's data and configuration by appending _.old_ to their names. *moat leave*
+never deletes a CA or a recovery key. In a cluster from *moat init --ssh*, the command also removes the account
+_moat-forward_ and that account's files for sshd.
 
 On a client's machine, *moat leave* deletes the client directory, which holds the client's certificate, key and
 endpoints.
 
-On a copy of a member's machine, such as a cloned virtual machine, *moat leave* cleans up only the copy. The original
-member stays in the cluster, even with *--force*. The command can recognize a copy only while the original member is
-running, so start the original first.
+On a copy of a member's machine, such as a cloned virtual machine, *moat leave* cleans up only the copy. Even with
+*--force*, *moat leave* on a clone keeps the original member in the cluster. The command can recognize a cloned machine
+only while the original member is running, so start the original first.
 
 # OPTIONS
 
@@ -29,7 +29,7 @@ running, so start the original first.
 
 *--force*
 	Leave even if the cluster is unreachable, or if the cluster would lose its quorum or its CA. A stopped member also
-	needs this option if the machine no longer has the member's IP address.
+	needs *--force* if the machine no longer has the member's IP address.
 
 *--dir* _DIR_, *--name* _NAME_
 	If this machine has several members, select one by its directory or its name.

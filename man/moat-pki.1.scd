@@ -13,15 +13,15 @@ moat-pki - issue, renew and revoke TLS and SSH certificates
 *moat pki* manages a certificate authority (CA) in one directory. The CA's key can certify any name, so keep the CA
 directory on a dedicated machine, and back it up.
 
-In a cluster from *moat init*, a process called the _attendant_ acts for the CA (see CLUSTERS). In such a cluster, a
-_machine_ is one key that *moat init* or *moat join* has enrolled.
+In a cluster from *moat init*, a process called the _attendant_ acts for the CA (see CLUSTERS). On this page, a
+_machine_ is a member or client that *moat init* or *moat join* has enrolled, identified by its key.
 
 You can safely repeat every command, even after an interruption. Commands that run at the same time wait for each other.
 
 # OPTIONS
 
 *--dir* _DIRECTORY_
-	The CA directory. The default is ./pki or, if that does not exist, the CA that *moat init* created.
+	The CA directory. The default CA directory is ./pki or, if that does not exist, the CA that *moat init* created.
 
 *--passphrase-file* _FILE_
 	Read the CA key's passphrase from _FILE_'s first line (*-* for standard input) instead of prompting.
@@ -38,7 +38,7 @@ You can safely repeat every command, even after an interruption. Commands that r
 	this CA's certificates that contain an IP address.
 
 	*--ca* _FILE_ *--ca-key* _FILE_ import an existing CA, such as kubeadm's. If you import an intermediate CA, the file
-	must contain the CA's whole chain. moat adds the higher CAs of that chain to ca.pem only if you give
+	of *--ca* must contain the CA's whole chain. moat adds the parent CAs in that chain to ca.pem only if you give
 	*--trust-issuers*. Before distributing crl.pem, run *pki revoke --serial* for each certificate that the imported CA
 	had revoked.
 
@@ -46,100 +46,104 @@ You can safely repeat every command, even after an interruption. Commands that r
 	Create a key and a certificate in issued/_NAME_. _NAME_ is the common name, which *--client-cert-auth* uses as the
 	user name. *--host* lists a server's names and addresses; wildcards are allowed. Reissuing a valid certificate with
 	different settings requires *--replace*. If the CA belongs to a cluster, the command also publishes the certificate
-	in the cluster, and warns if publishing fails; see COPIES OF THE CA.
+	there; see COPIES OF THE CA.
 
 	The default profiles are *server* (client URLs), *peer* (peer and client URLs), *client*, *member*
 	(see MEMBERS) and *proxy* (etcd's grpc-proxy). etcd with *--client-cert-auth* needs a *peer* certificate
 	on its client URLs, because its JSON gateway also uses that certificate as a client.
 
 *pki list* [*--all*]
-	List machines and certificates with their expiry and state. *--all* also lists the certificates in tokens, and
-	replaced certificates. A replaced certificate remains valid until it expires or is revoked.
+	List machines and certificates with their expiry and state. *--all* also lists replaced certificates, and the
+	temporary certificates that invitation tokens contain. A replaced certificate remains valid until it expires or is
+	revoked.
 
 *pki inspect* _NAME_
 	Show a certificate, or a CA such as *tls-1*.
 
 *pki renew* _NAME_ ... | *--all* [*--before* _TIME_] [*--new-key*] [*--keep* _ID_]
 	Reissue certificates for the same hosts under their current profiles. *--before* selects only certificates that
-	expire within _TIME_. Servers warn 30 days before expiry. Unless *--new-key* is given, renewal keeps the private
-	keys and does not need the key files.
+	expire within _TIME_. Servers log a warning 30 days before a certificate expires. Unless *--new-key* is given,
+	renewal keeps the private keys and does not need the key files.
 
 *pki revoke* _NAME_ | *--machine* _ID_ | *--serial* _HEX_ [*--force*]
 	Revoke every TLS certificate of _NAME_, and cancel the unused invitations for _NAME_. *--machine* revokes one
-	machine, and *--serial* revokes one certificate. If that certificate belongs to an enrolled machine, *--serial*
-	revokes all certificates of the machine.
+	machine, and *--serial* revokes one certificate. If the serial number belongs to a machine that *moat init* or
+	*moat join* has enrolled, *--serial* revokes all certificates of the machine.
 
-	To revoke a current member or your own machine, give *--force*. A serial number that the CA does not know also
-	requires *--force*, unless the CA was imported. If you have several copies of the CA directory, see COPIES OF THE
-	CA. If the CA has no attendant, copy crl.pem to each server's *--client-crl-file* and *--peer-crl-file*. moat
-	reloads crl.pem within 10 seconds. etcd 3.7 needs crl.der instead.
+	To revoke a current member or your own machine, give *--force*. Revoking a serial number that the CA does not know
+	also requires *--force*, unless the CA was imported. If you have several copies of the CA directory, see COPIES OF
+	THE CA. If no attendant (*pki attend*) publishes the CRL, copy crl.pem to each server's *--client-crl-file* and
+	*--peer-crl-file*. moat reloads crl.pem within 10 seconds. etcd 3.7 needs crl.der instead.
 
 *pki attend* [*--copy-ssh-key*]
-	Run the attendant (see CLUSTERS) until SIGINT or SIGTERM. The command exits with status 3 if another copy of the CA
+	Run the attendant (see CLUSTERS) until SIGINT or SIGTERM. *pki attend* exits with status 3 if another copy of the CA
 	directory has become the cluster's CA, for example after *pki recover*.
 
-	Before each start, moat-ca.service runs the command with *--copy-ssh-key* as root. If /etc/moat/moat.yaml sets
-	*ssh-url*, that option copies SSH keys and known hosts to /run/moat-ca. The copied files are those that the member
-	would use to connect to its own address. The option runs no *Match exec* command from ssh_config. The service also
-	reads the system's ssh_config, and connects to the members directly if SSH fails. Restart the service after you
-	change the SSH key, or after you change a known-hosts file that the account *moat-ca* cannot read.
+	Before each start, moat-ca.service runs *pki attend --copy-ssh-key* as root. If /etc/moat/moat.yaml sets *ssh-url*,
+	*--copy-ssh-key* copies SSH keys and known-hosts files to /run/moat-ca. *--copy-ssh-key* selects the files that the
+	local member would use for an SSH connection to its own address. *--copy-ssh-key* runs no *Match exec* command from
+	ssh_config. _moat-ca.service_ also reads the system's ssh_config, and connects to the members directly if SSH fails.
+	Restart moat-ca.service after you change the member's SSH key, or after you change a known-hosts file that the
+	account *moat-ca* cannot read.
 
 *pki seal* *--recovery-key* _FILE_ [*--yes*] [*--new-key*]
-	Store an encrypted (_sealed_) copy of the CA in the cluster. Only the recovery key in _FILE_ decrypts that copy. Run
-	*pki seal* again after you rotate a CA by hand. *--new-key* replaces a lost or stolen recovery key; see
-	docs/howto/recovery.md.
+	Store an encrypted (_sealed_) copy of the CA in the cluster. Only the recovery key in _FILE_ decrypts the sealed
+	copy of the CA. Run *pki seal* again after you rotate a CA by hand. *--new-key* replaces a lost or stolen recovery
+	key; see docs/howto/recovery.md.
 
 *pki recover* *--recovery-key* _FILE_ | *--new-ca* [*--ca-dir* _DIR_] [*--yes*] [*--force*]
-	Rebuild a lost CA on this member from the sealed copy. The command works even without a quorum. For this command,
-	*--dir* names the member's directory. To move the CA to this member while the old CA's attendant is still running,
-	give *--force*. If the recovery key is lost too, *--new-ca* creates a new CA and a new recovery key; see
-	docs/howto/recovery.md.
+	Rebuild a lost CA on this member from the encrypted copy that *pki seal* has stored in the cluster. *pki recover*
+	works even without a quorum. For *pki recover*, *--dir* names the member's directory. To move the CA to this member
+	while the old CA's attendant is still running, give *--force*. If the recovery key is lost too, *--new-ca* creates a
+	new CA and a new recovery key; see docs/howto/recovery.md.
 
 *pki names* [*--san* _NAME_] [*--remove* _NAME_]
-	List or change the DNS names and IP addresses that all members present to clients, such as a load balancer's. The
-	command refuses a name that is the host of a member's peer URL.
+	List or change the DNS names and IP addresses that all members present to clients, such as a load balancer's.
+	*pki names* refuses a name that is the host of a member's peer URL.
 
 *pki crl*
 	Create a certificate revocation list (CRL). Every command that uses the CA's key also replaces the CRL if the CRL is
 	incomplete or more than half of its lifetime has passed.
 
 *pki rotate-ca --recovery-key* _FILE_ [*--grace* _7d_] [*--keep* _ID_] [*--force*] [*--yes*]
-	Replace the CAs of a cluster from *moat init*, and cancel all unused tokens. Each client confirms the new CAs when
-	it runs *moat join --renew*. The attendant removes the old CAs when the grace period (*--grace*) is over and all
-	clients have confirmed. With *--force*, the attendant does not wait for the clients, and the unconfirmed clients get
-	the state _locked-out_. For *--keep*, see COPIES OF THE CA. To change these options during a rotation, repeat the
-	command.
+	Replace the CAs of a cluster from *moat init*, and cancel all unused tokens. Each client confirms that it has
+	received the new CAs when it runs *moat join --renew*. The attendant removes the old CAs when the grace period
+	(*--grace*) is over and all clients have confirmed. With *--force*, the rotation does not wait for the clients, and
+	clients that have not confirmed the new CAs get the state _locked-out_. With *--keep*, the rotation also renews a
+	machine that another copy of the CA has enrolled; see COPIES OF THE CA. To change the options of a rotation in
+	progress, repeat *pki rotate-ca* with the new options.
 
-	*--status* lists the unconfirmed clients. A client also counts as unconfirmed while a program is connected with the
-	client's old certificate. *--status* then shows that program's address (_connected\_from_ in JSON).
+	*--status* lists the clients that have not confirmed the new CAs. A rotation also waits for a client while a program
+	is connected with the client's old certificate. *--status* shows the address of each program with an old certificate
+	(_connected\_from_ in JSON).
 
 	To start another rotation within ten minutes of the previous one, you may need *--again*.
 
 *pki rotate-ca* [*--endpoints* _URL_,...] [*--status*] [*--members*] [*--again*]
-	Replace one CA by hand. Each call performs one step of docs/howto/manual-certificates.md, and prints which files to
-	copy.
+	Replace one CA by hand. Each run of *pki rotate-ca* performs one step of docs/howto/manual-certificates.md, and
+	prints which files to copy.
 
 	*--endpoints* lists the client and peer URLs of all servers, including etcd servers. Before a rotation step, moat
-	asks each server, without logging in, which CAs it trusts. With *--status*, the command changes nothing, and lists
-	the servers that are not ready for the next step. The new CA starts to sign certificates only when all members trust
-	the new CA. moat cannot check whether clients are ready. It also cannot check certificates that an imported CA
-	issued outside moat.
+	asks each server, without logging in, which CAs it trusts. *pki rotate-ca --status* changes nothing, and lists the
+	servers that are not ready for the next step. The new CA starts to sign certificates only when all members trust the
+	new CA. moat cannot check whether clients are ready. During a rotation, moat also cannot check certificates that an
+	imported CA issued outside moat.
 
-	Once the new CA signs, the old CA key is needed only for revocation. A second rotation requires *--again*
-	while the new CA is under 30 days old.
+	Once the new CA has started to sign certificates, the old CA's key is needed only for revocation. A second rotation
+	requires *--again* while the new CA is under 30 days old.
 
-	*--members* rotates the CA that signs the members' issuers (see MEMBERS) instead. *--endpoints* must then list every
-	member's URLs.
+	With *--members*, the command rotates the members' CA, which signs each member's intermediate CA (see MEMBERS). With
+	*--members*, *--endpoints* must list every member's URLs.
 
 *pki verify* [*--noted* _HASH_]
-	Check that the log of issued certificates (_record_) is unmodified and matches the keys,
-	certificates and CRLs. To detect a replaced log, save the printed hash and later pass it to
+	Check that the log of issued certificates (_record_) is unmodified and matches the keys, certificates and CRLs. To
+	detect a replaced log of certificates, save the hash that *pki verify* prints, and later pass it to
 	*pki verify --noted*.
 
 *pki lint* [_NAME_ | _FILE_]
-	Report why a certificate would be rejected, and the fix. *pki lint* warns about CA certificates used as
-	leaves, unrestricted usage, and lifetimes above 825 days. It does not check revocation; *pki list --all*
-	shows revoked certificates.
+	Report why a certificate would be rejected, and the fix. *pki lint* warns about CA certificates used as leaves,
+	unrestricted usage, and lifetimes above 825 days. *pki lint* does not check revocation; *pki list --all* shows
+	revoked certificates.
 
 *pki export* _NAME_ *--out* _FILE_ [*--format* *pem*|*pkcs12*]
 	Write the certificate and key to one file (*-* for standard output). *pkcs12* requires a passphrase.
@@ -150,102 +154,108 @@ You can safely repeat every command, even after an interruption. Commands that r
 profile *member*, have mode 0700, and belong to the server's user.
 
 Each member has an _issuer_, which is an intermediate CA that can sign only for the member's hosts and their subdomains.
-An issuer is valid for 10 years. With its issuer, the member signs its own 30-day certificates, and renews them after 20
-days without a restart. If the CA has no attendant, copy the issuers, server-cert.pem, crl.pem and members-crl.pem to
-the members whenever you renew them.
+A member's issuer is valid for 10 years. With its issuer (intermediate CA), the member signs its own 30-day
+certificates, and renews them after 20 days without a restart. If you do not run *pki attend*, copy each renewed issuer,
+server-cert.pem, crl.pem and members-crl.pem to the members yourself.
 
-BoringSSL (which Python's grpcio uses) and Java can reject an issuer. A member therefore presents a different
-certificate, server-cert.pem, to clients. The CA itself signs server-cert.pem for 825 days, and renews it yearly. If a
-member has no valid server-cert.pem, the member logs *tls.server_cert_missing*, and presents a certificate from its
-issuer.
+BoringSSL (which Python's grpcio uses) and Java can reject a certificate that a member's issuer has signed. To clients,
+a member therefore presents server-cert.pem, which does not depend on the member's issuer. The CA itself signs
+server-cert.pem for 825 days, and renews it yearly. If a member has no valid server-cert.pem, the member logs
+*tls.server_cert_missing*, and presents a certificate that its own issuer has signed.
 
 *--pki* implies *--client-cert-auth*, unless both *--cert-file* and *--trusted-ca-file* are set. To identify users by
 password only, set *--client-cert-auth=false*.
 
 By default, a server with *--pki* advertises port 2379 on the hosts in its issuer certificate, except the
 *--discovery-srv* domain. The server listens on each address in its issuer certificate that belongs to this machine. If
-there is no such address, the server listens on 0.0.0.0. If the issuer certificate names a loopback host, the server
-uses only that host.
+no address in the issuer certificate belongs to this machine, the server listens on 0.0.0.0. If the issuer certificate
+names a loopback host, the server uses only that host.
 
-Even after you revoke a member's issuer, clients accept that issuer until it expires (see SECURITY.md). To shorten that
-time, set a shorter *life* for the profile *member* in policy.yaml.
+Even after you revoke a member's issuer, clients accept that issuer until it expires (see SECURITY.md). To shorten the
+time for which clients accept a revoked issuer, set a shorter *life* for the profile *member* in policy.yaml.
 
 # CLUSTERS
 
 In a cluster that *moat init* created, you do not copy certificates or CRLs to the machines. The attendant
 (*pki attend*, usually run by moat-ca.service) connects to the cluster as the user *moat-ca*, and opens no port. The
-attendant has these tasks:
+attendant is the process that does the CA's routine work:
 
-- It answers *moat join*, adds and promotes members, and deletes used and expired tokens. See *moat-invite*(1).
-- It renews the client certificates from *moat init* and *moat join* when the certificates are 90 days old. These
-  certificates have the profile *enrolled*. They are valid for 825 days, unless policy.yaml defines that profile
-  differently.
-- It renews its own certificate, even after that certificate has expired. It renews the CRLs, which are valid for 90
-  days, after 45 days.
-- It publishes certificates and CRLs below /\_moat/, and restores these keys if they are changed.
+- The attendant answers *moat join*, adds and promotes members, and deletes used and expired tokens. See
+  *moat-invite*(1).
+- The attendant renews the client certificates from *moat init* and *moat join* when the certificates are 90 days old.
+  Client certificates from *moat init* and *moat join* are valid for 825 days, unless you redefine their profile,
+  *enrolled*, in policy.yaml.
+- The attendant renews its own certificate, even after that certificate has expired. CRLs are valid for 90 days, and the
+  attendant renews them after 45 days.
+- The attendant publishes certificates and CRLs in the keys below /\_moat/, and restores those keys if someone changes
+  them.
 
-*pki attend* must be able to reach the members' client URLs. If the cluster is down, the command waits. Several
-attendants can use one directory at the same time. The log goes to standard error, as JSON with *-w json*. The log's
-events are *ca.attending*, *ca.invitation*, *ca.published*, *ca.failed*, *ca.recovered* and *ca.stopped*.
+*pki attend* must be able to reach the members' client URLs. If the cluster is down, *pki attend* waits. Several
+*pki attend* processes can use one CA directory at the same time. *pki attend* logs to standard error, as JSON with
+*-w json*. The events that *pki attend* logs are *ca.attending*, *ca.invitation*, *ca.published*, *ca.failed*,
+*ca.recovered* and *ca.stopped*.
 
-*pki revoke*, *pki crl* and *pki renew* publish their changes in the cluster themselves. If these commands cannot reach
-the cluster, they report that and exit with status 1. The change is still stored in the CA directory, and an attendant
-publishes it later.
+*pki revoke*, *pki crl* and *pki renew* publish their changes in the cluster themselves. If *pki revoke*, *pki crl* or
+*pki renew* cannot reach the cluster, it reports that and exits with status 1. A change that could not be published is
+still stored in the CA directory, and the attendant publishes it later.
 
 When a member is removed from the cluster, the attendant revokes the member's certificates and deletes the user
-_NAME_-admin. The attendant first waits until a majority of the other members confirms the removal.
+_NAME_-admin. Before it revokes a removed member's certificates, the attendant waits until a majority of the other
+members confirms the removal.
 
-An issuer that a member got from *moat join* cannot sign for subdomains of the member's host.
+An issuer (intermediate CA) that a member got from *moat join* cannot sign certificates for subdomains of the member's
+host.
 
 If root runs a command on a CA directory that belongs to another account, the command accesses the directory with that
 account's rights.
 
 # COPIES OF THE CA
 
-The cluster holds a copy of the CA's _record_ (the log of issued and revoked certificates), and *pki issue*, *pki renew*
-and the attendant add each new certificate to it at once. If the cluster is unreachable, *pki issue* warns, and an
-attendant or *pki crl* publishes the certificate later. Each copy of the CA directory updates itself from the cluster's
-record, and keeps all certificates of that record when it publishes. *pki revoke* _NAME_ in an older copy therefore also
-revokes the certificates that other copies have issued.
+The cluster holds a copy of the CA's _record_ (the log of issued and revoked certificates). *pki issue*, *pki renew* and
+the attendant add each new certificate to the cluster's record at once. If the cluster is unreachable, *pki issue*
+warns, and an attendant or *pki crl* publishes the certificate later. Each copy of the CA directory reads the cluster's
+log of certificates, and never drops a certificate from that log when it publishes its own. *pki revoke* _NAME_ in an
+older copy therefore also revokes the certificates that other copies have issued.
 
 If a machine is known in the cluster but not in the CA directory, *pki list* shows the machine as _adopted_. Someone
-with a stolen CA key could have enrolled that machine. A rotation therefore renews an adopted machine only if *--keep*
-names the machine's ID. One copy of the CA directory does not list or renew the certificates that another copy has
-issued with *pki issue*.
+with a stolen CA key could have enrolled a machine that is listed as _adopted_. A rotation of the CAs therefore renews
+the certificate of an _adopted_ machine only if *--keep* names the machine's ID. One copy of the CA directory does not
+list or renew the certificates that another copy has issued with *pki issue*.
 
 A revocation by name or serial number may be incomplete if the cluster is unreachable, or if the CA directory contains
-the file *maybe-outdated*. *pki revoke* then revokes the certificates that it knows, but exits with status 1. In the
-same situations, *moat leave* and *moat invite --replace* print a warning. moat creates the file *maybe-outdated* in
-these cases:
+the file *maybe-outdated*. If a revocation may be incomplete, *pki revoke* revokes the certificates that it knows, but
+exits with status 1. If their revocations may be incomplete, *moat leave* and *moat invite --replace* print a warning.
+moat creates the file *maybe-outdated* in these cases:
 
 - The members use a newer revocation list than this CA directory has.
-- The keys below /\_moat/authority/ were deleted while no attendant was running. The first copy that notices the
-  deletion gets the file. Each other copy gets the file too, unless that copy has a certificate that the first copy
-  lacked.
+- The keys below /\_moat/authority/ were deleted while no attendant was running. The first copy of the CA directory that
+  notices the deletion gets the file *maybe-outdated*. Each other copy of the CA directory gets *maybe-outdated* too,
+  unless it knows a certificate that the first copy lacked.
 - The cluster was restored from a snapshot.
-- *pki recover* or a restore has brought back a record that shows such a deletion or such a snapshot restore since the
-  last rotation of the CAs.
+- *pki recover* or a restore has brought back a log of certificates that may be incomplete. The log counts as incomplete
+  if /\_moat/authority/ was deleted, or a snapshot was restored, since the last rotation of the CAs.
 
 If the file *maybe-outdated* exists, repeat the revocation in the current CA directory, or rotate the CAs. You may
-delete the file after a rotation, or if no other copy has issued certificates.
+delete *maybe-outdated* after a rotation of the CAs, or if no other copy of the CA directory has issued certificates.
 
-A copy of the CA directory cannot learn of the following certificates from the cluster. To revoke such a certificate,
-repeat the revocation in the copy that issued it, or rotate the CAs.
+A copy of the CA directory cannot learn of the following certificates from the cluster. To revoke a certificate that
+this copy does not know, run *pki revoke* in the copy that issued it, or rotate the CAs.
 
-- Certificates from other copies, if the CA belongs to no cluster, or if *pki seal* has not sealed the CA. The output of
-  *pki revoke* then says so, and _scope_ is _directory_ in JSON.
-- Certificates that another copy has not published yet. This can happen if *pki issue* has warned, or if a command has
-  failed or was interrupted. It also applies to certificates from *pki ssh*.
-- Certificates that moat 0.4 did not publish, or dropped from the cluster's record. They stay unknown until the copy
-  that issued them publishes again.
-- Certificates that were issued after the backup from which the cluster was restored. Likewise, if a client has written
-  old values back to /\_moat/, the certificates that are newer than those values.
-- The certificate of another copy's attendant (*moat-ca*). That copy has the CA's key anyway.
+- Certificates from other copies, if the CA belongs to no cluster, or if *pki seal* has not sealed the CA. If
+  *pki revoke* covers only the local CA directory, it says so (_scope_ is _directory_ in JSON).
+- Certificates that another copy has not published yet. A certificate, including one from *pki ssh*, can be unpublished
+  after a warning of *pki issue*, or after a failed or interrupted command.
+- Certificates that moat 0.4 did not publish, or dropped from the cluster's record. Other copies learn of a certificate
+  from moat 0.4 only when the copy that issued it publishes again.
+- Certificates that were issued after the backup from which the cluster was restored. If a client has written old values
+  back to /\_moat/, newer certificates are unknown too.
+- The client certificate (user *moat-ca*) with which *pki attend* runs in another copy of the CA directory. Whoever has
+  another copy of the CA directory has the CA's key anyway.
 
 # SSH
 
-*pki ssh* manages separate CAs for OpenSSH hosts and users. Signing an SSH certificate needs only that SSH
-CA's key; revoking needs no key. *list*, *inspect* and *verify* include SSH certificates.
+*pki ssh* manages separate CAs for OpenSSH hosts and users. Signing an SSH certificate needs only the key of the host CA
+or the user CA; revoking needs no key. *list*, *inspect* and *verify* include SSH certificates.
 
 *pki ssh init*
 	Create the host and user CAs after *pki init*, and print the lines for known_hosts and sshd_config. Before you
@@ -253,9 +263,9 @@ CA's key; revoking needs no key. *list*, *inspect* and *verify* include SSH cert
 	revoked_keys is missing.
 
 *pki ssh host* _NAME_ *--host* _HOST_,... *--key* _FILE_ [*--valid* _TIME_] [*--out* _FILE_]
-	Sign a host's public key (Ed25519, ECDSA or RSA) for 365d by default. The certificate is written
-	next to the key unless *--out* is given; *-* means standard input or output. To renew, repeat *pki ssh
-	host*.
+	Sign a host's public key (Ed25519, ECDSA or RSA) for 365d by default. The certificate is written next to the public
+	key file unless *--out* is given; the file name *-* means standard input or output. To renew a host certificate,
+	repeat *pki ssh host*.
 
 *pki ssh user* _NAME_ *--principal* _ACCOUNT_,... *--key* _FILE_ [*--valid* _TIME_] [*--out* _FILE_]
 	Sign a user's public key, which may be a FIDO key, for 8 hours by default. _NAME_ appears in sshd's log.
@@ -263,15 +273,16 @@ CA's key; revoking needs no key. *list*, *inspect* and *verify* include SSH cert
 	*--no-user-rc* and *--no-x11-forwarding* restrict the certificate as in *ssh-keygen*(1).
 
 *pki ssh revoke* _NAME_
-	Revoke all certificates of a host or user. Then copy ssh/revoked_keys to all SSH servers. If you have revoked a
-	host, also copy the file to the clients' *RevokedHostKeys*. If the CA belongs to a cluster that is reachable, the
-	command first updates the CA directory from the cluster's record.
+	Revoke all certificates of a host or user. After a revocation, copy ssh/revoked_keys to all SSH servers. If you have
+	revoked a host, also copy ssh/revoked_keys to the file that *RevokedHostKeys* names on each SSH client. If the CA
+	belongs to a cluster that is reachable, *pki ssh revoke* first updates the CA directory from the cluster's log of
+	certificates.
 
 # FILES
 
 policy.yaml
-	Sets the type of new keys (*key*), the CRL lifetime (*crl*) and the *profiles*. Each profile sets a usage
-	(*use*: server, client or both) and lifetime (*life*). *issuer: yes* creates a member's issuer, and
+	Sets the type of new keys (*key*), the CRL lifetime (*crl*) and the *profiles*. Each profile sets a usage (*use*:
+	server, client or both) and lifetime (*life*). In a profile, *issuer: yes* creates a member's intermediate CA, and
 	*common-name: no* omits the common name.
 
 ca.pem
@@ -288,7 +299,7 @@ record
 	The log of issued and revoked certificates. Do not edit it.
 
 crl.pem, crl.der
-	The CRL for servers.
+	The CRL with which servers reject revoked certificates.
 
 cluster, invitations/
 	The client URLs of the cluster that *moat init* created, and the cluster's invitations.

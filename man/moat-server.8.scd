@@ -22,10 +22,10 @@ Each flag *--some-flag* can also be set as *ETCD\_SOME\_FLAG*; setting both the 
 warning. All flags of etcd 3.4 to 3.7 are recognized. If you set a flag that moat does not support, the server does not
 start. If you set a flag that has no effect in moat, the server logs that flag.
 
-At startup, the server checks its settings and files with the rules of *moat-doctor*(1). Each warning in the log has the
-rule's *id* and a *fix*. The warning's event is *config.problem*, unless the rule has an event of its own, such as
-*tls.expired*. If the program is started under the name *etcd* or with kubeadm's flags, it does not warn about a missing
-revocation list, a readable CA key or disabled compaction.
+At startup, the server checks its settings and files with the rules of *moat-doctor*(1). Each warning of the startup
+check has the rule's *id* and a *fix*. The log event of a startup warning is *config.problem*, unless the rule has an
+event of its own, such as *tls.expired*. If the program is started under the name *etcd* or with kubeadm's flags, it
+does not warn about a missing revocation list, a readable CA key or disabled compaction.
 
 ; server-options
 
@@ -33,9 +33,10 @@ revocation list, a readable CA key or disabled compaction.
 
 *MOAT\_HOLD\_TAKEOVER*
 	During a switch from etcd, the _takeover_ converts the members' data to moat's own format, and etcd cannot run on
-	that data afterwards. While this variable is *true* on any member, the takeover does not start, so you can still put
-	etcd back. The server reads the variable even with *--config-file*, and the configuration file has no equivalent
-	setting. If the value is invalid or empty, the server does not start.
+	that data afterwards. While *MOAT\_HOLD\_TAKEOVER* is *true* on any member, the members do not convert their data,
+	so you can still put etcd back. The server reads *MOAT\_HOLD\_TAKEOVER* even with *--config-file*, and the
+	configuration file has no equivalent setting. If *MOAT\_HOLD\_TAKEOVER* is set to an invalid or empty value, the
+	server does not start.
 
 # FILES
 
@@ -44,8 +45,8 @@ _DATA-DIR_/moat/db
 
 _DATA-DIR_/moat/wal/
 	The write-ahead log (WAL), in segments of usually 4 to 16 MiB. The server cannot start without its WAL. If a member
-	has lost its database, it copies the database of a healthy member. If no healthy member exists, the member rebuilds
-	its database from its WAL, provided that the WAL still has all entries.
+	has lost its database, it copies the database of a healthy member. If no healthy member exists, a member rebuilds a
+	lost database from its WAL, provided that the WAL still has all entries.
 
 _DATA-DIR_/member/snap/db, _DATA-DIR_/member/wal/
 	The database and WAL in etcd's layout; see docs/internals/formats/datadir.md.
@@ -55,8 +56,8 @@ _DATA-DIR_/fixtures/client/crl.pem, _DATA-DIR_/fixtures/peer/crl.pem
 
 _AUDIT-LOG_
 	The file that *--audit-log* names; under the packaged systemd unit, use /var/log/moat/audit.log. Each member needs
-	its own file. *moat-audit*(1) describes what is logged, how to rotate the file, and what happens if the file cannot
-	be written.
+	its own audit log. *moat-audit*(1) describes what is logged, how to rotate the audit log, and what happens if the
+	file cannot be written.
 
 Only the account that runs the server can access the data files. Stop the server before you copy the data files. For
 etcd's data directory, see docs/howto/migrate-from-etcd.md.
@@ -64,9 +65,9 @@ etcd's data directory, see docs/howto/migrate-from-etcd.md.
 # RESERVED ROLES
 
 If authentication is enabled, administrative tasks require the role *root*. Each of the three reserved roles allows one
-such task to a user who does not have the role *root*. The reserved roles are ordinary roles without key permissions.
-Create a reserved role with *moat ctl role add*, or with a *may* entry in *moat-access.yaml*(5). etcd gives these roles
-no meaning.
+administrative task to a user who does not have the role *root*. The reserved roles are ordinary roles without key
+permissions. Create a reserved role with *moat ctl role add*, or with a *may* entry in *moat-access.yaml*(5). etcd gives
+these roles no meaning.
 
 *moat:snapshot*
 	Download a snapshot, compute the hash of the keys (HashKV), and send or remove the status report of
@@ -76,25 +77,26 @@ no meaning.
 	Compact the history of all keys.
 
 *moat:inspect*
-	View the load (*moat ctl top*), usage by user, and the member's findings and backup reports (*moat doctor*).
-	Prefixes and watchers are shown only for keys that the user may read.
+	View the load (*moat ctl top*), usage by user, and the member's findings and backup reports (*moat doctor*). With
+	*moat:inspect*, *moat ctl top* shows prefixes and watchers only for keys that the user may read.
 
 # REVOCATION LISTS
 
 With *--pki*, the server reads certificate revocation lists (CRLs) from the keys /\_moat/crl/clients and
-/\_moat/crl/members, which *moat-pki*(1) writes. The server accepts a list only if a trusted CA has signed the list. The
-list's CRL number must also be higher than that of the list that the server already uses for that CA. Accepted lists
-apply in addition to the files in the *--pki* directory. The server then rejects a revoked certificate, and closes the
-open connections that use that certificate.
+/\_moat/crl/members, which *moat-pki*(1) writes. The server accepts a CRL only if a trusted CA has signed it. A new CRL
+must also have a higher CRL number than the server's current CRL from the same CA. CRLs from the cluster apply in
+addition to the CRL files in the *--pki* directory. Once it has accepted a CRL, the server rejects a revoked
+certificate, and closes the open connections that use that certificate.
 
-The server stores accepted lists, so changing or deleting those two keys does not undo a revocation. The event
-*tls.crl\_updated* and the metric *moat\_tls\_crl\_number* show the lists in use, and *tls.crl\_ignored* reports a
-rejected value.
+The server stores accepted CRLs on disk, so changing or deleting the keys below /\_moat/crl/ does not undo a revocation.
+The event *tls.crl\_updated* and the metric *moat\_tls\_crl\_number* show the lists in use, and *tls.crl\_ignored*
+reports a rejected value.
 
 If the cluster has newer CA certificates below /\_moat/, or a newer issuer (the member's intermediate CA), the server
-replaces the files in the *--pki* directory. The server logs *pki.updated* on success, and otherwise *pki.not\_updated*.
-The _attendant_ (*moat pki attend*) is the process that publishes these certificates and the lists. The metric
-*moat\_ca\_attended* is 0 while the cluster should have an attendant but none is running.
+replaces the files in the *--pki* directory. The server logs *pki.updated* when it has replaced files in the *--pki*
+directory, and *pki.not\_updated* if it could not. The _attendant_ (*moat pki attend*) is the process that publishes the
+certificates and CRLs in the cluster. The metric *moat\_ca\_attended* is 0 while the cluster should have an attendant
+(*moat pki attend*) but none is running.
 
 Give ordinary users no write permission below /\_moat/; see "Invitations" in SECURITY.md.
 
@@ -103,23 +105,23 @@ certificates, copy crl.pem to its *--client-crl-file* after each revocation.
 
 # MEMBERS OVER SSH
 
-*--ssh-url* sends this member's outgoing connections to other members through SSH. The other members need
-their own route to this member's peer URL, such as *--ssh-url* or *moat tunnel -R*. A discovery service is
-contacted directly.
+*--ssh-url* sends this member's outgoing connections to other members through SSH. The other members need their own
+route to this member's peer URL, such as *--ssh-url* or *moat tunnel -R*. Connections to a discovery service do not go
+through SSH.
 
-With *--ssh-url 'user@%h'* on all members, the member logs in at each peer's own host, so only the SSH port
-must be open between the hosts. *moat-ctl*(1) describes the URL. In a systemd unit file, write *%%h*.
+With *--ssh-url 'user@%h'* on all members, the member logs in at each peer's own host, so only the SSH port must be open
+between the hosts. *moat-ctl*(1) describes the URL. In a systemd unit file, write *%%h* instead of *%h*.
 
 - Connections from peers arrive through this machine's SSH server, so the member does not see the peers' addresses; see
   "Peers" in SECURITY.md. *--peer-identity* applies to all connections.
-- moat.service cannot read home directories. Keep the key and known\_hosts in /etc.
-- Give the server a key file without a passphrase, with *--ssh-id* or with *IdentityFile* and
-  *IdentitiesOnly yes*. Otherwise the server asks ssh-agent, if there is one, and pauses until the agent answers.
+- moat.service cannot read home directories. Keep the SSH key and the known\_hosts file in /etc.
+- Give the server a key file without a passphrase, with *--ssh-id* or with *IdentityFile* and *IdentitiesOnly yes*.
+  Without a usable key file, the server asks ssh-agent, if there is one, and pauses until the agent answers.
 - The server limits *ServerAliveInterval* and *ServerAliveCountMax* to 3 each, so it notices a dead connection within 12
-  s. If the URL has *%h*, both limits are 2, and the server notices a dead connection within 6 s. With *%h*, the default
-  *ConnectTimeout* for an IP address is 5 s.
-- A failed login is logged as *ssh.notice*, at most once a minute for each host and cause. Corrected keys,
-  known\_hosts and ssh\_config take effect without a restart.
+  s. If *--ssh-url* contains *%h*, both *ServerAlive* settings are limited to 2, and the server notices a dead
+  connection within 6 s. With *%h* in *--ssh-url*, the default *ConnectTimeout* for an IP address is 5 s.
+- A failed login is logged as *ssh.notice*, at most once a minute for each host and cause. If you correct an SSH key,
+  known\_hosts or ssh\_config, the change takes effect without a restart.
 
 # SIGNALS
 
@@ -132,17 +134,17 @@ The server logs *ready to serve client requests* when it has caught up.
 
 # HTTP
 
-Client URLs serve all paths below. Metrics URLs serve only */health*, */livez*, */readyz* and */metrics*.
-Peer URLs serve */members* and */version*.
+The client URLs serve all HTTP paths in this section. Metrics URLs serve only */health*, */livez*, */readyz* and
+*/metrics*. Peer URLs serve */members* and */version*.
 
 */health*
 	Returns 200 if a linearizable read succeeds within 5 seconds and no alarm is active, and otherwise 503.
-	*?serializable=true* skips the linearizable read, and *?exclude=NOSPACE* ignores that alarm.
+	*/health?serializable=true* skips the linearizable read, and */health?exclude=NOSPACE* ignores the NOSPACE alarm.
 
 */livez*, */readyz*
-	Return 200 if all checks pass, and otherwise 503. *?verbose* lists the checks, and *?exclude=NAME* skips one.
-	*/readyz/*_NAME_ and */livez/serializable\_read* run a single check. */readyz* and */health* fail while the member
-	has stopped applying writes because its disk is too slow to keep up.
+	Return 200 if all checks pass, and otherwise 503. For */livez* and */readyz*, *?verbose* lists the checks, and
+	*?exclude=NAME* skips one. */readyz/*_NAME_ and */livez/serializable\_read* run a single check. */readyz* and
+	*/health* fail while the member has stopped applying writes because its disk is too slow to keep up.
 
 */metrics*
 	Prometheus metrics, under etcd's names or with the prefix moat\_.

@@ -50,8 +50,8 @@ A link named *etcdutl*, *etcd-ca*, *cfssl* or *cfssljson* runs the command of th
 	Leave a cluster: *moat-leave*(1).
 
 *bootstrap* *--members-file* _FILE_ [*--cacert* _FILE_ *--cert* _FILE_ *--key* _FILE_]
-	Create a cluster of the servers that the members file lists, unless they already have one. If the servers use TLS
-	for their peers, give a peer certificate.
+	Create a cluster of the servers that the members file lists, unless those servers already form a cluster. If the
+	servers' peer URLs use TLS, give *bootstrap* a peer certificate with *--cert*.
 
 *pki*
 	Issue, renew and revoke certificates: *moat-pki*(1).
@@ -120,8 +120,9 @@ A link named *etcdutl*, *etcd-ca*, *cfssl* or *cfssljson* runs the command of th
 # ENVIRONMENT
 
 *MOAT\_ALLOW\_UNLOCKED*
-	If *1*, commands and servers continue without a lock when the file system cannot lock a file. Set it only if no other
-	process uses the same files. A server's database and WAL always need their locks. See docs/reference/operations.md.
+	If *1*, commands and servers continue without a lock when the file system cannot lock a file. Set
+	*MOAT\_ALLOW\_UNLOCKED* only if no other process uses the same files. A server always requires the file locks on its
+	database and write-ahead log (WAL). See docs/reference/operations.md.
 
 # EXIT STATUS
 
