@@ -27,10 +27,12 @@ def thread_count(pid):
 
 
 def disk_kib(top):
-    """The space of the files below a directory, some of which may vanish meanwhile."""
+    """The space of the files below a directory, some of which may vanish meanwhile.
+
+    A member's log does not count: a busy machine fills it with warnings, and its rotation bounds it."""
     blocks = 0
     for folder, _, names in os.walk(top):
-        for name in names:
+        for name in set(names) - {"moat.log"}:
             with contextlib.suppress(FileNotFoundError):
                 blocks += os.lstat(os.path.join(folder, name)).st_blocks
     return blocks // 2

@@ -18,7 +18,7 @@ TOLERANCES = {
     "threads": ("", 0),
     "database": ("KiB", 10240),  # two steps of 4 to 5 MiB, while a snapshot delays the reuse of pages
     "WAL": ("KiB", 5120),  # one segment of 4 MiB
-    "other files": ("KiB", 256),  # the log grows until it is rotated at 10 MB
+    "other files": ("KiB", 256),  # without the log, which is rotated only at 10 MB
     "backup": ("KiB", 4096),  # pruning and the samples are not in step
 }
 
