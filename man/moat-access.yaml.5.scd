@@ -7,8 +7,7 @@ moat-access.yaml - users, rights, limits and tests for moat access
 # DESCRIPTION
 
 An access file lists the users of one cluster, with their rights and limits. The file holds no passwords, so you can
-keep it in version control. Servers do not read the file. Instead, *moat-access*(1) tests the file, and creates etcd
-users and roles from it.
+keep it in version control. Servers do not read the file; *moat-access*(1) creates etcd users and roles from it.
 
 ```
 users:
@@ -24,14 +23,13 @@ tests:
 
 A user has only the rights that its entry lists. The file format has no roles, denials or conditions.
 
-A user that *moat-invite*(1) created has one additional right: it may read its own public certificate, which is in the
-key /\_moat/cert/_NAME_. Tests ignore that right.
+A user from *moat-invite*(1) may also read its own certificate in the key /\_moat/cert/_NAME_; tests ignore that right.
 
 # SECTIONS
 
 *users*
-	Maps each user's name to its entry (see USERS). *users* is the only required section. With client certificates, the
-	user's name is the certificate's common name.
+	Required. Maps each user's name to its entry (see USERS). With client certificates, the user's name is the
+	certificate's common name.
 
 *limits*
 	The default limits, and whether limits are enforced (see LIMITS).
@@ -43,15 +41,15 @@ key /\_moat/cert/_NAME_. Tests ignore that right.
 	If *true*, the changes of all callers, including root, go to the audit log.
 
 *hub*
-	The sections of the policy of moat's SSH server, the hub (*moat-hub*(8), POLICY): *grants*, *owners*, *publish*,
+	The rules for moat's SSH server (see POLICY in *moat-hub*(8)), in the sections *grants*, *owners*, *publish*,
 	*pool*, *reserve* and *limits*.
 
 *tests*
-	A list of assertions about the users' rights (see TESTS).
+	Assertions about the users' rights (see TESTS).
 
 # USERS
 
-A user's entry is a YAML mapping with the following fields. Write *{}* for a user without rights.
+Write *{}* for a user without rights.
 
 *read*
 	A list of patterns: the keys that the user may read and watch.
@@ -60,8 +58,7 @@ A user's entry is a YAML mapping with the following fields. Write *{}* for a use
 	A list of patterns: the keys that the user may read, watch, put and delete.
 
 *write-only*
-	A list of patterns: the keys that the user may put and delete, but not read. *write-only* corresponds to etcd's
-	permission type *write*.
+	A list of patterns: the keys that the user may put and delete, but not read. etcd calls this permission *write*.
 
 *may*
 	A list of administrative rights. *root* allows everything. For *snapshot*, *compact* and *inspect*, see
@@ -84,14 +81,14 @@ A pattern is one key, or a prefix followed by \*. Put patterns in single quotes.
 	Only this key.
 
 '/app/\*'
-	All keys that begin with /app/. '/app/\*' does not match the key /app.
+	All keys that begin with /app/, but not the key /app.
 
 '\*'
 	All keys.
 
 A \* anywhere but at the end of a pattern is an error. A pattern that looks like a regular expression or a list, such as
-'/app/.\*' or '/a, /b', causes a warning. In a test's question (see TESTS), a pattern such as '/app/.\*' is an error.
-The following exact forms have no wildcard, and can express any key:
+'/app/.\*' or '/a, /b', causes a warning. In a test, a pattern such as '/app/.\*' is an error. The following exact forms
+have no wildcard, and can express any key:
 
 {key: _KEY_}
 	Only this key.
@@ -103,8 +100,8 @@ The following exact forms have no wildcard, and can express any key:
 	The keys from the first up to, but not including, the second, in byte order. Without *to*, the range has no end.
 
 A value of *prefix*, *from* or *to* must not end with \*, unless the value is in double quotes. In a double-quoted
-value, a final \* is a literal character, and causes a warning. To write a final \* without a warning, use *hex* (see
-below).
+value, a final \* is a literal character, and causes a warning. To avoid the warning about a final \*, write the value
+with *hex*.
 
 A user name, or a value of *key*, *prefix*, *from* or *to*, may be written in double quotes with YAML's escapes, as in
 "a\\tb". For bytes that are not valid UTF-8, write {hex: '6162ff'}.
@@ -155,7 +152,7 @@ hub: {reserve: ['localhost:2379']}
 ```
 
 An SSH entry lets one key forward ports in one account of the SSH server. *moat access ssh* writes the SSH server's
-configuration and authorized\_keys files.
+files.
 
 *account*
 	The account that the user logs in to. Required. An account name consists of letters, digits and the characters \_ .
@@ -172,14 +169,15 @@ configuration and authorized\_keys files.
 
 *listen*
 	The addresses that the key may listen on, with *ssh -R*. The host of a *listen* address must be localhost. A key can
-	never listen on an address that *hub.reserve* lists. On the hub, a key can also connect to its own tunnels.
+	never listen on an address that *hub.reserve* lists. With *moat hub*, an SSH key can also connect to its own remote
+	forwards.
 
 *reach* and *listen* can each list up to 1,000 addresses for one key. An address has one of these forms:
 
 _HOST_:_PORT_, [_IPV6_]:_PORT_
 	The host, the port or both may be \*. localhost, 127.0.0.1 and ::1 are the same host. Hosts other than localhost are
-	compared by name, so a right to _db_ is not a right to the IP address of _db_. Only the hub supports a \* inside a
-	host, as in 10.0.0.\*. Unusual ways to write the loopback address, such as 0.0.0.0 and 127.1, are errors.
+	compared by name, so a right to _db_ is not a right to the IP address of _db_. Only *moat hub* supports a \* inside
+	a host, as in 10.0.0.\*. Unusual ways to write the loopback address, such as 0.0.0.0 and 127.1, are errors.
 
 _PORT_
 	The same as localhost:_PORT_.
@@ -188,21 +186,19 @@ _PORT_
 	Every TCP address. In a *cannot* or *only* test, the address \* also covers Unix sockets.
 
 unix:_PATH_
-	A Unix socket, only on the hub. A \* in the path does not match a slash.
+	A Unix socket, only with *moat hub*. A \* in the path does not match a slash.
 
 _ACCOUNT_/_ADDRESS_
-	The address on which a remote forward of _ACCOUNT_ listens (a tunnel endpoint). The form _ACCOUNT_/_ADDRESS_ works
-	only for *reach*, and only on *moat hub*.
+	The address on which a remote forward of _ACCOUNT_ listens. The form _ACCOUNT_/_ADDRESS_ works only for *reach*, and
+	only on *moat hub*.
 
-To evaluate a test about SSH, moat applies the hub's own authorization code to the files that *moat access ssh* would
-write. The test covers every address that a wildcard matches. If *hub.owners* lets a tunnel be shared with a key, tests
-assume that the tunnel is shared with that key. If a test and a rule have different wildcards inside a host or path,
-moat may refuse the test instead of guessing its result.
+A test about SSH checks what *moat hub* would allow, for every address that a wildcard matches. If *hub.owners* allows a
+remote forward to be shared with an SSH key, tests assume that the key can reach that forward. If a test and a rule have
+different wildcards inside a host or path, moat may refuse the test instead of guessing its result.
 
 # TESTS
 
-moat evaluates each test for every possible key, not only for samples. A _QUESTION_ names a right, such as 'write
-/app/\*'.
+moat evaluates each test for every possible key. A _QUESTION_ names a right, such as 'write /app/\*'.
 
 {user: _USER_, can: _QUESTION_}
 	Passes if the user has the right for every key that the question matches.
@@ -214,27 +210,26 @@ moat evaluates each test for every possible key, not only for samples. A _QUESTI
 	Passes if no other user has the right for any key that the question matches. An *only* test must also list the users
 	with *may: [root]*. A client whose certificate names no existing user has none of the tested rights. An *only* test
 	passes even if the listed users lack the right. An *only* test ignores users that are not in the access file, even
-	those, such as moat-ca, that *apply* always keeps (*moat-access*(1)).
+	the CA's user moat-ca.
 
 {fits: _SIZE_, retention: _TIME_}
-	Passes if the users cannot fill the quota _SIZE_ (the server's *--quota-backend-bytes*) if the history is compacted
+	Passes if the users' limits keep the database below _SIZE_ (*--quota-backend-bytes*), with the history compacted
 	after _TIME_ (*--auto-compaction-retention*). For each user that can write, a *fits* test counts the user's *bytes*
 	limit, plus the *write-bytes* limit multiplied by the retention time. A *fits* test fails if a user that can write
 	lacks an enforced *bytes* or *write-bytes* limit. Without *retention*, a *fits* test fails, because the history
 	would never be compacted. A *fits* test counts a user with *may: [root]* only if that user's entry sets limits.
 
-	Every user can grant leases, even without a permission. For each lease that a user's *leases* limit allows, a *fits*
+	A *fits* test also counts leases, because every user can grant them. For each lease that a user may hold, a *fits*
 	test counts 80 bytes plus the length of the user's name. If a user has no *leases* limit, a *fits* test counts the
 	cluster's maximum of one million leases. A *fits* test fails if a user that cannot write has neither an enforced
 	*leases* nor an enforced *write-bytes* limit.
 
-	Release 0.4.0 did not count leases, so a *fits* test that passed with that release may now fail. *apply* then
-	changes nothing. If a *fits* test fails because of leases, add *leases:* _N_ under *limits.default*. Choose a
-	*leases* limit above the number of leases that *moat ctl limits* shows for any user. To apply the file without a
-	*leases* limit, remove the *fits* test.
+	A *fits* test that passed with moat 0.4.0, which did not count leases, may now fail and block *apply*. If a *fits*
+	test fails because of leases, add *leases:* _N_ under *limits.default*. Choose a *leases* limit above the number of
+	leases that *moat ctl limits* shows for any user. If you want no *leases* limit, remove the *fits* test.
 
-	A *fits* test ignores the database's overhead, and assumes that a user writes through one member at a time. In a
-	*fits* test, choose a _SIZE_ below the server's real quota.
+	Choose a _SIZE_ below the server's real quota, because a *fits* test ignores the database's overhead, and assumes
+	that a user writes through one member at a time.
 
 *user*, *can* and *cannot* also accept lists. A _QUESTION_ is one of:
 
@@ -243,11 +238,11 @@ moat evaluates each test for every possible key, not only for samples. A _QUESTI
 - 'reach _ADDRESS_' or 'listen _ADDRESS_' (see SSH)
 - {read: _PATTERN_} or {write: _PATTERN_}, which also accept forms such as {prefix: _KEY_} (see PATTERNS)
 
-A key or prefix with a space or a star goes in double quotes, as in 'read "my dir/"\*'. You can paste the example key
-from a failed test's message into a question.
+A key or prefix with a space or a star goes in double quotes, as in 'read "my dir/"\*'. You can paste a key from a
+failed test's message into a test.
 
-A snapshot contains every key. A user with *may: [snapshot]* therefore fails *cannot* and *only* tests about reading.
-However, *may: [snapshot]* does not satisfy a *can* test about reading; only a *read* or *write* list does.
+A user with *may: [snapshot]* fails *cannot* and *only* tests about reading, because a snapshot contains every key. To
+pass a *can* test about reading, a user with *may: [snapshot]* still needs a *read* or *write* list.
 
 # YAML
 

@@ -14,8 +14,7 @@ moat-audit - show, verify and compare a server's audit log of changes
 
 With *--audit-log* _FILE_ (*moat-server*(8)), each member appends a line to _FILE_ for each audited change that the
 member applies. Each line of the audit log has the time, Raft index, revision, user, operation, key and size of the
-value. A line never contains a value, a password or a token. *moat audit* reads the audit log files, and needs no
-running server.
+value. A line never contains a value, a password or a token. *moat audit* needs no running server.
 
 The default _FILE_ is $ETCD\_AUDIT\_LOG, or else /var/log/moat/audit.log; *-* is standard input. If you name one log,
 the command also reads that log's rotated files in the same directory, such as audit.log.1 and audit.log-20260105.gz. If
@@ -27,8 +26,8 @@ Each command accepts *-w json*. For the SSH hub's audit log, see *moat-hub*(8).
 # WHAT IS LOGGED
 
 To audit one user, set *audit: true* for that user in the access file (*moat-access.yaml*(5)). To audit everybody,
-including root and callers without a user, set *audit: true* at the top level of the access file. The server logs
-*audit.nobody_audited* at startup if nobody is audited.
+including root and callers without a user, set *audit: true* at the top level of the access file. If nobody is audited,
+the server logs *audit.nobody_audited* at startup.
 
 For audited users
 	Puts, deletes, the executed operations of transactions, locks and elections, lease grants and revocations,
@@ -44,8 +43,8 @@ Always
 	the list of audited users.
 
 Reads, logins, lease renewals, failed requests and requests that change nothing are not logged. While authentication is
-disabled, changes have no user. A line's time is the time on the member's clock when the member wrote the line. If a
-member applies a change late, for example after downtime, the logged time is later than the time of the request.
+disabled, changes have no user. A line's time comes from the member's clock. If a member applies a change late, for
+example after downtime, the logged time is later than the time of the request.
 
 # COMMANDS
 
@@ -53,8 +52,8 @@ member applies a change late, for example after downtime, the logged time is lat
 	Print one line for each change: the time, the user (*-* if there is none), the operation, and then the key and other
 	fields. Text with spaces, control characters or invalid UTF-8 is quoted, with escapes such as *\\n* and *\\xff*.
 	With *-w json*, print one JSON object on each line; a field that is not plain text is in base64, under a name such
-	as *key_base64*. The command reports lines that fail verification on standard error. On standard error, *show* also
-	reports any gaps in the log that may hide changes that you have selected (see GAPS).
+	as *key_base64*. On standard error, *show* reports lines that fail verification, and gaps in the log that may hide
+	changes that you have selected (see GAPS).
 
 	*--key* _PATTERN_ selects a key, or a prefix if _PATTERN_ ends with *\**. *--key* also selects range deletes that
 	covered the key, whether or not the key existed. *--user* _NAME_ selects the changes of one user, and *--user -*
@@ -62,8 +61,7 @@ member applies a change late, for example after downtime, the logged time is lat
 	key, a *\** is an ordinary character, not a wildcard.
 
 	*--since* _TIME_ and *--until* _TIME_ accept a time in UTC, such as 2026-01-05T09:30, or a duration before now, such
-	as 2h. A time of day, such as 09:30, is in UTC and within the last 24 hours; the command prints how it has
-	interpreted the time.
+	as 2h. A time of day, such as 09:30, is in UTC and within the last 24 hours.
 
 	With *--follow*, the command keeps running and prints each new change, even after the log is rotated.
 
@@ -74,27 +72,26 @@ member applies a change late, for example after downtime, the logged time is lat
 	shortened log, use *audit compare*.
 
 *audit compare*
-	Verify the logs of two or more members, and compare them change by change. A line that was changed, removed or
-	inserted on one member is a difference, even if the chain was recomputed. Times are not compared.
+	Verify the logs of two or more members, and compare them change by change. *compare* detects a line that was
+	changed, removed or inserted on one member, even if that member's hash chain was recomputed. Times are not compared.
 
 	If one log begins later than another, ends earlier or has a gap line, the command lists the changes that this log
-	lacks as *not compared*. If some changes were not compared, and no line differs, the exit status is 3. A log can
-	lack changes because of a lagging member, a snapshot, log rotation or tampering, and the files do not show which. If
-	the logs differ in lines from before a restore of the cluster, those lines also count as *not compared*.
+	lacks as *not compared*. A log can lack changes because of a lagging member, a snapshot, log rotation or tampering,
+	and the files do not show which. If the logs differ in lines from before a restore of the cluster, those lines also
+	count as *not compared*.
 
-	With *--since* _TIME_ and *--until* _TIME_, the command tolerates missing changes that are outside the given period.
-	If one log lacks a change, *compare* takes the time of that change from the other logs. While clients are writing,
-	use *compare --until 1m*, because some logs may not have the newest changes yet. Use *--since* to skip a gap whose
-	cause you know. *compare* reports lines that differ even if they are outside the period of *--since* and *--until*.
+	With *--since* _TIME_ and *--until* _TIME_, *compare* tolerates a missing change if its time in the other logs is
+	outside the given period. While clients are writing, use *compare --until 1m*, because some logs may not have the
+	newest changes yet. Use *--since* to skip a gap whose cause you know. *compare* reports lines that differ even if
+	they are outside the period of *--since* and *--until*.
 
 # GAPS
 
-A line with the operation *gap* says that the log may lack changes up to the line's index. A *gap* line gives one of
-these reasons:
+A line with the operation *gap* says that the log may lack changes up to the line's Raft index, for one of these
+reasons:
 
 *snapshot*
-	The member lagged and installed a snapshot. The changes that a member skipped by installing a snapshot are in the
-	other members' logs.
+	The member lagged and installed a snapshot. The other members' logs have the skipped changes.
 
 *not-enabled*
 	The member ran without *--audit-log*, or with another file.
@@ -110,15 +107,14 @@ these reasons:
 
 # ROTATION
 
-To rotate the log, rename the file. After you rename the audit log, the server creates a new file at the next change or
-at SIGHUP. The hash chain continues from the last line of the old file to the first line of the new file. With
-logrotate, use *nocreate* and *delaycompress*. *copytruncate* also works, but loses the lines that are written between
-the copy and the truncation; *verify* reports such a loss.
+To rotate the log, rename the file. The server creates a new file at the next change or at SIGHUP. The hash chain
+continues across files. With logrotate, use *nocreate* and *delaycompress*. *copytruncate* also works, but loses the
+lines that are written between the copy and the truncation; *verify* reports such a loss.
 
 # FAILURES
 
-After a crash or power failure, no line is lost or duplicated. When a member starts after a crash, it rebuilds the
-missing audit lines from its write-ahead log (WAL).
+After a crash or power failure, no line is lost or duplicated, because the member rebuilds missing lines from its
+write-ahead log.
 
 If the audit log cannot be written, for example on a full disk, the member logs the cause and exits with status 1. The
 member does not start again until the audit log can be written, and then writes the missing lines. To keep a full data

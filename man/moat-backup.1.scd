@@ -20,60 +20,55 @@ moat-backup - back up a cluster continuously to S3 or a directory, and restore a
 
 *moat backup* works with moat and etcd. Backups are compressed with zstd, encrypted in the age format, and signed.
 
-The _writer_ is the process *moat backup run*. The writer connects to the cluster as an ordinary client, and uploads
-full snapshots (_bases_) and new revisions (_logs_). A _timeline_ is one unbroken history of bases and logs, and the
-_current_ timeline is the one that was written to last. A _gap_ is a range of revisions that cannot be restored,
-although they were not pruned. A _drill_ is a test restore (see DRILL).
+*moat backup run* (the _writer_) connects to the cluster as an ordinary client, and uploads full snapshots (_bases_) and
+new revisions (_logs_). A _timeline_ is one unbroken history in the backup; a new one begins, for example, after the
+cluster is restored. The _current_ timeline is the one that was written to last. A _gap_ is a range of revisions that
+cannot be restored, although they were not pruned. A _drill_ is a test restore.
 
 The backup's _age_ is the time since a linearizable read last confirmed that the backup had all of the cluster's data.
-The backup's age therefore grows while the cluster has no quorum, but does not grow while the cluster is only idle.
+The backup's age grows while the cluster has no quorum, but not while it is only idle.
 
 _URL_ is *s3://*_BUCKET_*/*_PREFIX_, *file:///*_DIR_ or _DIR_. Each cluster needs its own backup _URL_.
 
 # COMMON OPTIONS
 
 *--config* _FILE_
-	The file with the settings (*moat-backup.yaml*(5)). Options on the command line override the settings in the file.
-	The default settings file is $MOAT\_BACKUP\_CONFIG, then _./backup.yaml_, then _/etc/moat/backup.yaml_. If a setting
-	in _./backup.yaml_ names a command or another file, moat reads _./backup.yaml_ by default only if you or root own
-	it.
+	The file with the settings (*moat-backup.yaml*(5)). The default settings file is $MOAT\_BACKUP\_CONFIG, then
+	_./backup.yaml_, then _/etc/moat/backup.yaml_. If a setting in _./backup.yaml_ names a command or another file, moat
+	reads _./backup.yaml_ by default only if you or root own it.
 
 *--key* _FILE_
-	The file with the restore key, which decrypts and verifies the backup; *-* is standard input. *log*, *restore* and
-	*drill* need this key. Every command accepts the backup's _URL_ as its argument, and a comment in the key file gives
-	that URL. If you have the restore key, the URL and the bucket's credentials, all commands except *run* work without
-	_backup.yaml_.
+	The file with the restore key, which decrypts and verifies the backup; *-* is standard input. Every command accepts
+	the backup's _URL_ as its argument, and a comment in the key file gives that URL. If you have the restore key, the
+	URL and the bucket's credentials, all commands except *run* work without _backup.yaml_.
 
 	In the key file, only the line that begins with *AGE-SECRET-KEY-1* is required. The restore key may be split across
 	lines, quoted, divided into groups of characters, or in lower case. If one character of the restore key is mistyped,
-	the error gives that character's position.
+	the error gives its position.
 
 *--scratch-dir* _DIR_
 	Where *log*, *restore* and *drill* keep decrypted data, in unnamed temporary files. *--scratch-dir* defaults to the
 	output's directory, then *TMPDIR*, then _/var/tmp_. A restore needs space in the scratch directory for one full
-	snapshot and the changes after it. A drill (test restore) also needs scratch space for twice the size of the
-	database.
+	snapshot and the changes after it. *backup drill* also needs scratch space for twice the size of the database.
 
 *--accept-gaps-before* _TIME_, *--accept-compaction-gaps*
-	*--accept-gaps-before* tolerates the gaps (unrestorable revisions) and the data loss from before _TIME_, which must
-	be a date and time in the past. *--accept-compaction-gaps* tolerates revisions that are missing because the cluster
-	compacted them before they were backed up. Accepted gaps are still listed, but do not make a check fail.
+	*--accept-gaps-before* tolerates missing revisions and data loss from before _TIME_, which must be a date and time
+	in the past. *--accept-compaction-gaps* tolerates revisions that are missing because the cluster compacted them
+	before they were backed up. Missing revisions that you have accepted are still listed, but do not make a check fail.
 
 *-w json*
 	Print JSON (except for *run*).
 
 _TIME_ is a date and time (2026-01-05T09:30 or '2026-01-05 09:30'), a time within the last 24 hours (14:00), or a
 duration before now (90m). A time is in UTC, unless you append a zone such as +01:00. Each command prints how it has
-interpreted _TIME_, and *restore* also prints that time in the local zone. If *--since* or *--time* is in the future,
-the command exits with status 2.
+interpreted _TIME_. If *--since* or *--time* is in the future, the exit status is 2.
 
 *run*, *drill* and *restore --to-cluster* accept the connection options of *moat-ctl*(1). docs/reference/connecting.md
-says which connection settings take precedence. The commands that connect to the cluster also accept the following
-options:
+says which connection settings take precedence. *run*, *drill* and *restore --to-cluster* also accept:
 
 *--cert-key* _FILE_
-	The private key for *--cert*. If you give *--cert*, you can also name the certificate's PEM key with *--key*, as in
-	etcdctl. If one *--key* names the certificate's key, give a second *--key* for the restore key.
+	The private key for *--cert*. As in etcdctl, *--key* can also name the PEM key for *--cert*; the restore key then
+	needs a second *--key*.
 
 *--password-file* _FILE_
 	Read the password from the first line of _FILE_.
@@ -81,8 +76,8 @@ options:
 # INIT
 
 *backup init* checks that it can put, list, read and delete objects at _URL_, and creates the backup. The command writes
-_backup.yaml_ and _restore.key_ with mode 0600. _backup.yaml_ and _restore.key_ go to the current directory, or to the
-directory of the *--config* file. *backup init* never overwrites a file or a backup.
+_backup.yaml_ and _restore.key_, with mode 0600, to the current directory or to the directory of the *--config* file.
+*backup init* never overwrites a file or a backup.
 
 *No restore is possible without* _restore.key_. Keep a copy of _restore.key_ away from the cluster and the bucket.
 *backup run* does not need _restore.key_.
@@ -95,34 +90,33 @@ needs. *init* fails if an endpoint's address is malformed, or if a certificate i
 
 *--key* _FILE_
 	Use an existing restore key, which may come from *age-keygen*(1). If _URL_ already holds a backup for the key in
-	*--key*, *init* recreates _backup.yaml_. *init* also recreates a missing _marker_, which is the object _moat-backup_
-	that identifies the backup.
+	*--key*, *init* recreates _backup.yaml_. *init* also recreates the object _moat-backup_, which identifies the
+	backup, if it is missing.
 
 *--recipient* _KEY_
-	Also encrypt for this age public key (*age1*...). You can give *--recipient* up to 15 times. A recipient's secret
-	key decrypts the backup's objects with *age*(1). If you have _backup.yaml_, a recipient's secret key also works as
-	the *--key* of *log* and *restore*.
+	Also encrypt for this age public key (*age1*...). You can give *--recipient* up to 15 times. The secret key of a
+	*--recipient* decrypts the backup with *age*(1) and, if you have _backup.yaml_, works as the *--key* of *log* and
+	*restore*.
 
 *--plaintext*
 	Sign, but do not encrypt: whoever can read the bucket can read all data. This choice is permanent.
 
 # RUN
 
-*backup run* is the writer. The writer's user must be allowed to read all keys and take snapshots, which on etcd
-requires the role root. The writer logs to standard error, and notifies systemd when it is ready. The writer prefers to
-read from a follower, and skips learners. The writer changes to another endpoint if a member does not respond for 2
-seconds, or if a snapshot fails.
+The user of *backup run* must be allowed to read all keys and take snapshots, which on etcd requires the role root.
+*backup run* logs to standard error, notifies systemd when it is ready, prefers to read from a follower, and skips
+learners. *backup run* changes to another endpoint if a member does not respond for 2 seconds, or if a snapshot fails.
 
 *--every* _DURATION_
-	Upload the new revisions (a log) this often (default 10s), even while uploading a full snapshot. If the cluster is
+	Upload the new revisions this often (default 10s), even while uploading a full snapshot. If the cluster is
 	destroyed, you lose at most the writes of one *--every* interval plus the duration of one upload.
 
 *--base-every* _DURATION_
-	Upload a full snapshot (a base) this often (default 24h).
+	Upload a full snapshot this often (default 24h).
 
 *--keep* _DURATION_, *--no-prune*
-	At least once an hour, the writer deletes the objects that are not needed to restore the last _DURATION_ (default
-	14d); see PRUNE. With *--no-prune*, the writer deletes nothing, and needs no permission to delete.
+	At least once an hour, *backup run* deletes the objects that are not needed to restore the last _DURATION_ (default
+	14d); see PRUNE. With *--no-prune*, *backup run* deletes nothing.
 
 *--once*
 	Exit as soon as the backup has all data that the cluster had when the command started. With *--once*, if a failure
@@ -132,72 +126,71 @@ seconds, or if a snapshot fails.
 	Serve */metrics* and */health* at these *http://* or *unix://* URLs, without authentication.
 
 *--log-level* _LEVEL_, *--log-format* _FORMAT_
-	As in *moat-server*(8). At the level *debug*, the writer reports each upload of new revisions or of a mark (see
-	below).
+	As in *moat-server*(8). At the level *debug*, *backup run* logs each upload of new revisions or of a mark, which
+	confirms that an idle cluster's backup is complete.
 
-While the cluster is idle, the writer uploads small objects (_marks_) that record that the backup is still complete. If
-the cluster runs moat, the writer also uploads _metadata_: users, roles, leases, limits and the v2 store. The writer
-uploads the metadata within a minute after it changes, and within a minute after each full snapshot. If the cluster runs
-etcd, only the full snapshots contain metadata such as users and roles.
+If the cluster runs moat, *backup run* also uploads _metadata_: users, roles, leases, limits and the v2 store. The
+metadata is uploaded within a minute after it changes, and after each full snapshot. If the cluster runs etcd, only the
+full snapshots contain metadata such as users and roles.
 
-On SIGTERM or SIGINT, the writer keeps uploading for up to 10 seconds, or until a second signal. The writer exits with
-status 1 if it could not upload all revisions that it had received.
+On SIGTERM or SIGINT, *backup run* keeps uploading for up to 10 seconds, or until a second signal. *backup run* exits
+with status 1 if it could not upload all revisions that it had received.
 
 ## Failures
 
-If settings, keys, credentials or permissions are wrong at startup, the writer exits with status 2. After other
-failures, such as network errors, the writer logs *backup.failed* and keeps retrying. When a retry succeeds, the writer
-logs *backup.recovered*.
+If settings, keys, credentials or permissions are wrong at startup, *backup run* exits with status 2. After other
+failures, such as network errors, *backup run* logs *backup.failed*, retries until it succeeds, and then logs
+*backup.recovered*.
 
-If the writer's user may not take snapshots, but the backup already has a full snapshot, the writer retries instead of
-exiting. With etcd, the writer notices that its user may not take snapshots only when the next full snapshot is due.
+If its user may not take snapshots, but the backup already has a full snapshot, *backup run* retries instead of exiting.
+With etcd, *backup run* notices that its user may not take snapshots only when the next full snapshot is due.
 
-While the bucket is slow or unavailable, the writer buffers up to 8 MiB of compressed revisions. When the buffer is
-full, the writer stops reading from the cluster, and catches up later.
+While the bucket is slow or unavailable, *backup run* buffers up to 8 MiB of compressed revisions. When the buffer is
+full, *backup run* stops reading from the cluster, and catches up later.
 
-In the following cases, the writer uploads a new full snapshot, and begins a new timeline (unbroken history). When a new
-timeline begins, the old timeline stays restorable.
+In the following cases, *backup run* begins a new history (timeline) with a full snapshot, and the old history stays
+restorable:
 
-- The cluster was restored or replaced (*backup.timeline\_ended*). To detect a restored or replaced cluster, the writer
-  compares the cluster's ID, Raft term, revision and last changes with the backup each time that it connects.
-- The cluster compacted revisions that the writer had not read (*backup.gap*). To prevent gaps, make the cluster keep
-  its history for longer than the longest outage of the writer or bucket.
+- The cluster was restored or replaced, as its ID, Raft term, revision or last changes show when *backup run* connects
+  (*backup.timeline\_ended*).
+- The cluster compacted revisions that *backup run* had not read (*backup.gap*). To prevent gaps, make the cluster keep
+  its history for longer than the longest outage of *backup run* or the bucket.
 - One revision compresses to over 16 MiB, as when millions of keys are deleted.
-- The writer's clock was set back by over a minute (*backup.timeline\_ended*). After the clock was set back, the times
-  of two timelines can overlap, so give *--timeline* when you restore with *--time*.
+- The clock of the machine with *backup run* was set back by over a minute (*backup.timeline\_ended*). After the clock
+  was set back, one time can occur in both the old and the new history, so give *--timeline* when you restore with
+  *--time*.
 
-The writer lists the bucket at least every 10 minutes. If the newest revision is no longer restorable, the writer
-uploads a new full snapshot. If the last copy of the metadata is missing or damaged, the writer uploads the metadata
-again. The writer logs *backup.objects\_lost* when it replaces lost revisions or metadata. If the object _moat-backup_,
-which identifies the backup, is missing, the writer recreates it and logs *backup.marker\_lost*. The writer does not
-notice if older objects were altered, but *backup drill* does.
+*backup run* checks the bucket's list of objects at least every 10 minutes. If the newest revision is no longer
+restorable, or the last copy of the metadata is missing or damaged, *backup run* uploads a replacement and logs
+*backup.objects\_lost*. If the object _moat-backup_, which identifies the backup, is missing, *backup run* recreates it
+and logs *backup.marker\_lost*. *backup run* does not notice if older objects were altered, but *backup drill* does.
 
-If two writers use the same URL, the backup stays valid, and the writers log *backup.other\_writer*. If two writers back
-up different clusters to one URL at the same time, *restore* needs *--timeline* until that period is pruned. If writers
-of different clusters take turns at one URL with *--once*, each run begins a new timeline.
+If two *backup run* processes use the same URL, the backup stays valid, and both log *backup.other\_writer*. If two
+clusters are backed up to one URL at the same time, *restore* needs *--timeline* until that period is pruned. If two
+clusters take turns at one URL with *--once*, each run begins a new history with a full snapshot.
 
 ## Metrics
 
-*/health* returns 200 if the writer is healthy. */health* returns 503 with the reason if the writer cannot read from the
-cluster, cannot upload, or has no full snapshot yet. */health* also returns 503 if the backup's age exceeds twice
-*--every* plus 10 seconds.
+*/health* returns 503 instead of 200, with the reason, if *backup run* cannot read from the cluster, cannot upload, or
+has no full snapshot yet. */health* also returns 503 if the backup's age exceeds twice *--every* plus 10 seconds.
 
 *moat\_backup\_age\_seconds*
 	The backup's age.
 
 *moat\_backup\_revision*, *moat\_backup\_oldest\_revision*, *moat\_backup\_cluster\_revision*
-	The current timeline's newest and oldest restorable revisions, and the cluster's revision.
+	The newest and oldest restorable revisions of the backup's current history, and the cluster's revision.
 
 *moat\_backup\_gaps*, *moat\_backup\_other\_writers*
-	*moat\_backup\_gaps* counts the gaps that you have not accepted. *moat\_backup\_other\_writers* is 1 if another
-	writer has uploaded in the last few minutes.
+	*moat\_backup\_gaps* counts the unrestorable ranges of revisions that you have not accepted.
+	*moat\_backup\_other\_writers* is 1 if another *backup run* has uploaded in the last few minutes.
 
 *moat\_backup\_last\_base\_timestamp\_seconds*, *moat\_backup\_last\_drill\_timestamp\_seconds*, *moat\_backup\_last\_drill\_success*
-	The two timestamps are the times of the newest full snapshot and of the last drill, or 0 if there is none.
-	*moat\_backup\_last\_drill\_success* is 1 if the last drill passed.
+	The times of the newest full snapshot and of the last *backup drill*, or 0 if there is none.
+	*moat\_backup\_last\_drill\_success* is 1 if the last *backup drill* passed.
 
 *moat\_backup\_untested\_timeline\_timestamp\_seconds*
-	The time at which the current timeline began, if the last drill tested only an earlier timeline. Otherwise 0.
+	The time at which the backup began a new history, if the last *backup drill* tested only an earlier history.
+	Otherwise 0.
 
 *moat\_backup\_lost\_revision*
 	If *status* reports *data-lost*, the last revision before the loss. Otherwise 0.
@@ -206,61 +199,60 @@ cluster, cannot upload, or has no full snapshot yet. */health* also returns 503 
 	The values of *--every* and *--base-every*.
 
 *moat\_backup\_objects*, *moat\_backup\_size\_bytes*
-	The number of objects and their total size, when the writer last listed the bucket.
+	The number of objects and their total size, when *backup run* last listed the bucket.
 
 *moat\_backup\_errors\_total*, *moat\_backup\_timelines\_total*, *moat\_backup\_uploaded\_bytes\_total*
-	Failed attempts, new timelines and uploaded bytes since the writer started.
+	Failed attempts, new timelines and uploaded bytes since *backup run* started.
 
 # STATUS
 
-*backup status* shows the revisions of the newest restorable timeline, the age, gaps and last drill, and then any other
-restorable timelines. The command does not contact the cluster, and needs either _backup.yaml_ or the restore key. The
-command prints a note if the last drill tested an earlier timeline, or if the cluster ID has changed. Notes about an
-earlier timeline or a changed cluster ID are expected after a restore, and do not change the exit status.
+*backup status* shows the restorable revisions of each history (timeline), and the backup's age, missing revisions and
+last test restore. The command does not contact the cluster, and needs either _backup.yaml_ or the restore key. After a
+restore of the cluster, *status* may note that the cluster ID has changed, or that the last *backup drill* tested an
+earlier history. Such notes do not change the exit status.
 
-*status* verifies the newest 1000 objects, up to 64 MiB. For every full snapshot, *status* also verifies the list of its
-parts (the _manifest_) and the parts' sizes. *status* notices if an older log of revisions is missing, but notices an
-altered one only with *--verify*. The following findings give exit status 1:
+*status* verifies the newest 1000 objects, up to 64 MiB. *status* also verifies each full snapshot's list of parts (its
+_manifest_) and the parts' sizes. *status* notices that an older object with revisions is missing, but needs *--verify*
+to notice that one was altered. The following findings give exit status 1:
 
 *no-base*
-	The backup or its current timeline has no usable full snapshot.
+	The backup has no usable full snapshot, or none since it last began a new history (for example after a restore).
 
 *data-lost*
-	The cluster's history was replaced, but not by restoring a snapshot. To clear *data-lost*, either restore the
-	cluster, or accept the loss with *--accept-gaps-before*. While *data-lost* is reported, *restore* needs
-	*--timeline*, drills fail, and *prune* keeps the last revision of the lost history.
+	The cluster no longer has the history that was backed up, and the cause was not a restore from a snapshot. To clear
+	*data-lost*, either restore the cluster, or accept the loss with *--accept-gaps-before*. While *data-lost* is
+	reported, *restore* needs *--timeline*, drills fail, and *prune* keeps the last revision of the lost history.
 
 *stale*
 	The backup's age exceeds *--max-age*.
 
 *clock*
-	The newest timestamp in the backup, or the time of the last drill, is over 5 minutes in the future.
+	The newest timestamp in the backup, or the time of the last *backup drill*, is over 5 minutes in the future.
 
 *gap*
-	Some revisions cannot be restored, although they were not pruned. A gap appears if an object is missing or damaged,
-	or if the cluster compacted revisions before the writer read them. A gap is reported until the revisions before the
-	gap are pruned. If something other than *prune* has deleted the oldest full snapshot, more revisions may be lost
-	than the gap shows. The loss of the oldest full snapshot is reported until *prune* would have deleted that snapshot
+	Some revisions cannot be restored, because an object is missing or damaged, or because the cluster compacted
+	revisions before *backup run* read them. *status* reports missing revisions until the revisions before them are
+	pruned. If something other than *prune* has deleted the oldest full snapshot, more revisions may be lost than
+	*status* shows. The loss of the oldest full snapshot is reported until *prune* would have deleted that snapshot
 	anyway.
 
 *damaged*
 	An object is unreadable, truncated, altered or forged. A damaged object is reported even if other objects contain
-	the same revisions. A deleted metadata object also counts as damaged, if a restore needs the deleted object and an
-	intact object refers to it.
+	the same revisions. A deleted copy of the metadata (users, roles, leases) also counts as damaged, if a restore needs
+	it and an intact object refers to it.
 
 *drill-failed*
 	The last drill failed.
 
 *two-clusters*
-	Writers of two clusters have used this URL within *--max-age*, or within the last 5 minutes if *--max-age* is
-	shorter.
+	Two clusters were backed up to this URL within *--max-age*, or within the last 5 minutes if *--max-age* is shorter.
 
 *--max-age* _DURATION_
 	The highest acceptable age of the backup. *--max-age* defaults to the upload interval (*every*) plus 5 minutes, and
 	*--max-age 0* accepts any age. If a timer starts *run --once*, set *--max-age* higher than the timer's interval.
 
 *--wait* _DURATION_
-	Wait up to this long for the writer to upload the first full snapshot.
+	Wait up to this long for the first full snapshot.
 
 *--verify*
 	Read and verify all objects.
@@ -273,11 +265,11 @@ boolean *earlier\_timeline*. In JSON, an unknown age or time is null.
 # LOG
 
 *backup log* lists the uploaded puts and deletes, including those caused by leases, oldest first, without contacting the
-cluster. Each line has the time at which the change reached the writer, the revision, the operation and the key.
-Standard error shows the revision and time at which the backup or selected timeline ends.
+cluster. Each line has the time at which the change reached *backup run*, the revision, the operation and the key.
+Standard error shows the revision and time at which the backup, or the history that *--timeline* selects, ends.
 
-A timeline's first full snapshot can contain older changes that the cluster had not compacted. For a change that is
-known only from a snapshot, *log* shows "-" as the time, and *--since* and *--until* use the snapshot's time.
+If a change is known only from the uncompacted history in a full snapshot, *log* shows "-" as its time, and *--since*
+and *--until* use the snapshot's time.
 
 *--prefix* _PREFIX_
 	Show only keys with this prefix.
@@ -289,41 +281,42 @@ known only from a snapshot, *log* shows "-" as the time, and *--since* and *--un
 	Show values, not only their sizes.
 
 *--timeline* _ID_
-	Show only this timeline. By default, *log* shows every timeline, headed by its ID.
+	Show only this timeline. By default, *log* shows each of the backup's histories (timelines), headed by its ID.
 
 Values, and keys with blanks or unprintable bytes, are quoted, with escapes such as \\xff. In JSON, each change is a
 line with *timeline*, *revision*, *time*, *op*, *key*, *size*, *version*, *value* and *lease*, where applicable. In
 JSON, a key or value that is not UTF-8 is in *key_base64* or *value_base64*.
 
 *log* reports and skips revisions that are missing or damaged, or that are pruned while the command runs. Without
-*--timeline*, *log* also reports the gaps between timelines. The exit status is 1 if an object in the selected period is
-missing or damaged. Pruned revisions do not change the exit status.
+*--timeline*, *log* also reports the revisions that are missing between two histories of the backup. The exit status is
+1 if an object in the selected period is missing or damaged, but not if it was pruned.
 
 # RESTORE
 
-*backup restore* restores the newest revision by default, and needs no cluster. The command verifies each object, and
-reports any object that is damaged or unreadable. If other objects contain the same revisions as a damaged object, the
-restore uses those objects instead. If a needed revision is in no intact object, the restore fails, writes nothing, and
-prints the command that restores the last intact revision. Without *--revision*, the restore also fails if a damaged or
-forged object may hold a revision that is newer than the newest intact one.
+*backup restore* restores the newest revision by default, and needs no cluster. The command verifies each object,
+reports damaged or unreadable ones, and uses other objects with the same revisions if there are any. If a needed
+revision is in no intact object, the restore fails, writes nothing, and prints the command that restores the last intact
+revision. Without *--revision*, the restore also fails if a damaged or forged object may hold a revision that is newer
+than the newest intact one.
 
 *--revision* _N_
 	Restore revision _N_. You can also restore a revision from before the oldest full snapshot, if that snapshot's
 	uncompacted history has the revision.
 
 *--time* _TIME_
-	Restore the last revision that had reached the writer by _TIME_. *restore* warns if the writer was not receiving the
-	cluster's changes at the moment that *--time* names. *restore --time* fails if the log of revisions that covers the
-	requested time is missing. If this machine's clock is behind, use *--revision* instead of *--time*.
+	Restore the last revision that had reached *backup run* by _TIME_. *restore* warns if *backup run* was not receiving
+	the cluster's changes at the moment that *--time* names. *restore --time* fails if the object with the revisions of
+	the requested time is missing. If this machine's clock is behind, use *--revision*.
 
 *--timeline* _ID_
-	Restore from this timeline. By default, *restore* uses the most recently active timeline that has the requested
-	revision. Without *--timeline*, the command prints a note if an earlier timeline has a different cluster ID.
+	Restore from this timeline. If several of the backup's histories (timelines) have the requested revision, the
+	default is the one that was written to last. Without *--timeline*, the command prints a note if the backup also
+	holds an earlier history with a different cluster ID.
 
 *--out* _FILE_
-	Write a snapshot file for *etcdutl snapshot restore*. The snapshot file has mode 0600. Its history begins at the
-	last compaction before the base (full snapshot) that the restore has used. *--out* never replaces a non-empty file.
-	*-* is standard output.
+	Write a snapshot file with mode 0600 for *etcdutl snapshot restore*. The file's history goes back to the last
+	compaction before the full snapshot from which the restore started. *--out* never replaces a non-empty file. *-* is
+	standard output.
 
 *--compact*
 	Omit the history before the restored revision, for example so that the data fits in the server's quota.
@@ -333,24 +326,23 @@ forged object may hold a revision that is newer than the newest intact one.
 
 *--name*, *--initial-cluster*, *--initial-cluster-token*, *--initial-advertise-peer-urls*, *--wal-dir*
 	As for *etcdutl snapshot restore*; peer URLs default to those in *--initial-cluster*. If you restore each member
-	with a separate command, give every command the same *--timeline*, the same *--bump-revision*, and the same
-	*--revision* or *--time*. The restore of the first member prints the option values to use for the other members.
+	with a separate command, give every command the same *--timeline*, *--bump-revision*, and *--revision* or *--time*.
+	The first member's restore prints the option values for the other members.
 
 *--bump-revision* _N_, *--mark-compacted*
 	A data directory starts at the restored revision plus _N_, and all earlier revisions are marked compacted, so that
-	watchers notice the restore. The default _N_ is 1000000000. If necessary, the default *--bump-revision* is a
-	multiple of 1000000000, so that the new revision is higher than every revision in the backup. *--bump-revision 0*
-	keeps the revision and the history.
+	watchers notice the restore. *--bump-revision* defaults to 1000000000, or to a multiple of it if that is needed to
+	exceed every revision in the backup. *--bump-revision 0* keeps the revision and the history.
 
 *--older-metadata*
-	If the metadata for the revision is missing or damaged, use an older copy of the metadata instead of failing. With
-	*--older-metadata*, users that were deleted after the older copy was uploaded exist again.
+	If the metadata for the revision is missing or damaged, use an older copy of the metadata instead of failing.
+	*--older-metadata* brings back the users that were deleted after the older copy was uploaded.
 
 *restore* refuses to write into the directory of an encrypted backup.
 
 Keys are restored exactly, with their versions and leases. Metadata, such as users and roles, comes from the last copy
-that was uploaded before the restored revision, and the output names that copy. If a lease ended before the writer
-learned the lease's TTL, the restored lease gets a TTL of 60 seconds. Alarms are not restored.
+that was uploaded before the restored revision, and the output names that copy. If a lease ended before *backup run* had
+read its TTL, the restored lease gets a TTL of 60 seconds. Alarms are not restored.
 
 If someone has deleted _all_ objects after some point in time, *restore* cannot detect the deletion. To guard against
 deleted objects, check the times that *restore* prints, and enable bucket versioning.
@@ -361,7 +353,7 @@ deleted objects, check the times that *restore* prints, and enable bucket versio
 *--prefix* that were deleted (+) or overwritten (~) since *--revision* or *--time*. After you confirm, the command
 writes the old values with ordinary puts. *restore --to-cluster* deletes no key, and skips the keys below
 /\_moat/authority/. The command cannot know which changes were mistakes, so choose the narrowest prefix, and review the
-listed keys before you confirm.
+listed keys.
 
 If a key changes again after the command has listed it, the command skips that key (marked with !), writes the other
 keys, and exits with status 1. Each transaction writes up to 128 keys, so clients can see a partly restored prefix. If
@@ -380,17 +372,17 @@ Keys keep their leases. A key whose lease has ended is skipped, so that no lock 
 	Show old and current values, not only their sizes.
 
 *--grant-leases*
-	Grant ended leases again, with their old IDs and TTLs, and restore their keys. Leases from *--grant-leases* expire
-	again unless a client renews them.
+	Grant ended leases again, with their old IDs and TTLs, and restore their keys.
 
 The JSON array *changes* uses the same encoding as the JSON output of *log*. Each key's *state* is *pending*, *written*,
 *lease-ended*, *conflict* or *too-large*.
 
 # DRILL
 
-*backup drill* proves that the backup can be restored, and writes nothing to the cluster. A drill has four steps:
+*backup drill* proves that the backup can be restored, and writes nothing to the cluster. A drill (test restore) has
+four steps:
 
-. The drill restores the newest revision, and loads it into a database, as a server would.
+. The drill restores the newest revision into a database, as a server would.
 . The drill compares the restored data with the cluster's hash, which covers all uncompacted revisions. If the user may
   not request the hash (on etcd, only root may), the drill compares each key instead. The drill does not compare users,
   roles or lease TTLs.
@@ -399,15 +391,14 @@ The JSON array *changes* uses the same encoding as the JSON output of *log*. Eac
 
 The exit status is 1 if a step finds a fault, or if older revisions cannot be restored because an object is missing. The
 exit status is also 1 if the cluster has compacted the backup's newest revision, and no newer revision reaches the
-backup within *--every*. The exit status is 2 if the cluster is unreachable. However, if you have neither _backup.yaml_
-nor any endpoint setting, and the cluster is unreachable, the drill passes without the comparison.
+backup within *--every*. If the cluster is unreachable, the exit status is 2; but with neither _backup.yaml_ nor an
+endpoint setting, the drill passes without the comparison.
 
 If *prune* deletes objects during a drill, the drill starts again. If the cluster compacts the restored revision during
 the comparison, the drill compares only the keys that have not changed since that revision.
 
-*status* shows a drill's result at once. The writer's metrics and reports show a drill's result after the writer next
-lists the bucket. The writer reports a drill within three times *--every*, or 5 seconds per 1000 objects if that is
-longer, and always within 10 minutes.
+*status* shows a drill's result at once. The metrics and reports of *backup run* show a drill's result within three
+times *--every*, or 5 seconds per 1000 objects if that is longer, and always within 10 minutes.
 
 *--no-compare*
 	Do not contact the cluster.
@@ -421,25 +412,25 @@ The JSON object has *passed*, *message*, *timeline*, *revision*, *compared* (*ha
 # PRUNE
 
 *backup prune* keeps the newest intact full snapshot that is older than *--keep*, and everything after that snapshot.
-The last full snapshot is therefore never deleted. *prune* verifies the oldest snapshot to keep, and if it is damaged,
-also keeps the previous snapshot, prints a warning, and exits with status 1. *prune* deletes the objects and timelines
-from before the oldest snapshot that it keeps, old drill results except the last one, and abandoned uploads. *prune*
-ignores objects with unknown names, and timelines that are signed with another key.
+*prune* never deletes the last full snapshot. *prune* verifies the oldest snapshot to keep, and if it is damaged, also
+keeps the previous snapshot, prints a warning, and exits with status 1. *prune* deletes the objects from before the
+oldest snapshot that it keeps, abandoned uploads, and old results of *backup drill* except the last one. *prune* ignores
+objects with unknown names, and histories that are signed with another key.
 
 *prune* counts the period of *--keep* back from the current time, or from one day after the last upload if that is
-earlier. If *prune* runs on a separate machine whose clock is wrong, it therefore deletes at most one extra day of
-history. If the writer's clock jumps ahead by more than *--keep*, *prune* keeps only the last full snapshot from before
-the jump, and the later objects. *prune* takes an object's age from the time that is stored with the object, even if
-that time is wrong. If *prune* has run with a clock that was ahead, moat cannot detect a loss of the oldest full
+earlier. If *prune* runs on a separate machine whose clock is wrong, it deletes at most one extra day of history. If the
+clock of the machine with *backup run* jumps ahead by more than *--keep*, *prune* keeps only the last full snapshot from
+before the jump, and the later objects. *prune* takes an object's age from the time that is stored with the object, even
+if that time is wrong. If *prune* has run with a clock that was ahead, moat cannot detect a loss of the oldest full
 snapshots until the real time reaches the time that the clock showed.
 
-*prune* may be interrupted, and may run alongside the writer. If the writer must not have the right to delete, start the
-writer with *--no-prune*, and run *prune* elsewhere with other credentials. The credentials of *prune* must also allow
+*prune* may be interrupted, and may run alongside *backup run*. If *backup run* must not have the right to delete, start
+it with *--no-prune*, and run *prune* elsewhere with other credentials. The credentials of *prune* must also allow
 putting objects below _pruned/_, where *prune* records its progress.
 
 *--keep* _DURATION_
 	Keep this period restorable. *--keep* is required if there is no _backup.yaml_. *--keep 0* keeps only the newest
-	full snapshot and the objects after it.
+	full snapshot and later objects.
 
 *--dry-run*
 	Only list the objects to delete.
@@ -449,29 +440,26 @@ and *would\_delete* (the names, in a dry run).
 
 # FORGET
 
-The writer sends status reports to the cluster. Every moat member stores the last report of each of up to 16 backups, so
-that *moat-doctor*(1), the status page and alerts notice a writer that has stopped. Members identify a backup by its URL
-and by its object _moat-backup_ (the marker), so a copy of a backup at the same URL counts as the same backup. If the
-writer sent a status report before it could read the object _moat-backup_, the next report for the same URL replaces
-that report.
+*backup run* sends status reports to the cluster, so that *moat-doctor*(1), the status page and alerts notice if it
+stops. Every moat member stores the last report of each of up to 16 backups. A copy of a backup at the same URL counts
+as the same backup.
 
-*backup forget* _URL_|_ID_ removes the report of a backup that you no longer use. Stop the writer first. The command
+*backup forget* _URL_|_ID_ removes the report of a backup that you no longer use. Stop *backup run* first. The command
 needs the role root or moat:snapshot, but needs neither the backup nor _backup.yaml_. *forget* exits with status 1 if no
-member has a report of the backup, or if a member is unreachable. If a member was unreachable, repeat *forget* later. If
-several backups have the given URL, the command only lists their IDs, and exits with status 1.
+member has a report of the backup. If a member is unreachable, *forget* exits with status 1; repeat it later. If several
+backups have the given URL, the command only lists their IDs, and exits with status 1.
 
-The writer and *forget* also contact members that are not among the configured endpoints, but send those members
+*backup run* and *forget* also contact members that are not among the configured endpoints, but send those members
 passwords or tokens only over verified TLS.
 
 # STORAGE
 
 ## Directory
 
-Put the backup's directory on a disk that the cluster does not use. A file gets its final name only after it is synced
-to disk, so a crash leaves no partial object. The files belong to the directory's owner, even if root writes them. The
-files have mode 0600. If the backup's directory is accessible to its group but not to others, the group can access the
-files too. Only *init* creates the backup's directory, so the other commands fail while the disk is missing or
-unmounted.
+Put the backup's directory on a disk that the cluster does not use. A crash leaves no partial object. The files have
+mode 0600 and belong to the directory's owner, even if root writes them. If the backup's directory is accessible to its
+group but not to others, the group can access the files too. Only *init* creates the backup's directory, so the other
+commands fail while the disk is missing or unmounted.
 
 ## S3 bucket
 
@@ -480,23 +468,21 @@ The bucket must exist. The credentials need *s3:ListBucket* for the bucket, and 
 lifecycle rule delete or archive current objects; use *prune*. In a bucket with versioning, add a rule that expires
 noncurrent versions.
 
-Each option below overrides the environment variables and the _~/.aws/config_ setting that its description lists in
-parentheses.
+The parentheses below list the variables and _~/.aws/config_ settings that each option overrides.
 
 *--s3-endpoint* _URL_
 	The S3 server, such as *https://s3.example.org*, without the bucket's name (*AWS\_ENDPOINT\_URL\_S3*,
-	*AWS\_ENDPOINT\_URL*, *endpoint\_url*). The default is AWS. *init* stores the endpoint in _backup.yaml_, even if the
-	endpoint came from a variable or from _~/.aws/config_.
+	*AWS\_ENDPOINT\_URL*, *endpoint\_url*). The default is AWS. *init* stores the endpoint in _backup.yaml_, wherever
+	the endpoint came from.
 
 *--s3-region* _REGION_
 	The bucket's region (*AWS\_REGION*, *AWS\_DEFAULT\_REGION*, *region*). The default is us-east-1. If the S3 server
-	reports that the bucket is in another region, moat uses the server's region, and warns if you had set a different
-	region.
+	reports another region for the bucket, moat uses that region, and warns if you had set one.
 
 *--s3-path-style*
-	Always put the bucket's name in the path. Without *--s3-path-style*, the bucket's name is in the host name in three
-	cases: for AWS, for servers that reject the path style, and if the profile has *addressing\_style = virtual*. With
-	https, a bucket name that contains a dot always goes in the URL's path, not in the host name.
+	Always put the bucket's name in the path. Without *--s3-path-style*, the bucket's name is in the host name for AWS,
+	for servers that reject the path style, and if the profile has *addressing\_style = virtual*. With https, a bucket
+	name that contains a dot always goes in the URL's path.
 
 *--s3-cacert* _FILE_
 	Verify the server's certificate with these CAs instead of the system's (*AWS\_CA\_BUNDLE*, *ca\_bundle*).
@@ -525,59 +511,56 @@ moat takes the bucket's credentials from the first of these sources that is set:
 . *AWS\_WEB\_IDENTITY\_TOKEN\_FILE* with *AWS\_ROLE\_ARN* (IRSA)
 . *AWS\_CONTAINER\_CREDENTIALS\_RELATIVE\_URI* or *AWS\_CONTAINER\_CREDENTIALS\_FULL\_URI* (ECS, EKS Pod Identity)
 
-The writer rereads the credential files every minute, and renews credentials 5 minutes before their *Expiration*. If the
-server rejects the credentials, the writer rereads and renews them at once. You can therefore replace credentials in the
-credential files without restarting the writer.
+*backup run* rereads the credential files every minute, so you can replace credentials without a restart. *backup run*
+renews credentials 5 minutes before their *Expiration*, and at once if the server rejects them.
 
 To get credentials from EC2 instance metadata, from other IAM roles or from single sign-on, use
 *--s3-credential-command 'aws configure export-credentials'*.
 
 ## Requests
 
-With the default settings, the backup of a busy cluster has about 121,000 objects. For a backup of 121,000 objects,
-*status* and *prune* each make 121 LIST requests, *run --once* makes 243, and the writer makes 17,000 a day. *status*
-also makes 1,000 GET requests, so running *status* once a minute causes 1.6 million requests a day. For monitoring, use
-the writer's */health* endpoint instead of *status*.
+A busy cluster's backup has about 121,000 objects with the default settings. For 121,000 objects, *status* and *prune*
+each make 121 LIST requests, *run --once* makes 243, and a continuous *backup run* makes 17,000 a day. *status* also
+makes 1,000 GET requests, so running *status* once a minute causes 1.6 million requests a day. For monitoring, use the
+*/health* endpoint of *backup run* instead of *status*.
 
 ## Retries and timeouts
 
 Network errors, timeouts, conflicts and HTTP 408, 429 and 5xx are retried with growing delays for 20 seconds, or for 5
-seconds if the bucket has never responded. The writer does not exit when the retries of a request fail; see *Failures*
-above. If *AWS\_MAX\_ATTEMPTS* is set, retries are limited by the number of attempts instead of by time.
+seconds if the bucket has never responded. If *AWS\_MAX\_ATTEMPTS* is set, retries are limited by the number of attempts
+instead of by time.
 
 A request times out if no data is transferred for *MOAT\_S3\_TIMEOUT* (default 30s). A request also times out when its
-total duration exceeds twice *MOAT\_S3\_TIMEOUT* plus one second per 8 KiB. The timeout of an upload is up to 32 seconds
-longer.
+total duration exceeds twice *MOAT\_S3\_TIMEOUT* plus one second per 8 KiB. Uploads get up to 32 seconds more than other
+requests before they time out.
 
-If the server rejects a request because of clock skew, moat signs the request again with the server's time, and logs a
-warning (*backup.storage\_warning*). If moat warns about clock skew, correct this machine's clock, because *--time*,
-*--keep* and the backup's age depend on the clock.
+If the S3 server rejects a request because of clock skew, moat retries with the server's time, and logs
+*backup.storage\_warning*. If moat warns about clock skew, correct this machine's clock, because *--time*, *--keep* and
+the backup's age depend on the clock.
 
 A temporary redirect is followed only to the same host or within S3 at AWS, and never from https to http.
 
 # SERVICES
 
-docs/reference/services.md describes _moat-backup.service_ and _moat-backup-drill.timer_. The backup service and the
-drill service use separate accounts, so that the writer cannot obtain the restore key. The accounts of both services are
-in the group *moat-backup*. Each service's account has its own home directory below _/var/lib_, with a client directory
-(*moat join --owner* _ACCOUNT_) and _~/.aws_.
+docs/reference/services.md describes _moat-backup.service_ and _moat-backup-drill.timer_. The two services use separate
+accounts in the group *moat-backup*, so that *backup run* cannot obtain the restore key. Each service's account has its
+own home directory below _/var/lib_, with _~/.aws_ and the client certificate from *moat join --owner* _ACCOUNT_.
 
 _/etc/moat/backup.yaml_
 	If root runs *init* to write this file, the file gets the group *moat-backup* and mode 0640. If root creates the
 	backup in an empty local directory, that directory gets the owner *moat-backup:moat-backup* and mode 0770. If
 	_backup.yaml_ names other files, give those files the owner *root:moat-backup* and mode 0640. *init* warns if the
-	group *moat-backup* cannot read a file that _backup.yaml_ names, or if the writer can change such a file. The
-	programs in *s3-credential-command* and *ssh-command* must also belong to root.
+	group *moat-backup* cannot read a file that _backup.yaml_ names, or if _moat-backup.service_ can change such a file.
+	The programs in *s3-credential-command* and *ssh-command* must also belong to root.
 
 _/etc/moat/backup.env_
-	This optional file holds the bucket's credentials, as _NAME_=_VALUE_ lines. Create _backup.env_ with mode 0600.
-	*init* warns if _backup.env_ contains something that systemd rejects: *export*, trailing comments, byte-order marks
-	or UTF-16. Only systemd reads _backup.env_. To use the credentials in a shell, run
-	*set -a; . /etc/moat/backup.env; set +a*.
+	Optional: the bucket's credentials, as _NAME_=_VALUE_ lines. Give the file mode 0600. *init* warns if _backup.env_
+	contains something that systemd rejects: *export*, trailing comments, byte-order marks or UTF-16. Only systemd reads
+	_backup.env_. To use the credentials in a shell, run *set -a; . /etc/moat/backup.env; set +a*.
 
 _/etc/moat/restore.key_
-	Keep this file only on the machine that runs the drills, and make it readable only by root. systemd passes the
-	restore key to the drill.
+	Keep this file only on the machine that runs *backup drill*, and make it readable only by root. systemd passes the
+	restore key to *backup drill*.
 
 # EXIT STATUS
 

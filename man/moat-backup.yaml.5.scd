@@ -6,9 +6,9 @@ moat-backup.yaml - the settings of moat backup
 
 # DESCRIPTION
 
-*moat backup init* writes _backup.yaml_, and the other commands of *moat-backup*(1) read it. Each line has the form
-_NAME_*:* _VALUE_. A setting has the same name and meaning as a command-line option, and the option overrides the
-setting. After you change the file, restart the _writer_, which is the process *moat backup run*.
+*moat backup init* writes _backup.yaml_, and the other commands of *moat-backup*(1) read it. A setting has the same name
+and meaning as a command-line option, and the option overrides the setting. After you change the file, restart
+*moat backup run* (the _writer_).
 
 An unknown or repeated setting is an error. A relative file name is relative to the directory of _backup.yaml_. A
 duration has a unit, such as *10s*, *90m*, *24h* or *14d*. Write a list either as a YAML list or as comma-separated
@@ -19,7 +19,7 @@ Nothing in _backup.yaml_ decrypts the backup. Only *signing-key* is secret.
 # THE BACKUP
 
 *target*
-	The backup's URL: *s3://*_BUCKET_*/*_PREFIX_, *file:///*_DIR_ or _DIR_. Required.
+	The backup's URL, as in *moat-backup*(1). Required.
 
 *s3-endpoint*, *s3-region*, *s3-path-style*, *s3-cacert*, *s3-profile*, *s3-credential-command*, *s3-sse*, *s3-sse-kms-key-id*
 	How to reach the bucket; see STORAGE in *moat-backup*(1).
@@ -27,13 +27,13 @@ Nothing in _backup.yaml_ decrypts the backup. Only *signing-key* is secret.
 # THE WRITER
 
 *every*, *base-every*, *keep*, *no-prune*
-	How often the writer uploads data, and when it deletes old data; see RUN in *moat-backup*(1).
+	How often *moat backup run* uploads data, and when it deletes old data; see RUN in *moat-backup*(1).
 
 *accept-gaps-before*, *accept-compaction-gaps*
 	Which missing revisions you accept, so that they do not make checks fail; see COMMON OPTIONS in *moat-backup*(1).
 
 *listen-metrics-urls*
-	The list of URLs at which the writer serves /metrics and /health.
+	The URLs at which *moat backup run* serves /metrics and /health.
 
 # THE CLUSTER
 
@@ -51,8 +51,8 @@ Nothing in _backup.yaml_ decrypts the backup. Only *signing-key* is secret.
 	SSH.
 
 *client-dir*
-	A client directory from *moat-join*(1), which supplies any connection settings that _backup.yaml_ does not set. The
-	variable MOAT\_CLIENT\_DIR overrides *client-dir*. By default, *client-dir* is the client directory of the account
+	A directory that *moat-join*(1) has written, which supplies any connection settings that _backup.yaml_ does not set.
+	The variable MOAT\_CLIENT\_DIR overrides *client-dir*. By default, *client-dir* is _~/.config/moat_ of the account
 	that runs the command.
 
 *command-timeout*
@@ -60,8 +60,8 @@ Nothing in _backup.yaml_ decrypts the backup. Only *signing-key* is secret.
 
 # KEYS
 
-No command-line option overrides the settings in this section. Every command checks that the keys in _backup.yaml_ match
-the signed object _moat-backup_ in the backup.
+No command-line option overrides the settings in this section. Every command checks that the keys in _backup.yaml_
+belong to the backup.
 
 *recipients*
 	The list of age public keys for which objects are encrypted, at most 16. *recipients* must include the public key of
@@ -71,11 +71,11 @@ the signed object _moat-backup_ in the backup.
 	*true* for a backup that was created with *--plaintext*. Either *plaintext* or *recipients* is required.
 
 *verify-key*, *drill-verify-key*
-	The public keys that verify the writer's signatures and the results of restore tests (*moat backup drill*). Both
-	settings are required.
+	The public keys that verify the signatures of *moat backup run* and of *moat backup drill*. Both settings are
+	required.
 
 *signing-key*
-	The secret key with which the writer signs objects. Whoever has *signing-key* and can write to the bucket can forge
+	The secret key that signs the backup's objects. Whoever has *signing-key* and can write to the bucket can forge
 	objects. Only *moat backup run* needs *signing-key*, so remove that setting from copies of _backup.yaml_.
 
 # EXAMPLE

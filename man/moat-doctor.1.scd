@@ -15,35 +15,31 @@ moat-doctor - find the problems of a machine and a cluster, and suggest fixes
 *moat doctor* examines this machine, and then queries all members of the cluster at once. The servers may run moat, or
 etcd 3.4 to 3.7. The command needs no quorum, and changes nothing.
 
-Each finding has a location, a cause, a stable rule ID and a fix. If the CIS Kubernetes Benchmark has a matching
-recommendation, the finding also has that recommendation's number. Where possible, the fix is a command to paste, in
-which text after *#* is a comment. Anything that you are not allowed to read is listed under _Not checked_, and does not
-count as a finding. If no server shows you its member list, the command prints "The cluster could not be examined"
-instead of "No problems found".
+Each finding has a location, a cause, a stable rule ID and a fix. A finding also has the number of any matching
+recommendation in the CIS Kubernetes Benchmark. Where possible, the fix is a command to paste. Anything that you are not
+allowed to read is listed under _Not checked_, and is not a finding. If no server shows you its member list, the command
+prints "The cluster could not be examined" instead of "No problems found".
 
-On this machine, *moat doctor* examines the running moat and etcd processes, the enabled systemd services, and the
-members in ~/.local/state/moat. It also examines hubs, tunnels, proxies, the client directory (see *moat-join*(1)) and
-the CA directory. If the command finds no server among the processes, services and members on this machine, it reads
-/etc/moat/moat.yaml, /etc/default/etcd and /etc/kubernetes/manifests/etcd.yaml. The command skips a moat service that is
-disabled and stopped, unless the service has a member's certificates. On a client's machine, the command also skips an
-etcd service that is disabled and stopped. To see the problems in the settings of a moat member on another machine, you
-need the role root or moat:inspect.
+On this machine, *moat doctor* examines running moat and etcd processes, the enabled systemd services, and the members
+in ~/.local/state/moat. *moat doctor* also examines *moat hub*, *moat tunnel*, proxies, the client's files from
+*moat join*, and the CA directory. If the command finds no server on this machine, it reads /etc/moat/moat.yaml,
+/etc/default/etcd and /etc/kubernetes/manifests/etcd.yaml. A disabled and stopped service is skipped if it is a moat
+service without a member's certificates, or an etcd service on a client's machine. To check the settings of a moat
+member on another machine, you need the role root or moat:inspect.
 
-Any user can start a process that is named etcd, so *moat doctor* does not trust the processes of other users. If root
-runs the command, it examines another user's process with that user's file permissions, and the suggested fixes run as
-that user. The command sends no password or token to endpoints that it found in the settings of an untrusted user's
-process. The command trusts system services, and processes of the accounts moat and etcd.
+Any user can start a process named etcd, so *moat doctor* does not trust other users' processes, except system services
+and processes of the accounts moat and etcd. If root runs the command, it examines another user's process with that
+user's file permissions, and the suggested fixes run as that user. The command sends no password or token to endpoints
+that it found in the settings of an untrusted user's process.
 
-The output's section _Switch from etcd_ says whether moat can replace an etcd server. The section _Switch from etcd_
-shows whether moat accepts the etcd server's settings, TLS files and data, and what would behave differently. The
-verdict on a switch from etcd is "refused" if the cluster has no quorum, or if its members have different data. The
-verdict on a switch from etcd is "unchecked" unless the command has read a data directory and all voting members have
-reported the same hash of their data. For a stopped etcd cluster of one member, the verdict needs only the data
-directory.
+The output's section _Switch from etcd_ says whether moat can replace an etcd server with its settings, TLS files and
+data, and what would behave differently. A switch from etcd is "refused" if the cluster has no quorum, or if its members
+have different data. A switch from etcd is reported as "unchecked" unless the command has read a data directory and all
+voting members have reported the same hash of their data. For a stopped etcd cluster of one member, the data directory
+is enough to decide whether moat can replace etcd.
 
 During a switch, the section _Switch from etcd_ shows whether each member runs etcd or moat, and whether you can still
-put etcd back. The output also shows what blocks the _takeover_, the final step in which the members convert their data
-to moat's own format.
+put etcd back. The output also shows what blocks the final conversion of etcd's data to moat's format (the _takeover_).
 
 # OPTIONS
 
@@ -53,7 +49,7 @@ fixes never contain your password.
 
 *--backup* _FILE_
 	Also read the bucket or directory that this *moat-backup.yaml*(5) describes, for up to 20 s. *--backup* defaults to
-	$MOAT\_BACKUP\_CONFIG, or else /etc/moat/backup.yaml if it exists. See *Backups* below.
+	$MOAT\_BACKUP\_CONFIG, or else /etc/moat/backup.yaml if it exists.
 
 *--config-file* _FILE_
 	Examine only the server that _FILE_ configures, and its cluster.
@@ -63,8 +59,8 @@ fixes never contain your password.
 
 *--command-timeout* _TIME_
 	Wait this long for the members. The default timeout is 1.4 s, or up to four times that if connecting is slow. If
-	*--command-timeout* is 5 minutes or more, the command also compares the hashes of databases above 256 MiB. Computing
-	the hash of a large database slows a member down.
+	*--command-timeout* is 5 minutes or more, the command also compares the hashes of databases above 256 MiB. Hashing a
+	large database slows a member down.
 
 *-w*, *--write-out* *json*
 	Print one object with the list _findings_. Each finding has _id_, _severity_ (_error_ or _warning_), _where_,
@@ -88,30 +84,29 @@ fixes never contain your password.
 	With *--endpoint*, also connect to that server and verify its certificate.
 
 	With *--server*, check offline that *--cert* is a valid server certificate for *--endpoint*. With *--server*,
-	*--cert* and *--key* accept comma-separated lists, and *--cert* may be a member's issuer (its intermediate CA).
+	*--cert* and *--key* accept comma-separated lists, and *--cert* may be a member's intermediate CA.
 
-	Without *--server*, ETCDCTL\_ENDPOINTS, ETCDCTL\_CACERT, ETCDCTL\_CERT and ETCDCTL\_KEY supply the values of options
-	that you omit. However, if you name files but no *--endpoint*, *doctor tls* ignores ETCDCTL\_ENDPOINTS, and reports
-	that it has not connected to a server. Without any option or variable, *doctor tls* checks the client directory and
-	its endpoints.
+	Without *--server*, options default to ETCDCTL\_ENDPOINTS, ETCDCTL\_CACERT, ETCDCTL\_CERT and ETCDCTL\_KEY. If you
+	name files but no *--endpoint*, *doctor tls* ignores ETCDCTL\_ENDPOINTS and connects to no server. Without any
+	option or variable, *doctor tls* checks the files and endpoints that *moat join* has stored.
 
 *doctor ssh* [*--user* _NAME_] [*--hub*] [_FILE_ ...] [-- ssh _ARGUMENT_ ...]
 	Find lines in OpenSSH's files that cannot work, such as misspelled or overridden keywords. If you give an ssh
-	command, also check that command against the files. The type of each _FILE_ is recognized by its name. To state a
-	file's type yourself, give the file with *--sshd-config* (*-f*), *--authorized-keys*, *--ssh-config* (*-F*) or
-	*--known-hosts*. If you name no file, *doctor ssh* checks OpenSSH's standard files.
+	command, also check that command against the files. Each _FILE_'s type is recognized by its name. To state a file's
+	type yourself, use *--sshd-config* (*-f*), *--authorized-keys*, *--ssh-config* (*-F*) or *--known-hosts*. If you
+	name no file, *doctor ssh* checks OpenSSH's standard files.
 
 	If an SSH key is meant only for tunnels, the report shows what else sshd allows that key to do, such as opening a
 	shell. *doctor ssh* assumes that an SSH key logs in to the account *--user*, or to the account that owns the
 	authorized\_keys file.
 
-	With *--hub*, *doctor ssh* reports the keys that *moat-hub*(8) would reject. Rules that depend on the login account
-	are checked only if you give *--user*, or if the file is in its owner's ~/.ssh.
+	With *--hub*, *doctor ssh* reports the keys that *moat-hub*(8) would reject. Checks that depend on the SSH login
+	account run only if you give *--user*, or if the file is in its owner's ~/.ssh.
 
 *doctor etcd*
 	Exit with status 1 if moat.service would serve an empty store on port 2379, although this machine has etcd's data or
-	another server uses that port. moat.service runs this check, and does not start if the check fails. To start
-	moat.service although *doctor etcd* fails, create /etc/moat/ignore-etcd.
+	another server uses that port. moat.service does not start while *doctor etcd* fails, unless you create
+	/etc/moat/ignore-etcd.
 
 # RULES
 
@@ -121,7 +116,7 @@ _no-cluster_ (warning)
 	No server, endpoints, hub, tunnel or proxy was found.
 
 _connection-failed_ (error)
-	The command cannot connect, because the client directory, the DNS SRV records or the SSH host cannot be used.
+	The command cannot connect, because the files from *moat join*, the DNS SRV records or the SSH host cannot be used.
 
 _endpoint-unreachable_, _endpoint-foreign_, _endpoint-not-ready_ (error)
 	An endpoint does not answer, is not a client URL, or does not report its status.
@@ -133,7 +128,7 @@ _no-quorum_, _no-leader_ (error)
 	Too few voting members are running, or they cannot elect a leader.
 
 _peer-refused_ (error)
-	Members reject each other's certificates, schemes or cluster IDs.
+	Members reject each other's certificates, URL schemes or cluster IDs.
 
 _history-conflict_, _data-differs_ (error)
 	Members have different histories, or different hashes or revisions.
@@ -155,12 +150,12 @@ _member-isolated_, _member-lag_ (error)
 	A member has no leader, reads on the member time out, or the member lags behind the leader by 5000 entries.
 
 _peer-link-down_ (warning)
-	The network link between two working members is down in one or both directions. A member's network links are not
-	checked in the first 10 seconds after the member starts.
+	The network link between two working members is down in at least one direction. Links are not checked in the first
+	10 seconds after a member starts.
 
 _peer-link-lossy_, _peer-link-slow_ (warning)
-	The link between two members loses packets, or takes over twice as long as the route through a third member. A link
-	that is slow only because of distance is not reported.
+	The link between two members loses packets, or is more than twice as slow as the route through a third member. A
+	link that is slow only because of distance is not reported.
 
 _disk-hung_ (error), _disk-slow_ (warning)
 	A write to a member's disk has not finished within an election timeout, or the disk's syncs take 100 ms or more.
@@ -169,18 +164,18 @@ _member-unreachable_, _member-url-wrong_, _client-url-dead_ (warning)
 	A running member cannot be reached at its advertised client URL.
 
 _learner-no-leader_ (error)
-	A running learner, such as a standby, cannot reach the voters, or is no longer in the member list.
+	A running learner cannot reach the voters, or is no longer in the member list.
 
 _learner-not-promoted_ (warning)
-	A learner is not a standby (a permanent learner), and is not waiting to be promoted by *moat init* or *moat invite*.
-	To mark the learner as a standby, put the key /\_moat/learner/_ID_ with the value _standby_.
+	A learner is neither marked as permanent (a standby) nor waiting to be promoted by *moat init* or *moat invite*. To
+	mark a learner as permanent, put the key /\_moat/learner/_ID_ with the value _standby_.
 
 _member-removed_ (error)
-	The cluster has revoked the user of this machine's member, as *moat invite --member --replace* does.
+	The cluster has revoked the user with which this machine's member logs in, for example after
+	*moat invite --member --replace*.
 
 _cluster-incomplete_ (warning)
-	The tokens that *moat init* printed have expired before all members joined. The rule _cluster-incomplete_ is checked
-	only on the CA's machine.
+	The tokens from *moat init* expired before all members joined (checked only on the CA's machine).
 
 _voters-even_ (warning)
 	The number of voting members is even.
@@ -192,22 +187,21 @@ _quota-nearly-full_ (warning)
 	A member uses 80 % of its quota.
 
 _limit-refuses-user_ (warning)
-	In the last 10 minutes, a request was refused because its user had reached a per-user limit. The warning
-	_limit-refuses-user_ ends early if the limit changes, or if the user frees space. Each member reports up to 10 users
-	that have reached a limit, and omits the temporary users of invitations.
+	In the last 10 minutes, a request was refused because its user had reached a per-user limit. The warning ends early
+	if the limit changes, or if the user frees space. Each member reports up to 10 users that have reached a limit, and
+	omits the temporary users of invitations.
 
 _limits-exceed-quota_ (warning)
 	Together, the users' limits allow more keys, leases and history than fit in a member's quota.
 
 _history-not-compacted_ (warning)
-	An etcd server has 10000 revisions and was never compacted. The rule _history-not-compacted_ applies only if
-	*moat doctor* cannot read the etcd server's settings.
+	An etcd server whose settings *moat doctor* cannot read has 10000 revisions and was never compacted.
 
 _clock-skew_ (warning)
 	A member's clock differs from the median of the clocks by more than 1 s.
 
 _releases-mixed_, _level-not-raised_ (warning)
-	An upgrade is unfinished: the members run different releases, or the cluster's feature level was not raised with
+	An upgrade is unfinished: the members run different releases, or you have not enabled the new features with
 	*moat ctl level raise*.
 
 _switch-refused_ (error)
@@ -227,8 +221,8 @@ _login-refused_ (error)
 	The password or token is wrong.
 
 _cert-ignored_ (error, CIS 2.2)
-	Authentication is on, but the server does not identify users by certificates. If the server ignores certificates, a
-	root user without a password cannot log in.
+	Authentication is on, but the server does not identify users by certificates. A root user that has only a
+	certificate and no password then cannot log in.
 
 _cert-no-user_ (error or warning)
 	The client's certificate, or a valid certificate in the CA directory, does not name a user of the cluster.
@@ -239,20 +233,19 @@ _revocation-pending_ (warning)
 _crl-not-published_, _crl-differs_ (error)
 	All or some members that use *--pki* lack the newest revocation list.
 
-The checks of *doctor tls* also cover the client's TLS files, and the certificate at each client URL. If *moat doctor*
-cannot read a member's settings, it checks _clients-plaintext_, _peers-plaintext_, _clients-no-certificates_
-and _v2-open_ over the network.
+*moat doctor* also runs the checks of *doctor tls* on the client's TLS files, and on the certificate at each client URL.
+If *moat doctor* cannot read a member's settings, it checks _clients-plaintext_, _peers-plaintext_,
+_clients-no-certificates_ and _v2-open_ over the network.
 
 ## Backups
 
-The output has one line for each backup. A backup's line shows its ID, age, gaps, last drill (restore test), current
-revisions and number of earlier restorable timelines. *moat-backup*(1) defines these terms.
+The output has one line for each backup, with its ID, age, restorable and missing revisions, last test restore, and
+number of earlier histories (see *moat-backup*(1)).
 
-The _writer_ (*moat backup run*) sends reports to the members, and *moat doctor* reads the last report. Reading the
-backup writer's report requires the role root or moat:inspect. With *--backup*, the command reads the bucket itself, so
-it can also check the backup of an etcd cluster. If the command cannot access the default file /etc/moat/backup.yaml or
-that file's bucket, it says so under _Not checked_. The command runs the *s3-credential-command* in
-/etc/moat/backup.yaml only if no account except root can change the file.
+With the role root or moat:inspect, *moat doctor* reads the last report that *moat backup run* has sent to the members.
+With *--backup*, the command reads the bucket itself, so it can also check the backup of an etcd cluster. An
+inaccessible default /etc/moat/backup.yaml, or its bucket, is listed under _Not checked_. The command runs the
+*s3-credential-command* in /etc/moat/backup.yaml only if no account except root can change the file.
 
 _backup-writer-down_ (error)
 	*moat backup run* has stopped, or has not reported for 60 s. *moat backup forget* removes the report of a retired
@@ -269,33 +262,33 @@ _backup-base-old_ (warning)
 	The age of the newest full snapshot exceeds twice *--base-every* plus one hour.
 
 _backup-data-lost_ (error)
-	The cluster's history was replaced; see *data-lost* in *moat-backup*(1).
+	The cluster no longer has the history that was backed up; see *data-lost* in *moat-backup*(1).
 
 _backup-gap_ (warning)
 	Some revisions cannot be restored.
 
 _backup-drill-failed_ (error), _backup-drill-overdue_ (warning)
-	The last drill (restore test) has failed, or no drill has run for 50 hours. A drill is also overdue if the current
-	timeline is 50 hours old and no drill has tested it. A new drill result reaches the report of *moat backup run* with
-	a delay; see DRILL in *moat-backup*(1).
+	The last test restore (*moat backup drill*) has failed, or none has run for 50 hours. A test restore is also overdue
+	if the backup began a new history 50 hours ago, and that history is untested. *moat doctor* can see a test restore's
+	result late; see DRILL in *moat-backup*(1).
 
 _backup-unreadable_, _backup-damaged_ (error)
-	The bucket cannot be read, or an object fails verification. *moat doctor* verifies only the newest objects, and the
-	manifests, which list the parts of each full snapshot.
+	The bucket cannot be read, or an object fails verification. *moat doctor* verifies only the newest objects, and each
+	full snapshot's list of parts.
 
 _backup-other-cluster_ (warning)
 	The backup that *--backup* names holds the data of another cluster.
 
 ## A server's settings and files
 
-When a server starts, it checks most of the rules in this section itself, and logs the same cause and fix as
-*moat doctor*. The checks of *doctor tls* also cover the server's TLS files.
+A starting server checks most of the rules in this section itself, and logs the findings. *moat doctor* also runs the
+checks of *doctor tls* on the server's TLS files.
 
 _config-refused_ (error)
 	The server would refuse the configuration.
 
 _setting-ignored_ (warning)
-	A setting's name is unknown, or a setting has no effect or an implausible value.
+	A setting is unknown, has no effect, or has an implausible value.
 
 _force-new-cluster_ (error)
 	force-new-cluster is still set.
@@ -325,10 +318,10 @@ _pki-cert-auth-off_ (warning, CIS 2.2)
 	*--pki* is used with client-cert-auth off.
 
 _pki-wrong-profile_ (error)
-	The *--pki* directory was not issued with the member profile.
+	The certificate in the *--pki* directory was not issued with *--profile member*.
 
 _clients-no-crl_ (warning)
-	Client certificates are accepted without a revocation list. The rule _clients-no-crl_ is skipped if the server uses
+	Client certificates are accepted without a revocation list. _clients-no-crl_ is skipped if the server uses
 	*--members-file*, and its CA is in a Kubernetes Secret that has no revocation list; see "Replace a leaked key" in
 	docs/howto/kubernetes.md.
 
@@ -339,11 +332,10 @@ _shared-ca_ (warning)
 	One CA is trusted for both clients and peers.
 
 _http-with-pki_, _http-with-files_, _http-with-cert-auth_ (warning)
-	The server has TLS settings, but also an http URL, to which those settings do not apply.
+	The server has TLS settings, but also a plain http URL.
 
 _limits-unchecked_ (warning)
-	A list of allowed certificate names or a revocation list is set, but has no effect, because the server requires no
-	certificate.
+	A list of allowed certificate names or a revocation list has no effect, because the server requires no certificate.
 
 _file-denied_ (error)
 	The server's account cannot read a file.
@@ -373,7 +365,7 @@ _jwt-key-empty_ (error)
 	The JWT signing key is empty or missing.
 
 _data-dir-etcd_, _data-dir-foreign_ (error)
-	The data directory holds etcd's data, or two databases.
+	The data directory holds either etcd's data or two databases.
 
 _data-dir-owner_ (error, CIS 1.1.12)
 	The server's account cannot write to the data directory.
@@ -399,11 +391,11 @@ _server-stopped_, _service-stopped_ (error)
 	A configured member or an enabled service is not running.
 
 _hub-stopped_ (warning)
-	Machines have joined the default hub (*moat-hub*(8)), but the hub is stopped.
+	Machines have joined this machine's default SSH server for tunnels (*moat-hub*(8)), but that server is stopped.
 
 _hub-key-duplicated_ (warning)
-	Two machines log in to the hub with the same enrolled key. The finding _hub-key-duplicated_ lasts for up to 10
-	minutes after the second machine has stopped.
+	Two machines log in to *moat hub* with the same enrolled SSH key. _hub-key-duplicated_ lasts for up to 10 minutes
+	after the second machine has stopped.
 
 _config-changed_ (warning)
 	The configuration file has changed since the server started.
@@ -421,16 +413,15 @@ _ssh-host-unknown_ (error)
 	*--ssh-url* is set, but neither a host key nor a known_hosts file is available to verify the SSH server.
 
 _sshd-unprepared_, _sshd-host-key-changed_ (error)
-	The sshd of a member in a cluster from *moat init --ssh* is not set up correctly. _sshd-unprepared_ means that the
-	account moat-forward or its sshd settings are missing or not in effect. _sshd-host-key-changed_ means that sshd no
-	longer has the host key that is published in the cluster. Only root can check a member's sshd. To repair a member's
-	sshd, run *moat join --ssh* on the member.
+	In a cluster from *moat init --ssh*, _sshd-unprepared_ means that the account moat-forward or its sshd settings are
+	missing or not in effect. _sshd-host-key-changed_ means that sshd no longer has the host key that is published in
+	the cluster. Only root can check a member's sshd; *moat join --ssh* on the member repairs it.
 
 _ssh-unusable_, _ssh-misleading_ (error or warning)
 	*moat hub check* or *moat doctor ssh* finds a problem in the files of a hub or a tunnel.
 
 _client-dir-damaged_, _client-dir-exposed_, _client-cert-expired_ (error)
-	The client directory is incomplete or writable by others, or its certificate has expired.
+	The client's directory from *moat join* is incomplete or writable by others, or its certificate has expired.
 
 _client-port-closed_ (error)
 	The service that forwards a port of *moat join --listen* is not running.
@@ -440,8 +431,8 @@ _ssh-move-unfinished_ (warning)
 	on the remaining members.
 
 _client-locked-out_ (error)
-	The client directory has CAs that the cluster does not use, for example after *moat pki rotate-ca --force*. Enrol
-	the client again.
+	The client trusts CAs that the cluster does not use, for example after *moat pki rotate-ca --force*. Enrol the
+	client again.
 
 _client-renewal-overdue_ (warning)
 	The client certificate is overdue for renewal. Run *moat join --renew*.
@@ -453,8 +444,7 @@ _ca-damaged_ (error)
 	*moat pki verify* finds a fault.
 
 _ca-unattended_ (warning)
-	The CA's attendant (moat-ca.service or *moat pki attend*) is not running. The attendant admits new machines and
-	renews certificates.
+	Neither moat-ca.service nor *moat pki attend* is running to admit new machines and renew certificates.
 
 _ca-superseded_ (warning)
 	Another copy of the CA directory has become the cluster's CA, for example after *moat pki recover*.
@@ -466,8 +456,7 @@ _ca-copy-invalid_ (warning)
 	The cluster's encrypted copy of the CA was deleted, is outdated, or is forged.
 
 _ca-bundle-outdated_ (warning)
-	The cluster's signed list of trusted CAs (the _trust bundle_) is older than the last rotation of the CAs. Run
-	*moat pki seal*.
+	The cluster's signed list of trusted CAs is older than the last rotation of the CAs. Run *moat pki seal*.
 
 # EXIT STATUS
 

@@ -11,9 +11,9 @@ moat-import - create a data directory from etcd's data
 # DESCRIPTION
 
 *moat import* imports keys, revisions, leases, users, roles and alarms from etcd 3.4 to 3.7, or from moat. Give
-*moat import* the *moat-server*(8) flags with which you will start the server. The server flags that you give to
-*moat import* override the *ETCD\_* variables, and *--data-dir* also overrides *ETCD\_CONFIG\_FILE*. The command rejects
-a damaged snapshot. Except with *--v2*, the data directory must not already contain moat's data.
+*moat import* the *moat-server*(8) flags with which you will start the server. Flags of *moat import* override the
+*ETCD\_* variables, and *--data-dir* also overrides *ETCD\_CONFIG\_FILE*. A damaged snapshot is rejected. Except with
+*--v2*, the data directory must not already contain moat's data.
 
 To create a cluster, import the same file on every member in *--initial-cluster*, and do not start any of those members
 with an empty data directory. The flags with which you first start the server after the import determine the cluster's
@@ -30,17 +30,16 @@ token, the server starts as a cluster of one member.
 	data directory is converted in place, and etcd's files are kept in _DIR_/etcd-backup. *moat import* and
 	*moat etcdutl snapshot restore* refuse etcd's database file if etcd is still running. etcd's database file is also
 	refused if data could be lost: if etcd has v2 data, or if etcd's write-ahead log (WAL) is unreadable or has writes
-	that the file lacks. To import etcd's database file without the v2 data and the WAL's writes, copy the file
-	elsewhere, and import the copy.
+	that the file lacks. To accept the loss of the v2 data and the WAL's writes, import a copy of etcd's database file
+	from another directory.
 
 *--bump-revision* _N_ *--mark-compacted*
 	Increase the revision by _N_, and compact earlier revisions.
 
 *--from* _URL_ [*--until-level*]
 	Import from a running server, then replicate its changes until SIGINT or SIGTERM. With *--until-level*, the command
-	exits as soon as the imported data has caught up with the source server. When the command starts, the source server
-	must respond within ten seconds. If the connection to the source server fails after the start, the command keeps
-	trying to reconnect.
+	exits as soon as the imported data has caught up with the source server. The source server must first respond within
+	ten seconds; after later failures, the command keeps trying to reconnect.
 
 *--from-user* _NAME_:_PASSWORD_, *--from-cacert*, *--from-cert*, *--from-key*
 	Credentials and TLS files for *--from*.

@@ -10,12 +10,12 @@ moat-init - create a secure cluster and start its first member
 
 # DESCRIPTION
 
-*moat init* creates a certificate authority (CA), the first member, and a client certificate for the user _root_. It
-prints one *moat join* command for each other member, and waits until those members have joined. Each printed command
-contains a _token_, a secret with which one machine can join. See *moat-join*(1).
+*moat init* creates a certificate authority (CA), the first member, and a client certificate for the user _root_.
+*moat init* prints one *moat join* command with a secret _token_ for each other member, and waits until those members
+have joined. See *moat-join*(1).
 
-The new cluster requires mutual TLS and authentication. In the new cluster, the v2 API is off, and history is compacted
-after an hour. After *moat init*, *moat ctl* needs no connection options on this machine.
+The new cluster requires mutual TLS and authentication, has the v2 API off, and compacts its history after an hour.
+After *moat init*, *moat ctl* needs no connection options on this machine.
 
 If *moat init* is interrupted, run it again to continue. If the member is already set up, *moat init* only starts the
 server, and needs no option except *--dir*.
@@ -23,9 +23,8 @@ server, and needs no option except *--dir*.
 ## With and without systemd
 
 If root runs the command without *--dir*, and systemd has moat's units, *moat init* enables and starts _moat.service_,
-_moat-ca.service_ and _moat-renew@root.timer_. Under systemd, *moat init* exits when all members have joined. If the
-units are missing and you run moat's statically linked program, the program first installs itself and the units, as with
-*--install-only*.
+_moat-ca.service_ and _moat-renew@root.timer_. If the units are missing and you run moat's statically linked program,
+the program first installs itself and the units, as with *--install-only*.
 
 Without systemd, without root, or with *--dir*, the command stays in the foreground, and runs the server as its child
 process. In the foreground, the command also admits new members and renews certificates, as *moat pki attend* and
@@ -33,8 +32,8 @@ process. In the foreground, the command also admits new members and renews certi
 _moat_ exists, the server runs as that account.
 
 In the container image _localhost/moat_, the default directories are on the volume _/var/lib/moat_. If _/var/lib/moat_
-already holds a member, *moat server* refuses to create a new server there. In any other container image, set *--dir* to
-a volume that the container's account can write to.
+already holds a member from *moat init*, *moat server* refuses to create another server there. In any other container
+image, set *--dir* to a volume that the container's account can write to.
 
 ## Existing files
 
@@ -52,31 +51,30 @@ command to run next.
 *--address* _HOST_
 	The IP address or host name by which members and clients reach this member. Without *--address*, the command looks
 	for this machine's address, prefers IPv4, and ignores link-local addresses and the bridges of containers and virtual
-	machines. If the machine has several suitable addresses, the command lists them for you to choose from. If the
-	machine has no suitable address, *--address* defaults to 127.0.0.1.
+	machines. If the machine has several suitable addresses, the command lists them for you to choose from; if it has
+	none, the default is 127.0.0.1.
 
 	If *--address* is an IP address, the server listens on that address and on 127.0.0.1. If *--address* is a host name,
-	the server listens on all addresses. If the member already exists with a different address, the command moves the
-	member to the new address, as described in *moat-join*(1).
+	the server listens on all addresses. If the member already exists with a different address, the command changes the
+	member's address; see *moat-join*(1).
 
 *--behind-nat*
 	Accept an *--address* that belongs to another device, which forwards connections to this machine (NAT). With
-	*--behind-nat*, the server listens on all addresses. The ports that the NAT device forwards must have the same
-	numbers as the member's own ports. This machine must also be able to reach its own ports through the NAT device.
+	*--behind-nat*, the server listens on all addresses. The NAT device must forward the member's ports without changing
+	their numbers. This machine must also be able to reach its own ports through the NAT device.
 
 *--name* _NAME_
-	The member's name. The default name is derived from the host name.
+	The member's name, by default derived from the host name.
 
 *--client-port* _PORT_, *--peer-port* _PORT_
 	The ports for clients and for the other members. The defaults are 2379 and 2380.
 
 *--leader-priority* _N_
-	The preference for this member as the leader, from -1000 to 1000. The default priority is 0, and a higher priority
-	is preferred. To change the priority later, set _leader-priority_ in _moat.yaml_, and restart the member.
+	A member with a higher _N_ (-1000 to 1000, default 0) is preferred as the leader. To change the priority later, set
+	_leader-priority_ in _moat.yaml_, and restart the member.
 
 *--dir* _DIR_
-	Keep the member's files and the CA in _DIR_. With *--dir*, the command does not change or start _moat.service_, even
-	if root runs the command.
+	Keep the member's files and the CA in _DIR_. With *--dir*, the command never changes or starts _moat.service_.
 
 *--ca-dir* _DIR_
 	Create the CA in _DIR_, for example on a removable disk. _moat-ca.service_ is then not enabled.
@@ -86,14 +84,13 @@ command to run next.
 	_moat-ca.service_ is then not enabled.
 
 *--recovery-key* _FILE_
-	Use _FILE_ as the recovery key, and create the file if it does not exist. The recovery key decrypts the copy of the
-	CA that is stored in the cluster. By default, the recovery key is the file _recovery.key_ in the directory of
-	_moat.yaml_.
+	Use _FILE_ as the recovery key, and create the file if it does not exist. The recovery key decrypts the cluster's
+	copy of the CA. The default file is _recovery.key_ next to _moat.yaml_.
 
 *-w*, *--write-out* json
-	Print one JSON object before waiting for the other members. The JSON object has the fields *changed*, *name*,
-	*member_id* (hexadecimal), *machine_id*, *state*, *endpoints*, *tokens* and *recovery_key_file*. After a failure,
-	the JSON object has the fields *error* and *fix*.
+	Print one JSON object before waiting for the other members. The object has *changed*, *name*, *member_id*
+	(hexadecimal), *machine_id*, *state*, *endpoints*, *tokens* and *recovery_key_file*. After a failure, the JSON
+	object has the fields *error* and *fix*.
 
 *--adopt*
 	Keep the keys, leases, users and roles of a standalone server that used the data directory before. *--adopt*
@@ -101,14 +98,14 @@ command to run next.
 	certificates, and v2 keys are no longer served.
 
 *--restore* _URL_|_SNAPSHOT_
-	Create the cluster from a backup or a snapshot file. *--restore* raises the revision, and revokes the certificates
-	of all members of the former cluster. *--restore* refuses to run while the former cluster has a leader.
+	Create the cluster from a backup or a snapshot file. *--restore* increases the etcd revision, and revokes the
+	certificates of all members of the former cluster. *--restore* refuses to run while the former cluster has a leader.
 
-	*--restore* decrypts the backup's newest copy of the CA with *--recovery-key*. Revoked certificates therefore stay
-	revoked, even if you restore older data from the backup. After you restore a snapshot file, revoke again each
-	certificate that you revoked after the snapshot was taken. If the CA directory still exists, *--restore* keeps the
-	revocations in it. If the backup was made before *moat pki seal* stored the CA in the cluster, name a copy of the CA
-	directory with *--ca-dir*.
+	*--restore* decrypts the backup's newest copy of the CA with *--recovery-key*. Revoked certificates stay revoked,
+	even if you restore older data from a backup. After you restore a snapshot file, revoke again each certificate that
+	you revoked after the snapshot was taken. If the CA directory still exists, *--restore* keeps the revocations in it.
+	If the backup was made before *moat pki seal* stored the CA in the cluster, name a copy of the CA directory with
+	*--ca-dir*.
 
 *--new-ca*
 	With *--restore*, create a new CA. Use *--new-ca* for a test copy of the cluster, or if the recovery key is lost.
@@ -118,7 +115,7 @@ command to run next.
 	With *--restore*, these options have the same meaning as in *moat-backup*(1).
 
 *--valid* _TIME_
-	How long the tokens are valid. The default is 1h. If the tokens have expired, repeat *moat init* to get new tokens.
+	How long the tokens are valid. The default is 1h. Repeat *moat init* to replace expired tokens.
 
 *--san* _NAME_
 	Add a DNS name or IP address, such as a load balancer's, to the certificates that all members present to clients.
@@ -135,14 +132,13 @@ command to run next.
 *--ssh*
 	Connect all members and clients through the members' own OpenSSH servers, so that only port 22 must be open. *--ssh*
 	requires root, and allows only one member on each machine. With *--ssh*, the command adds an account and a drop-in
-	file for sshd; see docs/reference/sshd.md. In a cluster created with *--ssh*, every token contains the members' SSH
-	ports and host keys.
+	file for sshd; see docs/reference/sshd.md. With *--ssh*, every token contains the members' SSH ports and host keys.
 
 	If you restore a cluster that was created with *--ssh*, *--restore* implies *--ssh*, unless you give *--ssh=false*
 	or *--new-ca*. On a member that is already set up, *--ssh* works as described in *moat-join*(1).
 
 *--ssh-port* _PORT_
-	The port at which other machines reach this machine's sshd. *--ssh-port* defaults to the port on which sshd listens.
+	The port at which other machines reach this machine's sshd, by default the port on which sshd listens.
 
 *--ssh-url* _URL_, *--ssh-id* _FILE_, *--ssh-hostkey* _KEY_
 	Instead of *--ssh*, use an SSH account that you have prepared, for example *--ssh-url 'moat-peer@%h'*. These three
@@ -173,21 +169,20 @@ command to run next.
 :  journal, or standard error
 :  DIR/moat.log
 
-The member's _issuer_ is an intermediate CA with which the member renews its own certificates. A _client directory_
-holds the endpoints, certificate, private key and CA certificates with which one user connects to the cluster.
+The _issuer_ is the member's intermediate CA (*moat-pki*(1)). The _client directory_ holds the endpoints and TLS files
+for *moat ctl*.
 
-For an account other than root, the member's directory (_DIR_) is _~/.local/state/moat/NAME_ by default. If
-*XDG_STATE_HOME* is set, the member's default directory is below *XDG_STATE_HOME*.
+For an account other than root, the member's directory (_DIR_) is _~/.local/state/moat/NAME_ by default. If set,
+*XDG_STATE_HOME* replaces _~/.local/state_.
 
 The CA is in _/var/lib/moat-ca_ for root, in _~/.local/state/moat/ca_ for other accounts, and in _DIR/ca_ with *--dir*.
 
-*moat init* copies the member's client directory to _~/.config/moat_, or to *MOAT_CLIENT_DIR*, where *moat ctl* finds
-it. The command never overwrites the client directory of another cluster.
+*moat init* copies the member's client settings and TLS files to _~/.config/moat_, or to *MOAT_CLIENT_DIR*, where
+*moat ctl* finds them. The command never overwrites the client files of another cluster.
 
 # EXIT STATUS
 
-The exit statuses are those of *moat*(1). If the command runs the server in the foreground, the command exits with the
-server's exit status.
+The exit statuses are those of *moat*(1). In the foreground, *moat init* exits with the server's exit status.
 
 # EXAMPLES
 

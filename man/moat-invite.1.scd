@@ -19,28 +19,25 @@ moat-invite - create a token with which a member or a client joins the cluster
 *moat invite* prints a *moat join* command with a token, and waits until the token has been used. Run *moat invite* on
 the machine that has the CA, as the account that ran *moat init*. The cluster must be running.
 
-A token works once. Keep an unused token secret, because whoever has the token gets the access that the invitation
-grants. A token for a new member allows its holder to read and change all data.
+A token works once. Keep an unused token secret, because anybody can join with it. A token for a new member allows its
+holder to read and change all data.
 
-A new member or client can join only while an _attendant_ is running. The attendant is the process that acts for the CA:
-it signs the new machine's keys, and adds the member or the user. While *moat invite* waits on the CA's machine, it acts
-as an attendant. If you interrupt *moat invite*, the token stays valid, but joining then needs another attendant, such
-as moat-ca.service. *moat pki attend* also acts as an attendant, and so does a *moat init* or *moat join* that runs in
-the foreground.
+A new member or client can join only while a process that signs certificates (an _attendant_) runs on the CA's machine.
+moat-ca.service and *moat pki attend* sign certificates for new machines, and so do *moat invite* while it waits and
+*moat init* or *moat join* in the foreground. If you interrupt *moat invite*, the token stays valid.
 
 A client that was invited with *--root* can also run *moat invite*, *moat pki list*, *moat pki revoke* and
-*moat pki names*. On a client, *moat invite* and *moat pki* send the work to the attendant as a _remote request_. If the
-CA's policy.yaml contains *remote-requests: false*, the attendant refuses remote requests, and also refuses to move a
-member to a new address.
+*moat pki names*. On a client, *moat invite* and *moat pki* send the work to the CA's machine as a _remote request_. If
+the CA's policy.yaml contains *remote-requests: false*, the CA refuses *moat invite* and *moat pki* from clients, and
+refuses to change a member's address.
 
 # MEMBERS
 
 *--member*
 	Invite a member; see *moat-join*(1).
 
-	The new member gets an _issuer_, an intermediate CA with which the member renews its own certificates. The member's
-	issuer can sign certificates only for the host of the member's peer URL and for the loopback addresses. The new
-	member cannot have the same name as another member or a user.
+	The new member gets an intermediate CA, which can sign certificates only for the host of the member's peer URL and
+	for the loopback addresses. The new member cannot have the same name as another member or a user.
 
 *--host* _HOST_
 	Accept only a member whose peer URL has this IP address or DNS name.
@@ -52,8 +49,8 @@ member to a new address.
 	*moat invite --replace* prints the same token.
 
 *--standby*
-	Keep the member a learner, which has all data but no vote. *moat ctl member promote* makes a standby a voter. See
-	docs/howto/standby.md.
+	Keep the member a learner, which has all data but no vote. *moat ctl member promote* makes such a learner (a
+	_standby_) a voter. See docs/howto/standby.md.
 
 	With *--replace*, *--standby* is the default if the replaced member is a standby. If the replaced member was already
 	removed, *--standby* is the default if that member's last invitation was for a standby. If the CA directory no
@@ -68,52 +65,49 @@ member to a new address.
 	*--read*, *--write*, *--may* or *--root*, a new user can read only metrics, and the command warns about that.
 
 	To add another machine for an existing user, or to replace an expired certificate, invite the user again. A user
-	that is invited again keeps its rights and its other certificates. A new invitation therefore does not disable a
-	stolen TLS key; revoke that key's certificate with *moat pki revoke*. *--read*, *--write* and *--may* are refused
-	for a user that has the role root. If you invite a user name that was deleted earlier, the leftover role
-	moat-user-_NAME_ of the old user is deleted.
+	that is invited again keeps its rights and its other certificates. A new invitation does not disable a stolen TLS
+	key; revoke that key's certificate with *moat pki revoke*. *--read*, *--write* and *--may* are refused for a user
+	that has the role root. If you invite a user that was deleted earlier, the leftover role moat-user-_NAME_ is
+	deleted.
 
 *--read* _PATTERN_, *--write* _PATTERN_
-	*--read* allows the user to read the keys that match _PATTERN_, and *--write* allows the user to read and write
-	them. A pattern that ends in \* is a prefix, and any other pattern is one key. Put a key pattern in quotation marks,
-	so that the shell does not expand it. For several patterns, repeat *--read* or *--write*, or separate the patterns
-	with commas.
+	Allow the user to read, or to read and write, the keys that match _PATTERN_. A pattern that ends in \* is a prefix,
+	and any other pattern is one key. For several patterns, repeat *--read* or *--write*, or separate the patterns with
+	commas.
 
 *--may* _TASK_
-	Allow the user to perform the task *snapshot*, *compact* or *inspect* without the role root. With *--may*, the user
-	gets the task's role, such as moat:snapshot; see RESERVED ROLES in *moat-server*(8). You can repeat *--may*. A
-	snapshot contains every key and all password hashes, so *--read* does not limit a user with *--may snapshot*.
+	Allow the user to perform the task *snapshot*, *compact* or *inspect* without the role root. See RESERVED ROLES in
+	*moat-server*(8). You can repeat *--may*. A snapshot contains every key and all password hashes, so *--read* does
+	not limit a user with *--may snapshot*.
 
 *--root*
 	Give the user the role root.
 
 *--ssh* [*--address* _HOST_[:_PORT_]] [*--for* _TIME_] [*--key* _FILE_] [*--hub* _PATH_]
-	Let the client connect through the hub (*moat-hub*(8)) on this machine. With *--ssh*, the invitation also registers
-	an SSH key for the client, as *moat hub invite* does. Through the hub, the client can reach only the members, and
-	only while the hub is running. *--key* implies *--no-wait*. *--hub* names the configuration file or state directory
-	of a hub other than the default hub.
+	Let the client connect through moat's SSH server (the hub, *moat-hub*(8)) on this machine. With *--ssh*, the
+	invitation also registers an SSH key for the client, as *moat hub invite* does. Through *moat hub*, the client can
+	reach only the members. *--key* implies *--no-wait*. *--hub* names the configuration file or state directory of a
+	hub other than the default hub.
 
-	When the members change, the attendant updates the member addresses that the hub lets the client reach.
-	_moat-ca.service_ updates only the default hub. If a local port on the client still leads to a removed member, run
-	*moat join --renew* and then *moat join* on the client.
+	When the members change, the process that signs certificates updates the member addresses that *moat hub* lets the
+	client reach. _moat-ca.service_ does not update a hub other than the default one. If a local port on the client
+	still leads to a removed member, run *moat join --renew* and then *moat join* on the client.
 
 	*moat pki revoke* and *--cancel* also revoke the client's SSH key at the hub. If *moat pki revoke* or *--cancel*
-	cannot revoke the SSH key, the command fails, and prints another command that revokes the key. After
-	*moat pki recover*, the CA does not know the unused invitations, and after *moat pki recover --new-ca* it knows no
-	earlier invitation. If the CA no longer knows an invitation, revoke that invitation's SSH key with
-	*moat hub revoke*.
+	cannot revoke the SSH key, it fails and prints a command that can. After *moat pki recover*, the CA does not know
+	the unused invitations, and after *moat pki recover --new-ca* it knows no earlier invitation. If the CA no longer
+	knows an invitation, revoke that invitation's SSH key with *moat hub revoke*.
 
-	In a cluster from *moat init --ssh*, every client already connects through the members' own sshd. If the cluster was
-	created with *moat init --ssh*, *moat invite --ssh* has no effect, and *--address*, *--for*, *--key* and *--hub* are
-	refused.
+	In a cluster from *moat init --ssh*, clients use the members' sshd, so *moat invite --ssh* has no effect, and
+	*--address*, *--for*, *--key* and *--hub* are refused.
 
 # OPTIONS
 
 *--list*
 	List the invitations with their state, and who used them and when. Tokens are not shown. *--list* shows an
-	invitation for 30 days after it expires. *--list* also shows an invitation with an SSH key until that key is
-	revoked. The states are *open*, *adding*, *joining*, *undoing*, *held*, *used*, *expired* and *cancelled*. In the
-	state *held*, the new member waits as a learner, so that it can become a voter together with the next new member.
+	invitation for 30 days after it expires, and for as long as it has an unrevoked SSH key. The states are *open*,
+	*adding*, *joining*, *undoing*, *held*, *used*, *expired* and *cancelled*. In the state *held*, the new member waits
+	as a learner, so that it can become a voter together with the next new member.
 
 *--cancel* _ID_
 	Cancel an invitation, given by its ID or its token. *--cancel* removes a member or client that is still joining with
@@ -123,7 +117,7 @@ member to a new address.
 	How long the token can be used, up to 30d (default: 1h).
 
 *--inviter* _ID_
-	For internal use: the attendant sets this option when it runs *moat invite* for a client on another machine.
+	For moat's internal use, when a client runs *moat invite* remotely.
 
 *--no-wait*
 	Exit after printing the token.
@@ -135,8 +129,8 @@ member to a new address.
 	As in *moat-pki*(1).
 
 *-w*, *--write-out* *simple*|*json*
-	With *json*, standard output has one object with *id*, *token*, *expires* and the invitation's settings. With
-	*json*, progress messages go to standard error. With *json*, *--list* prints an object with the array *invitations*.
+	With *json*, standard output has one object with *id*, *token*, *expires* and the invitation's settings. Progress
+	messages then go to standard error. With *json*, *--list* prints an object with the array *invitations*.
 
 # EXIT STATUS
 

@@ -17,22 +17,20 @@ moat-join - join a cluster as a member or client, or set up a tunnel
 # DESCRIPTION
 
 *moat join* uses a token from *moat-init*(1), *moat-invite*(1), *moat-hub*(8) or *moat-share*(1). The token determines
-whether this machine becomes a member or a client, or gets a tunnel. If you give *-* instead of the token, the token is
-read from standard input, which keeps the token out of the process list and the shell's history. Line breaks and
-quotation marks in a token are ignored.
+whether this machine becomes a member or a client, or gets a tunnel. If you give *-* instead of the token, the command
+reads standard input, which keeps the token out of the process list and the shell's history. Line breaks and quotation
+marks in a token are ignored.
 
 *moat join* generates the private keys on this machine, and sends only the public keys. Before it uses the token, the
 command checks the clock, the ports, the directories and the free disk space.
 
-To join a cluster, the command needs the cluster's _attendant_, the process that signs certificates. The attendant runs
-on the CA's machine, usually as _moat-ca.service_ (see *moat-invite*(1)). If no attendant is running, *moat join*
-reports that and waits.
+To join a cluster, the command needs _moat-ca.service_, or another process that signs certificates (an _attendant_; see
+*moat-invite*(1)). If no process on the CA's machine signs certificates, *moat join* reports that and waits.
 
-You can repeat *moat join* on the same machine, even if that machine has already used the token.
+The machine that has used a token can repeat *moat join* with it.
 
-Without a token, *moat join* starts the member that was set up on this machine. If the machine has a tunnel but no
-member, *moat join* without a token starts the tunnel. If a user other than root has several stopped members,
-*moat join* lists the command that starts each member.
+Without a token, *moat join* starts the member that was set up on this machine, or the tunnel if there is no member. If
+a user other than root has several stopped members, *moat join* lists the command that starts each member.
 
 ## A member
 
@@ -52,9 +50,8 @@ Each member also gets the user _NAME-admin_ with the role root, so that *moat ct
 ## A client
 
 With a client's token, the command writes a _client directory_, which holds the endpoints, the certificate, the private
-key and the CA certificates. The default directory is _~/.config/moat_, or *MOAT_CLIENT_DIR* if that variable is set.
-The command also prints the settings for etcdctl and Patroni. *moat join* never overwrites the client directory of
-another user or cluster.
+key and the CA certificates. The default directory is *MOAT_CLIENT_DIR*, or else _~/.config/moat_. The command also
+prints the settings for etcdctl and Patroni. *moat join* never overwrites the client files of another user or cluster.
 
 Under systemd, the command enables a timer that renews the certificate. For a user other than root, the renewal timer
 runs only while that user is logged in, unless *loginctl enable-linger* is set. If the command cannot enable the renewal
@@ -64,9 +61,9 @@ timer, it prints a line for *crontab*(5) instead. If moat's systemd units are mi
 ## A client over SSH
 
 In a cluster from *moat init --ssh*, a client connects through the members' sshd. If a member does not respond for 3
-seconds, the client stops using that member. To learn about replaced members, moat's commands update the list of members
-in the client directory, if that directory is writable. A running command updates the client directory after a member
-has failed, and once a minute. *moat doctor* and *moat ctl endpoint* also update the client directory when they start.
+seconds, the client stops using that member. To learn about replaced members, a running moat command updates the
+client's stored list of members once a minute and after a member fails, if the list is writable. *moat doctor* and
+*moat ctl endpoint* also update the stored list of members when they start.
 
 After you have switched a cluster to SSH, run *moat join --ssh* on each existing client, before you block the members'
 client port. *moat join --ssh=false* makes the client connect directly again. *--ssh* and *--ssh=false* test the new
@@ -82,7 +79,7 @@ as long as the sshd of its current member responds. To reach one particular memb
 member's client address to the local port: *--listen 12381=10.0.0.1:2379*.
 
 If root runs *moat join --listen*, the command enables the service *moat-listen@*_ACCOUNT_, which keeps the local ports
-open. Each _ACCOUNT_ can have *moat-listen@* for only one client directory. For a user other than root,
+open. Each account can use *moat-listen@* for only one client directory (*--dir*). For a user other than root,
 *moat join --listen* enables a systemd user unit. Without systemd, *moat join --listen* stays in the foreground and
 forwards the ports itself.
 
@@ -99,14 +96,14 @@ unreachable.
 When it first joins a hub, the command connects through the proxy in *HTTPS_PROXY*, unless the hub's address is a
 loopback address or matches *NO_PROXY*. The command stores the proxy in the tunnel's setting *ProxyURL*. After the first
 join, the command reads *HTTPS_PROXY* and *NO_PROXY* only if you give *--address*. If the new *--address* matches
-*NO_PROXY*, the command removes the setting *ProxyURL*. A client that reaches a cluster through a hub cannot use an HTTP
-proxy that requires a login.
+*NO_PROXY*, the command removes the setting *ProxyURL*. A client that reaches a cluster through *moat hub* cannot use an
+HTTP proxy that requires a login.
 
 ## Renewal
 
 *moat join --renew* fetches renewed certificates, new CAs and the URLs of the current members. The command updates the
-default client directory, and each client directory that the same account has created with *moat join --dir*. A renewal
-does not change the client's private key. *moat-pki*(1) says when certificates are renewed.
+default directory, and each client's directory that the same account has created with *moat join --dir*. A renewal does
+not change the client's private key. For renewal times, see *moat-pki*(1).
 
 # OPTIONS
 
@@ -126,14 +123,13 @@ does not change the client's private key. *moat-pki*(1) says when certificates a
 ## For a member
 
 *--address* _HOST_
-	The member's address, as in *moat-init*(1). *--address* defaults to the host that *moat invite --host* named. If the
-	invitation names no host, *--address* defaults to the address from which this machine reaches the cluster. If the
-	cluster has a member on another machine, a loopback *--address* is refused, unless you give *--ssh-url*.
+	The member's address, as in *moat-init*(1). *--address* defaults to the host that *moat invite --host* named, or
+	else to the address from which this machine reaches the cluster. If the cluster has a member on another machine, a
+	loopback *--address* is refused, unless you give *--ssh-url*.
 
-	If the member already exists with a different address, the command moves the member to the new address. A member
-	that changes its address keeps its ID and data. After an address change, the member's old issuer (the intermediate
-	CA for its old address) is revoked. While a member changes its address, the other voters must have a quorum. To
-	change the address of the only voter, the CA must be on that voter's machine.
+	If the member already exists with a different address, the command changes the member's address, and keeps its ID
+	and data. The member's intermediate CA for the old address is revoked. While a member changes its address, the other
+	voters must have a quorum. To change the address of the only voter, the CA must be on that voter's machine.
 
 *--behind-nat*, *--ssh-port* _PORT_
 	As in *moat-init*(1).
@@ -141,21 +137,21 @@ does not change the client's private key. *moat-pki*(1) says when certificates a
 *--ssh*
 	Prepare or repair this member's sshd, and publish the sshd's port and host key in the cluster. Run
 	*moat join --ssh*, without a token, after sshd's port or host key has changed. Publishing the port and host key
-	requires a quorum and a running attendant.
+	requires a quorum, and a process such as _moat-ca.service_ on the CA's machine.
 
 	To switch an existing cluster to SSH, so that it needs only port 22, run *moat join --ssh* on each member. For the
-	switch to SSH, all members must run moat 0.5.0 or later. The members start to use SSH only when the last prepared
-	member can reach all members through SSH, and the CA's machine can reach that member through SSH. No server is
-	restarted. If the cluster has two voters, run *moat join --ssh* first on the voter that has the CA.
+	switch to SSH, all members must run moat 0.5.0 or later. The members start to use SSH only when the last member on
+	which you run *moat join --ssh* can reach all members through SSH, and the CA's machine can reach that member
+	through SSH. No server is restarted. If the cluster has two voters, run *moat join --ssh* first on the voter that
+	has the CA.
 
 *--name* _NAME_
-	The member's name. The default name is derived from the host name. If the default name is already in use, the
-	command appends -2, -3 and so on.
+	The member's name. The default is derived from the host name, with -2, -3 and so on appended if that name is in use.
 
 *--client-port* _PORT_, *--peer-port* _PORT_
 	The defaults are 2379 and 2380. If another member of the cluster uses ports 2379 and 2380 on this machine, the
-	default ports are 22379 and 22380, then 32379 and 32380, and so on. If any other program uses the client port or the
-	peer port, the command fails.
+	default ports are 22379 and 22380, then 32379 and 32380, and so on. If another program uses the client or peer port,
+	the command fails.
 
 *--leader-priority* _N_
 	As in *moat-init*(1). If the new member replaces an earlier member in the same directory, *--leader-priority*
@@ -164,59 +160,58 @@ does not change the client's private key. *moat-pki*(1) says when certificates a
 ## For a client
 
 *--owner* _ACCOUNT_
-	As root, give the files to _ACCOUNT_. With *--owner*, the default client directory is _.config/moat_ in the owner's
-	home directory.
+	As root, give the files to _ACCOUNT_. With *--owner*, the default directory is _.config/moat_ in the owner's home
+	directory.
 
 *--listen* [_ADDRESS_:]_PORT_[=_MEMBER_:_PORT_],...
-	In a cluster over SSH, forward these local ports to the members, or only to _MEMBER_. _ADDRESS_ is the local IP
-	address to listen on, and the default is loopback. If *--listen* names an address other than loopback, programs can
-	verify the members' certificates only if *moat init --san* has named that address. To change the local ports of an
-	existing client, run *moat join --ssh --listen* _PORTS_ without a token. *--listen* with an empty value closes the
-	local ports.
+	In a cluster that uses SSH, forward these local ports to the members, or only to _MEMBER_. _ADDRESS_ is the local IP
+	address to listen on (default: loopback). If *--listen* names an address other than loopback, programs can verify
+	the members' certificates only if *moat init --san* has named that address. To change the local ports of an existing
+	client, run *moat join --ssh --listen* _PORTS_ without a token. *--listen* with an empty value closes the local
+	ports.
 
 *--forward*
 	Stay in the foreground, and forward the ports that an earlier *--listen* has set. The local ports stay open even
 	while no member is reachable.
 
 *--renew*
-	Renew the client directories instead of joining; see *Renewal* above.
+	See *Renewal* above.
 
 *--trust* _BUNDLE_
-	Make this account's member and client directories trust a new CA or a new recovery key. _BUNDLE_ is the text that
+	Make this account's members and clients trust a new CA or a new recovery key. _BUNDLE_ is the text that
 	*moat pki recover --new-ca* or *moat pki seal --new-key* has printed, a file with that text, or *-* for standard
 	input. Whoever created the bundle for *--trust* gains full access, so check where the bundle came from. See
 	docs/howto/recovery.md.
 
 *--endpoints* _URLS_
-	With *--renew*, find the cluster at these comma-separated URLs, and store the URLs in the client directories.
-	*--endpoints* changes a client directory only if a member of that directory's cluster answers at one of the URLs.
+	With *--renew*, find the cluster at these comma-separated URLs, and store the URLs. *--endpoints* changes a client's
+	settings only if a member of that client's cluster answers at one of the URLs.
 
 *--ssh-route* _WORD_
 	With *--renew*, store the members' SSH host keys before connecting; _WORD_ is a text that encodes those keys.
 	*moat init --restore*, and *moat join --ssh* on a member, print the value for *--ssh-route*. The *--ssh-route* value
-	is signed by the cluster's CA, and is not secret.
+	is signed by the CA, and is not secret.
 
 *--follow*
-	With *--renew*, keep running, and renew the client directories whenever a renewal is due.
+	With *--renew*, keep running, and fetch each renewal when it is due.
 
 ## For a tunnel
 
 *--address* _HOST_[:_PORT_]
 	Reach the hub at this address. If *--address* has no port, the hub's port stays the same. To change the hub's
 	address, a machine that has already joined needs no token, and keeps its SSH key. The command stores the hub's new
-	address only after a successful login at that address. If the machine also has a cluster member, select the tunnel
-	with *--name*.
+	address only after a successful login there. If the machine also has a cluster member, select the tunnel with
+	*--name*.
 
 *--to* [_HOST_:]_PORT_
 	The service that this machine offers through the hub. Use *--to* with a token from *moat hub invite --listen*.
 
 *--listen* [_ADDRESS_:]_PORT_,...
 	The local port for each remote address that the token gives access to. By default, the tunnel listens on loopback,
-	on the same port number as the remote address. If the remote port is below 1024, the default local port is the
-	remote port plus 10000.
+	on the remote port's number, plus 10000 if that number is below 1024.
 
 *--name* _NAME_
-	The tunnel's name on this machine. Use *--name* if the token's tunnel name is already in use on this machine.
+	The tunnel's name, if the name in the token is already in use on this machine.
 
 # EXIT STATUS
 

@@ -15,12 +15,11 @@ private keys. The command renames the member's data and configuration by appendi
 never deletes a CA or a recovery key. In a cluster from *moat init --ssh*, the command also removes the account
 _moat-forward_ and that account's files for sshd.
 
-On a client's machine, *moat leave* deletes the client directory, which holds the client's certificate, key and
-endpoints.
+On a client's machine, *moat leave* deletes the directory with the client's certificate, key and endpoints.
 
-On a copy of a member's machine, such as a cloned virtual machine, *moat leave* cleans up only the copy. Even with
-*--force*, *moat leave* on a clone keeps the original member in the cluster. The command can recognize a cloned machine
-only while the original member is running, so start the original first.
+On a copy of a member's machine, such as a cloned virtual machine, *moat leave* cleans up only the copy, and keeps the
+original member in the cluster, even with *--force*. The command can recognize a cloned machine only while the original
+member is running, so start the original first.
 
 # OPTIONS
 

@@ -13,15 +13,14 @@ moat-pki - issue, renew and revoke TLS and SSH certificates
 *moat pki* manages a certificate authority (CA) in one directory. The CA's key can certify any name, so keep the CA
 directory on a dedicated machine, and back it up.
 
-In a cluster from *moat init*, a process called the _attendant_ acts for the CA (see CLUSTERS). On this page, a
-_machine_ is a member or client that *moat init* or *moat join* has enrolled, identified by its key.
+On this page, a _machine_ is a member or client that *moat init* or *moat join* has enrolled, identified by its key.
 
 You can safely repeat every command, even after an interruption. Commands that run at the same time wait for each other.
 
 # OPTIONS
 
 *--dir* _DIRECTORY_
-	The CA directory. The default CA directory is ./pki or, if that does not exist, the CA that *moat init* created.
+	The CA directory. The default is ./pki or, if that does not exist, the CA that *moat init* created.
 
 *--passphrase-file* _FILE_
 	Read the CA key's passphrase from _FILE_'s first line (*-* for standard input) instead of prompting.
@@ -45,8 +44,7 @@ You can safely repeat every command, even after an interruption. Commands that r
 *pki issue* _NAME_ *--profile* _PROFILE_ [*--host* _HOST_,...] [*--replace*]
 	Create a key and a certificate in issued/_NAME_. _NAME_ is the common name, which *--client-cert-auth* uses as the
 	user name. *--host* lists a server's names and addresses; wildcards are allowed. Reissuing a valid certificate with
-	different settings requires *--replace*. If the CA belongs to a cluster, the command also publishes the certificate
-	there; see COPIES OF THE CA.
+	different settings requires *--replace*. See also COPIES OF THE CA.
 
 	The default profiles are *server* (client URLs), *peer* (peer and client URLs), *client*, *member*
 	(see MEMBERS) and *proxy* (etcd's grpc-proxy). etcd with *--client-cert-auth* needs a *peer* certificate
@@ -66,36 +64,35 @@ You can safely repeat every command, even after an interruption. Commands that r
 	renewal keeps the private keys and does not need the key files.
 
 *pki revoke* _NAME_ | *--machine* _ID_ | *--serial* _HEX_ [*--force*]
-	Revoke every TLS certificate of _NAME_, and cancel the unused invitations for _NAME_. *--machine* revokes one
-	machine, and *--serial* revokes one certificate. If the serial number belongs to a machine that *moat init* or
-	*moat join* has enrolled, *--serial* revokes all certificates of the machine.
+	Revoke every TLS certificate of _NAME_, and cancel the unused invitations for _NAME_. *--machine* revokes the
+	certificates of one enrolled member or client, and *--serial* revokes one certificate. If the serial number belongs
+	to an enrolled member or client, *--serial* revokes all of its certificates.
 
 	To revoke a current member or your own machine, give *--force*. Revoking a serial number that the CA does not know
-	also requires *--force*, unless the CA was imported. If you have several copies of the CA directory, see COPIES OF
-	THE CA. If no attendant (*pki attend*) publishes the CRL, copy crl.pem to each server's *--client-crl-file* and
-	*--peer-crl-file*. moat reloads crl.pem within 10 seconds. etcd 3.7 needs crl.der instead.
+	also requires *--force*, unless the CA was imported. See also COPIES OF THE CA. If no *pki attend* publishes the
+	CRL, copy crl.pem to each server's *--client-crl-file* and *--peer-crl-file*. moat reloads crl.pem within 10
+	seconds. etcd 3.7 needs crl.der instead.
 
 *pki attend* [*--copy-ssh-key*]
-	Run the attendant (see CLUSTERS) until SIGINT or SIGTERM. *pki attend* exits with status 3 if another copy of the CA
-	directory has become the cluster's CA, for example after *pki recover*.
+	Do the CA's routine work in the cluster (see CLUSTERS) until SIGINT or SIGTERM. *pki attend* exits with status 3 if
+	another copy of the CA directory has become the cluster's CA, for example after *pki recover*.
 
 	Before each start, moat-ca.service runs *pki attend --copy-ssh-key* as root. If /etc/moat/moat.yaml sets *ssh-url*,
-	*--copy-ssh-key* copies SSH keys and known-hosts files to /run/moat-ca. *--copy-ssh-key* selects the files that the
-	local member would use for an SSH connection to its own address. *--copy-ssh-key* runs no *Match exec* command from
-	ssh_config. _moat-ca.service_ also reads the system's ssh_config, and connects to the members directly if SSH fails.
-	Restart moat-ca.service after you change the member's SSH key, or after you change a known-hosts file that the
-	account *moat-ca* cannot read.
+	*--copy-ssh-key* copies to /run/moat-ca the SSH keys and known-hosts files with which the local member would connect
+	to its own address. *--copy-ssh-key* runs no *Match exec* command from ssh_config. _moat-ca.service_ also reads the
+	system's ssh_config, and connects to the members directly if SSH fails. Restart moat-ca.service after you change the
+	member's SSH key, or after you change a known-hosts file that the account *moat-ca* cannot read.
 
 *pki seal* *--recovery-key* _FILE_ [*--yes*] [*--new-key*]
-	Store an encrypted (_sealed_) copy of the CA in the cluster. Only the recovery key in _FILE_ decrypts the sealed
-	copy of the CA. Run *pki seal* again after you rotate a CA by hand. *--new-key* replaces a lost or stolen recovery
-	key; see docs/howto/recovery.md.
+	Store an encrypted (_sealed_) copy of the CA in the cluster. Only the recovery key in _FILE_ decrypts the copy. Run
+	*pki seal* again after you rotate a CA by hand. *--new-key* replaces a lost or stolen recovery key; see
+	docs/howto/recovery.md.
 
 *pki recover* *--recovery-key* _FILE_ | *--new-ca* [*--ca-dir* _DIR_] [*--yes*] [*--force*]
 	Rebuild a lost CA on this member from the encrypted copy that *pki seal* has stored in the cluster. *pki recover*
 	works even without a quorum. For *pki recover*, *--dir* names the member's directory. To move the CA to this member
-	while the old CA's attendant is still running, give *--force*. If the recovery key is lost too, *--new-ca* creates a
-	new CA and a new recovery key; see docs/howto/recovery.md.
+	while *pki attend* still runs on the CA's old machine, give *--force*. If the recovery key is lost too, *--new-ca*
+	creates a new CA and a new recovery key; see docs/howto/recovery.md.
 
 *pki names* [*--san* _NAME_] [*--remove* _NAME_]
 	List or change the DNS names and IP addresses that all members present to clients, such as a load balancer's.
@@ -106,16 +103,16 @@ You can safely repeat every command, even after an interruption. Commands that r
 	incomplete or more than half of its lifetime has passed.
 
 *pki rotate-ca --recovery-key* _FILE_ [*--grace* _7d_] [*--keep* _ID_] [*--force*] [*--yes*]
-	Replace the CAs of a cluster from *moat init*, and cancel all unused tokens. Each client confirms that it has
-	received the new CAs when it runs *moat join --renew*. The attendant removes the old CAs when the grace period
-	(*--grace*) is over and all clients have confirmed. With *--force*, the rotation does not wait for the clients, and
-	clients that have not confirmed the new CAs get the state _locked-out_. With *--keep*, the rotation also renews a
-	machine that another copy of the CA has enrolled; see COPIES OF THE CA. To change the options of a rotation in
+	Replace the CAs of a cluster from *moat init*, and cancel all unused tokens. Each client receives and confirms the
+	new CAs with *moat join --renew*. *pki attend* removes the old CAs when the grace period (*--grace*) is over and all
+	clients have confirmed. With *--force*, the rotation does not wait for the clients, and clients that have not
+	confirmed the new CAs get the state _locked-out_. With *--keep*, the rotation also renews a member or client that
+	was enrolled with another copy of the CA directory; see COPIES OF THE CA. To change the options of a rotation in
 	progress, repeat *pki rotate-ca* with the new options.
 
-	*--status* lists the clients that have not confirmed the new CAs. A rotation also waits for a client while a program
-	is connected with the client's old certificate. *--status* shows the address of each program with an old certificate
-	(_connected\_from_ in JSON).
+	A rotation also waits while a program is connected with a client's old certificate. *--status* lists the clients
+	that have not confirmed the new CAs, and the addresses of programs with old certificates (_connected\_from_ in
+	JSON).
 
 	To start another rotation within ten minutes of the previous one, you may need *--again*.
 
@@ -132,13 +129,11 @@ You can safely repeat every command, even after an interruption. Commands that r
 	Once the new CA has started to sign certificates, the old CA's key is needed only for revocation. A second rotation
 	requires *--again* while the new CA is under 30 days old.
 
-	With *--members*, the command rotates the members' CA, which signs each member's intermediate CA (see MEMBERS). With
-	*--members*, *--endpoints* must list every member's URLs.
+	*--members* rotates the CA that signs the members' intermediate CAs, and needs every member's URLs in *--endpoints*.
 
 *pki verify* [*--noted* _HASH_]
 	Check that the log of issued certificates (_record_) is unmodified and matches the keys, certificates and CRLs. To
-	detect a replaced log of certificates, save the hash that *pki verify* prints, and later pass it to
-	*pki verify --noted*.
+	detect a replaced log of certificates, save the hash that *pki verify* prints, and later pass it to *--noted*.
 
 *pki lint* [_NAME_ | _FILE_]
 	Report why a certificate would be rejected, and the fix. *pki lint* warns about CA certificates used as leaves,
@@ -153,102 +148,96 @@ You can safely repeat every command, even after an interruption. Commands that r
 *moat server --pki* _DIR_ renews its own certificates. _DIR_ must contain the files issued with the
 profile *member*, have mode 0700, and belong to the server's user.
 
-Each member has an _issuer_, which is an intermediate CA that can sign only for the member's hosts and their subdomains.
-A member's issuer is valid for 10 years. With its issuer (intermediate CA), the member signs its own 30-day
-certificates, and renews them after 20 days without a restart. If you do not run *pki attend*, copy each renewed issuer,
-server-cert.pem, crl.pem and members-crl.pem to the members yourself.
+Each member has an intermediate CA (its _issuer_), which is valid for 10 years and can sign only for the member's hosts
+and their subdomains. With its intermediate CA, the member signs its own 30-day certificates, and renews them after 20
+days without a restart. If you do not run *pki attend*, copy each renewed intermediate CA, server-cert.pem, crl.pem and
+members-crl.pem to the members yourself.
 
-BoringSSL (which Python's grpcio uses) and Java can reject a certificate that a member's issuer has signed. To clients,
-a member therefore presents server-cert.pem, which does not depend on the member's issuer. The CA itself signs
-server-cert.pem for 825 days, and renews it yearly. If a member has no valid server-cert.pem, the member logs
-*tls.server_cert_missing*, and presents a certificate that its own issuer has signed.
+BoringSSL (which Python's grpcio uses) and Java can reject a certificate that a member's intermediate CA has signed. To
+clients, a member therefore presents server-cert.pem, which the CA itself signs for 825 days and renews yearly. If a
+member has no valid server-cert.pem, the member logs *tls.server_cert_missing*, and presents a certificate that its
+intermediate CA has signed.
 
 *--pki* implies *--client-cert-auth*, unless both *--cert-file* and *--trusted-ca-file* are set. To identify users by
 password only, set *--client-cert-auth=false*.
 
-By default, a server with *--pki* advertises port 2379 on the hosts in its issuer certificate, except the
-*--discovery-srv* domain. The server listens on each address in its issuer certificate that belongs to this machine. If
-no address in the issuer certificate belongs to this machine, the server listens on 0.0.0.0. If the issuer certificate
-names a loopback host, the server uses only that host.
+By default, a server with *--pki* advertises port 2379 on the hosts that its intermediate CA names, except the
+*--discovery-srv* domain. The server listens on each address of this machine that its intermediate CA names, or on
+0.0.0.0 if there is none. If the intermediate CA names a loopback host, the server uses only that host.
 
-Even after you revoke a member's issuer, clients accept that issuer until it expires (see SECURITY.md). To shorten the
-time for which clients accept a revoked issuer, set a shorter *life* for the profile *member* in policy.yaml.
+Even after you revoke a member's intermediate CA, clients accept it until it expires (see SECURITY.md). To make new
+intermediate CAs expire sooner, set a shorter *life* for the profile *member* in policy.yaml.
 
 # CLUSTERS
 
-In a cluster that *moat init* created, you do not copy certificates or CRLs to the machines. The attendant
-(*pki attend*, usually run by moat-ca.service) connects to the cluster as the user *moat-ca*, and opens no port. The
-attendant is the process that does the CA's routine work:
+In a cluster that *moat init* created, you do not copy certificates or CRLs to the machines. *pki attend* (the
+_attendant_, usually run by moat-ca.service) connects to the cluster as the user *moat-ca*, opens no port, and does the
+CA's routine work:
 
-- The attendant answers *moat join*, adds and promotes members, and deletes used and expired tokens. See
+- *pki attend* answers *moat join*, adds and promotes members, and deletes used and expired tokens. See
   *moat-invite*(1).
-- The attendant renews the client certificates from *moat init* and *moat join* when the certificates are 90 days old.
-  Client certificates from *moat init* and *moat join* are valid for 825 days, unless you redefine their profile,
-  *enrolled*, in policy.yaml.
-- The attendant renews its own certificate, even after that certificate has expired. CRLs are valid for 90 days, and the
-  attendant renews them after 45 days.
-- The attendant publishes certificates and CRLs in the keys below /\_moat/, and restores those keys if someone changes
-  them.
+- *pki attend* renews the client certificates from *moat init* and *moat join* after 90 days. Enrolled clients'
+  certificates are valid for 825 days, unless you redefine their profile, *enrolled*, in policy.yaml.
+- *pki attend* renews its own certificate, even if it has expired. CRLs are valid for 90 days, and *pki attend* renews
+  them after 45 days.
+- *pki attend* publishes certificates and CRLs in the etcd keys below /\_moat/, and restores those keys if someone
+  changes them.
 
-*pki attend* must be able to reach the members' client URLs. If the cluster is down, *pki attend* waits. Several
-*pki attend* processes can use one CA directory at the same time. *pki attend* logs to standard error, as JSON with
-*-w json*. The events that *pki attend* logs are *ca.attending*, *ca.invitation*, *ca.published*, *ca.failed*,
-*ca.recovered* and *ca.stopped*.
+*pki attend* must be able to reach the members' client URLs, and waits while the cluster is down. Several *pki attend*
+processes can use one CA directory at the same time. *pki attend* logs to standard error, as JSON with *-w json*. The
+log events are *ca.attending*, *ca.invitation*, *ca.published*, *ca.failed*, *ca.recovered* and *ca.stopped*.
 
-*pki revoke*, *pki crl* and *pki renew* publish their changes in the cluster themselves. If *pki revoke*, *pki crl* or
-*pki renew* cannot reach the cluster, it reports that and exits with status 1. A change that could not be published is
-still stored in the CA directory, and the attendant publishes it later.
+*pki revoke*, *pki crl* and *pki renew* write their changes to the cluster, and exit with status 1 if it is unreachable.
+A change that did not reach the cluster stays in the CA directory, and *pki attend* writes it to the cluster later.
 
-When a member is removed from the cluster, the attendant revokes the member's certificates and deletes the user
-_NAME_-admin. Before it revokes a removed member's certificates, the attendant waits until a majority of the other
-members confirms the removal.
+When a majority of the other members confirms that a member was removed, *pki attend* revokes that member's certificates
+and deletes the user _NAME_-admin.
 
-An issuer (intermediate CA) that a member got from *moat join* cannot sign certificates for subdomains of the member's
-host.
+An intermediate CA that a member got from *moat join* cannot sign certificates for subdomains of the member's host.
 
-If root runs a command on a CA directory that belongs to another account, the command accesses the directory with that
-account's rights.
+If root runs a command on another account's CA directory, the command accesses it with that account's rights.
 
 # COPIES OF THE CA
 
 The cluster holds a copy of the CA's _record_ (the log of issued and revoked certificates). *pki issue*, *pki renew* and
-the attendant add each new certificate to the cluster's record at once. If the cluster is unreachable, *pki issue*
-warns, and an attendant or *pki crl* publishes the certificate later. Each copy of the CA directory reads the cluster's
-log of certificates, and never drops a certificate from that log when it publishes its own. *pki revoke* _NAME_ in an
-older copy therefore also revokes the certificates that other copies have issued.
+*pki attend* record each new certificate in the cluster at once. If the cluster is unreachable, *pki issue* warns, and
+*pki attend* or *pki crl* records the certificate there later. All copies of the CA directory read and add to the
+cluster's log of certificates. *pki revoke* _NAME_ in an older copy of the CA directory therefore also revokes the
+certificates that other copies have issued.
 
-If a machine is known in the cluster but not in the CA directory, *pki list* shows the machine as _adopted_. Someone
-with a stolen CA key could have enrolled a machine that is listed as _adopted_. A rotation of the CAs therefore renews
-the certificate of an _adopted_ machine only if *--keep* names the machine's ID. One copy of the CA directory does not
-list or renew the certificates that another copy has issued with *pki issue*.
+*pki list* shows a member or client as _adopted_ if the cluster knows it but the CA directory does not. A CA rotation
+renews a machine that *pki list* shows as _adopted_ only if *--keep* names its ID, because someone with a stolen CA key
+could have enrolled it. One copy of the CA directory does not list or renew the certificates that another copy has
+issued with *pki issue*.
 
 A revocation by name or serial number may be incomplete if the cluster is unreachable, or if the CA directory contains
-the file *maybe-outdated*. If a revocation may be incomplete, *pki revoke* revokes the certificates that it knows, but
-exits with status 1. If their revocations may be incomplete, *moat leave* and *moat invite --replace* print a warning.
-moat creates the file *maybe-outdated* in these cases:
+the file *maybe-outdated*. If the CA directory may not know all certificates to revoke, *pki revoke* revokes the known
+ones and exits with status 1; *moat leave* and *moat invite --replace* only warn. moat creates the file *maybe-outdated*
+in these cases:
 
 - The members use a newer revocation list than this CA directory has.
-- The keys below /\_moat/authority/ were deleted while no attendant was running. The first copy of the CA directory that
-  notices the deletion gets the file *maybe-outdated*. Each other copy of the CA directory gets *maybe-outdated* too,
-  unless it knows a certificate that the first copy lacked.
+- The keys below /\_moat/authority/ were deleted while *pki attend* was not running. The first copy of the CA directory
+  that notices the deletion gets the file *maybe-outdated*. Each other copy of the CA directory gets *maybe-outdated*
+  too, unless it knows a certificate that was missing in the copy that first noticed the deletion.
 - The cluster was restored from a snapshot.
 - *pki recover* or a restore has brought back a log of certificates that may be incomplete. The log counts as incomplete
   if /\_moat/authority/ was deleted, or a snapshot was restored, since the last rotation of the CAs.
 
-If the file *maybe-outdated* exists, repeat the revocation in the current CA directory, or rotate the CAs. You may
-delete *maybe-outdated* after a rotation of the CAs, or if no other copy of the CA directory has issued certificates.
+If *pki revoke* ran in a CA directory with the file *maybe-outdated*, repeat it in the up-to-date copy of the CA
+directory, or rotate the CAs. You may delete *maybe-outdated* after a rotation of the CAs, or if no other copy of the CA
+directory has issued certificates.
 
 A copy of the CA directory cannot learn of the following certificates from the cluster. To revoke a certificate that
-this copy does not know, run *pki revoke* in the copy that issued it, or rotate the CAs.
+your copy of the CA directory does not know, run *pki revoke* in the copy that issued it, or rotate the CAs.
 
-- Certificates from other copies, if the CA belongs to no cluster, or if *pki seal* has not sealed the CA. If
-  *pki revoke* covers only the local CA directory, it says so (_scope_ is _directory_ in JSON).
-- Certificates that another copy has not published yet. A certificate, including one from *pki ssh*, can be unpublished
-  after a warning of *pki issue*, or after a failed or interrupted command.
-- Certificates that moat 0.4 did not publish, or dropped from the cluster's record. Other copies learn of a certificate
-  from moat 0.4 only when the copy that issued it publishes again.
+- Certificates from other copies, if the CA belongs to no cluster, or if *pki seal* has not stored the CA in the
+  cluster. If *pki revoke* covers only the local CA directory, it says so (_scope_ is _directory_ in JSON).
+- Certificates that another copy of the CA directory has not recorded in the cluster yet. The cluster's log can lack a
+  TLS or SSH certificate after a warning of *pki issue*, or after a failed or interrupted command.
+- Certificates that moat 0.4 left out of the cluster's log, until the CA directory that issued them updates that log
+  again.
 - Certificates that were issued after the backup from which the cluster was restored. If a client has written old values
-  back to /\_moat/, newer certificates are unknown too.
+  back to /\_moat/, the cluster also lacks the certificates that were issued after those values.
 - The client certificate (user *moat-ca*) with which *pki attend* runs in another copy of the CA directory. Whoever has
   another copy of the CA directory has the CA's key anyway.
 
@@ -273,10 +262,9 @@ or the user CA; revoking needs no key. *list*, *inspect* and *verify* include SS
 	*--no-user-rc* and *--no-x11-forwarding* restrict the certificate as in *ssh-keygen*(1).
 
 *pki ssh revoke* _NAME_
-	Revoke all certificates of a host or user. After a revocation, copy ssh/revoked_keys to all SSH servers. If you have
-	revoked a host, also copy ssh/revoked_keys to the file that *RevokedHostKeys* names on each SSH client. If the CA
-	belongs to a cluster that is reachable, *pki ssh revoke* first updates the CA directory from the cluster's log of
-	certificates.
+	Revoke all certificates of a host or user. Then copy ssh/revoked_keys to all SSH servers. If you have revoked a
+	host, also copy ssh/revoked_keys to the file that *RevokedHostKeys* names on each SSH client. If the CA's cluster is
+	reachable, *pki ssh revoke* first fetches the cluster's log of certificates.
 
 # FILES
 
@@ -293,7 +281,7 @@ servers.pem
 	any user.
 
 members.pem, members-crl.pem
-	The members' CA and its CRL.
+	The CA that signs the members' intermediate CAs, and its CRL.
 
 record
 	The log of issued and revoked certificates. Do not edit it.
