@@ -17,8 +17,8 @@ Commands may be abbreviated, and *--* ends the options. Each global option *--so
 environment variable, *ETCDCTL\_SOME\_OPTION*. Setting both an option and its environment variable is an error.
 Invalid environment variables are ignored with a warning. *NO\_COLOR* disables colored output.
 
-The client uses the first endpoint that responds. If the endpoint in use fails, the client changes to the next endpoint.
-The client retries reads and resumes watches, but never repeats a write that a server may have received.
+The client uses the first endpoint that responds, and changes to the next if that endpoint fails. The client retries
+reads and resumes watches, but never repeats a write that a server may have received.
 
 TLS is used for https and unixs endpoints. For unix endpoints and endpoints without a scheme, the client uses TLS if you
 give *--cacert*, *--cert*, *--key* or *--insecure-transport=false*. Without *--cacert*, the client trusts the system's
@@ -27,12 +27,12 @@ CAs.
 # CLIENT DIRECTORY
 
 *moat-init*(1) and *moat-join*(1) write a _client directory_, usually ~/.config/moat, which holds one user's endpoints
-and credentials for one cluster. *moat ctl* uses the client directory's settings unless an option or an environment
-variable overrides them. For details, see docs/reference/connecting.md.
+and credentials for one cluster. *moat ctl* uses that directory unless options or environment variables override its
+settings; see docs/reference/connecting.md.
 
-If the client directory's certificate is due for renewal and the directory is writable, *moat ctl* tries to fetch the
-renewed certificate after a successful command. Fetching the certificate takes at most 1.5 seconds, and does not change
-the command's output or exit status.
+If the saved client certificate is due for renewal and its directory is writable, *moat ctl* tries to fetch the renewed
+certificate after a successful command. Fetching the certificate takes at most 1.5 seconds, and does not change the
+command's output or exit status.
 
 # DNS DISCOVERY
 
@@ -41,10 +41,10 @@ then http endpoints from \_etcd-client.\_tcp._DOMAIN_. *--discovery-srv-name*=bl
 appends -blue to the SRV service names, as in \_etcd-client-ssl-blue. Without usable SRV records, the client uses
 *--endpoints*.
 
-Because DNS records can be forged, each server's certificate must also be valid for _DOMAIN_.
-To accept certificates that are not valid for _DOMAIN_, give *--discovery-srv-require-domain=false* and *--cacert*, and
-do not give *--insecure-discovery=false*. *--debug* reports whether DNSSEC validated the SRV records. The DNSSEC check
-requires *options trust-ad* in /etc/resolv.conf.
+Because DNS records can be forged, each server's certificate must also be valid for _DOMAIN_. To accept certificates
+that are not valid for _DOMAIN_, give *--discovery-srv-require-domain=false* and *--cacert*, and do not give
+*--insecure-discovery=false*. If /etc/resolv.conf has *options trust-ad*, *--debug* reports whether DNSSEC validated the
+SRV records.
 
 # SSH
 
@@ -56,10 +56,9 @@ reconnects.
 The expected host key comes from *--ssh-hostkey*, the SSH URL or known\_hosts, in that order. Give the
 host key as base64, a public key line or a SHA256 fingerprint.
 
-OpenSSH's *permitopen* treats localhost, 127.0.0.1 and ::1 as different hosts. If the SSH host denies a connection to
-one of these loopback names but allows another, moat uses the allowed name and reports it. With
-*--ssh-try-loopback-names=false*, moat fails if the requested loopback name is denied, and reports which name is
-allowed.
+OpenSSH's *permitopen* treats localhost, 127.0.0.1 and ::1 as different hosts. If the SSH host denies one of these three
+loopback names but allows another, moat uses the allowed name and reports it. With *--ssh-try-loopback-names=false*,
+moat fails if the requested loopback name is denied, and reports which name is allowed.
 
 ## One SSH host for each endpoint
 
@@ -68,19 +67,18 @@ In the host part of *--ssh-url*, *%h* stands for each endpoint's host name, and 
 etcd-2. moat opens one SSH session to each host. TLS still verifies the endpoint's name.
 
 - The SSH host connects to the endpoint's port on localhost. If the connection to localhost is denied or refused, the
-  SSH host connects to the endpoint's own address. With *--ssh-command*, the SSH host connects only to localhost.
+  SSH host connects to the endpoint's own address.
 - ~/.ssh/config and /etc/ssh/ssh\_config apply to each host, and supply the settings that the URL and the flags do not
   give. The SSH user defaults to your local user name. Port forwards in ssh\_config are ignored.
 - An unknown host key is rejected, unless *StrictHostKeyChecking* accepts it. *--ssh-hostkey* applies to
   all hosts.
 - An endpoint's host must be an IP address, or a name of letters, digits, dots, hyphens and underscores.
 - The time for the SSH logins counts towards *--dial-timeout*. If your SSH key has a passphrase, add the key to
-  ssh-agent. Without ssh-agent, name the key with *--ssh-id*, so that moat asks for its passphrase before the first
-  login.
+  ssh-agent, or name it with *--ssh-id* so that moat asks for the passphrase before the first login.
 
-With *--ssh-command*, moat runs an external SSH program with the option *-W* for each connection. *--ssh-command* may
-include further options for the program. The external SSH program verifies the host key. With *--ssh-command*, moat does
-not retry a denied connection to localhost as 127.0.0.1 or ::1.
+*--ssh-command* names an external SSH program, with any options, that moat runs with *-W* for each connection, and that
+verifies the host key. With *--ssh-command*, the SSH host connects only to localhost, and never tries 127.0.0.1, ::1 or
+the endpoint's own address instead.
 
 # STATUS PAGE
 
@@ -93,19 +91,18 @@ a status page there until SIGINT or SIGTERM. The page shows:
 - the busiest prefixes, slow watchers and each user's usage
 - when the certificates expire
 
-The page never shows the values of keys. If the user lacks the permission for a section, or etcd does not report the
-section's data, the section shows a note instead.
+The page never shows the values of keys. A section of the page shows only a note if you lack the permission for its
+data, or if etcd does not report that data.
 
 The section "Who can reach what" shows the users' permissions as a graph, like *moat access graph*. The permissions
 graph requires the root role, and shows a note if authentication is disabled. With *--access* _FILE_, the graph also
 shows the SSH keys in that access file (*moat-access.yaml*(5)), which *web* reads once at startup. The graph shows
-changes to users and roles within 10 seconds, or within a minute on etcd 3.4. If there are many users, the status page
-shows only the first ones, and links to a page with all users.
+changes to users and roles within 10 seconds, or within a minute on etcd 3.4.
 
 *web* also starts while the cluster or the host of *--ssh-url* is down. *web* asks every member for its status each
-second and for its metrics every 5 seconds. *web* updates its findings about configuration problems once a minute, and
-does not compare the members' data. The storage use of each key prefix is updated at most every 10 seconds, and less
-often if the server needs longer to compute it. *--command-timeout*, if given, is the time that a member has to answer.
+second and for its metrics every 5 seconds. *web* checks for configuration problems once a minute, and does not compare
+the members' data. The storage use of each key prefix is updated at most every 10 seconds, and less often if the server
+needs longer to compute it. *--command-timeout*, if given, is the time that a member has to answer.
 
 *web* listens only on 127.0.0.1 and answers only GET requests. Each request must contain the URL's _SECRET_, which
 consists of 128 random bits and changes at each start. The request's Host header must be 127.0.0.1, localhost or [::1],
@@ -136,10 +133,10 @@ cluster is unhealthy.
 
 *txn*
 	Runs requests as one transaction.
-	*txn* reads three parts from standard input, each ended by an empty line. The first part of the input has
-	comparisons such as mod("key") > "0". The requests in the second part of the input run if all comparisons are true;
-	otherwise the requests in the third part run. A comparison tests *mod*, *create*, *version*, *value* or *lease* with
-	=, !=, < or >. A request is a *get*, *put* or *del* command. Quote arguments that contain spaces.
+	*txn* reads three parts from standard input, each ended by an empty line: the comparisons, the requests to run if
+	all comparisons are true, and the requests to run otherwise. A comparison, such as mod("key") > "0", tests *mod*,
+	*create*, *version*, *value* or *lease* with =, !=, < or >. A request is a *get*, *put* or *del* command. Quote
+	arguments that contain spaces.
 
 ; ctl-options txn
 
@@ -232,23 +229,22 @@ advertised client URL, including *http* URLs, even if the endpoints use TLS.
 *member top* [--once]
 	Shows the status of all members, refreshed every second.
 	The columns show each member's role, lag, request rates, latencies, size and alarms. *member top* also works with
-	etcd members. Without a terminal, or with *-w json*, *member top* prints the status only once. *member top* exits
-	with 1 if there is no leader.
+	etcd, and exits with 1 if there is no leader. Without a terminal, or with *-w json*, the status is printed only
+	once.
 
 	If any endpoint uses TLS, *member top* sends no password or token to a member's *http* URL, unless that URL is also
-	an endpoint. The row of a member that got no password or token has a note, and shows only what needs no login. To
-	see a member's full status, add its *https* URL to *--endpoints*.
+	an endpoint. If a member's row shows "no login", add the member's *https* URL to *--endpoints* to see its full
+	status.
 
 ; ctl-options member top
 
 *snapshot save* <filename>
 	Saves a snapshot of a member's database to a file, or with - to standard output.
-	If the endpoints come from your saved settings (see CLIENT DIRECTORY), *snapshot save* uses the first member that
-	responds. If you save a snapshot to standard output, check the exit status, because a failed command leaves a
-	partial snapshot there. If the output file is a pipe or a device, which must belong to you or to root, *snapshot
-	save* writes to it directly. *snapshot save* fails if it cannot connect within 5 s, or within *--dial-timeout* if
-	that is longer; *--dial-timeout 0* waits forever. The snapshot's download has no time limit, unless
-	*--command-timeout* is given.
+	If the endpoints were saved by *moat init* or *moat join*, *snapshot save* uses the first member that responds. If
+	you save a snapshot to standard output, check the exit status, because a failed command leaves a partial snapshot
+	there. If the output file is a pipe or a device, which must belong to you or to root, *snapshot save* writes to it
+	directly. *snapshot save* fails if it cannot connect within 5 s, or within *--dial-timeout* if that is longer;
+	*--dial-timeout 0* waits forever. The snapshot's download has no time limit, unless *--command-timeout* is given.
 
 *snapshot status* <filename>
 	Prints the hash, revision, key count and size of a snapshot file.
@@ -266,8 +262,8 @@ advertised client URL, including *http* URLs, even if the endpoints use TLS.
 
 *top* [--watch [seconds]]
 	Prints a moat server's busiest prefixes, slow watchers and largest leases.
-	With authentication, *top* requires the role root or moat:inspect, and shows only keys that the user may read. If
-	authentication is enabled, *top* also lists the busiest users, in the format of *moat ctl limits*.
+	With authentication, *top* requires the role root or moat:inspect, shows only keys that the user may read, and also
+	lists the busiest users, as *limits* does.
 
 ; ctl-options top
 
@@ -288,15 +284,15 @@ advertised client URL, including *http* URLs, even if the endpoints use TLS.
 
 *level* [raise <level>]
 	Prints or raises the cluster's feature level.
-	The feature level is a cluster-wide number that enables features which older releases of moat cannot handle. *level*
-	lists the highest level that each member supports, and the safety features that stay off until the level is raised.
+	A higher feature level enables features that older releases of moat cannot handle. *moat ctl level* lists the
+	highest level that each member supports, and the safety features that stay off until the level is raised.
 
-	After you raise the feature level, releases that do not support the new level can never run in the cluster again. To
-	raise the feature level, all members, including learners, must be connected and must support the new level. With
-	authentication, raising the feature level requires the root role.
+	After *level raise*, releases of moat that do not support the new level can never run in the cluster again. *level
+	raise* requires that all members, including learners, are connected and support the new level. With authentication,
+	*level raise* requires the root role.
 
-	While you migrate a running cluster from etcd to moat, *level* on a moat member prints the migration's state instead
-	of the feature level.
+	While you migrate a running cluster from etcd to moat, *level* on a moat member prints the migration's state
+	instead.
 
 *downgrade validate* <TARGET\_VERSION>
 	Checks whether the cluster can report an older etcd version.

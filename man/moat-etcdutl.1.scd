@@ -16,11 +16,10 @@ moat-etcdutl - work on snapshots and stopped members
 *snapshot restore* _FILE_ *--data-dir* _DIR_
 	Create a data directory from a snapshot. *--help* lists etcdutl's options.
 
-	With *--skip-hash-check*, _FILE_ may be a stopped member's moat/db. When it restores a member's moat/db, the command
-	also replays the writes that are only in the member's write-ahead log (WAL), unless you have renamed the database
-	file. If the member used *--wal-dir*, name its WAL with *--from-wal-dir* _DIR_. To restore several members, restore
-	each from the same database and the same WAL. As in etcdutl, the command raises the revision only if you give
-	*--bump-revision*.
+	With *--skip-hash-check*, _FILE_ may be a stopped member's moat/db. Restoring a moat/db also replays the writes that
+	are only in the member's write-ahead log (WAL), unless you have renamed the database file. If the member used
+	*--wal-dir*, name its WAL with *--from-wal-dir* _DIR_. To restore several members, restore each from the same
+	database and the same WAL. As in etcdutl, the command raises the revision only if you give *--bump-revision*.
 
 	With *--salvage*, the database and its WAL may be damaged, and _FILE_ may have any name. *--salvage* restores the
 	intact rows of the database, and replays the intact WAL entries. If one version of a key is lost, *--salvage* also
@@ -30,9 +29,8 @@ moat-etcdutl - work on snapshots and stopped members
 
 	*--salvage* lists the losses in output lines that begin with *lost:* and *doubtful:*. If a transaction in the WAL
 	compares a lost key, *--salvage* drops the transaction, and reports every key that the transaction may have written
-	as lost. If any data is lost, *--salvage* still replays the transactions that compare other keys, but reports them
-	as doubtful. The result of a doubtful transaction is uncertain, because the lost data may have belonged to a key
-	that the transaction compares.
+	as lost. If any data is lost, *--salvage* replays the other transactions with comparisons, but reports them as
+	doubtful, because the lost data may have belonged to a key that they compare.
 
 *hashkv* _FILE_ [*--rev* _N_]
 	Print the hash of the key history in a snapshot, or in a stopped member's moat/db.
@@ -46,7 +44,7 @@ moat-etcdutl - work on snapshots and stopped members
 *completion* _SHELL_, *version*
 	Print a completion script, or the version.
 
-Only *defrag* changes its input. All commands except *defrag* also work on a read-only file system.
+Only *defrag* changes its input; the other commands also work on a read-only file system.
 
 # SEE ALSO
 

@@ -16,8 +16,8 @@ sftp, agent or X11 support. When the hub denies a request, its message names the
 request.
 
 The hub reads an sshd_config file (see CONFIGURATION) and authorized_keys files. An optional YAML file, the _policy_,
-adds access rules and limits (see POLICY). You can also add a machine with a token instead of editing files. A machine
-that was added with a token is called a _device_, and its SSH key is an _enrolled_ key (see INVITATIONS).
+adds access rules and limits (see POLICY). Instead of editing files, you can add (_enrol_) a machine with a token; such
+a machine is called a _device_ (see INVITATIONS).
 
 Clients must use *ssh -N*. A client that requests a shell or command gets a notice and exit status 1. A
 forced command of the form _echo 'TEXT'_ or _echo 'TEXT'; exit_ prints TEXT and exits with 0. *ssh -v*
@@ -75,11 +75,10 @@ Limits
 	PerSourceNetBlockSize, PerSourcePenalties, PerSourcePenaltyExemptList, ChannelTimeout,
 	UnusedConnectionTimeout, ClientAliveInterval, ClientAliveCountMax, TCPKeepAlive, RekeyLimit
 
-All logins fail while any of the *RevokedKeys* files is unreadable or invalid. Expired
-accounts cannot log in. As on Debian, *StrictModes* accepts a group-writable file if the account is the
-group's only member. In paths, _%h_ is the client account's home, and _~_ is the home of whoever started
-the hub. Link-local addresses include their zone, as in _fe80::1%eth0_. The *Banner* does not reveal whether an account
-exists, unless you set *Banner* in a *Match Group* block.
+All logins fail while any of the *RevokedKeys* files is unreadable or invalid. Expired accounts cannot log in. As on
+Debian, *StrictModes* accepts a group-writable file if the account is the group's only member. In paths, _%h_ is the
+client account's home, and _~_ is the home of whoever started the hub. Link-local addresses include their zone, as in
+_fe80::1%eth0_. A *Banner* reveals which accounts exist only if it is set under *Match Group*.
 
 Keywords for unsupported features, such as UsePAM and vendor extensions, are logged and ignored. The hub refuses to
 start if the configuration contains any of the following:
@@ -111,16 +110,15 @@ still applies the other settings. New host keys, host certificates and ports bel
 *ListenAddress* and the hub cannot bind the port again, the hub keeps listening as before, but closes connections that
 arrive at a removed address.
 
-A session ends within a second after its key loses authorization. With huge key files or long chains of symbolic links,
-the hub can need more than a second to end a removed key's session. After a reload, open forwarded connections continue,
-and new ones follow the new rules. A remote forward that loses its permission stops until it is permitted again.
+A session ends within a second after its key loses authorization, or later if key files are huge or lie behind long
+chains of symbolic links. After a reload, open forwarded connections continue, and new ones follow the new rules. A
+remote forward that loses its permission stops until it is permitted again.
 
 ## Connection limits
 
 When the number of unauthenticated connections exceeds *MaxStartups* (its last number, default: 1024) or
-*PerSourceMaxStartups*, the hub still accepts new connections. To make room, the hub closes the
-unauthenticated connections whose logins have been stalled longest. A login does not count as stalled while the client
-waits for the hub's reply.
+*PerSourceMaxStartups*, the hub still accepts new connections, and closes those whose logins have been stalled longest.
+A login does not count as stalled while the client waits for the hub's reply.
 
 *PerSourcePenalties* never blocks an authorized key, because many users may share an address. If a login from a
 penalized address fails, the hub delays the rejection, and reports the remaining penalty time. When the
@@ -128,16 +126,15 @@ penalized address fails, the hub delays the rejection, and reports the remaining
 
 # AUTHORIZED KEYS
 
-The format follows *sshd*(8). Invalid lines in key, principals and CA files are logged and
-skipped. If a key file is in UTF-16, the log suggests a command that converts it. The hub ignores key options that are
-not listed below.
+The format follows *sshd*(8). Invalid lines in key, principals and CA files are logged and skipped. The hub ignores key
+options that are not listed below.
 
 *restrict*, *no-port-forwarding*, *port-forwarding*
 	The last of these options on a line decides whether the key may forward.
 
 *permitopen*, *permitlisten*
-	See ENDPOINTS and REACH. Without *--strict-openssh*, *permitopen* and *permitlisten* also accept "none",
-	"any", "unix:_PATH_" and "unix:any". OpenSSH's sshd skips lines with those values.
+	See ENDPOINTS and REACH. Without *--strict-openssh*, *permitopen* and *permitlisten* also accept "none", "any",
+	"unix:_PATH_" and "unix:any", although sshd would skip such a line.
 
 *cert-authority*, *principals*
 	Accept this CA's certificates for the listed principals (default: the account name). Both the restrictions on the
@@ -149,8 +146,8 @@ not listed below.
 # ENDPOINTS
 
 A remote forward (*ssh -R*) creates a _tunnel endpoint_ ("endpoint" below): a listening address that belongs to the
-login account, such as _tun/localhost:8001_ or _tun/unix:/home/tun/web.sock_. An endpoint's host is always localhost.
-Socket paths must be absolute, without "..".
+login account, such as _tun/localhost:8001_ or _tun/unix:/home/tun/web.sock_. The host in a tunnel endpoint's address is
+always localhost. Socket paths must be absolute, without "..".
 
 The key that creates an endpoint is its _owner_, and stays the owner across disconnections and hub restarts. A key stops
 owning an endpoint in these cases:
@@ -162,9 +159,9 @@ owning an endpoint in these cases:
 A new session of an endpoint's owner takes over the endpoint if the old session does not respond within
 a second (longer on slow networks). With *ssh -R* and port 0, a key gets the same port as before, if that port is free.
 
-Keys keep their endpoints even if the authorized_keys file is empty or missing. If the hub would now refuse an
-endpoint's owner, another key of the same account can take over the endpoint. To take over an endpoint, a key needs a
-*permitlisten* that names the endpoint, or a certificate with the same CA and ID as the owner's.
+Keys keep their endpoints even if the authorized_keys file is empty or missing. If the key that owns an endpoint can no
+longer log in or listen there, another key of the same account can take over the endpoint. To take over an endpoint, a
+key needs a *permitlisten* that names the endpoint, or a certificate with the same CA and ID as the old key's.
 
 By default an endpoint is _virtual_: it exists only inside the hub, without a real port or socket file. To _publish_ an
 endpoint as a real port or socket, list it in the policy file's *publish* section. Any user of the hub's machine can
@@ -173,22 +170,21 @@ addresses that sshd would use. Two accounts cannot publish the same address. Onl
 1024, and only if the hub's unprivileged user may bind them.
 
 While the owner of a published endpoint is disconnected, the hub keeps the port bound, and closes incoming connections.
-A forwarded port may be bound on up to 16 IP addresses. If the hub reloads or restarts while a port's owner is
-disconnected, the port stays bound only on the last of its IP addresses. Two keys can publish one port on different
-addresses only with *--strict-openssh*.
+A forwarded port may be bound on up to 16 IP addresses. If the hub reloads or restarts while a tunnel is disconnected,
+the tunnel's port stays bound only on the last of its IP addresses. Two keys can publish one port on different addresses
+only with *--strict-openssh*.
 
-A key without *permitlisten* may normally listen anywhere. However, a key with *restrict* or *command* gets no remote
-forwards by default if it has *permitopen* but no *permitlisten*. Likewise, a key with *restrict* or *command* gets no
-local forwards by default if it has *permitlisten* but no *permitopen*. Setting *permitopen* to "none" or
-255.255.255.255 does not deny remote forwards. Setting *permitlisten* to "none" or 255.255.255.255 does not deny local
-forwards.
+A key without *permitlisten* may normally listen anywhere. A key with *restrict* or *command* gets no remote forwards by
+default if it has *permitopen* but no *permitlisten*. Likewise, a key with *restrict* or *command* gets no local
+forwards by default if it has *permitlisten* but no *permitopen*. However, a *permitopen* of "none" or 255.255.255.255
+denies no remote forwards, and such a *permitlisten* denies no local forwards.
 
 ## Unix sockets
 
-The hub binds and connects with the account's permissions, and follows no symbolic links except
-/var/run. A published socket has mode 0600 by default and is removed on exit. The hub replaces stale sockets, but never
-other kinds of files. With _StreamLocalBindUnlink yes_, the hub also replaces sockets that are in use. Hard links cannot
-bypass the access rules for published sockets or the control socket.
+The hub binds and connects with the account's permissions, and follows no symbolic links except /var/run. A published
+socket has mode 0600 by default and is removed on exit. The hub replaces stale sockets and, with _StreamLocalBindUnlink
+yes_, sockets in use, but never other kinds of files. Hard links cannot bypass the access rules for published sockets or
+the control socket.
 
 With *--strict-openssh*, the hub follows symbolic links, and replaces an existing socket only if *StreamLocalBindUnlink*
 is set.
@@ -204,23 +200,23 @@ A key's local forward (*-L*, *-W*, *-J*, *-D*) may connect to a tunnel endpoint 
 . The key is in the same account as the endpoint's owner, whose *permitlisten* names the exact port or path. The
   connecting key must have no *restrict*, *no-port-forwarding* or *permitopen*, and the owner must not have joined
   through *hub invite*.
-. The owner shared the endpoint using *allow=* (see POLICY).
+. The client that created the endpoint has admitted the key with *allow=* (see POLICY).
 
 If a key may connect to several endpoints with the same address, the hub prefers them in the order above, starting with
-the key's own. An endpoint that is allowed only by a wildcard grant, or by a *permitopen* for another account's
-published port, is preferred only to one shared with *allow=*.
+the key's own. When the hub chooses among endpoints with one address, two permissions rank just above *allow=*: a policy
+grant with a wildcard, and a *permitopen* for another account's published port.
 
 A denial does not reveal whether an endpoint exists. However, if an authorized client connects to an endpoint whose
 owner is disconnected, the hub says that the owner is disconnected.
 
-An _ordinary service_ is any destination that is not a tunnel endpoint, such as a database server. To connect to an
-ordinary service, a key needs a matching *permitopen* option or a grant in the policy. For a key without *permitopen*,
-the keyword *PermitOpen* can also allow the connection. A wildcard that allows ordinary services never allows another
-key's published tunnel endpoint.
+To connect to a destination that is not a tunnel endpoint, such as a database server, a key needs a matching
+*permitopen* option or a grant in the policy. For a key without *permitopen*, the keyword *PermitOpen* can also allow a
+real service. A wildcard that allows real services never allows the port of another key's tunnel.
 
-If a real service and another key's virtual endpoint have the same address, the hub connects to the service, unless a
-grant or the *permitlisten* of the endpoint's owner names the endpoint. To keep keys from listening on a service's
-address while the service is stopped, list the address in the policy's *reserve* section.
+If a real service and another key's tunnel inside the hub have the same address, the hub connects to the service. The
+tunnel is chosen instead if a grant, or the *permitlisten* of the tunnel's key, names the tunnel's endpoint. To keep
+keys from listening on a service's address while the service is stopped, list the address in the policy's *reserve*
+section.
 
 Forwarding rules ignore case and trailing dots in host names, and treat localhost, 127.0.0.1 and ::1 as
 one name. The hub connects to the address that the client requested. If the client requested localhost and the matching
@@ -233,7 +229,7 @@ explicit *PermitOpen* or *PermitListen* override policy grants and key permissio
 *AllowTcpForwarding* also applies to Unix sockets. *PermitOpen* and *PermitListen* values other than "any"
 also restrict Unix sockets, unless the corresponding *PermitStreamLocal* keyword is set.
 
-With *--strict-openssh*, the hub follows sshd: every remote forward is published, anything not forbidden
+With *--strict-openssh*, the hub follows sshd: every remote forward gets a real port or socket, anything not forbidden
 is allowed, hosts are compared literally, and *permitlisten* and *PermitListen* do not restrict listening on Unix
 sockets. *--strict-openssh* ignores all policy sections except *limits*.
 
@@ -254,9 +250,9 @@ limits:
   - {to: 'account:tun', bandwidth: 10M, channels: 64}
 ```
 
-*endpoint* and *to* accept lists. Accounts, hosts, ports and paths accept wildcards; 10.0.0.\* matches
-only IP addresses. In *grants*, an *endpoint* without an account acts like the key option *permitopen*. Outside
-*grants*, an *endpoint* without an account matches all accounts. *to* is _account:NAME_ (all keys of that account,
+*endpoint* and *to* accept lists. Accounts, hosts, ports and paths accept wildcards; 10.0.0.\* matches only IP
+addresses. In *grants*, an *endpoint* without an account acts like the key option *permitopen*. In the policy's other
+sections, an *endpoint* without an account matches all accounts. *to* is _account:NAME_ (all keys of that account,
 including restricted keys), _key:FINGERPRINT_, _NAME/key:FINGERPRINT_ or _any_.
 
 *grants*
@@ -284,8 +280,8 @@ including restricted keys), _key:FINGERPRINT_, _NAME/key:FINGERPRINT_ or _any_.
 	*memory* (default: 512M) limits the data that the hub buffers for a key's outgoing connections and published
 	endpoints. The *memory* limit also counts data that is still buffered from closed sessions, and the certificates
 	that are stored for the key's endpoints. Twice a second, the hub closes a key's connections that have slow readers,
-	until the key is within its *memory* limit. Copies of a key's authorized_keys lines count against a second limit of
-	the same size as *memory*.
+	until the key is within its *memory* limit. The hub's copies of a key's authorized_keys lines may use as much memory
+	again as the *memory* limit.
 
 # COMMANDS
 
@@ -299,8 +295,8 @@ ignore *from=* and *Match Address*, unless *--from* gives a client address, and 
 first port.
 
 A _TARGET_ is a device's name, [_ACCOUNT_/]_HOST_:_PORT_ or [_ACCOUNT_/]unix:_PATH_. If _TARGET_ is a tunnel endpoint,
-the output omits wildcard rules that would only allow a real service at the same address. An _ENDPOINT_ argument may be
-just a port, if unambiguous.
+the output omits wildcard rules that match its address but allow only real services. An _ENDPOINT_ argument may be just
+a port, if unambiguous.
 
 *hub check*
 	Check the configuration, policy and keys, and list the keys that may connect to each *permitlisten* address. *hub
@@ -316,13 +312,12 @@ just a port, if unambiguous.
 	List the keys and CAs that may connect to _TARGET_, with their rules.
 
 *hub graph* [*--svg* | *--format* svg]
-	List or draw which keys may connect to each target. The SVG drawing shows identically configured accounts
-	once.
+	List or draw which keys may connect to each target. The SVG drawing merges identically configured accounts.
 
 *hub status* [*-w*, *--write-out* *simple*|*json*]
-	List sessions, endpoints and their keys, with each key's fingerprint and its comment or certificate ID.
-	A key's comment proves nothing, because whoever can edit authorized\_keys chooses it. *hub status* also shows why a
-	forward is stopped, a connection failed, or an address is not bound.
+	List sessions, endpoints and their keys, with each key's fingerprint and its comment or certificate ID. A key's
+	comment does not identify the key's owner, because whoever can edit authorized\_keys chooses it. *hub status* also
+	shows why a forward is stopped, a connection failed, or an address is not bound.
 
 	The JSON output of *hub status* has the lists _sessions_ and _endpoints_, whose entries have _account_, _key_ and
 	_comment_. In JSON, an endpoint's list _sessions_ is empty while the endpoint's owner is not connected.
@@ -334,8 +329,8 @@ just a port, if unambiguous.
 	Create an unencrypted Ed25519 host or client key in OpenSSH's format, unless _FILE_ exists. Print the public key, and write it to _FILE_.pub.
 
 *hub release* _ENDPOINT_
-	Free an endpoint for another key, without closing sessions. If the previous owner is still connected and authorized,
-	it takes the endpoint back 5 to 10 seconds after *hub release*.
+	Free an endpoint for another key, without closing sessions. If the key that owned the endpoint is still connected
+	and authorized, it takes the endpoint back 5 to 10 seconds after *hub release*.
 
 *hub audit* _COMMAND_
 	Read the audit log (_FILE_, by default in the state directory), even without a running hub.
@@ -351,10 +346,10 @@ just a port, if unambiguous.
 	"2026-01-05 09:30", RFC 3339). A time without a zone is in UTC, like the log's times.
 
 	*--key* selects events by fingerprint, public key file or comment. *--key* with a comment also finds the events of a
-	key that has been removed, starting at the key's first login with that comment. SSH key comments are not unique, and
-	a key's owner can often choose them; only a fingerprint or key file selects exactly one key.
+	key that has been removed, starting at the key's first login with that comment. Key comments are not unique, so only
+	a fingerprint or key file selects exactly one key.
 
-	With *--follow*, the command keeps running and prints each new event, even after the log is rotated.
+	*--follow* keeps printing new events, even after the log is rotated.
 
 # INVITATIONS
 
@@ -376,12 +371,13 @@ writes.
 	device is revoked. If _HOST_ is a device's name, _PORT_ must be that device's *--listen* port.
 
 	If the invited device is already enrolled, *--reach* replaces its list of destinations, and the device keeps its
-	key. A changed *--reach* list applies only to new connections. To end a device's open connections too, use
-	*--replace*. After you change *--reach*, run the command that *hub invite* prints on the device, to update the
-	device's local ports. Joining again with the device's first token does not undo a change of *--reach*.
+	key. A changed *--reach* list applies only to new connections; to end the open ones too, use *--replace*. After you
+	change *--reach*, run the command that *hub invite* prints on the device, to update the device's local ports.
+	Joining again with the device's first token does not undo a change of *--reach*.
 
 *--share*
-	Let the device use *moat-share*(1). Its guests are named _NAME_/_GUEST_.
+	Let the device use *moat-share*(1). The machines that the device invites are its _guests_, and are named
+	_NAME_/_GUEST_.
 
 *--replace*
 	Revoke the device's key and its guests, and invite a new key with the same name and rights. With *--replace*, a
@@ -403,8 +399,8 @@ writes.
 	Enrol this public key, and print an OpenSSH *ssh* command for the device.
 
 *--account* _ACCOUNT_
-	The account to which all enrolled keys log in. The first invitation sets the login account for all devices.
-	*--account* defaults to _moat-tunnel_ if that account exists, and otherwise your own account.
+	The login account for all devices, which the first invitation sets. *--account* defaults to _moat-tunnel_ if that
+	account exists, and otherwise your own account.
 
 *--list*
 	List the enrolled keys and the unused tokens.
@@ -426,11 +422,10 @@ _audit.log_ with logrotate's *copytruncate*.
 Started by root, the hub binds its ports and switches to the user _moat-hub_, or to _nobody_ if that user does not
 exist. Started by another user, the hub serves only that user's account.
 
-If root starts the hub, the privileged helper process _moat-keeper_ keeps running as root. _moat-keeper_ reads files and
-opens Unix sockets for accounts. The privileged helper has no network access, so accounts from a directory service such
-as LDAP need a local daemon such as sssd. Only the process _moat-signer_ holds the host keys. The hub skips host key
-files that other users can read. The hub logs how each of its processes is sandboxed in the event _hub.sandbox_; see
-SECURITY.md.
+If root starts the hub, the helper process _moat-keeper_ stays root, to read files and open Unix sockets for accounts.
+_moat-keeper_ has no network access, so accounts from a directory service such as LDAP need a local daemon such as sssd.
+The hub skips host key files that other users can read. See "Privilege separation" in SECURITY.md for the hub's other
+processes and its sandbox.
 
 # FILES
 
@@ -438,7 +433,7 @@ The state directory contains the socket _control_ (mode 0600), _audit.log_, _enr
 each tunnel endpoint's key. The hub logs the state directory at startup.
 
 If root starts the hub with /etc/ssh/sshd_config or /etc/moat/hub.conf, the default state directory is
-/var/lib/moat-hub. For other hubs, the state directory is the configuration file's path plus ".state", if that path is
+/var/lib/moat-hub. With any other user or configuration file, the state directory is _CONFIG_.state, if that path is
 writable and is outside /etc and /usr. If _CONFIG_.state cannot be used, the state directory is a subdirectory of
 /var/lib/moat-hub (for root), ~/.local/state/moat-hub or /var/tmp.
 
@@ -447,8 +442,8 @@ A second hub with the same _CONFIG_ uses a subdirectory of the first hub's state
 
 # SERVICE
 
-*moat-hub.service* (docs/reference/services.md) uses none of sshd's files. While the service runs, root's *moat hub*
-commands find the hub without *-f* or *--state-dir*.
+*moat-hub.service* (docs/reference/services.md) uses none of sshd's files. While the service runs, root can use commands
+such as *moat hub status* without *-f* or *--state-dir*.
 
 /etc/moat/hub.conf, /etc/moat/hub-policy.yaml
 	The configuration and the policy.
@@ -467,8 +462,8 @@ commands find the hub without *-f* or *--state-dir*.
 *moat-probe*(1) asks about its key's rights with two global requests that change nothing.
 
 *check-forward@moat*
-	Checks whether the hub would allow one forward. The hub logs a *check-forward@moat* request only if it names another
-	key's tunnel endpoint.
+	Checks whether the hub would allow one forward. The hub logs the request only if it names another key's tunnel
+	endpoint.
 
 *list-rules@moat*
 	Lists the addresses in the key's authorized_keys options and policy grants. For a key without *permitopen* or
@@ -489,7 +484,7 @@ sshd. *--strict-openssh* removes the differences *own-options*, *one-name*, *vir
 	firewall rules do not apply.
 
 *saved-text*
-	The hub ignores byte-order marks. The hub also ignores carriage returns and other invisible characters at line ends.
+	The hub ignores byte-order marks, and carriage returns and other invisible characters at line ends.
 
 *bad-ca-line*
 	An invalid line in *TrustedUserCAKeys* is skipped; sshd stops reading there.

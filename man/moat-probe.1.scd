@@ -16,10 +16,10 @@ moat-probe - report what your own credential can really do on one server
 what the server allowed. With *--access*, the probe compares the results with an _access file_, which lists the rights
 that each user should have (*moat-access.yaml*(5)).
 
-_URL_ is *https://*_HOST_*:*_PORT_, *http://*_HOST_*:*_PORT_, *unix://*_PATH_ or *unixs://*_PATH_. The server may be moat or
-etcd 3.4 to 3.7. For an *ssh://* URL, see *SSH SERVERS*. *moat probe* connects only to the server in _URL_. The probe
-accepts no lists, ranges or wildcards of hosts or ports, and follows no member list or redirect. The probe logs in only
-once, with the password that you give.
+_URL_ is *https://*_HOST_*:*_PORT_, *http://*_HOST_*:*_PORT_, *unix://*_PATH_ or *unixs://*_PATH_. The server may be
+moat or etcd 3.4 to 3.7. For an *ssh://* URL, see *SSH SERVERS*. *moat probe* connects only to the server in _URL_, and
+never takes the server from an environment variable or a default. The probe accepts no lists, ranges or wildcards of
+hosts or ports, and follows no member list or redirect. The probe logs in only once, with the password that you give.
 
 # OPTIONS
 
@@ -33,8 +33,8 @@ once, with the password that you give.
 *--cacert*, *--cert*, *--key*, *--user*, *--password*, *--insecure-skip-tls-verify*
 	As in *moat-ctl*(1), with the defaults in docs/reference/connecting.md. The report says where the probe found the
 	credential. If you give no password, the probe reads it from the terminal or standard input. With *--user*, the
-	report shows the rights of that user. To see the rights of the certificate's user, run the probe again without
-	*--user*. If you use neither TLS nor *--user*, the rights of a certificate are reported as _unknown_.
+	report shows that user's rights, not those of the certificate's user. If you give a certificate for a URL without
+	TLS, and no *--user*, the certificate's rights are reported as _unknown_.
 
 *--command-timeout* _TIME_
 	The timeout for each attempt. The default is 30s.
@@ -44,13 +44,9 @@ once, with the password that you give.
 	each finding has the fields _action_ and _verdict_, and may have _target_, _line_, _detail_ and _keys_. _keys_ is a
 	list of intervals with the base64 keys _from_ (included) and _to_ (excluded; absent if there is no upper bound).
 
-You must name the server on the command line. The probe never takes the server from an environment variable or a
-default.
-
 # VERDICTS
 
-The probe gives each attempted operation one of the following verdicts. The list shows each verdict's name in JSON,
-followed by its wording in the text output.
+Each attempted operation gets one of these verdicts, listed by JSON name with the text output's wording in parentheses.
 
 _allowed_, _denied_
 	The server allowed or denied the operation as the access file specifies, or the file says nothing about the
@@ -61,7 +57,7 @@ _excess_ (ALLOWED, but not in the file)
 
 _missing_ (DENIED, but in the file)
 	The access file gives a right, but the server denies the operation. The verdict _missing_ is normal before you run
-	*moat access apply*, and on etcd for *may:* rights other than root.
+	*moat access apply*. On etcd, _missing_ is also normal for the rights in an access file's *may:* list, except root.
 
 _inherent_ (allowed by the server itself)
 	The server allows the operation by design, so no access file can remove the right. For example, etcd 3.4 lets every
@@ -86,23 +82,23 @@ _not-tried_ (not tried)
 	read attempt only counts keys. A write attempt is a delete in the failure branch of a transaction without
 	comparisons: the server authorizes that branch, but never executes it.
 
-	The probe cannot always read the user's roles, for example behind a proxy that logs in with its own certificate.
-	Without the user's roles, a denied key range gets the verdict _unknown_, because some keys in it may be allowed.
+	If the probe cannot read the user's roles, for example behind a proxy that logs in with its own certificate, a
+	denied key range gets the verdict _unknown_, because some keys in it may be allowed.
 
-	*moat invite* lets a user read /\_moat/cert/_NAME_, which holds the user's public certificate. The probe never
-	reports read access to /\_moat/cert/_NAME_ as _excess_.
+	Read access to /\_moat/cert/_NAME_, the user's public certificate, is never reported as _excess_, because *moat
+	invite* grants it.
 
 *nested*
 	After a denied read or write, the probe tries to access all keys from a nested transaction, in a branch that is
-	never executed. The report has a *nested* finding only if the server does not deny the nested transaction. Release
-	3.4.23 of etcd checks no permission in a nested transaction, so *every client that can connect can read and write
-	every key*. An unchecked nested transaction gets the verdict _inherent_, which fails the probe only with *--strict*.
+	never executed. Release 3.4.23 of etcd checks no permission in a nested transaction, so *every client that can
+	connect can read and write every key*. If the server allows the nested transaction, the verdict is _inherent_, which
+	fails the probe only with *--strict*.
 
 *root*
 	Lists the users. While a NOSPACE alarm is active, etcd 3.4 allows every client to list the users.
 
 *snapshot*
-	Starts a snapshot, and cancels it at the first message. Nothing is saved. A snapshot contains every key.
+	Starts a snapshot, and cancels it at the first message. A snapshot contains every key.
 
 *compact*
 	Requests the compaction of a future revision.
@@ -111,8 +107,9 @@ _not-tried_ (not tried)
 	Requests the findings of *moat doctor* from a moat server.
 
 *status*, *leases*, *members*, *alarms*
-	Request the server's status, or the list of leases, members or alarms. If the access file has *tenants: true*, and a
-	certificate that names no user may request the status or these lists, the verdict is _excess_ (on etcd, _inherent_).
+	Request the server's status, or the list of leases, members or alarms. With *tenants: true* in the access file, the
+	server must refuse these requests from a certificate that names no user; otherwise the verdict is _excess_ (on etcd,
+	_inherent_).
 
 *gateway*
 	Counts all keys and lists the users through the JSON gateway, with the certificate but without a token.
@@ -125,8 +122,8 @@ _not-tried_ (not tried)
 	Request a missing v2 key and /metrics, with the certificate but without a password.
 
 *anonymous*
-	Connects without the certificate and the password, and then tries to count all keys and to compact. The probe also
-	tries nested transactions (see *nested*) without credentials.
+	Connects without the certificate and the password, and then tries to count all keys, to compact, and to use a nested
+	transaction.
 
 # EFFECTS ON THE SERVER
 
@@ -134,10 +131,10 @@ The probe changes no keys, revisions, leases, alarms, users or roles. The attemp
 and the server may log the denials. The attempts add no line to the audit log. Write attempts and a login pass through
 the Raft log, like any other request of their kind.
 
-If the database of etcd before 3.4.20 or 3.5.7 has reached its quota, any transaction raises the NOSPACE alarm. On etcd
-before 3.4.20 or 3.5.7, the probe tries no write if the database is within 64 KiB of the quota, or if /metrics does not
-show the quota. The probe sees only one member's database, so do not probe etcd before 3.4.20 or 3.5.7 while any member
-is at its quota.
+In etcd before 3.4.20 or 3.5.7, any transaction raises the NOSPACE alarm once the database has reached its quota. On
+etcd before 3.4.20 or 3.5.7, the probe tries no write if the database is within 64 KiB of the quota, or if /metrics does
+not show the quota. The probe sees only one member's database, so do not probe etcd before 3.4.20 or 3.5.7 while any
+member is at its quota.
 
 # SSH SERVERS
 
@@ -145,20 +142,20 @@ With an *ssh://* URL, *moat probe* logs in once to *moat-hub*(8) or OpenSSH's ss
 agent. Passwords are not supported. SSH servers other than *moat hub* and sshd do not explain their refusals, so they
 get more _unknown_ verdicts.
 
-With *--access*, the probe finds the key and the account among the file's *ssh:* entries. Without *--access*, the probe
-assumes that the key is meant only for tunnels. Without *--access*, any use of a session, such as a shell, and any
-forward that a wildcard allows, gets the verdict _excess_. A remote forward that exists only inside *moat hub* is exempt
-from the check for wildcards, because it occupies no real port. For each excess right, the report gives the
-configuration change that removes the right.
+With *--access*, the probe finds the key and the account among the file's *ssh:* entries. Without *--access*, the key is
+expected only to forward to fixed addresses: any use of a session, such as a shell, and any forward that a wildcard
+allows, gets the verdict _excess_. A wildcard for remote forwards is not reported as _excess_ if the forwards exist only
+inside *moat hub*, because they occupy no real port. For each excess right, the report gives the configuration change
+that removes the right.
 
 ## Options
 
 *-i*, *--ssh-id* _KEY_
 	Offer only this private key, and the certificate _KEY_-cert.pub. Without *-i*, the probe offers the keys in
-	ssh-agent and ~/.ssh, and the report names the key that logged in. For the account *moat-forward* (from
-	*moat init --ssh*), the probe defaults to the SSH key in your client directory, usually ~/.config/moat. With the client
-	directory's SSH key, the probe reads host keys from the file member-hosts next to that key, not from
-	~/.ssh/known\_hosts.
+	ssh-agent and ~/.ssh, and the report names the key that logged in. For the account *moat-forward*, which belongs to
+	a cluster from *moat init --ssh*, the probe defaults to the SSH key that *moat init* or *moat join* saved, usually
+	in ~/.config/moat. With that saved key, the probe reads host keys from the file member-hosts next to the key, not
+	from ~/.ssh/known\_hosts.
 
 *--ssh-hostkey* _KEY_
 	Accept only this host key: a public key, or its SHA256 fingerprint. *?hostkey=*_KEY_ at the end of the URL is
@@ -171,8 +168,8 @@ configuration change that removes the right.
 *-F*, *--ssh-config* _FILE_
 	Read this ssh\_config. Without *-F*, the probe reads no ssh\_config, so that no default setting can redirect it to
 	another server. If _FILE_ is the _NAME_.conf that *moat-join*(1) wrote for a tunnel, you can omit the URL. If _FILE_
-	belongs to a guest of *moat-share*(1), use the URL *ssh://hub.jump* to probe the public hub through which the guest
-	connects.
+	was written for an invitation from *moat-share*(1), the URL *ssh://hub.jump* probes the public hub through which the
+	connection passes.
 
 *--reach* _ADDRESS_, *--listen* _ADDRESS_
 	Also try one address: _HOST_*:*_PORT_, a _PORT_ of localhost, or *unix:*_PATH_. May be repeated.
@@ -192,12 +189,12 @@ configuration change that removes the right.
 
 *reach*
 	Opens a local forward to each address that the access file lists for any user, and to a port on which the probe
-	listens. The reply "administratively prohibited" means that the server's rules deny the address. The reply "connect
-	failed" means that the server's rules allow the address.
+	listens. The reply "administratively prohibited" means that the server's rules deny the address, and "connect
+	failed" means that they allow it.
 
-	To find wildcard rules without reaching a service, the probe tries port 0 and an invalid host name. Because sshd
-	does not say why a connection to a Unix socket fails, a failed connection to a socket that the rules may allow gets
-	the verdict _unknown_.
+	To find wildcard rules without reaching a service, the probe tries port 0 and an invalid host name. sshd does not
+	say whether a failed connection to a Unix socket was denied, so the verdict is _unknown_ if the rules may allow that
+	socket.
 
 *listen*
 	Requests remote forwards: for each of the server's addresses that the access file names, for an arbitrary port, and
@@ -208,9 +205,9 @@ configuration change that removes the right.
 
 If localhost is denied, the probe also tries 127.0.0.1 and ::1, because sshd compares hosts as text.
 
-The hub sends the probe a list of the key's own rules, so on a hub the probe finds the rules for all addresses. The
-report shows a right to another account's tunnel endpoint as _ACCOUNT_/_ADDRESS_. The probe does not check the sections
-*owners*, *publish*, *pool* and *limits* of the hub's policy.
+*moat hub* lists the key's rules on request, so the probe finds all of them. The report shows a right to another
+account's tunnel endpoint as _ACCOUNT_/_ADDRESS_. The probe does not check the sections *owners*, *publish*, *pool* and
+*limits* of the hub's policy.
 
 *sshd does not list a key's rules.* On sshd, the probe finds a wildcard rule if the rule covers a host and port that the
 probe tries. On sshd, the probe finds a rule for a single address only if the access file, *--reach* or *--listen* names
@@ -218,16 +215,15 @@ that address. To check sshd's files directly, run *moat doctor ssh* on the serve
 
 ## Effects
 
-The probe closes each forwarded connection at once and sends no data. The service at a forward's target sees a
-connection without data. The server logs the login and the denials, and sshd records a granted terminal in wtmp.
+The service at a forward's target sees a connection that closes at once, without data. The server logs the login and the
+denials, and sshd records a granted terminal in wtmp.
 
 If sshd grants a session, *the forced command runs* up to three times, as it would for ssh. The forced command receives
 the *echo* command or the SFTP request as input. A forced command that ignores the end of its input keeps running.
 
 On a hub, the probe only asks whether a remote forward would be allowed, so it reserves no address and disturbs no
-tunnel. On sshd, the probe sends each request for a remote forward together with its cancellation. If the probe's remote
-forward is permitted, sshd binds the port, but closes it before accepting any connection. The path that the probe uses
-for a Unix socket cannot exist, so sshd creates and replaces no file.
+tunnel. On sshd, the probe cancels each remote forward as it requests it, so sshd closes the port before accepting any
+connection. The path that the probe uses for a Unix socket cannot exist, so sshd creates and replaces no file.
 
 # EXIT STATUS
 

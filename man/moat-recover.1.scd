@@ -15,18 +15,17 @@ CA, use *moat pki recover* instead; see *moat-pki*(1).
 
 If only one member still has its disk, stop its server, and run *take* on its machine.
 
-If several members still have their disks, run *report --stop* on each of them, and *compare* the reports. After
-comparing the reports, run *take* on the member with the newest data. An acknowledged write is on the disks of a quorum,
-but perhaps not on the disk of the member that answered the client. Therefore, the member that clients were connected to
-is not necessarily the right one for *take* or *--force-new-cluster*.
+If several members still have their disks, run *report --stop* on each of them, *compare* the reports, and run *take* on
+the member with the newest data. The member that clients were connected to is not always the right one for *take* or
+*--force-new-cluster*, because it may have acknowledged a write that only the other members have on disk.
 
 *report* and *take* find this machine's member as *moat-doctor*(1) does, including a member that runs as etcd.service.
 You need *--data-dir* only if no service or standard configuration file names the data directory, or if the machine has
 several members.
 
 If root runs *report* or *take*, the command switches to the account that owns the data. Every directory and link in the
-path to the data must belong to the data's owner, to root, or to the user who ran *sudo*. If another account owns a part
-of the path to the data, the command fails, because that account could redirect the command to other files.
+path to the data must belong to the data's owner, to root, or to the user who ran *sudo*, because any other owner could
+redirect the command to other files.
 
 # COMMANDS
 
@@ -45,16 +44,16 @@ of the path to the data, the command fails, because that account could redirect 
 	Members of the old cluster shut down when they contact the recovered member. *--yes* skips the confirmation.
 	If *take* is interrupted, run it again.
 
-	*take* fails if the reports show that another member has newer data, or that a quorum survives. *--moved* permits
-	a surviving quorum. *--anyway* permits both cases.
+	*take* fails if the reports show that another member has newer data, or that a quorum survives. With *--moved*,
+	*take* proceeds although a quorum survives. With *--anyway*, *take* proceeds despite a quorum or newer data.
 
 	Unless the reports prove that this member has every acknowledged write, *take* raises the revision by 1,000,000,000
 	and compacts the history, so that no client sees a revision twice. After *take* has compacted the history, clients
 	that watch keys must read those keys again. With *--keep-revision*, *take* neither raises the revision nor compacts
 	the history.
 
-	*take* prints the command that starts the member. *take* also prints the command that adds each other member again:
-	*moat invite --replace* if *moat init* or *moat join* has set up this member, and otherwise *moat ctl member add*.
+	*take* prints the commands that start this member and add each other member again: *moat invite --replace* if *moat
+	init* or *moat join* set up this member, and otherwise *moat ctl member add*.
 
 # SEE ALSO
 

@@ -11,32 +11,31 @@ moat-server - run an etcd-compatible server
 
 # DESCRIPTION
 
-*moat server* runs one member of a cluster. A member serves etcd's v3 API over gRPC and JSON, and optionally
-the v2 API. Acknowledged writes are on disk, and survive SIGKILL and power loss.
+*moat server* runs one member of a cluster, and serves etcd's v3 API over gRPC and JSON, and optionally the v2 API.
+Acknowledged writes are on disk, and survive SIGKILL and power loss.
 
 Without authentication or mutual TLS, anyone who can connect has full access. Use plain HTTP only on
 loopback or a fully trusted network.
 
 Each flag *--some-flag* can also be set as *ETCD\_SOME\_FLAG*; setting both the flag and its variable is an error. With
 *--config-file* or *ETCD\_CONFIG\_FILE*, all other flags and variables are ignored. Unknown *ETCD\_* variables cause a
-warning. All flags of etcd 3.4 to 3.7 are recognized. If you set a flag that moat does not support, the server does not
-start. If you set a flag that has no effect in moat, the server logs that flag.
+warning. All flags of etcd 3.4 to 3.7 are recognized. An unsupported flag prevents the start, and a flag that has no
+effect in moat is logged.
 
-At startup, the server checks its settings and files with the rules of *moat-doctor*(1). Each warning of the startup
-check has the rule's *id* and a *fix*. The log event of a startup warning is *config.problem*, unless the rule has an
-event of its own, such as *tls.expired*. If the program is started under the name *etcd* or with kubeadm's flags, it
-does not warn about a missing revocation list, a readable CA key or disabled compaction.
+At startup, the server checks its settings and files with the rules of *moat-doctor*(1). Each startup warning is logged
+with the rule's *id* and a *fix*, as *config.problem* or as a more specific event such as *tls.expired*. If the program
+is started under the name *etcd* or with kubeadm's flags, it does not warn about a missing revocation list, a readable
+CA key or disabled compaction.
 
 ; server-options
 
 # ENVIRONMENT
 
 *MOAT\_HOLD\_TAKEOVER*
-	During a switch from etcd, the _takeover_ converts the members' data to moat's own format, and etcd cannot run on
-	that data afterwards. While *MOAT\_HOLD\_TAKEOVER* is *true* on any member, the members do not convert their data,
-	so you can still put etcd back. The server reads *MOAT\_HOLD\_TAKEOVER* even with *--config-file*, and the
-	configuration file has no equivalent setting. If *MOAT\_HOLD\_TAKEOVER* is set to an invalid or empty value, the
-	server does not start.
+	Once all members of a former etcd cluster run moat, they convert their data to a format that etcd cannot read. While
+	*MOAT\_HOLD\_TAKEOVER* is *true* on any member, the members do not convert their data, so you can still put etcd
+	back. The server reads *MOAT\_HOLD\_TAKEOVER* even with *--config-file*, and the configuration file has no
+	equivalent setting. An invalid or empty *MOAT\_HOLD\_TAKEOVER* prevents the start.
 
 # FILES
 
@@ -56,18 +55,16 @@ _DATA-DIR_/fixtures/client/crl.pem, _DATA-DIR_/fixtures/peer/crl.pem
 
 _AUDIT-LOG_
 	The file that *--audit-log* names; under the packaged systemd unit, use /var/log/moat/audit.log. Each member needs
-	its own audit log. *moat-audit*(1) describes what is logged, how to rotate the audit log, and what happens if the
-	file cannot be written.
+	its own audit log. See *moat-audit*(1).
 
 Only the account that runs the server can access the data files. Stop the server before you copy the data files. For
 etcd's data directory, see docs/howto/migrate-from-etcd.md.
 
 # RESERVED ROLES
 
-If authentication is enabled, administrative tasks require the role *root*. Each of the three reserved roles allows one
-administrative task to a user who does not have the role *root*. The reserved roles are ordinary roles without key
-permissions. Create a reserved role with *moat ctl role add*, or with a *may* entry in *moat-access.yaml*(5). etcd gives
-these roles no meaning.
+If authentication is enabled, administrative tasks require the role *root*. Each reserved role allows one administrative
+task without *root*, and needs no key permissions. Create a reserved role with *moat ctl role add*, or with a *may*
+entry in *moat-access.yaml*(5). etcd gives these roles no meaning.
 
 *moat:snapshot*
 	Download a snapshot, compute the hash of the keys (HashKV), and send or remove the status report of
@@ -90,13 +87,12 @@ certificate, and closes the open connections that use that certificate.
 
 The server stores accepted CRLs on disk, so changing or deleting the keys below /\_moat/crl/ does not undo a revocation.
 The event *tls.crl\_updated* and the metric *moat\_tls\_crl\_number* show the lists in use, and *tls.crl\_ignored*
-reports a rejected value.
+reports a rejected list.
 
-If the cluster has newer CA certificates below /\_moat/, or a newer issuer (the member's intermediate CA), the server
-replaces the files in the *--pki* directory. The server logs *pki.updated* when it has replaced files in the *--pki*
-directory, and *pki.not\_updated* if it could not. The _attendant_ (*moat pki attend*) is the process that publishes the
-certificates and CRLs in the cluster. The metric *moat\_ca\_attended* is 0 while the cluster should have an attendant
-(*moat pki attend*) but none is running.
+If the keys below /\_moat/ hold newer CA certificates, or a newer intermediate CA for this member, the server replaces
+the files in the *--pki* directory, and logs *pki.updated* (or *pki.not\_updated* on failure). The CA's service, *moat
+pki attend*, stores the certificates and CRLs in the cluster. The metric *moat\_ca\_attended* is 0 if *moat pki attend*
+should be running for this cluster, but is not.
 
 Give ordinary users no write permission below /\_moat/; see "Invitations" in SECURITY.md.
 
@@ -105,8 +101,8 @@ certificates, copy crl.pem to its *--client-crl-file* after each revocation.
 
 # MEMBERS OVER SSH
 
-*--ssh-url* sends this member's outgoing connections to other members through SSH. The other members need their own
-route to this member's peer URL, such as *--ssh-url* or *moat tunnel -R*. Connections to a discovery service do not go
+*--ssh-url* sends this member's outgoing connections to other members through SSH. The other members need their own way
+to reach this member's peer URL, such as *--ssh-url* or *moat tunnel -R*. Connections to a discovery service do not go
 through SSH.
 
 With *--ssh-url 'user@%h'* on all members, the member logs in at each peer's own host, so only the SSH port must be open
@@ -129,8 +125,8 @@ SIGTERM, SIGINT and SIGQUIT stop the server after pending writes finish. SIGHUP 
 certificates. However, if you started the server on a terminal without *nohup*(1), SIGHUP stops the server. SIGPIPE,
 SIGXFSZ, SIGUSR1 and SIGUSR2 are ignored.
 
-With systemd's *Type=notify*, the server reports readiness when it listens, without waiting for a quorum.
-The server logs *ready to serve client requests* when it has caught up.
+With systemd's *Type=notify*, the server reports readiness when it listens, without waiting for a quorum. The server
+logs *ready to serve client requests* when it has caught up with the cluster.
 
 # HTTP
 
@@ -142,8 +138,8 @@ The client URLs serve all HTTP paths in this section. Metrics URLs serve only */
 	*/health?serializable=true* skips the linearizable read, and */health?exclude=NOSPACE* ignores the NOSPACE alarm.
 
 */livez*, */readyz*
-	Return 200 if all checks pass, and otherwise 503. For */livez* and */readyz*, *?verbose* lists the checks, and
-	*?exclude=NAME* skips one. */readyz/*_NAME_ and */livez/serializable\_read* run a single check. */readyz* and
+	Return 200 if all checks pass, and otherwise 503. */readyz?verbose* lists the checks, and */readyz?exclude=NAME*
+	skips one; likewise for */livez*. */readyz/*_NAME_ and */livez/serializable\_read* run a single check. */readyz* and
 	*/health* fail while the member has stopped applying writes because its disk is too slow to keep up.
 
 */metrics*

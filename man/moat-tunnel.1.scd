@@ -18,8 +18,8 @@ moat-tunnel - SSH client for forwards that reconnect automatically
 *moat tunnel* supports only public key authentication, and no terminal, X11 or agent forwarding. Without
 *-N* or *-W*, moat runs _COMMAND_ or a shell, and exits when that program and all forwarded connections have ended.
 
-When the program is named *ssh*, it treats the words *status* and *remove* as host names, and exits if the first
-connection fails. When the program is named *ssh*, *--ssh-try-loopback-names* defaults to false.
+When the program is named *ssh*, it treats *status* and *remove* as host names, exits if the first connection fails, and
+defaults to *--ssh-try-loopback-names=false*.
 
 # FORWARDS
 
@@ -54,21 +54,21 @@ connection fails. When the program is named *ssh*, *--ssh-try-loopback-names* de
 	If the server denies a connection to localhost, 127.0.0.1 or ::1, do not use another of these names instead. See SSH
 	in *moat-ctl*(1).
 
-A Unix socket path, which must contain a slash, can replace any address and port. Local sockets have mode
-0600 (see *StreamLocalBindMask*). moat replaces stale sockets. With *StreamLocalBindUnlink*, moat also replaces sockets
-that are in use. A failed forward is only a warning, unless *ExitOnForwardFailure* is set.
+A Unix socket path, which must contain a slash, can replace any address and port. Local sockets have mode 0600 (see
+*StreamLocalBindMask*). moat replaces stale sockets and, with *StreamLocalBindUnlink*, sockets that are in use. A failed
+forward is only a warning, unless *ExitOnForwardFailure* is set.
 
 # RECONNECTING
 
 With *-N*, moat reconnects when the SSH connection is lost. The tunnel tries to reconnect more than once a second for
-two minutes, and then every 5 to 10 seconds. If the host reports too many connections, moat waits 5 to 10 seconds
-between attempts from the start. When SSH disconnects, forwarded connections are lost, but local listeners stay bound.
-If the server refuses a forward, moat requests it again within 30 seconds. moat never exits because the server refuses a
-forward that has worked before.
+two minutes, and then every 5 to 10 seconds. If the host reports too many connections, moat always waits 5 to 10 seconds
+between attempts. When SSH disconnects, forwarded connections are lost, but local listeners stay bound. If the server
+refuses a forward, moat requests it again within 30 seconds. moat never exits because the server refuses a forward that
+has worked before.
 
-moat gives up on a host after *ConnectionAttempts* failed attempts. The tunnel also gives up on a host if the host key
-or your SSH key is rejected at the first login. With *-f*, *--seeds* or *ExitOnForwardFailure*, *ConnectionAttempts*
-defaults to 1, unless *--reconnect* or *--also* is given.
+moat gives up on a host after *ConnectionAttempts* failed attempts, or if the host key or your SSH key is rejected at
+the first login. With *-f*, *--seeds* or *ExitOnForwardFailure*, *ConnectionAttempts* defaults to 1, unless
+*--reconnect* or *--also* is given.
 
 *--reconnect*[=false]
 	*--reconnect=false* exits when the connection is lost. An explicit *--reconnect* also reruns _COMMAND_,
@@ -78,8 +78,8 @@ defaults to 1, unless *--reconnect* or *--also* is given.
 	How long a new forwarded connection waits for SSH to reconnect (default: 15s).
 
 *--also* _DESTINATION_,...
-	Connect to these SSH hosts in addition to the main destination. With *--also*, every host gets each *-R* forward;
-	*-L* and *-D* use the first connected host.
+	Also connect to these SSH hosts. With *--also*, every host gets each *-R* forward; *-L* and *-D* use the first
+	connected host.
 
 systemd's *Type=notify* and *WatchdogSec* are supported. The tunnel notifies systemd of readiness once one
 host has answered its forward requests.
@@ -92,15 +92,15 @@ By default, moat treats the connection as lost if the host does not respond for 
 In two cases, moat waits longer than 12 seconds, provided that the TCP connection still responds:
 
 - moat waits 15 minutes for an SSH key exchange whose messages are queued behind data that is being uploaded.
-- moat waits 2 minutes for a server other than *moat-hub*(8) to resolve the host name of a forward. To avoid waiting for
-  the server's DNS lookups, use IP addresses in forwards.
+- moat waits 2 minutes for a server other than *moat-hub*(8) to resolve the host name of a forward. IP addresses in
+  forwards avoid this DNS wait.
 
 If the network fails beyond a proxy or jump host, moat can need up to 15 minutes (during a key exchange) or 2 minutes
 (during a DNS lookup) to detect the failure.
 
-*ConnectTimeout* covers connecting and key exchange. By default, connecting and key exchange may take 15 seconds each.
-However, a jump host gets 2 minutes to connect to a host name, and a *ProxyCommand* gets 10 minutes. moat waits 2
-minutes for each authentication response. Timeouts exclude time spent at prompts.
+*ConnectTimeout* covers connecting and key exchange, which may take 15 seconds each by default. However, a jump host
+gets 2 minutes to connect to a host name, and a *ProxyCommand* gets 10 minutes. moat waits 2 minutes for each
+authentication response. Timeouts exclude time spent at prompts.
 
 *KnownHostsCommand* runs up to three times per login, for at most 30 seconds each. If *KnownHostsCommand*
 fails, the host is not trusted. *Match exec* runs only at startup, without a timeout.
@@ -216,13 +216,13 @@ values, and trusts a host only if ssh does.
 
 *key-order*
 	Unless *HostKeyAlgorithms* sets the order, moat prefers the key types that known_hosts already lists for the host,
-	even in a line without the port. As a result, moat and ssh may negotiate different host keys with the same server.
+	even in a line without the port. moat may therefore negotiate a different host key than ssh.
 
 *stricter-trust*
-	Changed or revoked host keys are rejected even with *StrictHostKeyChecking no*. A host key revocation
-	applies to all ports, and a damaged *@revoked* line blocks the hosts it names. If a host's known_hosts entry is
-	unusable (ssh-dss, UTF-16) or could not be saved, moat does not treat the host as new. Certificates signed with
-	SHA-1 are invalid. If a host certificate is untrusted, its key is checked like a plain host key.
+	Changed or revoked host keys are rejected even with *StrictHostKeyChecking no*. A host key revocation applies to all
+	ports, and a damaged *@revoked* line blocks the hosts it names. If a host's known_hosts entry is unusable (ssh-dss,
+	UTF-16) or could not be saved, moat does not accept another key as it would for a new host. Certificates signed with
+	SHA-1 are invalid. If no trusted CA has signed a host certificate, its key is checked like a plain host key.
 
 *openssh-10*
 	Where OpenSSH 9.2 and 10 differ, moat follows 10. Host certificates need a principal, which may be a
@@ -238,9 +238,9 @@ SIGINT or SIGHUP ends a tunnel that runs with *-N*.
 
 # SERVICE
 
-moat has the template unit *moat-tunnel@*_NAME_*.service*, which runs *moat tunnel -N* with
-the destination _NAME_. Run as root, *tunnel status* also lists the tunnels that run as services. *moat-join*(1) creates
-such a service. *tunnel remove* stops the service, and deletes its files and its key.
+*moat-tunnel@*_NAME_*.service* runs *moat tunnel -N* with the destination _NAME_. *moat-join*(1) creates such a service.
+Run as root, *tunnel status* also lists the tunnel services. *tunnel remove* stops the service, and deletes its files
+and its key.
 
 /etc/moat/tunnels/_NAME_.conf
 	The tunnel's configuration. example.conf in the same directory is a commented sample.
@@ -249,8 +249,7 @@ such a service. *tunnel remove* stops the service, and deletes its files and its
 	The host keys that the sample configuration trusts.
 
 /var/lib/moat-tunnel/_NAME_
-	The tunnel's home directory. The service's first start creates the SSH key .ssh/id_ed25519 in the tunnel's home
-	directory.
+	The tunnel's home directory, in which the service's first start creates the SSH key .ssh/id_ed25519.
 
 # EXAMPLES
 
