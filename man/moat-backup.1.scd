@@ -156,9 +156,8 @@ restorable:
 - The cluster compacted revisions that *backup run* had not read (*backup.gap*). To prevent gaps, make the cluster keep
   its history for longer than the longest outage of *backup run* or the bucket.
 - One revision compresses to over 16 MiB, as when millions of keys are deleted.
-- The clock of the machine with *backup run* was set back by over a minute (*backup.timeline\_ended*). After the clock
-  was set back, one time can occur in both the old and the new history, so give *--timeline* when you restore with
-  *--time*.
+- The clock of the machine with *backup run* was set back by over a minute (*backup.timeline\_ended*). The same
+  time of day can then occur in two of the backup's timelines, so give *--timeline* when you restore with *--time*.
 
 *backup run* checks the bucket's list of objects at least every 10 minutes. If the newest revision is no longer
 restorable, or the last copy of the metadata is missing or damaged, *backup run* uploads a replacement and logs

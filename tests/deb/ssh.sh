@@ -227,7 +227,8 @@ create_cluster()
 
 enrol_client()
 {
-    enrol etcd-1 "$(readme_line 3)" "$(readme_line 4)" ann@app
+    enrol etcd-1 "$(readme_line 3)" "$(readme_line 4)" ann@app >"$work/said" 2>&1 || not cat "$work/said"
+    grep 'To renew the certificate .* loginctl enable-linger ann$' "$work/said"
     login ann@app "$(block $page "Enrol a client" 2 | grep -v TOKEN)"
     says "permission denied" login ann@app 'moat ctl put /other hello'
     not on etcd-1 systemctl is-active moat-hub
@@ -236,7 +237,7 @@ enrol_client()
 local_ports()
 {
     login ann@app "$(block $page "Enrol a client" 3)" >"$work/said" 2>&1 || not cat "$work/said"
-    login app "$(grep -o 'loginctl .*' "$work/said")"
+    login app "$(grep -o -m 1 'loginctl .*' "$work/said")"
     test -e "$work/app/var/lib/systemd/linger/ann"
     says hello login ann@app "$(block $page "Enrol a client" 4)"
     run_etcdctl endpoint health

@@ -212,7 +212,8 @@ static const char about_recover[] =
     "  moat recover compare *.report\n\n"
     "`compare` prints the command that makes the most up-to-date member a new single-member "
     "cluster,\n"
-    "to which you add the other members again. Recovery is not needed while a quorum survives.";
+    "to which you add the other members again. Recovery is not needed while a quorum survives.\n\n"
+    "If only one member still has its disk, stop that member, and run `moat recover take` there.";
 
 static const char about_recover_report[] =
     "Prints a stopped member's identity, member list and last log entry, without changing any "

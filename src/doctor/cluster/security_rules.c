@@ -263,7 +263,7 @@ static void examine_removed_members(const struct exam *e)
             rule_report_add(e->report, &rule, say_cluster(e),
                             say(e,
                                 "%s is not a member any more, but its revocation is pending, so "
-                                "its machine is still root",
+                                "its certificate still has full access",
                                 name),
                             say(e, "moat pki revoke %s  # on the CA's machine",
                                 say_quoted(e, slice_str(name))));

@@ -209,7 +209,7 @@ static enum rc hold(struct step *s, struct invitation *i)
     return step_note(
         s, i,
         "%s has caught up. It stays a learner until one more member has joined, because "
-        "only a pair of new voters lets the cluster tolerate another failure.",
+        "an even number of voters adds no fault tolerance.",
         i->request.name);
 }
 

@@ -140,9 +140,9 @@ static enum rc await_answer(struct exchange *x, bool slow, struct request_answer
                        "join --renew`, and repeat the command",
                        key, x->p->servers);
     return err_set(x->err, RC_TIMEOUT,
-                   "the CA's attendant does not answer: start moat-ca.service or `moat pki attend` "
-                   "of this release where the "
-                   "CA is. If that machine is lost, run on a member: moat pki recover "
+                   "the CA's attendant does not answer. On the CA's machine, start moat-ca.service "
+                   "or `moat pki attend`, and upgrade moat if it is older there. "
+                   "If that machine is lost, run on a member: moat pki recover "
                    "--recovery-key FILE");
 }
 

@@ -7,6 +7,7 @@
 #include "setup/node/ports.h"
 #include "setup/profile/local_ports.h"
 #include "setup/service/child.h"
+#include "setup/service/systemd.h"
 
 #include <errno.h>
 #include <sys/stat.h>
@@ -135,11 +136,8 @@ static enum rc start_service(struct setup *s, struct ports_service *v, const cha
     if (service_is_unit(&v->service))
         setup_say("The %s unit %s forwards the local ports to the members.",
                   v->service.kind == SERVICE_USER ? "user" : "system", v->service.unit);
-    if (v->service.kind == SERVICE_USER &&
-        access(setup_text(s, "/var/lib/systemd/linger/%s", v->owner), F_OK) != 0)
-        setup_say("To keep the ports open while you are logged out, run (with sudo if it is "
-                  "denied): loginctl enable-linger %s",
-                  setup_word(s, v->owner));
+    if (v->service.kind == SERVICE_USER)
+        systemd_advise_linger(s, "keep the ports open");
     return RC_OK;
 }
 

@@ -352,7 +352,7 @@ static enum rc print_usage(struct user_join *c, const char *old_id)
     setup_say("Try it%s%s:  %smoat ctl member list", c->owner.name ? " as " : "",
               c->owner.name ? c->owner.name : "", variable);
     if (p.routed && !*p.listen)
-        setup_say("To let other programs reach every member, run: moat join --ssh --listen 12379%s",
+        setup_say("To use etcdctl or other programs, run: moat join --ssh --listen 12379%s",
                   c->is_default && !c->owner.name
                       ? ""
                       : setup_text(s, " --dir %s", setup_word(s, c->dir)));

@@ -389,6 +389,7 @@ static enum rc start(struct recovery *r)
         setup_say("Invitations and renewals need: moat pki attend --dir %s", setup_word(s, r->dir));
     if (r->opt.new_ca)
         return announce_new_ca(r, &b);
+    setup_say("Keep the recovery key in a safe place, and delete any copy on this machine.");
     setup_say("To replace a lost member, run: moat invite --member --replace NAME");
     recover_explain_theft(s, r->dir);
     return RC_OK;

@@ -49,10 +49,13 @@ void renew_timer_enable(struct setup *s, const struct account *owner, const char
     struct account root;
     if (!owner && geteuid() == 0 && account_look_up(s, "0", &root, NULL) == RC_OK)
         owner = &root;
-    if (geteuid() == 0 ? owner && enable_system_timer(s, owner, dir)
-                       : systemd_is_booted() &&
-                             systemd_try(s, ARGV("--user", "enable", "--now", "moat-renew.timer")))
+    if (geteuid() == 0 && owner && enable_system_timer(s, owner, dir))
         return;
+    if (geteuid() != 0 && systemd_is_booted() &&
+        systemd_try(s, ARGV("--user", "enable", "--now", "moat-renew.timer"))) {
+        systemd_advise_linger(s, "renew the certificate");
+        return;
+    }
     bool other = owner && owner->uid != geteuid();
     setup_say("To renew the certificate automatically, add this line with `crontab %s-e`:",
               other ? setup_text(s, "-u %s ", setup_word(s, owner->name)) : "");

@@ -1,5 +1,7 @@
 #include "setup/service/systemd.h"
 
+#include "setup/command/account.h"
+
 #include <stdlib.h>
 #include <unistd.h>
 
@@ -41,4 +43,14 @@ enum rc systemd_check_requirements(struct setup *s)
         return err_set(&s->err, RC_UNSUPPORTED, "the services need systemd %d or later, not %ld",
                        OLDEST_SYSTEMD, version);
     return tool_run(s, ARGV("systemd-sysusers", "--version"));
+}
+
+void systemd_advise_linger(struct setup *s, const char *purpose)
+{
+    struct account user;
+    if (account_look_up(s, setup_text(s, "%u", geteuid()), &user, NULL) == RC_OK &&
+        access(setup_text(s, "/var/lib/systemd/linger/%s", user.name), F_OK) != 0)
+        setup_say("To %s while you are logged out, run (with sudo if it is denied): "
+                  "loginctl enable-linger %s",
+                  purpose, setup_word(s, user.name));
 }

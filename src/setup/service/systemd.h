@@ -13,6 +13,10 @@ bool systemd_capture(struct setup *s, const char *const *args, struct buf *out);
 bool systemd_try(struct setup *s, const char *const *args);
 MUST_USE enum rc systemd_run(struct setup *s, const char *const *args);
 
+/* User units stop at logout unless the account lingers. If this account does not, print the command
+ * that changes that. `purpose` follows the word "To", as in "keep the tunnel running". */
+void systemd_advise_linger(struct setup *s, const char *purpose);
+
 /* Fail unless this machine's systemd can run the units and create their accounts. */
 MUST_USE enum rc systemd_check_requirements(struct setup *s);
 

@@ -59,17 +59,11 @@ static enum rc start_unit(struct service v)
 static enum rc start_units(const struct device *d, enum service_kind kind)
 {
     struct setup *s = d->s;
-    struct account user;
     if ((d->token.inner_port > 0 && start_unit(hub_of(d, kind)) != RC_OK) ||
         start_unit(tunnel_of(d, kind)) != RC_OK)
         return s->err.rc;
-    if (kind == SERVICE_USER &&
-        account_look_up(s, setup_text(s, "%u", geteuid()), &user, NULL) == RC_OK &&
-        access(setup_text(s, "/var/lib/systemd/linger/%s", user.name), F_OK) != 0)
-        setup_say("To keep the tunnel running while you are logged out, run (with sudo if it is "
-                  "denied): loginctl "
-                  "enable-linger %s",
-                  setup_word(s, user.name));
+    if (kind == SERVICE_USER)
+        systemd_advise_linger(s, "keep the tunnel running");
     return RC_OK;
 }
 

@@ -122,6 +122,8 @@ def lose_ca(operator, steps):
 def lose_quorum(operator, steps):
     """The CA's machine is among the lost members. Afterwards, etcd-1 has the CA."""
     site = operator.site
+    # etcd-1 was replaced only seconds ago. Over SSH, a client that lacks its host key would know no survivor.
+    operator.shell.sh("runuser -u moat-backup -- moat join --renew")
     stop_ca(site, "etcd-2")
     site.sh("etcd-1", "moat ctl get /app/count")
     replace_machines(site, "etcd-2", "etcd-3")
