@@ -92,8 +92,8 @@ access.yaml:10: monitor can read "/service/pg/secret/", allowed by line 4 (read:
 	*--prune* deletes the users that the file does not list.
 
 	The settings *limits*, *tenants* and *audit* work only after *moat ctl level raise* has raised the cluster to
-	feature level 4. *--raise-level* lets *apply* raise the level itself. At feature level 4, moat 0.2 cannot run in the
-	cluster.
+	feature level 4. *--raise-level* lets *apply* raise the cluster's feature level itself. At feature level 4, moat 0.2
+	cannot run in the cluster.
 
 	etcd cannot enforce *limits*, *tenants*, *audit*, or any right in a *may* list except *root*. *apply* reports the
 	lines that etcd cannot enforce, and applies the rest of the file. With *--strict*, *apply* refuses a file that the
@@ -164,11 +164,12 @@ On etcd 3.4, which reports no auth revision, *apply* cannot detect a concurrent 
 than 64 users and roles, *apply* looks for concurrent changes only at intervals, but always before it starts to revoke
 rights.
 
-*Roles.* *apply* puts a user's permissions on keys into the role moat-user-_NAME_. If another user holds
-moat-user-_NAME_, *apply* uses moat-user2-_NAME_ instead. The rights in a user's *may* list correspond to the roles
-root, moat:snapshot, moat:compact and moat:inspect. *apply* revokes any other role that gives a user more rights than
-the file does, but never changes such a role. A user whose effective rights already match the file is not touched. Names
-that start with moat-apply- and a number are reserved for temporary roles and users, which the next *apply* removes.
+*Roles.* *apply* puts a user's permissions on keys into the role moat-user-_NAME_. If another user has the role
+moat-user-_NAME_, *apply* uses the role moat-user2-_NAME_ instead. The rights in a user's *may* list correspond to the
+roles root, moat:snapshot, moat:compact and moat:inspect. *apply* revokes any other role that gives a user more rights
+than the file does, but never changes such a role. A user whose effective rights already match the file is not touched.
+Names that start with moat-apply- and a number are reserved for temporary roles and users, which the next *apply*
+removes.
 
 *Passwords.* A new user gets a random password that nobody knows. A new user can log in with a certificate at once, and
 with a password after you set one with *moat ctl user passwd*. With *--password-dir*, *apply* reads the password of the
@@ -186,11 +187,11 @@ cluster a new ID.
 do the following, in order:
 
 . Create a role such as moat-apply-1-_JOB_.
-. Check that the job's access file is the current one.
+. Check that the access file that the job will apply is still the latest version.
 . Run *apply* with *--ticket* moat-apply-1-_JOB_.
 
-Each run of *apply* deletes the *--ticket* roles of other jobs, and stops with status 1 if its own *--ticket* role is
-gone. *--ticket* does not work with etcd 3.4.
+Each run of *apply* deletes the roles that other jobs have created for *--ticket*, and stops with status 1 if the role
+in its own *--ticket* is gone. *--ticket* does not work with etcd 3.4.
 
 *What is always kept.* *--prune* never deletes root. On a cluster from *moat-init*(1), *--prune* also keeps the user
 moat-ca, _MEMBER_-admin for each current member, and invited users who have not joined yet. *apply* never revokes a
@@ -201,13 +202,13 @@ that is always kept, such as moat-ca, has a right that an *only* test reserves f
 enables authentication as its last step. *apply* creates the user root if necessary. For *apply* to enable
 authentication, you must log in as root or as a user with *may: [root]* in the file, with one of these credentials:
 
-- *--user*. The password that you give with *--user* becomes the user's password, because no server checks passwords
-  while authentication is disabled.
+- *--user*. When *apply* enables authentication, the password in *--user* becomes the user's password, because no server
+  checks passwords while authentication is disabled.
 - A certificate, on a server with *--client-cert-auth*. If the server turns out to ignore your certificate's name,
-  *apply* disables authentication again. So that it can disable authentication again, *apply* creates a temporary root
-  user whose password is derived from your certificate's private key. If *apply* is killed while it enables
-  authentication, the next *apply* with the same TLS private key disables authentication, and deletes the temporary root
-  user.
+  *apply* disables authentication again. To be able to undo the enabling of authentication, *apply* first creates a
+  temporary root user whose password is derived from your certificate's private key. If *apply* is killed while it
+  enables authentication, the next *apply* with the same client certificate key disables authentication, and deletes the
+  temporary root user that the killed run created.
 
 If *apply* cannot enable authentication with your credentials, it writes the users, prints the command that enables
 authentication, and exits with status 1.

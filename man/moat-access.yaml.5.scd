@@ -100,8 +100,8 @@ have no wildcard, and can express any key:
 	The keys from the first up to, but not including, the second, in byte order. Without *to*, the range has no end.
 
 A value of *prefix*, *from* or *to* must not end with \*, unless the value is in double quotes. In a double-quoted
-value, a final \* is a literal character, and causes a warning. To avoid the warning about a final \*, write the value
-with *hex*.
+value, a final \* is a literal character, and causes a warning. To end a value with a literal \* and get no warning,
+write the value with *hex*.
 
 A user name, or a value of *key*, *prefix*, *from* or *to*, may be written in double quotes with YAML's escapes, as in
 "a\\tb". For bytes that are not valid UTF-8, write {hex: '6162ff'}.
@@ -198,7 +198,7 @@ different wildcards inside a host or path, moat may refuse the test instead of g
 
 # TESTS
 
-moat evaluates each test for every possible key. A _QUESTION_ names a right, such as 'write /app/\*'.
+moat evaluates each test for every possible etcd key. A _QUESTION_ names a right, such as 'write /app/\*'.
 
 {user: _USER_, can: _QUESTION_}
 	Passes if the user has the right for every key that the question matches.

@@ -126,15 +126,15 @@ learners. *backup run* changes to another endpoint if a member does not respond 
 	Serve */metrics* and */health* at these *http://* or *unix://* URLs, without authentication.
 
 *--log-level* _LEVEL_, *--log-format* _FORMAT_
-	As in *moat-server*(8). At the level *debug*, *backup run* logs each upload of new revisions or of a mark, which
-	confirms that an idle cluster's backup is complete.
+	As in *moat-server*(8). At the log level *debug*, *backup run* logs each upload of new revisions, and each upload of
+	a _mark_ (an object that confirms that an idle cluster's backup is complete).
 
 If the cluster runs moat, *backup run* also uploads _metadata_: users, roles, leases, limits and the v2 store. The
 metadata is uploaded within a minute after it changes, and after each full snapshot. If the cluster runs etcd, only the
 full snapshots contain metadata such as users and roles.
 
-On SIGTERM or SIGINT, *backup run* keeps uploading for up to 10 seconds, or until a second signal. *backup run* exits
-with status 1 if it could not upload all revisions that it had received.
+On SIGTERM or SIGINT, *backup run* keeps uploading for up to 10 seconds, or until a second signal. If some received
+revisions are still not uploaded when *backup run* stops, the exit status is 1.
 
 ## Failures
 
@@ -143,7 +143,7 @@ failures, such as network errors, *backup run* logs *backup.failed*, retries unt
 *backup.recovered*.
 
 If its user may not take snapshots, but the backup already has a full snapshot, *backup run* retries instead of exiting.
-With etcd, *backup run* notices that its user may not take snapshots only when the next full snapshot is due.
+With etcd, *backup run* does not notice a missing snapshot permission until the next full snapshot is due.
 
 While the bucket is slow or unavailable, *backup run* buffers up to 8 MiB of compressed revisions. When the buffer is
 full, *backup run* stops reading from the cluster, and catches up later.
@@ -151,13 +151,14 @@ full, *backup run* stops reading from the cluster, and catches up later.
 In the following cases, *backup run* begins a new history (timeline) with a full snapshot, and the old history stays
 restorable:
 
-- The cluster was restored or replaced, as its ID, Raft term, revision or last changes show when *backup run* connects
-  (*backup.timeline\_ended*).
+- The cluster was restored or replaced. On connecting, *backup run* detects this from the cluster's ID, Raft term,
+  revision or last changes (*backup.timeline\_ended*).
 - The cluster compacted revisions that *backup run* had not read (*backup.gap*). To prevent gaps, make the cluster keep
   its history for longer than the longest outage of *backup run* or the bucket.
 - One revision compresses to over 16 MiB, as when millions of keys are deleted.
-- The clock of the machine with *backup run* was set back by over a minute (*backup.timeline\_ended*). The same
-  time of day can then occur in two of the backup's timelines, so give *--timeline* when you restore with *--time*.
+- The clock of the machine with *backup run* was set back by over a minute (*backup.timeline\_ended*). After the clock
+  is set back, two of the backup's timelines can cover the same time, so give *--timeline* when you restore with
+  *--time*.
 
 *backup run* checks the bucket's list of objects at least every 10 minutes. If the newest revision is no longer
 restorable, or the last copy of the metadata is missing or damaged, *backup run* uploads a replacement and logs
@@ -165,8 +166,9 @@ restorable, or the last copy of the metadata is missing or damaged, *backup run*
 and logs *backup.marker\_lost*. *backup run* does not notice if older objects were altered, but *backup drill* does.
 
 If two *backup run* processes use the same URL, the backup stays valid, and both log *backup.other\_writer*. If two
-clusters are backed up to one URL at the same time, *restore* needs *--timeline* until that period is pruned. If two
-clusters take turns at one URL with *--once*, each run begins a new history with a full snapshot.
+clusters are backed up to one URL at the same time, *restore* needs *--timeline* until the period in which they
+overlapped is pruned. If two clusters take turns at one URL with *--once*, each run begins a new history with a full
+snapshot.
 
 ## Metrics
 
@@ -184,7 +186,7 @@ has no full snapshot yet. */health* also returns 503 if the backup's age exceeds
 	*moat\_backup\_other\_writers* is 1 if another *backup run* has uploaded in the last few minutes.
 
 *moat\_backup\_last\_base\_timestamp\_seconds*, *moat\_backup\_last\_drill\_timestamp\_seconds*, *moat\_backup\_last\_drill\_success*
-	The times of the newest full snapshot and of the last *backup drill*, or 0 if there is none.
+	The two timestamps are the times of the newest full snapshot and of the last *backup drill*, or 0 if there is none.
 	*moat\_backup\_last\_drill\_success* is 1 if the last *backup drill* passed.
 
 *moat\_backup\_untested\_timeline\_timestamp\_seconds*
@@ -208,11 +210,11 @@ has no full snapshot yet. */health* also returns 503 if the backup's age exceeds
 *backup status* shows the restorable revisions of each history (timeline), and the backup's age, missing revisions and
 last test restore. The command does not contact the cluster, and needs either _backup.yaml_ or the restore key. After a
 restore of the cluster, *status* may note that the cluster ID has changed, or that the last *backup drill* tested an
-earlier history. Such notes do not change the exit status.
+earlier history. Notes about the cluster ID or an earlier history do not change the exit status.
 
 *status* verifies the newest 1000 objects, up to 64 MiB. *status* also verifies each full snapshot's list of parts (its
-_manifest_) and the parts' sizes. *status* notices that an older object with revisions is missing, but needs *--verify*
-to notice that one was altered. The following findings give exit status 1:
+_manifest_) and the parts' sizes. For older objects that hold revisions, *status* detects a missing object, but detects
+an altered object only with *--verify*. The following findings give exit status 1:
 
 *no-base*
 	The backup has no usable full snapshot, or none since it last began a new history (for example after a restore).
@@ -265,7 +267,7 @@ boolean *earlier\_timeline*. In JSON, an unknown age or time is null.
 
 *backup log* lists the uploaded puts and deletes, including those caused by leases, oldest first, without contacting the
 cluster. Each line has the time at which the change reached *backup run*, the revision, the operation and the key.
-Standard error shows the revision and time at which the backup, or the history that *--timeline* selects, ends.
+On standard error, *log* prints the last revision and time of the backup, or of the history that *--timeline* selects.
 
 If a change is known only from the uncompacted history in a full snapshot, *log* shows "-" as its time, and *--since*
 and *--until* use the snapshot's time.
@@ -305,7 +307,8 @@ than the newest intact one.
 *--time* _TIME_
 	Restore the last revision that had reached *backup run* by _TIME_. *restore* warns if *backup run* was not receiving
 	the cluster's changes at the moment that *--time* names. *restore --time* fails if the object with the revisions of
-	the requested time is missing. If this machine's clock is behind, use *--revision*.
+	the requested time is missing. If this machine's clock is behind, *restore* may reject a recent _TIME_ as being in
+	the future; use *--revision* instead.
 
 *--timeline* _ID_
 	Restore from this timeline. If several of the backup's histories (timelines) have the requested revision, the
@@ -313,9 +316,9 @@ than the newest intact one.
 	holds an earlier history with a different cluster ID.
 
 *--out* _FILE_
-	Write a snapshot file with mode 0600 for *etcdutl snapshot restore*. The file's history goes back to the last
-	compaction before the full snapshot from which the restore started. *--out* never replaces a non-empty file. *-* is
-	standard output.
+	Write a snapshot file with mode 0600 for *etcdutl snapshot restore*. The restore starts from a full snapshot, and
+	_FILE_ has the key history since the last compaction before that snapshot. *--out* never replaces a non-empty file.
+	*-* is standard output.
 
 *--compact*
 	Omit the history before the restored revision, for example so that the data fits in the server's quota.
@@ -326,7 +329,7 @@ than the newest intact one.
 *--name*, *--initial-cluster*, *--initial-cluster-token*, *--initial-advertise-peer-urls*, *--wal-dir*
 	As for *etcdutl snapshot restore*; peer URLs default to those in *--initial-cluster*. If you restore each member
 	with a separate command, give every command the same *--timeline*, *--bump-revision*, and *--revision* or *--time*.
-	The first member's restore prints the option values for the other members.
+	When you restore one member, the command prints the options with which to restore the other members.
 
 *--bump-revision* _N_, *--mark-compacted*
 	A data directory starts at the restored revision plus _N_, and all earlier revisions are marked compacted, so that
@@ -334,8 +337,8 @@ than the newest intact one.
 	exceed every revision in the backup. *--bump-revision 0* keeps the revision and the history.
 
 *--older-metadata*
-	If the metadata for the revision is missing or damaged, use an older copy of the metadata instead of failing.
-	*--older-metadata* brings back the users that were deleted after the older copy was uploaded.
+	If the revision's metadata (such as users and roles) is missing or damaged, use an older copy instead of failing.
+	Users that were deleted after that older metadata was uploaded exist again in the restored data.
 
 *restore* refuses to write into the directory of an encrypted backup.
 
@@ -344,7 +347,7 @@ that was uploaded before the restored revision, and the output names that copy. 
 read its TTL, the restored lease gets a TTL of 60 seconds. Alarms are not restored.
 
 If someone has deleted _all_ objects after some point in time, *restore* cannot detect the deletion. To guard against
-deleted objects, check the times that *restore* prints, and enable bucket versioning.
+deleted objects, check that *restore* prints times as recent as you expect, and enable bucket versioning.
 
 # RESTORE TO A RUNNING CLUSTER
 
@@ -385,13 +388,13 @@ four steps:
 . The drill compares the restored data with the cluster's hash, which covers all uncompacted revisions. If the user may
   not request the hash (on etcd, only root may), the drill compares each key instead. The drill does not compare users,
   roles or lease TTLs.
-. The drill verifies the backup's other objects, newest first, up to 20000 objects or 2 GiB.
+. The drill verifies the objects that it did not need for the restore, newest first, up to 20000 objects or 2 GiB.
 . The drill stores its result in the backup, signed but unencrypted, and without any key names.
 
 The exit status is 1 if a step finds a fault, or if older revisions cannot be restored because an object is missing. The
 exit status is also 1 if the cluster has compacted the backup's newest revision, and no newer revision reaches the
-backup within *--every*. If the cluster is unreachable, the exit status is 2; but with neither _backup.yaml_ nor an
-endpoint setting, the drill passes without the comparison.
+backup within *--every*. If the cluster is unreachable, the exit status is 2. However, if you have no _backup.yaml_ and
+have set no endpoint, the drill skips the comparison with an unreachable cluster, and can pass.
 
 If *prune* deletes objects during a drill, the drill starts again. If the cluster compacts the restored revision during
 the comparison, the drill compares only the keys that have not changed since that revision.
@@ -440,13 +443,14 @@ and *would\_delete* (the names, in a dry run).
 # FORGET
 
 *backup run* sends status reports to the cluster, so that *moat-doctor*(1), the status page and alerts notice if it
-stops. Every moat member stores the last report of each of up to 16 backups. A copy of a backup at the same URL counts
-as the same backup.
+stops. Every moat member stores the last report of each of up to 16 backups. If you copy a backup to another machine or
+S3 server and its URL stays the same, the members count both as one backup.
 
-*backup forget* _URL_|_ID_ removes the report of a backup that you no longer use. Stop *backup run* first. The command
-needs the role root or moat:snapshot, but needs neither the backup nor _backup.yaml_. *forget* exits with status 1 if no
-member has a report of the backup. If a member is unreachable, *forget* exits with status 1; repeat it later. If several
-backups have the given URL, the command only lists their IDs, and exits with status 1.
+*backup forget* _URL_|_ID_ removes a backup's status report from the members; run it when you no longer use the backup.
+Stop *backup run* first. The command needs the role root or moat:snapshot, but needs neither the backup nor
+_backup.yaml_. *forget* exits with status 1 if no member has a report of the backup. If a member is unreachable,
+*forget* exits with status 1; repeat it later. If several backups have the given URL, the command only lists their IDs,
+and exits with status 1.
 
 *backup run* and *forget* also contact members that are not among the configured endpoints, but send those members
 passwords or tokens only over verified TLS.
@@ -479,9 +483,9 @@ The parentheses below list the variables and _~/.aws/config_ settings that each 
 	reports another region for the bucket, moat uses that region, and warns if you had set one.
 
 *--s3-path-style*
-	Always put the bucket's name in the path. Without *--s3-path-style*, the bucket's name is in the host name for AWS,
-	for servers that reject the path style, and if the profile has *addressing\_style = virtual*. With https, a bucket
-	name that contains a dot always goes in the URL's path.
+	Always put the bucket's name in the path. Without *--s3-path-style*, moat puts the bucket's name in the host name if
+	the server is AWS, if the server rejects the path style, or if the profile has *addressing\_style = virtual*. With
+	https, a bucket name that contains a dot always goes in the URL's path.
 
 *--s3-cacert* _FILE_
 	Verify the server's certificate with these CAs instead of the system's (*AWS\_CA\_BUNDLE*, *ca\_bundle*).
@@ -519,9 +523,9 @@ To get credentials from EC2 instance metadata, from other IAM roles or from sing
 ## Requests
 
 A busy cluster's backup has about 121,000 objects with the default settings. For 121,000 objects, *status* and *prune*
-each make 121 LIST requests, *run --once* makes 243, and a continuous *backup run* makes 17,000 a day. *status* also
-makes 1,000 GET requests, so running *status* once a minute causes 1.6 million requests a day. For monitoring, use the
-*/health* endpoint of *backup run* instead of *status*.
+each make 121 LIST requests, *run --once* makes 243, and a continuous *backup run* makes 17,000 a day. With its LIST
+requests and 1,000 GET requests, *status* causes 1.6 million requests a day if you run it once a minute. For monitoring,
+use the */health* endpoint of *backup run* instead of *status*.
 
 ## Retries and timeouts
 

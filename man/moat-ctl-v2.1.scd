@@ -36,8 +36,8 @@ that a server may have received. An endpoint without a scheme uses https if TLS 
 	exists. *updatedir* sets a directory's TTL.
 
 *rm*, *rmdir* <key>
-	Remove a key. *rmdir* also removes an empty directory. *rm* accepts *--dir* and *--recursive*, and performs a
-	compare-and-delete with *--with-value* or *--with-index*.
+	Remove a key. *rmdir* removes either a key or an empty directory. *rm* accepts *--dir* and *--recursive*, and
+	performs a compare-and-delete with *--with-value* or *--with-index*.
 
 *watch* <key> [*--forever*] [*--recursive*] [*--after-index* index]
 	Print the key's next change, or every change with *--forever* (*-f*).

@@ -27,12 +27,12 @@ CAs.
 # CLIENT DIRECTORY
 
 *moat-init*(1) and *moat-join*(1) write a _client directory_, usually ~/.config/moat, which holds one user's endpoints
-and credentials for one cluster. *moat ctl* uses that directory unless options or environment variables override its
-settings; see docs/reference/connecting.md.
+and credentials for one cluster. *moat ctl* uses the client directory unless options or environment variables override
+its settings; see docs/reference/connecting.md.
 
 If the saved client certificate is due for renewal and its directory is writable, *moat ctl* tries to fetch the renewed
-certificate after a successful command. Fetching the certificate takes at most 1.5 seconds, and does not change the
-command's output or exit status.
+certificate after a successful command. Fetching the renewed client certificate takes at most 1.5 seconds, and does not
+change the command's output or exit status.
 
 # DNS DISCOVERY
 
@@ -56,9 +56,9 @@ reconnects.
 The expected host key comes from *--ssh-hostkey*, the SSH URL or known\_hosts, in that order. Give the
 host key as base64, a public key line or a SHA256 fingerprint.
 
-OpenSSH's *permitopen* treats localhost, 127.0.0.1 and ::1 as different hosts. If the SSH host denies one of these three
-loopback names but allows another, moat uses the allowed name and reports it. With *--ssh-try-loopback-names=false*,
-moat fails if the requested loopback name is denied, and reports which name is allowed.
+OpenSSH's *permitopen* treats localhost, 127.0.0.1 and ::1 as different hosts. If the SSH host denies one loopback name
+but allows another, moat uses the allowed name and reports it. With *--ssh-try-loopback-names=false*, moat fails if the
+requested loopback name is denied, and reports which name is allowed.
 
 ## One SSH host for each endpoint
 
@@ -77,8 +77,8 @@ etcd-2. moat opens one SSH session to each host. TLS still verifies the endpoint
   ssh-agent, or name it with *--ssh-id* so that moat asks for the passphrase before the first login.
 
 *--ssh-command* names an external SSH program, with any options, that moat runs with *-W* for each connection, and that
-verifies the host key. With *--ssh-command*, the SSH host connects only to localhost, and never tries 127.0.0.1, ::1 or
-the endpoint's own address instead.
+verifies the host key. With *--ssh-command*, moat asks the SSH host to connect only to the name localhost, and does not
+fall back to 127.0.0.1, ::1 or the endpoint's own address.
 
 # STATUS PAGE
 
@@ -91,8 +91,8 @@ a status page there until SIGINT or SIGTERM. The page shows:
 - the busiest prefixes, slow watchers and each user's usage
 - when the certificates expire
 
-The page never shows the values of keys. A section of the page shows only a note if you lack the permission for its
-data, or if etcd does not report that data.
+The page never shows the values of keys. If you may not read a section's data, or if etcd does not report that data, the
+section shows a note instead.
 
 The section "Who can reach what" shows the users' permissions as a graph, like *moat access graph*. The permissions
 graph requires the root role, and shows a note if authentication is disabled. With *--access* _FILE_, the graph also
@@ -202,8 +202,9 @@ advertised client URL, including *http* URLs, even if the endpoints use TLS.
 
 *move-leader* <memberID | name>
 	Transfers leadership to another member.
-	After *move-leader*, moat ignores *--leader-priority* and latency until the next election. However, moat moves the
-	leadership if the new leader's disk or network connection fails.
+	After *move-leader*, moat does not move the leadership because of *--leader-priority* or write latency until the
+	next election. If the disk or network connection of the leader that you chose fails, moat still moves the
+	leadership.
 
 *member add* <memberName>
 	Adds a member.
@@ -405,8 +406,8 @@ advertised client URL, including *http* URLs, even if the endpoints use TLS.
 
 *env*
 	Prints the client directory's settings as variables for etcdctl.
-	*env* prints *export* commands for a POSIX shell or, with *-w json*, one JSON object. *env* ignores
-	*ETCDCTL\_* variables that are already set.
+	*env* prints *export* commands for a POSIX shell or, with *-w json*, one JSON object. *ETCDCTL\_* variables that are
+	already set do not affect the output.
 
 *options*
 	Lists the global options, which every command accepts.

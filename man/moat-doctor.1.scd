@@ -23,9 +23,9 @@ prints "The cluster could not be examined" instead of "No problems found".
 On this machine, *moat doctor* examines running moat and etcd processes, the enabled systemd services, and the members
 in ~/.local/state/moat. *moat doctor* also examines *moat hub*, *moat tunnel*, proxies, the client's files from
 *moat join*, and the CA directory. If the command finds no server on this machine, it reads /etc/moat/moat.yaml,
-/etc/default/etcd and /etc/kubernetes/manifests/etcd.yaml. A disabled and stopped service is skipped if it is a moat
-service without a member's certificates, or an etcd service on a client's machine. To check the settings of a moat
-member on another machine, you need the role root or moat:inspect.
+/etc/default/etcd and /etc/kubernetes/manifests/etcd.yaml. The command skips a disabled and stopped moat service if this
+machine has no member certificates, and a disabled and stopped etcd service if this machine is set up as a client. To
+check the settings of a moat member on another machine, you need the role root or moat:inspect.
 
 Any user can start a process named etcd, so *moat doctor* does not trust other users' processes, except system services
 and processes of the accounts moat and etcd. If root runs the command, it examines another user's process with that
@@ -34,9 +34,9 @@ that it found in the settings of an untrusted user's process.
 
 The output's section _Switch from etcd_ says whether moat can replace an etcd server with its settings, TLS files and
 data, and what would behave differently. A switch from etcd is "refused" if the cluster has no quorum, or if its members
-have different data. A switch from etcd is reported as "unchecked" unless the command has read a data directory and all
-voting members have reported the same hash of their data. For a stopped etcd cluster of one member, the data directory
-is enough to decide whether moat can replace etcd.
+have different data. The verdict on replacing etcd with moat is "unchecked" unless the command has read a data directory
+and all voting members have reported the same hash of their data. For a stopped etcd cluster of one member, the data
+directory is enough to decide whether moat can replace etcd.
 
 During a switch, the section _Switch from etcd_ shows whether each member runs etcd or moat, and whether you can still
 put etcd back. The output also shows what blocks the final conversion of etcd's data to moat's format (the _takeover_).
@@ -97,8 +97,8 @@ fixes never contain your password.
 	name no file, *doctor ssh* checks OpenSSH's standard files.
 
 	If an SSH key is meant only for tunnels, the report shows what else sshd allows that key to do, such as opening a
-	shell. *doctor ssh* assumes that an SSH key logs in to the account *--user*, or to the account that owns the
-	authorized\_keys file.
+	shell. *doctor ssh* assumes that an SSH key logs in to the account that *--user* names or, without *--user*, to the
+	account that owns the authorized\_keys file.
 
 	With *--hub*, *doctor ssh* reports the keys that *moat-hub*(8) would reject. Checks that depend on the SSH login
 	account run only if you give *--user*, or if the file is in its owner's ~/.ssh.
@@ -171,8 +171,8 @@ _learner-not-promoted_ (warning)
 	mark a learner as permanent, put the key /\_moat/learner/_ID_ with the value _standby_.
 
 _member-removed_ (error)
-	The cluster has revoked the user with which this machine's member logs in, for example after
-	*moat invite --member --replace*.
+	This machine's member is no longer in the member list, or the cluster has revoked the certificate of this machine's
+	admin user, for example after *moat invite --member --replace*.
 
 _cluster-incomplete_ (warning)
 	The tokens from *moat init* expired before all members joined (checked only on the CA's machine).
@@ -187,9 +187,9 @@ _quota-nearly-full_ (warning)
 	A member uses 80 % of its quota.
 
 _limit-refuses-user_ (warning)
-	In the last 10 minutes, a request was refused because its user had reached a per-user limit. The warning ends early
-	if the limit changes, or if the user frees space. Each member reports up to 10 users that have reached a limit, and
-	omits the temporary users of invitations.
+	In the last 10 minutes, a request was refused because its user had reached a per-user limit. _limit-refuses-user_
+	clears before the 10 minutes have passed if the limit changes, or if the user frees space. Each member reports up to
+	10 users that have reached a limit, and omits the temporary users of invitations.
 
 _limits-exceed-quota_ (warning)
 	Together, the users' limits allow more keys, leases and history than fit in a member's quota.
@@ -211,8 +211,9 @@ _switch-suspended_ (error)
 	During a switch from etcd, a member that already runs moat has stopped serving clients.
 
 _switch-last-etcd_ (warning)
-	Only one member still runs etcd, and no member has MOAT\_HOLD\_TAKEOVER set. After you replace etcd on the last
-	member, the members convert their data to moat's format, and you cannot put etcd back.
+	Only one member still runs etcd, and no member has set the variable MOAT\_HOLD\_TAKEOVER, which keeps a return to
+	etcd possible. After you replace etcd on the last member, the members convert their data to moat's format, and you
+	cannot put etcd back.
 
 _auth-off_ (warning)
 	Authentication is off.
@@ -221,8 +222,8 @@ _login-refused_ (error)
 	The password or token is wrong.
 
 _cert-ignored_ (error, CIS 2.2)
-	Authentication is on, but the server does not identify users by certificates. A root user that has only a
-	certificate and no password then cannot log in.
+	Authentication is on, but the server does not identify users by certificates. On such a server, root cannot log in
+	if root has only a certificate and no password.
 
 _cert-no-user_ (error or warning)
 	The client's certificate, or a valid certificate in the CA directory, does not name a user of the cluster.
@@ -269,8 +270,8 @@ _backup-gap_ (warning)
 
 _backup-drill-failed_ (error), _backup-drill-overdue_ (warning)
 	The last test restore (*moat backup drill*) has failed, or none has run for 50 hours. A test restore is also overdue
-	if the backup began a new history 50 hours ago, and that history is untested. *moat doctor* can see a test restore's
-	result late; see DRILL in *moat-backup*(1).
+	if the backup began a new history more than 50 hours ago, and that history is untested. A test restore's result may
+	reach *moat doctor* with a delay; see DRILL in *moat-backup*(1).
 
 _backup-unreadable_, _backup-damaged_ (error)
 	The bucket cannot be read, or an object fails verification. *moat doctor* verifies only the newest objects, and each
@@ -353,7 +354,7 @@ _srv-domain-not-covered_ (error)
 	The peer certificate does not cover the domain of *--discovery-srv*.
 
 _key-exposed_ (error, CIS 1.1.21)
-	Every user can read a private key.
+	Every account on this machine can read a private key.
 
 _ca-trusts-issuer_ (warning)
 	A file of trusted CAs contains an intermediate CA, and also the CA that issued it.
@@ -365,7 +366,7 @@ _jwt-key-empty_ (error)
 	The JWT signing key is empty or missing.
 
 _data-dir-etcd_, _data-dir-foreign_ (error)
-	The data directory holds either etcd's data or two databases.
+	The data directory holds etcd's data, or holds two databases (one in moat/ and one in member/).
 
 _data-dir-owner_ (error, CIS 1.1.12)
 	The server's account cannot write to the data directory.
@@ -380,7 +381,7 @@ _bootstrap-refused_ (error)
 	initial-cluster does not match the member's name or peer URLs.
 
 _data-dir-exposed_ (warning, CIS 1.1.11)
-	Every user can read the database.
+	Every account on this machine can read the database file.
 
 _data-dir-space_ (warning)
 	The data directory's file system has less than 256 MiB free.
@@ -391,7 +392,8 @@ _server-stopped_, _service-stopped_ (error)
 	A configured member or an enabled service is not running.
 
 _hub-stopped_ (warning)
-	Machines have joined this machine's default SSH server for tunnels (*moat-hub*(8)), but that server is stopped.
+	This machine's default hub (*moat-hub*(8), the SSH server for tunnels) is stopped, although other machines have
+	joined it.
 
 _hub-key-duplicated_ (warning)
 	Two machines log in to *moat hub* with the same enrolled SSH key. _hub-key-duplicated_ lasts for up to 10 minutes

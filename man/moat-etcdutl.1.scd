@@ -16,24 +16,25 @@ moat-etcdutl - work on snapshots and stopped members
 *snapshot restore* _FILE_ *--data-dir* _DIR_
 	Create a data directory from a snapshot. *--help* lists etcdutl's options.
 
-	With *--skip-hash-check*, _FILE_ may be a stopped member's moat/db. Restoring a moat/db also replays the writes that
-	are only in the member's write-ahead log (WAL), unless you have renamed the database file. If the member used
-	*--wal-dir*, name its WAL with *--from-wal-dir* _DIR_. To restore several members, restore each from the same
-	database and the same WAL. As in etcdutl, the command raises the revision only if you give *--bump-revision*.
+	With *--skip-hash-check*, _FILE_ may be a stopped member's database file (moat/db in the data directory). Restoring
+	a member's database file also replays the writes that are only in the member's write-ahead log (WAL), unless you
+	have renamed the database file. If the member used *--wal-dir*, name its WAL with *--from-wal-dir* _DIR_. To restore
+	several members, restore each from the same database and the same WAL. As in etcdutl, the command raises the
+	revision only if you give *--bump-revision*.
 
-	With *--salvage*, the database and its WAL may be damaged, and _FILE_ may have any name. *--salvage* restores the
-	intact rows of the database, and replays the intact WAL entries. If one version of a key is lost, *--salvage* also
-	drops that key's earlier versions. After *--salvage*, authentication stays enabled if it was enabled before, unless
-	the command prints a warning about it. *--salvage* raises the revision by 1,000,000,000 and compacts the history, so
-	that no client sees a revision twice. To keep the revision and the history, give *--bump-revision 0*.
+	With *--salvage*, the command accepts a damaged database or WAL, and _FILE_ may have any name. *--salvage* restores
+	the intact rows of the database, and replays the intact WAL entries. If one version of a key is lost, *--salvage*
+	also drops that key's earlier versions. After *--salvage*, authentication stays enabled if it was enabled before,
+	unless the command prints a warning about it. *--salvage* raises the revision by 1,000,000,000 and compacts the
+	history, so that no client sees a revision twice. To keep the revision and the history, give *--bump-revision 0*.
 
 	*--salvage* lists the losses in output lines that begin with *lost:* and *doubtful:*. If a transaction in the WAL
 	compares a lost key, *--salvage* drops the transaction, and reports every key that the transaction may have written
-	as lost. If any data is lost, *--salvage* replays the other transactions with comparisons, but reports them as
-	doubtful, because the lost data may have belonged to a key that they compare.
+	as lost. If any data is lost, *--salvage* still replays the transactions that compare only keys not known to be
+	lost, but reports them as doubtful, because the lost data may have belonged to one of those keys.
 
 *hashkv* _FILE_ [*--rev* _N_]
-	Print the hash of the key history in a snapshot, or in a stopped member's moat/db.
+	Print the hash of the key history in a snapshot, or in a stopped member's database file (moat/db).
 
 *defrag* *--data-dir* _DIR_
 	Shrink a stopped member's database.

@@ -91,8 +91,8 @@ start if the configuration contains any of the following:
 - *Match* on _RDomain_ or _Version_
 - a global AuthenticationMethods that requires several keys
 
-To share a configuration file with sshd, override the keywords that the hub refuses on the hub's command line, as in _-o
-PasswordAuthentication=no_.
+To share a configuration file with sshd, use the hub's command line to override the keywords that the hub refuses, as in
+_-o PasswordAuthentication=no_.
 
 A running hub enforces even a setting that locks everyone out, and logs an error. *-t* and *hub check* fail on the
 following settings, which lock everyone out, unless a *Match* block overrides the setting:
@@ -165,9 +165,9 @@ key needs a *permitlisten* that names the endpoint, or a certificate with the sa
 
 By default an endpoint is _virtual_: it exists only inside the hub, without a real port or socket file. To _publish_ an
 endpoint as a real port or socket, list it in the policy file's *publish* section. Any user of the hub's machine can
-reach a published endpoint. Any *GatewayPorts* line, even "no", makes all remote TCP forwards real ports, on the
-addresses that sshd would use. Two accounts cannot publish the same address. Only root's keys can publish ports below
-1024, and only if the hub's unprivileged user may bind them.
+reach a published endpoint. Any *GatewayPorts* line, even "no", makes the hub bind a port for every remote TCP forward,
+on the addresses that sshd would use. Two accounts cannot publish the same address. Only root's keys can publish ports
+below 1024, and only if the hub's unprivileged user may bind them.
 
 While the owner of a published endpoint is disconnected, the hub keeps the port bound, and closes incoming connections.
 A forwarded port may be bound on up to 16 IP addresses. If the hub reloads or restarts while a tunnel is disconnected,
@@ -176,8 +176,8 @@ only with *--strict-openssh*.
 
 A key without *permitlisten* may normally listen anywhere. A key with *restrict* or *command* gets no remote forwards by
 default if it has *permitopen* but no *permitlisten*. Likewise, a key with *restrict* or *command* gets no local
-forwards by default if it has *permitlisten* but no *permitopen*. However, a *permitopen* of "none" or 255.255.255.255
-denies no remote forwards, and such a *permitlisten* denies no local forwards.
+forwards by default if it has *permitlisten* but no *permitopen*. For these two defaults, a *permitopen* or
+*permitlisten* of "none" or 255.255.255.255 does not disable forwards in the other direction.
 
 ## Unix sockets
 
@@ -203,20 +203,21 @@ A key's local forward (*-L*, *-W*, *-J*, *-D*) may connect to a tunnel endpoint 
 . The client that created the endpoint has admitted the key with *allow=* (see POLICY).
 
 If a key may connect to several endpoints with the same address, the hub prefers them in the order above, starting with
-the key's own. When the hub chooses among endpoints with one address, two permissions rank just above *allow=*: a policy
-grant with a wildcard, and a *permitopen* for another account's published port.
+the key's own. As an exception, an endpoint comes second to last, before those allowed by *allow=*, if it is allowed by
+a policy grant with a wildcard, or by a *permitopen* for another account's published port.
 
 A denial does not reveal whether an endpoint exists. However, if an authorized client connects to an endpoint whose
 owner is disconnected, the hub says that the owner is disconnected.
 
 To connect to a destination that is not a tunnel endpoint, such as a database server, a key needs a matching
 *permitopen* option or a grant in the policy. For a key without *permitopen*, the keyword *PermitOpen* can also allow a
-real service. A wildcard that allows real services never allows the port of another key's tunnel.
+destination that is not a tunnel endpoint. A wildcard that allows destinations outside the hub never allows the port of
+another key's tunnel.
 
-If a real service and another key's tunnel inside the hub have the same address, the hub connects to the service. The
-tunnel is chosen instead if a grant, or the *permitlisten* of the tunnel's key, names the tunnel's endpoint. To keep
-keys from listening on a service's address while the service is stopped, list the address in the policy's *reserve*
-section.
+If a service outside the hub and another key's tunnel inside the hub have the same address, the hub connects to the
+service. The hub prefers the tunnel to the service if a grant, or the *permitlisten* of the tunnel's key, names the
+tunnel's endpoint. To prevent remote forwards from taking a service's address while the service is stopped, list the
+address in the policy's *reserve* section.
 
 Forwarding rules ignore case and trailing dots in host names, and treat localhost, 127.0.0.1 and ::1 as
 one name. The hub connects to the address that the client requested. If the client requested localhost and the matching
@@ -251,15 +252,15 @@ limits:
 ```
 
 *endpoint* and *to* accept lists. Accounts, hosts, ports and paths accept wildcards; 10.0.0.\* matches only IP
-addresses. In *grants*, an *endpoint* without an account acts like the key option *permitopen*. In the policy's other
-sections, an *endpoint* without an account matches all accounts. *to* is _account:NAME_ (all keys of that account,
-including restricted keys), _key:FINGERPRINT_, _NAME/key:FINGERPRINT_ or _any_.
+addresses. In *grants*, an *endpoint* value with no _ACCOUNT_/ prefix acts like the key option *permitopen*. In sections
+other than *grants*, an endpoint with no _ACCOUNT_/ prefix matches all accounts. *to* is _account:NAME_ (all keys of
+that account, including restricted keys), _key:FINGERPRINT_, _NAME/key:FINGERPRINT_ or _any_.
 
 *grants*
 	The keys that may connect to a tunnel endpoint. A CA's fingerprint matches all its certificates.
 
 *owners*
-	The keys to which a client may give access to its own remote forward, for one session, with _ssh -R
+	The keys that an endpoint's owner may allow to connect to that endpoint, for one session, with _ssh -R
 	8001:localhost:80 tun@hub allow=SHA256:..._
 
 *publish*
@@ -280,8 +281,8 @@ including restricted keys), _key:FINGERPRINT_, _NAME/key:FINGERPRINT_ or _any_.
 	*memory* (default: 512M) limits the data that the hub buffers for a key's outgoing connections and published
 	endpoints. The *memory* limit also counts data that is still buffered from closed sessions, and the certificates
 	that are stored for the key's endpoints. Twice a second, the hub closes a key's connections that have slow readers,
-	until the key is within its *memory* limit. The hub's copies of a key's authorized_keys lines may use as much memory
-	again as the *memory* limit.
+	until the key is within its *memory* limit. Each session keeps a copy of the key's authorized_keys lines; these
+	copies have a separate limit, equal to *memory*.
 
 # COMMANDS
 
@@ -295,8 +296,8 @@ ignore *from=* and *Match Address*, unless *--from* gives a client address, and 
 first port.
 
 A _TARGET_ is a device's name, [_ACCOUNT_/]_HOST_:_PORT_ or [_ACCOUNT_/]unix:_PATH_. If _TARGET_ is a tunnel endpoint,
-the output omits wildcard rules that match its address but allow only real services. An _ENDPOINT_ argument may be just
-a port, if unambiguous.
+the output omits wildcard rules that match its address but allow only services outside the hub. An _ENDPOINT_ argument
+may be just a port, if unambiguous.
 
 *hub check*
 	Check the configuration, policy and keys, and list the keys that may connect to each *permitlisten* address. *hub
@@ -363,7 +364,7 @@ writes.
 
 *--listen* _PORT_ [*--publish*]
 	Reserve the tunnel endpoint with this port for the device. *--publish* makes the device's endpoint a real port on
-	the hub's machine. *GatewayPorts* alone does not give a device a real port. To give a device a
+	the hub's machine. *GatewayPorts* alone does not open a port for a device on the hub's machine. To give a device a
 	second port, invite the device under a second name.
 
 *--reach* _NAME_|_HOST_:_PORT_,...
@@ -372,7 +373,7 @@ writes.
 
 	If the invited device is already enrolled, *--reach* replaces its list of destinations, and the device keeps its
 	key. A changed *--reach* list applies only to new connections; to end the open ones too, use *--replace*. After you
-	change *--reach*, run the command that *hub invite* prints on the device, to update the device's local ports.
+	change *--reach*, *hub invite* prints a command; run it on the device to update the device's local ports.
 	Joining again with the device's first token does not undo a change of *--reach*.
 
 *--share*
@@ -380,8 +381,8 @@ writes.
 	_NAME_/_GUEST_.
 
 *--replace*
-	Revoke the device's key and its guests, and invite a new key with the same name and rights. With *--replace*, a
-	*--reach* list replaces the device's previous destinations.
+	Revoke the keys of the device and of the machines that it has invited (its guests), and invite a new key with the
+	same name and rights. With *--replace*, a *--reach* list replaces the device's previous destinations.
 
 *--address* _HOST_[:_PORT_]
 	The hub's address for devices, preferably a DNS name. *--address* becomes the default for later invitations,
@@ -433,9 +434,9 @@ The state directory contains the socket _control_ (mode 0600), _audit.log_, _enr
 each tunnel endpoint's key. The hub logs the state directory at startup.
 
 If root starts the hub with /etc/ssh/sshd_config or /etc/moat/hub.conf, the default state directory is
-/var/lib/moat-hub. With any other user or configuration file, the state directory is _CONFIG_.state, if that path is
-writable and is outside /etc and /usr. If _CONFIG_.state cannot be used, the state directory is a subdirectory of
-/var/lib/moat-hub (for root), ~/.local/state/moat-hub or /var/tmp.
+/var/lib/moat-hub. If another user starts the hub, or root uses another configuration file, the state directory is
+_CONFIG_.state, if that path is writable and is outside /etc and /usr. If _CONFIG_.state cannot be used, the state
+directory is a subdirectory of /var/lib/moat-hub (for root), ~/.local/state/moat-hub or /var/tmp.
 
 A second hub with the same _CONFIG_ uses a subdirectory of the first hub's state directory. Give each hub its own
 *--state-dir*, so that it finds its state after restarting.
@@ -506,7 +507,8 @@ sshd. *--strict-openssh* removes the differences *own-options*, *one-name*, *vir
 ## The hub allows less
 
 *default-deny*
-	The hub denies forwards that no rule permits (see REACH), and remote forwards get no real port by default.
+	The hub denies forwards that no rule permits (see REACH), and by default a remote forward opens no port on the hub's
+	machine.
 
 *missing-features*
 	The hub rejects unsupported settings, has fewer algorithms, and usually cannot publish ports below

@@ -32,8 +32,8 @@ process. In the foreground, the command also admits new members and renews certi
 _moat_ exists, the server runs as that account.
 
 In the container image _localhost/moat_, the default directories are on the volume _/var/lib/moat_. If _/var/lib/moat_
-already holds a member from *moat init*, *moat server* refuses to create another server there. In any other container
-image, set *--dir* to a volume that the container's account can write to.
+already holds a member from *moat init*, *moat server* refuses to create another server there. In a container image
+other than _localhost/moat_, set *--dir* to a volume that the container's account can write to.
 
 ## Existing files
 

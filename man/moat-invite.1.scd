@@ -52,10 +52,10 @@ refuses to change a member's address.
 	Keep the member a learner, which has all data but no vote. *moat ctl member promote* makes such a learner (a
 	_standby_) a voter. See docs/howto/standby.md.
 
-	With *--replace*, *--standby* is the default if the replaced member is a standby. If the replaced member was already
-	removed, *--standby* is the default if that member's last invitation was for a standby. If the CA directory no
-	longer has the removed member's invitation, *--standby* is not the default, and the command prints a warning. To
-	replace a standby with a voter, give *--standby=false*.
+	With *--replace*, *--standby* is the default if the replaced member is a standby. *--standby* is also the default
+	for replacing an already removed member whose last invitation was for a standby. If the CA directory no longer has
+	the removed member's invitation, *--standby* is not the default, and the command prints a warning. To replace a
+	standby with a voter, give *--standby=false*.
 
 # USERS
 

@@ -94,10 +94,10 @@ If this machine has already joined the hub, repeating *moat join* only starts th
 unreachable.
 
 When it first joins a hub, the command connects through the proxy in *HTTPS_PROXY*, unless the hub's address is a
-loopback address or matches *NO_PROXY*. The command stores the proxy in the tunnel's setting *ProxyURL*. After the first
-join, the command reads *HTTPS_PROXY* and *NO_PROXY* only if you give *--address*. If the new *--address* matches
-*NO_PROXY*, the command removes the setting *ProxyURL*. A client that reaches a cluster through *moat hub* cannot use an
-HTTP proxy that requires a login.
+loopback address or matches *NO_PROXY*. The command stores the HTTP proxy's URL in the tunnel's setting *ProxyURL*.
+After the first join, the command reads *HTTPS_PROXY* and *NO_PROXY* only if you give *--address*. If the new
+*--address* matches *NO_PROXY*, the command removes the setting *ProxyURL*. A client that reaches a cluster through
+*moat hub* cannot use an HTTP proxy that requires a login.
 
 ## Renewal
 
@@ -117,7 +117,7 @@ not change the client's private key. For renewal times, see *moat-pki*(1).
 
 *-w*, *--write-out* json
 	Print one JSON object, as in *moat-init*(1). If the command has replaced this machine's earlier TLS key, the JSON
-	field *replaced_machine_id* identifies the earlier key. A replaced key stays valid until you pass its
+	field *replaced_machine_id* identifies the earlier key. The earlier TLS key stays valid until you pass the value of
 	*replaced_machine_id* to *moat pki revoke --machine*.
 
 ## For a member
@@ -140,10 +140,10 @@ not change the client's private key. For renewal times, see *moat-pki*(1).
 	requires a quorum, and a process such as _moat-ca.service_ on the CA's machine.
 
 	To switch an existing cluster to SSH, so that it needs only port 22, run *moat join --ssh* on each member. For the
-	switch to SSH, all members must run moat 0.5.0 or later. The members start to use SSH only when the last member on
-	which you run *moat join --ssh* can reach all members through SSH, and the CA's machine can reach that member
-	through SSH. No server is restarted. If the cluster has two voters, run *moat join --ssh* first on the voter that
-	has the CA.
+	switch to SSH, all members must run moat 0.5.0 or later. The members start to use SSH only after you have run *moat
+	join --ssh* on the last member. That member must be able to reach all members through SSH, and the CA's machine must
+	be able to reach it through SSH. No server is restarted. If the cluster has two voters, run *moat join --ssh* first
+	on the voter that has the CA.
 
 *--name* _NAME_
 	The member's name. The default is derived from the host name, with -2, -3 and so on appended if that name is in use.

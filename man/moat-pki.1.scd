@@ -78,10 +78,11 @@ You can safely repeat every command, even after an interruption. Commands that r
 	another copy of the CA directory has become the cluster's CA, for example after *pki recover*.
 
 	Before each start, moat-ca.service runs *pki attend --copy-ssh-key* as root. If /etc/moat/moat.yaml sets *ssh-url*,
-	*--copy-ssh-key* copies to /run/moat-ca the SSH keys and known-hosts files with which the local member would connect
-	to its own address. *--copy-ssh-key* runs no *Match exec* command from ssh_config. _moat-ca.service_ also reads the
-	system's ssh_config, and connects to the members directly if SSH fails. Restart moat-ca.service after you change the
-	member's SSH key, or after you change a known-hosts file that the account *moat-ca* cannot read.
+	*--copy-ssh-key* copies the local member's SSH keys and known-hosts files to /run/moat-ca. It selects the files that
+	apply to a connection to the member's own address. *--copy-ssh-key* runs no *Match exec* command from ssh_config.
+	Besides the copied files, _moat-ca.service_ reads the system's ssh_config. The service connects to the members
+	directly if SSH fails. Restart moat-ca.service after you change the member's SSH key, or after you change a
+	known-hosts file that the account *moat-ca* cannot read.
 
 *pki seal* *--recovery-key* _FILE_ [*--yes*] [*--new-key*]
 	Store an encrypted (_sealed_) copy of the CA in the cluster. Only the recovery key in _FILE_ decrypts the copy. Run
@@ -105,16 +106,17 @@ You can safely repeat every command, even after an interruption. Commands that r
 *pki rotate-ca --recovery-key* _FILE_ [*--grace* _7d_] [*--keep* _ID_] [*--force*] [*--yes*]
 	Replace the CAs of a cluster from *moat init*, and cancel all unused tokens. Each client receives and confirms the
 	new CAs with *moat join --renew*. *pki attend* removes the old CAs when the grace period (*--grace*) is over and all
-	clients have confirmed. With *--force*, the rotation does not wait for the clients, and clients that have not
-	confirmed the new CAs get the state _locked-out_. With *--keep*, the rotation also renews a member or client that
-	was enrolled with another copy of the CA directory; see COPIES OF THE CA. To change the options of a rotation in
-	progress, repeat *pki rotate-ca* with the new options.
+	clients have confirmed the new CAs. With *--force*, the rotation does not wait for the clients, and clients that
+	have not confirmed the new CAs get the state _locked-out_. With *--keep*, the rotation also renews a member or
+	client that was enrolled with another copy of the CA directory; see COPIES OF THE CA. To change the options of a
+	rotation in progress, repeat *pki rotate-ca* with the new options.
 
 	A rotation also waits while a program is connected with a client's old certificate. *--status* lists the clients
 	that have not confirmed the new CAs, and the addresses of programs with old certificates (_connected\_from_ in
 	JSON).
 
-	To start another rotation within ten minutes of the previous one, you may need *--again*.
+	For ten minutes after a rotation has finished, another rotation requires *--again*, unless an event such as a
+	revocation or a recovery has occurred since.
 
 *pki rotate-ca* [*--endpoints* _URL_,...] [*--status*] [*--members*] [*--again*]
 	Replace one CA by hand. Each run of *pki rotate-ca* performs one step of docs/howto/manual-certificates.md, and
@@ -163,7 +165,8 @@ password only, set *--client-cert-auth=false*.
 
 By default, a server with *--pki* advertises port 2379 on the hosts that its intermediate CA names, except the
 *--discovery-srv* domain. The server listens on each address of this machine that its intermediate CA names, or on
-0.0.0.0 if there is none. If the intermediate CA names a loopback host, the server uses only that host.
+0.0.0.0 if there is none. If the intermediate CA names a loopback host, the server by default advertises and listens on
+only that host.
 
 Even after you revoke a member's intermediate CA, clients accept it until it expires (see SECURITY.md). To make new
 intermediate CAs expire sooner, set a shorter *life* for the profile *member* in policy.yaml.
@@ -211,17 +214,18 @@ could have enrolled it. One copy of the CA directory does not list or renew the 
 issued with *pki issue*.
 
 A revocation by name or serial number may be incomplete if the cluster is unreachable, or if the CA directory contains
-the file *maybe-outdated*. If the CA directory may not know all certificates to revoke, *pki revoke* revokes the known
-ones and exits with status 1; *moat leave* and *moat invite --replace* only warn. moat creates the file *maybe-outdated*
-in these cases:
+the file *maybe-outdated*. If some of the certificates to revoke might be missing from the CA directory, *pki revoke*
+revokes the known ones and exits with status 1; *moat leave* and *moat invite --replace* only warn. moat creates the
+file *maybe-outdated* in these cases:
 
 - The members use a newer revocation list than this CA directory has.
 - The keys below /\_moat/authority/ were deleted while *pki attend* was not running. The first copy of the CA directory
-  that notices the deletion gets the file *maybe-outdated*. Each other copy of the CA directory gets *maybe-outdated*
-  too, unless it knows a certificate that was missing in the copy that first noticed the deletion.
+  that finds those etcd keys missing gets the file *maybe-outdated*. Each other copy of the CA directory gets
+  *maybe-outdated* too, unless its log has a certificate that the first copy's log lacked.
 - The cluster was restored from a snapshot.
-- *pki recover* or a restore has brought back a log of certificates that may be incomplete. The log counts as incomplete
-  if /\_moat/authority/ was deleted, or a snapshot was restored, since the last rotation of the CAs.
+- *pki recover* or a restore has brought back a log of certificates that may be incomplete. The log of certificates
+  counts as incomplete if /\_moat/authority/ was deleted, or a snapshot was restored, since the last rotation of the
+  CAs.
 
 If *pki revoke* ran in a CA directory with the file *maybe-outdated*, repeat it in the up-to-date copy of the CA
 directory, or rotate the CAs. You may delete *maybe-outdated* after a rotation of the CAs, or if no other copy of the CA
@@ -231,15 +235,18 @@ A copy of the CA directory cannot learn of the following certificates from the c
 your copy of the CA directory does not know, run *pki revoke* in the copy that issued it, or rotate the CAs.
 
 - Certificates from other copies, if the CA belongs to no cluster, or if *pki seal* has not stored the CA in the
-  cluster. If *pki revoke* covers only the local CA directory, it says so (_scope_ is _directory_ in JSON).
+  cluster. If *pki revoke* can revoke only the certificates recorded in the local CA directory, it says so (_scope_ is
+  _directory_ in JSON).
 - Certificates that another copy of the CA directory has not recorded in the cluster yet. The cluster's log can lack a
-  TLS or SSH certificate after a warning of *pki issue*, or after a failed or interrupted command.
+  TLS or SSH certificate if *pki issue* has warned that it could not record the certificate, or if a command failed or
+  was interrupted.
 - Certificates that moat 0.4 left out of the cluster's log, until the CA directory that issued them updates that log
   again.
-- Certificates that were issued after the backup from which the cluster was restored. If a client has written old values
-  back to /\_moat/, the cluster also lacks the certificates that were issued after those values.
-- The client certificate (user *moat-ca*) with which *pki attend* runs in another copy of the CA directory. Whoever has
-  another copy of the CA directory has the CA's key anyway.
+- Certificates that were issued after the backup from which the cluster was restored. If a client has overwritten the
+  etcd keys below /\_moat/ with an old copy, the cluster also lacks the certificates that were issued after that copy
+  was made.
+- The client certificate (user *moat-ca*) with which *pki attend* runs in another copy of the CA directory. Revoking
+  that certificate would not lock out whoever has that copy, because the copy contains the CA's key.
 
 # SSH
 

@@ -108,8 +108,8 @@ _not-tried_ (not tried)
 
 *status*, *leases*, *members*, *alarms*
 	Request the server's status, or the list of leases, members or alarms. With *tenants: true* in the access file, the
-	server must refuse these requests from a certificate that names no user; otherwise the verdict is _excess_ (on etcd,
-	_inherent_).
+	server must refuse all four requests from a certificate that names no user; otherwise the verdict is _excess_ (on
+	etcd, _inherent_).
 
 *gateway*
 	Counts all keys and lists the users through the JSON gateway, with the certificate but without a token.
@@ -154,8 +154,8 @@ that removes the right.
 	Offer only this private key, and the certificate _KEY_-cert.pub. Without *-i*, the probe offers the keys in
 	ssh-agent and ~/.ssh, and the report names the key that logged in. For the account *moat-forward*, which belongs to
 	a cluster from *moat init --ssh*, the probe defaults to the SSH key that *moat init* or *moat join* saved, usually
-	in ~/.config/moat. With that saved key, the probe reads host keys from the file member-hosts next to the key, not
-	from ~/.ssh/known\_hosts.
+	in ~/.config/moat. With the SSH key saved for *moat-forward*, the probe reads host keys from the file member-hosts
+	next to the key, not from ~/.ssh/known\_hosts.
 
 *--ssh-hostkey* _KEY_
 	Accept only this host key: a public key, or its SHA256 fingerprint. *?hostkey=*_KEY_ at the end of the URL is
@@ -222,8 +222,9 @@ If sshd grants a session, *the forced command runs* up to three times, as it wou
 the *echo* command or the SFTP request as input. A forced command that ignores the end of its input keeps running.
 
 On a hub, the probe only asks whether a remote forward would be allowed, so it reserves no address and disturbs no
-tunnel. On sshd, the probe cancels each remote forward as it requests it, so sshd closes the port before accepting any
-connection. The path that the probe uses for a Unix socket cannot exist, so sshd creates and replaces no file.
+tunnel. On sshd, the probe sends each remote forward request together with its cancellation, so sshd closes the port
+before accepting any connection. If sshd chooses the port, the probe cancels the forward as soon as sshd replies. The
+path that the probe uses for a Unix socket cannot exist, so sshd creates and replaces no file.
 
 # EXIT STATUS
 

@@ -89,10 +89,10 @@ The server stores accepted CRLs on disk, so changing or deleting the keys below 
 The event *tls.crl\_updated* and the metric *moat\_tls\_crl\_number* show the lists in use, and *tls.crl\_ignored*
 reports a rejected list.
 
-If the keys below /\_moat/ hold newer CA certificates, or a newer intermediate CA for this member, the server replaces
-the files in the *--pki* directory, and logs *pki.updated* (or *pki.not\_updated* on failure). The CA's service, *moat
-pki attend*, stores the certificates and CRLs in the cluster. The metric *moat\_ca\_attended* is 0 if *moat pki attend*
-should be running for this cluster, but is not.
+If the etcd keys below /\_moat/ hold newer CA certificates, or a newer intermediate CA for this member, the server
+replaces the files in the *--pki* directory, and logs *pki.updated* (or *pki.not\_updated* on failure). The CA's
+service, *moat pki attend*, stores the certificates and CRLs in the cluster. The metric *moat\_ca\_attended* is 0 if
+*moat pki attend* should be running for this cluster, but is not.
 
 Give ordinary users no write permission below /\_moat/; see "Invitations" in SECURITY.md.
 
@@ -114,8 +114,8 @@ between the hosts. *moat-ctl*(1) describes the URL. In a systemd unit file, writ
 - Give the server a key file without a passphrase, with *--ssh-id* or with *IdentityFile* and *IdentitiesOnly yes*.
   Without a usable key file, the server asks ssh-agent, if there is one, and pauses until the agent answers.
 - The server limits *ServerAliveInterval* and *ServerAliveCountMax* to 3 each, so it notices a dead connection within 12
-  s. If *--ssh-url* contains *%h*, both *ServerAlive* settings are limited to 2, and the server notices a dead
-  connection within 6 s. With *%h* in *--ssh-url*, the default *ConnectTimeout* for an IP address is 5 s.
+  s. If *--ssh-url* contains *%h*, *ServerAliveInterval* and *ServerAliveCountMax* are limited to 2 each, and the server
+  notices a dead connection within 6 s. With *%h* in *--ssh-url*, the default *ConnectTimeout* for an IP address is 5 s.
 - A failed login is logged as *ssh.notice*, at most once a minute for each host and cause. If you correct an SSH key,
   known\_hosts or ssh\_config, the change takes effect without a restart.
 
