@@ -214,8 +214,8 @@ def more_names(scratch):
 @test("make install accepts every name that moat --help offers")
 def offered_names(scratch):
     place = scratch.sub("place")
-    offer = re.search(r"Under the names\s(.*?), it behaves", run([MOAT, "--help"])[1].decode(), re.S)
-    offered = ["etcd", *re.split(r", | and ", offer[1])]
+    offer = re.search(r"under the names\s(.*?)\.", run([MOAT, "--help"])[1].decode(), re.S)
+    offered = re.split(r", | and ", offer[1])
     check("ssh" in offered, offered)
     same(install(PREFIX=place, NAMES=" ".join(offered))[0], 0)
     same(sorted(os.listdir(place + "/bin")), sorted(["moat", *offered]))
