@@ -9,7 +9,8 @@ from invited import CA, Local, suggested
 from mailbox_peer import Unattended
 
 
-@test("the commands that apply --prune prints end a deleted user's certificate and open invitation")
+@test("the commands that apply --prune prints end a deleted user's certificate and open invitation",
+      tier="ci")
 def removal(scratch):
     cluster = Local(scratch).form(1)
     cluster.enrol("--user sales --write '/sales/*'", "--dir sales")

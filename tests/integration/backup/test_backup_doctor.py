@@ -29,7 +29,7 @@ def single(scratch, kind, *flags, name="one"):
     return server
 
 
-@test("a writer with one endpoint reports to every member, and the doctor sees it stop")
+@test("a writer with one endpoint reports to every member, and the doctor sees it stop", tier="ci")
 def every_member(scratch):
     cluster = Cluster(scratch, 3, *FAST).start()
     first, second, _ = cluster.members

@@ -63,7 +63,8 @@ def fifty_keys(scratch):
     return server, backup, backup.timelines()[0]
 
 
-@test("a cluster that starts empty is reported, and its old data is kept until the loss is accepted")
+@test("a cluster that starts empty is reported, and its old data is kept until the loss is accepted",
+      tier="ci")
 def emptied(scratch):
     server, backup, old = fifty_keys(scratch)
     writer = backup.writer()
@@ -90,7 +91,7 @@ def emptied(scratch):
     check("data-lost" in findings(backup), "a later loss is accepted too")
 
 
-@test("a restore ends the report of lost data, and a rollback causes only a note")
+@test("a restore ends the report of lost data, and a rollback causes only a note", tier="ci")
 def restored(scratch):
     server, backup, old = fifty_keys(scratch)
     for flags in (["--bump-revision=0"], []):

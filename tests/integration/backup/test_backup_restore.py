@@ -298,7 +298,7 @@ def three_logs(scratch):
     return client, backup, stranger, ends
 
 
-@test("a missing, truncated, altered, swapped or forged log gives the cause and the last revision")
+@test("a missing, truncated, altered, swapped or forged log gives the cause and the last revision", tier="ci")
 def damaged_logs(scratch):
     client, backup, stranger, ends = three_logs(scratch)
     *_, middle, newest = backup.files("log/*")

@@ -189,7 +189,7 @@ def _(scratch):
     check(status != 0, "a response without an ETag confirmed the marker:", said)
 
 
-@test("a backup survives lost responses, cut bodies, temporary errors and listings in small pages")
+@test("a backup survives lost responses, cut bodies, temporary errors and listings in small pages", tier="ci")
 def _(scratch):
     mock, server = Mock(scratch), started(scratch)
     mock.page_size = 2

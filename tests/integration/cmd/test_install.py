@@ -89,7 +89,7 @@ def install_and_uninstall(scratch):
     same(os.listdir(place), [])
 
 
-@test("the completion that is installed for bash has moat's commands, and etcdctl's behind ctl")
+@test("the completion that is installed for bash has moat's commands, and etcdctl's behind ctl", tier="ci")
 def completion(scratch):
     place = scratch.sub("place")
     same(install(PREFIX=place)[0], 0)
@@ -171,7 +171,7 @@ def uninstall_elsewhere(scratch):
     has(said.decode(), "uninstall: there is no moat in " + scratch.sub("empty"), "PREFIX=")
 
 
-@test("what was installed serves when the checkout is gone")
+@test("what was installed serves when the checkout is gone", tier="ci")
 def without_checkout(scratch):
     if os.environ.get("MOAT_TEST_MOUNTS") != "1":
         raise LeftOut("needs a mount namespace to hide a directory; run: sudo make test")
@@ -194,7 +194,7 @@ def without_checkout(scratch):
     same((status, out), (0, b"OK\nthere\n"), said.decode())
 
 
-@test("make install gives moat more names, but takes none away from another program")
+@test("make install gives moat more names, but takes none away from another program", tier="ci")
 def more_names(scratch):
     place = scratch.sub("place")
     same(install(PREFIX=place, NAMES="cfssl cfssljson")[0], 0)
@@ -297,7 +297,7 @@ def settings(scratch):
         server.stop()
 
 
-@test("moat.yaml: the settings that it shows for TLS let in who has a certificate")
+@test("moat.yaml: the settings that it shows for TLS let in who has a certificate", tier="ci")
 def secure_settings(scratch):
     made = Certificates(scratch)
     with open(os.path.join(CHECKOUT, "debian/moat.yaml"), encoding="utf-8") as f:

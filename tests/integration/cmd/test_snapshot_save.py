@@ -81,7 +81,7 @@ def to_terminal(scratch):
     has(refused.stderr.decode(), "cannot write a snapshot to a terminal")
 
 
-@test("snapshot save fails without --command-timeout if the server is down or frozen")
+@test("snapshot save fails without --command-timeout if the server is down or frozen", tier="ci")
 def no_answer(scratch):
     frozen = scratch.server()
     frozen.start()

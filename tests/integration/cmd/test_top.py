@@ -121,7 +121,7 @@ def calls(member, method):
     return int(re.findall(rf'^grpc_server_started_total{{grpc_method="{method}".* (\d+)$', page, re.M)[0])
 
 
-@test("member top with an https endpoint sends no password or token to an http URL, and says so")
+@test("member top with an https endpoint sends no password or token to an http URL, and says so", tier="ci")
 def no_password_in_clear(scratch):
     certificates = Certificates(scratch)
     cluster = Cluster(scratch, 2, *FLAGS)

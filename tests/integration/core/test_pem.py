@@ -34,7 +34,7 @@ def findings(*words):
     return json.loads(run([MOAT, "doctor", "tls", "-w", "json", *words])[1])["findings"]
 
 
-@test("indented blocks, byte-order marks, CRLF and a mislabelled key are read")
+@test("indented blocks, byte-order marks, CRLF and a mislabelled key are read", tier="ci")
 def read_whole(scratch):
     """The block that matters is the second one of each file."""
     made = Files(scratch)

@@ -37,7 +37,7 @@ def names_the_last(cluster):
     has(cluster.ctl().refused("put", "a", "1"), "corrupt cluster")
 
 
-@test("--corrupt-check-time names the member that differs; without it the others go on")
+@test("--corrupt-check-time names the member that differs; without it the others go on", tier="ci")
 def periodic(scratch):
     cluster = differing(scratch, "--corrupt-check-time", "1s").start()
     names_the_last(cluster)

@@ -259,14 +259,14 @@ def stops_nobody(cluster, old):
         cluster.client(member).put(b"still", b"x")
 
 
-@test("a replaced member's old directory, forced at its old URL, stops no other member")
+@test("a replaced member's old directory, forced at its old URL, stops no other member", tier="ci")
 def forced_after_replacement(scratch):
     cluster, old = replaced(scratch)
     old.flags.append("--force-new-cluster")
     stops_nobody(cluster, old)
 
 
-@test("a replaced member's old directory, recovered at its old URL, stops no other member")
+@test("a replaced member's old directory, recovered at its old URL, stops no other member", tier="ci")
 def recovered_after_replacement(scratch):
     cluster, old = replaced(scratch)
     status, _, err = run([MOAT, "recover", "take", "--data-dir", old.data, "--yes"])

@@ -60,7 +60,8 @@ def etcdctl_rides(scratch):
     cluster.same_data()
 
 
-@test("with --pre-vote=false a lone member's term rises, else not; both elect without the tick advance")
+@test("with --pre-vote=false a lone member's term rises, else not; both elect without the tick advance",
+      tier="ci")
 def elections(scratch):
     quick = ["--heartbeat-interval", "50", "--election-timeout", "500", "--initial-election-tick-advance=false"]
     polite, eager = Cluster(scratch, 3, *quick), Cluster(scratch, 3, *quick, "--pre-vote=false")
@@ -78,7 +79,7 @@ def elections(scratch):
         cluster.client(cluster.follower()).put(b"a", b"1")
 
 
-@test("each member is stopped in turn: who knows all of them has no request refused")
+@test("each member is stopped in turn: who knows all of them has no request refused", tier="ci")
 def stopped_in_turn(scratch):
     cluster = Cluster(scratch).start()
     everywhere = "ipv4:" + ",".join(member.address for member in cluster.members)

@@ -144,7 +144,7 @@ def compaction(client):
     client.compact(client.status().header.revision, physical=True)
 
 
-@test("gets, ranges and read-only transactions of cold keys cause no page faults in the loop")
+@test("gets, ranges and read-only transactions of cold keys cause no page faults in the loop", tier="ci")
 def reads(scratch):
     server = filled(scratch)
     for step in (gets, small_ranges, large_range, sorted_range, streamed_range, read_transactions):

@@ -53,7 +53,7 @@ def full_disk(scratch):
     return f"{len(acknowledged)} puts of {len(value)} bytes"
 
 
-@test("a start on a disk that is full by now: reads go on, room brings puts back", tier="ci")
+@test("a start on a disk that is full by now: reads go on, room brings puts back")
 def start_on_full_disk(scratch):
     root = scratch.tmpfs("disk", "size=320m")
     server = scratch.server(data=root + "/data")
@@ -129,7 +129,7 @@ def curl_health(server):
     return int(out[-3:]), out[:-3].decode()
 
 
-@test("a used-up quota: puts are refused, reads and deletes go on, delete and compact free it")
+@test("a used-up quota: puts are refused, reads and deletes go on, delete and compact free it", tier="ci")
 def quota(scratch):
     server = scratch.server("--quota-backend-bytes", str(16 << 20))
     server.start()

@@ -46,7 +46,8 @@ def fill_until_refused(members: list[Server], client: Client, acknowledged: dict
             fill_disk(member.volume)
 
 
-@test("writes continue after the leader's disk is full, and that member catches up once it has room")
+@test("writes continue after the leader's disk is full, and that member catches up once it has room",
+      tier="ci")
 def leader_full(scratch: Scratch) -> None:
     cluster = on_volumes(scratch)
     full, client, acknowledged = cluster.leader(), cluster.client(cluster.follower()), {}
@@ -105,8 +106,7 @@ def stopped_follower(scratch: Scratch) -> None:
     must_hold(cluster.client(stopped), acknowledged, VALUE)
 
 
-@test("with all disks full, the leadership does not circle, deletes work, and room brings puts back",
-      tier="ci")
+@test("with all disks full, the leadership does not circle, deletes work, and room brings puts back")
 def all_full(scratch: Scratch) -> None:
     cluster = on_volumes(scratch)
     client, acknowledged = cluster.client(cluster.follower()), {}

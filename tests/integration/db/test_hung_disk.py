@@ -119,7 +119,8 @@ def no_quorum(scratch: Scratch) -> None:
         wait_for(lambda c=client: can_put(c), WAIT_S, "a put with two working disks")
 
 
-@test("a put that is pending when its member stalls fails with an unknown outcome, and is applied once")
+@test("a put that is pending when its member stalls fails with an unknown outcome, and is applied once",
+      tier="ci")
 def pending_at_stall(scratch: Scratch) -> None:
     cluster = start(Degraded(scratch))
     leader, member = Session(cluster.leader().address), cluster.follower()

@@ -108,7 +108,7 @@ def lease_story(ctl):
     return seen
 
 
-@test("etcdctl 3.4 prints the same of leases and locks as against etcd 3.4")
+@test("etcdctl 3.4 prints the same of leases and locks as against etcd 3.4", tier="ci")
 def etcdctl_leases(scratch):
     program = peer("etcd-3.4/etcdctl", "etcdctl-3.4")
     etcd, address, peer_url = start_etcd(scratch, peer("etcd-3.4/etcd"))
@@ -157,7 +157,7 @@ def restarts(scratch):
         check(left(client, -2).ttl > 500, "the other lease goes on")
 
 
-@test("a server that stands still for a while ends no lease whose keep-alive waits")
+@test("a server that stands still for a while ends no lease whose keep-alive waits", tier="ci")
 def pause(scratch):
     server = scratch.server()
     server.start()

@@ -86,7 +86,7 @@ def below_the_cache(scratch):
     server.logs("wal.damaged", "wal.repaired")
 
 
-@test("the scrub finds a damaged row, and doctor and the status page follow the repair")
+@test("the scrub finds a damaged row, and doctor and the status page follow the repair", tier="ci")
 def database(scratch):
     cluster = Cluster(scratch, 3, *FAST, OFTEN).start()
     leader, member = cluster.leader(), cluster.follower()

@@ -535,7 +535,7 @@ def _(lab):
 # ---- what is good ----
 
 
-@test("doctor has nothing to say about a good configuration, from files and from a connection")
+@test("doctor has nothing to say about a good configuration, from files and from a connection", tier="ci")
 def good(scratch):
     lab = Lab(scratch)
     lab.issue("between", FOR_CAS)

@@ -50,7 +50,7 @@ def by_url(scratch):
     check(not any(word in second.log() for word in ("discovery.", "without_effect")), second.log())
 
 
-@test("who waits for the others outlasts its service, a signal and a crash, and then goes on")
+@test("who waits for the others outlasts its service, a signal and a crash, and then goes on", tier="ci")
 def patience(scratch):
     service = v2_service(scratch)
     url = v2_token(service, "token", 2)

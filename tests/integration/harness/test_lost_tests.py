@@ -96,7 +96,8 @@ def integration_files(scratch):
     same(sorted(re.findall(r"^FAILED +(\w+)", output, re.M)), sorted(faults), output)
 
 
-@test("tests/run fails for a test or suite that was selected and not reported, and for an unused word")
+@test("tests/run fails for a test or suite that was selected and not reported, and for an unused word",
+      tier="ci")
 def whole_run(scratch):
     tree = Tree(scratch, "tests/run", "tests/integration/run")
     tree.add_harness()

@@ -33,7 +33,7 @@ def turn_on(site):
     follow(site, apply)
 
 
-@test("the audit log is turned on, searched, compared and rotated as the guide says")
+@test("the audit log is turned on, searched, compared and rotated as the guide says", tier="ci")
 def guide(scratch):
     site = Site(scratch, *HOSTS)
     form(site, *HOSTS)

@@ -108,7 +108,7 @@ def degraded(scratch):
     check(re.search(r"\| % prompt +\| +[\d.]+ \| FAILED \|", out), out + err)
 
 
-@test("a server that does not start fails only its own column")
+@test("a server that does not start fails only its own column", tier="ci")
 def no_start(scratch):
     status, out, _ = bench("run", *ALONE, "--rows=without data", "--rounds=1",
                            f"--other={moat_with(scratch, '--no-such-flag')}")

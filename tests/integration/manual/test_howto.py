@@ -314,7 +314,8 @@ def revision(hashkv):
     return int(hashkv.split(",")[1])
 
 
-@test("migrate-from-etcd: an import copies v3 and v2 keys, and its last step finds a forgotten writer")
+@test("migrate-from-etcd: an import copies v3 and v2 keys, and its last step finds a forgotten writer",
+      tier="ci")
 def migrate(scratch):
     peer("etcd-3.4/etcd")
     site = Site(scratch, *MEMBERS, "new")

@@ -28,7 +28,7 @@ def follow(site, heading):
     return printed
 
 
-@test("invited clients get only their prefix, and lose access when they are revoked")
+@test("invited clients get only their prefix, and lose access when they are revoked", tier="ci")
 def invited_clients(scratch):
     site = Site(scratch, "etcd-1", "etcd-2", "etcd-3", "app-1", "db-1")
     form(site, "etcd-1", "etcd-2", "etcd-3")

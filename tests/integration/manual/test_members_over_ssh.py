@@ -143,7 +143,7 @@ def logins(scratch):
     members["one"].logs("rejected connection on peer endpoint", "10.9.0.2")
 
 
-@test("init and join pass --ssh-id on to the server, moat ctl, the renewal and invitations")
+@test("init and join pass --ssh-id on to the server, moat ctl, the renewal and invitations", tier="ci")
 def named_key(scratch):
     cluster = Local(scratch, "peer")
     lab = cluster.lab

@@ -26,7 +26,7 @@ def hub_tour(scratch):
     wait_for(lambda: not lab.sh("ss -Htln") and not lab.sh("ss -Hxl"), WAIT_S, "every listener to close")
 
 
-@test("tunnels.md works without systemd, where each tunnel stays in the foreground")
+@test("tunnels.md works without systemd, where each tunnel stays in the foreground", tier="ci")
 def tunnels(scratch):
     lab = Lab(scratch, "moat-tunnel")
     lab.needs("curl", "nsenter")

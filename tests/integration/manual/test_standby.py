@@ -57,7 +57,8 @@ def watches(scratch):
     await_lag(learner, lambda seconds: seconds < 2, "the lag to fall")
 
 
-@test("the leader reports the lag of a stopped learner, also in an idle cluster, and none of a voter")
+@test("the leader reports the lag of a stopped learner, also in an idle cluster, and none of a voter",
+      tier="ci")
 def lag_on_leader(scratch):
     cluster, leader, learner = with_learner(scratch)
     learner.kill()
@@ -112,7 +113,7 @@ def invitation(cluster, options):
     return json.loads(out)["standby"], json.loads(out)["token"], err
 
 
-@both_routes("the status page and doctor recognize a standby, and its replacement stays a standby")
+@both_routes("the status page and doctor recognize a standby, and its replacement stays a standby", tier="ci")
 def replacement(scratch):
     cluster = Local(scratch).form(1)
     standby = add_standby(cluster, cluster.invite("--member --standby"))

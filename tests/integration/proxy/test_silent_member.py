@@ -34,7 +34,8 @@ def freeze(server):
     wait_for(stopped, 30, "the process to stop")
 
 
-@test("the gRPC proxy leaves a frozen member: reads, watches and leases continue, and no write is repeated")
+@test("the gRPC proxy leaves a frozen member: reads, watches and leases continue, and no write is repeated",
+      tier="ci")
 def grpc_leaves(scratch):
     cluster = Cluster(scratch).start()
     first = cluster.follower()
@@ -108,7 +109,8 @@ def keeping(scratch):
     check("rejected connection" not in secure.log(), secure.log())
 
 
-@test("the v2 proxy leaves a silent member: it repeats a read, fails a write, and breaks off a watch")
+@test("the v2 proxy leaves a silent member: it repeats a read, fails a write, and breaks off a watch",
+      tier="ci")
 def v2_leaves(scratch):
     proxy, (first, second) = mocks(scratch, 2)
     over = threading.Event()
@@ -135,7 +137,8 @@ def v2_leaves(scratch):
     proxy.stop()
 
 
-@test("the gateway closes a frozen member's connections, and uses the member again only when it responds")
+@test("the gateway closes a frozen member's connections, and uses the member again only when it responds",
+      tier="ci")
 def gateway_leaves(scratch):
     server, spare = started(scratch.server()), started(scratch.server(data="spare", log="spare.log"))
     gateway = Gateway(scratch, "--endpoints", f"{server.address},{spare.address}", "--retry-delay=1ms").up()

@@ -63,7 +63,7 @@ def opaque(scratch):
     gateway.stop()
 
 
-@test("a half-close is passed on, and much data go both ways whole, in little memory")
+@test("a half-close is passed on, and much data go both ways whole, in little memory", tier="ci")
 def halves(scratch):
     data = os.urandom(1 << 20) * 48
 
@@ -181,7 +181,7 @@ def records(scratch):
     has(Gateway(scratch, "--discovery-srv=b.test").sentence(), "dns lookup errors", SECURE + "b.test")
 
 
-@test("what SRV records name gets clients only with a certificate for their domain, also later")
+@test("what SRV records name gets clients only with a certificate for their domain, also later", tier="ci")
 def proven(scratch):
     made = Certificates(scratch)
     made.sign("good", "DNS:a.test,DNS:m.a.test,IP:127.0.0.1")

@@ -19,6 +19,7 @@ LIFE_S_MAX = 0.2
 
 
 @test("kill -9 under load and during rotation: each acknowledged audited change has exactly one line",
+      tier="ci",
       scales=True)
 def kills(scratch):
     rng = random.Random(knob("MOAT_SEED", 1))

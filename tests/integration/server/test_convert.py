@@ -76,7 +76,7 @@ def half_stopped(scratch, version, scheme="http", flags=()):
     return first, second, cluster
 
 
-@test("no member is converted while another runs etcd, but the others may already run moat")
+@test("no member is converted while another runs etcd, but the others may already run moat", tier="ci")
 def running_cluster(scratch):
     for version, scheme in [("3.4", "http"), *((version, "https") for version in ctl_versions())]:
         tls = ["--peer-auto-tls"] if scheme == "https" else []

@@ -37,7 +37,7 @@ def restarts(scratch):
     return f"{len(CHANGES)} changes"
 
 
-@test("a joining member names a peer that does not answer, and suggests no new cluster")
+@test("a joining member names a peer that does not answer, and suggests no new cluster", tier="ci")
 def silent_peer(scratch):
     with socket.create_server(("127.0.0.1", 0)) as silent:
         url = f"http://127.0.0.1:{silent.getsockname()[1]}"

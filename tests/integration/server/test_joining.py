@@ -108,7 +108,8 @@ def interrupted(scratch):
     check(READY not in member.log(), member.log())
 
 
-@test("a restarted member uses its old permissions only for local reads, and only without a leader")
+@test("a restarted member uses its old permissions only for local reads, and only without a leader",
+      tier="ci")
 def restarted(scratch):
     cluster = Cluster(scratch, 3, *QUICK).start()
     first, second, third = (cluster.members[i] for i in range(3))

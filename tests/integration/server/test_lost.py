@@ -77,7 +77,7 @@ def log_lost_in_use(scratch):
     return f"{n} of 300"
 
 
-@test("without its database, started with other flags: the log makes all of it again")
+@test("without its database, started with other flags: the log makes all of it again", tier="ci")
 def db_lost(scratch):
     server = filled(scratch, *flags())
     before = everything(server)

@@ -99,7 +99,7 @@ def conflicts(scratch):
     same(os.listdir(scratch.path), [])
 
 
-@test("a server with a full or read-only volume says so, and does not take the learner's place")
+@test("a server with a full or read-only volume says so, and does not take the learner's place", tier="ci")
 def unusable_volume(scratch):
     db = StatefulSet(scratch, 2)
     first, second = db.pods

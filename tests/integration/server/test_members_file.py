@@ -220,7 +220,7 @@ def adopt(scratch, program):
     load.verify(*db.pods)
 
 
-@test("a cluster with etcd's flags adopts the file in a rolling restart")
+@test("a cluster with etcd's flags adopts the file in a rolling restart", tier="ci")
 def adopted(scratch):
     adopt(scratch, MOAT)
 

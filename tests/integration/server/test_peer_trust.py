@@ -164,7 +164,8 @@ def unknown_id(scratch):
     has(answer.decode("latin-1"), "could not be verified at its peer URL")
 
 
-@test("a single server accepts only its history from an unknown ID, and keeps its data if that stops it")
+@test("a single server accepts only its history from an unknown ID, and keeps its data if that stops it",
+      tier="ci")
 def alone(scratch):
     pairs = Pairs(scratch)
     certificates, cluster = pairs.certificates, pairs.cluster
@@ -215,7 +216,7 @@ def lagging(scratch):
     cluster.client(away).put(b"a", b"new")
 
 
-@test("a member that requires certificates dials no http peer, and lets none be added")
+@test("a member that requires certificates dials no http peer, and lets none be added", tier="ci")
 def plaintext(scratch):
     pairs = Pairs(scratch)
     cluster = pairs.cluster
@@ -251,7 +252,7 @@ def plaintext_join(scratch):
     same(standin.connections, 0)
 
 
-@test("a member that requires certificates refuses a discovery token that lists an http peer URL")
+@test("a member that requires certificates refuses a discovery token that lists an http peer URL", tier="ci")
 def plaintext_token(scratch):
     token = v2_token(v2_service(scratch), "token", 2)
     pairs = Pairs(scratch)

@@ -159,7 +159,7 @@ def every_way_in(scratch):
     check(time.monotonic() - begun >= 1, "the second put over a WebSocket is delayed")
 
 
-@test("a write larger than a second's allowance passes once, and its debt delays no lease renewal")
+@test("a write larger than a second's allowance passes once, and its debt delays no lease renewal", tier="ci")
 def large_writes(scratch):
     server, root = started(scratch, default={"write-bytes": 1000})
     ann, bob, lease = User(server, "ann"), User(server, "bob"), root.grant()
@@ -319,7 +319,7 @@ def certificates(scratch):
     same(usage(server, "ann")["total"]["writes"], 1)
 
 
-@test("a flood over many connections gets bounded memory, and costs another user nothing")
+@test("a flood over many connections gets bounded memory, and costs another user nothing", tier="ci")
 def flood(scratch):
     server, root = started(
         scratch, "--quota-backend-bytes=4000000", users={"ann": {"writes": 5, "write-bytes": 10_000}}

@@ -19,7 +19,7 @@ def command_lines(scratch):
         same((status, advice in err, "commas" in err), (2, True, advice == "commas"), err)
 
 
-@test("join and leave print the machine ID that revoke needs")
+@test("join and leave print the machine ID that revoke needs", tier="ci")
 def machine_ids(scratch):
     cluster = Local(scratch).form(1)
     old = json.loads(cluster.enrol("--user app --read a", "--dir app -w json"))["machine_id"]

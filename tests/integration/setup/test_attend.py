@@ -30,7 +30,7 @@ def await_published(cluster, key, path):
     wait_for(lambda: value_of(cluster, key) == Path(path).read_text("ascii") + bundle, WAIT_S, key)
 
 
-@test("the service waits for its cluster, restores what was overwritten, and stops on SIGTERM")
+@test("the service waits for its cluster, restores what was overwritten, and stops on SIGTERM", tier="ci")
 def service(scratch):
     cluster = Unattended(scratch)
     attendant = cluster.attend()

@@ -94,7 +94,8 @@ def bundles(scratch):
     same({name: member.read(name) for name in files}, files)
 
 
-@test("moat_ca_attended is 0 without the attendant's lease, also after the keys are deleted and a restart")
+@test("moat_ca_attended is 0 without the attendant's lease, also after the keys are deleted and a restart",
+      tier="ci")
 def attended(scratch):
     cluster, member = unattended(scratch)
     attendant = cluster.lab.start("moat pki attend --dir a/ca", "ann").logs("ca.attending")

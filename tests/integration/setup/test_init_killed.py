@@ -138,7 +138,8 @@ def init_killed(scratch):
         reset(cluster)
 
 
-@test("a CA whose init is killed between sealing and publishing does not count as an outdated copy")
+@test("a CA whose init is killed between sealing and publishing does not count as an outdated copy",
+      tier="ci")
 def killed_before_publishing(scratch):
     cluster = Local(scratch)
     cluster.lab.needs("strace")

@@ -28,7 +28,8 @@ def refused(cluster, line, *parts):
 
 
 @both_routes(
-    "older data is restored with the newest revocations, without the former members and their tokens")
+    "older data is restored with the newest revocations, without the former members and their tokens",
+             tier="ci")
 def whole(scratch):
     cluster = Lost(scratch).found(3)
     cluster.add_client("thief")
@@ -62,7 +63,7 @@ def whole(scratch):
     repeated.logs("already restored", '"changed":false')
 
 
-@test("a wrong key, a wrong clock and a living cluster are refused, and nothing changes")
+@test("a wrong key, a wrong clock and a living cluster are refused, and nothing changes", tier="ci")
 def refusals(scratch):
     cluster = Lost(scratch).found()
     cluster.lab.needs("faketime")
@@ -119,7 +120,7 @@ def forged(scratch):
     tampered(scratch, f"moat ctl put {AUTHORITY}record/0 forged", "damaged or forged")
 
 
-@test("a replayed copy of the CA undoes no revocation")
+@test("a replayed copy of the CA undoes no revocation", tier="ci")
 def replayed(scratch):
     tampered(scratch, "for k in $(moat ctl get --prefix /_moat/ --keys-only --rev BEFORE); do "
              "moat ctl get $k --rev BEFORE --print-value-only | head -c -1 | moat ctl put $k; done",

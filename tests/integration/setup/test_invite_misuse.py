@@ -25,7 +25,8 @@ def edit(path, **changes):
     Path(path).write_text(json.dumps({**stored, **changes}), "ascii")
 
 
-@test("a granted token cannot be reopened by its user, or with a certificate request from the mailbox")
+@test("a granted token cannot be reopened by its user, or with a certificate request from the mailbox",
+      tier="ci")
 def reopening(scratch):
     cluster = Unattended(scratch)
     cluster.attend()
@@ -39,7 +40,7 @@ def reopening(scratch):
     same(first.request("d", bound=True).answer("granted")["user"], "d-admin")
 
 
-@test("a request that is too large to store is ignored, and leaves the token unused")
+@test("a request that is too large to store is ignored, and leaves the token unused", tier="ci")
 def huge_request(scratch):
     cluster = Unattended(scratch)
     newcomer = Newcomer(cluster, cluster.invite("--user app --read /a"))

@@ -125,7 +125,8 @@ def refusals(scratch):
     has(refused(lab, "moat pki list"), "remove `remote-requests: false`")
 
 
-@test("a replayed or forged request does nothing, and the cluster never holds a token in clear text")
+@test("a replayed or forged request does nothing, and the cluster never holds a token in clear text",
+      tier="ci")
 def replayed(scratch):
     cluster, lab = with_admin(scratch)
     first = revision(cluster)

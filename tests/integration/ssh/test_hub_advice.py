@@ -227,7 +227,7 @@ with paramiko.Transport(("127.0.0.1", 22)) as transport:
 """
 
 
-@test("a try that the protocol refuses, before any line is read, has its reason in the log")
+@test("a try that the protocol refuses, before any line is read, has its reason in the log", tier="ci")
 def protocol_reasons(scratch):
     lab = Lab(scratch, "tun")
     if lab.run("python3 -c 'import paramiko'")[0] != 0:

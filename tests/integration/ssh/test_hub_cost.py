@@ -68,7 +68,7 @@ def large_file(scratch):
         check(main < everything / 2, "the main thread has used", main, "of", everything, "ticks")
 
 
-@test("40,000 lines of one key cost a socket forward linear work, and other accounts log in")
+@test("40,000 lines of one key cost a socket forward linear work, and other accounts log in", tier="ci")
 def repeated_key(scratch):
     lab = Pair(scratch)
     lab.hub()

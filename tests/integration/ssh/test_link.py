@@ -154,7 +154,7 @@ def proxy(*dialogue):
     return listener.getsockname()[1]
 
 
-@test("a host is reached through jump hosts, a command and proxies; failures have OpenSSH's words")
+@test("a host is reached through jump hosts, a command and proxies; failures have OpenSSH's words", tier="ci")
 def _(scratch):
     lab, _ = lab_with(scratch)
     lab.service(80, b">")

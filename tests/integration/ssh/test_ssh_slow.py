@@ -128,7 +128,8 @@ def broken(scratch):
         client.logs("not responding")
 
 
-@test("a session that is busy with a slow download keeps its endpoint when its key asks for it again")
+@test("a session that is busy with a slow download keeps its endpoint when its key asks for it again",
+      tier="ci")
 def busy_holder(scratch):
     lab = Countryside(scratch)
     source = lab.service(20, bytes(1 << 20))

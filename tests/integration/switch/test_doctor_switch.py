@@ -128,7 +128,8 @@ def single_member(scratch):
     verdict(machine, "finished", "/home/ann/data/etcd-backup")
 
 
-@test("each step of a switch is reported with or without a login, and the last swap gets a warning")
+@test("each step of a switch is reported with or without a login, and the last swap gets a warning",
+      tier="ci")
 def during(scratch):
     cluster = Switching(scratch, auth=True).start()
     doctor = Doctor(scratch, *cluster.ctl_flags(2, 1, 0))

@@ -47,7 +47,8 @@ def last_etcd_is_killed(scratch):
     lose_last_etcd(cluster, cluster.kill)
 
 
-@test("if the leader dies and only moat has its last writes, the remaining etcd receives them and leads")
+@test("if the leader dies and only moat has its last writes, the remaining etcd receives them and leads",
+      tier="ci")
 def longer_log(scratch):
     cluster = Switching(scratch, cuttable=True).start()
     with Load(cluster) as load:

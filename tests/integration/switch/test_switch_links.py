@@ -68,7 +68,7 @@ def outdated_url(scratch):
     finishes(cluster)
 
 
-@test("an HTTP proxy is shown during a hold, and stops the takeover until it forwards TCP")
+@test("an HTTP proxy is shown during a hold, and stops the takeover until it forwards TCP", tier="ci")
 def http_proxy(scratch):
     cluster = Switching(scratch, size=2)
     proxy = HttpProxy(scratch, cluster.members[0])

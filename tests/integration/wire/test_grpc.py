@@ -420,7 +420,7 @@ def pinged(wire, seconds):
     return count
 
 
-@test("--grpc-keepalive-*: a quiet connection is pinged, and a silent one closed")
+@test("--grpc-keepalive-*: a quiet connection is pinged, and a silent one closed", tier="ci")
 def keepalive(scratch):
     server = serve(
         scratch, "--grpc-keepalive-interval", "500ms", "--grpc-keepalive-timeout", "1s"
