@@ -49,11 +49,11 @@ Commands that read a cluster connect like *moat-ctl*(1), and require the role ro
 access.yaml:10: monitor can read "/service/pg/secret/", allowed by line 4 (read: /service/*)
 ```
 
-	After *access test* has printed 20,000 failures, it reports at most three users for each further test.
+	After 20,000 failures, *test* reports at most three failing users for each remaining test.
 
-	The JSON output of *test* has _file_, the counts _users_, _tests_ and _failed_, and the list _failures_. In JSON,
-	each failure has _line_, _test_ (_can_, _cannot_, _only_ or _fits_) and _message_. A failure may also have _user_,
-	_question_, _key_ or _address_ (the counterexample), and _allowed\_by_ (_line_, _rule_).
+	The JSON output of *test* has _file_, the counts _users_, _tests_ and _failed_, and the list _failures_. Each
+	failure has _line_, _test_ (_can_, _cannot_, _only_ or _fits_) and _message_. A failure may also have _user_,
+	_question_, a counterexample in _key_ or _address_, and _allowed\_by_ (_line_, _rule_).
 
 *access plan* _FILE_ [*--against* _OLD_] [*--no-gain*] [*--prune*] [*--strict*]
 	Show how *apply* would change each user's effective rights. In the output, a + marks a _gain_ of rights, and a -
@@ -68,8 +68,7 @@ access.yaml:10: monitor can read "/service/pg/secret/", allowed by line 4 (read:
 	*plan* also reports whether authentication is disabled, and any reason why *apply* would refuse the file. *plan*
 	warns in these cases:
 
-	- A user who is not in the file, but would remain in the cluster, has a right that an *only* test reserves for
-	  others.
+	- A user who would remain in the cluster, but is not in the file, violates an *only* test.
 	- A moat member does not compact its history.
 	- A moat member's quota is too small for the file's limits and the member's history retention.
 
@@ -81,9 +80,8 @@ access.yaml:10: monitor can read "/service/pg/secret/", allowed by line 4 (read:
 	the old access file and its key files in a separate directory.
 
 	The JSON output of *plan* has _file_, _auth\_enabled_, the counts _gains_ and _losses_, and the lists _changes_,
-	_notes_, _warnings_ and _refusals_. In JSON, each change has _change_ (+ or -), _right_, _what_ and
-	_needs\_prune_. A change may also have _user_, _note_ and _ranges_ (etcd's _key_ and _range\_end_, in
-	base64).
+	_notes_, _warnings_ and _refusals_. Each change has _change_ (+ or -), _right_, _what_ and _needs\_prune_. A change
+	may also have _user_, _note_ and _ranges_ (etcd's _key_ and _range\_end_, in base64).
 
 *access apply* _FILE_ [*--password-dir* _DIR_] [*--prune*] [*--raise-level*] [*--strict*] [*--ticket* _ROLE_] [*--track*]
 	If the tests pass, give the cluster the file's users, rights and limits. See APPLYING A FILE.
@@ -97,11 +95,12 @@ access.yaml:10: monitor can read "/service/pg/secret/", allowed by line 4 (read:
 
 	etcd cannot enforce *limits*, *tenants*, *audit*, or any right in a *may* list except *root*. *apply* reports the
 	lines that etcd cannot enforce, and applies the rest of the file. With *--strict*, *apply* refuses a file that the
-	cluster cannot fully enforce. *--strict* also refuses the file if a user who is not in the file would keep a right
-	that an *only* test reserves for others.
+	cluster cannot fully enforce. *--strict* also refuses the file if a user who remains in the cluster, but is not in
+	the file, violates an *only* test.
 
 	The JSON output of *apply* has the fields of *plan*, and also _applied_, _steps_, _steps\_done_, _passwords\_set_,
-	_passwords\_ended_ and the lists of lines _error_ and _remains_.
+	_passwords\_ended_, _error_ and _remains_. The last two are lists of text lines; _remains_ names what the deleted
+	users leave behind.
 
 *access export*
 	Print the cluster's users, with their effective rights and limits, as an access file. *plan* finds no difference
@@ -114,35 +113,34 @@ access.yaml:10: monitor can read "/service/pg/secret/", allowed by line 4 (read:
 	names the roles that give the right. If the cluster's authentication is disabled, *who-can* first says that
 	everybody has the right.
 
-	The JSON output of *who-can* has _question_, _everybody_ and the list _users_. In JSON, each user has _user_, _all_
-	(false if the user has only a part of the right), _part_, an example as _key_ or _address_, and the list
-	_allowed\_by_ (_line_ or _role_, and _rule_).
+	The JSON output of *who-can* has _question_, _everybody_ and the list _users_. Each user has _user_, _all_, _part_,
+	an example in _key_ or _address_, and the list _allowed\_by_. _all_ is false if the user has only a part of the
+	right. Each entry of _allowed\_by_ has _rule_, and _line_ or _role_.
 
-	Without _FILE_, *who-can* answers the SSH questions *reach* and *listen* for moat's SSH servers (*moat-hub*(8)) on
-	this machine. Without _FILE_, a *reach* or *listen* question must name one address, or one machine that was invited
-	to the hub. In JSON answers about a hub, each user also has _account_, _fingerprint_, _file_, _inviter_ and
-	_unused\_token_. If the address is a port that is open on the hub's machine and needs no SSH key, the JSON fields
-	_everybody_ and _without\_key_ are set.
+	Without _FILE_, a *reach* or *listen* question is about the SSH hubs (*moat-hub*(8)) on this machine. The question
+	must then name one address, or one machine from *moat hub invite*. In JSON, each user also has _account_,
+	_fingerprint_, _file_, _inviter_ and _unused\_token_. If the hub publishes the address, so that clients need no SSH
+	key, _everybody_ is true and _without\_key_ says who can connect.
 
 *access graph* [_FILE_] [*--svg*]
 	Show each user's SSH keys, permitted addresses and patterns of etcd keys, with their line numbers in the access
-	file. Without _FILE_, *graph* reads the cluster, which stores no SSH keys.
+	file. Without _FILE_, *graph* reads the cluster, and shows no SSH keys.
 
 	*--svg* writes a picture with three columns: SSH key or certificate, endpoint, and key prefix. The picture
 	highlights rights that cover every etcd key, groups users that have equal rights and no SSH keys, and shortens long
 	names and lists, which its tooltips give in full.
 
-	The JSON output of *graph* has _auth\_enabled_ and the list _users_. In JSON, each user has _name_ and the
-	lists _rights_ and _ssh\_keys_ (_account_, _fingerprint_, _rights_). A right has _action_, _target_, and _line_ or
-	_role_. A right to etcd keys also has the JSON fields _key_ and _range\_end_, in base64.
+	The JSON output of *graph* has _auth\_enabled_ and the list _users_. Each user has _name_ and the lists _rights_ and
+	_ssh\_keys_ (_account_, _fingerprint_, _rights_). A right has _action_, _target_, and _line_ or _role_. A right to
+	etcd keys also has _key_ and _range\_end_, in base64.
 
 *access ssh* _FILE_ *--for* *hub*|*sshd* *--out* _DIR_ [*--server-dir* _DIR_]
 	If the tests pass, write the SSH rights for *moat-hub*(8) or *sshd*(8). See SSH FILES. If you will copy the
 	generated files to the SSH server, set *--server-dir* to their absolute directory there.
 
-	The JSON output of *access ssh* has _server\_dir_ and the lists _warnings_ and _files_. In JSON, each file has a
-	_name_ and an _action_: _created_, _updated_, _unchanged_, _removed_, or _foreign_ for an authorized\_keys file that
-	the command did not write.
+	The JSON output of *access ssh* has _server\_dir_ and the lists _warnings_ and _files_. Each file has a _name_ and
+	an _action_: _created_, _updated_, _unchanged_, _removed_, or _foreign_ for an authorized\_keys file that the
+	command did not write.
 
 # APPLYING A FILE
 
@@ -151,25 +149,25 @@ halfway, no user loses a right that the file gives, or gains a right that the fi
 interrupted, run it again to finish.
 
 *Refusals.* Before the first step, *apply* refuses a file that would take the role root from the user who runs *apply*,
-from the user root, or from the CA's user moat-ca. If *apply* cannot tell which user runs it, as with a simple token in
-*--auth-jwt-token*, it refuses to take the role root from any user. *apply* also refuses to lower the *connections*
-limit of the user who runs it. *apply* refuses a file without users if that file would delete a user, or loosen
-*limits*, *tenants* or *audit*.
+from the user root, or from the CA's user moat-ca. If *apply* cannot identify its own user (for example, if
+*--auth-jwt-token* is not a JWT), it refuses to take the role root from anyone. To prevent a lockout, *apply* also
+refuses to lower its own user's *connections* limit. A file that lists no users is refused if it would delete a user, or
+loosen *limits*, *tenants* or *audit*. That refusal does not apply to *--track* without *--prune*.
 
-*Omitted settings.* The file replaces the cluster's *limits*, *tenants* and *audit*, and the limits and *audit* of each
-user that it lists. *apply* turns off, with a warning, any limit or setting that the file omits, even without *--prune*.
+*Omitted settings.* The file replaces the cluster's settings *limits*, *tenants* and *audit*. It also replaces each
+listed user's *limits* and *audit*. If the file omits one of these, *apply* turns it off with a warning, even without
+*--prune*.
 
 *Other administrators.* *apply* stops with status 1 if another client changes users, roles or limits at the same time.
-On etcd 3.4, which reports no auth revision, *apply* cannot detect a concurrent password change. On etcd 3.4 with more
-than 64 users and roles, *apply* looks for concurrent changes only at intervals, but always before it starts to revoke
+On etcd 3.4, which reports no auth revision, *apply* cannot detect a concurrent password change. If etcd 3.4 has more
+than 64 users and roles, *apply* checks for concurrent changes only at intervals, but always before it starts to revoke
 rights.
 
 *Roles.* *apply* puts a user's permissions on keys into the role moat-user-_NAME_. If another user has the role
 moat-user-_NAME_, *apply* uses the role moat-user2-_NAME_ instead. The rights in a user's *may* list correspond to the
 roles root, moat:snapshot, moat:compact and moat:inspect. *apply* revokes any other role that gives a user more rights
 than the file does, but never changes such a role. A user whose effective rights already match the file is not touched.
-Names that start with moat-apply- and a number are reserved for temporary roles and users, which the next *apply*
-removes.
+Names that start with moat-apply-_NUMBER_ are reserved for temporary roles and users, which the next *apply* removes.
 
 *Passwords.* A new user gets a random password that nobody knows. A new user can log in with a certificate at once, and
 with a password after you set one with *moat ctl user passwd*. With *--password-dir*, *apply* reads the password of the
@@ -178,37 +176,35 @@ user _NAME_ from the single line of the file _DIR_/_NAME_, and sets it if it dif
 *Tracking.* With *--track*, *apply* records which users, passwords and settings it has set, in the role
 moat-tracked-_CLUSTER\_ID_. A later run with *--track* deletes the recorded users that the file no longer lists. If a
 password came from *--password-dir* and its file is gone, *--track* replaces that password with a random one. *--track*
-removes only users and passwords that an earlier *apply --track* has set. With an empty access file (no users or
-settings), *--track* without *--prune* undoes only what earlier runs of *apply --track* have set. *--track* forgets its
-earlier runs when you delete the role moat-tracked-_CLUSTER\_ID_, or when a restore or *moat recover take* gives the
-cluster a new ID.
+removes no other users or passwords. To undo only the recorded changes, apply a file without users or settings, with
+*--track* and without *--prune*. The record is lost if you delete its role, or if a restore or *moat recover take*
+changes the cluster's ID.
 
 *Outdated runs.* To keep a delayed automated job from applying an outdated access file after a newer one, let each job
 do the following, in order:
 
 . Create a role such as moat-apply-1-_JOB_.
-. Check that the access file that the job will apply is still the latest version.
+. Check that the job's access file is still the latest version.
 . Run *apply* with *--ticket* moat-apply-1-_JOB_.
 
-Each run of *apply* deletes the roles that other jobs have created for *--ticket*, and stops with status 1 if the role
-in its own *--ticket* is gone. *--ticket* does not work with etcd 3.4.
+Each *apply* deletes the ticket roles of all other jobs. A delayed job therefore finds that its ticket role is gone, and
+stops with status 1. *--ticket* does not work with etcd 3.4.
 
 *What is always kept.* *--prune* never deletes root. On a cluster from *moat-init*(1), *--prune* also keeps the user
 moat-ca, _MEMBER_-admin for each current member, and invited users who have not joined yet. *apply* never revokes a
-user's right to read its own renewed certificate in the key /\_moat/cert/_NAME_. *plan* and *apply* report if a user
-that is always kept, such as moat-ca, has a right that an *only* test reserves for others.
+user's right to read its own renewed certificate in the key /\_moat/cert/_NAME_. *plan* and *apply* report if one of
+these kept users violates an *only* test.
 
 *Disabled authentication.* If authentication is disabled and the user who runs *apply* will have the role root, *apply*
 enables authentication as its last step. *apply* creates the user root if necessary. For *apply* to enable
 authentication, you must log in as root or as a user with *may: [root]* in the file, with one of these credentials:
 
-- *--user*. When *apply* enables authentication, the password in *--user* becomes the user's password, because no server
-  checks passwords while authentication is disabled.
-- A certificate, on a server with *--client-cert-auth*. If the server turns out to ignore your certificate's name,
-  *apply* disables authentication again. To be able to undo the enabling of authentication, *apply* first creates a
-  temporary root user whose password is derived from your certificate's private key. If *apply* is killed while it
-  enables authentication, the next *apply* with the same client certificate key disables authentication, and deletes the
-  temporary root user that the killed run created.
+- *--user*. Servers cannot check your password while authentication is disabled, so *apply* sets the user's password to
+  the one in *--user*.
+- A certificate, on a server with *--client-cert-auth*. To prevent a lockout, *apply* first creates a temporary root
+  user, whose password is derived from your certificate's private key. If the server then ignores the name in your
+  certificate, *apply* disables authentication again. If *apply* is killed during this step, run it again with the same
+  private key. The new run disables authentication, and deletes the temporary user.
 
 If *apply* cannot enable authentication with your credentials, it writes the users, prints the command that enables
 authentication, and exits with status 1.
@@ -227,18 +223,18 @@ sshd\_config
 	account in the access file. Reload sshd when the generated sshd\_config changes.
 
 policy.yaml
-	Only for the hub, which reads it with *--policy*. policy.yaml contains the access file's *hub* section, and the
-	rules that let SSH keys reach tunnels of other accounts.
+	Only for the hub, which reads it with *--policy*. It contains the access file's *hub* section, and the rules that
+	let SSH keys reach tunnels of other accounts.
 
 With the generated files, an SSH key can use only the forwards that the access file lists, and gets no shell, command,
 terminal, sftp, agent or X11 forwarding. On sshd, the whole account is restricted to forwarding. While an SSH account is
 in the access file, its password and its unlisted keys do not work. On sshd, do not use the generated authorized\_keys
 files without the generated sshd\_config, because key options cannot forbid listening on Unix sockets. *--for sshd*
-warns if the access file lists root or your own account. *--for sshd* also warns if you removed an account from the
-access file, because that account's password and other keys then work again.
+warns if the access file lists root or your own account. It also warns about each account that you removed from the
+file, whose password and unlisted keys will work again.
 
-With *moat hub*, *GatewayPorts* and *Match* blocks outside the generated files still apply, but the access file's tests
-do not consider them.
+The hub still applies *GatewayPorts* and *Match* blocks from outside the generated files, but the access file's tests
+ignore them.
 
 Each file is replaced atomically, and none changes if the disk is full. *access ssh* deletes the authorized\_keys files
 of accounts that the access file no longer lists. *access ssh* touches only files whose first line marks them as
@@ -249,8 +245,8 @@ hub* ends the key's open sessions, but sshd does not.
 
 - rules for Unix sockets, for hosts with a partial wildcard such as 10.0.0.\*, and for addresses of the form
   _ACCOUNT_/_ADDRESS_
-- a *listen* rule for all ports, if the access file reserves a port in *hub.reserve*
-- the access file's *hub* section (but the ports in *hub.reserve* stay forbidden for listening)
+- a rule that allows listening on every port, if *hub.reserve* lists a port
+- the *hub* section, except that keys still cannot listen on the ports in *hub.reserve*
 
 On sshd, each remote forward is a real port on localhost, to which the machine's other users can connect.
 

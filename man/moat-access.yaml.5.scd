@@ -87,8 +87,8 @@ A pattern is one key, or a prefix followed by \*. Put patterns in single quotes.
 	All keys.
 
 A \* anywhere but at the end of a pattern is an error. A pattern that looks like a regular expression or a list, such as
-'/app/.\*' or '/a, /b', causes a warning. In a test, a pattern such as '/app/.\*' is an error. The following exact forms
-have no wildcard, and can express any key:
+'/app/.\*' or '/a, /b', causes a warning. In a test, a regular expression is an error. The following exact forms have no
+wildcard, and can express any key:
 
 {key: _KEY_}
 	Only this key.
@@ -168,9 +168,9 @@ files.
 	ordinary service, or to the remote forward of another key that may listen on that address.
 
 *listen*
-	The addresses that the key may listen on, with *ssh -R*. The host of a *listen* address must be localhost. A key can
-	never listen on an address that *hub.reserve* lists. With *moat hub*, an SSH key can also connect to its own remote
-	forwards.
+	The addresses that the key may listen on, with *ssh -R*. The host of a *listen* address must be localhost. No key
+	can listen on an address that is listed under *reserve* in the *hub* section. With *moat hub*, an SSH key can also
+	connect to its own remote forwards.
 
 *reach* and *listen* can each list up to 1,000 addresses for one key. An address has one of these forms:
 
@@ -192,9 +192,9 @@ _ACCOUNT_/_ADDRESS_
 	The address on which a remote forward of _ACCOUNT_ listens. The form _ACCOUNT_/_ADDRESS_ works only for *reach*, and
 	only on *moat hub*.
 
-A test about SSH checks what *moat hub* would allow, for every address that a wildcard matches. If *hub.owners* allows a
-remote forward to be shared with an SSH key, tests assume that the key can reach that forward. If a test and a rule have
-different wildcards inside a host or path, moat may refuse the test instead of guessing its result.
+A *reach* or *listen* test checks what *moat hub* would allow, for every address that the question matches. If
+*hub.owners* lets the owner of a remote forward share it with an SSH key, tests assume that the owner has done so. If
+moat cannot decide whether the wildcards of a test and a rule match a common address, it refuses the test.
 
 # TESTS
 
@@ -208,28 +208,28 @@ moat evaluates each test for every possible etcd key. A _QUESTION_ names a right
 
 {only: [_USER_, ...], can: _QUESTION_}
 	Passes if no other user has the right for any key that the question matches. An *only* test must also list the users
-	with *may: [root]*. A client whose certificate names no existing user has none of the tested rights. An *only* test
-	passes even if the listed users lack the right. An *only* test ignores users that are not in the access file, even
-	the CA's user moat-ca.
+	with *may: [root]*. A client whose certificate names no existing user has none of the tested rights. The test passes
+	even if the listed users lack the right. The test ignores users that are not in the access file, such as the CA's
+	user moat-ca.
 
 {fits: _SIZE_, retention: _TIME_}
 	Passes if the users' limits keep the database below _SIZE_ (*--quota-backend-bytes*), with the history compacted
-	after _TIME_ (*--auto-compaction-retention*). For each user that can write, a *fits* test counts the user's *bytes*
-	limit, plus the *write-bytes* limit multiplied by the retention time. A *fits* test fails if a user that can write
-	lacks an enforced *bytes* or *write-bytes* limit. Without *retention*, a *fits* test fails, because the history
-	would never be compacted. A *fits* test counts a user with *may: [root]* only if that user's entry sets limits.
+	after _TIME_ (*--auto-compaction-retention*). For each user that can write, the test counts the user's *bytes*
+	limit, plus the *write-bytes* limit multiplied by _TIME_. The test fails unless both limits are set and enforced. It
+	also fails without *retention*, because the history would never be compacted. Users with *may: [root]* are ignored,
+	unless their entries set limits.
 
-	A *fits* test also counts leases, because every user can grant them. For each lease that a user may hold, a *fits*
-	test counts 80 bytes plus the length of the user's name. If a user has no *leases* limit, a *fits* test counts the
-	cluster's maximum of one million leases. A *fits* test fails if a user that cannot write has neither an enforced
-	*leases* nor an enforced *write-bytes* limit.
+	A *fits* test also counts leases, because every user can grant them. Each lease that a user may hold counts as 80
+	bytes plus the length of the user's name. For a user without a *leases* limit, the test assumes the cluster's
+	maximum of one million leases. Even a user that cannot write keys needs an enforced limit, either *leases* or
+	*write-bytes*, or the test fails.
 
 	A *fits* test that passed with moat 0.4.0, which did not count leases, may now fail and block *apply*. If a *fits*
 	test fails because of leases, add *leases:* _N_ under *limits.default*. Choose a *leases* limit above the number of
 	leases that *moat ctl limits* shows for any user. If you want no *leases* limit, remove the *fits* test.
 
-	Choose a _SIZE_ below the server's real quota, because a *fits* test ignores the database's overhead, and assumes
-	that a user writes through one member at a time.
+	Choose a _SIZE_ below the server's real quota. The test ignores the database's overhead, and assumes that a user
+	writes through only one member at a time.
 
 *user*, *can* and *cannot* also accept lists. A _QUESTION_ is one of:
 
@@ -238,11 +238,11 @@ moat evaluates each test for every possible etcd key. A _QUESTION_ names a right
 - 'reach _ADDRESS_' or 'listen _ADDRESS_' (see SSH)
 - {read: _PATTERN_} or {write: _PATTERN_}, which also accept forms such as {prefix: _KEY_} (see PATTERNS)
 
-A key or prefix with a space or a star goes in double quotes, as in 'read "my dir/"\*'. You can paste a key from a
-failed test's message into a test.
+A key or prefix with a space or a star goes in double quotes, as in 'read "my dir/"\*'. Failure messages print etcd keys
+in a form that tests accept.
 
-A user with *may: [snapshot]* fails *cannot* and *only* tests about reading, because a snapshot contains every key. To
-pass a *can* test about reading, a user with *may: [snapshot]* still needs a *read* or *write* list.
+A user with *may: [snapshot]* fails *cannot* and *only* tests about reading, because a snapshot contains every key.
+However, *may: [snapshot]* does not satisfy a *can* test about reading; that needs a *read* or *write* list.
 
 # YAML
 

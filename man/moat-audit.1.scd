@@ -36,7 +36,7 @@ For audited users
 
 For the leases of audited users
 	The revocation or expiry of the lease, and one line for each key that is deleted with the lease. If at least one
-	user is audited, the member also logs the expiry of v2 keys and of leases without an owner.
+	user is audited, the member also logs the expiry of v2 keys, and of leases for which no granting user is recorded.
 
 Always
 	Changes of users, roles, authentication, members, alarms, the cluster's feature level (*moat ctl level*), limits and
@@ -51,9 +51,9 @@ example after downtime, the logged time is later than the time of the request.
 *audit show*
 	Print one line for each change: the time, the user (*-* if there is none), the operation, and then the key and other
 	fields. Text with spaces, control characters or invalid UTF-8 is quoted, with escapes such as *\\n* and *\\xff*.
-	With *-w json*, print one JSON object on each line; a field that is not plain text is in base64, under a name such
-	as *key_base64*. On standard error, *show* reports lines that fail verification, and gaps in the log that may hide
-	changes that you have selected (see GAPS).
+	*-w json* prints one JSON object per line. A field that is not plain text is in base64, and its name ends with
+	*\_base64*. On standard error, *show* reports lines that fail verification, and gaps (see GAPS) that may affect the
+	output.
 
 	*--key* _PATTERN_ selects a key, or a prefix if _PATTERN_ ends with *\**. *--key* also selects range deletes that
 	covered the key, whether or not the key existed. *--user* _NAME_ selects the changes of one user, and *--user -*
@@ -75,15 +75,13 @@ example after downtime, the logged time is later than the time of the request.
 	Verify the logs of two or more members, and compare them change by change. *compare* detects a line that was
 	changed, removed or inserted on one member, even if that member's hash chain was recomputed. Times are not compared.
 
-	If one log begins later than another, ends earlier or has a gap line, the command lists the changes that this log
-	lacks as *not compared*. A log can lack changes because of a lagging member, a snapshot, log rotation or tampering,
-	and the files do not show which. If the logs differ in lines from before a restore of the cluster, those lines also
-	count as *not compared*.
+	A log lacks changes if it begins later than another, ends earlier or has a gap line. *compare* lists these changes
+	as *not compared*. The files do not show whether the cause was a lagging member, a snapshot, log rotation or
+	tampering. If the cluster was restored, differences from before the restore also count as *not compared*.
 
-	With *--since* _TIME_ and *--until* _TIME_, *compare* tolerates a missing change if its time in the other logs is
-	outside the given period. While clients are writing, use *compare --until 1m*, because some logs may not have the
-	newest changes yet. Use *--since* to skip a gap whose cause you know. *compare* reports lines that differ even if
-	they are outside the period of *--since* and *--until*.
+	*--since* and *--until* make *compare* tolerate missing changes that the other logs date outside the given period.
+	Lines that differ are always reported. While clients are writing, use *compare --until 1m*, because some logs may
+	not have the newest changes yet. Use *--since* to skip a gap whose cause you know.
 
 # GAPS
 

@@ -22,11 +22,11 @@ moat-backup - back up a cluster continuously to S3 or a directory, and restore a
 
 *moat backup run* (the _writer_) connects to the cluster as an ordinary client, and uploads full snapshots (_bases_) and
 new revisions (_logs_). A _timeline_ is one unbroken history in the backup; a new one begins, for example, after the
-cluster is restored. The _current_ timeline is the one that was written to last. A _gap_ is a range of revisions that
+cluster is restored. The _current_ timeline is the one with the latest upload. A _gap_ is a range of revisions that
 cannot be restored, although they were not pruned. A _drill_ is a test restore.
 
 The backup's _age_ is the time since a linearizable read last confirmed that the backup had all of the cluster's data.
-The backup's age grows while the cluster has no quorum, but not while it is only idle.
+The age grows while the cluster has no quorum, but not while it is only idle.
 
 _URL_ is *s3://*_BUCKET_*/*_PREFIX_, *file:///*_DIR_ or _DIR_. Each cluster needs its own backup _URL_.
 
@@ -34,22 +34,22 @@ _URL_ is *s3://*_BUCKET_*/*_PREFIX_, *file:///*_DIR_ or _DIR_. Each cluster need
 
 *--config* _FILE_
 	The file with the settings (*moat-backup.yaml*(5)). The default settings file is $MOAT\_BACKUP\_CONFIG, then
-	_./backup.yaml_, then _/etc/moat/backup.yaml_. If a setting in _./backup.yaml_ names a command or another file, moat
-	reads _./backup.yaml_ by default only if you or root own it.
+	_./backup.yaml_, then _/etc/moat/backup.yaml_. To be used by default, a _./backup.yaml_ that names a command or
+	another file must belong to you or to root.
 
 *--key* _FILE_
-	The file with the restore key, which decrypts and verifies the backup; *-* is standard input. Every command accepts
-	the backup's _URL_ as its argument, and a comment in the key file gives that URL. If you have the restore key, the
-	URL and the bucket's credentials, all commands except *run* work without _backup.yaml_.
+	The file with the restore key, which decrypts and verifies the backup; *-* is standard input. Without _backup.yaml_,
+	all commands except *run* still work if you have the restore key and the bucket's credentials, and give the backup's
+	_URL_ as the argument. A comment in the key file shows that URL.
 
 	In the key file, only the line that begins with *AGE-SECRET-KEY-1* is required. The restore key may be split across
 	lines, quoted, divided into groups of characters, or in lower case. If one character of the restore key is mistyped,
 	the error gives its position.
 
 *--scratch-dir* _DIR_
-	Where *log*, *restore* and *drill* keep decrypted data, in unnamed temporary files. *--scratch-dir* defaults to the
-	output's directory, then *TMPDIR*, then _/var/tmp_. A restore needs space in the scratch directory for one full
-	snapshot and the changes after it. *backup drill* also needs scratch space for twice the size of the database.
+	Where *log*, *restore* and *drill* keep decrypted data, in unnamed temporary files. The default is the output's
+	directory, then *TMPDIR*, then _/var/tmp_. A restore needs space in the scratch directory for one full snapshot and
+	the changes after it. *backup drill* also needs scratch space for twice the size of the database.
 
 *--accept-gaps-before* _TIME_, *--accept-compaction-gaps*
 	*--accept-gaps-before* tolerates missing revisions and data loss from before _TIME_, which must be a date and time
@@ -63,12 +63,12 @@ _TIME_ is a date and time (2026-01-05T09:30 or '2026-01-05 09:30'), a time withi
 duration before now (90m). A time is in UTC, unless you append a zone such as +01:00. Each command prints how it has
 interpreted _TIME_. If *--since* or *--time* is in the future, the exit status is 2.
 
-*run*, *drill* and *restore --to-cluster* accept the connection options of *moat-ctl*(1). docs/reference/connecting.md
-says which connection settings take precedence. *run*, *drill* and *restore --to-cluster* also accept:
+*run*, *drill* and *restore --to-cluster* accept the connection options of *moat-ctl*(1) (docs/reference/connecting.md
+gives their precedence), and these options:
 
 *--cert-key* _FILE_
-	The private key for *--cert*. As in etcdctl, *--key* can also name the PEM key for *--cert*; the restore key then
-	needs a second *--key*.
+	The private key for *--cert*. As in etcdctl, you can use *--key* instead. If the command also needs the restore key,
+	give *--key* twice, once for each key.
 
 *--password-file* _FILE_
 	Read the password from the first line of _FILE_.
@@ -90,13 +90,13 @@ needs. *init* fails if an endpoint's address is malformed, or if a certificate i
 
 *--key* _FILE_
 	Use an existing restore key, which may come from *age-keygen*(1). If _URL_ already holds a backup for the key in
-	*--key*, *init* recreates _backup.yaml_. *init* also recreates the object _moat-backup_, which identifies the
-	backup, if it is missing.
+	*--key*, *init* recreates _backup.yaml_. *init* also recreates a missing _moat-backup_, the object in the bucket
+	that identifies the backup.
 
 *--recipient* _KEY_
-	Also encrypt for this age public key (*age1*...). You can give *--recipient* up to 15 times. The secret key of a
-	*--recipient* decrypts the backup with *age*(1) and, if you have _backup.yaml_, works as the *--key* of *log* and
-	*restore*.
+	Also encrypt for this age public key (*age1*...). You can give *--recipient* up to 15 times. A recipient's secret
+	key decrypts the backup with *age*(1). If you have _backup.yaml_, that secret key also works as the *--key* of *log*
+	and *restore*.
 
 *--plaintext*
 	Sign, but do not encrypt: whoever can read the bucket can read all data. This choice is permanent.
@@ -142,23 +142,22 @@ If settings, keys, credentials or permissions are wrong at startup, *backup run*
 failures, such as network errors, *backup run* logs *backup.failed*, retries until it succeeds, and then logs
 *backup.recovered*.
 
-If its user may not take snapshots, but the backup already has a full snapshot, *backup run* retries instead of exiting.
-With etcd, *backup run* does not notice a missing snapshot permission until the next full snapshot is due.
+Once the backup has a full snapshot, a missing permission to take snapshots makes *backup run* retry instead of exit. On
+etcd, *backup run* notices that this permission is missing only when the next full snapshot is due.
 
 While the bucket is slow or unavailable, *backup run* buffers up to 8 MiB of compressed revisions. When the buffer is
-full, *backup run* stops reading from the cluster, and catches up later.
+full, it stops reading from the cluster, and catches up later.
 
 In the following cases, *backup run* begins a new history (timeline) with a full snapshot, and the old history stays
 restorable:
 
-- The cluster was restored or replaced. On connecting, *backup run* detects this from the cluster's ID, Raft term,
-  revision or last changes (*backup.timeline\_ended*).
+- The cluster was restored or replaced (*backup.timeline\_ended*). To detect this, *backup run* checks the cluster's ID,
+  Raft term, revision and last changes whenever it connects.
 - The cluster compacted revisions that *backup run* had not read (*backup.gap*). To prevent gaps, make the cluster keep
   its history for longer than the longest outage of *backup run* or the bucket.
 - One revision compresses to over 16 MiB, as when millions of keys are deleted.
-- The clock of the machine with *backup run* was set back by over a minute (*backup.timeline\_ended*). After the clock
-  is set back, two of the backup's timelines can cover the same time, so give *--timeline* when you restore with
-  *--time*.
+- The clock of the machine with *backup run* was set back by over a minute (*backup.timeline\_ended*). Two timelines can
+  then cover the same time, so give *--timeline* when you restore with *--time*.
 
 *backup run* checks the bucket's list of objects at least every 10 minutes. If the newest revision is no longer
 restorable, or the last copy of the metadata is missing or damaged, *backup run* uploads a replacement and logs
@@ -167,8 +166,8 @@ and logs *backup.marker\_lost*. *backup run* does not notice if older objects we
 
 If two *backup run* processes use the same URL, the backup stays valid, and both log *backup.other\_writer*. If two
 clusters are backed up to one URL at the same time, *restore* needs *--timeline* until the period in which they
-overlapped is pruned. If two clusters take turns at one URL with *--once*, each run begins a new history with a full
-snapshot.
+overlapped is pruned. If two clusters are alternately backed up to one URL with *--once*, each run begins a new history
+with a full snapshot.
 
 ## Metrics
 
@@ -182,7 +181,7 @@ has no full snapshot yet. */health* also returns 503 if the backup's age exceeds
 	The newest and oldest restorable revisions of the backup's current history, and the cluster's revision.
 
 *moat\_backup\_gaps*, *moat\_backup\_other\_writers*
-	*moat\_backup\_gaps* counts the unrestorable ranges of revisions that you have not accepted.
+	*moat\_backup\_gaps* counts the gaps, except those that an *--accept-* option tolerates.
 	*moat\_backup\_other\_writers* is 1 if another *backup run* has uploaded in the last few minutes.
 
 *moat\_backup\_last\_base\_timestamp\_seconds*, *moat\_backup\_last\_drill\_timestamp\_seconds*, *moat\_backup\_last\_drill\_success*
@@ -190,11 +189,11 @@ has no full snapshot yet. */health* also returns 503 if the backup's age exceeds
 	*moat\_backup\_last\_drill\_success* is 1 if the last *backup drill* passed.
 
 *moat\_backup\_untested\_timeline\_timestamp\_seconds*
-	The time at which the backup began a new history, if the last *backup drill* tested only an earlier history.
+	If the last drill tested an earlier timeline than the current one, this is the time when the current timeline began.
 	Otherwise 0.
 
 *moat\_backup\_lost\_revision*
-	If *status* reports *data-lost*, the last revision before the loss. Otherwise 0.
+	The last revision before the loss that *status* reports as *data-lost*, or 0 if there is no loss.
 
 *moat\_backup\_every\_seconds*, *moat\_backup\_base\_every\_seconds*
 	The values of *--every* and *--base-every*.
@@ -209,20 +208,20 @@ has no full snapshot yet. */health* also returns 503 if the backup's age exceeds
 
 *backup status* shows the restorable revisions of each history (timeline), and the backup's age, missing revisions and
 last test restore. The command does not contact the cluster, and needs either _backup.yaml_ or the restore key. After a
-restore of the cluster, *status* may note that the cluster ID has changed, or that the last *backup drill* tested an
-earlier history. Notes about the cluster ID or an earlier history do not change the exit status.
+restore of the cluster, *status* may note that the cluster ID has changed, or that the last *backup drill* tested the
+history from before the restore. These notes do not change the exit status.
 
 *status* verifies the newest 1000 objects, up to 64 MiB. *status* also verifies each full snapshot's list of parts (its
-_manifest_) and the parts' sizes. For older objects that hold revisions, *status* detects a missing object, but detects
-an altered object only with *--verify*. The following findings give exit status 1:
+_manifest_) and the parts' sizes. *status* notices if an older object with revisions is missing, but needs *--verify* to
+notice that it was altered. The following findings give exit status 1:
 
 *no-base*
 	The backup has no usable full snapshot, or none since it last began a new history (for example after a restore).
 
 *data-lost*
 	The cluster no longer has the history that was backed up, and the cause was not a restore from a snapshot. To clear
-	*data-lost*, either restore the cluster, or accept the loss with *--accept-gaps-before*. While *data-lost* is
-	reported, *restore* needs *--timeline*, drills fail, and *prune* keeps the last revision of the lost history.
+	*data-lost*, either restore the cluster, or accept the loss with *--accept-gaps-before*. Until then, *restore* needs
+	*--timeline*, drills fail, and *prune* keeps the last revision before the loss restorable.
 
 *stale*
 	The backup's age exceeds *--max-age*.
@@ -232,24 +231,24 @@ an altered object only with *--verify*. The following findings give exit status 
 
 *gap*
 	Some revisions cannot be restored, because an object is missing or damaged, or because the cluster compacted
-	revisions before *backup run* read them. *status* reports missing revisions until the revisions before them are
-	pruned. If something other than *prune* has deleted the oldest full snapshot, more revisions may be lost than
-	*status* shows. The loss of the oldest full snapshot is reported until *prune* would have deleted that snapshot
-	anyway.
+	revisions before *backup run* read them. A gap is reported until *prune* has deleted everything before it. If the
+	oldest full snapshot is lost, the gap may be larger than *status* shows, and is reported until that snapshot is due
+	to be pruned.
 
 *damaged*
 	An object is unreadable, truncated, altered or forged. A damaged object is reported even if other objects contain
-	the same revisions. A deleted copy of the metadata (users, roles, leases) also counts as damaged, if a restore needs
-	it and an intact object refers to it.
+	the same revisions. *damaged* is also reported if an intact object refers to missing metadata (users, roles, leases)
+	that a restore needs.
 
 *drill-failed*
 	The last drill failed.
 
 *two-clusters*
-	Two clusters were backed up to this URL within *--max-age*, or within the last 5 minutes if *--max-age* is shorter.
+	Two clusters were recently backed up to this URL. "Recently" means within *--max-age* or 5 minutes, whichever is
+	longer.
 
 *--max-age* _DURATION_
-	The highest acceptable age of the backup. *--max-age* defaults to the upload interval (*every*) plus 5 minutes, and
+	The highest acceptable age of the backup. The default is the upload interval (*every*) plus 5 minutes, and
 	*--max-age 0* accepts any age. If a timer starts *run --once*, set *--max-age* higher than the timer's interval.
 
 *--wait* _DURATION_
@@ -269,7 +268,7 @@ boolean *earlier\_timeline*. In JSON, an unknown age or time is null.
 cluster. Each line has the time at which the change reached *backup run*, the revision, the operation and the key.
 On standard error, *log* prints the last revision and time of the backup, or of the history that *--timeline* selects.
 
-If a change is known only from the uncompacted history in a full snapshot, *log* shows "-" as its time, and *--since*
+A change that was uploaded only as part of a full snapshot has no recorded time. *log* shows "-" for it, and *--since*
 and *--until* use the snapshot's time.
 
 *--prefix* _PREFIX_
@@ -282,7 +281,7 @@ and *--until* use the snapshot's time.
 	Show values, not only their sizes.
 
 *--timeline* _ID_
-	Show only this timeline. By default, *log* shows each of the backup's histories (timelines), headed by its ID.
+	Show only this timeline. By default, *log* shows every timeline, headed by its ID.
 
 Values, and keys with blanks or unprintable bytes, are quoted, with escapes such as \\xff. In JSON, each change is a
 line with *timeline*, *revision*, *time*, *op*, *key*, *size*, *version*, *value* and *lease*, where applicable. In
@@ -297,12 +296,12 @@ JSON, a key or value that is not UTF-8 is in *key_base64* or *value_base64*.
 *backup restore* restores the newest revision by default, and needs no cluster. The command verifies each object,
 reports damaged or unreadable ones, and uses other objects with the same revisions if there are any. If a needed
 revision is in no intact object, the restore fails, writes nothing, and prints the command that restores the last intact
-revision. Without *--revision*, the restore also fails if a damaged or forged object may hold a revision that is newer
-than the newest intact one.
+revision. Without *--revision*, the restore also fails if the backup's newest revision may be in a damaged or forged
+object.
 
 *--revision* _N_
-	Restore revision _N_. You can also restore a revision from before the oldest full snapshot, if that snapshot's
-	uncompacted history has the revision.
+	Restore revision _N_. A full snapshot includes the cluster's uncompacted revisions, so _N_ can be older than the
+	oldest full snapshot.
 
 *--time* _TIME_
 	Restore the last revision that had reached *backup run* by _TIME_. *restore* warns if *backup run* was not receiving
@@ -311,20 +310,21 @@ than the newest intact one.
 	the future; use *--revision* instead.
 
 *--timeline* _ID_
-	Restore from this timeline. If several of the backup's histories (timelines) have the requested revision, the
-	default is the one that was written to last. Without *--timeline*, the command prints a note if the backup also
-	holds an earlier history with a different cluster ID.
+	Restore from this timeline. If several timelines have the requested revision, the default is the one with the latest
+	upload. Without *--timeline*, the command prints a note if the backup also holds an earlier history with a different
+	cluster ID.
 
 *--out* _FILE_
-	Write a snapshot file with mode 0600 for *etcdutl snapshot restore*. The restore starts from a full snapshot, and
-	_FILE_ has the key history since the last compaction before that snapshot. *--out* never replaces a non-empty file.
-	*-* is standard output.
+	Write a snapshot file with mode 0600 for *etcdutl snapshot restore*. _FILE_ includes the key history, back to the
+	oldest revision in the full snapshot from which the restore starts. *--out* never replaces a non-empty file. *-* is
+	standard output.
 
 *--compact*
 	Omit the history before the restored revision, for example so that the data fits in the server's quota.
 
 *--data-dir* _DIR_
-	Write a moat data directory. With *--initial-cluster* and without *--name*, write _DIR_/_NAME_ for every member.
+	Write a moat data directory. If you give *--initial-cluster* but no *--name*, the command writes one directory,
+	_DIR_/_NAME_, for each member.
 
 *--name*, *--initial-cluster*, *--initial-cluster-token*, *--initial-advertise-peer-urls*, *--wal-dir*
 	As for *etcdutl snapshot restore*; peer URLs default to those in *--initial-cluster*. If you restore each member
@@ -333,12 +333,12 @@ than the newest intact one.
 
 *--bump-revision* _N_, *--mark-compacted*
 	A data directory starts at the restored revision plus _N_, and all earlier revisions are marked compacted, so that
-	watchers notice the restore. *--bump-revision* defaults to 1000000000, or to a multiple of it if that is needed to
-	exceed every revision in the backup. *--bump-revision 0* keeps the revision and the history.
+	watchers notice the restore. _N_ defaults to 1000000000. If the backup has much higher revisions, the default is a
+	multiple of that, so that the new revision exceeds them. *--bump-revision 0* keeps the revision and the history.
 
 *--older-metadata*
 	If the revision's metadata (such as users and roles) is missing or damaged, use an older copy instead of failing.
-	Users that were deleted after that older metadata was uploaded exist again in the restored data.
+	An older copy can bring back deleted users.
 
 *restore* refuses to write into the directory of an encrypted backup.
 
@@ -353,7 +353,7 @@ deleted objects, check that *restore* prints times as recent as you expect, and 
 
 *restore --to-cluster* needs read and write permission for *--prefix* _PREFIX_. The command lists the keys under
 *--prefix* that were deleted (+) or overwritten (~) since *--revision* or *--time*. After you confirm, the command
-writes the old values with ordinary puts. *restore --to-cluster* deletes no key, and skips the keys below
+writes the old values with ordinary puts. *restore --to-cluster* deletes no key, and skips the keys of moat's CA, below
 /\_moat/authority/. The command cannot know which changes were mistakes, so choose the narrowest prefix, and review the
 listed keys.
 
@@ -381,26 +381,26 @@ The JSON array *changes* uses the same encoding as the JSON output of *log*. Eac
 
 # DRILL
 
-*backup drill* proves that the backup can be restored, and writes nothing to the cluster. A drill (test restore) has
-four steps:
+*backup drill* proves that the backup can be restored, and writes nothing to the cluster. A drill has four steps:
 
 . The drill restores the newest revision into a database, as a server would.
-. The drill compares the restored data with the cluster's hash, which covers all uncompacted revisions. If the user may
-  not request the hash (on etcd, only root may), the drill compares each key instead. The drill does not compare users,
-  roles or lease TTLs.
+. The drill compares the restored data with the cluster's hash, which covers all uncompacted revisions. If the user
+  lacks permission to request the hash (etcd requires root), the drill compares each key instead. The drill does not
+  compare users, roles or lease TTLs.
 . The drill verifies the objects that it did not need for the restore, newest first, up to 20000 objects or 2 GiB.
 . The drill stores its result in the backup, signed but unencrypted, and without any key names.
 
-The exit status is 1 if a step finds a fault, or if older revisions cannot be restored because an object is missing. The
-exit status is also 1 if the cluster has compacted the backup's newest revision, and no newer revision reaches the
-backup within *--every*. If the cluster is unreachable, the exit status is 2. However, if you have no _backup.yaml_ and
-have set no endpoint, the drill skips the comparison with an unreachable cluster, and can pass.
+The exit status is 1 if a step finds a fault, or if older revisions cannot be restored because an object is missing. If
+the cluster has already compacted the backup's newest revision, the drill waits about one *--every* interval (at most a
+minute) for a newer upload, and exits with 1 if none arrives. An unreachable cluster gives exit status 2 if you have
+_backup.yaml_ or have set an endpoint. With neither, the drill skips the comparison with an unreachable cluster, and can
+pass.
 
 If *prune* deletes objects during a drill, the drill starts again. If the cluster compacts the restored revision during
 the comparison, the drill compares only the keys that have not changed since that revision.
 
-*status* shows a drill's result at once. The metrics and reports of *backup run* show a drill's result within three
-times *--every*, or 5 seconds per 1000 objects if that is longer, and always within 10 minutes.
+*status* shows a drill's result at once. The metrics and reports of *backup run* show it after a delay: up to three
+*--every* intervals or 5 seconds per 1000 objects, whichever is longer, but at most 10 minutes.
 
 *--no-compare*
 	Do not contact the cluster.
@@ -419,12 +419,11 @@ keeps the previous snapshot, prints a warning, and exits with status 1. *prune* 
 oldest snapshot that it keeps, abandoned uploads, and old results of *backup drill* except the last one. *prune* ignores
 objects with unknown names, and histories that are signed with another key.
 
-*prune* counts the period of *--keep* back from the current time, or from one day after the last upload if that is
-earlier. If *prune* runs on a separate machine whose clock is wrong, it deletes at most one extra day of history. If the
-clock of the machine with *backup run* jumps ahead by more than *--keep*, *prune* keeps only the last full snapshot from
-before the jump, and the later objects. *prune* takes an object's age from the time that is stored with the object, even
-if that time is wrong. If *prune* has run with a clock that was ahead, moat cannot detect a loss of the oldest full
-snapshots until the real time reaches the time that the clock showed.
+The *--keep* period ends at the current time, but no later than one day after the last upload. A wrong clock on a
+separate machine that runs *prune* therefore costs at most one extra day of history. If the clock of the machine with
+*backup run* jumps ahead by more than *--keep*, *prune* keeps only the last full snapshot from before the jump, and the
+later objects. *prune* trusts each object's timestamp, even a wrong one. If *prune* runs with its clock set to a future
+date, then until that date moat cannot detect a loss of the oldest full snapshots.
 
 *prune* may be interrupted, and may run alongside *backup run*. If *backup run* must not have the right to delete, start
 it with *--no-prune*, and run *prune* elsewhere with other credentials. The credentials of *prune* must also allow
@@ -443,16 +442,15 @@ and *would\_delete* (the names, in a dry run).
 # FORGET
 
 *backup run* sends status reports to the cluster, so that *moat-doctor*(1), the status page and alerts notice if it
-stops. Every moat member stores the last report of each of up to 16 backups. If you copy a backup to another machine or
-S3 server and its URL stays the same, the members count both as one backup.
+stops. Every moat member stores the last report of each of up to 16 backups. A copy of a backup on another machine or S3
+server counts as the same backup if it has the same URL.
 
 *backup forget* _URL_|_ID_ removes a backup's status report from the members; run it when you no longer use the backup.
 Stop *backup run* first. The command needs the role root or moat:snapshot, but needs neither the backup nor
-_backup.yaml_. *forget* exits with status 1 if no member has a report of the backup. If a member is unreachable,
-*forget* exits with status 1; repeat it later. If several backups have the given URL, the command only lists their IDs,
-and exits with status 1.
+_backup.yaml_. *forget* exits with status 1 if no member has a report of the backup, or if a member is unreachable (run
+it again later). If several backups have the given URL, the command only lists their IDs, and exits with status 1.
 
-*backup run* and *forget* also contact members that are not among the configured endpoints, but send those members
+*backup run* and *forget* also contact members that are not among the configured endpoints. Those members receive
 passwords or tokens only over verified TLS.
 
 # STORAGE
@@ -461,7 +459,7 @@ passwords or tokens only over verified TLS.
 
 Put the backup's directory on a disk that the cluster does not use. A crash leaves no partial object. The files have
 mode 0600 and belong to the directory's owner, even if root writes them. If the backup's directory is accessible to its
-group but not to others, the group can access the files too. Only *init* creates the backup's directory, so the other
+group but not to others, the files also get group permissions. Only *init* creates the backup's directory, so the other
 commands fail while the disk is missing or unmounted.
 
 ## S3 bucket
@@ -475,8 +473,8 @@ The parentheses below list the variables and _~/.aws/config_ settings that each 
 
 *--s3-endpoint* _URL_
 	The S3 server, such as *https://s3.example.org*, without the bucket's name (*AWS\_ENDPOINT\_URL\_S3*,
-	*AWS\_ENDPOINT\_URL*, *endpoint\_url*). The default is AWS. *init* stores the endpoint in _backup.yaml_, wherever
-	the endpoint came from.
+	*AWS\_ENDPOINT\_URL*, *endpoint\_url*). The default is AWS. *init* stores the endpoint in _backup.yaml_, even if it
+	came from a variable or _~/.aws/config_.
 
 *--s3-region* _REGION_
 	The bucket's region (*AWS\_REGION*, *AWS\_DEFAULT\_REGION*, *region*). The default is us-east-1. If the S3 server
@@ -522,10 +520,10 @@ To get credentials from EC2 instance metadata, from other IAM roles or from sing
 
 ## Requests
 
-A busy cluster's backup has about 121,000 objects with the default settings. For 121,000 objects, *status* and *prune*
-each make 121 LIST requests, *run --once* makes 243, and a continuous *backup run* makes 17,000 a day. With its LIST
-requests and 1,000 GET requests, *status* causes 1.6 million requests a day if you run it once a minute. For monitoring,
-use the */health* endpoint of *backup run* instead of *status*.
+A busy cluster's backup has about 121,000 objects with the default settings. At that size, *status* and *prune* each
+make 121 LIST requests, and *run --once* makes 243. A continuous *backup run* makes 17,000 a day. *status* also makes
+1,000 GET requests, so running it every minute causes 1.6 million requests a day. For monitoring, use the */health*
+endpoint of *backup run* instead of *status*.
 
 ## Retries and timeouts
 
@@ -557,7 +555,7 @@ _/etc/moat/backup.yaml_
 	The programs in *s3-credential-command* and *ssh-command* must also belong to root.
 
 _/etc/moat/backup.env_
-	Optional: the bucket's credentials, as _NAME_=_VALUE_ lines. Give the file mode 0600. *init* warns if _backup.env_
+	Optional: the bucket's credentials, as _NAME_=_VALUE_ lines. Give the file mode 0600. *init* warns if the file
 	contains something that systemd rejects: *export*, trailing comments, byte-order marks or UTF-16. Only systemd reads
 	_backup.env_. To use the credentials in a shell, run *set -a; . /etc/moat/backup.env; set +a*.
 

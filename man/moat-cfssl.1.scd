@@ -77,8 +77,8 @@ only errors, and 4 nothing.
 *gencrl* _SERIALS_ _CERT_ _KEY_ [_SECONDS_]
 	Print a revocation list as base64 DER, valid for a week by default. _SERIALS_ has one number
 	per line. A serial number is decimal unless it begins with *serial=* or *0x*, or contains colons or
-	letters. *gencrl* rejects a serial number of only digits as ambiguous if _SERIALS_ also has an unprefixed
-	hexadecimal number of the same length.
+	letters. If _SERIALS_ has a hexadecimal number without a prefix, a decimal number of the same length is ambiguous,
+	and *gencrl* rejects it.
 
 *print-defaults* *config*|*csr*
 	Print an example file.
@@ -114,8 +114,8 @@ ignored.
 Profiles also accept *backdate* (default: five minutes), *not_before*, *not_after*, *ocsp_url*,
 *crl_url*, *issuer_urls*, *ocsp_no_check*, *ca_constraint* (*is_ca*, *max_path_len*,
 *max_path_len_zero*), *name_whitelist* and *policies*. *name_whitelist* is a regular expression that all
-names except IP addresses must match. The *name_whitelist* expression is matched against bytes, and does not support
-\\b, \\p, \\x, \\D, named groups, and flags other than a leading (?i). *policies* lists certificate policies:
+names except IP addresses must match. The expression is matched against bytes, and does not support \\b, \\p, \\x, \\D,
+named groups, or flags other than a leading (?i). *policies* lists certificate policies:
 
 ```
 "policies": [{"id": "2.23.140.1.2.1", "qualifiers":

@@ -20,9 +20,8 @@ Invalid environment variables are ignored with a warning. *NO\_COLOR* disables c
 The client uses the first endpoint that responds, and changes to the next if that endpoint fails. The client retries
 reads and resumes watches, but never repeats a write that a server may have received.
 
-TLS is used for https and unixs endpoints. For unix endpoints and endpoints without a scheme, the client uses TLS if you
-give *--cacert*, *--cert*, *--key* or *--insecure-transport=false*. Without *--cacert*, the client trusts the system's
-CAs.
+TLS is used for https and unixs endpoints. Unix endpoints, and endpoints without a scheme, use TLS if you give
+*--cacert*, *--cert*, *--key* or *--insecure-transport=false*. Without *--cacert*, the client trusts the system's CAs.
 
 # CLIENT DIRECTORY
 
@@ -31,8 +30,8 @@ and credentials for one cluster. *moat ctl* uses the client directory unless opt
 its settings; see docs/reference/connecting.md.
 
 If the saved client certificate is due for renewal and its directory is writable, *moat ctl* tries to fetch the renewed
-certificate after a successful command. Fetching the renewed client certificate takes at most 1.5 seconds, and does not
-change the command's output or exit status.
+certificate after a successful command. This attempt takes at most 1.5 seconds, and does not change the command's output
+or exit status.
 
 # DNS DISCOVERY
 
@@ -41,10 +40,10 @@ then http endpoints from \_etcd-client.\_tcp._DOMAIN_. *--discovery-srv-name*=bl
 appends -blue to the SRV service names, as in \_etcd-client-ssl-blue. Without usable SRV records, the client uses
 *--endpoints*.
 
-Because DNS records can be forged, each server's certificate must also be valid for _DOMAIN_. To accept certificates
-that are not valid for _DOMAIN_, give *--discovery-srv-require-domain=false* and *--cacert*, and do not give
-*--insecure-discovery=false*. If /etc/resolv.conf has *options trust-ad*, *--debug* reports whether DNSSEC validated the
-SRV records.
+Because DNS records can be forged, each server's certificate must also be valid for _DOMAIN_.
+*--discovery-srv-require-domain=false* turns this check off, but only together with *--cacert*. With
+*--insecure-discovery=false*, the check always stays on. If /etc/resolv.conf has *options trust-ad*, *--debug* reports
+whether DNSSEC validated the SRV records.
 
 # SSH
 
@@ -102,7 +101,7 @@ changes to users and roles within 10 seconds, or within a minute on etcd 3.4.
 *web* also starts while the cluster or the host of *--ssh-url* is down. *web* asks every member for its status each
 second and for its metrics every 5 seconds. *web* checks for configuration problems once a minute, and does not compare
 the members' data. The storage use of each key prefix is updated at most every 10 seconds, and less often if the server
-needs longer to compute it. *--command-timeout*, if given, is the time that a member has to answer.
+needs longer to compute it. *--command-timeout*, if given, limits how long *web* waits for a member's answer.
 
 *web* listens only on 127.0.0.1 and answers only GET requests. Each request must contain the URL's _SECRET_, which
 consists of 128 random bits and changes at each start. The request's Host header must be 127.0.0.1, localhost or [::1],
@@ -202,9 +201,8 @@ advertised client URL, including *http* URLs, even if the endpoints use TLS.
 
 *move-leader* <memberID | name>
 	Transfers leadership to another member.
-	After *move-leader*, moat does not move the leadership because of *--leader-priority* or write latency until the
-	next election. If the disk or network connection of the leader that you chose fails, moat still moves the
-	leadership.
+	Until the next election, your choice overrides moat's own choice of leader by *--leader-priority* and write latency.
+	moat still replaces the leader if its disk or network connection fails.
 
 *member add* <memberName>
 	Adds a member.

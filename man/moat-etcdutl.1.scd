@@ -28,10 +28,10 @@ moat-etcdutl - work on snapshots and stopped members
 	unless the command prints a warning about it. *--salvage* raises the revision by 1,000,000,000 and compacts the
 	history, so that no client sees a revision twice. To keep the revision and the history, give *--bump-revision 0*.
 
-	*--salvage* lists the losses in output lines that begin with *lost:* and *doubtful:*. If a transaction in the WAL
-	compares a lost key, *--salvage* drops the transaction, and reports every key that the transaction may have written
-	as lost. If any data is lost, *--salvage* still replays the transactions that compare only keys not known to be
-	lost, but reports them as doubtful, because the lost data may have belonged to one of those keys.
+	*--salvage* lists the losses in output lines that begin with *lost:* and *doubtful:*. If the condition of a
+	transaction in the WAL tests a lost key, the transaction is dropped, and every key that it may have written is
+	reported as lost. Other transactions with conditions are replayed. If any data is lost, they are reported as
+	doubtful, because the lost data may have belonged to a key that they test.
 
 *hashkv* _FILE_ [*--rev* _N_]
 	Print the hash of the key history in a snapshot, or in a stopped member's database file (moat/db).
