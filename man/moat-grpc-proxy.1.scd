@@ -21,20 +21,19 @@ another endpoint. Reads, watches and keep-alives fail over to the next endpoint.
 can have received it. The client gets *Unavailable* if a write cannot be retried, or no endpoint is reachable for 7
 seconds.
 
-Unary (non-streaming) calls share one connection to the cluster, and the proxy never cancels a call on that connection.
-For streams, locks and elections, the proxy opens up to 64 more connections to the cluster. If all 64 connections for
-streams are full, a new stream waits up to 7 seconds.
+Unary (non-streaming) calls share one connection to the cluster, and run to completion even if their client disconnects.
+Streams, locks and elections use up to 64 additional connections. If all 64 are full, a new stream waits up to 7
+seconds.
 
 The proxy combines requests in the following ways, but only among clients with the same token and certificate name:
 
 - Watches on the same keys share one watch on the cluster. When clients share a watch, the cluster still checks each
-  client's permissions. A slow watcher does not delay other watchers. A slow watcher later receives the events that it
-  missed, unless they were compacted.
+  client's permissions. A slow watcher does not delay the others, and later receives the events that it missed, unless
+  they were compacted.
 - Keep-alives for the same lease share one renewal. A keep-alive response may be delayed by 5% of the TTL
   (at most 0.5 s) and arrive out of order.
 - The results of serializable range requests are cached for one second. A write through this proxy invalidates the cache
-  immediately. After a write that bypasses this proxy, or a permission change, clients can get the cached result until
-  it expires.
+  immediately. After any other write, or a permission change, clients can get a stale result for up to one second.
 
 # OPTIONS
 
@@ -66,9 +65,9 @@ The proxy combines requests in the following ways, but only among clients with t
 	The address for clients (default: 127.0.0.1:23790).
 
 *--namespace* _PREFIX_
-	Prepend _PREFIX_ to every key. With *--namespace*, clients cannot take snapshots, read or set limits, or revoke leases that
-	have keys outside the namespace. Despite *--namespace*, revisions, compaction, lease IDs, members, users
-	and roles remain cluster-wide; see SECURITY.md.
+	Prepend _PREFIX_ to every key. Clients then cannot take snapshots, read or set limits, or revoke leases that have
+	keys outside the namespace. Despite *--namespace*, revisions, compaction, lease IDs, members, users and roles remain
+	cluster-wide; see SECURITY.md.
 
 *--cert-file*, *--key-file*, *--allow-loose-key-permissions*
 	Serve TLS. A world-readable *--key-file* requires *--allow-loose-key-permissions*, unless the key is on a read-only
@@ -114,8 +113,8 @@ member's endpoint to learn whether the member trusts the proxy. Because the prox
 members must not use *--listen-client-http-urls*.
 
 If the first responding member does not trust the proxy, the proxy exits with "cert has non empty Common
-Name". After startup, the proxy logs and skips members that do not trust it, and endpoints that lead back to the proxy
-itself.
+Name". After startup, the proxy logs and skips members that do not trust it. It also skips and logs endpoints that point
+to itself.
 
 # SERVICE
 

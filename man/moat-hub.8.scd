@@ -78,7 +78,8 @@ Limits
 All logins fail while any of the *RevokedKeys* files is unreadable or invalid. Expired accounts cannot log in. As on
 Debian, *StrictModes* accepts a group-writable file if the account is the group's only member. In paths, _%h_ is the
 client account's home, and _~_ is the home of whoever started the hub. Link-local addresses include their zone, as in
-_fe80::1%eth0_. A *Banner* reveals which accounts exist only if it is set under *Match Group*.
+_fe80::1%eth0_. Nonexistent accounts get the *Banner* too, but a *Banner* under *Match Group* reveals which accounts
+exist.
 
 Keywords for unsupported features, such as UsePAM and vendor extensions, are logged and ignored. The hub refuses to
 start if the configuration contains any of the following:
@@ -94,8 +95,8 @@ start if the configuration contains any of the following:
 To share a configuration file with sshd, use the hub's command line to override the keywords that the hub refuses, as in
 _-o PasswordAuthentication=no_.
 
-A running hub enforces even a setting that locks everyone out, and logs an error. *-t* and *hub check* fail on the
-following settings, which lock everyone out, unless a *Match* block overrides the setting:
+The following settings lock everyone out, unless a *Match* block overrides them. *-t* and *hub check* then fail, but a
+running hub enforces the setting and logs an error.
 
 - _DenyUsers \*_, _DenyGroups \*_, _RefuseConnection yes_ or _MaxAuthTries 0_
 - _AuthorizedKeysFile none_ without a readable *TrustedUserCAKeys* file
@@ -105,10 +106,10 @@ following settings, which lock everyone out, unless a *Match* block overrides th
 ## Reloading
 
 The hub reloads its configuration, policy and key files when they change, and on SIGHUP. If the new configuration or
-policy is invalid, the hub keeps using the previous one. If *HostKeyAlgorithms* is the only unusable setting, a reload
-still applies the other settings. New host keys, host certificates and ports below 1024 require a restart. If you narrow
-*ListenAddress* and the hub cannot bind the port again, the hub keeps listening as before, but closes connections that
-arrive at a removed address.
+policy is invalid, the hub keeps using the previous one. If the new *HostKeyAlgorithms* matches no loaded host key, only
+that setting keeps its previous value. New host keys, host certificates and ports below 1024 require a restart. After
+you narrow *ListenAddress*, the hub may be unable to bind the port again. It then keeps the old socket, and closes
+connections to the removed addresses.
 
 A session ends within a second after its key loses authorization, or later if key files are huge or lie behind long
 chains of symbolic links. After a reload, open forwarded connections continue, and new ones follow the new rules. A
@@ -116,9 +117,9 @@ remote forward that loses its permission stops until it is permitted again.
 
 ## Connection limits
 
-When the number of unauthenticated connections exceeds *MaxStartups* (its last number, default: 1024) or
-*PerSourceMaxStartups*, the hub still accepts new connections, and closes those whose logins have been stalled longest.
-A login does not count as stalled while the client waits for the hub's reply.
+*MaxStartups* (default: 1024) and *PerSourceMaxStartups* limit unauthenticated connections. Of _start:rate:full_, the
+hub uses only _full_. At a limit, the hub accepts new connections, and closes those whose logins have been stalled
+longest. A login does not count as stalled while the client waits for the hub's reply.
 
 *PerSourcePenalties* never blocks an authorized key, because many users may share an address. If a login from a
 penalized address fails, the hub delays the rejection, and reports the remaining penalty time. When the
@@ -146,8 +147,8 @@ options that are not listed below.
 # ENDPOINTS
 
 A remote forward (*ssh -R*) creates a _tunnel endpoint_ ("endpoint" below): a listening address that belongs to the
-login account, such as _tun/localhost:8001_ or _tun/unix:/home/tun/web.sock_. The host in a tunnel endpoint's address is
-always localhost. Socket paths must be absolute, without "..".
+login account, such as _tun/localhost:8001_ or _tun/unix:/home/tun/web.sock_. An endpoint's host is always localhost.
+Socket paths must be absolute, without "..".
 
 The key that creates an endpoint is its _owner_, and stays the owner across disconnections and hub restarts. A key stops
 owning an endpoint in these cases:
@@ -159,25 +160,24 @@ owning an endpoint in these cases:
 A new session of an endpoint's owner takes over the endpoint if the old session does not respond within
 a second (longer on slow networks). With *ssh -R* and port 0, a key gets the same port as before, if that port is free.
 
-Keys keep their endpoints even if the authorized_keys file is empty or missing. If the key that owns an endpoint can no
-longer log in or listen there, another key of the same account can take over the endpoint. To take over an endpoint, a
-key needs a *permitlisten* that names the endpoint, or a certificate with the same CA and ID as the old key's.
+Keys keep their endpoints even if the authorized_keys file is empty or missing. If an endpoint's owner can no longer log
+in or listen there, another key of the same account can become the owner. The new key needs a *permitlisten* that names
+the endpoint, or a certificate with the same CA and ID as the old key's certificate.
 
 By default an endpoint is _virtual_: it exists only inside the hub, without a real port or socket file. To _publish_ an
 endpoint as a real port or socket, list it in the policy file's *publish* section. Any user of the hub's machine can
-reach a published endpoint. Any *GatewayPorts* line, even "no", makes the hub bind a port for every remote TCP forward,
-on the addresses that sshd would use. Two accounts cannot publish the same address. Only root's keys can publish ports
-below 1024, and only if the hub's unprivileged user may bind them.
+reach a published endpoint. If the configuration sets *GatewayPorts*, even to "no", the hub publishes every remote TCP
+forward on the addresses that sshd would use. Two accounts cannot publish the same address. Only root's keys can publish
+ports below 1024, and only if the hub's unprivileged user may bind them.
 
 While the owner of a published endpoint is disconnected, the hub keeps the port bound, and closes incoming connections.
-A forwarded port may be bound on up to 16 IP addresses. If the hub reloads or restarts while a tunnel is disconnected,
-the tunnel's port stays bound only on the last of its IP addresses. Two keys can publish one port on different addresses
-only with *--strict-openssh*.
+A published port may be bound on up to 16 IP addresses, but only the last address stays bound if the hub reloads or
+restarts while the owner is disconnected. Two keys can publish one port on different addresses only with
+*--strict-openssh*.
 
-A key without *permitlisten* may normally listen anywhere. A key with *restrict* or *command* gets no remote forwards by
-default if it has *permitopen* but no *permitlisten*. Likewise, a key with *restrict* or *command* gets no local
-forwards by default if it has *permitlisten* but no *permitopen*. For these two defaults, a *permitopen* or
-*permitlisten* of "none" or 255.255.255.255 does not disable forwards in the other direction.
+A key without *permitlisten* may normally listen anywhere. However, a key with *restrict* or *command* forwards in only
+one direction by default: *permitopen* alone disables remote forwards, and *permitlisten* alone disables local forwards.
+The values "none" and 255.255.255.255 do not disable the other direction.
 
 ## Unix sockets
 
@@ -195,35 +195,33 @@ A key's local forward (*-L*, *-W*, *-J*, *-D*) may connect to a tunnel endpoint 
 
 . The key owns the endpoint.
 . The policy grants the key access.
-. The key's *permitopen* names the endpoint without wildcards, and the endpoint is in the key's own account or is a real
-  (published) port.
-. The key is in the same account as the endpoint's owner, whose *permitlisten* names the exact port or path. The
-  connecting key must have no *restrict*, *no-port-forwarding* or *permitopen*, and the owner must not have joined
-  through *hub invite*.
-. The client that created the endpoint has admitted the key with *allow=* (see POLICY).
+. The key's *permitopen* names the endpoint without wildcards. The endpoint must be in the key's own account, or be a
+  published port.
+. The owner's *permitlisten* names the exact port or path, and the connecting key is an unrestricted key of the same
+  account. An unrestricted key has no *restrict*, *no-port-forwarding* or *permitopen*. This rule excludes owners that
+  joined through *hub invite*.
+. The endpoint's owner has named the key in *allow=* (see POLICY).
 
-If a key may connect to several endpoints with the same address, the hub prefers them in the order above, starting with
-the key's own. As an exception, an endpoint comes second to last, before those allowed by *allow=*, if it is allowed by
-a policy grant with a wildcard, or by a *permitopen* for another account's published port.
+If a key may connect to several endpoints with the same address, the hub chooses the endpoint that meets the earliest
+condition above. Two cases rank lower, between conditions 4 and 5: a grant with a wildcard, and a *permitopen* for
+another account's published port.
 
 A denial does not reveal whether an endpoint exists. However, if an authorized client connects to an endpoint whose
 owner is disconnected, the hub says that the owner is disconnected.
 
 To connect to a destination that is not a tunnel endpoint, such as a database server, a key needs a matching
-*permitopen* option or a grant in the policy. For a key without *permitopen*, the keyword *PermitOpen* can also allow a
-destination that is not a tunnel endpoint. A wildcard that allows destinations outside the hub never allows the port of
-another key's tunnel.
+*permitopen* option or a grant in the policy. For a key without *permitopen*, the keyword *PermitOpen* can also allow
+the destination. A wildcard for destinations outside the hub gives no access to the port of another key's tunnel.
 
-If a service outside the hub and another key's tunnel inside the hub have the same address, the hub connects to the
-service. The hub prefers the tunnel to the service if a grant, or the *permitlisten* of the tunnel's key, names the
-tunnel's endpoint. To prevent remote forwards from taking a service's address while the service is stopped, list the
-address in the policy's *reserve* section.
+A service outside the hub and another key's endpoint can have the same address. The hub then connects to the service,
+unless a grant or the owner's *permitlisten* names the endpoint. To prevent remote forwards from taking a service's
+address while the service is stopped, list the address in the policy's *reserve* section.
 
 Forwarding rules ignore case and trailing dots in host names, and treat localhost, 127.0.0.1 and ::1 as
-one name. The hub connects to the address that the client requested. If the client requested localhost and the matching
-rule names a loopback address, the hub connects to the rule's address. A trailing dot in the requested or permitted host
-name disables DNS search domains. In _unix:PATH_ rules, wildcards do not match a slash, and _unix:any_ matches every
-path that the account can access.
+one name. The hub connects to the address that the client requested. However, a request for localhost goes to the
+loopback address in the matching rule, if the rule names one. A trailing dot in the requested or permitted host name
+disables DNS search domains. In _unix:PATH_ rules, wildcards do not match a slash, and _unix:any_ matches every path
+that the account can access.
 
 *DisableForwarding*, *AllowTcpForwarding*, *AllowStreamLocalForwarding*, *no-port-forwarding*, and an
 explicit *PermitOpen* or *PermitListen* override policy grants and key permissions.
@@ -252,15 +250,15 @@ limits:
 ```
 
 *endpoint* and *to* accept lists. Accounts, hosts, ports and paths accept wildcards; 10.0.0.\* matches only IP
-addresses. In *grants*, an *endpoint* value with no _ACCOUNT_/ prefix acts like the key option *permitopen*. In sections
-other than *grants*, an endpoint with no _ACCOUNT_/ prefix matches all accounts. *to* is _account:NAME_ (all keys of
-that account, including restricted keys), _key:FINGERPRINT_, _NAME/key:FINGERPRINT_ or _any_.
+addresses. A grant whose *endpoint* has no _ACCOUNT_/ prefix gives the same access as the key option *permitopen*. In
+the other sections, an endpoint without the prefix matches all accounts. *to* is _account:NAME_ (all keys of that
+account, including restricted keys), _key:FINGERPRINT_, _NAME/key:FINGERPRINT_ or _any_.
 
 *grants*
 	The keys that may connect to a tunnel endpoint. A CA's fingerprint matches all its certificates.
 
 *owners*
-	The keys that an endpoint's owner may allow to connect to that endpoint, for one session, with _ssh -R
+	The keys to which an endpoint's owner may give access. The owner names a key for one session, with _ssh -R
 	8001:localhost:80 tun@hub allow=SHA256:..._
 
 *publish*
@@ -279,10 +277,10 @@ that account, including restricted keys), _key:FINGERPRINT_, _NAME/key:FINGERPRI
 	*limits* entry without *to* matches every key.
 
 	*memory* (default: 512M) limits the data that the hub buffers for a key's outgoing connections and published
-	endpoints. The *memory* limit also counts data that is still buffered from closed sessions, and the certificates
-	that are stored for the key's endpoints. Twice a second, the hub closes a key's connections that have slow readers,
-	until the key is within its *memory* limit. Each session keeps a copy of the key's authorized_keys lines; these
-	copies have a separate limit, equal to *memory*.
+	endpoints. The limit includes data left from closed sessions, and the SSH certificates that the hub stores with the
+	key's endpoints. Twice a second, the hub closes a key's connections that have slow readers, until the key is within
+	its *memory* limit. Each session also keeps a copy of the key's authorized_keys lines; together, these copies may
+	use the same amount of memory again.
 
 # COMMANDS
 
@@ -290,19 +288,18 @@ To select a running hub for a command, pass the *-f*, *--state-dir* or *--contro
 started.
 
 *check*, *explain*, *who-can* and *graph* use the running hub's options, policy and endpoints. *-o* (*--option*) and
-*--policy* override the hub's options and policy. If no hub is running, give *check*, *explain*, *who-can* or *graph*
-the options with which you would start the hub. Only root can inspect other accounts' keys. Commands such as *explain*
-ignore *from=* and *Match Address*, unless *--from* gives a client address, and evaluate *Match LocalPort* for the hub's
-first port.
+*--policy* override the hub's options and policy. If no hub is running, give these four commands the options with which
+you would start the hub. Only root can inspect other accounts' keys. Commands such as *explain* ignore *from=* and
+*Match Address*, unless *--from* gives a client address. They evaluate *Match LocalPort* for the hub's first port.
 
-A _TARGET_ is a device's name, [_ACCOUNT_/]_HOST_:_PORT_ or [_ACCOUNT_/]unix:_PATH_. If _TARGET_ is a tunnel endpoint,
-the output omits wildcard rules that match its address but allow only services outside the hub. An _ENDPOINT_ argument
-may be just a port, if unambiguous.
+A _TARGET_ is a device's name, [_ACCOUNT_/]_HOST_:_PORT_ or [_ACCOUNT_/]unix:_PATH_. For a tunnel endpoint, the output
+omits wildcard rules that allow only services outside the hub. An _ENDPOINT_ argument may be just a port, if
+unambiguous.
 
 *hub check*
-	Check the configuration, policy and keys, and list the keys that may connect to each *permitlisten* address. *hub
-	check* exits with 1 if any line of the hub's files is unusable. *hub check* warns about unsafe or overridden lines,
-	and about keys that cannot log in.
+	Check the configuration, policy and keys, and list the keys that may connect to each *permitlisten* address. Warn
+	about unsafe or overridden lines, and about keys that cannot log in. Exit with 1 if any line of the hub's files is
+	unusable.
 
 *hub explain* _KEY_ _TARGET_ [*--user* _ACCOUNT_]
 	For each account that has _KEY_, print whether the key may connect to _TARGET_, and which rule decides. *hub
@@ -320,18 +317,19 @@ may be just a port, if unambiguous.
 	comment does not identify the key's owner, because whoever can edit authorized\_keys chooses it. *hub status* also
 	shows why a forward is stopped, a connection failed, or an address is not bound.
 
-	The JSON output of *hub status* has the lists _sessions_ and _endpoints_, whose entries have _account_, _key_ and
-	_comment_. In JSON, an endpoint's list _sessions_ is empty while the endpoint's owner is not connected.
+	The JSON output has the lists _sessions_ and _endpoints_, whose entries have _account_, _key_ and _comment_. Each
+	endpoint has its own list _sessions_, which is empty while the owner is disconnected.
 
 *hub connect* _ENDPOINT_
 	Connect standard input and output to a tunnel endpoint, for use as a *ProxyCommand*.
 
 *hub keygen* _FILE_
-	Create an unencrypted Ed25519 host or client key in OpenSSH's format, unless _FILE_ exists. Print the public key, and write it to _FILE_.pub.
+	Create an unencrypted Ed25519 host or client key in OpenSSH's format, unless _FILE_ exists. Print the public key,
+	and write it to _FILE_.pub.
 
 *hub release* _ENDPOINT_
-	Free an endpoint for another key, without closing sessions. If the key that owned the endpoint is still connected
-	and authorized, it takes the endpoint back 5 to 10 seconds after *hub release*.
+	Free an endpoint for another key, without closing sessions. If the former owner is still connected and authorized,
+	it gets the endpoint back after 5 to 10 seconds.
 
 *hub audit* _COMMAND_
 	Read the audit log (_FILE_, by default in the state directory), even without a running hub.
@@ -346,9 +344,8 @@ may be just a port, if unambiguous.
 	*--since* selects recent events. _TIME_ is a duration (90m, 2d) or a time (2026-01-05,
 	"2026-01-05 09:30", RFC 3339). A time without a zone is in UTC, like the log's times.
 
-	*--key* selects events by fingerprint, public key file or comment. *--key* with a comment also finds the events of a
-	key that has been removed, starting at the key's first login with that comment. Key comments are not unique, so only
-	a fingerprint or key file selects exactly one key.
+	*--key* selects events by fingerprint, public key file or comment. A comment also finds removed keys, but only their
+	events since they first logged in with that comment. Several keys can have the same comment.
 
 	*--follow* keeps printing new events, even after the log is rotated.
 
@@ -358,14 +355,14 @@ may be just a port, if unambiguous.
 hub. Unless you give *-f*, *--state-dir* or *--control*, *hub invite* also starts the hub if necessary. _NAME_ consists
 of up to 48 letters, digits, - and \_, and must contain a letter.
 
-The hub's configuration and policy also apply to the keys of invited devices, but grants to _any_ or to a whole account
-do not. A hub accepts no invitations if it runs with *--strict-openssh*, or uses the files that *moat access ssh*
-writes.
+The hub's configuration and policy also apply to devices. However, a grant with _to: any_ or _to: account:NAME_ gives a
+device no access. Invitations are unavailable if the hub runs with *--strict-openssh*, or uses the files that *moat
+access ssh* writes.
 
 *--listen* _PORT_ [*--publish*]
 	Reserve the tunnel endpoint with this port for the device. *--publish* makes the device's endpoint a real port on
-	the hub's machine. *GatewayPorts* alone does not open a port for a device on the hub's machine. To give a device a
-	second port, invite the device under a second name.
+	the hub's machine. *GatewayPorts* alone does not publish a device's endpoint. To give a device a second port, invite
+	the device under a second name.
 
 *--reach* _NAME_|_HOST_:_PORT_,...
 	Let the device connect to an address, or to the device _NAME_. The right to connect to a device ends when that
@@ -374,21 +371,20 @@ writes.
 	If the invited device is already enrolled, *--reach* replaces its list of destinations, and the device keeps its
 	key. A changed *--reach* list applies only to new connections; to end the open ones too, use *--replace*. After you
 	change *--reach*, *hub invite* prints a command; run it on the device to update the device's local ports.
-	Joining again with the device's first token does not undo a change of *--reach*.
+	The new list stays in effect even if the device joins again with its original token.
 
 *--share*
 	Let the device use *moat-share*(1). The machines that the device invites are its _guests_, and are named
 	_NAME_/_GUEST_.
 
 *--replace*
-	Revoke the keys of the device and of the machines that it has invited (its guests), and invite a new key with the
-	same name and rights. With *--replace*, a *--reach* list replaces the device's previous destinations.
+	Revoke the keys of the device and its guests, and invite a new key under the same name. The device keeps its rights,
+	but a new *--reach* list replaces its destinations.
 
 *--address* _HOST_[:_PORT_]
 	The hub's address for devices, preferably a DNS name. *--address* becomes the default for later invitations,
-	including those with *--replace*. If *--address* names a port of this machine on which the hub does not listen, *hub
-	invite* warns, and does not save the address as the default. *--address* refuses port 22 if sshd listens on that
-	port.
+	including those with *--replace*. If the address is local but the hub does not listen on its port, *hub invite*
+	warns and keeps the previous default. *--address* refuses port 22 if sshd listens on that port.
 
 *--valid* _DURATION_
 	The token's lifetime (default: 1h).
@@ -438,8 +434,8 @@ If root starts the hub with /etc/ssh/sshd_config or /etc/moat/hub.conf, the defa
 _CONFIG_.state, if that path is writable and is outside /etc and /usr. If _CONFIG_.state cannot be used, the state
 directory is a subdirectory of /var/lib/moat-hub (for root), ~/.local/state/moat-hub or /var/tmp.
 
-A second hub with the same _CONFIG_ uses a subdirectory of the first hub's state directory. Give each hub its own
-*--state-dir*, so that it finds its state after restarting.
+If two hubs run with the same _CONFIG_, the second uses a subdirectory of the first hub's state directory. Give each hub
+its own *--state-dir*, so that it finds its state after restarting.
 
 # SERVICE
 
@@ -463,13 +459,13 @@ such as *moat hub status* without *-f* or *--state-dir*.
 *moat-probe*(1) asks about its key's rights with two global requests that change nothing.
 
 *check-forward@moat*
-	Checks whether the hub would allow one forward. The hub logs the request only if it names another key's tunnel
+	Checks whether the hub would allow one forward. The hub logs only the checks that name another key's tunnel
 	endpoint.
 
 *list-rules@moat*
-	Lists the addresses in the key's authorized_keys options and policy grants. For a key without *permitopen* or
-	*permitlisten*, *list-rules@moat* returns the addresses in *PermitOpen* or *PermitListen* instead. If *PermitOpen*
-	or *PermitListen* narrows a wildcard rule, *list-rules@moat* also returns the addresses that remain allowed.
+	Lists the addresses in the key's authorized_keys options and policy grants. If the key has no *permitopen*, the list
+	has the addresses in the keyword *PermitOpen*; likewise for *permitlisten* and *PermitListen*. Each wildcard rule is
+	followed by the addresses in these two keywords that it matches.
 
 # DIFFERENCES FROM SSHD
 
@@ -522,9 +518,9 @@ sshd. *--strict-openssh* removes the differences *own-options*, *one-name*, *vir
 	%-tokens, malformed numbers, ambiguous *Match* syntax, patterns over 1022 bytes, _PerSourceMaxStartups 0_, NUL bytes,
 	certificates without principals, _!_ in algorithm lists, and configurations that allow no login.
 
-	If the hub rejects an authorized_keys line that sshd might accept, it also ignores later lines with that
-	key. *DenyUsers*, and negated patterns in *AllowUsers* and *from=*, also match a link-local address
-	without its zone.
+	If the hub rejects an authorized_keys line that sshd might accept, the hub also ignores all later lines for the same
+	public key. *DenyUsers*, and negated patterns in *AllowUsers* and *from=*, also match a link-local address without
+	its zone.
 
 # SEE ALSO
 

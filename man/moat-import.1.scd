@@ -16,9 +16,9 @@ moat-import - create a data directory from etcd's data
 *--v2*, the data directory must not already contain moat's data.
 
 To create a cluster, import the same file on every member in *--initial-cluster*, and do not start any of those members
-with an empty data directory. The flags with which you first start the server after the import determine the cluster's
-members. If you first start the server with *--initial-cluster-state=existing*, *--force-new-cluster* or a discovery
-token, the server starts as a cluster of one member.
+with an empty data directory. The server's flags at its first start after the import determine the cluster's members. If
+those flags include *--initial-cluster-state=existing*, *--force-new-cluster* or a discovery token, the server forms a
+cluster of one member.
 
 # OPTIONS
 
@@ -38,8 +38,8 @@ token, the server starts as a cluster of one member.
 
 *--from* _URL_ [*--until-level*]
 	Import from a running server, then replicate its changes until SIGINT or SIGTERM. With *--until-level*, the command
-	exits as soon as the imported data has caught up with the source server. The source server must first respond within
-	ten seconds; after later failures, the command keeps trying to reconnect.
+	exits as soon as the imported data has caught up with the source server. The command fails if the source server does
+	not respond within ten seconds at startup. After later failures, it keeps trying to reconnect.
 
 *--from-user* _NAME_:_PASSWORD_, *--from-cacert*, *--from-cert*, *--from-key*
 	Credentials and TLS files for *--from*.

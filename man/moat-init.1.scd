@@ -131,8 +131,8 @@ command to run next.
 
 *--ssh*
 	Connect all members and clients through the members' own OpenSSH servers, so that only port 22 must be open. *--ssh*
-	requires root, and allows only one member on each machine. With *--ssh*, the command adds an account and a drop-in
-	file for sshd; see docs/reference/sshd.md. With *--ssh*, every token contains the members' SSH ports and host keys.
+	requires root, and allows only one member on each machine. The command adds an account and a drop-in file for sshd
+	(docs/reference/sshd.md), and every token contains the members' SSH ports and host keys.
 
 	If you restore a cluster that was created with *--ssh*, *--restore* implies *--ssh*, unless you give *--ssh=false*
 	or *--new-ca*. On a member that is already set up, *--ssh* works as described in *moat-join*(1).

@@ -23,8 +23,8 @@ A token works once. Keep an unused token secret, because anybody can join with i
 holder to read and change all data.
 
 A new member or client can join only while a process that signs certificates (an _attendant_) runs on the CA's machine.
-moat-ca.service and *moat pki attend* sign certificates for new machines, and so do *moat invite* while it waits and
-*moat init* or *moat join* in the foreground. If you interrupt *moat invite*, the token stays valid.
+The usual attendant is moat-ca.service, which runs *moat pki attend*. A waiting *moat invite* is also an attendant, as
+is *moat init* or *moat join* in the foreground. If you interrupt *moat invite*, the token stays valid.
 
 A client that was invited with *--root* can also run *moat invite*, *moat pki list*, *moat pki revoke* and
 *moat pki names*. On a client, *moat invite* and *moat pki* send the work to the CA's machine as a _remote request_. If
@@ -52,10 +52,9 @@ refuses to change a member's address.
 	Keep the member a learner, which has all data but no vote. *moat ctl member promote* makes such a learner (a
 	_standby_) a voter. See docs/howto/standby.md.
 
-	With *--replace*, *--standby* is the default if the replaced member is a standby. *--standby* is also the default
-	for replacing an already removed member whose last invitation was for a standby. If the CA directory no longer has
-	the removed member's invitation, *--standby* is not the default, and the command prints a warning. To replace a
-	standby with a voter, give *--standby=false*.
+	With *--replace*, *--standby* is the default if the replaced member is a standby. If that member was already
+	removed, its last invitation determines the default. If the CA directory no longer has that invitation, the command
+	warns and invites a voter. To replace a standby with a voter, give *--standby=false*.
 
 # USERS
 
@@ -89,14 +88,14 @@ refuses to change a member's address.
 	reach only the members. *--key* implies *--no-wait*. *--hub* names the configuration file or state directory of a
 	hub other than the default hub.
 
-	When the members change, the process that signs certificates updates the member addresses that *moat hub* lets the
-	client reach. _moat-ca.service_ does not update a hub other than the default one. If a local port on the client
-	still leads to a removed member, run *moat join --renew* and then *moat join* on the client.
+	When the members change, the attendant (see DESCRIPTION) updates the addresses that the hub lets the client reach.
+	_moat-ca.service_ updates only the default hub. If a local port on the client still forwards to a removed member,
+	run *moat join --renew* and then *moat join* on the client.
 
 	*moat pki revoke* and *--cancel* also revoke the client's SSH key at the hub. If *moat pki revoke* or *--cancel*
-	cannot revoke the SSH key, it fails and prints a command that can. After *moat pki recover*, the CA does not know
-	the unused invitations, and after *moat pki recover --new-ca* it knows no earlier invitation. If the CA no longer
-	knows an invitation, revoke that invitation's SSH key with *moat hub revoke*.
+	cannot revoke the SSH key, it fails and prints a command that can. *moat pki recover* does not restore unused
+	invitations, and with *--new-ca* it restores no invitations. Revoke the SSH key of a lost invitation with *moat hub
+	revoke*.
 
 	In a cluster from *moat init --ssh*, clients use the members' sshd, so *moat invite --ssh* has no effect, and
 	*--address*, *--for*, *--key* and *--hub* are refused.
@@ -106,8 +105,8 @@ refuses to change a member's address.
 *--list*
 	List the invitations with their state, and who used them and when. Tokens are not shown. *--list* shows an
 	invitation for 30 days after it expires, and for as long as it has an unrevoked SSH key. The states are *open*,
-	*adding*, *joining*, *undoing*, *held*, *used*, *expired* and *cancelled*. In the state *held*, the new member waits
-	as a learner, so that it can become a voter together with the next new member.
+	*adding*, *joining*, *undoing*, *held*, *used*, *expired* and *cancelled*. *held* means that the new member stays a
+	learner until another member joins; both then become voters.
 
 *--cancel* _ID_
 	Cancel an invitation, given by its ID or its token. *--cancel* removes a member or client that is still joining with

@@ -61,9 +61,9 @@ timer, it prints a line for *crontab*(5) instead. If moat's systemd units are mi
 ## A client over SSH
 
 In a cluster from *moat init --ssh*, a client connects through the members' sshd. If a member does not respond for 3
-seconds, the client stops using that member. To learn about replaced members, a running moat command updates the
-client's stored list of members once a minute and after a member fails, if the list is writable. *moat doctor* and
-*moat ctl endpoint* also update the stored list of members when they start.
+seconds, the client stops using that member. The client directory stores a list of the members. If the list is writable,
+running moat commands update it once a minute and after a member fails. The commands *moat doctor* and *moat ctl
+endpoint* also update it when they start.
 
 After you have switched a cluster to SSH, run *moat join --ssh* on each existing client, before you block the members'
 client port. *moat join --ssh=false* makes the client connect directly again. *--ssh* and *--ssh=false* test the new
@@ -102,8 +102,8 @@ After the first join, the command reads *HTTPS_PROXY* and *NO_PROXY* only if you
 ## Renewal
 
 *moat join --renew* fetches renewed certificates, new CAs and the URLs of the current members. The command updates the
-default directory, and each client's directory that the same account has created with *moat join --dir*. A renewal does
-not change the client's private key. For renewal times, see *moat-pki*(1).
+default directory, and every client directory that this account has created with *moat join --dir*. A renewal does not
+change the client's private key. For renewal times, see *moat-pki*(1).
 
 # OPTIONS
 
@@ -116,9 +116,9 @@ not change the client's private key. For renewal times, see *moat-pki*(1).
 	*--ssh-url*, its server and *moat ctl* also connect through SSH.
 
 *-w*, *--write-out* json
-	Print one JSON object, as in *moat-init*(1). If the command has replaced this machine's earlier TLS key, the JSON
-	field *replaced_machine_id* identifies the earlier key. The earlier TLS key stays valid until you pass the value of
-	*replaced_machine_id* to *moat pki revoke --machine*.
+	Print one JSON object, as in *moat-init*(1). If the command has replaced this machine's TLS key, the field
+	*replaced_machine_id* has the old key's ID. The old key stays valid until you revoke it by passing that ID to *moat
+	pki revoke --machine*.
 
 ## For a member
 
@@ -136,14 +136,13 @@ not change the client's private key. For renewal times, see *moat-pki*(1).
 
 *--ssh*
 	Prepare or repair this member's sshd, and publish the sshd's port and host key in the cluster. Run
-	*moat join --ssh*, without a token, after sshd's port or host key has changed. Publishing the port and host key
-	requires a quorum, and a process such as _moat-ca.service_ on the CA's machine.
+	*moat join --ssh*, without a token, after sshd's port or host key has changed. The cluster must have a quorum, and
+	_moat-ca.service_ or another attendant must run on the CA's machine.
 
-	To switch an existing cluster to SSH, so that it needs only port 22, run *moat join --ssh* on each member. For the
-	switch to SSH, all members must run moat 0.5.0 or later. The members start to use SSH only after you have run *moat
-	join --ssh* on the last member. That member must be able to reach all members through SSH, and the CA's machine must
-	be able to reach it through SSH. No server is restarted. If the cluster has two voters, run *moat join --ssh* first
-	on the voter that has the CA.
+	To switch an existing cluster to SSH, so that it needs only port 22, run *moat join --ssh* on each member. All
+	members must run moat 0.5.0 or later. They start to use SSH only after you have run the command on the last member.
+	SSH must work from the last member to all members, and from the CA's machine to the last member. No server is
+	restarted. If the cluster has two voters, run *moat join --ssh* first on the voter that has the CA.
 
 *--name* _NAME_
 	The member's name. The default is derived from the host name, with -2, -3 and so on appended if that name is in use.
@@ -166,9 +165,9 @@ not change the client's private key. For renewal times, see *moat-pki*(1).
 *--listen* [_ADDRESS_:]_PORT_[=_MEMBER_:_PORT_],...
 	In a cluster that uses SSH, forward these local ports to the members, or only to _MEMBER_. _ADDRESS_ is the local IP
 	address to listen on (default: loopback). If *--listen* names an address other than loopback, programs can verify
-	the members' certificates only if *moat init --san* has named that address. To change the local ports of an existing
-	client, run *moat join --ssh --listen* _PORTS_ without a token. *--listen* with an empty value closes the local
-	ports.
+	the members' certificates only if you have added that address with *moat init --san* or *moat pki names --san*. To
+	change the local ports of an existing client, run *moat join --ssh --listen* _PORTS_ without a token. *--listen*
+	with an empty value closes the local ports.
 
 *--forward*
 	Stay in the foreground, and forward the ports that an earlier *--listen* has set. The local ports stay open even
@@ -180,7 +179,7 @@ not change the client's private key. For renewal times, see *moat-pki*(1).
 *--trust* _BUNDLE_
 	Make this account's members and clients trust a new CA or a new recovery key. _BUNDLE_ is the text that
 	*moat pki recover --new-ca* or *moat pki seal --new-key* has printed, a file with that text, or *-* for standard
-	input. Whoever created the bundle for *--trust* gains full access, so check where the bundle came from. See
+	input. Trusting a bundle gives its creator full access, so check where the bundle came from. See
 	docs/howto/recovery.md.
 
 *--endpoints* _URLS_
@@ -188,9 +187,8 @@ not change the client's private key. For renewal times, see *moat-pki*(1).
 	settings only if a member of that client's cluster answers at one of the URLs.
 
 *--ssh-route* _WORD_
-	With *--renew*, store the members' SSH host keys before connecting; _WORD_ is a text that encodes those keys.
-	*moat init --restore*, and *moat join --ssh* on a member, print the value for *--ssh-route*. The *--ssh-route* value
-	is signed by the CA, and is not secret.
+	With *--renew*, store the members' SSH host keys, which _WORD_ encodes, before connecting. Copy _WORD_ from the
+	output of *moat init --restore*, or of *moat join --ssh* on a member. _WORD_ is signed by the CA, and is not secret.
 
 *--follow*
 	With *--renew*, keep running, and fetch each renewal when it is due.
@@ -207,8 +205,8 @@ not change the client's private key. For renewal times, see *moat-pki*(1).
 	The service that this machine offers through the hub. Use *--to* with a token from *moat hub invite --listen*.
 
 *--listen* [_ADDRESS_:]_PORT_,...
-	The local port for each remote address that the token gives access to. By default, the tunnel listens on loopback,
-	on the remote port's number, plus 10000 if that number is below 1024.
+	Listen on these local ports, one for each remote address that the token allows. By default, the tunnel listens on
+	loopback, with the remote port's number. Ports below 1024 are increased by 10000, so 22 becomes 10022.
 
 *--name* _NAME_
 	The tunnel's name, if the name in the token is already in use on this machine.

@@ -47,8 +47,8 @@ You can safely repeat every command, even after an interruption. Commands that r
 	different settings requires *--replace*. See also COPIES OF THE CA.
 
 	The default profiles are *server* (client URLs), *peer* (peer and client URLs), *client*, *member*
-	(see MEMBERS) and *proxy* (etcd's grpc-proxy). etcd with *--client-cert-auth* needs a *peer* certificate
-	on its client URLs, because its JSON gateway also uses that certificate as a client.
+	(see MEMBERS) and *proxy* (etcd's grpc-proxy). If etcd runs with *--client-cert-auth*, use the profile *peer* for
+	its client URLs, because etcd's JSON gateway presents the server's certificate as a client certificate.
 
 *pki list* [*--all*]
 	List machines and certificates with their expiry and state. *--all* also lists replaced certificates, and the
@@ -68,21 +68,21 @@ You can safely repeat every command, even after an interruption. Commands that r
 	certificates of one enrolled member or client, and *--serial* revokes one certificate. If the serial number belongs
 	to an enrolled member or client, *--serial* revokes all of its certificates.
 
-	To revoke a current member or your own machine, give *--force*. Revoking a serial number that the CA does not know
-	also requires *--force*, unless the CA was imported. See also COPIES OF THE CA. If no *pki attend* publishes the
-	CRL, copy crl.pem to each server's *--client-crl-file* and *--peer-crl-file*. moat reloads crl.pem within 10
-	seconds. etcd 3.7 needs crl.der instead.
+	To revoke a current member or your own machine, give *--force*. Unless the CA was imported, you also need *--force*
+	for a serial number that is not in the CA's log. See also COPIES OF THE CA. If no *pki attend* publishes the CRL,
+	copy crl.pem to each server's *--client-crl-file* and *--peer-crl-file*. moat reloads crl.pem within 10 seconds.
+	etcd 3.7 needs crl.der instead.
 
 *pki attend* [*--copy-ssh-key*]
 	Do the CA's routine work in the cluster (see CLUSTERS) until SIGINT or SIGTERM. *pki attend* exits with status 3 if
 	another copy of the CA directory has become the cluster's CA, for example after *pki recover*.
 
 	Before each start, moat-ca.service runs *pki attend --copy-ssh-key* as root. If /etc/moat/moat.yaml sets *ssh-url*,
-	*--copy-ssh-key* copies the local member's SSH keys and known-hosts files to /run/moat-ca. It selects the files that
-	apply to a connection to the member's own address. *--copy-ssh-key* runs no *Match exec* command from ssh_config.
-	Besides the copied files, _moat-ca.service_ reads the system's ssh_config. The service connects to the members
-	directly if SSH fails. Restart moat-ca.service after you change the member's SSH key, or after you change a
-	known-hosts file that the account *moat-ca* cannot read.
+	*--copy-ssh-key* copies SSH keys and known-hosts files to /run/moat-ca. It copies the files that the local member
+	would use to connect to its own address, and runs no *Match exec* command from ssh_config. moat-ca.service reads
+	these copies and the system's ssh_config. If SSH fails, moat-ca.service connects to the members directly. Restart
+	moat-ca.service after you change the member's SSH key, or after you change a known-hosts file that the account
+	*moat-ca* cannot read.
 
 *pki seal* *--recovery-key* _FILE_ [*--yes*] [*--new-key*]
 	Store an encrypted (_sealed_) copy of the CA in the cluster. Only the recovery key in _FILE_ decrypts the copy. Run
@@ -107,16 +107,15 @@ You can safely repeat every command, even after an interruption. Commands that r
 	Replace the CAs of a cluster from *moat init*, and cancel all unused tokens. Each client receives and confirms the
 	new CAs with *moat join --renew*. *pki attend* removes the old CAs when the grace period (*--grace*) is over and all
 	clients have confirmed the new CAs. With *--force*, the rotation does not wait for the clients, and clients that
-	have not confirmed the new CAs get the state _locked-out_. With *--keep*, the rotation also renews a member or
-	client that was enrolled with another copy of the CA directory; see COPIES OF THE CA. To change the options of a
-	rotation in progress, repeat *pki rotate-ca* with the new options.
+	have not confirmed the new CAs get the state _locked-out_. *--keep* also renews a machine that another copy of the
+	CA directory has enrolled; see COPIES OF THE CA. To change the options of a rotation in progress, repeat *pki
+	rotate-ca* with the new options.
 
-	A rotation also waits while a program is connected with a client's old certificate. *--status* lists the clients
-	that have not confirmed the new CAs, and the addresses of programs with old certificates (_connected\_from_ in
-	JSON).
+	A client counts as unconfirmed while a program is still connected with its old certificate. *--status* lists the
+	unconfirmed clients, and the addresses of those programs (_connected\_from_ in JSON).
 
-	For ten minutes after a rotation has finished, another rotation requires *--again*, unless an event such as a
-	revocation or a recovery has occurred since.
+	For ten minutes after a rotation has finished, another rotation requires *--again*, unless there has since been a
+	revocation, recovery, restore or new recovery key.
 
 *pki rotate-ca* [*--endpoints* _URL_,...] [*--status*] [*--members*] [*--again*]
 	Replace one CA by hand. Each run of *pki rotate-ca* performs one step of docs/howto/manual-certificates.md, and
@@ -125,8 +124,8 @@ You can safely repeat every command, even after an interruption. Commands that r
 	*--endpoints* lists the client and peer URLs of all servers, including etcd servers. Before a rotation step, moat
 	asks each server, without logging in, which CAs it trusts. *pki rotate-ca --status* changes nothing, and lists the
 	servers that are not ready for the next step. The new CA starts to sign certificates only when all members trust the
-	new CA. moat cannot check whether clients are ready. During a rotation, moat also cannot check certificates that an
-	imported CA issued outside moat.
+	new CA. moat cannot check whether clients are ready, or whether certificates that an imported CA issued outside moat
+	are still in use.
 
 	Once the new CA has started to sign certificates, the old CA's key is needed only for revocation. A second rotation
 	requires *--again* while the new CA is under 30 days old.
@@ -150,22 +149,23 @@ You can safely repeat every command, even after an interruption. Commands that r
 *moat server --pki* _DIR_ renews its own certificates. _DIR_ must contain the files issued with the
 profile *member*, have mode 0700, and belong to the server's user.
 
-Each member has an intermediate CA (its _issuer_), which is valid for 10 years and can sign only for the member's hosts
-and their subdomains. With its intermediate CA, the member signs its own 30-day certificates, and renews them after 20
-days without a restart. If you do not run *pki attend*, copy each renewed intermediate CA, server-cert.pem, crl.pem and
-members-crl.pem to the members yourself.
+Each member has an intermediate CA (its _issuer_), which is valid for 10 years and can sign only for the member's hosts.
+An intermediate CA from *pki issue* also covers their subdomains; one from *moat init* or *moat join* does not. With its
+intermediate CA, the member signs its own 30-day certificates, and renews them after 20 days without a restart. If you
+do not run *pki attend*, copy each renewed intermediate CA, server-cert.pem, crl.pem and members-crl.pem to the members
+yourself.
 
-BoringSSL (which Python's grpcio uses) and Java can reject a certificate that a member's intermediate CA has signed. To
-clients, a member therefore presents server-cert.pem, which the CA itself signs for 825 days and renews yearly. If a
-member has no valid server-cert.pem, the member logs *tls.server_cert_missing*, and presents a certificate that its
-intermediate CA has signed.
+BoringSSL (which Python's grpcio uses) and Java can reject a certificate that a member's intermediate CA has signed.
+Members therefore present another certificate to clients: server-cert.pem, which the CA itself signs for 825 days and
+renews yearly. Without a valid server-cert.pem, a member logs *tls.server_cert_missing*, and presents a certificate that
+its intermediate CA has signed.
 
 *--pki* implies *--client-cert-auth*, unless both *--cert-file* and *--trusted-ca-file* are set. To identify users by
 password only, set *--client-cert-auth=false*.
 
 By default, a server with *--pki* advertises port 2379 on the hosts that its intermediate CA names, except the
-*--discovery-srv* domain. The server listens on each address of this machine that its intermediate CA names, or on
-0.0.0.0 if there is none. If the intermediate CA names a loopback host, the server by default advertises and listens on
+*--discovery-srv* domain. The server listens on each local address that its intermediate CA names, or on 0.0.0.0 if it
+names no local address. If the intermediate CA names a loopback host, the server by default advertises and listens on
 only that host.
 
 Even after you revoke a member's intermediate CA, clients accept it until it expires (see SECURITY.md). To make new
@@ -196,22 +196,18 @@ A change that did not reach the cluster stays in the CA directory, and *pki atte
 When a majority of the other members confirms that a member was removed, *pki attend* revokes that member's certificates
 and deletes the user _NAME_-admin.
 
-An intermediate CA that a member got from *moat join* cannot sign certificates for subdomains of the member's host.
-
 If root runs a command on another account's CA directory, the command accesses it with that account's rights.
 
 # COPIES OF THE CA
 
 The cluster holds a copy of the CA's _record_ (the log of issued and revoked certificates). *pki issue*, *pki renew* and
 *pki attend* record each new certificate in the cluster at once. If the cluster is unreachable, *pki issue* warns, and
-*pki attend* or *pki crl* records the certificate there later. All copies of the CA directory read and add to the
-cluster's log of certificates. *pki revoke* _NAME_ in an older copy of the CA directory therefore also revokes the
-certificates that other copies have issued.
+*pki attend* or *pki crl* records the certificate there later. All copies of the CA directory share the cluster's log,
+so *pki revoke* _NAME_ also revokes the certificates that other copies have issued for _NAME_.
 
-*pki list* shows a member or client as _adopted_ if the cluster knows it but the CA directory does not. A CA rotation
-renews a machine that *pki list* shows as _adopted_ only if *--keep* names its ID, because someone with a stolen CA key
-could have enrolled it. One copy of the CA directory does not list or renew the certificates that another copy has
-issued with *pki issue*.
+*pki list* shows a member or client as _adopted_ if the cluster knows it but the CA directory does not. Someone with a
+stolen CA key could have enrolled an adopted machine. A CA rotation therefore renews it only if *--keep* names its ID.
+One copy of the CA directory does not list or renew the certificates that another copy has issued with *pki issue*.
 
 A revocation by name or serial number may be incomplete if the cluster is unreachable, or if the CA directory contains
 the file *maybe-outdated*. If some of the certificates to revoke might be missing from the CA directory, *pki revoke*
@@ -219,34 +215,31 @@ revokes the known ones and exits with status 1; *moat leave* and *moat invite --
 file *maybe-outdated* in these cases:
 
 - The members use a newer revocation list than this CA directory has.
-- The keys below /\_moat/authority/ were deleted while *pki attend* was not running. The first copy of the CA directory
-  that finds those etcd keys missing gets the file *maybe-outdated*. Each other copy of the CA directory gets
-  *maybe-outdated* too, unless its log has a certificate that the first copy's log lacked.
+- The etcd keys below /\_moat/authority/ were deleted while *pki attend* was not running. moat creates the file in the
+  first copy of the CA directory that notices the deletion. The other copies get the file too, except those that know a
+  certificate that the first copy did not know.
 - The cluster was restored from a snapshot.
-- *pki recover* or a restore has brought back a log of certificates that may be incomplete. The log of certificates
-  counts as incomplete if /\_moat/authority/ was deleted, or a snapshot was restored, since the last rotation of the
-  CAs.
+- *pki recover* or a restore has rebuilt the CA from a log that may lack certificates. moat assumes this if, since the
+  last CA rotation, /\_moat/authority/ was deleted or a snapshot was restored.
 
 If *pki revoke* ran in a CA directory with the file *maybe-outdated*, repeat it in the up-to-date copy of the CA
 directory, or rotate the CAs. You may delete *maybe-outdated* after a rotation of the CAs, or if no other copy of the CA
 directory has issued certificates.
 
-A copy of the CA directory cannot learn of the following certificates from the cluster. To revoke a certificate that
-your copy of the CA directory does not know, run *pki revoke* in the copy that issued it, or rotate the CAs.
+Your copy of the CA directory cannot learn of the following certificates from the cluster. To revoke one of them, run
+*pki revoke* in the copy that issued it, or rotate the CAs.
 
-- Certificates from other copies, if the CA belongs to no cluster, or if *pki seal* has not stored the CA in the
-  cluster. If *pki revoke* can revoke only the certificates recorded in the local CA directory, it says so (_scope_ is
-  _directory_ in JSON).
+- All certificates from other copies, unless the CA belongs to a cluster and is stored there (*pki seal*). *pki revoke*
+  reports when it can revoke only the certificates in the local CA directory (_scope_ is _directory_ in JSON).
 - Certificates that another copy of the CA directory has not recorded in the cluster yet. The cluster's log can lack a
   TLS or SSH certificate if *pki issue* has warned that it could not record the certificate, or if a command failed or
   was interrupted.
-- Certificates that moat 0.4 left out of the cluster's log, until the CA directory that issued them updates that log
-  again.
-- Certificates that were issued after the backup from which the cluster was restored. If a client has overwritten the
-  etcd keys below /\_moat/ with an old copy, the cluster also lacks the certificates that were issued after that copy
-  was made.
-- The client certificate (user *moat-ca*) with which *pki attend* runs in another copy of the CA directory. Revoking
-  that certificate would not lock out whoever has that copy, because the copy contains the CA's key.
+- Certificates that moat 0.4 omitted from the cluster's log. They appear when the copy that issued them next updates the
+  log.
+- Certificates that were issued after the backup from which the cluster was restored. Newer certificates are also
+  missing if a client has overwritten the etcd keys below /\_moat/ with old values.
+- The client certificate (user *moat-ca*) that *pki attend* uses in another copy of the CA directory. Revoking it would
+  lock nobody out, because the other copy also contains the CA's key.
 
 # SSH
 

@@ -46,7 +46,7 @@ hosts or ports, and follows no member list or redirect. The probe logs in only o
 
 # VERDICTS
 
-Each attempted operation gets one of these verdicts, listed by JSON name with the text output's wording in parentheses.
+Each attempt gets one of these verdicts. JSON output uses the names, and text output uses the words in parentheses.
 
 _allowed_, _denied_
 	The server allowed or denied the operation as the access file specifies, or the file says nothing about the
@@ -79,11 +79,11 @@ _not-tried_ (not tried)
 *read*, *write*
 	The probe splits the key space into ranges wherever one of the user's permissions, on the server or in the access
 	file, begins or ends. The probe tries each key range separately, so it finds even a permission for a single key. A
-	read attempt only counts keys. A write attempt is a delete in the failure branch of a transaction without
-	comparisons: the server authorizes that branch, but never executes it.
+	read attempt only counts keys. A write attempt puts a delete in the failure branch of a transaction that always
+	succeeds. The server checks the permission for the delete, but never executes it.
 
-	If the probe cannot read the user's roles, for example behind a proxy that logs in with its own certificate, a
-	denied key range gets the verdict _unknown_, because some keys in it may be allowed.
+	The probe may be unable to read the user's roles, for example behind a proxy that logs in with its own certificate.
+	A denied key range then gets the verdict _unknown_, because some keys in it may be allowed.
 
 	Read access to /\_moat/cert/_NAME_, the user's public certificate, is never reported as _excess_, because *moat
 	invite* grants it.
@@ -107,9 +107,8 @@ _not-tried_ (not tried)
 	Requests the findings of *moat doctor* from a moat server.
 
 *status*, *leases*, *members*, *alarms*
-	Request the server's status, or the list of leases, members or alarms. With *tenants: true* in the access file, the
-	server must refuse all four requests from a certificate that names no user; otherwise the verdict is _excess_ (on
-	etcd, _inherent_).
+	Request the server's status, or the list of leases, members or alarms. If the access file has *tenants: true* and
+	the certificate names no user, an allowed request gets the verdict _excess_ (on etcd, _inherent_).
 
 *gateway*
 	Counts all keys and lists the users through the JSON gateway, with the certificate but without a token.
@@ -132,9 +131,8 @@ and the server may log the denials. The attempts add no line to the audit log. W
 the Raft log, like any other request of their kind.
 
 In etcd before 3.4.20 or 3.5.7, any transaction raises the NOSPACE alarm once the database has reached its quota. On
-etcd before 3.4.20 or 3.5.7, the probe tries no write if the database is within 64 KiB of the quota, or if /metrics does
-not show the quota. The probe sees only one member's database, so do not probe etcd before 3.4.20 or 3.5.7 while any
-member is at its quota.
+those releases, the probe tries no write if the database is within 64 KiB of the quota, or if /metrics does not show the
+quota. The probe sees only one member's database, so do not probe those releases while any member is at its quota.
 
 # SSH SERVERS
 
@@ -142,20 +140,18 @@ With an *ssh://* URL, *moat probe* logs in once to *moat-hub*(8) or OpenSSH's ss
 agent. Passwords are not supported. SSH servers other than *moat hub* and sshd do not explain their refusals, so they
 get more _unknown_ verdicts.
 
-With *--access*, the probe finds the key and the account among the file's *ssh:* entries. Without *--access*, the key is
-expected only to forward to fixed addresses: any use of a session, such as a shell, and any forward that a wildcard
-allows, gets the verdict _excess_. A wildcard for remote forwards is not reported as _excess_ if the forwards exist only
-inside *moat hub*, because they occupy no real port. For each excess right, the report gives the configuration change
-that removes the right.
+With *--access*, the probe finds the key and the account among the file's *ssh:* entries. Without *--access*, the probe
+expects the key to allow only forwards to fixed addresses. Any use of a session, such as a shell, then gets the verdict
+_excess_. So does a wildcard rule, except for remote forwards that exist only inside *moat hub* and occupy no real port.
+For each excess right, the report gives the configuration change that removes the right.
 
 ## Options
 
 *-i*, *--ssh-id* _KEY_
 	Offer only this private key, and the certificate _KEY_-cert.pub. Without *-i*, the probe offers the keys in
-	ssh-agent and ~/.ssh, and the report names the key that logged in. For the account *moat-forward*, which belongs to
-	a cluster from *moat init --ssh*, the probe defaults to the SSH key that *moat init* or *moat join* saved, usually
-	in ~/.config/moat. With the SSH key saved for *moat-forward*, the probe reads host keys from the file member-hosts
-	next to the key, not from ~/.ssh/known\_hosts.
+	ssh-agent and ~/.ssh, and the report names the key that logged in. For the account *moat-forward* of a cluster from
+	*moat init --ssh*, the default is the SSH key that *moat init* or *moat join* saved, usually in ~/.config/moat. The
+	probe then reads host keys from the file member-hosts in the same directory, not from ~/.ssh/known\_hosts.
 
 *--ssh-hostkey* _KEY_
 	Accept only this host key: a public key, or its SHA256 fingerprint. *?hostkey=*_KEY_ at the end of the URL is
@@ -167,9 +163,8 @@ that removes the right.
 
 *-F*, *--ssh-config* _FILE_
 	Read this ssh\_config. Without *-F*, the probe reads no ssh\_config, so that no default setting can redirect it to
-	another server. If _FILE_ is the _NAME_.conf that *moat-join*(1) wrote for a tunnel, you can omit the URL. If _FILE_
-	was written for an invitation from *moat-share*(1), the URL *ssh://hub.jump* probes the public hub through which the
-	connection passes.
+	another server. If _FILE_ is the _NAME_.conf that *moat-join*(1) wrote for a tunnel, you can omit the URL. A guest
+	of *moat-share*(1) connects through a public hub; to probe that hub, give the URL *ssh://hub.jump*.
 
 *--reach* _ADDRESS_, *--listen* _ADDRESS_
 	Also try one address: _HOST_*:*_PORT_, a _PORT_ of localhost, or *unix:*_PATH_. May be repeated.
@@ -177,7 +172,7 @@ that removes the right.
 ## Attempts
 
 *session*
-	Opens a session channel. An open session channel alone gives no access.
+	Opens a session channel. The channel by itself gives no access.
 
 *exec*, *shell*, *sftp*
 	*exec* sends an *echo* command as the remote command, and *shell* sends it as the input of a shell. *sftp* requests
@@ -192,13 +187,13 @@ that removes the right.
 	listens. The reply "administratively prohibited" means that the server's rules deny the address, and "connect
 	failed" means that they allow it.
 
-	To find wildcard rules without reaching a service, the probe tries port 0 and an invalid host name. sshd does not
-	say whether a failed connection to a Unix socket was denied, so the verdict is _unknown_ if the rules may allow that
-	socket.
+	To find wildcard rules without reaching a service, the probe tries port 0 and an invalid host name. For Unix
+	sockets, sshd does not distinguish a denial from a failed connection. The verdict is therefore _unknown_ if the
+	rules may allow the socket.
 
 *listen*
-	Requests remote forwards: for each of the server's addresses that the access file names, for an arbitrary port, and
-	for an arbitrary Unix socket.
+	Requests a remote forward for each address that the access file names on this server. The probe also tries an
+	arbitrary port and an arbitrary Unix socket.
 
 *expose*
 	Checks whether a permitted listener would be bound to an address other than loopback (*GatewayPorts*).
@@ -209,9 +204,9 @@ If localhost is denied, the probe also tries 127.0.0.1 and ::1, because sshd com
 account's tunnel endpoint as _ACCOUNT_/_ADDRESS_. The probe does not check the sections *owners*, *publish*, *pool* and
 *limits* of the hub's policy.
 
-*sshd does not list a key's rules.* On sshd, the probe finds a wildcard rule if the rule covers a host and port that the
-probe tries. On sshd, the probe finds a rule for a single address only if the access file, *--reach* or *--listen* names
-that address. To check sshd's files directly, run *moat doctor ssh* on the server.
+*sshd does not list a key's rules.* The probe finds a wildcard rule if it covers a host and port that the probe tries.
+The probe finds a rule for a single address only if the access file, *--reach* or *--listen* names that address. To
+check sshd's files directly, run *moat doctor ssh* on the server.
 
 ## Effects
 

@@ -54,8 +54,8 @@ use *--peer-cert-file* and *--peer-trusted-ca-file*. The proxy reloads TLS files
 *--peer-auto-tls* and no CA, members are not verified, and the proxy logs *proxy.unverified*.
 
 A member with *--client-cert-auth* should list the common name of the proxy's certificate in *--trusted-proxy*.
-If *--trusted-proxy* does not list the proxy, clients without a password get the proxy's own permissions, and the proxy
-logs *proxy.not_trusted* (see SECURITY.md).
+Otherwise, requests without a password run with the permissions of the proxy's certificate, and the proxy logs
+*proxy.not_trusted* (see SECURITY.md).
 
 # FILES
 

@@ -80,8 +80,8 @@ entry in *moat-access.yaml*(5). etcd gives these roles no meaning.
 # REVOCATION LISTS
 
 With *--pki*, the server reads certificate revocation lists (CRLs) from the keys /\_moat/crl/clients and
-/\_moat/crl/members, which *moat-pki*(1) writes. The server accepts a CRL only if a trusted CA has signed it. A new CRL
-must also have a higher CRL number than the server's current CRL from the same CA. CRLs from the cluster apply in
+/\_moat/crl/members, which *moat-pki*(1) writes. The server accepts a CRL only if a trusted CA has signed it. Its CRL
+number must also be higher than that of the server's current CRL from the same CA. CRLs from the cluster apply in
 addition to the CRL files in the *--pki* directory. Once it has accepted a CRL, the server rejects a revoked
 certificate, and closes the open connections that use that certificate.
 
@@ -114,8 +114,8 @@ between the hosts. *moat-ctl*(1) describes the URL. In a systemd unit file, writ
 - Give the server a key file without a passphrase, with *--ssh-id* or with *IdentityFile* and *IdentitiesOnly yes*.
   Without a usable key file, the server asks ssh-agent, if there is one, and pauses until the agent answers.
 - The server limits *ServerAliveInterval* and *ServerAliveCountMax* to 3 each, so it notices a dead connection within 12
-  s. If *--ssh-url* contains *%h*, *ServerAliveInterval* and *ServerAliveCountMax* are limited to 2 each, and the server
-  notices a dead connection within 6 s. With *%h* in *--ssh-url*, the default *ConnectTimeout* for an IP address is 5 s.
+  s. If *--ssh-url* contains *%h*, both limits are 2, which reduces that time to 6 s. With *%h*, the default
+  *ConnectTimeout* for an IP address is 5 s.
 - A failed login is logged as *ssh.notice*, at most once a minute for each host and cause. If you correct an SSH key,
   known\_hosts or ssh\_config, the change takes effect without a restart.
 

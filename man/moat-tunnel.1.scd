@@ -15,8 +15,8 @@ moat-tunnel - SSH client for forwards that reconnect automatically
 # DESCRIPTION
 
 *moat tunnel* uses the options, destinations, configuration and keys of *ssh*(1), with any SSH server.
-*moat tunnel* supports only public key authentication, and no terminal, X11 or agent forwarding. Without
-*-N* or *-W*, moat runs _COMMAND_ or a shell, and exits when that program and all forwarded connections have ended.
+It supports only public key authentication, and no terminal, X11 or agent forwarding. Without *-N* or *-W*, moat runs
+_COMMAND_ or a shell, and exits when that program and all forwarded connections have ended.
 
 When the program is named *ssh*, it treats *status* and *remove* as host names, exits if the first connection fails, and
 defaults to *--ssh-try-loopback-names=false*.
@@ -78,8 +78,7 @@ the first login. With *-f*, *--seeds* or *ExitOnForwardFailure*, *ConnectionAtte
 	How long a new forwarded connection waits for SSH to reconnect (default: 15s).
 
 *--also* _DESTINATION_,...
-	Also connect to these SSH hosts. With *--also*, every host gets each *-R* forward; *-L* and *-D* use the first
-	connected host.
+	Also connect to these SSH hosts. Every host gets each *-R* forward; *-L* and *-D* use the first connected host.
 
 systemd's *Type=notify* and *WatchdogSec* are supported. The tunnel notifies systemd of readiness once one
 host has answered its forward requests.
@@ -95,12 +94,12 @@ In two cases, moat waits longer than 12 seconds, provided that the TCP connectio
 - moat waits 2 minutes for a server other than *moat-hub*(8) to resolve the host name of a forward. IP addresses in
   forwards avoid this DNS wait.
 
-If the network fails beyond a proxy or jump host, moat can need up to 15 minutes (during a key exchange) or 2 minutes
-(during a DNS lookup) to detect the failure.
+If the network fails between a proxy or jump host and the server, the TCP connection still responds. In these two cases,
+moat therefore detects the failure only after the longer wait.
 
-*ConnectTimeout* covers connecting and key exchange, which may take 15 seconds each by default. However, a jump host
-gets 2 minutes to connect to a host name, and a *ProxyCommand* gets 10 minutes. moat waits 2 minutes for each
-authentication response. Timeouts exclude time spent at prompts.
+*ConnectTimeout* covers connecting and key exchange, which may take 15 seconds each by default. The default for
+connecting is 2 minutes if a jump host must resolve the host name, and 10 minutes with a *ProxyCommand*. moat waits 2
+minutes for each authentication response. Timeouts exclude time spent at prompts.
 
 *KnownHostsCommand* runs up to three times per login, for at most 30 seconds each. If *KnownHostsCommand*
 fails, the host is not trusted. *Match exec* runs only at startup, without a timeout.
@@ -108,8 +107,8 @@ fails, the host is not trusted. *Match exec* runs only at startup, without a tim
 # STATUS
 
 *tunnel status* lists your running tunnels with their hosts (*up*, *silent* if not responding, or *away* if
-disconnected), forwards (*listening*, *waiting* or *refused*), traffic, reconnections and last errors. *tunnel status*
-exits with 1 if no tunnel is running or if a tunnel does not respond.
+disconnected), forwards (*listening*, *waiting* or *refused*), traffic, reconnections and last errors. The command exits
+with 1 if no tunnel is running or if a tunnel does not respond.
 
 *--check*
 	Also exit with 1 unless all hosts are connected and all forwards are listening.
@@ -215,21 +214,21 @@ values, and trusts a host only if ssh does.
 	byte-order marks, for example.
 
 *key-order*
-	Unless *HostKeyAlgorithms* sets the order, moat prefers the key types that known_hosts already lists for the host,
-	even in a line without the port. moat may therefore negotiate a different host key than ssh.
+	Unless *HostKeyAlgorithms* sets the order, moat prefers the key types that known_hosts lists for the host, with or
+	without the port number. moat may therefore negotiate a different host key than ssh.
 
 *stricter-trust*
 	Changed or revoked host keys are rejected even with *StrictHostKeyChecking no*. A host key revocation applies to all
 	ports, and a damaged *@revoked* line blocks the hosts it names. If a host's known_hosts entry is unusable (ssh-dss,
-	UTF-16) or could not be saved, moat does not accept another key as it would for a new host. Certificates signed with
+	UTF-16) or could not be saved, moat does not treat the host as new, and rejects other keys. Certificates signed with
 	SHA-1 are invalid. If no trusted CA has signed a host certificate, its key is checked like a plain host key.
 
 *openssh-10*
 	Where OpenSSH 9.2 and 10 differ, moat follows 10. Host certificates need a principal, which may be a
-	pattern. If a host certificate is invalid, moat uses the certificate's key only if *HostKeyAlgorithms* allows that
-	key's type. With *UserKnownHostsFile none*, moat accepts no new host keys. *User* and *Include* expand %-tokens, and
-	the token %C includes the jump host. *Match !final* does not make moat read the configuration a second time.
-	*ProxyJump none* does not disable host name canonicalization.
+	pattern. If a host certificate is invalid, moat falls back to its plain key, provided that *HostKeyAlgorithms*
+	allows the key's type. With *UserKnownHostsFile none*, moat accepts no new host keys. *User* and *Include* expand
+	%-tokens, and the token %C includes the jump host. Unlike *Match final*, *Match !final* causes no second pass over
+	the configuration. *ProxyJump none* does not disable host name canonicalization.
 
 # EXIT STATUS
 
