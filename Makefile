@@ -15,7 +15,7 @@ TIER := test
 $(if $(filter test ci soak,$(TIER)),,$(error Unknown TIER "$(TIER)"; use test, ci or soak))
 
 # Of what meson says, only what is wrong.
-configure = mkdir -p build; \
+configure = mkdir -p build; test -e build/build.ninja || echo "Configuring the build ..." >&2; \
 	if test -e build/build.ninja; then ninja -C build build.ninja; \
 	else rm -rf build/meson-private && meson setup build $(MESON_OPTIONS); fi \
 	>build/setup.log 2>&1 || { grep ERROR build/setup.log || cat build/setup.log; exit 1; }
