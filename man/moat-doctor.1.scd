@@ -353,8 +353,9 @@ _url-not-covered_ (warning)
 _srv-domain-not-covered_ (error)
 	The peer certificate does not cover the domain of *--discovery-srv*.
 
-_key-exposed_ (error, CIS 1.1.21)
-	Every account on this machine can read a private key.
+_key-exposed_ (error or warning)
+	Other accounts can read a private key. The finding is an error (CIS 1.1.21) if every account on this machine can
+	read a server's key.
 
 _ca-trusts-issuer_ (warning)
 	A file of trusted CAs contains an intermediate CA, and also the CA that issued it.
@@ -446,7 +447,9 @@ _ca-damaged_ (error)
 	*moat pki verify* finds a fault.
 
 _ca-unattended_ (warning)
-	Neither moat-ca.service nor *moat pki attend* is running to admit new machines and renew certificates.
+	Neither moat-ca.service nor *moat pki attend* is running to admit new machines and renew certificates. On machines
+	without the CA, the finding appears up to a minute after the CA's service has stopped, or after a new leader's
+	election.
 
 _ca-superseded_ (warning)
 	Another copy of the CA directory has become the cluster's CA, for example after *moat pki recover*.

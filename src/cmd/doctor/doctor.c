@@ -282,6 +282,9 @@ static void print_report(const struct cli *cli, const struct doctor *d)
             buf_printf(&facts, "%s\n", d->leader_move);
         backups_print(&d->backups, &facts);
         switch_summary_print(&d->summary, &facts);
+        if (switch_summary_warns(&d->summary))
+            buf_append_str(&facts, "  Warnings about the switch do not count as problems, and do "
+                                   "not change the exit status.\n");
         doctor_print_summary(&d->report, &used, buf_slice(&facts), &out);
     }
     cli_print(&out, stdout);

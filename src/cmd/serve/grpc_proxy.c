@@ -48,7 +48,7 @@ const struct flag grpc_proxy_flags[GRPC_PROXY_FLAG_COUNT] = {
      "comma-separated addresses of the cluster's members"},
     {"endpoints-auto-sync-interval", FLAG_DURATION, NULL,
      "interval for updating the endpoints from the member list (0 disables)"},
-    {"experimental-enable-grpc-logging", FLAG_BOOL, NULL, "log every proxied gRPC call"},
+    {"experimental-enable-grpc-logging", FLAG_BOOL, NULL, "log each forwarded unary gRPC call"},
     {"experimental-leasing-prefix", FLAG_STRING, NULL,
      "not supported; the proxy does not start if this etcd flag is set"},
     {"experimental-serializable-ordering", FLAG_BOOL, NULL,

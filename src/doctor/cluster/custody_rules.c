@@ -7,8 +7,6 @@
 #include "setup/profile/renew.h"
 #include "wire/mailbox.h"
 
-#define IF_LOST "if that machine is lost, run `moat pki recover --recovery-key FILE` on a member"
-
 struct custody {
     const struct exam *e;
     bool alive;
@@ -64,7 +62,7 @@ static const struct diag_rule rules[] = {
      THOROUGH | CLUSTER_RULE_TRANSIENT, .warning = true, .last = true},
     {"ca-copy-invalid", is_unusable, "the sealed copy of the CA cannot be used: {got}{want}",
      "only the CA's attendant should write the keys below " MAILBOX_AUTHORITY_PREFIX,
-     "moat pki crl  # on the CA's machine, to publish the copy again; " IF_LOST,
+     "moat pki crl  # on the CA's machine, to publish the copy again; " IF_CA_LOST,
      THOROUGH | CLUSTER_RULE_TRANSIENT, .warning = true, .last = true},
     {"ca-bundle-outdated", has_other_cas, "the cluster's trust bundle {got}",
      "a step-by-step rotation does not sign a new trust bundle",
@@ -74,7 +72,7 @@ static const struct diag_rule rules[] = {
      "the CA's attendant is not running{got}: tokens cannot be used, and certificates and "
      "revocation lists are not renewed",
      "`moat pki attend` should run on the machine that has the CA directory",
-     "moat pki attend  # on the CA's machine, or start moat-ca.service there; " IF_LOST,
+     "moat pki attend  # on the CA's machine, or start moat-ca.service there; " IF_CA_LOST,
      THOROUGH | CLUSTER_RULE_TRANSIENT, .warning = true},
 };
 

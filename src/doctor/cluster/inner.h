@@ -19,6 +19,7 @@
 #define PEER_LINK_RULE   "every member must be able to reach the peer URLs of the others"
 #define DISK_FULL_RULE   "a member needs free disk space for its log and database"
 #define DISK_FULL_ADVICE "  # then free space on the disk of the data directory"
+#define IF_CA_LOST       "if that machine is lost, run `moat pki recover --recovery-key FILE` on a member"
 
 struct exam {
     const struct survey_result *r;

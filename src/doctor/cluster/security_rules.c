@@ -265,7 +265,7 @@ static void examine_removed_members(const struct exam *e)
                                 "%s is not a member any more, but its revocation is pending, so "
                                 "its certificate still has full access",
                                 name),
-                            say(e, "moat pki revoke %s  # on the CA's machine",
+                            say(e, "moat pki revoke %s  # on the CA's machine; " IF_CA_LOST,
                                 say_quoted(e, slice_str(name))));
     }
 }

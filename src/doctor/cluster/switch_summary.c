@@ -327,6 +327,14 @@ void switch_summary_print(const struct switch_summary *s, struct buf *out)
     }
 }
 
+bool switch_summary_warns(const struct switch_summary *s)
+{
+    for (struct slice rest = buf_slice(&s->details); rest.n > 0;)
+        if (slice_has_prefix(slice_take_until(&rest, '\n'), SLICE_LIT("warning: ")))
+            return true;
+    return false;
+}
+
 void switch_summary_write_json(const struct switch_summary *s, struct json_writer *w)
 {
     if (s->verdict == SWITCH_IS_IRRELEVANT)

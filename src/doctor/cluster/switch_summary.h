@@ -34,6 +34,7 @@ void switch_summarize_level(const struct pb_level_response *level, struct switch
 void switch_summary_fini(struct switch_summary *s);
 
 void switch_summary_print(const struct switch_summary *s, struct buf *out);
+bool switch_summary_warns(const struct switch_summary *s);
 void switch_summary_write_json(const struct switch_summary *s, struct json_writer *w);
 
 #endif

@@ -44,6 +44,7 @@ def before(scratch):
     flags = "--data-dir /var/lib/etcd/default --enable-v2"
     etcd = machine.serve(f"{ETCD} {flags}", ETCD_MAX_WALS="9").logs("enabled capabilities")
     verdict(machine, "possible", "ETCD_MAX_WALS has no effect", "single member", "MOAT_HOLD_TAKEOVER")
+    has(machine.lab.run("moat doctor", "root")[1], "Warnings about the switch do not count as problems")
     machine.sh("curl -sf -X PUT -d value=1 http://127.0.0.1:2379/v2/keys/a")
     check("switch-refused" not in verdict(machine, "refused", "v2", "moat import"))
     etcd.kill()
