@@ -33,10 +33,10 @@ user's file permissions, and the suggested fixes run as that user. The command s
 that it found in the settings of an untrusted user's process.
 
 The output's section _Switch from etcd_ says whether moat can replace an etcd server with its settings, TLS files and
-data, and what would behave differently. A switch from etcd is "refused" if the cluster has no quorum, or if its members
-have different data. The verdict on replacing etcd with moat is "unchecked" unless the command has read a data directory
-and all voting members have reported the same hash of their data. For a stopped etcd cluster of one member, the data
-directory is enough to decide whether moat can replace etcd.
+data, and what would behave differently. The section's verdict is "refused" if the cluster has no quorum, or if its
+members have different data. The verdict is "unchecked" unless the command has read a data directory and all voting
+members have reported the same hash of their data. For a stopped etcd cluster of one member, reading the data directory
+is enough for a verdict.
 
 During a switch, the section _Switch from etcd_ shows whether each member runs etcd or moat, and whether you can still
 put etcd back. The output also shows what blocks the final conversion of etcd's data to moat's format (the _takeover_).
@@ -241,7 +241,8 @@ _clients-no-certificates_ and _v2-open_ over the network.
 ## Backups
 
 The output has one line for each backup, with its ID, age, restorable and missing revisions, last test restore, and
-number of earlier histories (see *moat-backup*(1)).
+number of earlier timelines (histories of the cluster; see *moat-backup*(1)). The revisions are those of the current
+timeline. If no backup is known, the output says so under _Not checked_.
 
 With the role root or moat:inspect, *moat doctor* reads the last report that *moat backup run* has sent to the members.
 With *--backup*, the command reads the bucket itself, so it can also check the backup of an etcd cluster. An
@@ -270,8 +271,8 @@ _backup-gap_ (warning)
 
 _backup-drill-failed_ (error), _backup-drill-overdue_ (warning)
 	The last test restore (*moat backup drill*) has failed, or none has run for 50 hours. A test restore is also overdue
-	if the backup began a new history more than 50 hours ago, and that history is untested. A test restore's result may
-	reach *moat doctor* with a delay; see DRILL in *moat-backup*(1).
+	if the backup began a new timeline more than 50 hours ago, and that timeline is untested. A test restore's result
+	may reach *moat doctor* with a delay; see DRILL in *moat-backup*(1).
 
 _backup-unreadable_, _backup-damaged_ (error)
 	The bucket cannot be read, or an object fails verification. *moat doctor* verifies only the newest objects, and each

@@ -16,8 +16,8 @@ sftp, agent or X11 support. When the hub denies a request, its message names the
 request.
 
 The hub reads an sshd_config file (see CONFIGURATION) and authorized_keys files. An optional YAML file, the _policy_,
-adds access rules and limits (see POLICY). Instead of editing files, you can add (_enrol_) a machine with a token; such
-a machine is called a _device_ (see INVITATIONS).
+adds access rules and limits (see POLICY). Instead of editing files, you can add (_enrol_) a machine and its key with a
+token; such a machine is called a _device_ (see INVITATIONS).
 
 Clients must use *ssh -N*. A client that requests a shell or command gets a notice and exit status 1. A
 forced command of the form _echo 'TEXT'_ or _echo 'TEXT'; exit_ prints TEXT and exits with 0. *ssh -v*
@@ -95,8 +95,8 @@ start if the configuration contains any of the following:
 To share a configuration file with sshd, use the hub's command line to override the keywords that the hub refuses, as in
 _-o PasswordAuthentication=no_.
 
-The following settings lock everyone out, unless a *Match* block overrides them. *-t* and *hub check* then fail, but a
-running hub enforces the setting and logs an error.
+The following settings lock everyone out, unless a *Match* block overrides them. *-t* and *hub check* fail on a
+configuration that locks everyone out, but a running hub enforces it and logs an error.
 
 - _DenyUsers \*_, _DenyGroups \*_, _RefuseConnection yes_ or _MaxAuthTries 0_
 - _AuthorizedKeysFile none_ without a readable *TrustedUserCAKeys* file
@@ -166,7 +166,7 @@ the endpoint, or a certificate with the same CA and ID as the old key's certific
 
 By default an endpoint is _virtual_: it exists only inside the hub, without a real port or socket file. To _publish_ an
 endpoint as a real port or socket, list it in the policy file's *publish* section. Any user of the hub's machine can
-reach a published endpoint. If the configuration sets *GatewayPorts*, even to "no", the hub publishes every remote TCP
+reach a published port. If the configuration sets *GatewayPorts*, even to "no", the hub publishes every remote TCP
 forward on the addresses that sshd would use. Two accounts cannot publish the same address. Only root's keys can publish
 ports below 1024, and only if the hub's unprivileged user may bind them.
 
@@ -211,11 +211,11 @@ owner is disconnected, the hub says that the owner is disconnected.
 
 To connect to a destination that is not a tunnel endpoint, such as a database server, a key needs a matching
 *permitopen* option or a grant in the policy. For a key without *permitopen*, the keyword *PermitOpen* can also allow
-the destination. A wildcard for destinations outside the hub gives no access to the port of another key's tunnel.
+the destination. A wildcard that allows such destinations never matches another key's published endpoint.
 
-A service outside the hub and another key's endpoint can have the same address. The hub then connects to the service,
-unless a grant or the owner's *permitlisten* names the endpoint. To prevent remote forwards from taking a service's
-address while the service is stopped, list the address in the policy's *reserve* section.
+A service outside the hub and another key's virtual endpoint can have the same address. The hub then connects to the
+service, unless a grant or the owner's *permitlisten* names the endpoint. To prevent remote forwards from taking a
+service's address while the service is stopped, list the address in the policy's *reserve* section.
 
 Forwarding rules ignore case and trailing dots in host names, and treat localhost, 127.0.0.1 and ::1 as
 one name. The hub connects to the address that the client requested. However, a request for localhost goes to the
@@ -278,9 +278,9 @@ account, including restricted keys), _key:FINGERPRINT_, _NAME/key:FINGERPRINT_ o
 
 	*memory* (default: 512M) limits the data that the hub buffers for a key's outgoing connections and published
 	endpoints. The limit includes data left from closed sessions, and the SSH certificates that the hub stores with the
-	key's endpoints. Twice a second, the hub closes a key's connections that have slow readers, until the key is within
-	its *memory* limit. Each session also keeps a copy of the key's authorized_keys lines; together, these copies may
-	use the same amount of memory again.
+	key's endpoints. The hub checks the *memory* limit twice a second. While a key exceeds the limit, the hub closes
+	that key's connections that have slow readers. Each session also keeps a copy of the key's authorized_keys lines;
+	together, these copies may use the same amount of memory again.
 
 # COMMANDS
 
@@ -313,8 +313,8 @@ unambiguous.
 	List or draw which keys may connect to each target. The SVG drawing merges identically configured accounts.
 
 *hub status* [*-w*, *--write-out* *simple*|*json*]
-	List sessions, endpoints and their keys, with each key's fingerprint and its comment or certificate ID. A key's
-	comment does not identify the key's owner, because whoever can edit authorized\_keys chooses it. *hub status* also
+	List sessions, endpoints and their keys, with each key's fingerprint and its comment or certificate ID. A comment
+	does not prove whose key it is, because whoever can edit authorized\_keys chooses the comment. *hub status* also
 	shows why a forward is stopped, a connection failed, or an address is not bound.
 
 	The JSON output has the lists _sessions_ and _endpoints_, whose entries have _account_, _key_ and _comment_. Each
@@ -345,7 +345,8 @@ unambiguous.
 	"2026-01-05 09:30", RFC 3339). A time without a zone is in UTC, like the log's times.
 
 	*--key* selects events by fingerprint, public key file or comment. A comment also finds removed keys, but only their
-	events since they first logged in with that comment. Several keys can have the same comment.
+	events since they first logged in with that comment. Comments are not unique, and users can often choose their own,
+	so only a fingerprint or key file selects exactly one key.
 
 	*--follow* keeps printing new events, even after the log is rotated.
 
@@ -383,8 +384,8 @@ access ssh* writes.
 
 *--address* _HOST_[:_PORT_]
 	The hub's address for devices, preferably a DNS name. *--address* becomes the default for later invitations,
-	including those with *--replace*. If the address is local but the hub does not listen on its port, *hub invite*
-	warns and keeps the previous default. *--address* refuses port 22 if sshd listens on that port.
+	including those with *--replace*. If the address belongs to this machine but the hub does not listen on its port,
+	*hub invite* warns and keeps the previous default. *--address* refuses port 22 if sshd listens on that port.
 
 *--valid* _DURATION_
 	The token's lifetime (default: 1h).
@@ -459,13 +460,13 @@ such as *moat hub status* without *-f* or *--state-dir*.
 *moat-probe*(1) asks about its key's rights with two global requests that change nothing.
 
 *check-forward@moat*
-	Checks whether the hub would allow one forward. The hub logs only the checks that name another key's tunnel
-	endpoint.
+	Checks whether the hub would allow one forward. The hub logs the check only if it asks about listening on an
+	endpoint that another key owns.
 
 *list-rules@moat*
 	Lists the addresses in the key's authorized_keys options and policy grants. If the key has no *permitopen*, the list
-	has the addresses in the keyword *PermitOpen*; likewise for *permitlisten* and *PermitListen*. Each wildcard rule is
-	followed by the addresses in these two keywords that it matches.
+	has the addresses in the keyword *PermitOpen*; likewise for *permitlisten* and *PermitListen*. If a *Permit* keyword
+	restricts a wildcard rule, the addresses that remain allowed follow that rule in the list.
 
 # DIFFERENCES FROM SSHD
 

@@ -101,11 +101,11 @@ command to run next.
 	Create the cluster from a backup or a snapshot file. *--restore* increases the etcd revision, and revokes the
 	certificates of all members of the former cluster. *--restore* refuses to run while the former cluster has a leader.
 
-	*--restore* decrypts the backup's newest copy of the CA with *--recovery-key*. Revoked certificates stay revoked,
-	even if you restore older data from a backup. After you restore a snapshot file, revoke again each certificate that
-	you revoked after the snapshot was taken. If the CA directory still exists, *--restore* keeps the revocations in it.
-	If the backup was made before *moat pki seal* stored the CA in the cluster, name a copy of the CA directory with
-	*--ca-dir*.
+	*--restore* decrypts the backup's newest copy of the CA with *--recovery-key*. The revocations in that copy apply
+	even if you restore older data from the backup. After you restore a snapshot file, revoke again each certificate
+	that you revoked after the snapshot was taken. If the CA directory still exists, *--restore* keeps the revocations
+	in it. If the backup was made before *moat pki seal* stored the CA in the cluster, name a copy of the CA directory
+	with *--ca-dir*.
 
 *--new-ca*
 	With *--restore*, create a new CA. Use *--new-ca* for a test copy of the cluster, or if the recovery key is lost.

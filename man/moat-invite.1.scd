@@ -23,13 +23,14 @@ A token works once. Keep an unused token secret, because anybody can join with i
 holder to read and change all data.
 
 A new member or client can join only while a process that signs certificates (an _attendant_) runs on the CA's machine.
-The usual attendant is moat-ca.service, which runs *moat pki attend*. A waiting *moat invite* is also an attendant, as
-is *moat init* or *moat join* in the foreground. If you interrupt *moat invite*, the token stays valid.
+The usual attendant is moat-ca.service, which runs *moat pki attend*. On the CA's machine, a waiting *moat invite* is
+also an attendant, as is *moat init* or *moat join* in the foreground. If you interrupt *moat invite*, the token stays
+valid, but works only while another attendant runs.
 
 A client that was invited with *--root* can also run *moat invite*, *moat pki list*, *moat pki revoke* and
-*moat pki names*. On a client, *moat invite* and *moat pki* send the work to the CA's machine as a _remote request_. If
-the CA's policy.yaml contains *remote-requests: false*, the CA refuses *moat invite* and *moat pki* from clients, and
-refuses to change a member's address.
+*moat pki names*. The client sends each of these commands to the attendant as a _remote request_. If the CA's
+policy.yaml contains *remote-requests: false*, the attendant refuses remote requests, and also refuses to change a
+member's address.
 
 # MEMBERS
 
@@ -54,7 +55,8 @@ refuses to change a member's address.
 
 	With *--replace*, *--standby* is the default if the replaced member is a standby. If that member was already
 	removed, its last invitation determines the default. If the CA directory no longer has that invitation, the command
-	warns and invites a voter. To replace a standby with a voter, give *--standby=false*.
+	invites a voter, and warns if the cluster had a standby that is no longer a member. To replace a standby with a
+	voter, give *--standby=false*.
 
 # USERS
 
@@ -71,8 +73,8 @@ refuses to change a member's address.
 
 *--read* _PATTERN_, *--write* _PATTERN_
 	Allow the user to read, or to read and write, the keys that match _PATTERN_. A pattern that ends in \* is a prefix,
-	and any other pattern is one key. For several patterns, repeat *--read* or *--write*, or separate the patterns with
-	commas.
+	and any other pattern is one key. Quote the pattern, so that the shell does not expand it. For several patterns,
+	repeat *--read* or *--write*, or separate the patterns with commas.
 
 *--may* _TASK_
 	Allow the user to perform the task *snapshot*, *compact* or *inspect* without the role root. See RESERVED ROLES in
@@ -92,10 +94,9 @@ refuses to change a member's address.
 	_moat-ca.service_ updates only the default hub. If a local port on the client still forwards to a removed member,
 	run *moat join --renew* and then *moat join* on the client.
 
-	*moat pki revoke* and *--cancel* also revoke the client's SSH key at the hub. If *moat pki revoke* or *--cancel*
-	cannot revoke the SSH key, it fails and prints a command that can. *moat pki recover* does not restore unused
-	invitations, and with *--new-ca* it restores no invitations. Revoke the SSH key of a lost invitation with *moat hub
-	revoke*.
+	*moat pki revoke* and *--cancel* also revoke the client's SSH key at the hub. If the SSH key cannot be revoked, the
+	command fails, and prints the command that revokes the key. *moat pki recover* does not restore unused invitations,
+	and with *--new-ca* it restores no invitations. Revoke the SSH key of a lost invitation with *moat hub revoke*.
 
 	In a cluster from *moat init --ssh*, clients use the members' sshd, so *moat invite --ssh* has no effect, and
 	*--address*, *--for*, *--key* and *--hub* are refused.

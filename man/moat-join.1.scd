@@ -61,9 +61,9 @@ timer, it prints a line for *crontab*(5) instead. If moat's systemd units are mi
 ## A client over SSH
 
 In a cluster from *moat init --ssh*, a client connects through the members' sshd. If a member does not respond for 3
-seconds, the client stops using that member. The client directory stores a list of the members. If the list is writable,
-running moat commands update it once a minute and after a member fails. The commands *moat doctor* and *moat ctl
-endpoint* also update it when they start.
+seconds, the client stops using that member. To learn about replaced members, moat's commands renew the client directory
+(see *Renewal*), if they can write to it. A running command renews the directory once a minute, and after a member
+fails. *moat doctor* and *moat ctl endpoint* also renew the directory when they start.
 
 After you have switched a cluster to SSH, run *moat join --ssh* on each existing client, before you block the members'
 client port. *moat join --ssh=false* makes the client connect directly again. *--ssh* and *--ssh=false* test the new
@@ -117,8 +117,8 @@ change the client's private key. For renewal times, see *moat-pki*(1).
 
 *-w*, *--write-out* json
 	Print one JSON object, as in *moat-init*(1). If the command has replaced this machine's TLS key, the field
-	*replaced_machine_id* has the old key's ID. The old key stays valid until you revoke it by passing that ID to *moat
-	pki revoke --machine*.
+	*replaced_machine_id* has the old key's machine ID. The old key stays valid until you revoke it by passing that ID
+	to *moat pki revoke --machine*.
 
 ## For a member
 
@@ -140,9 +140,10 @@ change the client's private key. For renewal times, see *moat-pki*(1).
 	_moat-ca.service_ or another attendant must run on the CA's machine.
 
 	To switch an existing cluster to SSH, so that it needs only port 22, run *moat join --ssh* on each member. All
-	members must run moat 0.5.0 or later. They start to use SSH only after you have run the command on the last member.
-	SSH must work from the last member to all members, and from the CA's machine to the last member. No server is
-	restarted. If the cluster has two voters, run *moat join --ssh* first on the voter that has the CA.
+	members must run moat 0.5.0 or later. The members keep connecting directly until you have run the command on the
+	last member, and two checks have passed. The last member must reach all members through SSH, and the CA's machine
+	must reach the last member through SSH. No server is restarted. If the cluster has two voters, run *moat join --ssh*
+	first on the voter that has the CA.
 
 *--name* _NAME_
 	The member's name. The default is derived from the host name, with -2, -3 and so on appended if that name is in use.
@@ -206,7 +207,8 @@ change the client's private key. For renewal times, see *moat-pki*(1).
 
 *--listen* [_ADDRESS_:]_PORT_,...
 	Listen on these local ports, one for each remote address that the token allows. By default, the tunnel listens on
-	loopback, with the remote port's number. Ports below 1024 are increased by 10000, so 22 becomes 10022.
+	loopback, with the remote port's number. If the remote port is below 1024, the default local port is 10000 higher,
+	so 22 becomes 10022.
 
 *--name* _NAME_
 	The tunnel's name, if the name in the token is already in use on this machine.

@@ -130,7 +130,8 @@ You can safely repeat every command, even after an interruption. Commands that r
 	Once the new CA has started to sign certificates, the old CA's key is needed only for revocation. A second rotation
 	requires *--again* while the new CA is under 30 days old.
 
-	*--members* rotates the CA that signs the members' intermediate CAs, and needs every member's URLs in *--endpoints*.
+	With *--members*, the command instead rotates the CA that signs the members' intermediate CAs, and needs every
+	member's URLs in *--endpoints*.
 
 *pki verify* [*--noted* _HASH_]
 	Check that the log of issued certificates (_record_) is unmodified and matches the keys, certificates and CRLs. To
@@ -202,17 +203,16 @@ If root runs a command on another account's CA directory, the command accesses i
 
 The cluster holds a copy of the CA's _record_ (the log of issued and revoked certificates). *pki issue*, *pki renew* and
 *pki attend* record each new certificate in the cluster at once. If the cluster is unreachable, *pki issue* warns, and
-*pki attend* or *pki crl* records the certificate there later. All copies of the CA directory share the cluster's log,
-so *pki revoke* _NAME_ also revokes the certificates that other copies have issued for _NAME_.
+*pki attend* or *pki crl* records the certificate there later. Each copy of the CA directory updates itself from the
+cluster's log, so *pki revoke* _NAME_ also revokes the certificates that other copies have recorded there.
 
 *pki list* shows a member or client as _adopted_ if the cluster knows it but the CA directory does not. Someone with a
 stolen CA key could have enrolled an adopted machine. A CA rotation therefore renews it only if *--keep* names its ID.
 One copy of the CA directory does not list or renew the certificates that another copy has issued with *pki issue*.
 
 A revocation by name or serial number may be incomplete if the cluster is unreachable, or if the CA directory contains
-the file *maybe-outdated*. If some of the certificates to revoke might be missing from the CA directory, *pki revoke*
-revokes the known ones and exits with status 1; *moat leave* and *moat invite --replace* only warn. moat creates the
-file *maybe-outdated* in these cases:
+the file *maybe-outdated*. In both cases, *pki revoke* revokes the certificates that it knows, but exits with status 1;
+*moat leave* and *moat invite --replace* only warn. moat creates the file *maybe-outdated* in these cases:
 
 - The members use a newer revocation list than this CA directory has.
 - The etcd keys below /\_moat/authority/ were deleted while *pki attend* was not running. moat creates the file in the
@@ -232,8 +232,9 @@ Your copy of the CA directory cannot learn of the following certificates from th
 - All certificates from other copies, unless the CA belongs to a cluster and is stored there (*pki seal*). *pki revoke*
   reports when it can revoke only the certificates in the local CA directory (_scope_ is _directory_ in JSON).
 - Certificates that another copy of the CA directory has not recorded in the cluster yet. The cluster's log can lack a
-  TLS or SSH certificate if *pki issue* has warned that it could not record the certificate, or if a command failed or
-  was interrupted.
+  certificate if *pki issue* has warned that it could not record the certificate, or if a command failed or was
+  interrupted. *pki ssh host* and *pki ssh user* do not record their certificates in the cluster themselves. Revoke an
+  SSH certificate with *pki ssh revoke*, because a rotation does not replace the CAs of *pki ssh*.
 - Certificates that moat 0.4 omitted from the cluster's log. They appear when the copy that issued them next updates the
   log.
 - Certificates that were issued after the backup from which the cluster was restored. Newer certificates are also

@@ -90,15 +90,16 @@ _not-tried_ (not tried)
 
 *nested*
 	After a denied read or write, the probe tries to access all keys from a nested transaction, in a branch that is
-	never executed. Release 3.4.23 of etcd checks no permission in a nested transaction, so *every client that can
-	connect can read and write every key*. If the server allows the nested transaction, the verdict is _inherent_, which
-	fails the probe only with *--strict*.
+	never executed. The finding appears only if the server does not deny this attempt. Release 3.4.23 of etcd checks no
+	permission in a nested transaction, so *every client that can connect can read and write every key*. If etcd allows
+	the attempt, the verdict is _inherent_, which fails the probe only with *--strict*.
 
 *root*
 	Lists the users. While a NOSPACE alarm is active, etcd 3.4 allows every client to list the users.
 
 *snapshot*
-	Starts a snapshot, and cancels it at the first message. A snapshot contains every key.
+	Starts a snapshot, and cancels it at the first message. The probe saves none of the data. A snapshot contains every
+	key.
 
 *compact*
 	Requests the compaction of a future revision.
@@ -162,9 +163,9 @@ For each excess right, the report gives the configuration change that removes th
 	*StrictHostKeyChecking* defaults to yes, and *UpdateHostKeys* to no.
 
 *-F*, *--ssh-config* _FILE_
-	Read this ssh\_config. Without *-F*, the probe reads no ssh\_config, so that no default setting can redirect it to
-	another server. If _FILE_ is the _NAME_.conf that *moat-join*(1) wrote for a tunnel, you can omit the URL. A guest
-	of *moat-share*(1) connects through a public hub; to probe that hub, give the URL *ssh://hub.jump*.
+	Read this ssh\_config. The probe reads no other ssh\_config, so that no default setting can redirect it to another
+	server. If _FILE_ is the _NAME_.conf that *moat-join*(1) wrote for a tunnel, you can omit the URL. A guest of
+	*moat-share*(1) connects through a public hub; to probe that hub, give the URL *ssh://hub.jump*.
 
 *--reach* _ADDRESS_, *--listen* _ADDRESS_
 	Also try one address: _HOST_*:*_PORT_, a _PORT_ of localhost, or *unix:*_PATH_. May be repeated.
@@ -188,12 +189,12 @@ For each excess right, the report gives the configuration change that removes th
 	failed" means that they allow it.
 
 	To find wildcard rules without reaching a service, the probe tries port 0 and an invalid host name. For Unix
-	sockets, sshd does not distinguish a denial from a failed connection. The verdict is therefore _unknown_ if the
-	rules may allow the socket.
+	sockets, sshd does not distinguish a denial from a failed connection. A socket that the rules may allow therefore
+	gets the verdict _unknown_, unless the connection succeeds.
 
 *listen*
-	Requests a remote forward for each address that the access file names on this server. The probe also tries an
-	arbitrary port and an arbitrary Unix socket.
+	Requests a remote forward for each address that the access file names on this server. The probe also tests whether
+	the key may listen on any port, or on any Unix socket.
 
 *expose*
 	Checks whether a permitted listener would be bound to an address other than loopback (*GatewayPorts*).

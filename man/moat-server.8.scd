@@ -32,10 +32,10 @@ CA key or disabled compaction.
 # ENVIRONMENT
 
 *MOAT\_HOLD\_TAKEOVER*
-	Once all members of a former etcd cluster run moat, they convert their data to a format that etcd cannot read. While
-	*MOAT\_HOLD\_TAKEOVER* is *true* on any member, the members do not convert their data, so you can still put etcd
-	back. The server reads *MOAT\_HOLD\_TAKEOVER* even with *--config-file*, and the configuration file has no
-	equivalent setting. An invalid or empty *MOAT\_HOLD\_TAKEOVER* prevents the start.
+	Once all members of a former etcd cluster run moat, they convert their data to a format that etcd cannot read (the
+	_takeover_). While *MOAT\_HOLD\_TAKEOVER* is *true* on any member, the members do not convert their data, so you can
+	still put etcd back. The server reads *MOAT\_HOLD\_TAKEOVER* even with *--config-file*, and the configuration file
+	has no equivalent setting. An invalid or empty *MOAT\_HOLD\_TAKEOVER* prevents the start.
 
 # FILES
 
@@ -74,8 +74,8 @@ entry in *moat-access.yaml*(5). etcd gives these roles no meaning.
 	Compact the history of all keys.
 
 *moat:inspect*
-	View the load (*moat ctl top*), usage by user, and the member's findings and backup reports (*moat doctor*). With
-	*moat:inspect*, *moat ctl top* shows prefixes and watchers only for keys that the user may read.
+	View the load (*moat ctl top*), usage by user, and the member's findings and backup reports (*moat doctor*).
+	Prefixes and watchers are shown only for keys that the user may read.
 
 # REVOCATION LISTS
 

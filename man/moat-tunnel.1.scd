@@ -94,8 +94,8 @@ In two cases, moat waits longer than 12 seconds, provided that the TCP connectio
 - moat waits 2 minutes for a server other than *moat-hub*(8) to resolve the host name of a forward. IP addresses in
   forwards avoid this DNS wait.
 
-If the network fails between a proxy or jump host and the server, the TCP connection still responds. In these two cases,
-moat therefore detects the failure only after the longer wait.
+If the network fails between a proxy or jump host and the server, the TCP connection still responds. During such a key
+exchange or DNS lookup, moat therefore detects the failure only after the longer wait.
 
 *ConnectTimeout* covers connecting and key exchange, which may take 15 seconds each by default. The default for
 connecting is 2 minutes if a jump host must resolve the host name, and 10 minutes with a *ProxyCommand*. moat waits 2
