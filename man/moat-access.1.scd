@@ -23,8 +23,8 @@ moat-access - test, apply and query one file of users and rights
 # DESCRIPTION
 
 An _access file_ (*moat-access.yaml*(5)) lists a cluster's users with their rights and limits, together with tests of
-those rights. *moat access* works with moat and etcd clusters. To measure what a credential can really do, use
-*moat-probe*(1).
+those rights. *moat access* runs these tests, compares the file with a moat or etcd cluster, and applies the file to the
+cluster. To measure what a credential can really do, use *moat-probe*(1).
 
 _FILE_ may be *-* for standard input. Warnings about likely mistakes go to standard error, and do not change the exit status.
 
@@ -89,9 +89,9 @@ access.yaml:10: monitor can read "/service/pg/secret/", allowed by line 4 (read:
 
 	*--prune* deletes the users that the file does not list.
 
-	The settings *limits*, *tenants* and *audit* work only after *moat ctl level raise* has raised the cluster to
-	feature level 4. *--raise-level* lets *apply* raise the cluster's feature level itself. At feature level 4, moat 0.2
-	cannot run in the cluster.
+	The settings *limits*, *tenants* and *audit* need feature level 4 or higher (see *level* in *moat-ctl*(1)). If the
+	cluster's level is lower, *--raise-level* lets *apply* raise it to 4. At feature level 4, moat 0.2 cannot run in the
+	cluster.
 
 	etcd cannot enforce *limits*, *tenants*, *audit*, or any right in a *may* list except *root*. *apply* reports the
 	lines that etcd cannot enforce, and applies the rest of the file. With *--strict*, *apply* refuses a file that the
@@ -191,9 +191,9 @@ Each *apply* deletes the ticket roles of all other jobs. A delayed job therefore
 stops with status 1. *--ticket* does not work with etcd 3.4.
 
 *What is always kept.* *--prune* never deletes root. On a cluster from *moat-init*(1), *--prune* also keeps the user
-moat-ca, _MEMBER_-admin for each current member, and invited users who have not joined yet. *apply* never revokes a
-user's right to read its own renewed certificate in the key /\_moat/cert/_NAME_. *plan* and *apply* report if one of
-these kept users violates an *only* test.
+moat-ca, _MEMBER_-admin for each current member, and invited users who have not joined yet. The file's tests ignore
+these kept users unless the file lists them, but *plan* and *apply* report each kept user that would violate an *only*
+test. A user from *moat-invite*(1) keeps the right to read its own renewed certificate in the key /\_moat/cert/_NAME_.
 
 *Disabled authentication.* If authentication is disabled and the user who runs *apply* will have the role root, *apply*
 enables authentication as its last step. *apply* creates the user root if necessary. For *apply* to enable
@@ -218,9 +218,9 @@ _ACCOUNT_.authorized\_keys
 
 sshd\_config
 	*Include* this file in the first line of the SSH server's configuration. With *--for hub*, the generated
-	sshd\_config makes the server accept only the keys in _DIR_, for all accounts. Never include a file written with
-	*--for hub* in sshd's configuration. With *--for sshd*, the generated sshd\_config has a *Match User* block for each
-	account in the access file. Reload sshd when the generated sshd\_config changes.
+	sshd\_config makes the server accept only the keys in _DIR_, for all accounts. For that reason, never include a file
+	written with *--for hub* in sshd's configuration. With *--for sshd*, the generated sshd\_config has a *Match User*
+	block for each account in the access file. Reload sshd when the generated sshd\_config changes.
 
 policy.yaml
 	Only for the hub, which reads it with *--policy*. It contains the access file's *hub* section, and the rules that

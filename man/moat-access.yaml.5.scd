@@ -49,7 +49,7 @@ A user from *moat-invite*(1) may also read its own certificate in the key /\_moa
 
 # USERS
 
-Write *{}* for a user without rights.
+A user's entry is a mapping with the following keys. Write *{}* for a user without rights.
 
 *read*
 	A list of patterns: the keys that the user may read and watch.
@@ -86,9 +86,9 @@ A pattern is one key, or a prefix followed by \*. Put patterns in single quotes.
 '\*'
 	All keys.
 
-A \* anywhere but at the end of a pattern is an error. A pattern that looks like a regular expression or a list, such as
-'/app/.\*' or '/a, /b', causes a warning. In a test, a regular expression is an error. The following exact forms have no
-wildcard, and can express any key:
+A \* anywhere but at the end of a pattern is an error. A pattern that looks like another notation, such as the regular
+expression '/app/.\*' or the list '/a, /b', causes a warning in a user's entry, and an error in a test's question. The
+following exact forms have no wildcard, and can express any key:
 
 {key: _KEY_}
 	Only this key.
@@ -204,7 +204,7 @@ moat evaluates each test for every possible etcd key. A _QUESTION_ names a right
 	Passes if the user has the right for every key that the question matches.
 
 {user: _USER_, cannot: _QUESTION_}
-	Passes if the user lacks the right for every key that the question matches.
+	Passes if the user has the right for none of the keys that the question matches.
 
 {only: [_USER_, ...], can: _QUESTION_}
 	Passes if no other user has the right for any key that the question matches. An *only* test must also list the users

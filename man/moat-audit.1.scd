@@ -14,7 +14,7 @@ moat-audit - show, verify and compare a server's audit log of changes
 
 With *--audit-log* _FILE_ (*moat-server*(8)), each member appends a line to _FILE_ for each audited change that the
 member applies. Each line of the audit log has the time, Raft index, revision, user, operation, key and size of the
-value. A line never contains a value, a password or a token. *moat audit* needs no running server.
+value. A line never contains a value, a password or a token. *moat audit* reads these logs, and needs no running server.
 
 The default _FILE_ is $ETCD\_AUDIT\_LOG, or else /var/log/moat/audit.log; *-* is standard input. If you name one log,
 the command also reads that log's rotated files in the same directory, such as audit.log.1 and audit.log-20260105.gz. If
@@ -76,8 +76,9 @@ example after downtime, the logged time is later than the time of the request.
 	changed, removed or inserted on one member, even if that member's hash chain was recomputed. Times are not compared.
 
 	A log lacks changes if it begins later than another, ends earlier or has a gap line. *compare* lists these changes
-	as *not compared*. The files do not show whether the cause was a lagging member, a snapshot, log rotation or
-	tampering. If the cluster was restored, differences from before the restore also count as *not compared*.
+	as *not compared*, and exits with status 3 if it finds no difference. The files do not show whether the cause was a
+	lagging member, a snapshot, log rotation or tampering. If the cluster was restored, differences from before the
+	restore also count as *not compared*.
 
 	*--since* and *--until* make *compare* tolerate missing changes that the other logs date outside the given period.
 	Lines that differ are always reported. While clients are writing, use *compare --until 1m*, because some logs may

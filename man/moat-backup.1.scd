@@ -116,7 +116,7 @@ learners. *backup run* changes to another endpoint if a member does not respond 
 
 *--keep* _DURATION_, *--no-prune*
 	At least once an hour, *backup run* deletes the objects that are not needed to restore the last _DURATION_ (default
-	14d); see PRUNE. With *--no-prune*, *backup run* deletes nothing.
+	14d); see PRUNE. With *--no-prune*, *backup run* deletes no restorable data, and needs no permission to delete.
 
 *--once*
 	Exit as soon as the backup has all data that the cluster had when the command started. With *--once*, if a failure
@@ -130,8 +130,8 @@ learners. *backup run* changes to another endpoint if a member does not respond 
 	a _mark_ (an object that confirms that an idle cluster's backup is complete).
 
 If the cluster runs moat, *backup run* also uploads _metadata_: users, roles, leases, limits and the v2 store. The
-metadata is uploaded within a minute after it changes, and after each full snapshot. If the cluster runs etcd, only the
-full snapshots contain metadata such as users and roles.
+metadata is uploaded within a minute after it changes, and within a minute after each full snapshot. If the cluster runs
+etcd, only the full snapshots contain metadata such as users and roles.
 
 On SIGTERM or SIGINT, *backup run* keeps uploading for up to 10 seconds, or until a second signal. If some received
 revisions are still not uploaded when *backup run* stops, the exit status is 1.
@@ -148,8 +148,7 @@ etcd, *backup run* notices that this permission is missing only when the next fu
 While the bucket is slow or unavailable, *backup run* buffers up to 8 MiB of compressed revisions. When the buffer is
 full, it stops reading from the cluster, and catches up later.
 
-In the following cases, *backup run* begins a new history (timeline) with a full snapshot, and the old history stays
-restorable:
+In the following cases, *backup run* begins a new timeline with a full snapshot, and the old timeline stays restorable:
 
 - The cluster was restored or replaced (*backup.timeline\_ended*). To detect this, *backup run* checks the cluster's ID,
   Raft term, revision and last changes whenever it connects.
@@ -166,7 +165,7 @@ and logs *backup.marker\_lost*. *backup run* does not notice if older objects we
 
 If two *backup run* processes use the same URL, the backup stays valid, and both log *backup.other\_writer*. If two
 clusters are backed up to one URL at the same time, *restore* needs *--timeline* until the period in which they
-overlapped is pruned. If two clusters are alternately backed up to one URL with *--once*, each run begins a new history
+overlapped is pruned. If two clusters are alternately backed up to one URL with *--once*, each run begins a new timeline
 with a full snapshot.
 
 ## Metrics
@@ -178,7 +177,7 @@ has no full snapshot yet. */health* also returns 503 if the backup's age exceeds
 	The backup's age.
 
 *moat\_backup\_revision*, *moat\_backup\_oldest\_revision*, *moat\_backup\_cluster\_revision*
-	The newest and oldest restorable revisions of the backup's current history, and the cluster's revision.
+	The newest and oldest restorable revisions of the backup's current timeline, and the cluster's revision.
 
 *moat\_backup\_gaps*, *moat\_backup\_other\_writers*
 	*moat\_backup\_gaps* counts the gaps, except those that an *--accept-* option tolerates.
@@ -206,17 +205,17 @@ has no full snapshot yet. */health* also returns 503 if the backup's age exceeds
 
 # STATUS
 
-*backup status* shows the restorable revisions of each history (timeline), and the backup's age, missing revisions and
-last test restore. The command does not contact the cluster, and needs either _backup.yaml_ or the restore key. After a
-restore of the cluster, *status* may note that the cluster ID has changed, or that the last *backup drill* tested the
-history from before the restore. These notes do not change the exit status.
+*backup status* shows the restorable revisions of each timeline, and the backup's age, missing revisions and last test
+restore. The command does not contact the cluster, and needs either _backup.yaml_ or the restore key. After a restore of
+the cluster, *status* may note that the cluster ID has changed, or that the last *backup drill* tested the history from
+before the restore. These notes do not change the exit status.
 
 *status* verifies the newest 1000 objects, up to 64 MiB. *status* also verifies each full snapshot's list of parts (its
 _manifest_) and the parts' sizes. *status* notices if an older object with revisions is missing, but needs *--verify* to
 notice that it was altered. The following findings give exit status 1:
 
 *no-base*
-	The backup has no usable full snapshot, or none since it last began a new history (for example after a restore).
+	The backup, or its current timeline, has no usable full snapshot.
 
 *data-lost*
 	The cluster no longer has the history that was backed up, and the cause was not a restore from a snapshot. To clear
@@ -266,7 +265,7 @@ boolean *earlier\_timeline*. In JSON, an unknown age or time is null.
 
 *backup log* lists the uploaded puts and deletes, including those caused by leases, oldest first, without contacting the
 cluster. Each line has the time at which the change reached *backup run*, the revision, the operation and the key.
-On standard error, *log* prints the last revision and time of the backup, or of the history that *--timeline* selects.
+On standard error, *log* prints the last revision and time of the backup, or of the timeline that *--timeline* selects.
 
 A change that was uploaded only as part of a full snapshot has no recorded time. *log* shows "-" for it, and *--since*
 and *--until* use the snapshot's time.
@@ -288,8 +287,8 @@ line with *timeline*, *revision*, *time*, *op*, *key*, *size*, *version*, *value
 JSON, a key or value that is not UTF-8 is in *key_base64* or *value_base64*.
 
 *log* reports and skips revisions that are missing or damaged, or that are pruned while the command runs. Without
-*--timeline*, *log* also reports the revisions that are missing between two histories of the backup. The exit status is
-1 if an object in the selected period is missing or damaged, but not if it was pruned.
+*--timeline*, *log* also reports the revisions that are missing between two timelines. The exit status is 1 if an object
+in the selected period is missing or damaged, but not if it was pruned.
 
 # RESTORE
 
@@ -311,8 +310,8 @@ object.
 
 *--timeline* _ID_
 	Restore from this timeline. If several timelines have the requested revision, the default is the one with the latest
-	upload. Without *--timeline*, the command prints a note if the backup also holds an earlier history with a different
-	cluster ID.
+	upload. Without *--timeline*, the command prints a note if the backup also holds an earlier timeline with a
+	different cluster ID.
 
 *--out* _FILE_
 	Write a snapshot file with mode 0600 for *etcdutl snapshot restore*. _FILE_ includes the key history, back to the
@@ -415,9 +414,9 @@ The JSON object has *passed*, *message*, *timeline*, *revision*, *compared* (*ha
 
 *backup prune* keeps the newest intact full snapshot that is older than *--keep*, and everything after that snapshot.
 *prune* never deletes the last full snapshot. *prune* verifies the oldest snapshot to keep, and if it is damaged, also
-keeps the previous snapshot, prints a warning, and exits with status 1. *prune* deletes the objects from before the
-oldest snapshot that it keeps, abandoned uploads, and old results of *backup drill* except the last one. *prune* ignores
-objects with unknown names, and histories that are signed with another key.
+keeps the previous snapshot, prints a warning, and exits with status 1. *prune* deletes the objects and timelines from
+before the oldest snapshot that it keeps, abandoned uploads, and old results of *backup drill* except the last one.
+*prune* ignores objects with unknown names, and timelines that are signed with another key.
 
 The *--keep* period ends at the current time, but no later than one day after the last upload. A wrong clock on a
 separate machine that runs *prune* therefore costs at most one extra day of history. If the clock of the machine with
@@ -442,8 +441,9 @@ and *would\_delete* (the names, in a dry run).
 # FORGET
 
 *backup run* sends status reports to the cluster, so that *moat-doctor*(1), the status page and alerts notice if it
-stops. Every moat member stores the last report of each of up to 16 backups. A copy of a backup on another machine or S3
-server counts as the same backup if it has the same URL.
+stops. Every moat member stores the last report of each of up to 16 backups. Members identify a backup by its URL and
+its object _moat-backup_. A copy of a backup on another machine or S3 server therefore counts as the same backup if it
+has the same URL.
 
 *backup forget* _URL_|_ID_ removes a backup's status report from the members; run it when you no longer use the backup.
 Stop *backup run* first. The command needs the role root or moat:snapshot, but needs neither the backup nor
@@ -528,8 +528,8 @@ endpoint of *backup run* instead of *status*.
 ## Retries and timeouts
 
 Network errors, timeouts, conflicts and HTTP 408, 429 and 5xx are retried with growing delays for 20 seconds, or for 5
-seconds if the bucket has never responded. If *AWS\_MAX\_ATTEMPTS* is set, retries are limited by the number of attempts
-instead of by time.
+seconds if the bucket has never responded. *backup run* keeps retrying even after that time. If *AWS\_MAX\_ATTEMPTS* is
+set, retries are limited by the number of attempts instead of by time.
 
 A request times out if no data is transferred for *MOAT\_S3\_TIMEOUT* (default 30s). A request also times out when its
 total duration exceeds twice *MOAT\_S3\_TIMEOUT* plus one second per 8 KiB. Uploads get up to 32 seconds more than other

@@ -52,8 +52,8 @@ Nothing in _backup.yaml_ decrypts the backup. Only *signing-key* is secret.
 
 *client-dir*
 	A directory that *moat-join*(1) has written, which supplies any connection settings that _backup.yaml_ does not set.
-	The variable MOAT\_CLIENT\_DIR overrides *client-dir*. By default, *client-dir* is _~/.config/moat_ of the account
-	that runs the command.
+	The variable MOAT\_CLIENT\_DIR overrides *client-dir*. The default is the client directory of the account that runs
+	the command, usually _~/.config/moat_.
 
 *command-timeout*
 	The timeout of one request. The default is 10s.

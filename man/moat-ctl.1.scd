@@ -76,8 +76,9 @@ etcd-2. moat opens one SSH session to each host. TLS still verifies the endpoint
   ssh-agent, or name it with *--ssh-id* so that moat asks for the passphrase before the first login.
 
 *--ssh-command* names an external SSH program, with any options, that moat runs with *-W* for each connection, and that
-verifies the host key. With *--ssh-command*, moat asks the SSH host to connect only to the name localhost, and does not
-fall back to 127.0.0.1, ::1 or the endpoint's own address.
+verifies the host key. With *--ssh-command*, moat tries only one destination, and no other loopback names. If
+*--ssh-url* contains *%h*, that destination is the endpoint's port on localhost. Otherwise it is the endpoint's own
+address.
 
 # STATUS PAGE
 
@@ -96,7 +97,8 @@ section shows a note instead.
 The section "Who can reach what" shows the users' permissions as a graph, like *moat access graph*. The permissions
 graph requires the root role, and shows a note if authentication is disabled. With *--access* _FILE_, the graph also
 shows the SSH keys in that access file (*moat-access.yaml*(5)), which *web* reads once at startup. The graph shows
-changes to users and roles within 10 seconds, or within a minute on etcd 3.4.
+changes to users and roles within 10 seconds, or within a minute on etcd 3.4. If there are many users, the graph shows
+only the first ones, and links to a page with all users.
 
 *web* also starts while the cluster or the host of *--ssh-url* is down. *web* asks every member for its status each
 second and for its metrics every 5 seconds. *web* checks for configuration problems once a minute, and does not compare
