@@ -17,7 +17,7 @@ moat-import - create a data directory from etcd's data
 
 To create a cluster, import the same file on every member in *--initial-cluster*, and do not start any of those members
 with an empty data directory. The server's flags at its first start after the import determine the cluster's members. If
-those flags include *--initial-cluster-state=existing*, *--force-new-cluster* or a discovery token, the server forms a
+the server first starts with *--initial-cluster-state=existing*, *--force-new-cluster* or a discovery token, it forms a
 cluster of one member.
 
 # OPTIONS
@@ -28,10 +28,10 @@ cluster of one member.
 *--skip-hash-check*
 	Accept a file without a checksum, such as _DIR_/member/snap/db of a stopped etcd. With *--data-dir* _DIR_, etcd's
 	data directory is converted in place, and etcd's files are kept in _DIR_/etcd-backup. *moat import* and
-	*moat etcdutl snapshot restore* refuse etcd's database file if etcd is still running. etcd's database file is also
-	refused if data could be lost: if etcd has v2 data, or if etcd's write-ahead log (WAL) is unreadable or has writes
-	that the file lacks. To accept the loss of the v2 data and the WAL's writes, import a copy of etcd's database file
-	from another directory.
+	*moat etcdutl snapshot restore* refuse etcd's database file if etcd is still running. To prevent data loss, they
+	also refuse the file if etcd has v2 data, or if etcd's write-ahead log (WAL) is unreadable or has writes that the
+	file lacks. To accept the loss of the v2 data and the WAL's writes, import a copy of etcd's database file from
+	another directory.
 
 *--bump-revision* _N_ *--mark-compacted*
 	Increase the revision by _N_, and compact earlier revisions.

@@ -18,13 +18,13 @@ The new cluster requires mutual TLS and authentication, has the v2 API off, and 
 After *moat init*, *moat ctl* needs no connection options on this machine.
 
 If *moat init* is interrupted, run it again to continue. If the member is already set up, *moat init* only starts the
-server, and needs no option except *--dir*.
+server; you need not repeat any option except *--dir*.
 
 ## With and without systemd
 
 If root runs the command without *--dir*, and systemd has moat's units, *moat init* enables and starts _moat.service_,
-_moat-ca.service_ and _moat-renew@root.timer_. If the units are missing and you run moat's statically linked program,
-the program first installs itself and the units, as with *--install-only*.
+_moat-ca.service_ and _moat-renew@root.timer_. If moat's systemd units are missing, the statically linked moat first
+installs itself and the units, as with *--install-only*.
 
 Without systemd, without root, or with *--dir*, the command stays in the foreground, and runs the server as its child
 process. In the foreground, the command also admits new members and renews certificates, as *moat pki attend* and
@@ -32,8 +32,8 @@ process. In the foreground, the command also admits new members and renews certi
 _moat_ exists, the server runs as that account.
 
 In the container image _localhost/moat_, the default directories are on the volume _/var/lib/moat_. If _/var/lib/moat_
-already holds a member from *moat init*, *moat server* refuses to create another server there. In a container image
-other than _localhost/moat_, set *--dir* to a volume that the container's account can write to.
+already holds a member from *moat init*, *moat server* refuses to create another server there. In other container
+images, set *--dir* to a volume that the container's account can write to.
 
 ## Existing files
 
@@ -45,8 +45,8 @@ command to run next.
 # OPTIONS
 
 *--members* _N_
-	The number of members, from 1 to 9. The default is 3. New members become voters in pairs, so the cluster never stays
-	at two voters, unless *--members* is even.
+	The number of members, from 1 to 9. The default is 3. Unless _N_ is even, new members become voters two at a time,
+	so the cluster never stays at two voters.
 
 *--address* _HOST_
 	The IP address or host name by which members and clients reach this member. Without *--address*, the command looks
@@ -59,9 +59,9 @@ command to run next.
 	member's address; see *moat-join*(1).
 
 *--behind-nat*
-	Accept an *--address* that belongs to another device, which forwards connections to this machine (NAT). With
-	*--behind-nat*, the server listens on all addresses. The NAT device must forward the member's ports without changing
-	their numbers. This machine must also be able to reach its own ports through the NAT device.
+	Accept an *--address* that belongs to another device, which forwards connections to this machine (NAT). The server
+	then listens on all addresses. The NAT device must forward the member's ports without changing their numbers. This
+	machine must also be able to reach its own ports through the NAT device.
 
 *--name* _NAME_
 	The member's name, by default derived from the host name.
@@ -99,13 +99,13 @@ command to run next.
 
 *--restore* _URL_|_SNAPSHOT_
 	Create the cluster from a backup or a snapshot file. *--restore* increases the etcd revision, and revokes the
-	certificates of all members of the former cluster. *--restore* refuses to run while the former cluster has a leader.
+	certificates of all members of the former cluster. *--restore* fails if that cluster is still running with a leader.
 
-	*--restore* decrypts the backup's newest copy of the CA with *--recovery-key*. The revocations in that copy apply
-	even if you restore older data from the backup. After you restore a snapshot file, revoke again each certificate
-	that you revoked after the snapshot was taken. If the CA directory still exists, *--restore* keeps the revocations
-	in it. If the backup was made before *moat pki seal* stored the CA in the cluster, name a copy of the CA directory
-	with *--ca-dir*.
+	*--restore* decrypts the backup's newest copy of the CA with *--recovery-key*. Certificates that this copy lists as
+	revoked stay revoked, even if you restore older data. After you restore a snapshot file, revoke again each
+	certificate that you revoked after the snapshot was taken. If the CA directory still exists, *--restore* keeps the
+	revocations in it. If the backup was made before *moat pki seal* stored the CA in the cluster, name a copy of the CA
+	directory with *--ca-dir*.
 
 *--new-ca*
 	With *--restore*, create a new CA. Use *--new-ca* for a test copy of the cluster, or if the recovery key is lost.
@@ -125,9 +125,9 @@ command to run next.
 	Under systemd, exit after printing the tokens. _moat-ca.service_ then admits the other members.
 
 *--install-only*
-	Install or upgrade the statically linked program as _/usr/local/bin/moat_, and start nothing. *--install-only* also
-	installs moat's systemd units, accounts and sample configuration files, except _moat.yaml_. *--install-only*
-	requires root and systemd 239 or later.
+	Install or upgrade the statically linked program as _/usr/local/bin/moat_, and start nothing. Also install moat's
+	systemd units, accounts and sample configuration files, except _moat.yaml_. *--install-only* requires root and
+	systemd 239 or later.
 
 *--ssh*
 	Connect all members and clients through the members' own OpenSSH servers, so that only port 22 must be open. *--ssh*

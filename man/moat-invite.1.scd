@@ -23,14 +23,13 @@ A token works once. Keep an unused token secret, because anybody can join with i
 holder to read and change all data.
 
 A new member or client can join only while a process that signs certificates (an _attendant_) runs on the CA's machine.
-The usual attendant is moat-ca.service, which runs *moat pki attend*. On the CA's machine, a waiting *moat invite* is
-also an attendant, as is *moat init* or *moat join* in the foreground. If you interrupt *moat invite*, the token stays
-valid, but works only while another attendant runs.
+The usual attendant is moat-ca.service, which runs *moat pki attend*. On the CA's machine, *moat invite* also signs
+certificates while it waits, and so do *moat init* and *moat join* in the foreground. If you interrupt *moat invite*,
+the token stays valid, but joining needs another process that signs certificates.
 
 A client that was invited with *--root* can also run *moat invite*, *moat pki list*, *moat pki revoke* and
-*moat pki names*. The client sends each of these commands to the attendant as a _remote request_. If the CA's
-policy.yaml contains *remote-requests: false*, the attendant refuses remote requests, and also refuses to change a
-member's address.
+*moat pki names*. The client sends these commands to the attendant. With *remote-requests: false* in the CA's
+policy.yaml, the attendant refuses commands from clients. It then also refuses to change a member's address.
 
 # MEMBERS
 
@@ -53,23 +52,22 @@ member's address.
 	Keep the member a learner, which has all data but no vote. *moat ctl member promote* makes such a learner (a
 	_standby_) a voter. See docs/howto/standby.md.
 
-	With *--replace*, *--standby* is the default if the replaced member is a standby. If that member was already
-	removed, its last invitation determines the default. If the CA directory no longer has that invitation, the command
-	invites a voter, and warns if the cluster had a standby that is no longer a member. To replace a standby with a
-	voter, give *--standby=false*.
+	With *--replace*, *--standby* is the default if the replaced member is a standby. For an already removed member, the
+	command checks whether its last invitation had *--standby*. If the CA directory no longer has the invitation, the
+	default is a voter. The command then warns if a standby has left the cluster. To replace a standby with a voter,
+	give *--standby=false*.
 
 # USERS
 
 *--user* _NAME_
 	Invite a client that authenticates as this user. When the token is used, the user is created without a password,
 	with the role moat-user-_NAME_. _NAME_ has up to 64 letters, digits and the characters . \_ - @ and :. Without
-	*--read*, *--write*, *--may* or *--root*, a new user can read only metrics, and the command warns about that.
+	*--read*, *--write*, *--may* or *--root*, the command warns that a new user can read only metrics.
 
-	To add another machine for an existing user, or to replace an expired certificate, invite the user again. A user
-	that is invited again keeps its rights and its other certificates. A new invitation does not disable a stolen TLS
-	key; revoke that key's certificate with *moat pki revoke*. *--read*, *--write* and *--may* are refused for a user
-	that has the role root. If you invite a user that was deleted earlier, the leftover role moat-user-_NAME_ is
-	deleted.
+	To add another machine for an existing user, or to replace an expired certificate, invite the user again. The user
+	keeps its rights and its other certificates. A new invitation does not disable a stolen TLS key; revoke that key's
+	certificate with *moat pki revoke*. *--read*, *--write* and *--may* are refused for a user that has the role root.
+	Inviting a deleted user again deletes the user's old role moat-user-_NAME_.
 
 *--read* _PATTERN_, *--write* _PATTERN_
 	Allow the user to read, or to read and write, the keys that match _PATTERN_. A pattern that ends in \* is a prefix,
@@ -85,18 +83,18 @@ member's address.
 	Give the user the role root.
 
 *--ssh* [*--address* _HOST_[:_PORT_]] [*--for* _TIME_] [*--key* _FILE_] [*--hub* _PATH_]
-	Let the client connect through moat's SSH server (the hub, *moat-hub*(8)) on this machine. With *--ssh*, the
-	invitation also registers an SSH key for the client, as *moat hub invite* does. Through *moat hub*, the client can
-	reach only the members. *--key* implies *--no-wait*. *--hub* names the configuration file or state directory of a
-	hub other than the default hub.
+	Let the client connect through moat's SSH server (the hub, *moat-hub*(8)) on this machine. The invitation also
+	registers an SSH key for the client, as *moat hub invite* does. Through *moat hub*, the client can reach only the
+	members. *--key* implies *--no-wait*. *--hub* names the configuration file or state directory of a hub other than
+	the default hub.
 
-	When the members change, the attendant (see DESCRIPTION) updates the addresses that the hub lets the client reach.
+	When the members change, *moat pki attend* or another attendant updates the client's allowed addresses in the hub.
 	_moat-ca.service_ updates only the default hub. If a local port on the client still forwards to a removed member,
 	run *moat join --renew* and then *moat join* on the client.
 
 	*moat pki revoke* and *--cancel* also revoke the client's SSH key at the hub. If the SSH key cannot be revoked, the
-	command fails, and prints the command that revokes the key. *moat pki recover* does not restore unused invitations,
-	and with *--new-ca* it restores no invitations. Revoke the SSH key of a lost invitation with *moat hub revoke*.
+	command fails, and prints the command that revokes the key. After *moat pki recover*, unused invitations are lost;
+	with *--new-ca*, all invitations are lost. Revoke the SSH key of a lost invitation with *moat hub revoke*.
 
 	In a cluster from *moat init --ssh*, clients use the members' sshd, so *moat invite --ssh* has no effect, and
 	*--address*, *--for*, *--key* and *--hub* are refused.
@@ -106,8 +104,8 @@ member's address.
 *--list*
 	List the invitations with their state, and who used them and when. Tokens are not shown. *--list* shows an
 	invitation for 30 days after it expires, and for as long as it has an unrevoked SSH key. The states are *open*,
-	*adding*, *joining*, *undoing*, *held*, *used*, *expired* and *cancelled*. *held* means that the new member stays a
-	learner until another member joins; both then become voters.
+	*adding*, *joining*, *undoing*, *held*, *used*, *expired* and *cancelled*. In the state *held*, the new member stays
+	a learner until another member joins; both then become voters.
 
 *--cancel* _ID_
 	Cancel an invitation, given by its ID or its token. *--cancel* removes a member or client that is still joining with
@@ -117,7 +115,7 @@ member's address.
 	How long the token can be used, up to 30d (default: 1h).
 
 *--inviter* _ID_
-	For moat's internal use, when a client runs *moat invite* remotely.
+	Internal option; moat sets it when a client runs *moat invite* remotely.
 
 *--no-wait*
 	Exit after printing the token.

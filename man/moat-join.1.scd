@@ -24,8 +24,8 @@ marks in a token are ignored.
 *moat join* generates the private keys on this machine, and sends only the public keys. Before it uses the token, the
 command checks the clock, the ports, the directories and the free disk space.
 
-To join a cluster, the command needs _moat-ca.service_, or another process that signs certificates (an _attendant_; see
-*moat-invite*(1)). If no process on the CA's machine signs certificates, *moat join* reports that and waits.
+To join a cluster, the command needs _moat-ca.service_, or another process that signs certificates on the CA's machine
+(an _attendant_; see *moat-invite*(1)). If none is running, *moat join* reports that and waits.
 
 The machine that has used a token can repeat *moat join* with it.
 
@@ -35,12 +35,11 @@ a user other than root has several stopped members, *moat join* lists the comman
 ## A member
 
 The new member starts as a learner, and becomes a voter when it has caught up. A member that was invited with
-*--standby* stays a learner. The second member of a new cluster stays a learner until the third member has caught up,
-but *moat join* does not wait for the third member.
+*--standby* stays a learner. In a new cluster, the second member stays a learner until the third has caught up.
+*moat join* does not wait for that promotion.
 
 If the cluster cannot reach the new member's peer port for 30 seconds, the cluster removes the member and revokes its
-certificates. If the peer port was unreachable, open it, and repeat *moat join*, with a new token if the old one has
-expired.
+certificates. Open the peer port, and repeat *moat join*, with a new token if the old one has expired.
 
 *moat join* runs the server and stores its files in the same way as *moat-init*(1). If the data directory still holds
 the data of a removed member, *moat join* renames the subdirectory _moat_ to _moat.old_.
@@ -54,16 +53,16 @@ key and the CA certificates. The default directory is *MOAT_CLIENT_DIR*, or else
 prints the settings for etcdctl and Patroni. *moat join* never overwrites the client files of another user or cluster.
 
 Under systemd, the command enables a timer that renews the certificate. For a user other than root, the renewal timer
-runs only while that user is logged in, unless *loginctl enable-linger* is set. If the command cannot enable the renewal
-timer, it prints a line for *crontab*(5) instead. If moat's systemd units are missing, the command installs them as
+runs only while that user is logged in, unless *loginctl enable-linger* is set. If the command cannot enable the timer,
+it prints a line for *crontab*(5) instead. If moat's systemd units are missing, the command installs them as
 *moat-init*(1) does.
 
 ## A client over SSH
 
 In a cluster from *moat init --ssh*, a client connects through the members' sshd. If a member does not respond for 3
-seconds, the client stops using that member. To learn about replaced members, moat's commands renew the client directory
-(see *Renewal*), if they can write to it. A running command renews the directory once a minute, and after a member
-fails. *moat doctor* and *moat ctl endpoint* also renew the directory when they start.
+seconds, the client stops using that member. If the client directory is writable, moat's commands update it (see
+*Renewal*) to learn about replaced members. A running command updates the client directory once a minute, and after a
+member fails. *moat doctor* and *moat ctl endpoint* also update it when they start.
 
 After you have switched a cluster to SSH, run *moat join --ssh* on each existing client, before you block the members'
 client port. *moat join --ssh=false* makes the client connect directly again. *--ssh* and *--ssh=false* test the new
@@ -74,9 +73,9 @@ is enough, because each port forwards to all members. A program that uses the lo
 certificate, and *moat ctl env* prints the settings for such programs.
 
 When a member's _/readyz_ check has failed for about 3 seconds, new connections to the local port go to other members.
-In the first 3 seconds after a member fails, a request can time out. An open connection is not moved to another member
-as long as the sshd of its current member responds. To reach one particular member, as Prometheus must, append the
-member's client address to the local port: *--listen 12381=10.0.0.1:2379*.
+In the first 3 seconds after a member fails, a request can time out. An open connection stays with its member as long as
+that member's sshd responds. To forward a local port to one member, for example for Prometheus, append the member's
+client address: *--listen 12381=10.0.0.1:2379*.
 
 If root runs *moat join --listen*, the command enables the service *moat-listen@*_ACCOUNT_, which keeps the local ports
 open. Each account can use *moat-listen@* for only one client directory (*--dir*). For a user other than root,
@@ -135,23 +134,23 @@ change the client's private key. For renewal times, see *moat-pki*(1).
 	As in *moat-init*(1).
 
 *--ssh*
-	Prepare or repair this member's sshd, and publish the sshd's port and host key in the cluster. Run
-	*moat join --ssh*, without a token, after sshd's port or host key has changed. The cluster must have a quorum, and
-	_moat-ca.service_ or another attendant must run on the CA's machine.
+	Configure this machine's sshd for moat, or repair that configuration. Store sshd's port and host key in the cluster.
+	Run *moat join --ssh*, without a token, after sshd's port or host key has changed. The cluster must have a quorum,
+	and _moat-ca.service_ or another attendant must run on the CA's machine.
 
 	To switch an existing cluster to SSH, so that it needs only port 22, run *moat join --ssh* on each member. All
-	members must run moat 0.5.0 or later. The members keep connecting directly until you have run the command on the
-	last member, and two checks have passed. The last member must reach all members through SSH, and the CA's machine
-	must reach the last member through SSH. No server is restarted. If the cluster has two voters, run *moat join --ssh*
-	first on the voter that has the CA.
+	members must run moat 0.5.0 or later. The members switch to SSH only after you have run the command on the last
+	member. Before the switch, moat checks that the last member can reach all members through SSH, and that the CA's
+	machine can reach the last member through SSH. No server is restarted. If the cluster has two voters, run
+	*moat join --ssh* first on the voter that has the CA.
 
 *--name* _NAME_
 	The member's name. The default is derived from the host name, with -2, -3 and so on appended if that name is in use.
 
 *--client-port* _PORT_, *--peer-port* _PORT_
-	The defaults are 2379 and 2380. If another member of the cluster uses ports 2379 and 2380 on this machine, the
-	default ports are 22379 and 22380, then 32379 and 32380, and so on. If another program uses the client or peer port,
-	the command fails.
+	The defaults are 2379 and 2380. If another member of the cluster uses 2379 and 2380 on this machine, the defaults
+	are 22379 and 22380, then 32379 and 32380, and so on. If another program uses the client or peer port, the command
+	fails.
 
 *--leader-priority* _N_
 	As in *moat-init*(1). If the new member replaces an earlier member in the same directory, *--leader-priority*
@@ -160,8 +159,7 @@ change the client's private key. For renewal times, see *moat-pki*(1).
 ## For a client
 
 *--owner* _ACCOUNT_
-	As root, give the files to _ACCOUNT_. With *--owner*, the default directory is _.config/moat_ in the owner's home
-	directory.
+	As root, give the files to _ACCOUNT_. The default directory is then _.config/moat_ in the owner's home directory.
 
 *--listen* [_ADDRESS_:]_PORT_[=_MEMBER_:_PORT_],...
 	In a cluster that uses SSH, forward these local ports to the members, or only to _MEMBER_. _ADDRESS_ is the local IP
@@ -188,8 +186,9 @@ change the client's private key. For renewal times, see *moat-pki*(1).
 	settings only if a member of that client's cluster answers at one of the URLs.
 
 *--ssh-route* _WORD_
-	With *--renew*, store the members' SSH host keys, which _WORD_ encodes, before connecting. Copy _WORD_ from the
-	output of *moat init --restore*, or of *moat join --ssh* on a member. _WORD_ is signed by the CA, and is not secret.
+	_WORD_ is an encoded list of the members' SSH host keys. With *--renew*, the command stores these keys before
+	connecting. *moat init --restore* prints _WORD_, and so does *moat join --ssh* on a member. _WORD_ is signed by the
+	CA, and is not secret.
 
 *--follow*
 	With *--renew*, keep running, and fetch each renewal when it is due.
@@ -197,10 +196,10 @@ change the client's private key. For renewal times, see *moat-pki*(1).
 ## For a tunnel
 
 *--address* _HOST_[:_PORT_]
-	Reach the hub at this address. If *--address* has no port, the hub's port stays the same. To change the hub's
-	address, a machine that has already joined needs no token, and keeps its SSH key. The command stores the hub's new
-	address only after a successful login there. If the machine also has a cluster member, select the tunnel with
-	*--name*.
+	Reach the hub at this address. If *--address* has no port, the hub's port stays the same. If the hub's address
+	changes after you have joined, give *--address* without a token; the SSH key stays the same. The command stores the
+	hub's new address only after a successful login there. If the machine also has a cluster member, select the tunnel
+	with *--name*.
 
 *--to* [_HOST_:]_PORT_
 	The service that this machine offers through the hub. Use *--to* with a token from *moat hub invite --listen*.

@@ -78,22 +78,22 @@ You can safely repeat every command, even after an interruption. Commands that r
 	another copy of the CA directory has become the cluster's CA, for example after *pki recover*.
 
 	Before each start, moat-ca.service runs *pki attend --copy-ssh-key* as root. If /etc/moat/moat.yaml sets *ssh-url*,
-	*--copy-ssh-key* copies SSH keys and known-hosts files to /run/moat-ca. It copies the files that the local member
-	would use to connect to its own address, and runs no *Match exec* command from ssh_config. moat-ca.service reads
-	these copies and the system's ssh_config. If SSH fails, moat-ca.service connects to the members directly. Restart
-	moat-ca.service after you change the member's SSH key, or after you change a known-hosts file that the account
-	*moat-ca* cannot read.
+	*--copy-ssh-key* copies SSH keys and known-hosts files to /run/moat-ca. The command selects the files that the local
+	member would use for an SSH connection to its own address. It runs no *Match exec* command from ssh_config.
+	moat-ca.service reads the copied files and the system's ssh_config. If SSH fails, moat-ca.service connects to the
+	members directly. Restart moat-ca.service after you change the member's SSH key, or after you change a known-hosts
+	file that the account *moat-ca* cannot read.
 
 *pki seal* *--recovery-key* _FILE_ [*--yes*] [*--new-key*]
-	Store an encrypted (_sealed_) copy of the CA in the cluster. Only the recovery key in _FILE_ decrypts the copy. Run
-	*pki seal* again after you rotate a CA by hand. *--new-key* replaces a lost or stolen recovery key; see
+	Store an encrypted (_sealed_) copy of the CA in the cluster. Decrypting the stored CA requires the recovery key in
+	_FILE_. Run *pki seal* again after you rotate a CA by hand. *--new-key* replaces a lost or stolen recovery key; see
 	docs/howto/recovery.md.
 
 *pki recover* *--recovery-key* _FILE_ | *--new-ca* [*--ca-dir* _DIR_] [*--yes*] [*--force*]
-	Rebuild a lost CA on this member from the encrypted copy that *pki seal* has stored in the cluster. *pki recover*
-	works even without a quorum. For *pki recover*, *--dir* names the member's directory. To move the CA to this member
-	while *pki attend* still runs on the CA's old machine, give *--force*. If the recovery key is lost too, *--new-ca*
-	creates a new CA and a new recovery key; see docs/howto/recovery.md.
+	Rebuild a lost CA on this member from the encrypted copy that *pki seal* has stored in the cluster, even without a
+	quorum. For *pki recover*, *--dir* names the member's directory. To move the CA to this member while *pki attend*
+	still runs on the CA's old machine, give *--force*. If the recovery key is lost too, *--new-ca* creates a new CA and
+	a new recovery key; see docs/howto/recovery.md.
 
 *pki names* [*--san* _NAME_] [*--remove* _NAME_]
 	List or change the DNS names and IP addresses that all members present to clients, such as a load balancer's.
@@ -106,36 +106,36 @@ You can safely repeat every command, even after an interruption. Commands that r
 *pki rotate-ca --recovery-key* _FILE_ [*--grace* _7d_] [*--keep* _ID_] [*--force*] [*--yes*]
 	Replace the CAs of a cluster from *moat init*, and cancel all unused tokens. Each client receives and confirms the
 	new CAs with *moat join --renew*. *pki attend* removes the old CAs when the grace period (*--grace*) is over and all
-	clients have confirmed the new CAs. With *--force*, the rotation does not wait for the clients, and clients that
-	have not confirmed the new CAs get the state _locked-out_. *--keep* also renews a machine that another copy of the
-	CA directory has enrolled; see COPIES OF THE CA. To change the options of a rotation in progress, repeat *pki
-	rotate-ca* with the new options.
+	clients have confirmed the new CAs. With *--force*, the rotation does not wait for the clients, and unconfirmed
+	clients get the state _locked-out_. To include a member or client that was enrolled by another copy of the CA
+	directory, give its ID with *--keep*; see COPIES OF THE CA. To change the options of a rotation in progress, repeat
+	*pki rotate-ca* with the new options.
 
-	A client counts as unconfirmed while a program is still connected with its old certificate. *--status* lists the
-	unconfirmed clients, and the addresses of those programs (_connected\_from_ in JSON).
+	The rotation treats a client as unconfirmed while an open connection still uses the client's old certificate.
+	*--status* lists the unconfirmed clients, and the source addresses of those connections (_connected\_from_ in JSON).
 
-	For ten minutes after a rotation has finished, another rotation requires *--again*, unless there has since been a
-	revocation, recovery, restore or new recovery key.
+	To start a rotation within ten minutes of finishing one, give *--again*. You can omit *--again* if a revocation,
+	recovery, restore or change of the recovery key followed the last rotation.
 
 *pki rotate-ca* [*--endpoints* _URL_,...] [*--status*] [*--members*] [*--again*]
-	Replace one CA by hand. Each run of *pki rotate-ca* performs one step of docs/howto/manual-certificates.md, and
-	prints which files to copy.
+	Replace one CA by hand. Each run performs one step of docs/howto/manual-certificates.md, and prints which files to
+	copy.
 
 	*--endpoints* lists the client and peer URLs of all servers, including etcd servers. Before a rotation step, moat
 	asks each server, without logging in, which CAs it trusts. *pki rotate-ca --status* changes nothing, and lists the
-	servers that are not ready for the next step. The new CA starts to sign certificates only when all members trust the
-	new CA. moat cannot check whether clients are ready, or whether certificates that an imported CA issued outside moat
-	are still in use.
+	servers that are not ready for the next step. The new CA starts to sign certificates only when all members trust it.
+	moat cannot check whether clients are ready. If the old CA was imported, moat also cannot check whether certificates
+	issued outside moat are still in use.
 
-	Once the new CA has started to sign certificates, the old CA's key is needed only for revocation. A second rotation
-	requires *--again* while the new CA is under 30 days old.
+	Once the new CA signs certificates, the old CA's key is needed only for revocation. A second rotation requires
+	*--again* while the new CA is under 30 days old.
 
-	With *--members*, the command instead rotates the CA that signs the members' intermediate CAs, and needs every
-	member's URLs in *--endpoints*.
+	*--members* instead rotates the CA that signs the members' intermediate CAs. *--endpoints* must then list every
+	member's URLs.
 
 *pki verify* [*--noted* _HASH_]
 	Check that the log of issued certificates (_record_) is unmodified and matches the keys, certificates and CRLs. To
-	detect a replaced log of certificates, save the hash that *pki verify* prints, and later pass it to *--noted*.
+	detect a replaced log, save the hash that *pki verify* prints, and later pass it to *--noted*.
 
 *pki lint* [_NAME_ | _FILE_]
 	Report why a certificate would be rejected, and the fix. *pki lint* warns about CA certificates used as leaves,
@@ -151,23 +151,22 @@ You can safely repeat every command, even after an interruption. Commands that r
 profile *member*, have mode 0700, and belong to the server's user.
 
 Each member has an intermediate CA (its _issuer_), which is valid for 10 years and can sign only for the member's hosts.
-An intermediate CA from *pki issue* also covers their subdomains; one from *moat init* or *moat join* does not. With its
-intermediate CA, the member signs its own 30-day certificates, and renews them after 20 days without a restart. If you
-do not run *pki attend*, copy each renewed intermediate CA, server-cert.pem, crl.pem and members-crl.pem to the members
-yourself.
+It can also sign for those hosts' subdomains if *pki issue* created it, but not if *moat init* or *moat join* did. With
+its intermediate CA, the member signs its own 30-day certificates, and renews them after 20 days without a restart. If
+you do not run *pki attend*, copy each renewed intermediate CA, server-cert.pem, crl.pem and members-crl.pem to the
+members yourself.
 
 BoringSSL (which Python's grpcio uses) and Java can reject a certificate that a member's intermediate CA has signed.
-Members therefore present another certificate to clients: server-cert.pem, which the CA itself signs for 825 days and
-renews yearly. Without a valid server-cert.pem, a member logs *tls.server_cert_missing*, and presents a certificate that
-its intermediate CA has signed.
+Members therefore present server-cert.pem to clients. The CA signs this certificate directly, for 825 days, and renews
+it yearly. Without a valid server-cert.pem, a member logs *tls.server_cert_missing*, and presents a certificate that its
+intermediate CA has signed.
 
 *--pki* implies *--client-cert-auth*, unless both *--cert-file* and *--trusted-ca-file* are set. To identify users by
 password only, set *--client-cert-auth=false*.
 
-By default, a server with *--pki* advertises port 2379 on the hosts that its intermediate CA names, except the
-*--discovery-srv* domain. The server listens on each local address that its intermediate CA names, or on 0.0.0.0 if it
-names no local address. If the intermediate CA names a loopback host, the server by default advertises and listens on
-only that host.
+With *--pki*, the default client URLs use port 2379 and the hosts in the member's intermediate CA. The server advertises
+these hosts, except the *--discovery-srv* domain. It listens on those that are local IP addresses, or on 0.0.0.0 if none
+is. If the hosts include a loopback host, the default client URLs use only that host.
 
 Even after you revoke a member's intermediate CA, clients accept it until it expires (see SECURITY.md). To make new
 intermediate CAs expire sooner, set a shorter *life* for the profile *member* in policy.yaml.
@@ -182,14 +181,14 @@ CA's routine work:
   *moat-invite*(1).
 - *pki attend* renews the client certificates from *moat init* and *moat join* after 90 days. Enrolled clients'
   certificates are valid for 825 days, unless you redefine their profile, *enrolled*, in policy.yaml.
-- *pki attend* renews its own certificate, even if it has expired. CRLs are valid for 90 days, and *pki attend* renews
-  them after 45 days.
+- *pki attend* renews its own certificate, even if it has expired. It renews CRLs, which are valid for 90 days, after 45
+  days.
 - *pki attend* publishes certificates and CRLs in the etcd keys below /\_moat/, and restores those keys if someone
   changes them.
 
 *pki attend* must be able to reach the members' client URLs, and waits while the cluster is down. Several *pki attend*
-processes can use one CA directory at the same time. *pki attend* logs to standard error, as JSON with *-w json*. The
-log events are *ca.attending*, *ca.invitation*, *ca.published*, *ca.failed*, *ca.recovered* and *ca.stopped*.
+processes can use one CA directory at the same time. *pki attend* logs to standard error, as JSON with *-w json*. Its
+events are *ca.attending*, *ca.invitation*, *ca.published*, *ca.failed*, *ca.recovered* and *ca.stopped*.
 
 *pki revoke*, *pki crl* and *pki renew* write their changes to the cluster, and exit with status 1 if it is unreachable.
 A change that did not reach the cluster stays in the CA directory, and *pki attend* writes it to the cluster later.
@@ -203,44 +202,41 @@ If root runs a command on another account's CA directory, the command accesses i
 
 The cluster holds a copy of the CA's _record_ (the log of issued and revoked certificates). *pki issue*, *pki renew* and
 *pki attend* record each new certificate in the cluster at once. If the cluster is unreachable, *pki issue* warns, and
-*pki attend* or *pki crl* records the certificate there later. Each copy of the CA directory updates itself from the
-cluster's log, so *pki revoke* _NAME_ also revokes the certificates that other copies have recorded there.
+*pki attend* or *pki crl* records the certificate there later. Each copy of the CA directory reads the cluster's log.
+*pki revoke* _NAME_ therefore also revokes certificates that other copies have added to that log.
 
-*pki list* shows a member or client as _adopted_ if the cluster knows it but the CA directory does not. Someone with a
-stolen CA key could have enrolled an adopted machine. A CA rotation therefore renews it only if *--keep* names its ID.
-One copy of the CA directory does not list or renew the certificates that another copy has issued with *pki issue*.
+*pki list* shows a member or client as _adopted_ if the cluster knows it but the CA directory does not. An attacker with
+a stolen CA key could have added such a member or client. A CA rotation therefore renews its certificates only if you
+give its ID with *--keep*. If you run *pki issue* in one copy, the other copies do not list or renew that certificate.
 
-A revocation by name or serial number may be incomplete if the cluster is unreachable, or if the CA directory contains
-the file *maybe-outdated*. In both cases, *pki revoke* revokes the certificates that it knows, but exits with status 1;
-*moat leave* and *moat invite --replace* only warn. moat creates the file *maybe-outdated* in these cases:
+Revoking by name or serial number may miss certificates if the cluster is unreachable, or if the CA directory contains
+the marker file *maybe-outdated*. *pki revoke* then revokes the known certificates, but exits with status 1.
+*moat leave* and *moat invite --replace* only warn. moat creates *maybe-outdated* in these cases:
 
 - The members use a newer revocation list than this CA directory has.
-- The etcd keys below /\_moat/authority/ were deleted while *pki attend* was not running. moat creates the file in the
-  first copy of the CA directory that notices the deletion. The other copies get the file too, except those that know a
-  certificate that the first copy did not know.
+- The etcd keys below /\_moat/authority/ were deleted while *pki attend* was not running. The first CA directory to
+  detect the deletion gets *maybe-outdated*. So does each other copy, unless it has a certificate that the first lacked.
 - The cluster was restored from a snapshot.
-- *pki recover* or a restore has rebuilt the CA from a log that may lack certificates. moat assumes this if, since the
-  last CA rotation, /\_moat/authority/ was deleted or a snapshot was restored.
+- *pki recover* or a restore has rebuilt the CA from a possibly incomplete log. The log may be incomplete if
+  /\_moat/authority/ was deleted, or a snapshot was restored, since the last CA rotation.
 
-If *pki revoke* ran in a CA directory with the file *maybe-outdated*, repeat it in the up-to-date copy of the CA
-directory, or rotate the CAs. You may delete *maybe-outdated* after a rotation of the CAs, or if no other copy of the CA
-directory has issued certificates.
+If *maybe-outdated* existed when you ran *pki revoke*, repeat the command in the up-to-date CA directory, or rotate the
+CAs. You may delete *maybe-outdated* after a CA rotation, or if no other copy has issued certificates.
 
-Your copy of the CA directory cannot learn of the following certificates from the cluster. To revoke one of them, run
-*pki revoke* in the copy that issued it, or rotate the CAs.
+In the following cases, the cluster cannot inform your CA directory about a certificate. To revoke such a certificate,
+run *pki revoke* in the CA directory that issued it, or rotate the CAs.
 
-- All certificates from other copies, unless the CA belongs to a cluster and is stored there (*pki seal*). *pki revoke*
-  reports when it can revoke only the certificates in the local CA directory (_scope_ is _directory_ in JSON).
-- Certificates that another copy of the CA directory has not recorded in the cluster yet. The cluster's log can lack a
-  certificate if *pki issue* has warned that it could not record the certificate, or if a command failed or was
-  interrupted. *pki ssh host* and *pki ssh user* do not record their certificates in the cluster themselves. Revoke an
-  SSH certificate with *pki ssh revoke*, because a rotation does not replace the CAs of *pki ssh*.
-- Certificates that moat 0.4 omitted from the cluster's log. They appear when the copy that issued them next updates the
+- Another copy issued the certificate, and the CA has no cluster or is not stored there (*pki seal*). If *pki revoke*
+  covers only the local CA directory, its output says so (_scope_ is _directory_ in JSON).
+- Another copy has not yet added the certificate to the cluster's log. This can happen if *pki issue* warned about it,
+  or if a command failed or was interrupted. *pki ssh host* and *pki ssh user* do not write to the cluster's log. Revoke
+  an SSH certificate with *pki ssh revoke*, because a rotation does not replace the CAs of *pki ssh*.
+- moat 0.4 omitted the certificate from the cluster's log. The issuing CA directory adds it when it next updates the
   log.
-- Certificates that were issued after the backup from which the cluster was restored. Newer certificates are also
-  missing if a client has overwritten the etcd keys below /\_moat/ with old values.
-- The client certificate (user *moat-ca*) that *pki attend* uses in another copy of the CA directory. Revoking it would
-  lock nobody out, because the other copy also contains the CA's key.
+- The cluster was restored from a backup that is older than the certificate, or a client has overwritten the etcd keys
+  below /\_moat/ with values older than the certificate.
+- *pki attend* uses the certificate in another copy, to log in as *moat-ca*. Revoking this certificate would not block
+  access, because the other copy contains the CA's key.
 
 # SSH
 

@@ -12,8 +12,8 @@ moat-proxy - proxy etcd's v2 HTTP API
 # DESCRIPTION
 
 The proxy reads the member list from the cluster's peer URLs. The members may run moat, or etcd up to version 3.5. The
-proxy forwards HTTP requests to one member while that member is healthy, so that a client reads its own writes. The
-proxy adds the headers *X-Forwarded-For* and *Via*.
+proxy forwards HTTP requests to one member while that member is healthy, so that a client reads its own writes. It adds
+the headers *X-Forwarded-For* and *Via*.
 
 If a member fails or does not respond for 4 seconds, the proxy retries GET and HEAD requests on the next member. A write
 that may have reached a member is never retried: the client gets status 502, and the write may have been applied. Status
@@ -32,7 +32,7 @@ The logging, SSH and client listener flags of *moat-server*(8) apply, including 
 	Return 501 for every method except GET, and for _/new_ (discovery token creation).
 
 *--initial-cluster*, *--discovery*, *--discovery-srv*, *--discovery-token*
-	The source of peer URLs at the first start. The proxy needs only one member's peer URL.
+	The source of peer URLs at the first start. One member's peer URL is enough.
 
 *--proxy-refresh-interval* _MS_
 	How often to check the member list and the current member's health (default: 30000). During failures, the proxy
@@ -54,13 +54,13 @@ use *--peer-cert-file* and *--peer-trusted-ca-file*. The proxy reloads TLS files
 *--peer-auto-tls* and no CA, members are not verified, and the proxy logs *proxy.unverified*.
 
 A member with *--client-cert-auth* should list the common name of the proxy's certificate in *--trusted-proxy*.
-Otherwise, requests without a password run with the permissions of the proxy's certificate, and the proxy logs
+Without this setting, clients that send no password get the permissions of the proxy's certificate, and the proxy logs
 *proxy.not_trusted* (see SECURITY.md).
 
 # FILES
 
 _DATA-DIR_/proxy/cluster stores the peer URLs, which take precedence over the flags. To point the proxy at another
-cluster, remove _DATA-DIR_/proxy/cluster.
+cluster, remove this file.
 
 As in etcd, an existing data directory determines whether a proxy or a member starts, regardless of
 *--proxy*. *moat proxy* refuses to start on a member's data directory.

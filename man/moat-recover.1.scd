@@ -16,8 +16,8 @@ CA, use *moat pki recover* instead; see *moat-pki*(1).
 If only one member still has its disk, stop its server, and run *take* on its machine.
 
 If several members still have their disks, run *report --stop* on each of them, *compare* the reports, and run *take* on
-the member with the newest data. The member that clients were connected to is not always the right one for *take* or
-*--force-new-cluster*, because it may have acknowledged a write that only the other members have on disk.
+the member with the newest data. Do not assume that the member that served the clients is the right one for *take* or
+*--force-new-cluster*. It may have acknowledged a write that only the other members have on disk.
 
 *report* and *take* find this machine's member as *moat-doctor*(1) does, including a member that runs as etcd.service.
 You need *--data-dir* only if no service or standard configuration file names the data directory, or if the machine has
@@ -35,9 +35,9 @@ redirect the command to other files.
 
 *recover compare* _FILE_ ... [*--moved*] [*--write-out* json]
 	Compare the reports that *report -w json* has written. The output shows which member has the newest data, what the
-	other members lack, when the quorum was lost, and whether the survivors still form a quorum. If the survivors form no
-	quorum, the output ends with the *take* command to run. *--moved* declares that the members' addresses have changed, so
-	that the *take* command is printed even if a quorum survives.
+	other members lack, when the quorum was lost, and whether the survivors still form a quorum. Without a quorum, the
+	output ends with the *take* command to run. Give *--moved* if the members' addresses have changed; *compare* then
+	prints the *take* command even if a quorum survives.
 
 *recover take* [*--data-dir* _DIR_] [*--wal-dir* _DIR_] [*--yes*] [*--moved*] [*--anyway*] [*--keep-revision*] [_FILE_ ...]
 	Turn this stopped member into a new cluster of one member, and keep its data. Each _FILE_ is a survivor's report.
@@ -47,10 +47,9 @@ redirect the command to other files.
 	*take* fails if the reports show that another member has newer data, or that a quorum survives. With *--moved*,
 	*take* proceeds although a quorum survives. With *--anyway*, *take* proceeds despite a quorum or newer data.
 
-	Unless the reports prove that this member has every acknowledged write, *take* raises the revision by 1,000,000,000
-	and compacts the history, so that no client sees a revision twice. After *take* has compacted the history, clients
-	that watch keys must read those keys again. With *--keep-revision*, *take* neither raises the revision nor compacts
-	the history.
+	*take* raises the revision by 1,000,000,000 and compacts the history, so that no client sees a revision number
+	reused. Clients that watch keys must then read those keys again. *take* skips both steps with *--keep-revision*, or
+	if the reports prove that this member has every acknowledged write.
 
 	*take* prints the commands that start this member and add each other member again: *moat invite --replace* if *moat
 	init* or *moat join* set up this member, and otherwise *moat ctl member add*.

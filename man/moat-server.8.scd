@@ -32,10 +32,10 @@ CA key or disabled compaction.
 # ENVIRONMENT
 
 *MOAT\_HOLD\_TAKEOVER*
-	Once all members of a former etcd cluster run moat, they convert their data to a format that etcd cannot read (the
-	_takeover_). While *MOAT\_HOLD\_TAKEOVER* is *true* on any member, the members do not convert their data, so you can
-	still put etcd back. The server reads *MOAT\_HOLD\_TAKEOVER* even with *--config-file*, and the configuration file
-	has no equivalent setting. An invalid or empty *MOAT\_HOLD\_TAKEOVER* prevents the start.
+	After you have replaced etcd with moat on all members, the members convert their data to a format that etcd cannot
+	read (the _takeover_). While *MOAT\_HOLD\_TAKEOVER* is *true* on any member, the data is not converted, so you can
+	still return to etcd. The server reads this variable even with *--config-file*; the file has no equivalent setting.
+	An invalid or empty *MOAT\_HOLD\_TAKEOVER* prevents the start.
 
 # FILES
 
@@ -57,8 +57,8 @@ _AUDIT-LOG_
 	The file that *--audit-log* names; under the packaged systemd unit, use /var/log/moat/audit.log. Each member needs
 	its own audit log. See *moat-audit*(1).
 
-Only the account that runs the server can access the data files. Stop the server before you copy the data files. For
-etcd's data directory, see docs/howto/migrate-from-etcd.md.
+Only the account that runs the server can access the data files. Stop the server before you copy them. For etcd's data
+directory, see docs/howto/migrate-from-etcd.md.
 
 # RESERVED ROLES
 
@@ -89,9 +89,9 @@ The server stores accepted CRLs on disk, so changing or deleting the keys below 
 The event *tls.crl\_updated* and the metric *moat\_tls\_crl\_number* show the lists in use, and *tls.crl\_ignored*
 reports a rejected list.
 
-If the etcd keys below /\_moat/ hold newer CA certificates, or a newer intermediate CA for this member, the server
-replaces the files in the *--pki* directory, and logs *pki.updated* (or *pki.not\_updated* on failure). The CA's
-service, *moat pki attend*, stores the certificates and CRLs in the cluster. The metric *moat\_ca\_attended* is 0 if
+The server copies newer CA certificates, and its own newer intermediate CA, from the etcd keys below /\_moat/ to the
+*--pki* directory. It logs each update as *pki.updated*, and a failure as *pki.not\_updated*. The CA's service,
+*moat pki attend*, stores the certificates and CRLs in the cluster. The metric *moat\_ca\_attended* is 0 if
 *moat pki attend* should be running for this cluster, but is not.
 
 Give ordinary users no write permission below /\_moat/; see "Invitations" in SECURITY.md.
@@ -101,9 +101,9 @@ certificates, copy crl.pem to its *--client-crl-file* after each revocation.
 
 # MEMBERS OVER SSH
 
-*--ssh-url* sends this member's outgoing connections to other members through SSH. The other members need their own way
-to reach this member's peer URL, such as *--ssh-url* or *moat tunnel -R*. Connections to a discovery service do not go
-through SSH.
+*--ssh-url* sends this member's outgoing connections to other members through SSH. Set up incoming connections
+separately, for example with *--ssh-url* on the other members, or with *moat tunnel -R*. Connections to a discovery
+service do not go through SSH.
 
 With *--ssh-url 'user@%h'* on all members, the member logs in at each peer's own host, so only the SSH port must be open
 between the hosts. *moat-ctl*(1) describes the URL. In a systemd unit file, write *%%h* instead of *%h*.
@@ -112,9 +112,9 @@ between the hosts. *moat-ctl*(1) describes the URL. In a systemd unit file, writ
   "Peers" in SECURITY.md. *--peer-identity* applies to all connections.
 - moat.service cannot read home directories. Keep the SSH key and the known\_hosts file in /etc.
 - Give the server a key file without a passphrase, with *--ssh-id* or with *IdentityFile* and *IdentitiesOnly yes*.
-  Without a usable key file, the server asks ssh-agent, if there is one, and pauses until the agent answers.
+  Without a usable key file, the server uses ssh-agent if available, and blocks until the agent answers.
 - The server limits *ServerAliveInterval* and *ServerAliveCountMax* to 3 each, so it notices a dead connection within 12
-  s. If *--ssh-url* contains *%h*, both limits are 2, which reduces that time to 6 s. With *%h*, the default
+  s. If *--ssh-url* contains *%h*, both limits are 2, so detection takes at most 6 s. With *%h*, the default
   *ConnectTimeout* for an IP address is 5 s.
 - A failed login is logged as *ssh.notice*, at most once a minute for each host and cause. If you correct an SSH key,
   known\_hosts or ssh\_config, the change takes effect without a restart.
@@ -138,9 +138,9 @@ The client URLs serve all HTTP paths in this section. Metrics URLs serve only */
 	*/health?serializable=true* skips the linearizable read, and */health?exclude=NOSPACE* ignores the NOSPACE alarm.
 
 */livez*, */readyz*
-	Return 200 if all checks pass, and otherwise 503. */readyz?verbose* lists the checks, and */readyz?exclude=NAME*
-	skips one; likewise for */livez*. */readyz/*_NAME_ and */livez/serializable\_read* run a single check. */readyz* and
-	*/health* fail while the member has stopped applying writes because its disk is too slow to keep up.
+	Return 200 if all checks pass, and otherwise 503. On both paths, *?verbose* lists the checks, and *?exclude=NAME*
+	skips one check. */readyz/*_NAME_ and */livez/serializable\_read* run a single check. */readyz* and */health* fail
+	while the member has stopped applying writes because its disk is too slow to keep up.
 
 */metrics*
 	Prometheus metrics, under etcd's names or with the prefix moat\_.

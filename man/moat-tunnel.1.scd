@@ -35,8 +35,8 @@ defaults to *--ssh-try-loopback-names=false*.
 	Run a local SOCKS 4, 4a and 5 proxy. The server resolves names.
 
 *-R* [_ADDRESS_:]_PORT_
-	Offer a SOCKS proxy on the server. For clients of the remote SOCKS proxy, this machine connects to any target that
-	*PermitRemoteOpen* and *--permit-remote-open* allow (default: all).
+	Offer a SOCKS proxy on the server. The proxy's connections leave from this machine. *PermitRemoteOpen* and
+	*--permit-remote-open* limit their targets (default: all).
 
 *--permit-remote-open* _TARGET_,...
 	Limit every *-R* to these targets: _HOST_:_PORT_ (either may be \*), *unix:*_PATTERN_, *any* or
@@ -47,8 +47,8 @@ defaults to *--ssh-try-loopback-names=false*.
 	half-closes the connection, unless the input is a terminal.
 
 *--proxy-protocol*
-	Send a PROXY protocol v2 header with the client's address to each *-L* or *-R* target. For *-R*, the PROXY header
-	has the client address that the SSH server reports.
+	Send a PROXY protocol v2 header with the client's address to each *-L* or *-R* target. For *-R*, the SSH server
+	reports that address.
 
 *--ssh-try-loopback-names*=false
 	If the server denies a connection to localhost, 127.0.0.1 or ::1, do not use another of these names instead. See SSH
@@ -67,8 +67,8 @@ refuses a forward, moat requests it again within 30 seconds. moat never exits be
 has worked before.
 
 moat gives up on a host after *ConnectionAttempts* failed attempts, or if the host key or your SSH key is rejected at
-the first login. With *-f*, *--seeds* or *ExitOnForwardFailure*, *ConnectionAttempts* defaults to 1, unless
-*--reconnect* or *--also* is given.
+the first login. *ConnectionAttempts* defaults to 1 if you use *-f*, *--seeds* or *ExitOnForwardFailure* without
+*--reconnect* or *--also*.
 
 *--reconnect*[=false]
 	*--reconnect=false* exits when the connection is lost. An explicit *--reconnect* also reruns _COMMAND_,
@@ -80,8 +80,8 @@ the first login. With *-f*, *--seeds* or *ExitOnForwardFailure*, *ConnectionAtte
 *--also* _DESTINATION_,...
 	Also connect to these SSH hosts. Every host gets each *-R* forward; *-L* and *-D* use the first connected host.
 
-systemd's *Type=notify* and *WatchdogSec* are supported. The tunnel notifies systemd of readiness once one
-host has answered its forward requests.
+systemd's *Type=notify* and *WatchdogSec* are supported. The tunnel reports readiness when the first SSH host has
+answered the port forwarding requests.
 
 # TIMEOUTS
 
@@ -90,16 +90,16 @@ By default, moat treats the connection as lost if the host does not respond for 
 
 In two cases, moat waits longer than 12 seconds, provided that the TCP connection still responds:
 
-- moat waits 15 minutes for an SSH key exchange whose messages are queued behind data that is being uploaded.
-- moat waits 2 minutes for a server other than *moat-hub*(8) to resolve the host name of a forward. IP addresses in
-  forwards avoid this DNS wait.
+- If an upload delays the messages of an SSH key exchange, moat waits 15 minutes.
+- While the SSH server resolves a forward's host name, moat waits 2 minutes, unless the server is *moat-hub*(8). To
+  avoid this wait, use IP addresses in forwards.
 
-If the network fails between a proxy or jump host and the server, the TCP connection still responds. During such a key
-exchange or DNS lookup, moat therefore detects the failure only after the longer wait.
+The TCP connection to a proxy or jump host still responds if the network behind that host fails. In the two cases above,
+moat therefore detects such a failure only after 15 or 2 minutes.
 
-*ConnectTimeout* covers connecting and key exchange, which may take 15 seconds each by default. The default for
-connecting is 2 minutes if a jump host must resolve the host name, and 10 minutes with a *ProxyCommand*. moat waits 2
-minutes for each authentication response. Timeouts exclude time spent at prompts.
+*ConnectTimeout* covers connecting and key exchange, which may take 15 seconds each by default. The default connection
+timeout rises to 2 minutes if a jump host must resolve the host name, and to 10 minutes with a *ProxyCommand*. moat
+waits 2 minutes for each authentication response. Timeouts exclude time spent at prompts.
 
 *KnownHostsCommand* runs up to three times per login, for at most 30 seconds each. If *KnownHostsCommand*
 fails, the host is not trusted. *Match exec* runs only at startup, without a timeout.
@@ -121,21 +121,20 @@ with 1 if no tunnel is running or if a tunnel does not respond.
 	The output format.
 
 *--control* _PATH_
-	The control socket (mode 0600), for both the tunnel and *status*. By default the control socket is in
-	$XDG_RUNTIME_DIR/moat, /run/user/UID/moat or /tmp/moat-UID.
+	The control socket (mode 0600), for both the tunnel and *status*. By default it is in $XDG_RUNTIME_DIR/moat,
+	/run/user/UID/moat or /tmp/moat-UID.
 
 # OTHER OPTIONS
 
 *--ssh-url* _URL_, *--ssh-hostkey*, *--ssh-id*
 	Specify the SSH host as in *moat-ctl*(1). With *--ssh-url*, no remote command runs, and configuration
 	files are read only with *-F*. If *--ssh-url* contains *%h*, all servers in *--seeds* must be on one host, and *%h*
-	stands for that host. With *%h*, the SSH host connects to each server's port on localhost.
+	stands for that host. The SSH host then reaches these servers through localhost.
 
 *--seeds* _URL_,... [*--listen* [_ADDRESS_:]_PORT_,...]
 	Forward to these servers, as seen from the SSH host. Each server in *--seeds* gets a local port on 127.0.0.1,
-	normally with the server's own port number. Where necessary, moat uses a higher local port, so that the local ports
-	ascend in the order of *--seeds*. *--listen* chooses other local addresses for the servers, in the order of
-	*--seeds*.
+	normally with the server's own port number. If that number is not above the previous server's local port, moat uses
+	a higher port. *--listen* chooses other local addresses for the servers, in the order of *--seeds*.
 
 *-4*, *-6*, *-B*, *-b*, *-c*, *-E*, *-F*, *-f*, *-G*, *-i*, *-J*, *-l*, *-m*, *-n*, *-o*, *-P*, *-p*, *-Q*,
 *-q*, *-s*, *-V* and *-v* work as in ssh. The remaining options of ssh are ignored, except those listed under
@@ -202,7 +201,7 @@ values, and trusts a host only if ssh does.
 	errors at startup, even with *-G*.
 
 *ssh-bugs*
-	moat follows OpenSSH's manual in the following cases, in which ssh itself does not. The first matching
+	In the following cases, ssh deviates from its manual, and moat follows the manual. The first matching
 	*StreamLocalBindMask* applies. *User* may contain %-tokens even if the destination is an ssh:// URL. *-v* always
 	overrides an earlier *-q*.
 
@@ -214,21 +213,21 @@ values, and trusts a host only if ssh does.
 	byte-order marks, for example.
 
 *key-order*
-	Unless *HostKeyAlgorithms* sets the order, moat prefers the key types that known_hosts lists for the host, with or
-	without the port number. moat may therefore negotiate a different host key than ssh.
+	Unless *HostKeyAlgorithms* sets the order, moat prefers the host's key types in known_hosts. Entries with and
+	without the port number both count. moat may therefore negotiate a different host key than ssh.
 
 *stricter-trust*
 	Changed or revoked host keys are rejected even with *StrictHostKeyChecking no*. A host key revocation applies to all
-	ports, and a damaged *@revoked* line blocks the hosts it names. If a host's known_hosts entry is unusable (ssh-dss,
-	UTF-16) or could not be saved, moat does not treat the host as new, and rejects other keys. Certificates signed with
-	SHA-1 are invalid. If no trusted CA has signed a host certificate, its key is checked like a plain host key.
+	ports, and a damaged *@revoked* line blocks the hosts it names. A host counts as known even if its known_hosts entry
+	is unusable (ssh-dss, UTF-16) or could not be saved. moat then rejects other keys for that host. Certificates signed
+	with SHA-1 are invalid. If no trusted CA has signed a host certificate, its key is checked like a plain host key.
 
 *openssh-10*
 	Where OpenSSH 9.2 and 10 differ, moat follows 10. Host certificates need a principal, which may be a
-	pattern. If a host certificate is invalid, moat falls back to its plain key, provided that *HostKeyAlgorithms*
-	allows the key's type. With *UserKnownHostsFile none*, moat accepts no new host keys. *User* and *Include* expand
-	%-tokens, and the token %C includes the jump host. Unlike *Match final*, *Match !final* causes no second pass over
-	the configuration. *ProxyJump none* does not disable host name canonicalization.
+	pattern. If a host certificate is invalid, moat checks its key as a plain host key, if *HostKeyAlgorithms* allows
+	that key type. With *UserKnownHostsFile none*, moat accepts no new host keys. *User* and *Include* expand %-tokens,
+	and the token %C includes the jump host. Unlike *Match final*, *Match !final* causes no second pass over the
+	configuration. *ProxyJump none* does not disable host name canonicalization.
 
 # EXIT STATUS
 
