@@ -57,8 +57,7 @@ access.yaml:10: monitor can read "/service/pg/secret/", allowed by line 4 (read:
 
 *access plan* _FILE_ [*--against* _OLD_] [*--no-gain*] [*--prune*] [*--strict*]
 	Show how *apply* would change each user's effective rights. In the output, a + marks a _gain_ of rights, and a -
-	marks any other change. Raising or removing a limit counts as a gain of rights, and so does turning the setting
-	*tenants* or *audit* off.
+	marks any other change. Raising or removing a limit counts as a gain, and so does turning *tenants* or *audit* off.
 
 ```
 + monitor  read   /service/* except /service/pg/*
@@ -68,11 +67,11 @@ access.yaml:10: monitor can read "/service/pg/secret/", allowed by line 4 (read:
 	*plan* also reports whether authentication is disabled, and any reason why *apply* would refuse the file. *plan*
 	warns in these cases:
 
-	- A user who would remain in the cluster, but is not in the file, violates an *only* test.
+	- A user that the file does not list would remain in the cluster and violate an *only* test.
 	- A moat member does not compact its history.
 	- A moat member's quota is too small for the file's limits and the member's history retention.
 
-	With *--strict*, *plan* exits with 1 if *apply --strict* would refuse the file.
+	With *--strict*, *plan* exits with status 1 if *apply --strict* would refuse the file.
 
 	*--against* compares _FILE_ with the older access file _OLD_, including SSH keys and their addresses, without
 	contacting a cluster. Any change of the access file's *hub* section counts as a gain of rights. With *--no-gain*,
@@ -93,14 +92,14 @@ access.yaml:10: monitor can read "/service/pg/secret/", allowed by line 4 (read:
 	cluster's level is lower, *--raise-level* lets *apply* raise it to 4. At feature level 4, moat 0.2 cannot run in the
 	cluster.
 
-	etcd cannot enforce *limits*, *tenants*, *audit*, or any right in a *may* list except *root*. *apply* reports the
-	lines that etcd cannot enforce, and applies the rest of the file. With *--strict*, *apply* refuses a file that the
-	cluster cannot fully enforce. *--strict* also refuses the file if a user who remains in the cluster, but is not in
-	the file, violates an *only* test.
+	etcd cannot enforce *limits*, *tenants*, *audit*, or any right in a *may* list except *root*. On etcd, *apply*
+	reports the lines that use these features, and applies the rest of the file. With *--strict*, *apply* refuses a file
+	that the cluster cannot fully enforce. *--strict* also refuses the file if a user who remains in the cluster, but is
+	not in the file, violates an *only* test.
 
 	The JSON output of *apply* has the fields of *plan*, and also _applied_, _steps_, _steps\_done_, _passwords\_set_,
-	_passwords\_ended_, _error_ and _remains_. The last two are lists of text lines; _remains_ names what the deleted
-	users leave behind.
+	_passwords\_ended_, _error_ and _remains_. _error_ and _remains_ are lists of text lines. _remains_ describes what
+	outlives the deleted users, such as their certificates and leases.
 
 *access export*
 	Print the cluster's users, with their effective rights and limits, as an access file. *plan* finds no difference
@@ -113,14 +112,15 @@ access.yaml:10: monitor can read "/service/pg/secret/", allowed by line 4 (read:
 	names the roles that give the right. If the cluster's authentication is disabled, *who-can* first says that
 	everybody has the right.
 
-	The JSON output of *who-can* has _question_, _everybody_ and the list _users_. Each user has _user_, _all_, _part_,
-	an example in _key_ or _address_, and the list _allowed\_by_. _all_ is false if the user has only a part of the
-	right. Each entry of _allowed\_by_ has _rule_, and _line_ or _role_.
+	The JSON output of *who-can* has _question_, _everybody_ and the list _users_. Each entry of _users_ has _user_,
+	_all_, _part_, an example in _key_ or _address_, and the list _allowed\_by_. _part_ is the part of the right that
+	the user has, and _all_ is true if that is the whole right. Each entry of _allowed\_by_ has _rule_, and _line_ or
+	_role_.
 
-	Without _FILE_, a *reach* or *listen* question is about the SSH hubs (*moat-hub*(8)) on this machine. The question
-	must then name one address, or one machine from *moat hub invite*. In JSON, each user also has _account_,
-	_fingerprint_, _file_, _inviter_ and _unused\_token_. If the hub publishes the address, so that clients need no SSH
-	key, _everybody_ is true and _without\_key_ says who can connect.
+	Without _FILE_, a *reach* or *listen* question is about the SSH hubs (*moat-hub*(8)) on this machine. Such a
+	question must name one address, or one machine that was invited with *moat hub invite*. Each entry of _users_ then
+	also has _account_, _fingerprint_, _file_, _inviter_ and _unused\_token_. If the hub publishes the address to
+	clients without an SSH key, _everybody_ is true, and _without\_key_ describes those clients.
 
 *access graph* [_FILE_] [*--svg*]
 	Show each user's SSH keys, permitted addresses and patterns of etcd keys, with their line numbers in the access
@@ -152,32 +152,31 @@ interrupted, run it again to finish.
 from the user root, or from the CA's user moat-ca. If *apply* cannot identify its own user (for example, if
 *--auth-jwt-token* is not a JWT), it refuses to take the role root from anyone. To prevent a lockout, *apply* also
 refuses to lower its own user's *connections* limit. A file that lists no users is refused if it would delete a user, or
-loosen *limits*, *tenants* or *audit*. That refusal does not apply to *--track* without *--prune*.
+loosen *limits*, *tenants* or *audit*. *apply* skips this last check if you use *--track* without *--prune*.
 
-*Omitted settings.* The file replaces the cluster's settings *limits*, *tenants* and *audit*. It also replaces each
-listed user's *limits* and *audit*. If the file omits one of these, *apply* turns it off with a warning, even without
-*--prune*.
+*Omitted settings.* *apply* replaces the cluster's settings *limits*, *tenants* and *audit*, and each listed user's
+*limits* and *audit*. A setting that the file omits is turned off with a warning, even without *--prune*.
 
 *Other administrators.* *apply* stops with status 1 if another client changes users, roles or limits at the same time.
-On etcd 3.4, which reports no auth revision, *apply* cannot detect a concurrent password change. If etcd 3.4 has more
-than 64 users and roles, *apply* checks for concurrent changes only at intervals, but always before it starts to revoke
-rights.
+On etcd 3.4, which reports no auth revision, *apply* cannot detect a concurrent password change. On etcd 3.4 with more
+than 64 users and roles, *apply* does not check for concurrent changes before every step. It always checks before it
+starts to revoke rights.
 
-*Roles.* *apply* puts a user's permissions on keys into the role moat-user-_NAME_. If another user has the role
-moat-user-_NAME_, *apply* uses the role moat-user2-_NAME_ instead. The rights in a user's *may* list correspond to the
-roles root, moat:snapshot, moat:compact and moat:inspect. *apply* revokes any other role that gives a user more rights
-than the file does, but never changes such a role. A user whose effective rights already match the file is not touched.
-Names that start with moat-apply-_NUMBER_ are reserved for temporary roles and users, which the next *apply* removes.
+*Roles.* *apply* puts a user's permissions on keys into the role moat-user-_NAME_. If another user has that role,
+*apply* uses moat-user2-_NAME_ instead. The rights in a user's *may* list correspond to the roles root, moat:snapshot,
+moat:compact and moat:inspect. *apply* revokes any other role that gives a user more rights than the file does, but
+never changes such a role. A user whose effective rights already match the file is not touched. Names that start with
+moat-apply-_NUMBER_ are reserved for temporary roles and users, which the next *apply* removes.
 
-*Passwords.* A new user gets a random password that nobody knows. A new user can log in with a certificate at once, and
+*Passwords.* A new user gets a random password that nobody knows. The user can log in with a certificate at once, and
 with a password after you set one with *moat ctl user passwd*. With *--password-dir*, *apply* reads the password of the
 user _NAME_ from the single line of the file _DIR_/_NAME_, and sets it if it differs from the current password.
 
 *Tracking.* With *--track*, *apply* records which users, passwords and settings it has set, in the role
 moat-tracked-_CLUSTER\_ID_. A later run with *--track* deletes the recorded users that the file no longer lists. If a
-password came from *--password-dir* and its file is gone, *--track* replaces that password with a random one. *--track*
-removes no other users or passwords. To undo only the recorded changes, apply a file without users or settings, with
-*--track* and without *--prune*. The record is lost if you delete its role, or if a restore or *moat recover take*
+recorded password no longer has a file in *--password-dir*, that run sets a random password. *--track* does not remove
+unrecorded users or passwords. To undo only the recorded changes, run *apply --track*, without *--prune*, on a file that
+has no users or settings. The record is lost if you delete the moat-tracked role, or if a restore or *moat recover take*
 changes the cluster's ID.
 
 *Outdated runs.* To keep a delayed automated job from applying an outdated access file after a newer one, let each job
@@ -187,24 +186,25 @@ do the following, in order:
 . Check that the job's access file is still the latest version.
 . Run *apply* with *--ticket* moat-apply-1-_JOB_.
 
-Each *apply* deletes the ticket roles of all other jobs. A delayed job therefore finds that its ticket role is gone, and
-stops with status 1. *--ticket* does not work with etcd 3.4.
+Each *apply* deletes the roles that other jobs created in step 1. If a job's role has been deleted, the job's *apply*
+exits with status 1. *--ticket* does not work with etcd 3.4.
 
-*What is always kept.* *--prune* never deletes root. On a cluster from *moat-init*(1), *--prune* also keeps the user
-moat-ca, _MEMBER_-admin for each current member, and invited users who have not joined yet. The file's tests ignore
-these kept users unless the file lists them, but *plan* and *apply* report each kept user that would violate an *only*
-test. A user from *moat-invite*(1) keeps the right to read its own renewed certificate in the key /\_moat/cert/_NAME_.
+*What is always kept.* *--prune* never deletes root. On a cluster that *moat-init*(1) created, *--prune* also keeps the
+user moat-ca, each current member's user _MEMBER_-admin, and invited users who have not joined yet. Tests ignore users
+that the file does not list. However, *plan* and *apply* report each user that *--prune* keeps and that would violate an
+*only* test. A user from *moat-invite*(1) keeps the right to read its own renewed certificate in the key
+/\_moat/cert/_NAME_.
 
 *Disabled authentication.* If authentication is disabled and the user who runs *apply* will have the role root, *apply*
-enables authentication as its last step. *apply* creates the user root if necessary. For *apply* to enable
-authentication, you must log in as root or as a user with *may: [root]* in the file, with one of these credentials:
+enables authentication as its last step. *apply* creates the user root if necessary. To enable authentication, run
+*apply* as the etcd user root, or as a user that has *may: [root]* in the file. Use one of these credentials:
 
 - *--user*. Servers cannot check your password while authentication is disabled, so *apply* sets the user's password to
   the one in *--user*.
 - A certificate, on a server with *--client-cert-auth*. To prevent a lockout, *apply* first creates a temporary root
-  user, whose password is derived from your certificate's private key. If the server then ignores the name in your
-  certificate, *apply* disables authentication again. If *apply* is killed during this step, run it again with the same
-  private key. The new run disables authentication, and deletes the temporary user.
+  user, and derives its password from your certificate's private key. If the server does not accept your certificate as
+  a login, *apply* uses that user to disable authentication again. If *apply* is killed during this step, run it again
+  with the same private key. The new run disables authentication, and deletes the temporary user.
 
 If *apply* cannot enable authentication with your credentials, it writes the users, prints the command that enables
 authentication, and exits with status 1.
@@ -217,24 +217,24 @@ _ACCOUNT_.authorized\_keys
 	The account's keys. Each key's comment is the user's name, with unusual bytes written as %XX.
 
 sshd\_config
-	*Include* this file in the first line of the SSH server's configuration. With *--for hub*, the generated
-	sshd\_config makes the server accept only the keys in _DIR_, for all accounts. For that reason, never include a file
-	written with *--for hub* in sshd's configuration. With *--for sshd*, the generated sshd\_config has a *Match User*
-	block for each account in the access file. Reload sshd when the generated sshd\_config changes.
+	*Include* this file in the first line of the SSH server's configuration. With *--for hub*, the file makes the server
+	accept only the keys in _DIR_, for all accounts. For that reason, never include a file written with *--for hub* in
+	sshd's configuration. With *--for sshd*, the file has a *Match User* block for each account in the access file.
+	Reload sshd when the file changes.
 
 policy.yaml
-	Only for the hub, which reads it with *--policy*. It contains the access file's *hub* section, and the rules that
-	let SSH keys reach tunnels of other accounts.
+	Only the hub needs this file, and reads it with *--policy*. It contains the access file's *hub* section, and the
+	rules that let SSH keys reach other accounts' tunnels.
 
 With the generated files, an SSH key can use only the forwards that the access file lists, and gets no shell, command,
-terminal, sftp, agent or X11 forwarding. On sshd, the whole account is restricted to forwarding. While an SSH account is
-in the access file, its password and its unlisted keys do not work. On sshd, do not use the generated authorized\_keys
+terminal, sftp, agent or X11 forwarding. On sshd, the listed accounts can only forward ports. While an SSH account is in
+the access file, its password and its unlisted keys do not work. On sshd, do not use the generated authorized\_keys
 files without the generated sshd\_config, because key options cannot forbid listening on Unix sockets. *--for sshd*
-warns if the access file lists root or your own account. It also warns about each account that you removed from the
-file, whose password and unlisted keys will work again.
+warns if the access file lists root or your own account. If you remove an account from the file, *--for sshd* warns that
+the account's password and unlisted keys will work again.
 
-The hub still applies *GatewayPorts* and *Match* blocks from outside the generated files, but the access file's tests
-ignore them.
+The access file's tests ignore *GatewayPorts* and *Match* blocks in the hub's other configuration files, although the
+hub applies them.
 
 Each file is replaced atomically, and none changes if the disk is full. *access ssh* deletes the authorized\_keys files
 of accounts that the access file no longer lists. *access ssh* touches only files whose first line marks them as
@@ -243,10 +243,9 @@ hub* ends the key's open sessions, but sshd does not.
 
 *--for sshd* omits, with a warning, the rules that sshd cannot enforce:
 
-- rules for Unix sockets, for hosts with a partial wildcard such as 10.0.0.\*, and for addresses of the form
-  _ACCOUNT_/_ADDRESS_
-- a rule that allows listening on every port, if *hub.reserve* lists a port
-- the *hub* section, except that keys still cannot listen on the ports in *hub.reserve*
+- It omits rules for Unix sockets, for partial wildcards such as 10.0.0.\*, and for _ACCOUNT_/_ADDRESS_.
+- If *hub.reserve* lists a port, it omits rules that allow listening on every port.
+- It omits the *hub* section. Even so, the file's SSH keys cannot listen on the ports in *hub.reserve*.
 
 On sshd, each remote forward is a real port on localhost, to which the machine's other users can connect.
 

@@ -164,8 +164,8 @@ files.
 	a key that another user also has.
 
 *reach*
-	The addresses that the key may connect to, with *ssh -L*, *-W*, *-J* or *-D*. An address in *reach* can lead to an
-	ordinary service, or to the remote forward of another key that may listen on that address.
+	The addresses that the key may connect to, with *ssh -L*, *-W*, *-J* or *-D*. The address can belong to an ordinary
+	service, or to another key's remote forward.
 
 *listen*
 	The addresses that the key may listen on, with *ssh -R*. The host of a *listen* address must be localhost. No key
@@ -189,12 +189,11 @@ unix:_PATH_
 	A Unix socket, only with *moat hub*. A \* in the path does not match a slash.
 
 _ACCOUNT_/_ADDRESS_
-	The address on which a remote forward of _ACCOUNT_ listens. The form _ACCOUNT_/_ADDRESS_ works only for *reach*, and
-	only on *moat hub*.
+	The remote forward that _ACCOUNT_ has opened on _ADDRESS_. This form works only for *reach*, and only on *moat hub*.
 
-A *reach* or *listen* test checks what *moat hub* would allow, for every address that the question matches. If
-*hub.owners* lets the owner of a remote forward share it with an SSH key, tests assume that the owner has done so. If
-moat cannot decide whether the wildcards of a test and a rule match a common address, it refuses the test.
+A *reach* or *listen* test checks what *moat hub* would allow, for every address that the question matches. Tests assume
+that the owner of a remote forward shares it with every SSH key that *hub.owners* allows. moat refuses a test if it
+cannot decide whether the test's wildcard address overlaps a rule's wildcard address.
 
 # TESTS
 
@@ -208,25 +207,25 @@ moat evaluates each test for every possible etcd key. A _QUESTION_ names a right
 
 {only: [_USER_, ...], can: _QUESTION_}
 	Passes if no other user has the right for any key that the question matches. An *only* test must also list the users
-	with *may: [root]*. A client whose certificate names no existing user has none of the tested rights. The test passes
-	even if the listed users lack the right. The test ignores users that are not in the access file, such as the CA's
-	user moat-ca.
+	with *may: [root]*. If a certificate names no existing user, its holder has none of the rights that tests check. The
+	test passes even if the listed users lack the right. The test ignores users that are not in the access file, such as
+	the CA's user moat-ca.
 
 {fits: _SIZE_, retention: _TIME_}
-	Passes if the users' limits keep the database below _SIZE_ (*--quota-backend-bytes*), with the history compacted
-	after _TIME_ (*--auto-compaction-retention*). For each user that can write, the test counts the user's *bytes*
-	limit, plus the *write-bytes* limit multiplied by _TIME_. The test fails unless both limits are set and enforced. It
-	also fails without *retention*, because the history would never be compacted. Users with *may: [root]* are ignored,
-	unless their entries set limits.
+	Passes if the users' limits keep the database smaller than _SIZE_ (*--quota-backend-bytes*). The test assumes that
+	history older than _TIME_ is compacted (*--auto-compaction-retention*). For each user that can write, the test
+	counts the user's *bytes* limit, plus the *write-bytes* limit multiplied by _TIME_. The test fails unless both
+	limits are set and enforced. If the test counts any writes, it also fails without *retention*, because the history
+	would grow forever. Users with *may: [root]* are ignored, unless their entries set limits.
 
 	A *fits* test also counts leases, because every user can grant them. Each lease that a user may hold counts as 80
 	bytes plus the length of the user's name. For a user without a *leases* limit, the test assumes the cluster's
-	maximum of one million leases. Even a user that cannot write keys needs an enforced limit, either *leases* or
-	*write-bytes*, or the test fails.
+	maximum of one million leases. The test fails if a user that cannot write keys has no enforced *leases* or
+	*write-bytes* limit.
 
 	A *fits* test that passed with moat 0.4.0, which did not count leases, may now fail and block *apply*. If a *fits*
-	test fails because of leases, add *leases:* _N_ under *limits.default*. Choose a *leases* limit above the number of
-	leases that *moat ctl limits* shows for any user. If you want no *leases* limit, remove the *fits* test.
+	test fails because of leases, add *leases:* _N_ under *limits.default*. Choose an _N_ above the number of leases
+	that *moat ctl limits* shows for any user. If you do not want to limit leases, remove the test.
 
 	Choose a _SIZE_ below the server's real quota. The test ignores the database's overhead, and assumes that a user
 	writes through only one member at a time.
@@ -242,7 +241,7 @@ A key or prefix with a space or a star goes in double quotes, as in 'read "my di
 in a form that tests accept.
 
 A user with *may: [snapshot]* fails *cannot* and *only* tests about reading, because a snapshot contains every key.
-However, *may: [snapshot]* does not satisfy a *can* test about reading; that needs a *read* or *write* list.
+To pass a *can* test about reading, the user still needs the keys in its *read* or *write* list.
 
 # YAML
 

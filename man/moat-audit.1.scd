@@ -13,8 +13,8 @@ moat-audit - show, verify and compare a server's audit log of changes
 # DESCRIPTION
 
 With *--audit-log* _FILE_ (*moat-server*(8)), each member appends a line to _FILE_ for each audited change that the
-member applies. Each line of the audit log has the time, Raft index, revision, user, operation, key and size of the
-value. A line never contains a value, a password or a token. *moat audit* reads these logs, and needs no running server.
+member applies. Each line has the time, Raft index, revision, user, operation, key and size of the value. A line never
+contains a value, a password or a token. *moat audit* reads these logs, and needs no running server.
 
 The default _FILE_ is $ETCD\_AUDIT\_LOG, or else /var/log/moat/audit.log; *-* is standard input. If you name one log,
 the command also reads that log's rotated files in the same directory, such as audit.log.1 and audit.log-20260105.gz. If
@@ -26,21 +26,21 @@ Each command accepts *-w json*. For the SSH hub's audit log, see *moat-hub*(8).
 # WHAT IS LOGGED
 
 To audit one user, set *audit: true* for that user in the access file (*moat-access.yaml*(5)). To audit everybody,
-including root and callers without a user, set *audit: true* at the top level of the access file. If nobody is audited,
-the server logs *audit.nobody_audited* at startup.
+including root and callers without a user, set *audit: true* at the file's top level. If nobody is audited, the server
+logs *audit.nobody_audited* at startup.
 
 For audited users
 	Puts, deletes, the executed operations of transactions, locks and elections, lease grants and revocations,
-	compactions and v2 writes. A range delete is one line, with the number of deleted keys. If the start key or end key
-	of a range delete is longer than 1024 bytes, the line has a slightly wider range, and *detail=widened*.
+	compactions and v2 writes. A range delete is one line, with the number of deleted keys. If the range's start key or
+	end key exceeds 1024 bytes, the line shows a slightly wider range than was deleted, marked *detail=widened*.
 
 For the leases of audited users
-	The revocation or expiry of the lease, and one line for each key that is deleted with the lease. If at least one
-	user is audited, the member also logs the expiry of v2 keys, and of leases for which no granting user is recorded.
+	The member logs the lease's revocation or expiry, and each key that is deleted with the lease. If any user is
+	audited, the member also logs when a v2 key or a lease without a recorded owner expires.
 
 Always
-	Changes of users, roles, authentication, members, alarms, the cluster's feature level (*moat ctl level*), limits and
-	the list of audited users.
+	The member logs changes to users, roles, authentication, members, alarms, limits, the list of audited users and the
+	feature level (*moat ctl level*).
 
 Reads, logins, lease renewals, failed requests and requests that change nothing are not logged. While authentication is
 disabled, changes have no user. A line's time comes from the member's clock. If a member applies a change late, for
@@ -58,7 +58,7 @@ example after downtime, the logged time is later than the time of the request.
 	*--key* _PATTERN_ selects a key, or a prefix if _PATTERN_ ends with *\**. *--key* also selects range deletes that
 	covered the key, whether or not the key existed. *--user* _NAME_ selects the changes of one user, and *--user -*
 	selects the changes without a user. *--key* and *--user* also accept the quoted form that *show* prints. In a quoted
-	key, a *\** is an ordinary character, not a wildcard.
+	key, a *\** is not a wildcard.
 
 	*--since* _TIME_ and *--until* _TIME_ accept a time in UTC, such as 2026-01-05T09:30, or a duration before now, such
 	as 2h. A time of day, such as 09:30, is in UTC and within the last 24 hours.
@@ -72,17 +72,17 @@ example after downtime, the logged time is later than the time of the request.
 	shortened log, use *audit compare*.
 
 *audit compare*
-	Verify the logs of two or more members, and compare them change by change. *compare* detects a line that was
-	changed, removed or inserted on one member, even if that member's hash chain was recomputed. Times are not compared.
+	Verify the logs of two or more members, and compare them change by change. *compare* detects a changed, removed or
+	inserted line in one member's log, even if the hash chain was recomputed. Times are not compared.
 
-	A log lacks changes if it begins later than another, ends earlier or has a gap line. *compare* lists these changes
-	as *not compared*, and exits with status 3 if it finds no difference. The files do not show whether the cause was a
-	lagging member, a snapshot, log rotation or tampering. If the cluster was restored, differences from before the
-	restore also count as *not compared*.
+	If a log begins later than another, ends earlier or has a *gap* line, *compare* lists the missing changes as *not
+	compared*. If the compared changes all match, the exit status is then 3. Changes can be missing because of a lagging
+	member, a snapshot, log rotation or tampering; *compare* cannot tell which. Differences from before a cluster
+	restore are also listed as *not compared*.
 
-	*--since* and *--until* make *compare* tolerate missing changes that the other logs date outside the given period.
-	Lines that differ are always reported. While clients are writing, use *compare --until 1m*, because some logs may
-	not have the newest changes yet. Use *--since* to skip a gap whose cause you know.
+	*compare* ignores a missing change if its time in the other logs is before *--since* or after *--until*. These
+	options do not hide lines that differ between the logs. While clients are writing, use *compare --until 1m*, because
+	some logs may not have the newest changes yet. Use *--since* to skip a gap whose cause you know.
 
 # GAPS
 
