@@ -33,28 +33,28 @@ _URL_ is *s3://*_BUCKET_*/*_PREFIX_, *file:///*_DIR_ or _DIR_. Each cluster need
 # COMMON OPTIONS
 
 *--config* _FILE_
-	The file with the settings (*moat-backup.yaml*(5)). The default settings file is $MOAT\_BACKUP\_CONFIG, then
-	_./backup.yaml_, then _/etc/moat/backup.yaml_. To be used by default, a _./backup.yaml_ that names a command or
-	another file must belong to you or to root.
+	The settings file (*moat-backup.yaml*(5)). The default is $MOAT\_BACKUP\_CONFIG, then _./backup.yaml_, then
+	_/etc/moat/backup.yaml_. If _./backup.yaml_ names a command or another file, moat uses it automatically only if you
+	or root own it.
 
 *--key* _FILE_
 	The file with the restore key, which decrypts and verifies the backup; *-* is standard input. Without _backup.yaml_,
 	all commands except *run* still work if you have the restore key and the bucket's credentials, and give the backup's
-	_URL_ as the argument. A comment in the key file shows that URL.
+	_URL_ as the argument. The key file has the backup's _URL_ in a comment.
 
 	In the key file, only the line that begins with *AGE-SECRET-KEY-1* is required. The restore key may be split across
-	lines, quoted, divided into groups of characters, or in lower case. If one character of the restore key is mistyped,
-	the error gives its position.
+	lines, quoted, divided into groups of characters, or in lower case. If one character is mistyped, the error gives
+	its position.
 
 *--scratch-dir* _DIR_
-	Where *log*, *restore* and *drill* keep decrypted data, in unnamed temporary files. The default is the output's
-	directory, then *TMPDIR*, then _/var/tmp_. A restore needs space in the scratch directory for one full snapshot and
+	Where *log*, *restore* and *drill* keep decrypted data, in unnamed temporary files. The default is the directory
+	into which *restore* writes, then *TMPDIR*, then _/var/tmp_. A restore needs scratch space for one full snapshot and
 	the changes after it. *backup drill* also needs scratch space for twice the size of the database.
 
 *--accept-gaps-before* _TIME_, *--accept-compaction-gaps*
-	*--accept-gaps-before* tolerates missing revisions and data loss from before _TIME_, which must be a date and time
-	in the past. *--accept-compaction-gaps* tolerates revisions that are missing because the cluster compacted them
-	before they were backed up. Missing revisions that you have accepted are still listed, but do not make a check fail.
+	Accepted gaps are still listed, but do not make a check fail. *--accept-gaps-before* accepts gaps and data loss from
+	before _TIME_, which must be a past date and time. *--accept-compaction-gaps* accepts the loss of revisions that the
+	cluster compacted before they were backed up.
 
 *-w json*
 	Print JSON (except for *run*).
@@ -89,14 +89,13 @@ settings, *init* tests them, and warns if the cluster does not answer or the use
 needs. *init* fails if an endpoint's address is malformed, or if a certificate is unusable.
 
 *--key* _FILE_
-	Use an existing restore key, which may come from *age-keygen*(1). If _URL_ already holds a backup for the key in
-	*--key*, *init* recreates _backup.yaml_. *init* also recreates a missing _moat-backup_, the object in the bucket
-	that identifies the backup.
+	Use an existing restore key, which may come from *age-keygen*(1). If _URL_ already holds a backup with this restore
+	key, *init* recreates _backup.yaml_ for that backup. *init* also recreates the object _moat-backup_, which
+	identifies the backup, if it is missing.
 
 *--recipient* _KEY_
-	Also encrypt for this age public key (*age1*...). You can give *--recipient* up to 15 times. A recipient's secret
-	key decrypts the backup with *age*(1). If you have _backup.yaml_, that secret key also works as the *--key* of *log*
-	and *restore*.
+	Also encrypt for this age public key (*age1*...). You can give up to 15 recipients. A recipient can decrypt the
+	backup with *age*(1) or, with _backup.yaml_, by passing the recipient's secret key to *log* or *restore* as *--key*.
 
 *--plaintext*
 	Sign, but do not encrypt: whoever can read the bucket can read all data. This choice is permanent.
@@ -119,15 +118,15 @@ learners. *backup run* changes to another endpoint if a member does not respond 
 	14d); see PRUNE. With *--no-prune*, *backup run* deletes no restorable data, and needs no permission to delete.
 
 *--once*
-	Exit as soon as the backup has all data that the cluster had when the command started. With *--once*, if a failure
-	lasts for half of *--command-timeout*, the command exits with status 1.
+	Exit as soon as the backup has all data that the cluster had when the command started. Retry after a failure for
+	half of *--command-timeout*, and then exit with status 1.
 
 *--listen-metrics-urls* _URL_,...
 	Serve */metrics* and */health* at these *http://* or *unix://* URLs, without authentication.
 
 *--log-level* _LEVEL_, *--log-format* _FORMAT_
-	As in *moat-server*(8). At the log level *debug*, *backup run* logs each upload of new revisions, and each upload of
-	a _mark_ (an object that confirms that an idle cluster's backup is complete).
+	As in *moat-server*(8). The level *debug* logs each upload of new revisions or of a _mark_ (an object that confirms
+	that an idle cluster's backup is complete).
 
 If the cluster runs moat, *backup run* also uploads _metadata_: users, roles, leases, limits and the v2 store. The
 metadata is uploaded within a minute after it changes, and within a minute after each full snapshot. If the cluster runs
@@ -142,21 +141,21 @@ If settings, keys, credentials or permissions are wrong at startup, *backup run*
 failures, such as network errors, *backup run* logs *backup.failed*, retries until it succeeds, and then logs
 *backup.recovered*.
 
-Once the backup has a full snapshot, a missing permission to take snapshots makes *backup run* retry instead of exit. On
-etcd, *backup run* notices that this permission is missing only when the next full snapshot is due.
+If its user may not take snapshots, but the backup already has a full snapshot, *backup run* retries instead of exiting.
+On etcd, *backup run* does not notice the missing snapshot permission until the next full snapshot is due.
 
 While the bucket is slow or unavailable, *backup run* buffers up to 8 MiB of compressed revisions. When the buffer is
-full, it stops reading from the cluster, and catches up later.
+full, *backup run* pauses reading from the cluster, and catches up later.
 
 In the following cases, *backup run* begins a new timeline with a full snapshot, and the old timeline stays restorable:
 
-- The cluster was restored or replaced (*backup.timeline\_ended*). To detect this, *backup run* checks the cluster's ID,
-  Raft term, revision and last changes whenever it connects.
+- The cluster was restored or replaced (*backup.timeline\_ended*). To detect a restore or replacement, *backup run*
+  checks the cluster's ID, Raft term, revision and last changes whenever it connects.
 - The cluster compacted revisions that *backup run* had not read (*backup.gap*). To prevent gaps, make the cluster keep
   its history for longer than the longest outage of *backup run* or the bucket.
 - One revision compresses to over 16 MiB, as when millions of keys are deleted.
-- The clock of the machine with *backup run* was set back by over a minute (*backup.timeline\_ended*). Two timelines can
-  then cover the same time, so give *--timeline* when you restore with *--time*.
+- The system clock of *backup run* was set back by over a minute (*backup.timeline\_ended*). The old and new timelines
+  can overlap in time, so give *--timeline* when you restore with *--time*.
 
 *backup run* checks the bucket's list of objects at least every 10 minutes. If the newest revision is no longer
 restorable, or the last copy of the metadata is missing or damaged, *backup run* uploads a replacement and logs
@@ -164,8 +163,8 @@ restorable, or the last copy of the metadata is missing or damaged, *backup run*
 and logs *backup.marker\_lost*. *backup run* does not notice if older objects were altered, but *backup drill* does.
 
 If two *backup run* processes use the same URL, the backup stays valid, and both log *backup.other\_writer*. If two
-clusters are backed up to one URL at the same time, *restore* needs *--timeline* until the period in which they
-overlapped is pruned. If two clusters are alternately backed up to one URL with *--once*, each run begins a new timeline
+clusters are backed up to one URL at the same time, *restore* needs *--timeline* until *prune* has deleted the objects
+from that period. If two clusters are alternately backed up to one URL with *--once*, each run begins a new timeline
 with a full snapshot.
 
 ## Metrics
@@ -185,14 +184,14 @@ has no full snapshot yet. */health* also returns 503 if the backup's age exceeds
 
 *moat\_backup\_last\_base\_timestamp\_seconds*, *moat\_backup\_last\_drill\_timestamp\_seconds*, *moat\_backup\_last\_drill\_success*
 	The two timestamps are the times of the newest full snapshot and of the last *backup drill*, or 0 if there is none.
-	*moat\_backup\_last\_drill\_success* is 1 if the last *backup drill* passed.
+	*moat\_backup\_last\_drill\_success* is 1 if the last drill passed.
 
 *moat\_backup\_untested\_timeline\_timestamp\_seconds*
 	If the last drill tested an earlier timeline than the current one, this is the time when the current timeline began.
 	Otherwise 0.
 
 *moat\_backup\_lost\_revision*
-	The last revision before the loss that *status* reports as *data-lost*, or 0 if there is no loss.
+	If *status* reports *data-lost*, the last revision before the loss. Otherwise 0.
 
 *moat\_backup\_every\_seconds*, *moat\_backup\_base\_every\_seconds*
 	The values of *--every* and *--base-every*.
@@ -206,21 +205,22 @@ has no full snapshot yet. */health* also returns 503 if the backup's age exceeds
 # STATUS
 
 *backup status* shows the restorable revisions of each timeline, and the backup's age, missing revisions and last test
-restore. The command does not contact the cluster, and needs either _backup.yaml_ or the restore key. After a restore of
-the cluster, *status* may note that the cluster ID has changed, or that the last *backup drill* tested the history from
-before the restore. These notes do not change the exit status.
+restore. The command does not contact the cluster, and needs either _backup.yaml_ or the restore key. After you restore
+the cluster, *status* may note that the cluster ID has changed, or that the last drill tested an earlier timeline. These
+notes do not change the exit status.
 
-*status* verifies the newest 1000 objects, up to 64 MiB. *status* also verifies each full snapshot's list of parts (its
-_manifest_) and the parts' sizes. *status* notices if an older object with revisions is missing, but needs *--verify* to
-notice that it was altered. The following findings give exit status 1:
+*status* verifies the newest 1000 objects (up to 64 MiB), each full snapshot's list of parts (its _manifest_), and the
+parts' sizes. Among older objects that hold revisions, *status* detects missing ones, but detects altered ones only with
+*--verify*. The following findings give exit status 1:
 
 *no-base*
 	The backup, or its current timeline, has no usable full snapshot.
 
 *data-lost*
 	The cluster no longer has the history that was backed up, and the cause was not a restore from a snapshot. To clear
-	*data-lost*, either restore the cluster, or accept the loss with *--accept-gaps-before*. Until then, *restore* needs
-	*--timeline*, drills fail, and *prune* keeps the last revision before the loss restorable.
+	*data-lost*, either restore the cluster, or accept the loss with *--accept-gaps-before*. While *data-lost* is
+	reported, *restore* needs *--timeline*, drills fail, and *prune* keeps the objects needed to restore the last
+	revision before the loss.
 
 *stale*
 	The backup's age exceeds *--max-age*.
@@ -230,21 +230,20 @@ notice that it was altered. The following findings give exit status 1:
 
 *gap*
 	Some revisions cannot be restored, because an object is missing or damaged, or because the cluster compacted
-	revisions before *backup run* read them. A gap is reported until *prune* has deleted everything before it. If the
-	oldest full snapshot is lost, the gap may be larger than *status* shows, and is reported until that snapshot is due
-	to be pruned.
+	revisions before *backup run* read them. *status* reports a gap until *prune* has deleted everything older than the
+	gap. If the oldest full snapshot is lost, *status* reports a gap until *prune* would have deleted that snapshot. The
+	real gap may then be larger than shown.
 
 *damaged*
 	An object is unreadable, truncated, altered or forged. A damaged object is reported even if other objects contain
-	the same revisions. *damaged* is also reported if an intact object refers to missing metadata (users, roles, leases)
-	that a restore needs.
+	the same revisions. *damaged* is also reported if an object with metadata (users, roles, leases) is missing,
+	although a restore needs it.
 
 *drill-failed*
 	The last drill failed.
 
 *two-clusters*
-	Two clusters were recently backed up to this URL. "Recently" means within *--max-age* or 5 minutes, whichever is
-	longer.
+	Two clusters were backed up to this URL within the last *--max-age* or 5 minutes, whichever is longer.
 
 *--max-age* _DURATION_
 	The highest acceptable age of the backup. The default is the upload interval (*every*) plus 5 minutes, and
@@ -259,7 +258,7 @@ notice that it was altered. The following findings give exit status 1:
 The JSON object has *ok*, *target*, *encrypted*, *first\_revision*, *last\_revision*, *age\_seconds*,
 *last\_base\_time*, *last\_drill*, *objects*, *bytes*, *unread\_objects*, *damaged\_objects*, *timelines*, *gaps* and
 *findings*. Each finding has *id*, *message* and *fix*, each timeline has *cluster\_id*, and *last\_drill* has the
-boolean *earlier\_timeline*. In JSON, an unknown age or time is null.
+boolean *earlier\_timeline*. An unknown age or time is null.
 
 # LOG
 
@@ -267,8 +266,8 @@ boolean *earlier\_timeline*. In JSON, an unknown age or time is null.
 cluster. Each line has the time at which the change reached *backup run*, the revision, the operation and the key.
 On standard error, *log* prints the last revision and time of the backup, or of the timeline that *--timeline* selects.
 
-A change that was uploaded only as part of a full snapshot has no recorded time. *log* shows "-" for it, and *--since*
-and *--until* use the snapshot's time.
+A change that was uploaded only as part of a full snapshot has no recorded time. *log* shows "-" as its time, and
+*--since* and *--until* filter it by the snapshot's time.
 
 *--prefix* _PREFIX_
 	Show only keys with this prefix.
@@ -283,39 +282,37 @@ and *--until* use the snapshot's time.
 	Show only this timeline. By default, *log* shows every timeline, headed by its ID.
 
 Values, and keys with blanks or unprintable bytes, are quoted, with escapes such as \\xff. In JSON, each change is a
-line with *timeline*, *revision*, *time*, *op*, *key*, *size*, *version*, *value* and *lease*, where applicable. In
-JSON, a key or value that is not UTF-8 is in *key_base64* or *value_base64*.
+line with *timeline*, *revision*, *time*, *op*, *key*, *size*, *version*, *value* and *lease*, where applicable. A key
+or value that is not UTF-8 is in *key_base64* or *value_base64*.
 
-*log* reports and skips revisions that are missing or damaged, or that are pruned while the command runs. Without
-*--timeline*, *log* also reports the revisions that are missing between two timelines. The exit status is 1 if an object
-in the selected period is missing or damaged, but not if it was pruned.
+*log* reports and skips revisions that are missing or damaged, or that are pruned while the command runs. When it shows
+all timelines, *log* also reports the revisions that are missing between them. The exit status is 1 if an object in the
+selected period is missing or damaged, but not if it was pruned.
 
 # RESTORE
 
 *backup restore* restores the newest revision by default, and needs no cluster. The command verifies each object,
 reports damaged or unreadable ones, and uses other objects with the same revisions if there are any. If a needed
 revision is in no intact object, the restore fails, writes nothing, and prints the command that restores the last intact
-revision. Without *--revision*, the restore also fails if the backup's newest revision may be in a damaged or forged
-object.
+revision. Without *--revision*, the restore also fails if an object is damaged or forged, and might hold the backup's
+newest revision.
 
 *--revision* _N_
-	Restore revision _N_. A full snapshot includes the cluster's uncompacted revisions, so _N_ can be older than the
-	oldest full snapshot.
+	Restore revision _N_. _N_ can be older than the oldest full snapshot, because a snapshot includes the cluster's
+	uncompacted history.
 
 *--time* _TIME_
 	Restore the last revision that had reached *backup run* by _TIME_. *restore* warns if *backup run* was not receiving
-	the cluster's changes at the moment that *--time* names. *restore --time* fails if the object with the revisions of
-	the requested time is missing. If this machine's clock is behind, *restore* may reject a recent _TIME_ as being in
-	the future; use *--revision* instead.
+	changes at _TIME_, and fails if the object that covers _TIME_ is missing. If this machine's clock is behind,
+	*restore* may reject a recent _TIME_ as being in the future; use *--revision* instead.
 
 *--timeline* _ID_
 	Restore from this timeline. If several timelines have the requested revision, the default is the one with the latest
-	upload. Without *--timeline*, the command prints a note if the backup also holds an earlier timeline with a
-	different cluster ID.
+	upload. If you omit *--timeline* and an earlier timeline has a different cluster ID, the command prints a note.
 
 *--out* _FILE_
-	Write a snapshot file with mode 0600 for *etcdutl snapshot restore*. _FILE_ includes the key history, back to the
-	oldest revision in the full snapshot from which the restore starts. *--out* never replaces a non-empty file. *-* is
+	Write a snapshot file with mode 0600 for *etcdutl snapshot restore*. The restore starts from a full snapshot, and
+	_FILE_ includes that snapshot's key history and the later changes. *--out* never replaces a non-empty file. *-* is
 	standard output.
 
 *--compact*
@@ -332,8 +329,8 @@ object.
 
 *--bump-revision* _N_, *--mark-compacted*
 	A data directory starts at the restored revision plus _N_, and all earlier revisions are marked compacted, so that
-	watchers notice the restore. _N_ defaults to 1000000000. If the backup has much higher revisions, the default is a
-	multiple of that, so that the new revision exceeds them. *--bump-revision 0* keeps the revision and the history.
+	watchers notice the restore. _N_ defaults to 1000000000. The default grows in steps of 1000000000 if needed to stay
+	well above every revision in the backup. *--bump-revision 0* neither raises the revision nor compacts the history.
 
 *--older-metadata*
 	If the revision's metadata (such as users and roles) is missing or damaged, use an older copy instead of failing.
@@ -345,8 +342,8 @@ Keys are restored exactly, with their versions and leases. Metadata, such as use
 that was uploaded before the restored revision, and the output names that copy. If a lease ended before *backup run* had
 read its TTL, the restored lease gets a TTL of 60 seconds. Alarms are not restored.
 
-If someone has deleted _all_ objects after some point in time, *restore* cannot detect the deletion. To guard against
-deleted objects, check that *restore* prints times as recent as you expect, and enable bucket versioning.
+If someone has deleted _all_ objects after some point in time, *restore* cannot detect the deletion. Therefore enable
+bucket versioning, and check that the times in the output of *restore* are as recent as you expect.
 
 # RESTORE TO A RUNNING CLUSTER
 
@@ -360,7 +357,8 @@ If a key changes again after the command has listed it, the command skips that k
 keys, and exits with status 1. Each transaction writes up to 128 keys, so clients can see a partly restored prefix. If
 *restore --to-cluster* is interrupted, run it again.
 
-Keys keep their leases. A key whose lease has ended is skipped, so that no lock returns without its owner.
+Keys keep their leases. A key whose lease has ended is skipped, so that a lock is not restored after its holder has
+gone.
 
 *--dry-run*
 	List the changes, and write nothing.
@@ -390,16 +388,16 @@ The JSON array *changes* uses the same encoding as the JSON output of *log*. Eac
 . The drill stores its result in the backup, signed but unencrypted, and without any key names.
 
 The exit status is 1 if a step finds a fault, or if older revisions cannot be restored because an object is missing. If
-the cluster has already compacted the backup's newest revision, the drill waits about one *--every* interval (at most a
-minute) for a newer upload, and exits with 1 if none arrives. An unreachable cluster gives exit status 2 if you have
-_backup.yaml_ or have set an endpoint. With neither, the drill skips the comparison with an unreachable cluster, and can
-pass.
+the cluster has already compacted the backup's newest revision, the drill waits for a newer upload. If none arrives
+within about one *--every* interval (at most a minute), the exit status is 1. If the cluster is unreachable, the exit
+status is 2. However, if you have no _backup.yaml_ and have set no endpoint, the drill then skips the comparison, and
+can pass.
 
 If *prune* deletes objects during a drill, the drill starts again. If the cluster compacts the restored revision during
 the comparison, the drill compares only the keys that have not changed since that revision.
 
-*status* shows a drill's result at once. The metrics and reports of *backup run* show it after a delay: up to three
-*--every* intervals or 5 seconds per 1000 objects, whichever is longer, but at most 10 minutes.
+*status* shows a drill's result at once. The metrics and reports of *backup run* show the result within three *--every*
+intervals or 5 seconds per 1000 objects, whichever is longer. This delay is at most 10 minutes.
 
 *--no-compare*
 	Do not contact the cluster.
@@ -413,16 +411,16 @@ The JSON object has *passed*, *message*, *timeline*, *revision*, *compared* (*ha
 # PRUNE
 
 *backup prune* keeps the newest intact full snapshot that is older than *--keep*, and everything after that snapshot.
-*prune* never deletes the last full snapshot. *prune* verifies the oldest snapshot to keep, and if it is damaged, also
-keeps the previous snapshot, prints a warning, and exits with status 1. *prune* deletes the objects and timelines from
-before the oldest snapshot that it keeps, abandoned uploads, and old results of *backup drill* except the last one.
-*prune* ignores objects with unknown names, and timelines that are signed with another key.
+*prune* never deletes the last full snapshot. If the oldest snapshot to keep fails verification, *prune* also keeps the
+previous snapshot, warns, and exits with status 1. *prune* deletes abandoned uploads, old drill results (never the last
+one), and the objects and timelines that precede the oldest kept snapshot. *prune* ignores objects with unknown names,
+and timelines that are signed with another key.
 
-The *--keep* period ends at the current time, but no later than one day after the last upload. A wrong clock on a
-separate machine that runs *prune* therefore costs at most one extra day of history. If the clock of the machine with
-*backup run* jumps ahead by more than *--keep*, *prune* keeps only the last full snapshot from before the jump, and the
-later objects. *prune* trusts each object's timestamp, even a wrong one. If *prune* runs with its clock set to a future
-date, then until that date moat cannot detect a loss of the oldest full snapshots.
+*prune* counts *--keep* back from now, or from one day after the last upload if that is earlier. So if *prune* runs on a
+separate machine with a wrong clock, it deletes at most one extra day of history. However, *prune* trusts each object's
+timestamp, even a wrong one. If the clock of *backup run* jumps ahead by more than *--keep*, *prune* deletes everything
+older than the last full snapshot before the jump. If *prune* has run with its clock set to a future date, a loss of the
+oldest full snapshots goes undetected until that date.
 
 *prune* may be interrupted, and may run alongside *backup run*. If *backup run* must not have the right to delete, start
 it with *--no-prune*, and run *prune* elsewhere with other credentials. The credentials of *prune* must also allow
@@ -441,26 +439,26 @@ and *would\_delete* (the names, in a dry run).
 # FORGET
 
 *backup run* sends status reports to the cluster, so that *moat-doctor*(1), the status page and alerts notice if it
-stops. Every moat member stores the last report of each of up to 16 backups. Members identify a backup by its URL and
-its object _moat-backup_. A copy of a backup on another machine or S3 server therefore counts as the same backup if it
-has the same URL.
+stops. Every moat member stores the last report of each of up to 16 backups. Members distinguish backups by their URL
+and by the identifying object _moat-backup_. If you copy a backup to another machine or S3 server and keep its URL,
+members treat both copies as one backup.
 
 *backup forget* _URL_|_ID_ removes a backup's status report from the members; run it when you no longer use the backup.
 Stop *backup run* first. The command needs the role root or moat:snapshot, but needs neither the backup nor
 _backup.yaml_. *forget* exits with status 1 if no member has a report of the backup, or if a member is unreachable (run
 it again later). If several backups have the given URL, the command only lists their IDs, and exits with status 1.
 
-*backup run* and *forget* also contact members that are not among the configured endpoints. Those members receive
-passwords or tokens only over verified TLS.
+*backup run* and *forget* also contact members that are not configured as endpoints, but send them passwords or tokens
+only over verified TLS.
 
 # STORAGE
 
 ## Directory
 
 Put the backup's directory on a disk that the cluster does not use. A crash leaves no partial object. The files have
-mode 0600 and belong to the directory's owner, even if root writes them. If the backup's directory is accessible to its
-group but not to others, the files also get group permissions. Only *init* creates the backup's directory, so the other
-commands fail while the disk is missing or unmounted.
+mode 0600 and belong to the directory's owner, even if root writes them. If the directory's mode allows group access but
+no world access, the group can also access the files. Only *init* creates the directory, so the other commands fail
+while the disk is missing or unmounted.
 
 ## S3 bucket
 
@@ -469,7 +467,7 @@ The bucket must exist. The credentials need *s3:ListBucket* for the bucket, and 
 lifecycle rule delete or archive current objects; use *prune*. In a bucket with versioning, add a rule that expires
 noncurrent versions.
 
-The parentheses below list the variables and _~/.aws/config_ settings that each option overrides.
+Each option below overrides the environment variables and _~/.aws/config_ settings in its parentheses.
 
 *--s3-endpoint* _URL_
 	The S3 server, such as *https://s3.example.org*, without the bucket's name (*AWS\_ENDPOINT\_URL\_S3*,
@@ -481,9 +479,9 @@ The parentheses below list the variables and _~/.aws/config_ settings that each 
 	reports another region for the bucket, moat uses that region, and warns if you had set one.
 
 *--s3-path-style*
-	Always put the bucket's name in the path. Without *--s3-path-style*, moat puts the bucket's name in the host name if
-	the server is AWS, if the server rejects the path style, or if the profile has *addressing\_style = virtual*. With
-	https, a bucket name that contains a dot always goes in the URL's path.
+	Always put the bucket's name in the path. By default, moat puts the bucket's name in the host name if the server is
+	AWS, if the server rejects the path style, or if the profile has *addressing\_style = virtual*. With https, a bucket
+	name that contains a dot always goes in the URL's path.
 
 *--s3-cacert* _FILE_
 	Verify the server's certificate with these CAs instead of the system's (*AWS\_CA\_BUNDLE*, *ca\_bundle*).
@@ -508,7 +506,7 @@ moat takes the bucket's credentials from the first of these sources that is set:
 . *--s3-credential-command*
 . *--s3-profile*
 . *AWS\_ACCESS\_KEY\_ID*, *AWS\_SECRET\_ACCESS\_KEY* and *AWS\_SESSION\_TOKEN*
-. The access keys or the *credential\_process* of the AWS profile that *AWS\_PROFILE* names, or of the profile *default*
+. The AWS profile named by *AWS\_PROFILE*, or else *default* (its access keys or *credential\_process*)
 . *AWS\_WEB\_IDENTITY\_TOKEN\_FILE* with *AWS\_ROLE\_ARN* (IRSA)
 . *AWS\_CONTAINER\_CREDENTIALS\_RELATIVE\_URI* or *AWS\_CONTAINER\_CREDENTIALS\_FULL\_URI* (ECS, EKS Pod Identity)
 
@@ -520,15 +518,15 @@ To get credentials from EC2 instance metadata, from other IAM roles or from sing
 
 ## Requests
 
-A busy cluster's backup has about 121,000 objects with the default settings. At that size, *status* and *prune* each
-make 121 LIST requests, and *run --once* makes 243. A continuous *backup run* makes 17,000 a day. *status* also makes
-1,000 GET requests, so running it every minute causes 1.6 million requests a day. For monitoring, use the */health*
-endpoint of *backup run* instead of *status*.
+A busy cluster's backup has about 121,000 objects with the default settings. To list 121,000 objects, *status* and
+*prune* each make 121 LIST requests, *run --once* makes 243, and a continuous *backup run* makes 17,000 a day. *status*
+also makes 1,000 GET requests. Running *status* every minute therefore causes 1.6 million requests a day. For
+monitoring, use the */health* endpoint of *backup run* instead of *status*.
 
 ## Retries and timeouts
 
 Network errors, timeouts, conflicts and HTTP 408, 429 and 5xx are retried with growing delays for 20 seconds, or for 5
-seconds if the bucket has never responded. *backup run* keeps retrying even after that time. If *AWS\_MAX\_ATTEMPTS* is
+seconds if the bucket has never responded. A continuous *backup run* never stops retrying. If *AWS\_MAX\_ATTEMPTS* is
 set, retries are limited by the number of attempts instead of by time.
 
 A request times out if no data is transferred for *MOAT\_S3\_TIMEOUT* (default 30s). A request also times out when its
@@ -536,8 +534,8 @@ total duration exceeds twice *MOAT\_S3\_TIMEOUT* plus one second per 8 KiB. Uplo
 requests before they time out.
 
 If the S3 server rejects a request because of clock skew, moat retries with the server's time, and logs
-*backup.storage\_warning*. If moat warns about clock skew, correct this machine's clock, because *--time*, *--keep* and
-the backup's age depend on the clock.
+*backup.storage\_warning*. Correct this machine's clock anyway, because *--time*, *--keep* and the backup's age depend
+on it.
 
 A temporary redirect is followed only to the same host or within S3 at AWS, and never from https to http.
 
@@ -548,11 +546,11 @@ accounts in the group *moat-backup*, so that *backup run* cannot obtain the rest
 own home directory below _/var/lib_, with _~/.aws_ and the client certificate from *moat join --owner* _ACCOUNT_.
 
 _/etc/moat/backup.yaml_
-	If root runs *init* to write this file, the file gets the group *moat-backup* and mode 0640. If root creates the
-	backup in an empty local directory, that directory gets the owner *moat-backup:moat-backup* and mode 0770. If
-	_backup.yaml_ names other files, give those files the owner *root:moat-backup* and mode 0640. *init* warns if the
-	group *moat-backup* cannot read a file that _backup.yaml_ names, or if _moat-backup.service_ can change such a file.
-	The programs in *s3-credential-command* and *ssh-command* must also belong to root.
+	If root writes this file with *init*, it gets the group *moat-backup* and mode 0640. If root creates the backup in
+	an empty local directory, that directory gets the owner *moat-backup:moat-backup* and mode 0770. If _backup.yaml_
+	names other files, give those files the owner *root:moat-backup* and mode 0640. *init* warns if the group
+	*moat-backup* cannot read a file that _backup.yaml_ names, or if _moat-backup.service_ can change such a file. The
+	programs in *s3-credential-command* and *ssh-command* must also belong to root.
 
 _/etc/moat/backup.env_
 	Optional: the bucket's credentials, as _NAME_=_VALUE_ lines. Give the file mode 0600. *init* warns if the file

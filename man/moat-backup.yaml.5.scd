@@ -71,7 +71,7 @@ belong to the backup.
 	*true* for a backup that was created with *--plaintext*. Either *plaintext* or *recipients* is required.
 
 *verify-key*, *drill-verify-key*
-	The public keys that verify the signatures of *moat backup run* and of *moat backup drill*. Both settings are
+	The public keys that verify the objects signed by *moat backup run* and *moat backup drill*, respectively. Both are
 	required.
 
 *signing-key*

@@ -77,8 +77,8 @@ only errors, and 4 nothing.
 *gencrl* _SERIALS_ _CERT_ _KEY_ [_SECONDS_]
 	Print a revocation list as base64 DER, valid for a week by default. _SERIALS_ has one number
 	per line. A serial number is decimal unless it begins with *serial=* or *0x*, or contains colons or
-	letters. If _SERIALS_ has a hexadecimal number without a prefix, a decimal number of the same length is ambiguous,
-	and *gencrl* rejects it.
+	letters. *gencrl* rejects a decimal number as ambiguous if _SERIALS_ also has an unprefixed hexadecimal number of
+	the same length.
 
 *print-defaults* *config*|*csr*
 	Print an example file.
@@ -132,9 +132,9 @@ servers in order.
 
 Client and server configurations define a shared hexadecimal key at the top level:
 *"auth_keys": {"k": {"type": "standard", "key": "file:/etc/k"}}*. The server's profile sets *"auth_key": "k"*. While you
-rotate the shared key, *prev_auth_key* in the server's profile names the previous key. The client's profile sets
-*"auth_remote": {"remote": "r", "auth_key": "k"}*, and the client's *remotes* section maps the name _r_ to the server's
-URL. *-tls-remote-ca*, *-mutual-tls-client-cert* and *-mutual-tls-client-key* configure the client's TLS.
+rotate the shared key, *prev_auth_key* in the server's profile names the previous key. The client's *remotes* section
+gives the server's URL a name, such as _r_. The client's profile then sets *"auth_remote": {"remote": "r", "auth_key":
+"k"}*. *-tls-remote-ca*, *-mutual-tls-client-cert* and *-mutual-tls-client-key* configure the client's TLS.
 
 # DIFFERENCES FROM CFSSL
 
@@ -154,8 +154,8 @@ URL. *-tls-remote-ca*, *-mutual-tls-client-cert* and *-mutual-tls-client-key* co
 - *selfsign*, *gencert -renewca* and *gencsr -cert* keep all subject attributes.
 - Unlike cfssl, moat honors *backdate* and *crl_url* in *gencert -initca -ca-key*, *-crl* in *sign*, and *-ca-key* in
   *genkey -initca*.
-- With *copy_extensions*, *-hostname* replaces the CSR's hosts. cfssl keeps the CSR's hosts without
-  checking *name_whitelist*.
+- With *copy_extensions* and *-hostname*, moat replaces the CSR's hosts, whereas cfssl keeps them without checking
+  *name_whitelist*.
 - *bundle* does not download missing issuer certificates.
 - *certinfo -csr* prints only the subject and hosts, with URIs as strings.
 - *serve* requires TLS 1.2 or later. If a client's common name does not match *-mutual-tls-cn*, moat closes the

@@ -88,8 +88,8 @@ there. The endpoint, TLS, discovery, user name and SSH options also have environ
 	The CA bundle, client certificate and key.
 
 *--discovery-srv* (*-D*), *--discovery-srv-name*, *--discovery-srv-require-domain*, *--insecure-discovery*
-	Read the endpoints from SRV records, as in *moat-ctl*(1). Without *--insecure-discovery*, the client uses only
-	discovered https endpoints, whose certificates must be valid for the SRV domain rather than the host name.
+	Read the endpoints from SRV records, as in *moat-ctl*(1). Without *--insecure-discovery*, the client ignores
+	discovered http endpoints, and verifies each server's certificate against the SRV domain instead of the host name.
 
 *--username* (*-u*)
 	Log in as name[:password].

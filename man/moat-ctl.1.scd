@@ -30,8 +30,8 @@ and credentials for one cluster. *moat ctl* uses the client directory unless opt
 its settings; see docs/reference/connecting.md.
 
 If the saved client certificate is due for renewal and its directory is writable, *moat ctl* tries to fetch the renewed
-certificate after a successful command. This attempt takes at most 1.5 seconds, and does not change the command's output
-or exit status.
+certificate after a successful command. The renewal attempt takes at most 1.5 seconds, and does not change the command's
+output or exit status.
 
 # DNS DISCOVERY
 
@@ -41,9 +41,9 @@ appends -blue to the SRV service names, as in \_etcd-client-ssl-blue. Without us
 *--endpoints*.
 
 Because DNS records can be forged, each server's certificate must also be valid for _DOMAIN_.
-*--discovery-srv-require-domain=false* turns this check off, but only together with *--cacert*. With
-*--insecure-discovery=false*, the check always stays on. If /etc/resolv.conf has *options trust-ad*, *--debug* reports
-whether DNSSEC validated the SRV records.
+To turn the domain check off, give both *--discovery-srv-require-domain=false* and *--cacert*. With
+*--insecure-discovery=false*, the domain check always stays on. If /etc/resolv.conf has *options trust-ad*, *--debug*
+reports whether DNSSEC validated the SRV records.
 
 # SSH
 
@@ -56,8 +56,8 @@ The expected host key comes from *--ssh-hostkey*, the SSH URL or known\_hosts, i
 host key as base64, a public key line or a SHA256 fingerprint.
 
 OpenSSH's *permitopen* treats localhost, 127.0.0.1 and ::1 as different hosts. If the SSH host denies one loopback name
-but allows another, moat uses the allowed name and reports it. With *--ssh-try-loopback-names=false*, moat fails if the
-requested loopback name is denied, and reports which name is allowed.
+but allows another, moat uses the allowed name and reports it. *--ssh-try-loopback-names=false* makes moat report the
+allowed name and fail instead.
 
 ## One SSH host for each endpoint
 
@@ -65,8 +65,8 @@ In the host part of *--ssh-url*, *%h* stands for each endpoint's host name, and 
 *--ssh-url 'ann@%h'* or *--ssh-url 'ssh://ann@%h:2222'*, a connection to https://etcd-2:2379 logs in at
 etcd-2. moat opens one SSH session to each host. TLS still verifies the endpoint's name.
 
-- The SSH host connects to the endpoint's port on localhost. If the connection to localhost is denied or refused, the
-  SSH host connects to the endpoint's own address.
+- The SSH host first forwards to localhost, at the endpoint's port. If that connection is denied or refused, the SSH
+  host tries the endpoint's own address.
 - ~/.ssh/config and /etc/ssh/ssh\_config apply to each host, and supply the settings that the URL and the flags do not
   give. The SSH user defaults to your local user name. Port forwards in ssh\_config are ignored.
 - An unknown host key is rejected, unless *StrictHostKeyChecking* accepts it. *--ssh-hostkey* applies to
@@ -76,9 +76,8 @@ etcd-2. moat opens one SSH session to each host. TLS still verifies the endpoint
   ssh-agent, or name it with *--ssh-id* so that moat asks for the passphrase before the first login.
 
 *--ssh-command* names an external SSH program, with any options, that moat runs with *-W* for each connection, and that
-verifies the host key. With *--ssh-command*, moat tries only one destination, and no other loopback names. If
-*--ssh-url* contains *%h*, that destination is the endpoint's port on localhost. Otherwise it is the endpoint's own
-address.
+verifies the host key. moat passes the endpoint's own address to *-W* or, if *--ssh-url* contains *%h*, localhost and
+the endpoint's port. If that fails, moat tries no other address or loopback name.
 
 # STATUS PAGE
 
@@ -102,8 +101,8 @@ only the first ones, and links to a page with all users.
 
 *web* also starts while the cluster or the host of *--ssh-url* is down. *web* asks every member for its status each
 second and for its metrics every 5 seconds. *web* checks for configuration problems once a minute, and does not compare
-the members' data. The storage use of each key prefix is updated at most every 10 seconds, and less often if the server
-needs longer to compute it. *--command-timeout*, if given, limits how long *web* waits for a member's answer.
+the members' data. *web* updates the storage use per key prefix every 10 seconds, or less often if computing it is slow.
+*--command-timeout*, if given, limits how long *web* waits for a member's answer.
 
 *web* listens only on 127.0.0.1 and answers only GET requests. Each request must contain the URL's _SECRET_, which
 consists of 128 random bits and changes at each start. The request's Host header must be 127.0.0.1, localhost or [::1],
@@ -203,8 +202,8 @@ advertised client URL, including *http* URLs, even if the endpoints use TLS.
 
 *move-leader* <memberID | name>
 	Transfers leadership to another member.
-	Until the next election, your choice overrides moat's own choice of leader by *--leader-priority* and write latency.
-	moat still replaces the leader if its disk or network connection fails.
+	Until the next election, moat does not move leadership because of *--leader-priority* or write latency. moat still
+	replaces the leader if its disk or network connection fails.
 
 *member add* <memberName>
 	Adds a member.
@@ -276,17 +275,17 @@ advertised client URL, including *http* URLs, even if the endpoints use TLS.
 
 *limits* [user]
 	Prints each user's limits and usage.
-	In the output of *limits*, "12 of 50" means a usage of 12 and a limit of 50. A user's bytes, keys and leases are
-	counted for the whole cluster. The size units K, M, G and T are powers of 1024. A user's request rates, watches and
-	connections are counted only on the member that answers. Rates are averages over the last 5 to 10 seconds. The last
-	column of *limits* counts the requests that have exceeded a limit since the answering member started: *delayed*,
-	*refused*, and *reported* (allowed because of *enforce: false*). Without the role root or moat:inspect, *limits*
-	shows only the caller's own usage. To change limits, use *moat access apply*; see *moat-access.yaml*(5).
+	"12 of 50" means a usage of 12 and a limit of 50. A user's bytes, keys and leases are counted for the whole cluster.
+	The size units K, M, G and T are powers of 1024. A user's request rates, watches and connections are counted only on
+	the member that answers. Rates are averages over the last 5 to 10 seconds. The last column counts the requests that
+	have exceeded a limit since the answering member started. These requests were *delayed*, *refused*, or only
+	*reported* (allowed because of *enforce: false*). Without the role root or moat:inspect, *limits* shows only the
+	caller's own usage. To change limits, use *moat access apply*; see *moat-access.yaml*(5).
 
 *level* [raise <level>]
 	Prints or raises the cluster's feature level.
-	A higher feature level enables features that older releases of moat cannot handle. *moat ctl level* lists the
-	highest level that each member supports, and the safety features that stay off until the level is raised.
+	A higher feature level enables features that older releases of moat cannot handle. *level* lists each member's
+	highest supported level. It also lists the safety features that need a higher level than the current one.
 
 	After *level raise*, releases of moat that do not support the new level can never run in the cluster again. *level
 	raise* requires that all members, including learners, are connected and support the new level. With authentication,
@@ -425,7 +424,7 @@ advertised client URL, including *http* URLs, even if the endpoints use TLS.
 
 *fields* prints one *"Name" : value* pair per line. *json* prints bytes in base64 and 64-bit integers as
 numbers, and omits zero values. *protobuf* prints the raw response. *table* is available for *member list*,
-*endpoint*, *du* and *top*. If a table is wider than the terminal, its rows and columns are exchanged.
+*endpoint*, *du* and *top*. A table that is wider than the terminal is transposed: rows become columns.
 
 # EXIT STATUS
 

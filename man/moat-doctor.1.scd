@@ -15,31 +15,30 @@ moat-doctor - find the problems of a machine and a cluster, and suggest fixes
 *moat doctor* examines this machine, and then queries all members of the cluster at once. The servers may run moat, or
 etcd 3.4 to 3.7. The command needs no quorum, and changes nothing.
 
-Each finding has a location, a cause, a stable rule ID and a fix. A finding also has the number of any matching
-recommendation in the CIS Kubernetes Benchmark. Where possible, the fix is a command to paste. Anything that you are not
-allowed to read is listed under _Not checked_, and is not a finding. If no server shows you its member list, the command
-prints "The cluster could not be examined" instead of "No problems found".
+Each finding has a location, a cause, a stable rule ID and a fix. It also has the number of any matching recommendation
+in the CIS Kubernetes Benchmark. Where possible, the fix is a command to paste. Anything that you are not allowed to
+read is listed under _Not checked_, and is not a finding. If no server shows you its member list, the command prints
+"The cluster could not be examined" instead of "No problems found".
 
 On this machine, *moat doctor* examines running moat and etcd processes, the enabled systemd services, and the members
-in ~/.local/state/moat. *moat doctor* also examines *moat hub*, *moat tunnel*, proxies, the client's files from
-*moat join*, and the CA directory. If the command finds no server on this machine, it reads /etc/moat/moat.yaml,
-/etc/default/etcd and /etc/kubernetes/manifests/etcd.yaml. The command skips a disabled and stopped moat service if this
-machine has no member certificates, and a disabled and stopped etcd service if this machine is set up as a client. To
-check the settings of a moat member on another machine, you need the role root or moat:inspect.
+in ~/.local/state/moat. It also examines *moat hub*, *moat tunnel*, proxies, the client's files from *moat join*, and
+the CA directory. If the command finds no server on this machine, it reads /etc/moat/moat.yaml, /etc/default/etcd and
+/etc/kubernetes/manifests/etcd.yaml. Two services are skipped if they are disabled and stopped: moat's on a machine
+without member certificates, and etcd's on a machine that is set up as a client. To check the settings of a moat member
+on another machine, you need the role root or moat:inspect.
 
-Any user can start a process named etcd, so *moat doctor* does not trust other users' processes, except system services
-and processes of the accounts moat and etcd. If root runs the command, it examines another user's process with that
-user's file permissions, and the suggested fixes run as that user. The command sends no password or token to endpoints
-that it found in the settings of an untrusted user's process.
+Any user can start a process named etcd. Of other users' processes, *moat doctor* therefore trusts only system services,
+and those of the accounts moat and etcd. If root runs the command, it examines another user's process with that user's
+file permissions, and the suggested fixes run as that user. The command sends no password or token to endpoints that it
+found in the settings of an untrusted user's process.
 
 The output's section _Switch from etcd_ says whether moat can replace an etcd server with its settings, TLS files and
 data, and what would behave differently. The section's verdict is "refused" if the cluster has no quorum, or if its
-members have different data. The verdict is "unchecked" unless the command has read a data directory and all voting
-members have reported the same hash of their data. For a stopped etcd cluster of one member, reading the data directory
-is enough for a verdict.
+members have different data. The check needs a readable data directory, and the same data hash from all voting members;
+otherwise the verdict is "unchecked". For a stopped etcd cluster of one member, the data directory is enough.
 
-During a switch, the section _Switch from etcd_ shows whether each member runs etcd or moat, and whether you can still
-put etcd back. The output also shows what blocks the final conversion of etcd's data to moat's format (the _takeover_).
+During a switch, the section shows whether each member runs etcd or moat, and whether you can still put etcd back. A
+switch ends with the _takeover_, which converts etcd's data to moat's format; the section shows what blocks this step.
 
 # OPTIONS
 
@@ -67,9 +66,9 @@ fixes never contain your password.
 	_cause_, _rule_, _fix_, and possibly _cis_. Without a subcommand, the JSON object also has the lists _checked_ and
 	_not\_checked_ (_what_, _why_), _connection_ (_source_, _endpoints_) and _backups_.
 
-	If a leader has handed over the leadership, the JSON field _leader\_move_ gives the reason. The JSON object _switch_
-	describes a switch from etcd, and has _details_ and a _state_: _unchecked_, _possible_, _refused_, _reversible_,
-	_irreversible_ or _finished_.
+	The JSON field _leader\_move_ gives the reason for a leadership transfer, if there was one. The JSON object _switch_
+	describes a migration from etcd in the fields _details_ and _state_. The state is _unchecked_, _possible_,
+	_refused_, _reversible_, _irreversible_ or _finished_.
 
 	In JSON, each backup has _id_, _target_, _source_ (_report_ or _bucket_), _oldest\_revision_, _newest\_revision_,
 	_earlier\_timelines_, _age\_seconds_, _gaps\_total_, _gaps_ (the newest 8, with _first_ and _last_),
@@ -83,8 +82,8 @@ fixes never contain your password.
 	Check the client certificate against its key, the CA and the revocation list.
 	With *--endpoint*, also connect to that server and verify its certificate.
 
-	With *--server*, check offline that *--cert* is a valid server certificate for *--endpoint*. With *--server*,
-	*--cert* and *--key* accept comma-separated lists, and *--cert* may be a member's intermediate CA.
+	With *--server*, check offline that *--cert* is a valid server certificate for *--endpoint*. In this mode, *--cert*
+	and *--key* accept comma-separated lists, and *--cert* may be a member's intermediate CA.
 
 	Without *--server*, options default to ETCDCTL\_ENDPOINTS, ETCDCTL\_CACERT, ETCDCTL\_CERT and ETCDCTL\_KEY. If you
 	name files but no *--endpoint*, *doctor tls* ignores ETCDCTL\_ENDPOINTS and connects to no server. Without any
@@ -97,16 +96,15 @@ fixes never contain your password.
 	name no file, *doctor ssh* checks OpenSSH's standard files.
 
 	If an SSH key is meant only for tunnels, the report shows what else sshd allows that key to do, such as opening a
-	shell. *doctor ssh* assumes that an SSH key logs in to the account that *--user* names or, without *--user*, to the
-	account that owns the authorized\_keys file.
+	shell. *--user* names the account to which the keys log in (default: the owner of the authorized\_keys file).
 
-	With *--hub*, *doctor ssh* reports the keys that *moat-hub*(8) would reject. Checks that depend on the SSH login
-	account run only if you give *--user*, or if the file is in its owner's ~/.ssh.
+	With *--hub*, *doctor ssh* reports the keys that *moat-hub*(8) would reject. Some checks need the login account, so
+	they run only with *--user*, or if authorized\_keys is in its owner's ~/.ssh.
 
 *doctor etcd*
-	Exit with status 1 if moat.service would serve an empty store on port 2379, although this machine has etcd's data or
-	another server uses that port. moat.service does not start while *doctor etcd* fails, unless you create
-	/etc/moat/ignore-etcd.
+	Check that moat.service would not replace an existing server with an empty store on port 2379. The check fails
+	(status 1) if the store would be empty, and this machine has etcd's data or another server on that port.
+	moat.service does not start while *doctor etcd* fails, unless you create /etc/moat/ignore-etcd.
 
 # RULES
 
@@ -167,8 +165,8 @@ _learner-no-leader_ (error)
 	A running learner cannot reach the voters, or is no longer in the member list.
 
 _learner-not-promoted_ (warning)
-	A learner is neither marked as permanent (a standby) nor waiting to be promoted by *moat init* or *moat invite*. To
-	mark a learner as permanent, put the key /\_moat/learner/_ID_ with the value _standby_.
+	A learner is not marked as permanent, and neither *moat init* nor *moat invite* is waiting to promote it. To mark a
+	learner as permanent (a standby), put the key /\_moat/learner/_ID_ with the value _standby_.
 
 _member-removed_ (error)
 	This machine's member is no longer in the member list, or the cluster has revoked the certificate of this machine's
@@ -187,15 +185,16 @@ _quota-nearly-full_ (warning)
 	A member uses 80 % of its quota.
 
 _limit-refuses-user_ (warning)
-	In the last 10 minutes, a request was refused because its user had reached a per-user limit. _limit-refuses-user_
-	clears before the 10 minutes have passed if the limit changes, or if the user frees space. Each member reports up to
-	10 users that have reached a limit, and omits the temporary users of invitations.
+	In the last 10 minutes, a request was refused because its user had reached a per-user limit. The warning clears
+	earlier if the limit changes, or if the user frees space. Each member reports up to 10 such users, not counting the
+	temporary users that invitations create.
 
 _limits-exceed-quota_ (warning)
-	Together, the users' limits allow more keys, leases and history than fit in a member's quota.
+	If all users reached their limits, their keys, leases and history would exceed a member's quota.
 
 _history-not-compacted_ (warning)
-	An etcd server whose settings *moat doctor* cannot read has 10000 revisions and was never compacted.
+	An etcd server has at least 10000 revisions and was never compacted (checked only if no member's settings are
+	readable).
 
 _clock-skew_ (warning)
 	A member's clock differs from the median of the clocks by more than 1 s.
@@ -211,9 +210,8 @@ _switch-suspended_ (error)
 	During a switch from etcd, a member that already runs moat has stopped serving clients.
 
 _switch-last-etcd_ (warning)
-	Only one member still runs etcd, and no member has set the variable MOAT\_HOLD\_TAKEOVER, which keeps a return to
-	etcd possible. After you replace etcd on the last member, the members convert their data to moat's format, and you
-	cannot put etcd back.
+	Only one member still runs etcd. When you replace it, the members convert their data to moat's format, and you
+	cannot put etcd back. The variable MOAT\_HOLD\_TAKEOVER would postpone the conversion, but no member has set it.
 
 _auth-off_ (warning)
 	Authentication is off.
@@ -222,8 +220,8 @@ _login-refused_ (error)
 	The password or token is wrong.
 
 _cert-ignored_ (error, CIS 2.2)
-	Authentication is on, but the server does not identify users by certificates. On such a server, root cannot log in
-	if root has only a certificate and no password.
+	Authentication is on, but the server does not identify users by certificates. If root has only a certificate and no
+	password, root cannot log in.
 
 _cert-no-user_ (error or warning)
 	The client's certificate, or a valid certificate in the CA directory, does not name a user of the cluster.
@@ -241,12 +239,12 @@ _clients-no-certificates_ and _v2-open_ over the network.
 ## Backups
 
 The output has one line for each backup, with its ID, age, restorable and missing revisions, last test restore, and
-number of earlier timelines (histories of the cluster; see *moat-backup*(1)). The revisions are those of the current
-timeline. If no backup is known, the output says so under _Not checked_.
+number of earlier timelines (histories of the cluster; see *moat-backup*(1)). The listed revisions cover only the
+current timeline. If no backup is known, the output says so under _Not checked_.
 
 With the role root or moat:inspect, *moat doctor* reads the last report that *moat backup run* has sent to the members.
-With *--backup*, the command reads the bucket itself, so it can also check the backup of an etcd cluster. An
-inaccessible default /etc/moat/backup.yaml, or its bucket, is listed under _Not checked_. The command runs the
+With *--backup*, the command reads the bucket itself, so it can also check the backup of an etcd cluster. If the default
+file, /etc/moat/backup.yaml, or its bucket is inaccessible, the output says so under _Not checked_. The command runs the
 *s3-credential-command* in /etc/moat/backup.yaml only if no account except root can change the file.
 
 _backup-writer-down_ (error)
@@ -254,8 +252,8 @@ _backup-writer-down_ (error)
 	backup.
 
 _backup-stale_ (error)
-	The backup is older than the upload interval (*--every*) plus 5 minutes. With *moat backup run --once*, the backup
-	is stale if it is older than *--base-every* plus one hour.
+	The backup is older than the upload interval (*--every*) plus 5 minutes. With *moat backup run --once*, the limit is
+	*--base-every* plus one hour.
 
 _backup-failing_ (warning)
 	*moat backup run* reports an error, but the backup is not stale yet.
@@ -323,9 +321,8 @@ _pki-wrong-profile_ (error)
 	The certificate in the *--pki* directory was not issued with *--profile member*.
 
 _clients-no-crl_ (warning)
-	Client certificates are accepted without a revocation list. _clients-no-crl_ is skipped if the server uses
-	*--members-file*, and its CA is in a Kubernetes Secret that has no revocation list; see "Replace a leaked key" in
-	docs/howto/kubernetes.md.
+	Client certificates are accepted without a revocation list. Servers with *--members-file* are exempt if their CA
+	comes from a Kubernetes Secret without such a list; see "Replace a leaked key" in docs/howto/kubernetes.md.
 
 _peers-skip-verify_ (warning)
 	The server does not compare a peer's address with the peer's certificate, and no other setting restricts the peers.
@@ -337,7 +334,7 @@ _http-with-pki_, _http-with-files_, _http-with-cert-auth_ (warning)
 	The server has TLS settings, but also a plain http URL.
 
 _limits-unchecked_ (warning)
-	A list of allowed certificate names or a revocation list has no effect, because the server requires no certificate.
+	The server requires no certificate, so its revocation list or its list of allowed certificate names has no effect.
 
 _file-denied_ (error)
 	The server's account cannot read a file.
@@ -355,8 +352,7 @@ _srv-domain-not-covered_ (error)
 	The peer certificate does not cover the domain of *--discovery-srv*.
 
 _key-exposed_ (error or warning)
-	Other accounts can read a private key. The finding is an error (CIS 1.1.21) if every account on this machine can
-	read a server's key.
+	Other accounts can read a private key. If a server's key is world-readable, the severity is error (CIS 1.1.21).
 
 _ca-trusts-issuer_ (warning)
 	A file of trusted CAs contains an intermediate CA, and also the CA that issued it.
@@ -398,8 +394,8 @@ _hub-stopped_ (warning)
 	joined it.
 
 _hub-key-duplicated_ (warning)
-	Two machines log in to *moat hub* with the same enrolled SSH key. _hub-key-duplicated_ lasts for up to 10 minutes
-	after the second machine has stopped.
+	Two machines log in to *moat hub* with the same enrolled SSH key. The warning clears within 10 minutes after the
+	second machine has stopped.
 
 _config-changed_ (warning)
 	The configuration file has changed since the server started.
@@ -417,9 +413,9 @@ _ssh-host-unknown_ (error)
 	*--ssh-url* is set, but neither a host key nor a known_hosts file is available to verify the SSH server.
 
 _sshd-unprepared_, _sshd-host-key-changed_ (error)
-	In a cluster from *moat init --ssh*, _sshd-unprepared_ means that the account moat-forward or its sshd settings are
-	missing or not in effect. _sshd-host-key-changed_ means that sshd no longer has the host key that is published in
-	the cluster. Only root can check a member's sshd; *moat join --ssh* on the member repairs it.
+	The account moat-forward or its sshd settings are missing or not in effect, or sshd no longer has the host key that
+	the cluster publishes. These checks need root, and apply to clusters from *moat init --ssh*. To repair a member, run
+	*moat join --ssh* on it.
 
 _ssh-unusable_, _ssh-misleading_ (error or warning)
 	*moat hub check* or *moat doctor ssh* finds a problem in the files of a hub or a tunnel.
@@ -431,8 +427,8 @@ _client-port-closed_ (error)
 	The service that forwards a port of *moat join --listen* is not running.
 
 _ssh-move-unfinished_ (warning)
-	You have begun to switch the cluster to SSH (port 22), but the members still connect directly. Run *moat join --ssh*
-	on the remaining members.
+	The cluster's move to SSH (port 22) is unfinished, so the members still connect to each other directly. Run *moat
+	join --ssh* on each member that has not moved.
 
 _client-locked-out_ (error)
 	The client trusts CAs that the cluster does not use, for example after *moat pki rotate-ca --force*. Enrol the
@@ -449,8 +445,7 @@ _ca-damaged_ (error)
 
 _ca-unattended_ (warning)
 	Neither moat-ca.service nor *moat pki attend* is running to admit new machines and renew certificates. On machines
-	without the CA, the finding appears up to a minute after the CA's service has stopped, or after a new leader's
-	election.
+	without the CA, the warning appears with a delay of up to a minute; a leader election restarts the delay.
 
 _ca-superseded_ (warning)
 	Another copy of the CA directory has become the cluster's CA, for example after *moat pki recover*.
@@ -462,7 +457,7 @@ _ca-copy-invalid_ (warning)
 	The cluster's encrypted copy of the CA was deleted, is outdated, or is forged.
 
 _ca-bundle-outdated_ (warning)
-	The cluster's signed list of trusted CAs is older than the last rotation of the CAs. Run *moat pki seal*.
+	The cluster's signed list of trusted CAs predates the last CA rotation. Run *moat pki seal*.
 
 # EXIT STATUS
 

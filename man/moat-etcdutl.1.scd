@@ -22,16 +22,16 @@ moat-etcdutl - work on snapshots and stopped members
 	several members, restore each from the same database and the same WAL. As in etcdutl, the command raises the
 	revision only if you give *--bump-revision*.
 
-	With *--salvage*, the command accepts a damaged database or WAL, and _FILE_ may have any name. *--salvage* restores
-	the intact rows of the database, and replays the intact WAL entries. If one version of a key is lost, *--salvage*
-	also drops that key's earlier versions. After *--salvage*, authentication stays enabled if it was enabled before,
-	unless the command prints a warning about it. *--salvage* raises the revision by 1,000,000,000 and compacts the
-	history, so that no client sees a revision twice. To keep the revision and the history, give *--bump-revision 0*.
+	With *--salvage*, the command accepts a damaged database or WAL, and _FILE_ may have any name. It restores the
+	intact rows of the database, and replays the intact WAL entries. If one version of a key is lost, that key's earlier
+	versions are dropped too. After *--salvage*, authentication stays enabled if it was enabled before, unless the
+	command prints a warning about it. *--salvage* raises the revision by 1,000,000,000 and compacts the history, so
+	that no client sees a revision twice. To keep the revision and the history, give *--bump-revision 0*.
 
 	*--salvage* lists the losses in output lines that begin with *lost:* and *doubtful:*. If the condition of a
 	transaction in the WAL tests a lost key, the transaction is dropped, and every key that it may have written is
-	reported as lost. Other transactions with conditions are replayed. If any data is lost, they are reported as
-	doubtful, because the lost data may have belonged to a key that they test.
+	reported as lost. The remaining conditional transactions are replayed. If any data is lost, these transactions are
+	reported as doubtful, because their conditions may depend on the lost data.
 
 *hashkv* _FILE_ [*--rev* _N_]
 	Print the hash of the key history in a snapshot, or in a stopped member's database file (moat/db).

@@ -16,14 +16,13 @@ moat-grpc-proxy - proxy etcd's v3 gRPC API
 
 # DESCRIPTION
 
-The proxy uses one endpoint at a time. If the endpoint in use does not respond for 4 seconds, the proxy changes to
-another endpoint. Reads, watches and keep-alives fail over to the next endpoint. A write is retried only if no member
-can have received it. The client gets *Unavailable* if a write cannot be retried, or no endpoint is reachable for 7
-seconds.
+The proxy uses one endpoint at a time. If that endpoint does not respond for 4 seconds, the proxy changes to another.
+Reads, watches and keep-alives fail over to the next endpoint. A write is retried only if no member can have received
+it. The client gets *Unavailable* if a write cannot be retried, or no endpoint is reachable for 7 seconds.
 
 Unary (non-streaming) calls share one connection to the cluster, and run to completion even if their client disconnects.
-Streams, locks and elections use up to 64 additional connections. If all 64 are full, a new stream waits up to 7
-seconds.
+Streams, locks and elections use up to 64 additional connections. If all 64 connections are full, a new stream waits up
+to 7 seconds.
 
 The proxy combines requests in the following ways, but only among clients with the same token and certificate name:
 
@@ -66,8 +65,8 @@ The proxy combines requests in the following ways, but only among clients with t
 
 *--namespace* _PREFIX_
 	Prepend _PREFIX_ to every key. Clients then cannot take snapshots, read or set limits, or revoke leases that have
-	keys outside the namespace. Despite *--namespace*, revisions, compaction, lease IDs, members, users and roles remain
-	cluster-wide; see SECURITY.md.
+	keys outside the namespace. A namespace does not isolate revisions, compaction, lease IDs, members, users or roles;
+	see SECURITY.md.
 
 *--cert-file*, *--key-file*, *--allow-loose-key-permissions*
 	Serve TLS. A world-readable *--key-file* requires *--allow-loose-key-permissions*, unless the key is on a read-only
@@ -109,12 +108,12 @@ If the proxy's certificate (*--cert*) has no common name, clients must log in wi
 If the proxy's certificate has a common name, the members must be moat servers with *--client-cert-auth*. Each member
 must also trust the proxy, by listing the proxy's common name in *--trusted-proxy*. If the members trust the proxy, a
 call without a token runs as the user that the client's certificate names. The proxy requests */version* from each
-member's endpoint to learn whether the member trusts the proxy. Because the proxy needs */version* on the gRPC port,
-members must not use *--listen-client-http-urls*.
+member's endpoint to learn whether the member trusts the proxy. Members must therefore not use
+*--listen-client-http-urls*, which moves */version* off the gRPC port.
 
 If the first responding member does not trust the proxy, the proxy exits with "cert has non empty Common
-Name". After startup, the proxy logs and skips members that do not trust it. It also skips and logs endpoints that point
-to itself.
+Name". While running, the proxy skips and logs each member that does not trust it, and each endpoint that leads back to
+the proxy.
 
 # SERVICE
 

@@ -78,8 +78,8 @@ Limits
 All logins fail while any of the *RevokedKeys* files is unreadable or invalid. Expired accounts cannot log in. As on
 Debian, *StrictModes* accepts a group-writable file if the account is the group's only member. In paths, _%h_ is the
 client account's home, and _~_ is the home of whoever started the hub. Link-local addresses include their zone, as in
-_fe80::1%eth0_. Nonexistent accounts get the *Banner* too, but a *Banner* under *Match Group* reveals which accounts
-exist.
+_fe80::1%eth0_. The hub sends the *Banner* even for nonexistent accounts. However, a *Banner* under *Match Group*
+reveals which accounts exist.
 
 Keywords for unsupported features, such as UsePAM and vendor extensions, are logged and ignored. The hub refuses to
 start if the configuration contains any of the following:
@@ -90,7 +90,7 @@ start if the configuration contains any of the following:
 - PermitTunnel, ChrootDirectory, AuthorizedKeysCommand, AuthorizedPrincipalsCommand, UseDNS, HostKeyAgent, RDomain,
   UsePAMCheckLocks and SACLSupport
 - *Match* on _RDomain_ or _Version_
-- a global AuthenticationMethods that requires several keys
+- AuthenticationMethods that requires several keys, outside a *Match* block
 
 To share a configuration file with sshd, use the hub's command line to override the keywords that the hub refuses, as in
 _-o PasswordAuthentication=no_.
@@ -106,20 +106,20 @@ configuration that locks everyone out, but a running hub enforces it and logs an
 ## Reloading
 
 The hub reloads its configuration, policy and key files when they change, and on SIGHUP. If the new configuration or
-policy is invalid, the hub keeps using the previous one. If the new *HostKeyAlgorithms* matches no loaded host key, only
-that setting keeps its previous value. New host keys, host certificates and ports below 1024 require a restart. After
-you narrow *ListenAddress*, the hub may be unable to bind the port again. It then keeps the old socket, and closes
-connections to the removed addresses.
+policy is invalid, the hub keeps using the previous one. If the new *HostKeyAlgorithms* matches no loaded host key, the
+hub keeps that setting's previous value, and applies the rest. New host keys, host certificates and ports below 1024
+require a restart. If you restrict *ListenAddress* to fewer addresses and the hub cannot bind the port again, the hub
+keeps the old socket, but closes connections to the removed addresses.
 
-A session ends within a second after its key loses authorization, or later if key files are huge or lie behind long
-chains of symbolic links. After a reload, open forwarded connections continue, and new ones follow the new rules. A
-remote forward that loses its permission stops until it is permitted again.
+When a key loses authorization, its sessions end within a second. Huge key files or long chains of symbolic links can
+delay this. After a reload, open forwarded connections continue, and new ones follow the new rules. If the new rules
+forbid a remote forward, the hub suspends it until it is permitted again.
 
 ## Connection limits
 
-*MaxStartups* (default: 1024) and *PerSourceMaxStartups* limit unauthenticated connections. Of _start:rate:full_, the
-hub uses only _full_. At a limit, the hub accepts new connections, and closes those whose logins have been stalled
-longest. A login does not count as stalled while the client waits for the hub's reply.
+*MaxStartups* (default: 1024) and *PerSourceMaxStartups* limit unauthenticated connections. If *MaxStartups* has the
+form _start:rate:full_, only _full_ applies. When a limit is reached, the hub closes the longest-stalled logins to make
+room for new connections. A login does not count as stalled while the client waits for the hub's reply.
 
 *PerSourcePenalties* never blocks an authorized key, because many users may share an address. If a login from a
 penalized address fails, the hub delays the rejection, and reports the remaining penalty time. When the
@@ -134,8 +134,8 @@ options that are not listed below.
 	The last of these options on a line decides whether the key may forward.
 
 *permitopen*, *permitlisten*
-	See ENDPOINTS and REACH. Without *--strict-openssh*, *permitopen* and *permitlisten* also accept "none", "any",
-	"unix:_PATH_" and "unix:any", although sshd would skip such a line.
+	See ENDPOINTS and REACH. Without *--strict-openssh*, the hub also accepts the values "none", "any", "unix:_PATH_"
+	and "unix:any". sshd skips lines with these values.
 
 *cert-authority*, *principals*
 	Accept this CA's certificates for the listed principals (default: the account name). Both the restrictions on the
@@ -146,9 +146,9 @@ options that are not listed below.
 
 # ENDPOINTS
 
-A remote forward (*ssh -R*) creates a _tunnel endpoint_ ("endpoint" below): a listening address that belongs to the
-login account, such as _tun/localhost:8001_ or _tun/unix:/home/tun/web.sock_. An endpoint's host is always localhost.
-Socket paths must be absolute, without "..".
+A remote forward (*ssh -R*) creates a _tunnel endpoint_, or "endpoint". An endpoint is a listening address that belongs
+to the login account, such as _tun/localhost:8001_ or _tun/unix:/home/tun/web.sock_. An endpoint's host is always
+localhost. Socket paths must be absolute, without "..".
 
 The key that creates an endpoint is its _owner_, and stays the owner across disconnections and hub restarts. A key stops
 owning an endpoint in these cases:
@@ -157,27 +157,27 @@ owning an endpoint in these cases:
 - You remove or revoke the key or, for a certificate, its CA.
 - You run *hub release*.
 
-A new session of an endpoint's owner takes over the endpoint if the old session does not respond within
-a second (longer on slow networks). With *ssh -R* and port 0, a key gets the same port as before, if that port is free.
+If the owner reconnects and its old session does not respond within a second (longer on slow networks), the new session
+takes over the endpoint. With *ssh -R* and port 0, a key gets the same port as before, if that port is free.
 
-Keys keep their endpoints even if the authorized_keys file is empty or missing. If an endpoint's owner can no longer log
-in or listen there, another key of the same account can become the owner. The new key needs a *permitlisten* that names
-the endpoint, or a certificate with the same CA and ID as the old key's certificate.
+Keys keep their endpoints even if the authorized_keys file is empty or missing. If the owner can no longer log in or
+listen on the endpoint, another key of the same account can take over. To take over, a key needs a *permitlisten* that
+names the endpoint, or a certificate with the same CA and ID as the owner's.
 
 By default an endpoint is _virtual_: it exists only inside the hub, without a real port or socket file. To _publish_ an
 endpoint as a real port or socket, list it in the policy file's *publish* section. Any user of the hub's machine can
-reach a published port. If the configuration sets *GatewayPorts*, even to "no", the hub publishes every remote TCP
-forward on the addresses that sshd would use. Two accounts cannot publish the same address. Only root's keys can publish
-ports below 1024, and only if the hub's unprivileged user may bind them.
+reach a published port. If the configuration sets *GatewayPorts*, even to "no", every remote TCP forward is published,
+on the same addresses as with sshd. Two accounts cannot publish the same address. Only root's keys can publish ports
+below 1024, and only if the hub's unprivileged user may bind them.
 
 While the owner of a published endpoint is disconnected, the hub keeps the port bound, and closes incoming connections.
-A published port may be bound on up to 16 IP addresses, but only the last address stays bound if the hub reloads or
-restarts while the owner is disconnected. Two keys can publish one port on different addresses only with
+A port may be published on up to 16 IP addresses. If the hub reloads or restarts while the owner is disconnected, only
+the last of these addresses stays bound. Two keys can publish one port on different addresses only with
 *--strict-openssh*.
 
-A key without *permitlisten* may normally listen anywhere. However, a key with *restrict* or *command* forwards in only
-one direction by default: *permitopen* alone disables remote forwards, and *permitlisten* alone disables local forwards.
-The values "none" and 255.255.255.255 do not disable the other direction.
+A key without *permitlisten* may normally listen anywhere. Keys with *restrict* or *command* are an exception. For such
+a key, *permitopen* without *permitlisten* disables remote forwards, and *permitlisten* without *permitopen* disables
+local forwards. Options that permit nothing ("none" or 255.255.255.255) do not have this effect.
 
 ## Unix sockets
 
@@ -193,40 +193,39 @@ is set.
 
 A key's local forward (*-L*, *-W*, *-J*, *-D*) may connect to a tunnel endpoint only if one of these conditions is true:
 
-. The key owns the endpoint.
+. The connecting key owns the endpoint.
 . The policy grants the key access.
-. The key's *permitopen* names the endpoint without wildcards. The endpoint must be in the key's own account, or be a
-  published port.
-. The owner's *permitlisten* names the exact port or path, and the connecting key is an unrestricted key of the same
-  account. An unrestricted key has no *restrict*, *no-port-forwarding* or *permitopen*. This rule excludes owners that
-  joined through *hub invite*.
+. The connecting key has a *permitopen* option for exactly this endpoint (no wildcards), and the endpoint either belongs
+  to that key's account or is a published port.
+. The connecting key is in the owner's account, and has no *restrict*, *no-port-forwarding* or *permitopen*. In
+  addition, the owner has a *permitlisten* for the exact port or path, and did not join through *hub invite*.
 . The endpoint's owner has named the key in *allow=* (see POLICY).
 
-If a key may connect to several endpoints with the same address, the hub chooses the endpoint that meets the earliest
-condition above. Two cases rank lower, between conditions 4 and 5: a grant with a wildcard, and a *permitopen* for
-another account's published port.
+If a key may connect to several endpoints with the same address, the hub prefers them in the order of this list.
+However, wildcard grants, and a *permitopen* for another account's published port, rank between conditions 4 and 5.
 
-A denial does not reveal whether an endpoint exists. However, if an authorized client connects to an endpoint whose
-owner is disconnected, the hub says that the owner is disconnected.
+A denial does not reveal whether an endpoint exists. However, a client that may connect to an endpoint learns when its
+owner is disconnected.
 
 To connect to a destination that is not a tunnel endpoint, such as a database server, a key needs a matching
-*permitopen* option or a grant in the policy. For a key without *permitopen*, the keyword *PermitOpen* can also allow
-the destination. A wildcard that allows such destinations never matches another key's published endpoint.
+*permitopen* option or a grant in the policy. If the key has no *permitopen*, *PermitOpen* in the configuration file can
+also allow the destination. A wildcard rule for outside destinations never gives access to another key's published
+endpoint.
 
-A service outside the hub and another key's virtual endpoint can have the same address. The hub then connects to the
-service, unless a grant or the owner's *permitlisten* names the endpoint. To prevent remote forwards from taking a
-service's address while the service is stopped, list the address in the policy's *reserve* section.
+If a service outside the hub and another key's virtual endpoint have the same address, the hub connects to the service.
+The endpoint takes precedence only if a grant or the owner's *permitlisten* names it. To prevent remote forwards from
+taking a service's address while the service is stopped, list the address in the policy's *reserve* section.
 
 Forwarding rules ignore case and trailing dots in host names, and treat localhost, 127.0.0.1 and ::1 as
-one name. The hub connects to the address that the client requested. However, a request for localhost goes to the
-loopback address in the matching rule, if the rule names one. A trailing dot in the requested or permitted host name
-disables DNS search domains. In _unix:PATH_ rules, wildcards do not match a slash, and _unix:any_ matches every path
-that the account can access.
+one name. The hub still connects to the address that the client requested, with one exception. If the client requests
+localhost and the matching rule names a loopback address, the hub uses that address. A trailing dot in the requested or
+permitted host name disables DNS search domains. In _unix:PATH_ rules, wildcards do not match a slash, and _unix:any_
+matches every path that the account can access.
 
-*DisableForwarding*, *AllowTcpForwarding*, *AllowStreamLocalForwarding*, *no-port-forwarding*, and an
-explicit *PermitOpen* or *PermitListen* override policy grants and key permissions.
-*AllowTcpForwarding* also applies to Unix sockets. *PermitOpen* and *PermitListen* values other than "any"
-also restrict Unix sockets, unless the corresponding *PermitStreamLocal* keyword is set.
+Neither a grant nor a key's options can allow what these settings forbid: *DisableForwarding*, *AllowTcpForwarding*,
+*AllowStreamLocalForwarding*, *no-port-forwarding*, and an explicit *PermitOpen* or *PermitListen*. *AllowTcpForwarding*
+also applies to Unix sockets. *PermitOpen* and *PermitListen* values other than "any" also restrict Unix sockets, unless
+the corresponding *PermitStreamLocal* keyword is set.
 
 With *--strict-openssh*, the hub follows sshd: every remote forward gets a real port or socket, anything not forbidden
 is allowed, hosts are compared literally, and *permitlisten* and *PermitListen* do not restrict listening on Unix
@@ -250,15 +249,15 @@ limits:
 ```
 
 *endpoint* and *to* accept lists. Accounts, hosts, ports and paths accept wildcards; 10.0.0.\* matches only IP
-addresses. A grant whose *endpoint* has no _ACCOUNT_/ prefix gives the same access as the key option *permitopen*. In
-the other sections, an endpoint without the prefix matches all accounts. *to* is _account:NAME_ (all keys of that
-account, including restricted keys), _key:FINGERPRINT_, _NAME/key:FINGERPRINT_ or _any_.
+addresses. An endpoint may begin with _ACCOUNT_/. Without an account, a grant acts like the key option *permitopen*, and
+entries in other sections match all accounts. *to* is _account:NAME_ (all keys of that account, including restricted
+keys), _key:FINGERPRINT_, _NAME/key:FINGERPRINT_ or _any_.
 
 *grants*
 	The keys that may connect to a tunnel endpoint. A CA's fingerprint matches all its certificates.
 
 *owners*
-	The keys to which an endpoint's owner may give access. The owner names a key for one session, with _ssh -R
+	The keys to which an endpoint's owner may give access. To give a key access for one session, the owner runs _ssh -R
 	8001:localhost:80 tun@hub allow=SHA256:..._
 
 *publish*
@@ -277,24 +276,23 @@ account, including restricted keys), _key:FINGERPRINT_, _NAME/key:FINGERPRINT_ o
 	*limits* entry without *to* matches every key.
 
 	*memory* (default: 512M) limits the data that the hub buffers for a key's outgoing connections and published
-	endpoints. The limit includes data left from closed sessions, and the SSH certificates that the hub stores with the
-	key's endpoints. The hub checks the *memory* limit twice a second. While a key exceeds the limit, the hub closes
-	that key's connections that have slow readers. Each session also keeps a copy of the key's authorized_keys lines;
-	together, these copies may use the same amount of memory again.
+	endpoints. Data still buffered from closed sessions also counts, as do the SSH certificates stored with the key's
+	endpoints. The hub checks the limit twice a second. While a key exceeds it, the hub closes those of the key's
+	connections whose receivers read slowly. A second limit of the same size applies to the sessions' copies of the
+	key's authorized_keys lines.
 
 # COMMANDS
 
-To select a running hub for a command, pass the *-f*, *--state-dir* or *--control* option with which that hub was
-started.
+To address a running hub, pass the same *-f*, *--state-dir* or *--control* that started it.
 
-*check*, *explain*, *who-can* and *graph* use the running hub's options, policy and endpoints. *-o* (*--option*) and
-*--policy* override the hub's options and policy. If no hub is running, give these four commands the options with which
-you would start the hub. Only root can inspect other accounts' keys. Commands such as *explain* ignore *from=* and
-*Match Address*, unless *--from* gives a client address. They evaluate *Match LocalPort* for the hub's first port.
+*check*, *explain*, *who-can* and *graph* use the running hub's options, policy and endpoints, unless *-o* (*--option*)
+or *--policy* overrides them. If no hub is running, pass the options that you would use to start it. Only root can
+inspect other accounts' keys. Commands such as *explain* ignore *from=* and *Match Address*, unless *--from* gives a
+client address. For *Match LocalPort*, these commands assume the hub's first port.
 
-A _TARGET_ is a device's name, [_ACCOUNT_/]_HOST_:_PORT_ or [_ACCOUNT_/]unix:_PATH_. For a tunnel endpoint, the output
-omits wildcard rules that allow only services outside the hub. An _ENDPOINT_ argument may be just a port, if
-unambiguous.
+A _TARGET_ is a device's name, [_ACCOUNT_/]_HOST_:_PORT_ or [_ACCOUNT_/]unix:_PATH_. If _TARGET_ is a tunnel endpoint,
+the output omits wildcard rules that allow only an outside service at the same address. An _ENDPOINT_ argument may be
+just a port, if unambiguous.
 
 *hub check*
 	Check the configuration, policy and keys, and list the keys that may connect to each *permitlisten* address. Warn
@@ -302,9 +300,9 @@ unambiguous.
 	unusable.
 
 *hub explain* _KEY_ _TARGET_ [*--user* _ACCOUNT_]
-	For each account that has _KEY_, print whether the key may connect to _TARGET_, and which rule decides. *hub
-	explain* also shows where an allowed connection leads, or which configuration line would allow a denied one. _KEY_
-	is a fingerprint, key file, key line or comment. *hub explain* exits with 0 (allowed), 1 (denied) or 2 (error).
+	For each account that has _KEY_, print whether the key may connect to _TARGET_, and which rule decides. Also print
+	the destination of an allowed connection, or the configuration line that would allow a denied one. _KEY_ is a
+	fingerprint, key file, key line or comment. Exit with 0 (allowed), 1 (denied) or 2 (error).
 
 *hub who-can* reach _TARGET_
 	List the keys and CAs that may connect to _TARGET_, with their rules.
@@ -314,11 +312,11 @@ unambiguous.
 
 *hub status* [*-w*, *--write-out* *simple*|*json*]
 	List sessions, endpoints and their keys, with each key's fingerprint and its comment or certificate ID. A comment
-	does not prove whose key it is, because whoever can edit authorized\_keys chooses the comment. *hub status* also
-	shows why a forward is stopped, a connection failed, or an address is not bound.
+	does not prove whose key it is, because whoever edits authorized\_keys chooses it. *hub status* also shows why a
+	forward is stopped, a connection failed, or an address is not bound.
 
 	The JSON output has the lists _sessions_ and _endpoints_, whose entries have _account_, _key_ and _comment_. Each
-	endpoint has its own list _sessions_, which is empty while the owner is disconnected.
+	entry of _endpoints_ lists its own _sessions_ (none while the owner is disconnected).
 
 *hub connect* _ENDPOINT_
 	Connect standard input and output to a tunnel endpoint, for use as a *ProxyCommand*.
@@ -341,12 +339,12 @@ unambiguous.
 *hub audit show* [_FILE_] [*--since* _TIME_] [*--key* _KEY_] [*--follow*]
 	Verify the whole audit log and print its events.
 
-	*--since* selects recent events. _TIME_ is a duration (90m, 2d) or a time (2026-01-05,
-	"2026-01-05 09:30", RFC 3339). A time without a zone is in UTC, like the log's times.
+	_TIME_ is a duration before now (90m, 2d) or a time (2026-01-05, "2026-01-05 09:30", RFC 3339). A time without a
+	zone is in UTC, like the log's times.
 
-	*--key* selects events by fingerprint, public key file or comment. A comment also finds removed keys, but only their
-	events since they first logged in with that comment. Comments are not unique, and users can often choose their own,
-	so only a fingerprint or key file selects exactly one key.
+	*--key* selects events by fingerprint, public key file or comment. If you search for a removed key by its comment,
+	the output begins at the key's first login with that comment. Use a fingerprint or key file to select exactly one
+	key: comments are not unique, and users can often choose their own.
 
 	*--follow* keeps printing new events, even after the log is rotated.
 
@@ -361,31 +359,29 @@ device no access. Invitations are unavailable if the hub runs with *--strict-ope
 access ssh* writes.
 
 *--listen* _PORT_ [*--publish*]
-	Reserve the tunnel endpoint with this port for the device. *--publish* makes the device's endpoint a real port on
-	the hub's machine. *GatewayPorts* alone does not publish a device's endpoint. To give a device a second port, invite
-	the device under a second name.
+	Reserve the tunnel endpoint with this port for the device. *--publish* makes it a real port on the hub's machine;
+	*GatewayPorts* alone does not. To give a device a second port, invite the device under a second name.
 
 *--reach* _NAME_|_HOST_:_PORT_,...
 	Let the device connect to an address, or to the device _NAME_. The right to connect to a device ends when that
 	device is revoked. If _HOST_ is a device's name, _PORT_ must be that device's *--listen* port.
 
-	If the invited device is already enrolled, *--reach* replaces its list of destinations, and the device keeps its
-	key. A changed *--reach* list applies only to new connections; to end the open ones too, use *--replace*. After you
-	change *--reach*, *hub invite* prints a command; run it on the device to update the device's local ports.
-	The new list stays in effect even if the device joins again with its original token.
+	To replace an enrolled device's destinations, invite it again with *--reach*; the device keeps its key. Then run the
+	printed command on the device, to update its local ports. The change applies only to new connections; to end the
+	open ones too, use *--replace*. Joining again with the original token does not restore the old destinations.
 
 *--share*
 	Let the device use *moat-share*(1). The machines that the device invites are its _guests_, and are named
 	_NAME_/_GUEST_.
 
 *--replace*
-	Revoke the keys of the device and its guests, and invite a new key under the same name. The device keeps its rights,
-	but a new *--reach* list replaces its destinations.
+	Revoke the keys of the device and its guests, and invite a new key under the same name. The device keeps its rights.
+	If you also give *--reach*, that list replaces the device's destinations.
 
 *--address* _HOST_[:_PORT_]
-	The hub's address for devices, preferably a DNS name. *--address* becomes the default for later invitations,
-	including those with *--replace*. If the address belongs to this machine but the hub does not listen on its port,
-	*hub invite* warns and keeps the previous default. *--address* refuses port 22 if sshd listens on that port.
+	The hub's address for devices, preferably a DNS name. The address is saved as the default for later invitations,
+	including those with *--replace*. If it names a port of this machine on which the hub does not listen, *hub invite*
+	warns and does not save it. Port 22 is rejected if sshd listens there.
 
 *--valid* _DURATION_
 	The token's lifetime (default: 1h).
@@ -397,8 +393,8 @@ access ssh* writes.
 	Enrol this public key, and print an OpenSSH *ssh* command for the device.
 
 *--account* _ACCOUNT_
-	The login account for all devices, which the first invitation sets. *--account* defaults to _moat-tunnel_ if that
-	account exists, and otherwise your own account.
+	The login account for all devices, which the first invitation sets. The default is _moat-tunnel_ if it exists, and
+	otherwise your own account.
 
 *--list*
 	List the enrolled keys and the unused tokens.
@@ -430,10 +426,11 @@ processes and its sandbox.
 The state directory contains the socket _control_ (mode 0600), _audit.log_, _enrolled_, and _own/names_, which records
 each tunnel endpoint's key. The hub logs the state directory at startup.
 
-If root starts the hub with /etc/ssh/sshd_config or /etc/moat/hub.conf, the default state directory is
-/var/lib/moat-hub. If another user starts the hub, or root uses another configuration file, the state directory is
-_CONFIG_.state, if that path is writable and is outside /etc and /usr. If _CONFIG_.state cannot be used, the state
-directory is a subdirectory of /var/lib/moat-hub (for root), ~/.local/state/moat-hub or /var/tmp.
+The default state directory is the first of these that applies:
+
+. /var/lib/moat-hub, if root starts the hub with the configuration file /etc/ssh/sshd_config or /etc/moat/hub.conf
+. _CONFIG_.state, if that path is writable and is outside /etc and /usr
+. a subdirectory of /var/lib/moat-hub (for root), ~/.local/state/moat-hub or /var/tmp
 
 If two hubs run with the same _CONFIG_, the second uses a subdirectory of the first hub's state directory. Give each hub
 its own *--state-dir*, so that it finds its state after restarting.
@@ -460,13 +457,13 @@ such as *moat hub status* without *-f* or *--state-dir*.
 *moat-probe*(1) asks about its key's rights with two global requests that change nothing.
 
 *check-forward@moat*
-	Checks whether the hub would allow one forward. The hub logs the check only if it asks about listening on an
-	endpoint that another key owns.
+	Checks whether the hub would allow one forward. The request is logged only if it asks to listen on another key's
+	endpoint.
 
 *list-rules@moat*
-	Lists the addresses in the key's authorized_keys options and policy grants. If the key has no *permitopen*, the list
-	has the addresses in the keyword *PermitOpen*; likewise for *permitlisten* and *PermitListen*. If a *Permit* keyword
-	restricts a wildcard rule, the addresses that remain allowed follow that rule in the list.
+	Lists the addresses in the key's authorized_keys options and policy grants. If the key lacks *permitopen* or
+	*permitlisten*, the reply uses the configuration's *PermitOpen* or *PermitListen*, respectively. If a *Permit*
+	keyword restricts a wildcard rule, the reply lists the rule, and then the addresses that remain allowed.
 
 # DIFFERENCES FROM SSHD
 
@@ -508,7 +505,7 @@ sshd. *--strict-openssh* removes the differences *own-options*, *one-name*, *vir
 	machine.
 
 *missing-features*
-	The hub rejects unsupported settings, has fewer algorithms, and usually cannot publish ports below
+	The hub rejects unsupported settings, supports fewer algorithms than sshd, and usually cannot publish ports below
 	1024.
 
 *weak-keys*
@@ -519,9 +516,9 @@ sshd. *--strict-openssh* removes the differences *own-options*, *one-name*, *vir
 	%-tokens, malformed numbers, ambiguous *Match* syntax, patterns over 1022 bytes, _PerSourceMaxStartups 0_, NUL bytes,
 	certificates without principals, _!_ in algorithm lists, and configurations that allow no login.
 
-	If the hub rejects an authorized_keys line that sshd might accept, the hub also ignores all later lines for the same
-	public key. *DenyUsers*, and negated patterns in *AllowUsers* and *from=*, also match a link-local address without
-	its zone.
+	After rejecting an authorized_keys line that sshd might accept, the hub ignores that public key on all later lines.
+	A denying pattern (*DenyUsers*, or _!_ in *AllowUsers* or *from=*) matches a link-local address even if the pattern
+	omits the zone, such as _%eth0_.
 
 # SEE ALSO
 
