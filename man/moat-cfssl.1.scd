@@ -45,8 +45,8 @@ only errors, and 4 nothing.
 	Create a CSR for an existing key.
 
 *sign* *-ca* _FILE_ *-ca-key* _FILE_ [*-config* _FILE_ *-profile* _NAME_] [*-csr*] _CSR_ [_SUBJECT_]
-	Sign a CSR. The fields *CN* and *names* in the file _SUBJECT_ override the CSR's subject. If you give a _SUBJECT_
-	file, *sign* drops subject attributes other than CN, C, ST, L, O, OU and serial number, with a warning.
+	Sign a CSR. The fields *CN* and *names* in the file _SUBJECT_ override the CSR's subject. With _SUBJECT_, *sign*
+	keeps only the subject attributes CN, C, ST, L, O, OU and serial number, and warns if it drops others.
 
 *selfsign* _HOSTNAME_ _CSRJSON_
 	Create a self-signed test certificate, valid for three months.
@@ -122,8 +122,8 @@ named groups, or flags other than a leading (?i). *policies* lists certificate p
   [{"type": "id-qt-cps", "value": "https://ca.example"}]}]
 ```
 
-*copy_extensions* copies a CSR's extensions, except basicConstraints. Copied extensions override the
-profile's usages, so enable *copy_extensions* only for trusted requesters.
+*copy_extensions* copies a CSR's extensions, except basicConstraints, into the certificate. Copied extensions override
+the profile's usages, so enable *copy_extensions* only for trusted requesters.
 
 # REMOTE SIGNING
 

@@ -435,7 +435,7 @@ _client-locked-out_ (error)
 	client again.
 
 _client-renewal-overdue_ (warning)
-	The client certificate is overdue for renewal. Run *moat join --renew*.
+	The client certificate should already have been renewed. Run *moat join --renew*.
 
 _ca-rotation-blocked_ (warning)
 	A rotation of the CAs is waiting for a member or a client.

@@ -85,7 +85,7 @@ Keywords for unsupported features, such as UsePAM and vendor extensions, are log
 start if the configuration contains any of the following:
 
 - unknown keywords, invalid values and NUL bytes (as in UTF-16)
-- _PubkeyAuthentication no_, or algorithm lists that prevent every login
+- _PubkeyAuthentication no_, or algorithm lists with which no client could log in
 - password, keyboard-interactive, host-based or Kerberos authentication
 - PermitTunnel, ChrootDirectory, AuthorizedKeysCommand, AuthorizedPrincipalsCommand, UseDNS, HostKeyAgent, RDomain,
   UsePAMCheckLocks and SACLSupport
