@@ -495,6 +495,9 @@ static void print_next_steps(const struct pb_recover_report *own, const struct l
         else
             print_member_add(m, out);
     }
+    if (invited && !moved)
+        buf_append_str(out, "\nIf the new members have new addresses, finally run `moat join "
+                            "--renew` on each client.\n");
 }
 
 /* This member's own file is older than the report in r->v[0]. */

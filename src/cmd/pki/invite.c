@@ -247,11 +247,17 @@ static void print_members(const struct invite *v, size_t voters, size_t learners
 {
     fprintf(progress_stream(v), "The cluster has %zu %s and %zu %s.\n", voters,
             voters == 1 ? "voter" : "voters", learners, learners == 1 ? "learner" : "learners");
-    if (voters > 0 && voters % 2 == 0)
+    if (voters == 0 || voters % 2 != 0)
+        return;
+    fprintf(progress_stream(v),
+            "%zu voters tolerate no more failures than %zu. To add another member, run: moat "
+            "invite --member\n",
+            voters, voters - 1);
+    /* After a quorum recovery, only --replace revokes the next lost member's certificates. */
+    if (flag_changed(&v->pki.cli->flags, "replace"))
         fprintf(progress_stream(v),
-                "%zu voters tolerate no more failures than %zu. To add another member, run: moat "
-                "invite --member\n",
-                voters, voters - 1);
+                "If another member was lost too, run this instead, which revokes its "
+                "certificates: moat invite --member --replace NAME\n");
 }
 
 /* ---- The actions ---- */

@@ -133,8 +133,9 @@ static enum rc remove_replaced(struct step *s, struct invitation *i)
                        names[0]);
     if (rc == RC_OK && strcmp(names[0], s->cluster.first) == 0)
         rc = step_note(s, i,
-                       "That includes the key of the user root that `moat init` created on %s. For "
-                       "a new one, run: moat invite --user root",
+                       "That includes the key of the user root that `moat init` created on %s. The "
+                       "other members have their own administrators. If you need the user root, "
+                       "run: moat invite --user root",
                        names[0]);
     return rc;
 }

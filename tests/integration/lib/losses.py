@@ -94,11 +94,13 @@ class Operator:
             self.waiting = program
         else:
             same(program.ends(BLOCK_S), 0, f"on {host}:\n{text}{program.log()}")
+        printed = program.log()
         if self.waiting and not self.tokens:
             same(self.waiting.ends(), 0, self.waiting.log())
+            printed += self.waiting.log()
             self.waiting = None
         step.check_output(program.log())
-        return program.log()
+        return printed
 
     def check_losses(self, tested):
         """Fail unless these are all the losses for which the table has commands."""

@@ -129,10 +129,10 @@ def lose_quorum(operator, steps):
     replace_machines(site, "etcd-2", "etcd-3")
     give_recovery_key(site, "etcd-1")
     take, *rest = steps
-    operator.run(take)
+    has(operator.run(take), "`moat join --renew` on each client")
     site.sh("etcd-1", "moat ctl put /alone yes")
     check(site.run("etcd-1", "systemctl is-active moat-ca")[0] != 0, "the survivor has an attendant")
-    operator.run(*rest)
+    has(operator.run(*rest), "revokes its certificates: moat invite --member --replace NAME")
 
 
 def lose_key_and_ca(operator, steps):

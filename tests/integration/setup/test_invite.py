@@ -197,7 +197,8 @@ def founders(scratch):
 def replace(scratch):
     cluster = Local(scratch)
     cluster.init(3)
-    lost, _ = [cluster.start(f"moat join --name {name} {token}") for name, token in zip("bc", cluster.tokens)]
+    lost, other = [cluster.start(f"moat join --name {name} {token}")
+                   for name, token in zip("bc", cluster.tokens)]
     wait_for(lambda: list(cluster.roles().values()) == ["voter"] * 3, WAIT_S, "three voters")
     lost.logs("The server runs until")
     has(cluster.fails("moat invite --member --replace b --no-wait"), "b is alive")
@@ -210,6 +211,11 @@ def replace(scratch):
     cluster.start(f"moat join {token}").logs("b is a voter")
     same(list(cluster.roles().values()), ["voter"] * 3)
     same(states(cluster, CA)["b"], "good")
+
+    cluster.stop(other)
+    cluster.sh(f"mv {STATE}/c other")
+    cluster.start(f"moat join --name d {cluster.invite('--member --replace c')}").logs("d is a voter")
+    same((states(cluster, CA)["c"], states(cluster, CA)["d"]), ("revoked", "good"))
 
 
 @test("attendants that are killed at any write are continued by the next, with one certificate", tier="ci")
