@@ -34,8 +34,8 @@ _URL_ is *s3://*_BUCKET_*/*_PREFIX_, *file:///*_DIR_ or _DIR_. Each cluster need
 
 *--config* _FILE_
 	The settings file (*moat-backup.yaml*(5)). The default is $MOAT\_BACKUP\_CONFIG, then _./backup.yaml_, then
-	_/etc/moat/backup.yaml_. If _./backup.yaml_ names a command or another file, moat uses it automatically only if you
-	or root own it.
+	_/etc/moat/backup.yaml_. If _./backup.yaml_ names a command or another file, moat uses _./backup.yaml_ by default
+	only if it belongs to you or to root.
 
 *--key* _FILE_
 	The file with the restore key, which decrypts and verifies the backup; *-* is standard input. Without _backup.yaml_,
@@ -52,9 +52,9 @@ _URL_ is *s3://*_BUCKET_*/*_PREFIX_, *file:///*_DIR_ or _DIR_. Each cluster need
 	the changes after it. *backup drill* also needs scratch space for twice the size of the database.
 
 *--accept-gaps-before* _TIME_, *--accept-compaction-gaps*
-	Accepted gaps are still listed, but do not make a check fail. *--accept-gaps-before* accepts gaps and data loss from
-	before _TIME_, which must be a past date and time. *--accept-compaction-gaps* accepts the loss of revisions that the
-	cluster compacted before they were backed up.
+	*--accept-gaps-before* accepts missing revisions (_gaps_) and data loss from before _TIME_, which must be a past
+	date and time. *--accept-compaction-gaps* accepts the loss of revisions that the cluster compacted before they were
+	backed up. Accepted gaps are still listed, but do not make a check fail.
 
 *-w json*
 	Print JSON (except for *run*).
@@ -118,8 +118,8 @@ learners. *backup run* changes to another endpoint if a member does not respond 
 	14d); see PRUNE. With *--no-prune*, *backup run* deletes no restorable data, and needs no permission to delete.
 
 *--once*
-	Exit as soon as the backup has all data that the cluster had when the command started. Retry after a failure for
-	half of *--command-timeout*, and then exit with status 1.
+	Exit as soon as the backup has all data that the cluster had when the command started. If a failure lasts for half
+	of *--command-timeout*, exit with status 1.
 
 *--listen-metrics-urls* _URL_,...
 	Serve */metrics* and */health* at these *http://* or *unix://* URLs, without authentication.
@@ -141,8 +141,9 @@ If settings, keys, credentials or permissions are wrong at startup, *backup run*
 failures, such as network errors, *backup run* logs *backup.failed*, retries until it succeeds, and then logs
 *backup.recovered*.
 
-If its user may not take snapshots, but the backup already has a full snapshot, *backup run* retries instead of exiting.
-On etcd, *backup run* does not notice the missing snapshot permission until the next full snapshot is due.
+If the backup already has a full snapshot, a continuous *backup run* does not exit when it lacks the permission to take
+snapshots, but retries. On etcd, *backup run* does not notice the missing snapshot permission until the next full
+snapshot is due.
 
 While the bucket is slow or unavailable, *backup run* buffers up to 8 MiB of compressed revisions. When the buffer is
 full, *backup run* pauses reading from the cluster, and catches up later.
@@ -546,11 +547,11 @@ accounts in the group *moat-backup*, so that *backup run* cannot obtain the rest
 own home directory below _/var/lib_, with _~/.aws_ and the client certificate from *moat join --owner* _ACCOUNT_.
 
 _/etc/moat/backup.yaml_
-	If root writes this file with *init*, it gets the group *moat-backup* and mode 0640. If root creates the backup in
-	an empty local directory, that directory gets the owner *moat-backup:moat-backup* and mode 0770. If _backup.yaml_
-	names other files, give those files the owner *root:moat-backup* and mode 0640. *init* warns if the group
-	*moat-backup* cannot read a file that _backup.yaml_ names, or if _moat-backup.service_ can change such a file. The
-	programs in *s3-credential-command* and *ssh-command* must also belong to root.
+	If root runs *init* to write this file, the file gets the group *moat-backup* and mode 0640. If root creates the
+	backup in an empty local directory, that directory gets the owner *moat-backup:moat-backup* and mode 0770. If
+	_backup.yaml_ names other files, give those files the owner *root:moat-backup* and mode 0640. *init* warns if the
+	group *moat-backup* cannot read a file that _backup.yaml_ names, or if _moat-backup.service_ can change such a file.
+	The programs in *s3-credential-command* and *ssh-command* must also belong to root.
 
 _/etc/moat/backup.env_
 	Optional: the bucket's credentials, as _NAME_=_VALUE_ lines. Give the file mode 0600. *init* warns if the file

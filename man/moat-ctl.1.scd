@@ -77,7 +77,7 @@ etcd-2. moat opens one SSH session to each host. TLS still verifies the endpoint
 
 *--ssh-command* names an external SSH program, with any options, that moat runs with *-W* for each connection, and that
 verifies the host key. moat passes the endpoint's own address to *-W* or, if *--ssh-url* contains *%h*, localhost and
-the endpoint's port. If that fails, moat tries no other address or loopback name.
+the endpoint's port. If the connection fails, moat tries no other address or loopback name.
 
 # STATUS PAGE
 
@@ -202,8 +202,8 @@ advertised client URL, including *http* URLs, even if the endpoints use TLS.
 
 *move-leader* <memberID | name>
 	Transfers leadership to another member.
-	Until the next election, moat does not move leadership because of *--leader-priority* or write latency. moat still
-	replaces the leader if its disk or network connection fails.
+	Until the next election, moat ignores *--leader-priority* and write latency, and keeps the leader that you chose.
+	moat still replaces the leader if its disk or network connection fails.
 
 *member add* <memberName>
 	Adds a member.

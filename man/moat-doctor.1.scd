@@ -23,14 +23,14 @@ read is listed under _Not checked_, and is not a finding. If no server shows you
 On this machine, *moat doctor* examines running moat and etcd processes, the enabled systemd services, and the members
 in ~/.local/state/moat. It also examines *moat hub*, *moat tunnel*, proxies, the client's files from *moat join*, and
 the CA directory. If the command finds no server on this machine, it reads /etc/moat/moat.yaml, /etc/default/etcd and
-/etc/kubernetes/manifests/etcd.yaml. Two services are skipped if they are disabled and stopped: moat's on a machine
-without member certificates, and etcd's on a machine that is set up as a client. To check the settings of a moat member
-on another machine, you need the role root or moat:inspect.
+/etc/kubernetes/manifests/etcd.yaml. The command skips a disabled and stopped moat service if this machine has no member
+certificates. It skips a disabled and stopped etcd service if this machine is set up as a client. To check the settings
+of a moat member on another machine, you need the role root or moat:inspect.
 
-Any user can start a process named etcd. Of other users' processes, *moat doctor* therefore trusts only system services,
-and those of the accounts moat and etcd. If root runs the command, it examines another user's process with that user's
-file permissions, and the suggested fixes run as that user. The command sends no password or token to endpoints that it
-found in the settings of an untrusted user's process.
+Any user can start a process named etcd. *moat doctor* therefore trusts another user's process only if it is a system
+service, or runs under the account moat or etcd. If root runs the command, it examines another user's process with that
+user's file permissions, and the suggested fixes run as that user. The command sends no password or token to endpoints
+that it found in the settings of an untrusted user's process.
 
 The output's section _Switch from etcd_ says whether moat can replace an etcd server with its settings, TLS files and
 data, and what would behave differently. The section's verdict is "refused" if the cluster has no quorum, or if its

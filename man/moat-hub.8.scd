@@ -339,8 +339,8 @@ just a port, if unambiguous.
 *hub audit show* [_FILE_] [*--since* _TIME_] [*--key* _KEY_] [*--follow*]
 	Verify the whole audit log and print its events.
 
-	_TIME_ is a duration before now (90m, 2d) or a time (2026-01-05, "2026-01-05 09:30", RFC 3339). A time without a
-	zone is in UTC, like the log's times.
+	*--since* selects the events from _TIME_ onwards. _TIME_ is a duration before now (90m, 2d) or a time (2026-01-05,
+	"2026-01-05 09:30", RFC 3339). A time without a zone is in UTC, like the log's times.
 
 	*--key* selects events by fingerprint, public key file or comment. If you search for a removed key by its comment,
 	the output begins at the key's first login with that comment. Use a fingerprint or key file to select exactly one
@@ -380,8 +380,8 @@ access ssh* writes.
 
 *--address* _HOST_[:_PORT_]
 	The hub's address for devices, preferably a DNS name. The address is saved as the default for later invitations,
-	including those with *--replace*. If it names a port of this machine on which the hub does not listen, *hub invite*
-	warns and does not save it. Port 22 is rejected if sshd listens there.
+	including those with *--replace*. If the address names a port of this machine on which the hub does not listen, *hub
+	invite* warns and keeps the previous default. Port 22 is rejected if sshd listens there.
 
 *--valid* _DURATION_
 	The token's lifetime (default: 1h).

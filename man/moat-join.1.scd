@@ -39,7 +39,7 @@ The new member starts as a learner, and becomes a voter when it has caught up. A
 *moat join* does not wait for that promotion.
 
 If the cluster cannot reach the new member's peer port for 30 seconds, the cluster removes the member and revokes its
-certificates. Open the peer port, and repeat *moat join*, with a new token if the old one has expired.
+certificates. In that case, open the peer port and repeat *moat join*, with a new token if the old one has expired.
 
 *moat join* runs the server and stores its files in the same way as *moat-init*(1). If the data directory still holds
 the data of a removed member, *moat join* renames the subdirectory _moat_ to _moat.old_.

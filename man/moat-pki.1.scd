@@ -207,7 +207,8 @@ The cluster holds a copy of the CA's _record_ (the log of issued and revoked cer
 
 *pki list* shows a member or client as _adopted_ if the cluster knows it but the CA directory does not. An attacker with
 a stolen CA key could have added such a member or client. A CA rotation therefore renews its certificates only if you
-give its ID with *--keep*. If you run *pki issue* in one copy, the other copies do not list or renew that certificate.
+give its ID with *--keep*. If you issue a certificate with *pki issue* in one copy of the CA directory, the other copies
+do not list or renew it.
 
 Revoking by name or serial number may miss certificates if the cluster is unreachable, or if the CA directory contains
 the marker file *maybe-outdated*. *pki revoke* then revokes the known certificates, but exits with status 1.

@@ -222,7 +222,7 @@ the *echo* command or the SFTP request as input. A forced command that ignores t
 On a hub, the probe only asks whether a remote forward would be allowed, so it reserves no address and disturbs no
 tunnel. On sshd, the probe sends each remote forward request together with its cancellation, so sshd closes the port
 before accepting any connection. A forward with port 0 is cancelled as soon as sshd replies. For a Unix socket, the
-probe requests an impossible path, so sshd creates and replaces no file.
+probe requests a path that cannot exist, so sshd creates and replaces no file.
 
 # EXIT STATUS
 

@@ -48,8 +48,8 @@ redirect the command to other files.
 	*take* proceeds although a quorum survives. With *--anyway*, *take* proceeds despite a quorum or newer data.
 
 	*take* raises the revision by 1,000,000,000 and compacts the history, so that no client sees a revision number
-	reused. Clients that watch keys must then read those keys again. *take* skips both steps with *--keep-revision*, or
-	if the reports prove that this member has every acknowledged write.
+	reused. Clients that watch keys must then read those keys again. *take* keeps the revision and the history if you
+	give *--keep-revision*, or if the reports prove that this member has every acknowledged write.
 
 	*take* prints the commands that start this member and add each other member again: *moat invite --replace* if *moat
 	init* or *moat join* set up this member, and otherwise *moat ctl member add*.

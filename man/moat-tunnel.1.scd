@@ -80,7 +80,7 @@ the first login. *ConnectionAttempts* defaults to 1 if you use *-f*, *--seeds* o
 *--also* _DESTINATION_,...
 	Also connect to these SSH hosts. Every host gets each *-R* forward; *-L* and *-D* use the first connected host.
 
-systemd's *Type=notify* and *WatchdogSec* are supported. The tunnel reports readiness when the first SSH host has
+systemd's *Type=notify* and *WatchdogSec* are supported. The tunnel reports readiness as soon as any SSH host has
 answered the port forwarding requests.
 
 # TIMEOUTS
@@ -134,7 +134,7 @@ with 1 if no tunnel is running or if a tunnel does not respond.
 *--seeds* _URL_,... [*--listen* [_ADDRESS_:]_PORT_,...]
 	Forward to these servers, as seen from the SSH host. Each server in *--seeds* gets a local port on 127.0.0.1,
 	normally with the server's own port number. If that number is not above the previous server's local port, moat uses
-	a higher port. *--listen* chooses other local addresses for the servers, in the order of *--seeds*.
+	the previous local port plus 1. *--listen* chooses other local addresses for the servers, in the order of *--seeds*.
 
 *-4*, *-6*, *-B*, *-b*, *-c*, *-E*, *-F*, *-f*, *-G*, *-i*, *-J*, *-l*, *-m*, *-n*, *-o*, *-P*, *-p*, *-Q*,
 *-q*, *-s*, *-V* and *-v* work as in ssh. The remaining options of ssh are ignored, except those listed under
