@@ -118,9 +118,9 @@ access.yaml:10: monitor can read "/service/pg/secret/", allowed by line 4 (read:
 	_role_.
 
 	Without _FILE_, a *reach* or *listen* question is about the SSH hubs (*moat-hub*(8)) on this machine. Such a
-	question must name one address, or one machine that was invited with *moat hub invite*. Each entry of _users_ then
-	also has _account_, _fingerprint_, _file_, _inviter_ and _unused\_token_. If the hub publishes the address to
-	clients without an SSH key, _everybody_ is true, and _without\_key_ describes those clients.
+	question must name one address, or one machine that was invited with *moat hub invite*. In the JSON output, each
+	entry of _users_ then also has _account_, _fingerprint_, _file_, _inviter_ and _unused\_token_. If the hub publishes
+	the address to clients without an SSH key, _everybody_ is true, and _without\_key_ describes those clients.
 
 *access graph* [_FILE_] [*--svg*]
 	Show each user's SSH keys, permitted addresses and patterns of etcd keys, with their line numbers in the access
@@ -203,8 +203,8 @@ enables authentication as its last step. *apply* creates the user root if necess
   the one in *--user*.
 - A certificate, on a server with *--client-cert-auth*. To prevent a lockout, *apply* first creates a temporary root
   user, and derives its password from your certificate's private key. If the server does not accept your certificate as
-  a login, *apply* uses that user to disable authentication again. If *apply* is killed during this step, run it again
-  with the same private key. The new run disables authentication, and deletes the temporary user.
+  a login, *apply* uses the temporary user to disable authentication again. If *apply* is killed during this step, run
+  it again with the same private key. The new run disables authentication, and deletes the temporary user.
 
 If *apply* cannot enable authentication with your credentials, it writes the users, prints the command that enables
 authentication, and exits with status 1.
@@ -220,7 +220,7 @@ sshd\_config
 	*Include* this file in the first line of the SSH server's configuration. With *--for hub*, the file makes the server
 	accept only the keys in _DIR_, for all accounts. For that reason, never include a file written with *--for hub* in
 	sshd's configuration. With *--for sshd*, the file has a *Match User* block for each account in the access file.
-	Reload sshd when the file changes.
+	Reload sshd when the generated sshd\_config changes.
 
 policy.yaml
 	Only the hub needs this file, and reads it with *--policy*. It contains the access file's *hub* section, and the

@@ -215,8 +215,8 @@ moat evaluates each test for every possible etcd key. A _QUESTION_ names a right
 	Passes if the users' limits keep the database smaller than _SIZE_ (*--quota-backend-bytes*). The test assumes that
 	history older than _TIME_ is compacted (*--auto-compaction-retention*). For each user that can write, the test
 	counts the user's *bytes* limit, plus the *write-bytes* limit multiplied by _TIME_. The test fails unless both
-	limits are set and enforced. If the test counts any writes, it also fails without *retention*, because the history
-	would grow forever. Users with *may: [root]* are ignored, unless their entries set limits.
+	limits are set and enforced. If any user can write keys, the test also fails without *retention*, because the
+	history would grow forever. The test ignores users with *may: [root]*, unless their entries set limits.
 
 	A *fits* test also counts leases, because every user can grant them. Each lease that a user may hold counts as 80
 	bytes plus the length of the user's name. For a user without a *leases* limit, the test assumes the cluster's
