@@ -461,7 +461,8 @@ static void print_next_steps(const struct pb_recover_report *own, const struct l
     static const char by_invite[] =
         "Then replace the other members one at a time: run `moat invite` as shown below on the\n"
         "machine with the CA, and run the command that it prints on the member's machine.\n"
-        "If the CA's machine is lost, first run `moat pki recover --recovery-key FILE` here.\n\n";
+        "If the CA's machine is lost, or was another member, first run\n"
+        "`moat pki recover --recovery-key FILE` here.\n\n";
     static const char by_hand[] =
         "Then restart all servers, including this one, with --members-file (ETCD_MEMBERS_FILE)\n"
         "in place of --initial-cluster. The others set their old data aside, and join by\n"
@@ -472,15 +473,17 @@ static void print_next_steps(const struct pb_recover_report *own, const struct l
         "the cluster has no quorum until that member starts.\n\n";
     append_member(own, own->member_id, out);
     buf_printf(out, " is the only member of the new cluster %" PRIx64 ". ", own->cluster_id);
+    if (moved && !invited)
+        buf_append_str(out, "It keeps its old peer URL.\nIf that URL has changed, do not use "
+                            "--members-file for the first start. ");
     if (*local->start)
         buf_printf(out, "Start it:\n\n    %s\n\n", local->start);
     else
         buf_append_str(out, "Start it with its usual flags.\n");
     if (moved && !invited)
         buf_printf(out,
-                   "The member keeps its old peer URL. If that URL has changed, start the member\n"
-                   "without --members-file, and run this command with the new URL. Use the other\n"
-                   "members' new URLs in the steps that follow.\n\n"
+                   "If the peer URL has changed, then run this command with the new URL. Use the\n"
+                   "other members' new URLs in the steps that follow.\n\n"
                    "    moat ctl member update %" PRIx64 " --peer-urls=URL\n\n",
                    own->member_id);
     if (own->members_n < 2)
