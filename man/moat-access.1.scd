@@ -83,7 +83,7 @@ access.yaml:10: monitor can read "/service/pg/secret/", allowed by line 4 (read:
 	may also have _user_, _note_ and _ranges_ (etcd's _key_ and _range\_end_, in base64).
 
 *access apply* _FILE_ [*--password-dir* _DIR_] [*--prune*] [*--raise-level*] [*--strict*] [*--ticket* _ROLE_] [*--track*]
-	If the tests pass, give the cluster the file's users, rights and limits. See APPLYING A FILE.
+	If the tests in _FILE_ pass, give the cluster the file's users, rights and limits. See APPLYING A FILE.
 	*--dry-run* is refused; use *plan* instead.
 
 	*--prune* deletes the users that the file does not list.
@@ -98,8 +98,9 @@ access.yaml:10: monitor can read "/service/pg/secret/", allowed by line 4 (read:
 	not in the file, violates an *only* test.
 
 	The JSON output of *apply* has the fields of *plan*, and also _applied_, _steps_, _steps\_done_, _passwords\_set_,
-	_passwords\_ended_, _error_ and _remains_. _error_ and _remains_ are lists of text lines. _remains_ describes what
-	outlives the deleted users, such as their certificates and leases.
+	_passwords\_ended_, _error_ and _remains_. _passwords\_ended_ counts the passwords that *--track* replaced with
+	random ones. _error_ and _remains_ are lists of text lines. _remains_ describes what outlives the deleted users,
+	such as their certificates and leases.
 
 *access export*
 	Print the cluster's users, with their effective rights and limits, as an access file. *plan* finds no difference
@@ -135,8 +136,8 @@ access.yaml:10: monitor can read "/service/pg/secret/", allowed by line 4 (read:
 	etcd keys also has _key_ and _range\_end_, in base64.
 
 *access ssh* _FILE_ *--for* *hub*|*sshd* *--out* _DIR_ [*--server-dir* _DIR_]
-	If the tests pass, write the SSH rights for *moat-hub*(8) or *sshd*(8). See SSH FILES. If you will copy the
-	generated files to the SSH server, set *--server-dir* to their absolute directory there.
+	If the tests in _FILE_ pass, write its SSH rights as configuration files for *moat-hub*(8) or *sshd*(8). See SSH
+	FILES. If you will copy the generated files to the SSH server, set *--server-dir* to their absolute directory there.
 
 	The JSON output of *access ssh* has _server\_dir_ and the lists _warnings_ and _files_. Each file has a _name_ and
 	an _action_: _created_, _updated_, _unchanged_, _removed_, or _foreign_ for an authorized\_keys file that the
@@ -164,9 +165,10 @@ starts to revoke rights.
 
 *Roles.* *apply* puts a user's permissions on keys into the role moat-user-_NAME_. If another user has that role,
 *apply* uses moat-user2-_NAME_ instead. The rights in a user's *may* list correspond to the roles root, moat:snapshot,
-moat:compact and moat:inspect. *apply* revokes any other role that gives a user more rights than the file does, but
-never changes such a role. A user whose effective rights already match the file is not touched. Names that start with
-moat-apply-_NUMBER_ are reserved for temporary roles and users, which the next *apply* removes.
+moat:compact and moat:inspect. If any other role gives a user more rights than the file does, *apply* takes that role
+from the user. The role itself keeps its permissions. A user whose effective rights already match the file is not
+touched. Names that start with moat-apply-_NUMBER_ are reserved for temporary roles and users, which the next *apply*
+removes.
 
 *Passwords.* A new user gets a random password that nobody knows. The user can log in with a certificate at once, and
 with a password after you set one with *moat ctl user passwd*. With *--password-dir*, *apply* reads the password of the
@@ -174,7 +176,7 @@ user _NAME_ from the single line of the file _DIR_/_NAME_, and sets it if it dif
 
 *Tracking.* With *--track*, *apply* records which users, passwords and settings it has set, in the role
 moat-tracked-_CLUSTER\_ID_. A later run with *--track* deletes the recorded users that the file no longer lists. If a
-recorded password no longer has a file in *--password-dir*, that run sets a random password. *--track* does not remove
+recorded password's file is no longer in *--password-dir*, that run sets a random password. *--track* does not remove
 unrecorded users or passwords. To undo only the recorded changes, run *apply --track*, without *--prune*, on a file that
 has no users or settings. The record is lost if you delete the moat-tracked role, or if a restore or *moat recover take*
 changes the cluster's ID.
@@ -191,9 +193,8 @@ exits with status 1. *--ticket* does not work with etcd 3.4.
 
 *What is always kept.* *--prune* never deletes root. On a cluster that *moat-init*(1) created, *--prune* also keeps the
 user moat-ca, each current member's user _MEMBER_-admin, and invited users who have not joined yet. Tests ignore users
-that the file does not list. However, *plan* and *apply* report each user that *--prune* keeps and that would violate an
-*only* test. A user from *moat-invite*(1) keeps the right to read its own renewed certificate in the key
-/\_moat/cert/_NAME_.
+that the file does not list. However, *plan* and *apply* report if a user that *--prune* keeps would violate an *only*
+test. A user from *moat-invite*(1) keeps the right to read its own renewed certificate in the key /\_moat/cert/_NAME_.
 
 *Disabled authentication.* If authentication is disabled and the user who runs *apply* will have the role root, *apply*
 enables authentication as its last step. *apply* creates the user root if necessary. To enable authentication, run

@@ -23,7 +23,8 @@ tests:
 
 A user has only the rights that its entry lists. The file format has no roles, denials or conditions.
 
-A user from *moat-invite*(1) may also read its own certificate in the key /\_moat/cert/_NAME_; tests ignore that right.
+As an exception, a user created by *moat-invite*(1) may also read its own certificate in the key /\_moat/cert/_NAME_.
+The file's *tests* section ignores that right.
 
 # SECTIONS
 
@@ -191,9 +192,9 @@ unix:_PATH_
 _ACCOUNT_/_ADDRESS_
 	The remote forward that _ACCOUNT_ has opened on _ADDRESS_. This form works only for *reach*, and only on *moat hub*.
 
-A *reach* or *listen* test checks what *moat hub* would allow, for every address that the question matches. Tests assume
-that the owner of a remote forward shares it with every SSH key that *hub.owners* allows. moat refuses a test if it
-cannot decide whether the test's wildcard address overlaps a rule's wildcard address.
+A *reach* or *listen* test checks what *moat hub* would allow, for every address that the question matches. *hub.owners*
+lists the SSH keys with which a remote forward's owner may share it; tests assume that the owner does so. moat refuses a
+test if it cannot decide whether the test's wildcard address overlaps a rule's wildcard address.
 
 # TESTS
 
@@ -206,10 +207,10 @@ moat evaluates each test for every possible etcd key. A _QUESTION_ names a right
 	Passes if the user has the right for none of the keys that the question matches.
 
 {only: [_USER_, ...], can: _QUESTION_}
-	Passes if no other user has the right for any key that the question matches. An *only* test must also list the users
-	with *may: [root]*. If a certificate names no existing user, its holder has none of the rights that tests check. The
-	test passes even if the listed users lack the right. The test ignores users that are not in the access file, such as
-	the CA's user moat-ca.
+	Passes if no other user has the right for any key that the question matches. Users with *may: [root]* must also be
+	listed. The test passes even if the listed users lack the right. The test ignores users that are not in the access
+	file, such as the CA's user moat-ca. If a certificate names no existing user, its holder has none of the rights that
+	tests check.
 
 {fits: _SIZE_, retention: _TIME_}
 	Passes if the users' limits keep the database smaller than _SIZE_ (*--quota-backend-bytes*). The test assumes that
@@ -220,8 +221,8 @@ moat evaluates each test for every possible etcd key. A _QUESTION_ names a right
 
 	A *fits* test also counts leases, because every user can grant them. Each lease that a user may hold counts as 80
 	bytes plus the length of the user's name. For a user without a *leases* limit, the test assumes the cluster's
-	maximum of one million leases. The test fails if a user that cannot write keys has no enforced *leases* or
-	*write-bytes* limit.
+	maximum of one million leases. Each user that cannot write keys needs an enforced *leases* or *write-bytes* limit,
+	or the test fails.
 
 	A *fits* test that passed with moat 0.4.0, which did not count leases, may now fail and block *apply*. If a *fits*
 	test fails because of leases, add *leases:* _N_ under *limits.default*. Choose an _N_ above the number of leases

@@ -36,7 +36,7 @@ For audited users
 
 For the leases of audited users
 	The member logs the lease's revocation or expiry, and each key that is deleted with the lease. If any user is
-	audited, the member also logs when a v2 key or a lease without a recorded owner expires.
+	audited, the member also logs the expiry of leases without a recorded owner, and of v2 keys.
 
 Always
 	The member logs changes to users, roles, authentication, members, alarms, limits, the list of audited users and the
@@ -76,11 +76,11 @@ example after downtime, the logged time is later than the time of the request.
 	inserted line in one member's log, even if the hash chain was recomputed. Times are not compared.
 
 	If a log begins later than another, ends earlier or has a *gap* line, *compare* lists the missing changes as *not
-	compared*. If the compared changes all match, the exit status is then 3. Changes can be missing because of a lagging
-	member, a snapshot, log rotation or tampering; *compare* cannot tell which. Differences from before a cluster
-	restore are also listed as *not compared*.
+	compared*. If changes are missing but all others match, *compare* exits with status 3. Changes can be missing
+	because of a lagging member, a snapshot, log rotation or tampering; *compare* cannot tell which. Differences from
+	before a cluster restore are also listed as *not compared*.
 
-	*compare* ignores a missing change if its time in the other logs is before *--since* or after *--until*. These
+	*compare* ignores a missing change if the other logs recorded it before *--since* or after *--until*. These
 	options do not hide lines that differ between the logs. While clients are writing, use *compare --until 1m*, because
 	some logs may not have the newest changes yet. Use *--since* to skip a gap whose cause you know.
 
@@ -125,8 +125,8 @@ rotate the log by size.
 
 # EXIT STATUS
 
-0 if the logs are intact. 1 if a line fails verification, or the logs differ. 2 if a file cannot be read, is empty or is
-not an audit log, if the logs have no change in common, or for a usage error. 3 if *compare* finds no difference, but a
+0 if the logs are intact. 1 if a line fails verification, or the logs differ. 2 for a usage error, for logs with no
+change in common, or for a file that is unreadable, empty or not an audit log. 3 if *compare* finds no difference, but a
 log lacks changes that another log has.
 
 # EXAMPLES
