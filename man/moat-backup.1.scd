@@ -26,7 +26,7 @@ cluster is restored. The _current_ timeline is the one with the latest upload. A
 cannot be restored, although they were not pruned. A _drill_ is a test restore.
 
 The backup's _age_ is the time since a linearizable read last confirmed that the backup had all of the cluster's data.
-The age grows while the cluster has no quorum, but not while it is only idle.
+An idle cluster's backup therefore does not age, but the backup of a cluster without a quorum does.
 
 _URL_ is *s3://*_BUCKET_*/*_PREFIX_, *file:///*_DIR_ or _DIR_. Each cluster needs its own backup _URL_.
 
@@ -34,8 +34,8 @@ _URL_ is *s3://*_BUCKET_*/*_PREFIX_, *file:///*_DIR_ or _DIR_. Each cluster need
 
 *--config* _FILE_
 	The settings file (*moat-backup.yaml*(5)). The default is $MOAT\_BACKUP\_CONFIG, then _./backup.yaml_, then
-	_/etc/moat/backup.yaml_. If _./backup.yaml_ names a command or another file, moat uses _./backup.yaml_ by default
-	only if it belongs to you or to root.
+	_/etc/moat/backup.yaml_. If _./backup.yaml_ belongs to neither you nor root, and names a command or another file,
+	moat refuses to use it by default.
 
 *--key* _FILE_
 	The file with the restore key, which decrypts and verifies the backup; *-* is standard input. Without _backup.yaml_,
@@ -52,7 +52,7 @@ _URL_ is *s3://*_BUCKET_*/*_PREFIX_, *file:///*_DIR_ or _DIR_. Each cluster need
 	the changes after it. *backup drill* also needs scratch space for twice the size of the database.
 
 *--accept-gaps-before* _TIME_, *--accept-compaction-gaps*
-	*--accept-gaps-before* accepts missing revisions (_gaps_) and data loss from before _TIME_, which must be a past
+	*--accept-gaps-before* accepts gaps and data loss from before _TIME_, which must be a past
 	date and time. *--accept-compaction-gaps* accepts the loss of revisions that the cluster compacted before they were
 	backed up. Accepted gaps are still listed, but do not make a check fail.
 
@@ -90,19 +90,20 @@ needs. *init* fails if an endpoint's address is malformed, or if a certificate i
 
 *--key* _FILE_
 	Use an existing restore key, which may come from *age-keygen*(1). If _URL_ already holds a backup with this restore
-	key, *init* recreates _backup.yaml_ for that backup. *init* also recreates the object _moat-backup_, which
-	identifies the backup, if it is missing.
+	key, *init* recreates _backup.yaml_ for that backup. If the backup's identifying object, _moat-backup_, is missing,
+	*init* recreates it too.
 
 *--recipient* _KEY_
 	Also encrypt for this age public key (*age1*...). You can give up to 15 recipients. A recipient can decrypt the
-	backup with *age*(1) or, with _backup.yaml_, by passing the recipient's secret key to *log* or *restore* as *--key*.
+	backup with *age*(1). A recipient who has _backup.yaml_ can also give their secret key as *--key* to *log* or
+	*restore*.
 
 *--plaintext*
 	Sign, but do not encrypt: whoever can read the bucket can read all data. This choice is permanent.
 
 # RUN
 
-The user of *backup run* must be allowed to read all keys and take snapshots, which on etcd requires the role root.
+*backup run* needs permission to read all keys and take snapshots. On etcd, snapshots require the role root.
 *backup run* logs to standard error, notifies systemd when it is ready, prefers to read from a follower, and skips
 learners. *backup run* changes to another endpoint if a member does not respond for 2 seconds, or if a snapshot fails.
 
@@ -141,9 +142,8 @@ If settings, keys, credentials or permissions are wrong at startup, *backup run*
 failures, such as network errors, *backup run* logs *backup.failed*, retries until it succeeds, and then logs
 *backup.recovered*.
 
-If the backup already has a full snapshot, a continuous *backup run* does not exit when it lacks the permission to take
-snapshots, but retries. On etcd, *backup run* does not notice the missing snapshot permission until the next full
-snapshot is due.
+A continuous *backup run* that lacks the permission to take snapshots keeps retrying if the backup already has a full
+snapshot. On etcd, *backup run* does not notice the missing snapshot permission until the next full snapshot is due.
 
 While the bucket is slow or unavailable, *backup run* buffers up to 8 MiB of compressed revisions. When the buffer is
 full, *backup run* pauses reading from the cluster, and catches up later.
@@ -184,15 +184,14 @@ has no full snapshot yet. */health* also returns 503 if the backup's age exceeds
 	*moat\_backup\_other\_writers* is 1 if another *backup run* has uploaded in the last few minutes.
 
 *moat\_backup\_last\_base\_timestamp\_seconds*, *moat\_backup\_last\_drill\_timestamp\_seconds*, *moat\_backup\_last\_drill\_success*
-	The two timestamps are the times of the newest full snapshot and of the last *backup drill*, or 0 if there is none.
+	The times of the newest full snapshot and of the last *backup drill*, or 0 if there is none.
 	*moat\_backup\_last\_drill\_success* is 1 if the last drill passed.
 
 *moat\_backup\_untested\_timeline\_timestamp\_seconds*
-	If the last drill tested an earlier timeline than the current one, this is the time when the current timeline began.
-	Otherwise 0.
+	When the current timeline began, if the last drill tested an earlier timeline; otherwise 0.
 
 *moat\_backup\_lost\_revision*
-	If *status* reports *data-lost*, the last revision before the loss. Otherwise 0.
+	The last revision before the loss, if *status* reports *data-lost*; otherwise 0.
 
 *moat\_backup\_every\_seconds*, *moat\_backup\_base\_every\_seconds*
 	The values of *--every* and *--base-every*.
@@ -211,8 +210,8 @@ the cluster, *status* may note that the cluster ID has changed, or that the last
 notes do not change the exit status.
 
 *status* verifies the newest 1000 objects (up to 64 MiB), each full snapshot's list of parts (its _manifest_), and the
-parts' sizes. Among older objects that hold revisions, *status* detects missing ones, but detects altered ones only with
-*--verify*. The following findings give exit status 1:
+parts' sizes. *status* notices if an older object with revisions is missing, but needs *--verify* to notice if it was
+altered. The following findings give exit status 1:
 
 *no-base*
 	The backup, or its current timeline, has no usable full snapshot.
@@ -237,8 +236,7 @@ parts' sizes. Among older objects that hold revisions, *status* detects missing 
 
 *damaged*
 	An object is unreadable, truncated, altered or forged. A damaged object is reported even if other objects contain
-	the same revisions. *damaged* is also reported if an object with metadata (users, roles, leases) is missing,
-	although a restore needs it.
+	the same revisions. *damaged* is also reported if a restore needs a missing metadata object (users, roles, leases).
 
 *drill-failed*
 	The last drill failed.
@@ -295,8 +293,8 @@ selected period is missing or damaged, but not if it was pruned.
 *backup restore* restores the newest revision by default, and needs no cluster. The command verifies each object,
 reports damaged or unreadable ones, and uses other objects with the same revisions if there are any. If a needed
 revision is in no intact object, the restore fails, writes nothing, and prints the command that restores the last intact
-revision. Without *--revision*, the restore also fails if an object is damaged or forged, and might hold the backup's
-newest revision.
+revision. Without *--revision*, the restore also fails if a damaged or forged object might hold the backup's newest
+revision.
 
 *--revision* _N_
 	Restore revision _N_. _N_ can be older than the oldest full snapshot, because a snapshot includes the cluster's
@@ -312,9 +310,8 @@ newest revision.
 	upload. If you omit *--timeline* and an earlier timeline has a different cluster ID, the command prints a note.
 
 *--out* _FILE_
-	Write a snapshot file with mode 0600 for *etcdutl snapshot restore*. The restore starts from a full snapshot, and
-	_FILE_ includes that snapshot's key history and the later changes. *--out* never replaces a non-empty file. *-* is
-	standard output.
+	Write a snapshot file with mode 0600 for *etcdutl snapshot restore*. _FILE_ includes the key history of the full
+	snapshot that was used, and the later changes. *--out* never replaces a non-empty file. *-* is standard output.
 
 *--compact*
 	Omit the history before the restored revision, for example so that the data fits in the server's quota.
@@ -325,7 +322,7 @@ newest revision.
 
 *--name*, *--initial-cluster*, *--initial-cluster-token*, *--initial-advertise-peer-urls*, *--wal-dir*
 	As for *etcdutl snapshot restore*; peer URLs default to those in *--initial-cluster*. If you restore each member
-	with a separate command, give every command the same *--timeline*, *--bump-revision*, and *--revision* or *--time*.
+	with a separate command, give every command the same *--timeline*, *--bump-revision* and *--revision* (or *--time*).
 	When you restore one member, the command prints the options with which to restore the other members.
 
 *--bump-revision* _N_, *--mark-compacted*
@@ -365,8 +362,7 @@ gone.
 	List the changes, and write nothing.
 
 *--yes*
-	Do not ask for confirmation. To write to the cluster, you must give *--yes* if the command has no terminal, or if
-	you give *-w json*.
+	Do not ask for confirmation. Without a terminal, or with *-w json*, writing to the cluster requires *--yes*.
 
 *--values*
 	Show old and current values, not only their sizes.
@@ -390,9 +386,9 @@ The JSON array *changes* uses the same encoding as the JSON output of *log*. Eac
 
 The exit status is 1 if a step finds a fault, or if older revisions cannot be restored because an object is missing. If
 the cluster has already compacted the backup's newest revision, the drill waits for a newer upload. If none arrives
-within about one *--every* interval (at most a minute), the exit status is 1. If the cluster is unreachable, the exit
-status is 2. However, if you have no _backup.yaml_ and have set no endpoint, the drill then skips the comparison, and
-can pass.
+within about one *--every* interval (at most a minute), the exit status is 1. An unreachable cluster gives exit status 2
+if you have _backup.yaml_ or have set an endpoint. With neither, the drill skips comparing with an unreachable cluster,
+and can pass.
 
 If *prune* deletes objects during a drill, the drill starts again. If the cluster compacts the restored revision during
 the comparison, the drill compares only the keys that have not changed since that revision.
@@ -420,8 +416,8 @@ and timelines that are signed with another key.
 *prune* counts *--keep* back from now, or from one day after the last upload if that is earlier. So if *prune* runs on a
 separate machine with a wrong clock, it deletes at most one extra day of history. However, *prune* trusts each object's
 timestamp, even a wrong one. If the clock of *backup run* jumps ahead by more than *--keep*, *prune* deletes everything
-older than the last full snapshot before the jump. If *prune* has run with its clock set to a future date, a loss of the
-oldest full snapshots goes undetected until that date.
+older than the last full snapshot before the jump. If *prune* has run with its clock set to a future date, lost oldest
+snapshots look pruned, and go unreported until that date.
 
 *prune* may be interrupted, and may run alongside *backup run*. If *backup run* must not have the right to delete, start
 it with *--no-prune*, and run *prune* elsewhere with other credentials. The credentials of *prune* must also allow
@@ -440,9 +436,9 @@ and *would\_delete* (the names, in a dry run).
 # FORGET
 
 *backup run* sends status reports to the cluster, so that *moat-doctor*(1), the status page and alerts notice if it
-stops. Every moat member stores the last report of each of up to 16 backups. Members distinguish backups by their URL
-and by the identifying object _moat-backup_. If you copy a backup to another machine or S3 server and keep its URL,
-members treat both copies as one backup.
+stops. Every moat member stores the last report of each of up to 16 backups. Members identify a backup by its URL and
+its object _moat-backup_. If you copy a backup to another machine or S3 server and keep its URL, members treat both
+copies as one backup.
 
 *backup forget* _URL_|_ID_ removes a backup's status report from the members; run it when you no longer use the backup.
 Stop *backup run* first. The command needs the role root or moat:snapshot, but needs neither the backup nor
@@ -457,9 +453,9 @@ only over verified TLS.
 ## Directory
 
 Put the backup's directory on a disk that the cluster does not use. A crash leaves no partial object. The files have
-mode 0600 and belong to the directory's owner, even if root writes them. If the directory's mode allows group access but
-no world access, the group can also access the files. Only *init* creates the directory, so the other commands fail
-while the disk is missing or unmounted.
+mode 0600 and belong to the directory's owner, even if root writes them. If the directory allows access to its group but
+not to others (as with mode 0770), the group can also access the files. Only *init* creates the directory, so the other
+commands fail while the disk is missing or unmounted.
 
 ## S3 bucket
 
@@ -468,7 +464,7 @@ The bucket must exist. The credentials need *s3:ListBucket* for the bucket, and 
 lifecycle rule delete or archive current objects; use *prune*. In a bucket with versioning, add a rule that expires
 noncurrent versions.
 
-Each option below overrides the environment variables and _~/.aws/config_ settings in its parentheses.
+Parentheses list the environment variables and _~/.aws/config_ settings that each option overrides.
 
 *--s3-endpoint* _URL_
 	The S3 server, such as *https://s3.example.org*, without the bucket's name (*AWS\_ENDPOINT\_URL\_S3*,
@@ -527,12 +523,12 @@ monitoring, use the */health* endpoint of *backup run* instead of *status*.
 ## Retries and timeouts
 
 Network errors, timeouts, conflicts and HTTP 408, 429 and 5xx are retried with growing delays for 20 seconds, or for 5
-seconds if the bucket has never responded. A continuous *backup run* never stops retrying. If *AWS\_MAX\_ATTEMPTS* is
-set, retries are limited by the number of attempts instead of by time.
+seconds if the bucket has never responded. A continuous *backup run* never stops retrying. *AWS\_MAX\_ATTEMPTS*, if set,
+limits the number of attempts instead of the time.
 
 A request times out if no data is transferred for *MOAT\_S3\_TIMEOUT* (default 30s). A request also times out when its
-total duration exceeds twice *MOAT\_S3\_TIMEOUT* plus one second per 8 KiB. Uploads get up to 32 seconds more than other
-requests before they time out.
+total duration exceeds twice *MOAT\_S3\_TIMEOUT* plus one second per 8 KiB. For uploads, the timeout is up to 32 seconds
+longer.
 
 If the S3 server rejects a request because of clock skew, moat retries with the server's time, and logs
 *backup.storage\_warning*. Correct this machine's clock anyway, because *--time*, *--keep* and the backup's age depend
@@ -554,9 +550,9 @@ _/etc/moat/backup.yaml_
 	The programs in *s3-credential-command* and *ssh-command* must also belong to root.
 
 _/etc/moat/backup.env_
-	Optional: the bucket's credentials, as _NAME_=_VALUE_ lines. Give the file mode 0600. *init* warns if the file
-	contains something that systemd rejects: *export*, trailing comments, byte-order marks or UTF-16. Only systemd reads
-	_backup.env_. To use the credentials in a shell, run *set -a; . /etc/moat/backup.env; set +a*.
+	Optional: the bucket's credentials, as _NAME_=_VALUE_ lines. Give the file mode 0600. *init* warns about content
+	that systemd rejects: *export*, trailing comments, byte-order marks or UTF-16. Only systemd reads _backup.env_. To
+	use the credentials in a shell, run *set -a; . /etc/moat/backup.env; set +a*.
 
 _/etc/moat/restore.key_
 	Keep this file only on the machine that runs *backup drill*, and make it readable only by root. systemd passes the

@@ -13,8 +13,7 @@ moat-cfssl - create keys and certificates with cfssl's commands
 
 *moat cfssl* and *moat cfssljson* accept cfssl 1.6.5's command lines and files. *cfssl* prints JSON, and
 *cfssljson -bare* _NAME_ writes that output atomically to _NAME_.pem, _NAME_-key.pem, _NAME_.csr and
-_NAME_-bundle.pem. Key files get mode 0600, but if *cfssljson* replaces a key file that has mode 0640, the file keeps
-that mode.
+_NAME_-bundle.pem. Key files get mode 0600, but a replaced key file with mode 0640 keeps that mode.
 
 ```
 cfssl gencert -initca ca-csr.json | cfssljson -bare ca
@@ -77,8 +76,8 @@ only errors, and 4 nothing.
 *gencrl* _SERIALS_ _CERT_ _KEY_ [_SECONDS_]
 	Print a revocation list as base64 DER, valid for a week by default. _SERIALS_ has one number
 	per line. A serial number is decimal unless it begins with *serial=* or *0x*, or contains colons or
-	letters. *gencrl* rejects a decimal number as ambiguous if _SERIALS_ also has an unprefixed hexadecimal number of
-	the same length.
+	letters. *gencrl* rejects a number such as 1234 as ambiguous if _SERIALS_ also has an unprefixed hexadecimal number
+	of the same length, such as 12AB.
 
 *print-defaults* *config*|*csr*
 	Print an example file.

@@ -20,7 +20,7 @@ Invalid environment variables are ignored with a warning. *NO\_COLOR* disables c
 The client uses the first endpoint that responds, and changes to the next if that endpoint fails. The client retries
 reads and resumes watches, but never repeats a write that a server may have received.
 
-TLS is used for https and unixs endpoints. Unix endpoints, and endpoints without a scheme, use TLS if you give
+TLS is used for https and unixs endpoints. Endpoints with the scheme unix, or without a scheme, use TLS if you give
 *--cacert*, *--cert*, *--key* or *--insecure-transport=false*. Without *--cacert*, the client trusts the system's CAs.
 
 # CLIENT DIRECTORY
@@ -65,8 +65,8 @@ In the host part of *--ssh-url*, *%h* stands for each endpoint's host name, and 
 *--ssh-url 'ann@%h'* or *--ssh-url 'ssh://ann@%h:2222'*, a connection to https://etcd-2:2379 logs in at
 etcd-2. moat opens one SSH session to each host. TLS still verifies the endpoint's name.
 
-- The SSH host first forwards to localhost, at the endpoint's port. If that connection is denied or refused, the SSH
-  host tries the endpoint's own address.
+- moat first asks the SSH host to forward to localhost, at the endpoint's port (localhost:2379 above). If that forward
+  is denied or refused, moat asks for the endpoint's own address (etcd-2:2379).
 - ~/.ssh/config and /etc/ssh/ssh\_config apply to each host, and supply the settings that the URL and the flags do not
   give. The SSH user defaults to your local user name. Port forwards in ssh\_config are ignored.
 - An unknown host key is rejected, unless *StrictHostKeyChecking* accepts it. *--ssh-hostkey* applies to
@@ -75,9 +75,9 @@ etcd-2. moat opens one SSH session to each host. TLS still verifies the endpoint
 - The time for the SSH logins counts towards *--dial-timeout*. If your SSH key has a passphrase, add the key to
   ssh-agent, or name it with *--ssh-id* so that moat asks for the passphrase before the first login.
 
-*--ssh-command* names an external SSH program, with any options, that moat runs with *-W* for each connection, and that
-verifies the host key. moat passes the endpoint's own address to *-W* or, if *--ssh-url* contains *%h*, localhost and
-the endpoint's port. If the connection fails, moat tries no other address or loopback name.
+*--ssh-command* names an external SSH program, with any options. moat runs the program with *-W* for each connection,
+and the program verifies the host key. moat passes the endpoint's own address to *-W* or, if *--ssh-url* contains *%h*,
+localhost and the endpoint's port. If the connection fails, moat tries no other address or loopback name.
 
 # STATUS PAGE
 
@@ -90,14 +90,14 @@ a status page there until SIGINT or SIGTERM. The page shows:
 - the busiest prefixes, slow watchers and each user's usage
 - when the certificates expire
 
-The page never shows the values of keys. If you may not read a section's data, or if etcd does not report that data, the
-section shows a note instead.
+The page never shows the values of keys. A section shows a note instead if you may not read its data, or etcd does not
+report it.
 
-The section "Who can reach what" shows the users' permissions as a graph, like *moat access graph*. The permissions
-graph requires the root role, and shows a note if authentication is disabled. With *--access* _FILE_, the graph also
-shows the SSH keys in that access file (*moat-access.yaml*(5)), which *web* reads once at startup. The graph shows
-changes to users and roles within 10 seconds, or within a minute on etcd 3.4. If there are many users, the graph shows
-only the first ones, and links to a page with all users.
+The section "Who can reach what" shows the users' permissions as a graph, like *moat access graph*. The graph requires
+the root role, and shows a note if authentication is disabled. With *--access* _FILE_, the graph also shows the SSH keys
+in that access file (*moat-access.yaml*(5)), which *web* reads once at startup. The graph shows changes to users and
+roles within 10 seconds, or within a minute on etcd 3.4. If there are many users, the graph shows only the first ones,
+and links to a page with all users.
 
 *web* also starts while the cluster or the host of *--ssh-url* is down. *web* asks every member for its status each
 second and for its metrics every 5 seconds. *web* checks for configuration problems once a minute, and does not compare
@@ -202,8 +202,8 @@ advertised client URL, including *http* URLs, even if the endpoints use TLS.
 
 *move-leader* <memberID | name>
 	Transfers leadership to another member.
-	Until the next election, moat ignores *--leader-priority* and write latency, and keeps the leader that you chose.
-	moat still replaces the leader if its disk or network connection fails.
+	Until the next election, moat keeps your chosen leader, regardless of the servers' *--leader-priority* and write
+	latency. moat still replaces the leader if its disk or network connection fails.
 
 *member add* <memberName>
 	Adds a member.
@@ -242,9 +242,9 @@ advertised client URL, including *http* URLs, even if the endpoints use TLS.
 	Saves a snapshot of a member's database to a file, or with - to standard output.
 	If the endpoints were saved by *moat init* or *moat join*, *snapshot save* uses the first member that responds. If
 	you save a snapshot to standard output, check the exit status, because a failed command leaves a partial snapshot
-	there. If the output file is a pipe or a device, which must belong to you or to root, *snapshot save* writes to it
-	directly. *snapshot save* fails if it cannot connect within 5 s, or within *--dial-timeout* if that is longer;
-	*--dial-timeout 0* waits forever. The snapshot's download has no time limit, unless *--command-timeout* is given.
+	there. If the output file is a pipe or device, the command writes to it directly; it must belong to you or to root.
+	*snapshot save* fails if it cannot connect within 5 s, or within *--dial-timeout* if that is longer; *--dial-timeout
+	0* waits forever. The snapshot's download has no time limit, unless *--command-timeout* is given.
 
 *snapshot status* <filename>
 	Prints the hash, revision, key count and size of a snapshot file.

@@ -15,27 +15,28 @@ moat-doctor - find the problems of a machine and a cluster, and suggest fixes
 *moat doctor* examines this machine, and then queries all members of the cluster at once. The servers may run moat, or
 etcd 3.4 to 3.7. The command needs no quorum, and changes nothing.
 
-Each finding has a location, a cause, a stable rule ID and a fix. It also has the number of any matching recommendation
-in the CIS Kubernetes Benchmark. Where possible, the fix is a command to paste. Anything that you are not allowed to
-read is listed under _Not checked_, and is not a finding. If no server shows you its member list, the command prints
-"The cluster could not be examined" instead of "No problems found".
+Each finding has a location, a cause, a stable rule ID and a fix. A finding also cites any matching recommendation in
+the CIS Kubernetes Benchmark. Where possible, the fix is a command to paste. Anything that you are not allowed to read
+is listed under _Not checked_, and is not a finding. If no server shows you its member list, the command prints "The
+cluster could not be examined" instead of "No problems found".
 
 On this machine, *moat doctor* examines running moat and etcd processes, the enabled systemd services, and the members
 in ~/.local/state/moat. It also examines *moat hub*, *moat tunnel*, proxies, the client's files from *moat join*, and
 the CA directory. If the command finds no server on this machine, it reads /etc/moat/moat.yaml, /etc/default/etcd and
-/etc/kubernetes/manifests/etcd.yaml. The command skips a disabled and stopped moat service if this machine has no member
-certificates. It skips a disabled and stopped etcd service if this machine is set up as a client. To check the settings
-of a moat member on another machine, you need the role root or moat:inspect.
+/etc/kubernetes/manifests/etcd.yaml. A service that is both disabled and stopped is skipped as unused, with two
+exceptions. moat.service is still examined if this machine has a member's certificates, and etcd's service if this
+machine is not set up as a client. To check the settings of a moat member on another machine, you need the role root or
+moat:inspect.
 
 Any user can start a process named etcd. *moat doctor* therefore trusts another user's process only if it is a system
 service, or runs under the account moat or etcd. If root runs the command, it examines another user's process with that
 user's file permissions, and the suggested fixes run as that user. The command sends no password or token to endpoints
 that it found in the settings of an untrusted user's process.
 
-The output's section _Switch from etcd_ says whether moat can replace an etcd server with its settings, TLS files and
-data, and what would behave differently. The section's verdict is "refused" if the cluster has no quorum, or if its
-members have different data. The check needs a readable data directory, and the same data hash from all voting members;
-otherwise the verdict is "unchecked". For a stopped etcd cluster of one member, the data directory is enough.
+The output's section _Switch from etcd_ says whether moat can run on an etcd server's existing settings, TLS files and
+data, and what would behave differently. The result is "refused" if the cluster has no quorum, or if its members have
+different data. The result is "unchecked" unless the data directory is readable and all voting members report the same
+data hash. For a stopped etcd cluster of one member, the data directory is enough.
 
 During a switch, the section shows whether each member runs etcd or moat, and whether you can still put etcd back. A
 switch ends with the _takeover_, which converts etcd's data to moat's format; the section shows what blocks this step.
@@ -63,18 +64,19 @@ fixes never contain your password.
 
 *-w*, *--write-out* *json*
 	Print one object with the list _findings_. Each finding has _id_, _severity_ (_error_ or _warning_), _where_,
-	_cause_, _rule_, _fix_, and possibly _cis_. Without a subcommand, the JSON object also has the lists _checked_ and
-	_not\_checked_ (_what_, _why_), _connection_ (_source_, _endpoints_) and _backups_.
+	_cause_, _rule_, _fix_, and possibly _cis_. Plain *moat doctor*, without *tls*, *ssh* or *etcd*, adds the lists
+	_checked_, _not\_checked_ and _backups_, and the object _connection_. Entries of _not\_checked_ have _what_ and
+	_why_; _connection_ has _source_ and _endpoints_.
 
-	The JSON field _leader\_move_ gives the reason for a leadership transfer, if there was one. The JSON object _switch_
+	The field _leader\_move_ gives the reason for any leadership transfer. The object _switch_
 	describes a migration from etcd in the fields _details_ and _state_. The state is _unchecked_, _possible_,
 	_refused_, _reversible_, _irreversible_ or _finished_.
 
 	In JSON, each backup has _id_, _target_, _source_ (_report_ or _bucket_), _oldest\_revision_, _newest\_revision_,
 	_earlier\_timelines_, _age\_seconds_, _gaps\_total_, _gaps_ (the newest 8, with _first_ and _last_),
-	_base\_age\_seconds_, _drill\_age\_seconds_, _drill\_passed_ and _drill\_earlier\_timeline_. An age field, such as
-	_drill\_age\_seconds_, is null if the event has never happened. If a member has a report from *moat backup run*, the
-	backup's JSON object _writer_ has _host_, _report\_age\_seconds_, _stopped_ and _error_.
+	_base\_age\_seconds_, _drill\_age\_seconds_, _drill\_passed_ and _drill\_earlier\_timeline_. An age is null if its
+	event, such as a drill, never happened. If a member has a report from *moat backup run*, the backup's object
+	_writer_ has _host_, _report\_age\_seconds_, _stopped_ and _error_.
 
 # COMMANDS
 
@@ -98,12 +100,12 @@ fixes never contain your password.
 	If an SSH key is meant only for tunnels, the report shows what else sshd allows that key to do, such as opening a
 	shell. *--user* names the account to which the keys log in (default: the owner of the authorized\_keys file).
 
-	With *--hub*, *doctor ssh* reports the keys that *moat-hub*(8) would reject. Some checks need the login account, so
-	they run only with *--user*, or if authorized\_keys is in its owner's ~/.ssh.
+	With *--hub*, *doctor ssh* reports the keys that *moat-hub*(8) would reject. Checks that need the login account run
+	only with *--user*, or if authorized\_keys is in its owner's ~/.ssh.
 
 *doctor etcd*
 	Check that moat.service would not replace an existing server with an empty store on port 2379. The check fails
-	(status 1) if the store would be empty, and this machine has etcd's data or another server on that port.
+	(status 1) if moat's store would be empty although this machine has etcd's data or another server on that port.
 	moat.service does not start while *doctor etcd* fails, unless you create /etc/moat/ignore-etcd.
 
 # RULES
@@ -114,13 +116,13 @@ _no-cluster_ (warning)
 	No server, endpoints, hub, tunnel or proxy was found.
 
 _connection-failed_ (error)
-	The command cannot connect, because the files from *moat join*, the DNS SRV records or the SSH host cannot be used.
+	The files from *moat join*, the DNS SRV records or the SSH host are unusable for connecting.
 
 _endpoint-unreachable_, _endpoint-foreign_, _endpoint-not-ready_ (error)
 	An endpoint does not answer, is not a client URL, or does not report its status.
 
 _endpoints-split_ (error)
-	The endpoints are not members of one cluster, even if their cluster IDs are equal.
+	The endpoints belong to different clusters, possibly with equal cluster IDs.
 
 _no-quorum_, _no-leader_ (error)
 	Too few voting members are running, or they cannot elect a leader.
@@ -211,7 +213,7 @@ _switch-suspended_ (error)
 
 _switch-last-etcd_ (warning)
 	Only one member still runs etcd. When you replace it, the members convert their data to moat's format, and you
-	cannot put etcd back. The variable MOAT\_HOLD\_TAKEOVER would postpone the conversion, but no member has set it.
+	cannot put etcd back. No member has set the variable MOAT\_HOLD\_TAKEOVER, which postpones the conversion.
 
 _auth-off_ (warning)
 	Authentication is off.
@@ -252,7 +254,7 @@ _backup-writer-down_ (error)
 	backup.
 
 _backup-stale_ (error)
-	The backup is older than the upload interval (*--every*) plus 5 minutes. With *moat backup run --once*, the limit is
+	The backup's age exceeds the upload interval (*--every*) plus 5 minutes. With *moat backup run --once*, the limit is
 	*--base-every* plus one hour.
 
 _backup-failing_ (warning)
@@ -321,7 +323,7 @@ _pki-wrong-profile_ (error)
 	The certificate in the *--pki* directory was not issued with *--profile member*.
 
 _clients-no-crl_ (warning)
-	Client certificates are accepted without a revocation list. Servers with *--members-file* are exempt if their CA
+	Client certificates are accepted without a revocation list. Not reported for a server with *--members-file* whose CA
 	comes from a Kubernetes Secret without such a list; see "Replace a leaked key" in docs/howto/kubernetes.md.
 
 _peers-skip-verify_ (warning)
@@ -355,7 +357,7 @@ _key-exposed_ (error or warning)
 	Other accounts can read a private key. If a server's key is world-readable, the severity is error (CIS 1.1.21).
 
 _ca-trusts-issuer_ (warning)
-	A file of trusted CAs contains an intermediate CA, and also the CA that issued it.
+	A file of trusted CAs contains both an intermediate CA and its issuer.
 
 _ca-key-readable_ (warning)
 	The server can read a CA's unencrypted key.

@@ -17,8 +17,8 @@ moat-grpc-proxy - proxy etcd's v3 gRPC API
 # DESCRIPTION
 
 The proxy uses one endpoint at a time. If that endpoint does not respond for 4 seconds, the proxy changes to another.
-Reads, watches and keep-alives fail over to the next endpoint. A write is retried only if no member can have received
-it. The client gets *Unavailable* if a write cannot be retried, or no endpoint is reachable for 7 seconds.
+Reads, watches and keep-alives fail over to the next endpoint. A write is retried only if it certainly reached no
+member. The client gets *Unavailable* if a write cannot be retried, or no endpoint is reachable for 7 seconds.
 
 Unary (non-streaming) calls share one connection to the cluster, and run to completion even if their client disconnects.
 Streams, locks and elections use up to 64 additional connections. If all 64 connections are full, a new stream waits up
@@ -73,7 +73,7 @@ The proxy combines requests in the following ways, but only among clients with t
 	tmpfs or the program is named etcd.
 
 *--trusted-ca-file*, *--client-crl-file*
-	Require client certificates that these CAs issued and have not revoked.
+	Require unrevoked client certificates from these CAs.
 
 *--auto-tls*, *--self-signed-cert-validity* _YEARS_, *--data-dir* _DIR_
 	Create a self-signed certificate in _DIR_/fixtures/proxy. _DIR_ defaults to default.proxy.

@@ -90,9 +90,9 @@ start if the configuration contains any of the following:
 - PermitTunnel, ChrootDirectory, AuthorizedKeysCommand, AuthorizedPrincipalsCommand, UseDNS, HostKeyAgent, RDomain,
   UsePAMCheckLocks and SACLSupport
 - *Match* on _RDomain_ or _Version_
-- AuthenticationMethods that requires several keys, outside a *Match* block
+- a global AuthenticationMethods (outside *Match*) that requires several keys
 
-To share a configuration file with sshd, use the hub's command line to override the keywords that the hub refuses, as in
+To share a configuration file with sshd, override the refused keywords on the hub's command line, as in
 _-o PasswordAuthentication=no_.
 
 The following settings lock everyone out, unless a *Match* block overrides them. *-t* and *hub check* fail on a
@@ -106,10 +106,10 @@ configuration that locks everyone out, but a running hub enforces it and logs an
 ## Reloading
 
 The hub reloads its configuration, policy and key files when they change, and on SIGHUP. If the new configuration or
-policy is invalid, the hub keeps using the previous one. If the new *HostKeyAlgorithms* matches no loaded host key, the
-hub keeps that setting's previous value, and applies the rest. New host keys, host certificates and ports below 1024
-require a restart. If you restrict *ListenAddress* to fewer addresses and the hub cannot bind the port again, the hub
-keeps the old socket, but closes connections to the removed addresses.
+policy is invalid, the hub keeps using the previous one. If the new *HostKeyAlgorithms* matches no loaded host key, only
+that setting keeps its previous value. New host keys, host certificates and ports below 1024 require a restart. If you
+restrict *ListenAddress* to fewer addresses and the hub cannot bind the port again, the hub keeps the old socket, but
+closes connections to the removed addresses.
 
 When a key loses authorization, its sessions end within a second. Huge key files or long chains of symbolic links can
 delay this. After a reload, open forwarded connections continue, and new ones follow the new rules. If the new rules
@@ -118,8 +118,8 @@ forbid a remote forward, the hub suspends it until it is permitted again.
 ## Connection limits
 
 *MaxStartups* (default: 1024) and *PerSourceMaxStartups* limit unauthenticated connections. If *MaxStartups* has the
-form _start:rate:full_, only _full_ applies. When a limit is reached, the hub closes the longest-stalled logins to make
-room for new connections. A login does not count as stalled while the client waits for the hub's reply.
+form _start:rate:full_, only _full_ applies. When a limit is reached, the hub makes room by closing the logins that have
+gone longest without progress. Time spent waiting for the hub's reply does not count.
 
 *PerSourcePenalties* never blocks an authorized key, because many users may share an address. If a login from a
 penalized address fails, the hub delays the rejection, and reports the remaining penalty time. When the
@@ -160,9 +160,9 @@ owning an endpoint in these cases:
 If the owner reconnects and its old session does not respond within a second (longer on slow networks), the new session
 takes over the endpoint. With *ssh -R* and port 0, a key gets the same port as before, if that port is free.
 
-Keys keep their endpoints even if the authorized_keys file is empty or missing. If the owner can no longer log in or
-listen on the endpoint, another key of the same account can take over. To take over, a key needs a *permitlisten* that
-names the endpoint, or a certificate with the same CA and ID as the owner's.
+However, emptying or deleting the whole authorized_keys file does not free its keys' endpoints. If the owner can no
+longer log in or listen on the endpoint, another key of the same account can take over. To take over, a key needs a
+*permitlisten* that names the endpoint, or a certificate with the same CA and ID as the owner's.
 
 By default an endpoint is _virtual_: it exists only inside the hub, without a real port or socket file. To _publish_ an
 endpoint as a real port or socket, list it in the policy file's *publish* section. Any user of the hub's machine can
@@ -177,14 +177,14 @@ the last of these addresses stays bound. Two keys can publish one port on differ
 
 A key without *permitlisten* may normally listen anywhere. Keys with *restrict* or *command* are an exception. For such
 a key, *permitopen* without *permitlisten* disables remote forwards, and *permitlisten* without *permitopen* disables
-local forwards. Options that permit nothing ("none" or 255.255.255.255) do not have this effect.
+local forwards. An option whose value permits nothing ("none" or 255.255.255.255) does not disable the other direction.
 
 ## Unix sockets
 
 The hub binds and connects with the account's permissions, and follows no symbolic links except /var/run. A published
-socket has mode 0600 by default and is removed on exit. The hub replaces stale sockets and, with _StreamLocalBindUnlink
-yes_, sockets in use, but never other kinds of files. Hard links cannot bypass the access rules for published sockets or
-the control socket.
+socket has mode 0600 by default and is removed on exit. The hub replaces stale sockets, but never other kinds of files.
+With _StreamLocalBindUnlink yes_, it also replaces sockets in use. Hard links cannot bypass the access rules for
+published sockets or the control socket.
 
 With *--strict-openssh*, the hub follows symbolic links, and replaces an existing socket only if *StreamLocalBindUnlink*
 is set.
@@ -201,7 +201,7 @@ A key's local forward (*-L*, *-W*, *-J*, *-D*) may connect to a tunnel endpoint 
   addition, the owner has a *permitlisten* for the exact port or path, and did not join through *hub invite*.
 . The endpoint's owner has named the key in *allow=* (see POLICY).
 
-If a key may connect to several endpoints with the same address, the hub prefers them in the order of this list.
+If a key may connect to several endpoints with the same address, the earliest condition in this list wins.
 However, wildcard grants, and a *permitopen* for another account's published port, rank between conditions 4 and 5.
 
 A denial does not reveal whether an endpoint exists. However, a client that may connect to an endpoint learns when its
@@ -224,8 +224,8 @@ matches every path that the account can access.
 
 Neither a grant nor a key's options can allow what these settings forbid: *DisableForwarding*, *AllowTcpForwarding*,
 *AllowStreamLocalForwarding*, *no-port-forwarding*, and an explicit *PermitOpen* or *PermitListen*. *AllowTcpForwarding*
-also applies to Unix sockets. *PermitOpen* and *PermitListen* values other than "any" also restrict Unix sockets, unless
-the corresponding *PermitStreamLocal* keyword is set.
+also applies to Unix sockets. A restrictive *PermitOpen*, such as _PermitOpen db:5432_, also blocks Unix sockets; list
+the allowed sockets in *PermitStreamLocalOpen*. The same applies to *PermitListen* and *PermitStreamLocalListen*.
 
 With *--strict-openssh*, the hub follows sshd: every remote forward gets a real port or socket, anything not forbidden
 is allowed, hosts are compared literally, and *permitlisten* and *PermitListen* do not restrict listening on Unix
@@ -249,9 +249,9 @@ limits:
 ```
 
 *endpoint* and *to* accept lists. Accounts, hosts, ports and paths accept wildcards; 10.0.0.\* matches only IP
-addresses. An endpoint may begin with _ACCOUNT_/. Without an account, a grant acts like the key option *permitopen*, and
-entries in other sections match all accounts. *to* is _account:NAME_ (all keys of that account, including restricted
-keys), _key:FINGERPRINT_, _NAME/key:FINGERPRINT_ or _any_.
+addresses. An endpoint may begin with _ACCOUNT_/. A grant without _ACCOUNT_/ acts like the key option *permitopen*. In
+other sections, such an endpoint matches all accounts. *to* is _account:NAME_ (all keys of that account, including
+restricted keys), _key:FINGERPRINT_, _NAME/key:FINGERPRINT_ or _any_.
 
 *grants*
 	The keys that may connect to a tunnel endpoint. A CA's fingerprint matches all its certificates.
@@ -278,8 +278,8 @@ keys), _key:FINGERPRINT_, _NAME/key:FINGERPRINT_ or _any_.
 	*memory* (default: 512M) limits the data that the hub buffers for a key's outgoing connections and published
 	endpoints. Data still buffered from closed sessions also counts, as do the SSH certificates stored with the key's
 	endpoints. The hub checks the limit twice a second. While a key exceeds it, the hub closes those of the key's
-	connections whose receivers read slowly. A second limit of the same size applies to the sessions' copies of the
-	key's authorized_keys lines.
+	connections whose receivers read slowly. Each session holds a copy of the key's authorized_keys lines; *memory*
+	separately limits these copies' total size.
 
 # COMMANDS
 
@@ -291,7 +291,7 @@ inspect other accounts' keys. Commands such as *explain* ignore *from=* and *Mat
 client address. For *Match LocalPort*, these commands assume the hub's first port.
 
 A _TARGET_ is a device's name, [_ACCOUNT_/]_HOST_:_PORT_ or [_ACCOUNT_/]unix:_PATH_. If _TARGET_ is a tunnel endpoint,
-the output omits wildcard rules that allow only an outside service at the same address. An _ENDPOINT_ argument may be
+the output omits wildcard rules that allow that address only as a service outside the hub. An _ENDPOINT_ argument may be
 just a port, if unambiguous.
 
 *hub check*
@@ -312,8 +312,8 @@ just a port, if unambiguous.
 
 *hub status* [*-w*, *--write-out* *simple*|*json*]
 	List sessions, endpoints and their keys, with each key's fingerprint and its comment or certificate ID. A comment
-	does not prove whose key it is, because whoever edits authorized\_keys chooses it. *hub status* also shows why a
-	forward is stopped, a connection failed, or an address is not bound.
+	proves no identity, because whoever edits authorized\_keys chooses it. *hub status* also shows why a forward is
+	stopped, a connection failed, or an address is not bound.
 
 	The JSON output has the lists _sessions_ and _endpoints_, whose entries have _account_, _key_ and _comment_. Each
 	entry of _endpoints_ lists its own _sessions_ (none while the owner is disconnected).
@@ -333,8 +333,8 @@ just a port, if unambiguous.
 	Read the audit log (_FILE_, by default in the state directory), even without a running hub.
 
 *hub audit verify* [_FILE_]
-	Check the audit log's hash chain and print the last hash. Exit with status 1 if the hash chain is broken. An
-	incomplete last line in the audit log causes only a warning.
+	Check the audit log's hash chain and print the last hash. Exit with status 1 if the chain is broken. An
+	incomplete last line causes only a warning.
 
 *hub audit show* [_FILE_] [*--since* _TIME_] [*--key* _KEY_] [*--follow*]
 	Verify the whole audit log and print its events.
@@ -387,7 +387,7 @@ access ssh* writes.
 	The token's lifetime (default: 1h).
 
 *--for* _DURATION_
-	End the device's access when this time has passed, counted from now (default: never).
+	End the device's access _DURATION_ from now (default: never).
 
 *--key* _FILE_
 	Enrol this public key, and print an OpenSSH *ssh* command for the device.
@@ -461,9 +461,9 @@ such as *moat hub status* without *-f* or *--state-dir*.
 	endpoint.
 
 *list-rules@moat*
-	Lists the addresses in the key's authorized_keys options and policy grants. If the key lacks *permitopen* or
-	*permitlisten*, the reply uses the configuration's *PermitOpen* or *PermitListen*, respectively. If a *Permit*
-	keyword restricts a wildcard rule, the reply lists the rule, and then the addresses that remain allowed.
+	Lists the addresses in the key's authorized_keys options and policy grants. For a key without *permitopen*, the
+	reply uses the configuration's *PermitOpen*; likewise for *permitlisten*. If a keyword such as *PermitOpen* narrows
+	a wildcard rule, the reply lists the rule, and then the addresses still allowed.
 
 # DIFFERENCES FROM SSHD
 
@@ -479,7 +479,7 @@ sshd. *--strict-openssh* removes the differences *own-options*, *one-name*, *vir
 	firewall rules do not apply.
 
 *saved-text*
-	The hub ignores byte-order marks, and carriage returns and other invisible characters at line ends.
+	The hub ignores byte-order marks, and invisible characters (such as carriage returns) at line ends.
 
 *bad-ca-line*
 	An invalid line in *TrustedUserCAKeys* is skipped; sshd stops reading there.
