@@ -30,8 +30,8 @@ cluster of one member.
 	data directory is converted in place, and etcd's files are kept in _DIR_/etcd-backup. *moat import* and
 	*moat etcdutl snapshot restore* refuse etcd's database file if etcd is still running. To prevent data loss, they
 	also refuse the file if etcd has v2 data, or if etcd's write-ahead log (WAL) is unreadable or has writes that the
-	file lacks. To accept the loss of the v2 data and the WAL's writes, import a copy of etcd's database file from
-	another directory.
+	file lacks. To accept the loss of the v2 data and the WAL's writes, copy etcd's database file to another directory,
+	and import the copy.
 
 *--bump-revision* _N_ *--mark-compacted*
 	Increase the revision by _N_, and compact earlier revisions.

@@ -38,15 +38,15 @@ images, set *--dir* to a volume that the container's account can write to.
 ## Existing files
 
 If _moat.yaml_ is still the file that the package installed, *moat init* replaces it, and keeps the old file as
-_moat.yaml.old_. The command deletes an existing database only if no client has written to that database. If *moat init*
-finds a configuration, key, CA or data that it may not replace, it leaves those files unchanged, fails, and prints the
-command to run next.
+_moat.yaml.old_. The command deletes an existing database only if no client has written to it. If *moat init* finds a
+configuration, key, CA or data that it may not replace, it leaves those files unchanged, fails, and prints the command
+to run next.
 
 # OPTIONS
 
 *--members* _N_
-	The number of members, from 1 to 9. The default is 3. Unless _N_ is even, new members become voters two at a time,
-	so the cluster never stays at two voters.
+	The number of members, from 1 to 9. The default is 3. If _N_ is odd, new members become voters two at a time, so the
+	cluster never stays at two voters.
 
 *--address* _HOST_
 	The IP address or host name by which members and clients reach this member. Without *--address*, the command looks
@@ -103,8 +103,8 @@ command to run next.
 
 	*--restore* decrypts the backup's newest copy of the CA with *--recovery-key*. Certificates that this copy lists as
 	revoked stay revoked, even if you restore older data. After you restore a snapshot file, revoke again each
-	certificate that you revoked after the snapshot was taken. If the CA directory still exists, *--restore* keeps the
-	revocations in it. If the backup was made before *moat pki seal* stored the CA in the cluster, name a copy of the CA
+	certificate that you revoked after the snapshot was taken. If the CA directory still exists, its revocations are
+	kept too. If the backup was made before *moat pki seal* stored the CA in the cluster, name a copy of the CA
 	directory with *--ca-dir*.
 
 *--new-ca*

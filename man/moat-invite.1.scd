@@ -49,13 +49,13 @@ policy.yaml, the attendant refuses commands from clients. It then also refuses t
 	*moat invite --replace* prints the same token.
 
 *--standby*
-	Keep the member a learner, which has all data but no vote. *moat ctl member promote* makes such a learner (a
-	_standby_) a voter. See docs/howto/standby.md.
+	Make the member a _standby_: it stays a learner, with all data but no vote, until you run *moat ctl member promote*.
+	See docs/howto/standby.md.
 
-	With *--replace*, *--standby* is the default if the replaced member is a standby. For an already removed member, the
-	command checks whether its last invitation had *--standby*. If the CA directory no longer has the invitation, the
-	default is a voter. The command then warns if a standby has left the cluster. To replace a standby with a voter,
-	give *--standby=false*.
+	With *--replace*, *--standby* is the default if the replaced member is a standby. An already removed member counts
+	as a standby if its last invitation had *--standby*. If the CA directory no longer has that invitation, the default
+	is a voter, with a warning if any standby has left the cluster. To replace a standby with a voter, give
+	*--standby=false*.
 
 # USERS
 
@@ -67,7 +67,7 @@ policy.yaml, the attendant refuses commands from clients. It then also refuses t
 	To add another machine for an existing user, or to replace an expired certificate, invite the user again. The user
 	keeps its rights and its other certificates. A new invitation does not disable a stolen TLS key; revoke that key's
 	certificate with *moat pki revoke*. *--read*, *--write* and *--may* are refused for a user that has the role root.
-	Inviting a deleted user again deletes the user's old role moat-user-_NAME_.
+	If you invite a deleted user again, its leftover role moat-user-_NAME_ is deleted.
 
 *--read* _PATTERN_, *--write* _PATTERN_
 	Allow the user to read, or to read and write, the keys that match _PATTERN_. A pattern that ends in \* is a prefix,
@@ -84,17 +84,17 @@ policy.yaml, the attendant refuses commands from clients. It then also refuses t
 
 *--ssh* [*--address* _HOST_[:_PORT_]] [*--for* _TIME_] [*--key* _FILE_] [*--hub* _PATH_]
 	Let the client connect through moat's SSH server (the hub, *moat-hub*(8)) on this machine. The invitation also
-	registers an SSH key for the client, as *moat hub invite* does. Through *moat hub*, the client can reach only the
-	members. *--key* implies *--no-wait*. *--hub* names the configuration file or state directory of a hub other than
-	the default hub.
+	registers an SSH key for the client; *--address*, *--for* and *--key* work as in *moat hub invite*. Through
+	*moat hub*, the client can reach only the members. *--key* implies *--no-wait*. *--hub* names the configuration file
+	or state directory of a hub other than the default hub.
 
 	When the members change, *moat pki attend* or another attendant updates the client's allowed addresses in the hub.
 	_moat-ca.service_ updates only the default hub. If a local port on the client still forwards to a removed member,
 	run *moat join --renew* and then *moat join* on the client.
 
 	*moat pki revoke* and *--cancel* also revoke the client's SSH key at the hub. If the SSH key cannot be revoked, the
-	command fails, and prints the command that revokes the key. After *moat pki recover*, unused invitations are lost;
-	with *--new-ca*, all invitations are lost. Revoke the SSH key of a lost invitation with *moat hub revoke*.
+	command fails, and prints the command that revokes the key. *moat pki recover* loses the unused invitations, and
+	*moat pki recover --new-ca* loses all invitations. Revoke the SSH key of a lost invitation with *moat hub revoke*.
 
 	In a cluster from *moat init --ssh*, clients use the members' sshd, so *moat invite --ssh* has no effect, and
 	*--address*, *--for*, *--key* and *--hub* are refused.
@@ -102,10 +102,10 @@ policy.yaml, the attendant refuses commands from clients. It then also refuses t
 # OPTIONS
 
 *--list*
-	List the invitations with their state, and who used them and when. Tokens are not shown. *--list* shows an
-	invitation for 30 days after it expires, and for as long as it has an unrevoked SSH key. The states are *open*,
-	*adding*, *joining*, *undoing*, *held*, *used*, *expired* and *cancelled*. In the state *held*, the new member stays
-	a learner until another member joins; both then become voters.
+	List the invitations with their state, and who used them and when. Tokens are not shown. An invitation stays listed
+	for 30 days after it expires, or longer while it has an unrevoked SSH key. The states are *open*, *adding*,
+	*joining*, *undoing*, *held*, *used*, *expired* and *cancelled*. In the state *held*, the new member stays a learner
+	until another member joins; both then become voters.
 
 *--cancel* _ID_
 	Cancel an invitation, given by its ID or its token. *--cancel* removes a member or client that is still joining with

@@ -42,7 +42,7 @@ If the cluster cannot reach the new member's peer port for 30 seconds, the clust
 certificates. In that case, open the peer port and repeat *moat join*, with a new token if the old one has expired.
 
 *moat join* runs the server and stores its files in the same way as *moat-init*(1). If the data directory still holds
-the data of a removed member, *moat join* renames the subdirectory _moat_ to _moat.old_.
+the data of a removed member, *moat join* renames its subdirectory _moat_ to _moat.old_.
 
 Each member also gets the user _NAME-admin_ with the role root, so that *moat ctl* works on the member's machine.
 
@@ -60,9 +60,9 @@ it prints a line for *crontab*(5) instead. If moat's systemd units are missing, 
 ## A client over SSH
 
 In a cluster from *moat init --ssh*, a client connects through the members' sshd. If a member does not respond for 3
-seconds, the client stops using that member. If the client directory is writable, moat's commands update it (see
-*Renewal*) to learn about replaced members. A running command updates the client directory once a minute, and after a
-member fails. *moat doctor* and *moat ctl endpoint* also update it when they start.
+seconds, the client stops using that member. To learn about replaced members, moat's commands update the client
+directory if it is writable (see *Renewal*). Running commands do so once a minute, and after a member fails.
+*moat doctor* and *moat ctl endpoint* also do so when they start.
 
 After you have switched a cluster to SSH, run *moat join --ssh* on each existing client, before you block the members'
 client port. *moat join --ssh=false* makes the client connect directly again. *--ssh* and *--ssh=false* test the new
@@ -78,7 +78,7 @@ that member's sshd responds. To forward a local port to one member, for example 
 client address: *--listen 12381=10.0.0.1:2379*.
 
 If root runs *moat join --listen*, the command enables the service *moat-listen@*_ACCOUNT_, which keeps the local ports
-open. Each account can use *moat-listen@* for only one client directory (*--dir*). For a user other than root,
+open. This service supports only one client directory (*--dir*) per account. For a user other than root,
 *moat join --listen* enables a systemd user unit. Without systemd, *moat join --listen* stays in the foreground and
 forwards the ports itself.
 
@@ -115,9 +115,9 @@ change the client's private key. For renewal times, see *moat-pki*(1).
 	*--ssh-url*, its server and *moat ctl* also connect through SSH.
 
 *-w*, *--write-out* json
-	Print one JSON object, as in *moat-init*(1). If the command has replaced this machine's TLS key, the field
-	*replaced_machine_id* has the old key's machine ID. The old key stays valid until you revoke it by passing that ID
-	to *moat pki revoke --machine*.
+	Print one JSON object, as in *moat-init*(1). If the command has replaced a client's TLS key, *replaced_machine_id*
+	has the old key's machine ID. The old key stays valid until you revoke it by passing that ID to
+	*moat pki revoke --machine*.
 
 ## For a member
 
@@ -186,9 +186,8 @@ change the client's private key. For renewal times, see *moat-pki*(1).
 	settings only if a member of that client's cluster answers at one of the URLs.
 
 *--ssh-route* _WORD_
-	_WORD_ is an encoded list of the members' SSH host keys. With *--renew*, the command stores these keys before
-	connecting. *moat init --restore* prints _WORD_, and so does *moat join --ssh* on a member. _WORD_ is signed by the
-	CA, and is not secret.
+	With *--renew*, store the members' SSH host keys, which _WORD_ encodes, before connecting. *moat init --restore*
+	prints _WORD_, and so does *moat join --ssh* on a member. _WORD_ is signed by the CA, and is not secret.
 
 *--follow*
 	With *--renew*, keep running, and fetch each renewal when it is due.

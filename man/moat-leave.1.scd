@@ -27,8 +27,8 @@ member is running, so start the original first.
 	Do not ask for confirmation.
 
 *--force*
-	Leave even if the cluster is unreachable, or if the cluster would lose its quorum or its CA. A stopped member also
-	needs *--force* if the machine no longer has the member's IP address.
+	Leave even if the cluster is unreachable, or if the cluster would lose its quorum or its CA. *--force* is also
+	required if the member is stopped and the machine no longer has the member's IP address.
 
 *--dir* _DIR_, *--name* _NAME_
 	If this machine has several members, select one by its directory or its name.

@@ -78,8 +78,8 @@ You can safely repeat every command, even after an interruption. Commands that r
 	another copy of the CA directory has become the cluster's CA, for example after *pki recover*.
 
 	Before each start, moat-ca.service runs *pki attend --copy-ssh-key* as root. If /etc/moat/moat.yaml sets *ssh-url*,
-	*--copy-ssh-key* copies SSH keys and known-hosts files to /run/moat-ca. The command selects the files that the local
-	member would use for an SSH connection to its own address. It runs no *Match exec* command from ssh_config.
+	this command copies SSH keys and known-hosts files to /run/moat-ca, and exits. It selects the files that the local
+	member would use to reach its own address through SSH. It runs no *Match exec* command from ssh_config.
 	moat-ca.service reads the copied files and the system's ssh_config. If SSH fails, moat-ca.service connects to the
 	members directly. Restart moat-ca.service after you change the member's SSH key, or after you change a known-hosts
 	file that the account *moat-ca* cannot read.
@@ -151,7 +151,7 @@ You can safely repeat every command, even after an interruption. Commands that r
 profile *member*, have mode 0700, and belong to the server's user.
 
 Each member has an intermediate CA (its _issuer_), which is valid for 10 years and can sign only for the member's hosts.
-It can also sign for those hosts' subdomains if *pki issue* created it, but not if *moat init* or *moat join* did. With
+These hosts include their subdomains if *pki issue* created the issuer, but not if *moat init* or *moat join* did. With
 its intermediate CA, the member signs its own 30-day certificates, and renews them after 20 days without a restart. If
 you do not run *pki attend*, copy each renewed intermediate CA, server-cert.pem, crl.pem and members-crl.pem to the
 members yourself.
@@ -165,8 +165,8 @@ intermediate CA has signed.
 password only, set *--client-cert-auth=false*.
 
 With *--pki*, the default client URLs use port 2379 and the hosts in the member's intermediate CA. The server advertises
-these hosts, except the *--discovery-srv* domain. It listens on those that are local IP addresses, or on 0.0.0.0 if none
-is. If the hosts include a loopback host, the default client URLs use only that host.
+these hosts, except the *--discovery-srv* domain. It listens on the hosts that are local IP addresses, or else on
+0.0.0.0. However, if one host is loopback, the default client URLs use only that host.
 
 Even after you revoke a member's intermediate CA, clients accept it until it expires (see SECURITY.md). To make new
 intermediate CAs expire sooner, set a shorter *life* for the profile *member* in policy.yaml.
@@ -181,8 +181,7 @@ CA's routine work:
   *moat-invite*(1).
 - *pki attend* renews the client certificates from *moat init* and *moat join* after 90 days. Enrolled clients'
   certificates are valid for 825 days, unless you redefine their profile, *enrolled*, in policy.yaml.
-- *pki attend* renews its own certificate, even if it has expired. It renews CRLs, which are valid for 90 days, after 45
-  days.
+- *pki attend* renews its own certificate, even an expired one. It renews the 90-day CRLs after 45 days.
 - *pki attend* publishes certificates and CRLs in the etcd keys below /\_moat/, and restores those keys if someone
   changes them.
 
@@ -216,7 +215,8 @@ the marker file *maybe-outdated*. *pki revoke* then revokes the known certificat
 
 - The members use a newer revocation list than this CA directory has.
 - The etcd keys below /\_moat/authority/ were deleted while *pki attend* was not running. The first CA directory to
-  detect the deletion gets *maybe-outdated*. So does each other copy, unless it has a certificate that the first lacked.
+  detect the deletion gets *maybe-outdated*. Other copies get the file too, unless they have a certificate that the
+  first lacked.
 - The cluster was restored from a snapshot.
 - *pki recover* or a restore has rebuilt the CA from a possibly incomplete log. The log may be incomplete if
   /\_moat/authority/ was deleted, or a snapshot was restored, since the last CA rotation.
@@ -227,8 +227,8 @@ CAs. You may delete *maybe-outdated* after a CA rotation, or if no other copy ha
 In the following cases, the cluster cannot inform your CA directory about a certificate. To revoke such a certificate,
 run *pki revoke* in the CA directory that issued it, or rotate the CAs.
 
-- Another copy issued the certificate, and the CA has no cluster or is not stored there (*pki seal*). If *pki revoke*
-  covers only the local CA directory, its output says so (_scope_ is _directory_ in JSON).
+- Another copy issued the certificate, and the CA is not stored in a cluster (see *pki seal*). If *pki revoke* covers
+  only the local CA directory, its output says so (_scope_ is _directory_ in JSON).
 - Another copy has not yet added the certificate to the cluster's log. This can happen if *pki issue* warned about it,
   or if a command failed or was interrupted. *pki ssh host* and *pki ssh user* do not write to the cluster's log. Revoke
   an SSH certificate with *pki ssh revoke*, because a rotation does not replace the CAs of *pki ssh*.
@@ -236,13 +236,13 @@ run *pki revoke* in the CA directory that issued it, or rotate the CAs.
   log.
 - The cluster was restored from a backup that is older than the certificate, or a client has overwritten the etcd keys
   below /\_moat/ with values older than the certificate.
-- *pki attend* uses the certificate in another copy, to log in as *moat-ca*. Revoking this certificate would not block
+- Another copy's *pki attend* logs in with the certificate, as *moat-ca*. Revoking this certificate would not block
   access, because the other copy contains the CA's key.
 
 # SSH
 
-*pki ssh* manages separate CAs for OpenSSH hosts and users. Signing an SSH certificate needs only the key of the host CA
-or the user CA; revoking needs no key. *list*, *inspect* and *verify* include SSH certificates.
+*pki ssh* manages separate CAs for OpenSSH hosts and users. Signing an SSH certificate needs only the signing CA's key;
+revoking needs no key. *pki list*, *pki inspect* and *pki verify* include SSH certificates.
 
 *pki ssh init*
 	Create the host and user CAs after *pki init*, and print the lines for known_hosts and sshd_config. Before you

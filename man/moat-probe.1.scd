@@ -28,7 +28,7 @@ follows no member list or redirect. The probe logs in only once, with the passwo
 	probe reads standard input. An unlisted user is expected to have no rights.
 
 *--strict*
-	Also fail on the verdicts _missing_ and _inherent_.
+	Also exit with 1 if an attempt's result is _missing_ or _inherent_ (see *VERDICTS*).
 
 *--cacert*, *--cert*, *--key*, *--user*, *--password*, *--insecure-skip-tls-verify*
 	As in *moat-ctl*(1), with the defaults in docs/reference/connecting.md. The report says where the probe found the
@@ -46,11 +46,10 @@ follows no member list or redirect. The probe logs in only once, with the passwo
 
 # VERDICTS
 
-Each attempt gets one of these verdicts. JSON output uses the names, and text output uses the words in parentheses.
+Each attempt's result is one of these _verdicts_. JSON output uses the names, and text output the words in parentheses.
 
 _allowed_, _denied_
-	The server allowed or denied the operation as the access file specifies, or the file says nothing about the
-	operation.
+	The server allowed or denied the operation, and no access file contradicts this result.
 
 _excess_ (ALLOWED, but not in the file)
 	The credential can do more than the file says. An _excess_ finding names the roles that give the extra right.
@@ -61,7 +60,7 @@ _missing_ (DENIED, but in the file)
 
 _inherent_ (allowed by the server itself)
 	The server is built to allow the operation, so no access file can forbid it. For example, etcd 3.4 lets every client
-	compact, and its v3 authentication does not protect its v2 API. See also *nested*.
+	compact, and its v3 authentication does not protect its v2 API. See also *nested* below.
 
 _unknown_ (could not tell)
 	The attempt proves nothing, for example after a timeout. If a rate limit refuses a request, the probe repeats the
@@ -109,8 +108,8 @@ _not-tried_ (not tried)
 
 *status*, *leases*, *members*, *alarms*
 	Request the server's status, or the list of leases, members or alarms. With *tenants: true* in the access file, a
-	certificate that names no user should be denied. If the server allows the request, the verdict is _excess_ (on etcd,
-	_inherent_).
+	server should deny these requests to a certificate that names no user. If it allows one, the verdict is _excess_ (on
+	etcd, _inherent_).
 
 *gateway*
 	Counts all keys and lists the users through the JSON gateway, with the certificate but without a token.
@@ -145,16 +144,17 @@ often.
 
 With *--access*, the expected rights come from the file's *ssh:* entries for the key and the account. Without
 *--access*, the probe expects the key to allow only forwards to fixed addresses. It then reports wildcard rules and any
-use of a session, such as a shell, as _excess_. The exception is a wildcard for remote forwards that exist only inside
-*moat hub* and occupy no real port. For each excess right, the report gives the configuration change that removes it.
+use of a session, such as a shell, as _excess_. On *moat hub*, a wildcard for remote forwards is not _excess_ if those
+forwards are _virtual_ (they open no real port). For each excess right, the report gives the configuration change that
+removes it.
 
 ## Options
 
 *-i*, *--ssh-id* _KEY_
 	Offer only this private key, and the certificate _KEY_-cert.pub. Without *-i*, the probe offers the keys in
-	ssh-agent and ~/.ssh, and the report names the key that logged in. In a cluster from *moat init --ssh*, the account
-	*moat-forward* has another default: the SSH key that *moat init* or *moat join* saved, usually in ~/.config/moat.
-	The file member-hosts next to that key then replaces ~/.ssh/known\_hosts.
+	ssh-agent and ~/.ssh, and the report names the key that logged in. In a cluster from *moat init --ssh*, the default
+	for the account *moat-forward* is instead the SSH key that *moat init* or *moat join* saved, usually in
+	~/.config/moat. The file member-hosts next to that key then replaces ~/.ssh/known\_hosts.
 
 *--ssh-hostkey* _KEY_
 	Accept only this host key: a public key, or its SHA256 fingerprint. You can instead append *?hostkey=*_KEY_ to the
@@ -203,9 +203,9 @@ use of a session, such as a shell, as _excess_. The exception is a wildcard for 
 
 If localhost is denied, the probe also tries 127.0.0.1 and ::1, because sshd compares hosts as text.
 
-*moat hub* lists the key's rules on request, so the probe finds all of them. If the key may connect to another account's
-tunnel, the report shows _ACCOUNT_/_ADDRESS_. The probe does not check the sections *owners*, *publish*, *pool* and
-*limits* of the hub's policy.
+*moat hub* lists the key's rules, so the probe finds them all. If the key may connect to another account's tunnel, the
+report shows _ACCOUNT_/_ADDRESS_. The probe does not check the sections *owners*, *publish*, *pool* and *limits* of the
+hub's policy.
 
 *sshd does not list a key's rules.* The probe detects a wildcard rule if one of the tried addresses matches it. To
 detect a rule for a single address, you must name the address in the access file, *--reach* or *--listen*. To check

@@ -29,7 +29,7 @@ The logging, SSH and client listener flags of *moat-server*(8) apply, including 
 *--host-whitelist*.
 
 *--proxy* *readonly*
-	Return 501 for every method except GET, and for _/new_ (discovery token creation).
+	Allow only GET, except GET _/new_, which creates a discovery token. Other requests get 501.
 
 *--initial-cluster*, *--discovery*, *--discovery-srv*, *--discovery-token*
 	The source of peer URLs at the first start. One member's peer URL is enough.
@@ -62,7 +62,7 @@ Without this setting, clients that send no password get the permissions of the p
 _DATA-DIR_/proxy/cluster stores the peer URLs, which take precedence over the flags. To point the proxy at another
 cluster, remove this file.
 
-As in etcd, an existing data directory determines whether a proxy or a member starts, regardless of
+As in etcd, an existing data directory determines whether *moat server* starts a proxy or a member, regardless of
 *--proxy*. *moat proxy* refuses to start on a member's data directory.
 
 # SERVICE

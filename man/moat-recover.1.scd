@@ -16,7 +16,7 @@ CA, use *moat pki recover* instead; see *moat-pki*(1).
 If only one member still has its disk, stop its server, and run *take* on its machine.
 
 If several members still have their disks, run *report --stop* on each of them, *compare* the reports, and run *take* on
-the member with the newest data. Do not assume that the member that served the clients is the right one for *take* or
+the member with the newest data. The member that served the clients may be the wrong one for *take* or
 *--force-new-cluster*. It may have acknowledged a write that only the other members have on disk.
 
 *report* and *take* find this machine's member as *moat-doctor*(1) does, including a member that runs as etcd.service.
@@ -35,7 +35,7 @@ redirect the command to other files.
 
 *recover compare* _FILE_ ... [*--moved*] [*--write-out* json]
 	Compare the reports that *report -w json* has written. The output shows which member has the newest data, what the
-	other members lack, when the quorum was lost, and whether the survivors still form a quorum. Without a quorum, the
+	other members lack, when the quorum was lost, and whether the survivors still form a quorum. If they do not, the
 	output ends with the *take* command to run. Give *--moved* if the members' addresses have changed; *compare* then
 	prints the *take* command even if a quorum survives.
 

@@ -22,10 +22,10 @@ Each flag *--some-flag* can also be set as *ETCD\_SOME\_FLAG*; setting both the 
 warning. All flags of etcd 3.4 to 3.7 are recognized. An unsupported flag prevents the start, and a flag that has no
 effect in moat is logged.
 
-At startup, the server checks its settings and files with the rules of *moat-doctor*(1). Each startup warning is logged
-with the rule's *id* and a *fix*, as *config.problem* or as a more specific event such as *tls.expired*. If the program
-is started under the name *etcd* or with kubeadm's flags, it does not warn about a missing revocation list, a readable
-CA key or disabled compaction.
+At startup, the server checks its settings and files with the rules of *moat-doctor*(1). Each warning is logged as the
+event *config.problem* or a more specific one, such as *tls.expired*, with the fields *id* (the rule) and *fix*. If the
+program is started under the name *etcd* or with kubeadm's flags, it does not warn about a missing revocation list, a
+readable CA key or disabled compaction.
 
 ; server-options
 
@@ -44,8 +44,8 @@ _DATA-DIR_/moat/db
 
 _DATA-DIR_/moat/wal/
 	The write-ahead log (WAL), in segments of usually 4 to 16 MiB. The server cannot start without its WAL. If a member
-	has lost its database, it copies the database of a healthy member. If no healthy member exists, a member rebuilds a
-	lost database from its WAL, provided that the WAL still has all entries.
+	has lost its database, it copies the database of a healthy member. If none exists, the member rebuilds the database
+	from its WAL, provided the WAL still has all entries.
 
 _DATA-DIR_/member/snap/db, _DATA-DIR_/member/wal/
 	The database and WAL in etcd's layout; see docs/internals/formats/datadir.md.
@@ -82,8 +82,8 @@ entry in *moat-access.yaml*(5). etcd gives these roles no meaning.
 With *--pki*, the server reads certificate revocation lists (CRLs) from the keys /\_moat/crl/clients and
 /\_moat/crl/members, which *moat-pki*(1) writes. The server accepts a CRL only if a trusted CA has signed it. Its CRL
 number must also be higher than that of the server's current CRL from the same CA. CRLs from the cluster apply in
-addition to the CRL files in the *--pki* directory. Once it has accepted a CRL, the server rejects a revoked
-certificate, and closes the open connections that use that certificate.
+addition to the CRL files in the *--pki* directory. The server rejects the certificates that an accepted CRL lists, and
+closes open connections that use them.
 
 The server stores accepted CRLs on disk, so changing or deleting the keys below /\_moat/crl/ does not undo a revocation.
 The event *tls.crl\_updated* and the metric *moat\_tls\_crl\_number* show the lists in use, and *tls.crl\_ignored*

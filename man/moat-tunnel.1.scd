@@ -24,8 +24,8 @@ defaults to *--ssh-try-loopback-names=false*.
 # FORWARDS
 
 *-L* [_ADDRESS_:]_PORT_:_HOST_:_PORT_
-	Forward a local port. By default, moat listens on whichever of 127.0.0.1 and ::1 are free. *-g*
-	or the address \* selects all addresses.
+	Forward a local port. By default, moat listens on 127.0.0.1 and ::1, skipping an address where the port is taken.
+	*-g* or the address \* selects all addresses.
 
 *-R* [_ADDRESS_:]_PORT_:_HOST_:_PORT_
 	Forward a remote port. With port 0, the server allocates a port. moat prints that port, and requests the same port
@@ -51,8 +51,8 @@ defaults to *--ssh-try-loopback-names=false*.
 	reports that address.
 
 *--ssh-try-loopback-names*=false
-	If the server denies a connection to localhost, 127.0.0.1 or ::1, do not use another of these names instead. See SSH
-	in *moat-ctl*(1).
+	Fail if the server denies localhost, 127.0.0.1 or ::1, instead of using another of these names. See SSH in
+	*moat-ctl*(1).
 
 A Unix socket path, which must contain a slash, can replace any address and port. Local sockets have mode 0600 (see
 *StreamLocalBindMask*). moat replaces stale sockets and, with *StreamLocalBindUnlink*, sockets that are in use. A failed
@@ -66,8 +66,8 @@ between attempts. When SSH disconnects, forwarded connections are lost, but loca
 refuses a forward, moat requests it again within 30 seconds. moat never exits because the server refuses a forward that
 has worked before.
 
-moat gives up on a host after *ConnectionAttempts* failed attempts, or if the host key or your SSH key is rejected at
-the first login. *ConnectionAttempts* defaults to 1 if you use *-f*, *--seeds* or *ExitOnForwardFailure* without
+Until the first login succeeds, moat gives up on a host after *ConnectionAttempts* failures, or if the host key or your
+SSH key is rejected. With *-f*, *--seeds* or *ExitOnForwardFailure*, *ConnectionAttempts* defaults to 1, unless you give
 *--reconnect* or *--also*.
 
 *--reconnect*[=false]
@@ -95,7 +95,7 @@ In two cases, moat waits longer than 12 seconds, provided that the TCP connectio
   avoid this wait, use IP addresses in forwards.
 
 The TCP connection to a proxy or jump host still responds if the network behind that host fails. In the two cases above,
-moat therefore detects such a failure only after 15 or 2 minutes.
+moat therefore detects such a failure only after the longer wait.
 
 *ConnectTimeout* covers connecting and key exchange, which may take 15 seconds each by default. The default connection
 timeout rises to 2 minutes if a jump host must resolve the host name, and to 10 minutes with a *ProxyCommand*. moat
@@ -133,12 +133,11 @@ with 1 if no tunnel is running or if a tunnel does not respond.
 
 *--seeds* _URL_,... [*--listen* [_ADDRESS_:]_PORT_,...]
 	Forward to these servers, as seen from the SSH host. Each server in *--seeds* gets a local port on 127.0.0.1,
-	normally with the server's own port number. If that number is not above the previous server's local port, moat uses
-	the previous local port plus 1. *--listen* chooses other local addresses for the servers, in the order of *--seeds*.
+	normally with the server's own port number. Each local port is at least the previous one plus 1, so two servers on
+	2379 get 2379 and 2380. *--listen* chooses other local addresses for the servers, in the order of *--seeds*.
 
 *-4*, *-6*, *-B*, *-b*, *-c*, *-E*, *-F*, *-f*, *-G*, *-i*, *-J*, *-l*, *-m*, *-n*, *-o*, *-P*, *-p*, *-Q*,
-*-q*, *-s*, *-V* and *-v* work as in ssh. The remaining options of ssh are ignored, except those listed under
-DIFFERENCES FROM SSH.
+*-q*, *-s*, *-V* and *-v* work as in ssh. Other ssh options are ignored, except those under DIFFERENCES FROM SSH.
 
 # CONFIGURATION
 
@@ -213,8 +212,8 @@ values, and trusts a host only if ssh does.
 	byte-order marks, for example.
 
 *key-order*
-	Unless *HostKeyAlgorithms* sets the order, moat prefers the host's key types in known_hosts. Entries with and
-	without the port number both count. moat may therefore negotiate a different host key than ssh.
+	Unless *HostKeyAlgorithms* sets the order, moat prefers the key types that known_hosts lists for the host, with or
+	without the port number. moat may therefore negotiate a different host key than ssh.
 
 *stricter-trust*
 	Changed or revoked host keys are rejected even with *StrictHostKeyChecking no*. A host key revocation applies to all
