@@ -10,7 +10,8 @@ moat-access - test, apply and query one file of users and rights
 
 *moat access plan* _FILE_ [*--against* _OLD_] [*--no-gain*] [*--prune*] [*--strict*]
 
-*moat access apply* _FILE_ [*--password-dir* _DIR_] [*--prune*] [*--raise-level*] [*--strict*] [*--ticket* _ROLE_] [*--track*]
+*moat access apply* _FILE_ [*--password-dir* _DIR_] [*--prune*] [*--raise-level*] [*--strict*] [*--ticket*
+_ROLE_] [*--track*]
 
 *moat access export*
 
@@ -26,7 +27,8 @@ An _access file_ (*moat-access.yaml*(5)) lists a cluster's users with their righ
 those rights. *moat access* runs these tests, compares the file with a moat or etcd cluster, and applies the file to the
 cluster. To measure what a credential can really do, use *moat-probe*(1).
 
-_FILE_ may be *-* for standard input. Warnings about likely mistakes go to standard error, and do not change the exit status.
+_FILE_ may be *-* for standard input. Warnings about likely mistakes go to standard error, and do not change the exit
+status.
 
 In the output, _PREFIX_\* stands for all keys with that prefix, and [_FROM_, _TO_) for the keys from _FROM_ up to, but
 not including, _TO_. A key or name that could be misread is in double quotes, with escapes such as \\n and \\xff.
@@ -82,7 +84,8 @@ access.yaml:10: monitor can read "/service/pg/secret/", allowed by line 4 (read:
 	_notes_, _warnings_ and _refusals_. Each change has _change_ (+ or -), _right_, _what_ and _needs\_prune_. A change
 	may also have _user_, _note_ and _ranges_ (etcd's _key_ and _range\_end_, in base64).
 
-*access apply* _FILE_ [*--password-dir* _DIR_] [*--prune*] [*--raise-level*] [*--strict*] [*--ticket* _ROLE_] [*--track*]
+*access apply* _FILE_ [*--password-dir* _DIR_] [*--prune*] [*--raise-level*] [*--strict*] [*--ticket*
+_ROLE_] [*--track*]
 	If the tests in _FILE_ pass, give the cluster the file's users, rights and limits. See APPLYING A FILE.
 	*--dry-run* is refused; use *plan* instead.
 

@@ -160,9 +160,9 @@ files.
 	@ and -.
 
 *key*
-	The user's public key, or the path of its file, relative to the access file. Required. The key is in OpenSSH's format or in
-	that of RFC 4716. moat rejects a private key, a certificate, a key with options, a file with more than one key, and
-	a key that another user also has.
+	The user's public key, or the path of its file, relative to the access file. Required. The key is in OpenSSH's
+	format or in that of RFC 4716. moat rejects a private key, a certificate, a key with options, a file with more than
+	one key, and a key that another user also has.
 
 *reach*
 	The addresses that the key may connect to, with *ssh -L*, *-W*, *-J* or *-D*. The address can belong to an ordinary
@@ -266,7 +266,8 @@ The file may be UTF-8 or UTF-16, with any line endings. The following are errors
 - an unknown or duplicate key, a key without a value, an empty list or an empty file
 - a test that names an unknown user
 - a limit of 0, or a rate without /s
-- a tab in the indentation, an invisible character such as a no-break space, or typographic quotation marks around a value
+- a tab in the indentation, an invisible character such as a no-break space, or typographic quotation marks around a
+  value
 - a YAML tag, or a second document
 - a file with more than 64 MiB, more than 4,000,000 values after aliases are expanded, or more than 1,000,000 tests
 

@@ -6,7 +6,8 @@ moat-audit - show, verify and compare a server's audit log of changes
 
 # SYNOPSIS
 
-*moat audit show* [_FILE_ ...] [*--key* _PATTERN_] [*--user* _NAME_] [*--since* _TIME_] [*--until* _TIME_] [*--follow*]++
+*moat audit show* [_FILE_ ...] [*--key* _PATTERN_] [*--user* _NAME_] [*--since* _TIME_] [*--until*
+_TIME_] [*--follow*]++
 *moat audit verify* [_FILE_ ...]++
 *moat audit compare* _FILE_ _FILE_ ... [*--since* _TIME_] [*--until* _TIME_]
 

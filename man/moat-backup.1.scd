@@ -183,7 +183,8 @@ has no full snapshot yet. */health* also returns 503 if the backup's age exceeds
 	*moat\_backup\_gaps* counts the gaps, except those that an *--accept-* option tolerates.
 	*moat\_backup\_other\_writers* is 1 if another *backup run* has uploaded in the last few minutes.
 
-*moat\_backup\_last\_base\_timestamp\_seconds*, *moat\_backup\_last\_drill\_timestamp\_seconds*, *moat\_backup\_last\_drill\_success*
+*moat\_backup\_last\_base\_timestamp\_seconds*, *moat\_backup\_last\_drill\_timestamp\_seconds*,
+*moat\_backup\_last\_drill\_success*
 	The times of the newest full snapshot and of the last *backup drill*, or 0 if there is none.
 	*moat\_backup\_last\_drill\_success* is 1 if the last drill passed.
 
@@ -416,8 +417,8 @@ and timelines that are signed with another key.
 *prune* counts *--keep* back from now, or from one day after the last upload if that is earlier. So if *prune* runs on a
 separate machine with a wrong clock, it deletes at most one extra day of history. However, *prune* trusts each object's
 timestamp, even a wrong one. If the clock of *backup run* jumps ahead by more than *--keep*, *prune* deletes everything
-older than the last full snapshot before the jump. If *prune* has run with its clock set to a future date, lost oldest
-snapshots look pruned, and go unreported until that date.
+older than the last full snapshot before the jump. If *prune* has run with its clock set to a future date, moat treats a
+loss of the oldest full snapshots as pruning, and does not report the loss until that date.
 
 *prune* may be interrupted, and may run alongside *backup run*. If *backup run* must not have the right to delete, start
 it with *--no-prune*, and run *prune* elsewhere with other credentials. The credentials of *prune* must also allow

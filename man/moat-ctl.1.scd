@@ -242,7 +242,7 @@ advertised client URL, including *http* URLs, even if the endpoints use TLS.
 	Saves a snapshot of a member's database to a file, or with - to standard output.
 	If the endpoints were saved by *moat init* or *moat join*, *snapshot save* uses the first member that responds. If
 	you save a snapshot to standard output, check the exit status, because a failed command leaves a partial snapshot
-	there. If the output file is a pipe or device, the command writes to it directly; it must belong to you or to root.
+	there. The command writes directly to a pipe or device, which must belong to you or to root.
 	*snapshot save* fails if it cannot connect within 5 s, or within *--dial-timeout* if that is longer; *--dial-timeout
 	0* waits forever. The snapshot's download has no time limit, unless *--command-timeout* is given.
 

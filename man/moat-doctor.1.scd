@@ -24,9 +24,9 @@ On this machine, *moat doctor* examines running moat and etcd processes, the ena
 in ~/.local/state/moat. It also examines *moat hub*, *moat tunnel*, proxies, the client's files from *moat join*, and
 the CA directory. If the command finds no server on this machine, it reads /etc/moat/moat.yaml, /etc/default/etcd and
 /etc/kubernetes/manifests/etcd.yaml. A service that is both disabled and stopped is skipped as unused, with two
-exceptions. moat.service is still examined if this machine has a member's certificates, and etcd's service if this
-machine is not set up as a client. To check the settings of a moat member on another machine, you need the role root or
-moat:inspect.
+exceptions. moat.service is still examined if this machine has a member's certificates, and etcd's service is still
+examined if this machine is not set up as a client. To check the settings of a moat member on another machine, you need
+the role root or moat:inspect.
 
 Any user can start a process named etcd. *moat doctor* therefore trusts another user's process only if it is a system
 service, or runs under the account moat or etcd. If root runs the command, it examines another user's process with that
@@ -80,7 +80,8 @@ fixes never contain your password.
 
 # COMMANDS
 
-*doctor tls* [*--endpoint* _URL_ | *--endpoints* _URLS_] [*--cert* _FILE_ *--key* _FILE_] [*--cacert* _FILE_] [*--crl* _FILE_]
+*doctor tls* [*--endpoint* _URL_ | *--endpoints* _URLS_] [*--cert* _FILE_ *--key* _FILE_] [*--cacert* _FILE_] [*--crl*
+_FILE_]
 	Check the client certificate against its key, the CA and the revocation list.
 	With *--endpoint*, also connect to that server and verify its certificate.
 

@@ -24,9 +24,10 @@ moat-etcdutl - work on snapshots and stopped members
 
 	With *--salvage*, the command accepts a damaged database or WAL, and _FILE_ may have any name. It restores the
 	intact rows of the database, and replays the intact WAL entries. If one version of a key is lost, that key's earlier
-	versions are dropped too. Enabled authentication stays enabled, unless no user with the role root survives; the
-	command then prints a warning. *--salvage* raises the revision by 1,000,000,000 and compacts the history, so that no
-	client sees a revision twice. To keep the revision and the history, give *--bump-revision 0*.
+	versions are dropped too. If authentication was enabled, it stays enabled. However, if no user with the role root
+	survives, the command disables authentication and prints a warning. *--salvage* raises the revision by 1,000,000,000
+	and compacts the history, so that no client sees a revision twice. To keep the revision and the history, give
+	*--bump-revision 0*.
 
 	*--salvage* lists the losses in output lines that begin with *lost:* and *doubtful:*. If the condition of a
 	transaction in the WAL tests a lost key, the transaction is dropped, and every key that it may have written is

@@ -78,7 +78,8 @@ The proxy combines requests in the following ways, but only among clients with t
 *--auto-tls*, *--self-signed-cert-validity* _YEARS_, *--data-dir* _DIR_
 	Create a self-signed certificate in _DIR_/fixtures/proxy. _DIR_ defaults to default.proxy.
 
-*--tls-min-version*, *--tls-max-version*, *--listen-cipher-suites*, *--max-concurrent-streams*, *--grpc-keepalive-min-time*, *--grpc-keepalive-interval*, *--grpc-keepalive-timeout*
+*--tls-min-version*, *--tls-max-version*, *--listen-cipher-suites*, *--max-concurrent-streams*,
+*--grpc-keepalive-min-time*, *--grpc-keepalive-interval*, *--grpc-keepalive-timeout*
 	See *moat-server*(8).
 
 *--advertise-client-url* _ADDRESS_

@@ -160,7 +160,7 @@ owning an endpoint in these cases:
 If the owner reconnects and its old session does not respond within a second (longer on slow networks), the new session
 takes over the endpoint. With *ssh -R* and port 0, a key gets the same port as before, if that port is free.
 
-However, emptying or deleting the whole authorized_keys file does not free its keys' endpoints. If the owner can no
+Emptying or deleting the whole authorized_keys file does not free its keys' endpoints. If the owner can no
 longer log in or listen on the endpoint, another key of the same account can take over. To take over, a key needs a
 *permitlisten* that names the endpoint, or a certificate with the same CA and ID as the owner's.
 
@@ -201,7 +201,7 @@ A key's local forward (*-L*, *-W*, *-J*, *-D*) may connect to a tunnel endpoint 
   addition, the owner has a *permitlisten* for the exact port or path, and did not join through *hub invite*.
 . The endpoint's owner has named the key in *allow=* (see POLICY).
 
-If a key may connect to several endpoints with the same address, the earliest condition in this list wins.
+If a key may connect to several endpoints with the same address, the hub prefers them in the order of these conditions.
 However, wildcard grants, and a *permitopen* for another account's published port, rank between conditions 4 and 5.
 
 A denial does not reveal whether an endpoint exists. However, a client that may connect to an endpoint learns when its
@@ -250,8 +250,8 @@ limits:
 
 *endpoint* and *to* accept lists. Accounts, hosts, ports and paths accept wildcards; 10.0.0.\* matches only IP
 addresses. An endpoint may begin with _ACCOUNT_/. A grant without _ACCOUNT_/ acts like the key option *permitopen*. In
-other sections, such an endpoint matches all accounts. *to* is _account:NAME_ (all keys of that account, including
-restricted keys), _key:FINGERPRINT_, _NAME/key:FINGERPRINT_ or _any_.
+other sections, an endpoint without _ACCOUNT_/ matches all accounts. *to* is _account:NAME_ (all keys of that account,
+including restricted keys), _key:FINGERPRINT_, _NAME/key:FINGERPRINT_ or _any_.
 
 *grants*
 	The keys that may connect to a tunnel endpoint. A CA's fingerprint matches all its certificates.
@@ -462,8 +462,8 @@ such as *moat hub status* without *-f* or *--state-dir*.
 
 *list-rules@moat*
 	Lists the addresses in the key's authorized_keys options and policy grants. For a key without *permitopen*, the
-	reply uses the configuration's *PermitOpen*; likewise for *permitlisten*. If a keyword such as *PermitOpen* narrows
-	a wildcard rule, the reply lists the rule, and then the addresses still allowed.
+	reply uses the configuration's *PermitOpen*. For a key without *permitlisten*, it uses *PermitListen*. If a keyword
+	such as *PermitOpen* narrows a wildcard rule, the reply lists the rule, and then the addresses still allowed.
 
 # DIFFERENCES FROM SSHD
 
@@ -513,8 +513,8 @@ sshd. *--strict-openssh* removes the differences *own-options*, *one-name*, *vir
 
 *doubtful-values*
 	Likely mistakes are rejected: addresses such as 127.1, rare service names as ports, unknown
-	%-tokens, malformed numbers, ambiguous *Match* syntax, patterns over 1022 bytes, _PerSourceMaxStartups 0_, NUL bytes,
-	certificates without principals, _!_ in algorithm lists, and configurations that allow no login.
+	%-tokens, malformed numbers, ambiguous *Match* syntax, patterns over 1022 bytes, _PerSourceMaxStartups 0_, NUL
+	bytes, certificates without principals, _!_ in algorithm lists, and configurations that allow no login.
 
 	After rejecting an authorized_keys line that sshd might accept, the hub ignores that public key on all later lines.
 	A denying pattern (*DenyUsers*, or _!_ in *AllowUsers* or *from=*) matches a link-local address even if the pattern

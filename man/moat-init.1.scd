@@ -111,7 +111,8 @@ to run next.
 	With *--restore*, create a new CA. Use *--new-ca* for a test copy of the cluster, or if the recovery key is lost.
 	After *--new-ca*, every client must join again with a new token.
 
-*--key*, *--revision*, *--time*, *--timeline*, *--older-metadata*, *--scratch-dir*, *--s3-endpoint*, *--s3-region*, *--s3-profile*, *--s3-path-style*, *--s3-cacert*, *--s3-credential-command*
+*--key*, *--revision*, *--time*, *--timeline*, *--older-metadata*, *--scratch-dir*, *--s3-endpoint*, *--s3-region*,
+*--s3-profile*, *--s3-path-style*, *--s3-cacert*, *--s3-credential-command*
 	With *--restore*, these options have the same meaning as in *moat-backup*(1).
 
 *--valid* _TIME_

@@ -84,9 +84,10 @@ policy.yaml, the attendant refuses commands from clients. It then also refuses t
 
 *--ssh* [*--address* _HOST_[:_PORT_]] [*--for* _TIME_] [*--key* _FILE_] [*--hub* _PATH_]
 	Let the client connect through moat's SSH server (the hub, *moat-hub*(8)) on this machine. The invitation also
-	registers an SSH key for the client; *--address*, *--for* and *--key* work as in *moat hub invite*. Through
-	*moat hub*, the client can reach only the members. *--key* implies *--no-wait*. *--hub* names the configuration file
-	or state directory of a hub other than the default hub.
+	registers an SSH key for the client; *--address*, *--for* and *--key* apply to that key as in *moat hub invite*.
+	*--for* ends only the SSH access, and does not shorten the certificate's lifetime. Through *moat hub*, the client
+	can reach only the members. *--key* implies *--no-wait*. *--hub* names the configuration file or state directory of
+	a hub other than the default hub.
 
 	When the members change, *moat pki attend* or another attendant updates the client's allowed addresses in the hub.
 	_moat-ca.service_ updates only the default hub. If a local port on the client still forwards to a removed member,

@@ -42,7 +42,7 @@ If the cluster cannot reach the new member's peer port for 30 seconds, the clust
 certificates. In that case, open the peer port and repeat *moat join*, with a new token if the old one has expired.
 
 *moat join* runs the server and stores its files in the same way as *moat-init*(1). If the data directory still holds
-the data of a removed member, *moat join* renames its subdirectory _moat_ to _moat.old_.
+the data of a removed member, *moat join* renames that directory's subdirectory _moat_ to _moat.old_.
 
 Each member also gets the user _NAME-admin_ with the role root, so that *moat ctl* works on the member's machine.
 

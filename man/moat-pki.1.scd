@@ -151,9 +151,9 @@ You can safely repeat every command, even after an interruption. Commands that r
 profile *member*, have mode 0700, and belong to the server's user.
 
 Each member has an intermediate CA (its _issuer_), which is valid for 10 years and can sign only for the member's hosts.
-These hosts include their subdomains if *pki issue* created the issuer, but not if *moat init* or *moat join* did. With
-its intermediate CA, the member signs its own 30-day certificates, and renews them after 20 days without a restart. If
-you do not run *pki attend*, copy each renewed intermediate CA, server-cert.pem, crl.pem and members-crl.pem to the
+An issuer from *pki issue* can also sign for subdomains of those hosts, but one from *moat init* or *moat join* cannot.
+With its intermediate CA, the member signs its own 30-day certificates, and renews them after 20 days without a restart.
+If you do not run *pki attend*, copy each renewed intermediate CA, server-cert.pem, crl.pem and members-crl.pem to the
 members yourself.
 
 BoringSSL (which Python's grpcio uses) and Java can reject a certificate that a member's intermediate CA has signed.
@@ -241,8 +241,8 @@ run *pki revoke* in the CA directory that issued it, or rotate the CAs.
 
 # SSH
 
-*pki ssh* manages separate CAs for OpenSSH hosts and users. Signing an SSH certificate needs only the signing CA's key;
-revoking needs no key. *pki list*, *pki inspect* and *pki verify* include SSH certificates.
+*pki ssh* manages separate CAs for OpenSSH hosts and users. Signing an SSH certificate needs only the key of the host CA
+or the user CA; revoking needs no key. *pki list*, *pki inspect* and *pki verify* include SSH certificates.
 
 *pki ssh init*
 	Create the host and user CAs after *pki init*, and print the lines for known_hosts and sshd_config. Before you

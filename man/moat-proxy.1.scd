@@ -29,7 +29,7 @@ The logging, SSH and client listener flags of *moat-server*(8) apply, including 
 *--host-whitelist*.
 
 *--proxy* *readonly*
-	Allow only GET, except GET _/new_, which creates a discovery token. Other requests get 501.
+	Return 501 for every method except GET. GET _/new_, which creates a discovery token, also gets 501.
 
 *--initial-cluster*, *--discovery*, *--discovery-srv*, *--discovery-token*
 	The source of peer URLs at the first start. One member's peer URL is enough.

@@ -10,8 +10,8 @@ moat-recover - recover a cluster that has permanently lost its quorum
 
 # DESCRIPTION
 
-*moat recover* turns one surviving member into a new cluster, to which you add the other members again. To rebuild a lost
-CA, use *moat pki recover* instead; see *moat-pki*(1).
+*moat recover* turns one surviving member into a new cluster, to which you add the other members again. To rebuild a
+lost CA, use *moat pki recover* instead; see *moat-pki*(1).
 
 If only one member still has its disk, stop its server, and run *take* on its machine.
 
@@ -39,7 +39,8 @@ redirect the command to other files.
 	output ends with the *take* command to run. Give *--moved* if the members' addresses have changed; *compare* then
 	prints the *take* command even if a quorum survives.
 
-*recover take* [*--data-dir* _DIR_] [*--wal-dir* _DIR_] [*--yes*] [*--moved*] [*--anyway*] [*--keep-revision*] [_FILE_ ...]
+*recover take* [*--data-dir* _DIR_] [*--wal-dir*
+_DIR_] [*--yes*] [*--moved*] [*--anyway*] [*--keep-revision*] [_FILE_ ...]
 	Turn this stopped member into a new cluster of one member, and keep its data. Each _FILE_ is a survivor's report.
 	Members of the old cluster shut down when they contact the recovered member. *--yes* skips the confirmation.
 	If *take* is interrupted, run it again.

@@ -51,8 +51,8 @@ defaults to *--ssh-try-loopback-names=false*.
 	reports that address.
 
 *--ssh-try-loopback-names*=false
-	Fail if the server denies localhost, 127.0.0.1 or ::1, instead of using another of these names. See SSH in
-	*moat-ctl*(1).
+	If the server denies a forwarded connection to localhost, 127.0.0.1 or ::1, do not use another of these names
+	instead. See SSH in *moat-ctl*(1).
 
 A Unix socket path, which must contain a slash, can replace any address and port. Local sockets have mode 0600 (see
 *StreamLocalBindMask*). moat replaces stale sockets and, with *StreamLocalBindUnlink*, sockets that are in use. A failed
@@ -95,7 +95,7 @@ In two cases, moat waits longer than 12 seconds, provided that the TCP connectio
   avoid this wait, use IP addresses in forwards.
 
 The TCP connection to a proxy or jump host still responds if the network behind that host fails. In the two cases above,
-moat therefore detects such a failure only after the longer wait.
+moat therefore detects such a failure only after 15 minutes or 2 minutes, respectively.
 
 *ConnectTimeout* covers connecting and key exchange, which may take 15 seconds each by default. The default connection
 timeout rises to 2 minutes if a jump host must resolve the host name, and to 10 minutes with a *ProxyCommand*. moat
