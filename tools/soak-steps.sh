@@ -57,6 +57,7 @@ kubernetes_programs()
 {
     tools/setup test-kubernetes
     build src/cmd/moat-static
+    tools/peers
     tools/previous-release "$(sed -n 's/^last_release := //p' Makefile)"
 }
 
