@@ -357,7 +357,10 @@ void consensus_trim(struct consensus *q, uint64_t index, uint64_t trailing)
     if (index == 0 || index < t->snapshot.index || index > q->applied ||
         index > q->raft.last_stored)
         return;
-    if (index > t->snapshot.index || index > t->offset + trailing) /* it cannot remove nothing */
+    /* After a takeover or an installed snapshot, only the core's snapshot has the term of the entry
+     * before the log. Keep it, so that a follower whose log ends there still gets entries. */
+    bool keeps_base = t->offset > 0 && t->snapshot.index == t->offset;
+    if (index > t->offset + trailing || (index > t->snapshot.index && !keeps_base))
         core_trim(q, index, trailing);
     wal_trim(q->wal, index > trailing ? index - trailing : 0);
 }

@@ -453,6 +453,37 @@ static void reject_heartbeat(struct lab *l, unsigned from, uint64_t last)
     reject(l, from, prev, last);
 }
 
+/* After a takeover from etcd, every log begins after the same entry, here entry 10. */
+static void a_follower_with_an_empty_log_gets_entries_until_one_is_trimmed(void **state)
+{
+    (void)state;
+    struct lab *l = lab_one_of_three(&lab);
+    struct lab_talk t;
+    consensus_trim(l->consensus, 10, 0);
+    consensus_connected(l->consensus, LAB_MEMBER + 1, true);
+    lab_lead(l);
+    lab_run(l);
+    lab_confirm(l, 1, 11);
+    commit_small(l, 12);
+    consensus_trim(l->consensus, 23, 13);
+    consensus_connected(l->consensus, LAB_MEMBER + 2, true);
+    lab_pass_ms(l, CONSENSUS_HEARTBEAT_MS + 1);
+    lab_hear(l, 2, ALL, &t);
+    assert_int_equal(t.v[0].kind, MESSAGE_APPEND);
+    assert_int_equal(t.v[0].m.append_entries.prev_log_index, 10);
+    assert_int_equal(t.entries, 13);
+    lab_forget(&t);
+
+    consensus_connected(l->consensus, LAB_MEMBER + 2, false);
+    consensus_trim(l->consensus, 23, 12);
+    consensus_connected(l->consensus, LAB_MEMBER + 2, true);
+    reject_heartbeat(l, 2, 10);
+    lab_hear(l, 2, ALL, &t);
+    assert_int_equal(t.v[0].kind, MESSAGE_SNAPSHOT);
+    lab_forget(&t);
+    lab_fini(l);
+}
+
 /* Meanwhile the leader has made a newer snapshot, and still has what comes after that state. */
 static void who_has_got_the_state_goes_on_from_there(void **state)
 {
@@ -583,6 +614,7 @@ int main(void)
         cmocka_unit_test(what_was_read_may_be_trimmed_before_it_is_sent),
         cmocka_unit_test(a_connection_may_end_while_a_worker_reads),
         cmocka_unit_test(each_term_has_its_own_window),
+        cmocka_unit_test(a_follower_with_an_empty_log_gets_entries_until_one_is_trimmed),
         cmocka_unit_test(who_has_got_the_state_goes_on_from_there),
         cmocka_unit_test(nothing_of_a_lost_connection_is_left),
         cmocka_unit_test(who_leads_no_more_sends_no_entries),
