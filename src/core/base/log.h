@@ -2,9 +2,9 @@
  *
  * log_warn(log, "wal.torn_tail", "segment", U64(seq), "path", STR(path));
  *
- * A struct log is an output with a minimum level; daemon/log provides the outputs. Library folders
- * log only at debug level (docs/internals/style.md, Logging). Values are valid only during the
- * call, so an output must not keep them. */
+ * A struct log is an output with a minimum level; daemon/log provides the outputs. For the rules on
+ * what to log, see docs/internals/style.md, "Logging". Values are valid only during the call,
+ * so an output must not keep them. */
 #ifndef MOAT_CORE_BASE_LOG_H
 #define MOAT_CORE_BASE_LOG_H
 
