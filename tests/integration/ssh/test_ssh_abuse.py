@@ -165,10 +165,15 @@ class BadNetwork:
             while piece := source.recv(1 << 16):
                 sink.sendall(piece)
 
-    def drop(self, rng, silently):
-        """One of those that there are."""
+    def drop(self, rng, silently, serving):
+        """Drop one connection. A silent drop hits only one of those in `serving`, which have tunnels.
+
+        The hub notices a silent drop when the client returns and claims its tunnels again. A connection
+        without tunnels stays until LoginGraceTime or a keepalive ends it, as with sshd.
+        """
         wait_for(lambda: self.pairs, WAIT_S, "a connection to drop")
-        near, far = self.pairs.pop(rng.randrange(len(self.pairs)))
+        near, far = rng.choice([pair for pair in self.pairs if pair in serving or not silently])
+        self.pairs.remove((near, far))
         self.silent.append(far)
         for s in [near] if silently else [near, far]:
             s.shutdown(socket.SHUT_RDWR)
@@ -192,9 +197,10 @@ def churn_round(network, rng, outcomes):
              for _ in range(4)]
     for user in users:
         user.start()
+    serving = list(network.pairs)
     for n in range(TENANTS):
         time.sleep(0.2)
-        network.drop(rng, silently=n % 2)
+        network.drop(rng, n % 2, serving)
     check(all(user.is_alive() for user in users), "a stream has hung")
     over.set()
     for user in users:
