@@ -125,7 +125,7 @@ static enum rc verify(void *arg)
                   "--force`.");
         if (p->ssh && !r->opt->new_ca)
             setup_say("On each client that has not found this cluster yet, run: %s",
-                      node_client_command(&c->n));
+                      node_client_command(&c->n, node_ssh_route(&c->n)));
         return RC_OK;
     }
     bool begun = plan_exists(p) && *p->restores && authority_exists(p->ca_dir);
@@ -195,7 +195,8 @@ static enum rc restore_data(void *arg)
     else if (rc == RC_OK)
         setup_say("Clients that joined after that revision need a new invitation. If the addresses "
                   "%shave changed, run on each client: %s",
-                  n->plan.ssh ? "or the host keys " : "", node_client_command(n));
+                  n->plan.ssh ? "or the host keys " : "",
+                  node_client_command(n, node_ssh_route(n)));
     return rc;
 }
 

@@ -3,6 +3,7 @@
 #include "core/base/ip.h"
 #include "core/base/secret.h"
 #include "core/os/atomic_file.h"
+#include "pki/ca/owner.h"
 #include "server/datadir/recover.h"
 #include "setup/invite/authority.h"
 #include "setup/invite/newcomer.h"
@@ -295,9 +296,23 @@ static enum rc start(void *arg)
                    plan_url(m->s, &m->next, m->next.peer_port));
 }
 
+/* After a recovery of the CA, the only voter's server first goes back to the route in its store,
+ * which lacks the new address. The server gets the new route only when the CA has published it. */
+static struct route current_route(struct move *m)
+{
+    const struct route own = node_ssh_route(m->n);
+    const char *dir = m->alone ? node_find_ca(m->n) : NULL;
+    if (!dir)
+        return own;
+    struct ca_owner owner = ca_owner_enter(dir);
+    const struct route issued = route_read(dir, &m->s->arena);
+    ca_owner_leave(&owner);
+    return route_is_older(&own, &issued) ? issued : own;
+}
+
 static enum rc update_client(struct move *m, const struct profile *p)
 {
-    const char *route = node_ssh_route(m->n).pem;
+    const char *route = current_route(m).pem;
     enum rc rc = route ? profile_set_route(p->dir, slice_str(route), &m->s->err) : RC_OK;
     return rc == RC_OK ? profile_set_endpoints(p, m->others.v, m->others.n, &m->s->err) : rc;
 }
@@ -330,7 +345,7 @@ static enum rc revoke_old_issuer(void *arg)
     setup_say(
         "If a script or container has the old --address, change it, or the member moves back.");
     if (m->alone)
-        setup_say("On each client, run: %s", node_client_command(m->n));
+        setup_say("On each client, run: %s", node_client_command(m->n, current_route(m)));
     if (m->alone && m->list.members_n > 1)
         setup_say("A standby that was not connected when the move began cannot follow it. Replace "
                   "such a standby: moat invite --member --replace NAME");

@@ -78,10 +78,9 @@ struct route node_ssh_route(struct node *n)
     return r;
 }
 
-const char *node_client_command(struct node *n)
+const char *node_client_command(struct node *n, struct route r)
 {
     struct setup *s = n->s;
-    const struct route r = node_ssh_route(n);
     return setup_text(s, "moat join --renew --endpoints %s%s%s",
                       setup_word(s, plan_url(s, &n->plan, n->plan.client_port)),
                       r.pem ? " --ssh-route " : "", r.pem ? route_word(&r, &s->arena) : "");

@@ -18,6 +18,6 @@ MUST_USE enum rc node_ssh_expect(struct node *n, struct slice authorities);
 MUST_USE enum rc node_ssh_store(struct node *n, const char *offer);
 struct route node_ssh_route(struct node *n);
 /* Return the command with which a client finds this member, if it knows no other member. */
-const char *node_client_command(struct node *n);
+const char *node_client_command(struct node *n, struct route r);
 
 #endif

@@ -214,7 +214,7 @@ static void advise_clients(struct node *n)
 {
     setup_say("On a client that already uses SSH, if it lacks this key and can reach no other "
               "member, run: %s",
-              node_client_command(n));
+              node_client_command(n, node_ssh_route(n)));
 }
 
 static enum rc update(struct publishing *p)

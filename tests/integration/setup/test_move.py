@@ -101,6 +101,26 @@ def all_changed(scratch):
         has(site.sh(name, "moat ctl get a"), "kept")
 
 
+@test("over SSH, the only voter moves after a recovery of the CA, and its clients learn the new host key",
+      tier="ci")
+def after_recovery(scratch):
+    """The recovered CA has published nothing, so the server finds an outdated route in its store."""
+    scratch.over_ssh = True
+    site = Site(scratch, "etcd-1", "app-1")
+    form(site, "etcd-1")
+    token, = tokens_in(site.sh("etcd-1", "moat invite --no-wait --user app --write a"))
+    site.sh("app-1", f"moat join {token} && moat ctl put a kept")
+    site.sh("etcd-1", "systemctl stop moat-ca && systemctl stop moat")
+    site.sh("etcd-1", "find /var/lib/moat-ca -mindepth 1 -delete")
+    site.sh("etcd-1", "moat pki recover --recovery-key /etc/moat/recovery.key --yes")
+    site.sh("etcd-1", "systemctl stop moat-ca")
+    renumber(site, 1)
+    said = site.sh("etcd-1", "moat init --address 10.0.0.11")
+    has(site.sh("etcd-1", "moat ctl get a"), "kept")
+    site.sh("app-1", re.search("On each client, run: (.*)", said)[1])
+    has(site.sh("app-1", "moat ctl get a"), "kept")
+
+
 @test("a member that reaches no other is advised to compare all members, not to keep its own data", tier="ci")
 def advised(scratch):
     cluster = local(scratch, 2)
