@@ -321,6 +321,10 @@ static enum rc update_clients(void *arg)
 {
     struct move *m = arg;
     AUTO(profile_fini) struct profile shared = {0};
+    /* Until the CA has published the new route, a renewal could bring back the old one. The last
+     * step tries again, and reports a failure. */
+    if (m->alone && m->client.routed && ask_ca(m, "") != RC_OK)
+        setup_forget(m->s);
     if (!m->self.is_learner)
         m->others.v[m->others.n++] = slice_str(plan_url(m->s, &m->next, m->next.client_port));
     enum rc rc = update_client(m, &m->client);
@@ -335,7 +339,8 @@ static enum rc revoke_old_issuer(void *arg)
 {
     struct move *m = arg;
     const char *url = plan_url(m->s, &m->next, m->next.client_port);
-    if (ask_ca(m, "") == RC_OK)
+    const bool published = ask_ca(m, "") == RC_OK;
+    if (published)
         setup_say("%s has moved to %s, and its old issuer is revoked.", m->next.name, url);
     else
         setup_say("Warning: %s has moved to %s, but its old issuer may stay valid until the CA's "
@@ -344,6 +349,9 @@ static enum rc revoke_old_issuer(void *arg)
     setup_forget(m->s);
     setup_say(
         "If a script or container has the old --address, change it, or the member moves back.");
+    if (m->alone && m->client.routed && !published)
+        setup_say("Before you run the following command, wait until the attendant has reached the "
+                  "cluster. Then run the command on this machine too.");
     if (m->alone)
         setup_say("On each client, run: %s", node_client_command(m->n, current_route(m)));
     if (m->alone && m->list.members_n > 1)

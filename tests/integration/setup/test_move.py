@@ -115,7 +115,7 @@ def after_recovery(scratch):
     site.sh("etcd-1", "moat pki recover --recovery-key /etc/moat/recovery.key --yes")
     site.sh("etcd-1", "systemctl stop moat-ca")
     renumber(site, 1)
-    said = site.sh("etcd-1", "moat init --address 10.0.0.11")
+    said = site.sh("etcd-1", "moat init --address etcd-1")  # a client skips SSH for its own IP address
     has(site.sh("etcd-1", "moat ctl get a"), "kept")
     site.sh("app-1", re.search("On each client, run: (.*)", said)[1])
     has(site.sh("app-1", "moat ctl get a"), "kept")
