@@ -40,7 +40,7 @@ soak_programs()
     tools/setup soak
     version=$(sed -n 's/^kubernetes_version=//p' tools/clients)
     [ -x "$prefix/bin/kubeadm" ] || CONDA_PKGS_DIRS=$PWD/build/conda micromamba create --yes --quiet --no-deps \
-        --prefix "$prefix" --channel conda-forge "kubernetes-server=$version" "kubernetes-client=$version"
+        --prefix "$prefix" --channel conda-forge "kubernetes-"{server,client,node}"=$version"
 }
 
 # etcd_suites - compile etcd's suites, and get the programs that they run.

@@ -25,7 +25,7 @@ def program(name):
     if not found:
         raise LeftOut(
             f"{name} is neither in $MOAT_PEERS/kubernetes/bin nor in $PATH; conda-forge has it in "
-            "kubernetes-server and kubernetes-client"
+            "kubernetes-server, kubernetes-client and kubernetes-node"
         )
     return os.path.abspath(found)
 
