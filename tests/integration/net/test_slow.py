@@ -80,6 +80,7 @@ def crowd_of_large_puts(scratch):
 
 @test("so are 300 at once in JSON, on a connection each", tier="soak")
 def crowd_in_json(scratch):
+    scratch.tmpfs("data", "size=2g")  # on a busy disk, the puts would rightly time out
     server = scratch.server()
     server.start()
     value = base64.b64encode(os.urandom(MIB)).decode()
