@@ -105,7 +105,7 @@ static bool has_room_to_pack(const struct store *s, bool moves, uint64_t need)
 
 /* With may_pack, return RC_AGAIN if the batch should be tried without packing. */
 static enum rc plan_and_commit(struct store *s, const struct storage_op *ops, size_t n,
-                               bool may_pack)
+                               bool may_pack, bool *released)
 {
     AUTO(pack_plan_fini) struct pack_plan plan = {0};
     struct btree keys = commit_tree(&s->base, TABLE_KEY);
@@ -122,8 +122,10 @@ static enum rc plan_and_commit(struct store *s, const struct storage_op *ops, si
     if (plan.packs && !has_room_to_pack(s, batch_rewrites(ops, n), need))
         return RC_AGAIN;
     rc = commit_batch(s, plan.ops, plan.n, &unwritten);
-    if (unwritten && reserve_release(&s->reserve))
+    if (unwritten && reserve_release(&s->reserve)) {
+        *released = true;
         rc = commit_batch(s, plan.ops, plan.n, &unwritten);
+    }
     return rc == RC_NO_SPACE && plan.packs ? RC_AGAIN : rc;
 }
 
@@ -140,11 +142,15 @@ static enum rc store_commit(struct storage *base, const struct storage_op *ops, 
     /* An import packs at any feature level. Otherwise, the data of a packed database could exceed
      * the quota when it is restored. */
     bool may_pack = batch_format(s, ops, n) >= STORE_FORMAT_PACKS || s->bulk_load;
-    enum rc rc = plan_and_commit(s, ops, n, may_pack);
+    bool released = false;
+    enum rc rc = plan_and_commit(s, ops, n, may_pack, &released);
     if (rc == RC_AGAIN)
-        rc = plan_and_commit(s, ops, n, false);
+        rc = plan_and_commit(s, ops, n, false, &released);
     if (rc == RC_OK)
         rc = store_count(s);
+    /* Take back what the commit has left of the reserve, or deletes would find no room. */
+    if (rc == RC_OK && released)
+        rc = reserve_ensure(&s->reserve, s->end, s->free_bytes, s->page_bytes);
     /* The disk writes this batch while the next one is prepared. The sync reports any failure. */
     if (rc == RC_OK && s->bulk_load)
         (void)sync_file_range(s->fd, 0, 0, SYNC_FILE_RANGE_WRITE);

@@ -87,6 +87,27 @@ static void deleting_leads_out_of_a_full_disk(void **state)
     assert_int_equal(umount(p->dir), 0);
 }
 
+/* On btrfs, a commit can need the reserve's blocks. Large deletes are refused without room. */
+static void a_released_reserve_is_taken_back_after_the_commit(void **state)
+{
+    struct place *p = *state;
+    struct storage_stats before;
+    struct storage_stats after;
+    if (!set_disk(p, "size=8m", false))
+        skip();
+    assert_int_equal(place_open(p), RC_OK);
+    for (unsigned n = 0; !is_low(p); n += 100)
+        assert_int_equal(fill(p, n, 100, 1000), RC_OK);
+    storage_stats(p->s, &before);
+    arm(p, "store.nospace", 0, 1);
+    assert_int_equal(unfill(p, 0, 1), RC_OK);
+    assert_int_equal(p->fault.times, 0);
+    storage_stats(p->s, &after);
+    assert_in_range(after.room_bytes, before.room_bytes / 2, 8u << 20);
+    place_close(p);
+    assert_int_equal(umount(p->dir), 0);
+}
+
 /* The promise behind it: no batch makes the file grow by more than was reserved for it. */
 static void what_is_reserved_suffices(void **state)
 {
@@ -187,6 +208,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         TEST(a_full_disk_is_no_space_and_passes),
         TEST(deleting_leads_out_of_a_full_disk),
+        TEST(a_released_reserve_is_taken_back_after_the_commit),
         TEST(what_is_reserved_suffices),
         TEST(a_bad_descriptor_is_not_taken_for_a_full_disk),
         TEST(without_support_nothing_is_promised),
