@@ -227,10 +227,8 @@ bool answer_canonical(const struct step *s, const struct answer *a, enum masking
     bool ok = wire_decode(m, buf_slice(&a->message), &arena, r) == RC_OK;
     if (ok && masking != MASK_NOTHING)
         mask_nature(s, r, &arena);
-    if (ok && masking >= MASK_VERSIONS)
+    if (ok && masking == MASK_VERSIONS)
         mask_versions(s, r);
-    if (ok && masking == MASK_HASH && s->kind == STEP_HASH_KV)
-        ((union response *)r)->hash_kv.hash = 0;
     if (ok)
         wire_encode(m, r, out);
     arena_fini(&arena);

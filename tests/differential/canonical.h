@@ -12,7 +12,6 @@ enum masking {
     MASK_NOTHING,
     MASK_NATURE,
     MASK_VERSIONS, /* and what 3.4 has otherwise than 3.7 */
-    MASK_HASH      /* and what HashKV is all about */
 };
 
 /* Decoded, masked, encoded. False when it cannot be decoded. */

@@ -142,14 +142,6 @@ static bool hash_of_compacted(const struct step *s, const struct asked *asked,
            refused_with(etcd, ETCD_COMPACTED);
 }
 
-/* What it keeps of a compaction, 3.4 counts otherwise; 3.7's hashes are compared to the bit. */
-static bool hash_of_kept(const struct step *s, const struct asked *asked, const struct answer *moat,
-                         const struct answer *etcd)
-{
-    return s->kind == STEP_HASH_KV && asked->compacted > 0 &&
-           answers_same(s, moat, etcd, MASK_HASH);
-}
-
 /* The mapping of grpc-gateway 1, where version 2 has 400. */
 static bool precondition_by_old_gateway(const struct answer *moat, const struct answer *etcd)
 {
@@ -195,7 +187,7 @@ static enum rule find_of_versions(const struct step *s, const struct asked *aske
     if (moat->code != 0 || etcd->code != 0)
         return RULE_NONE;
     if (!answers_same(s, moat, etcd, MASK_VERSIONS))
-        return hash_of_kept(s, asked, moat, etcd) ? RULE_HASH_KEPT : RULE_NONE;
+        return RULE_NONE;
     if (has_new_fields(s))
         return RULE_NEW_FIELDS;
     return may_be_bare(s) ? RULE_KEYS_ONLY_LEASE : RULE_NONE;

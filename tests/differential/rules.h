@@ -31,7 +31,6 @@
     X(AUTH_STATUS, RULE_OLD | RULE_GRPC, "3.4 has no AuthStatus")                                  \
     X(NEW_FIELDS, RULE_OLD, "3.4 lacks fields of the answer")                                      \
     X(HASH_COMPACTED, RULE_OLD | RULE_GRPC, "3.4 has no hash at a compacted revision")             \
-    X(HASH_KEPT, RULE_OLD | RULE_GRPC, "3.4 hashes otherwise what a compaction keeps")             \
     X(HASH_ZERO, RULE_RARE, "3.7 takes a compaction at revision 0 for the present")                \
     X(MEMBERS, 0, "moat tells who is not logged in where the members are")
 
