@@ -101,8 +101,9 @@ def removed_member(scratch):
     for how in (gone["member"], f"--machine {gone['id']}", f"--serial {gone['serial']}"):
         has(cluster.fails(f"moat pki revoke --dir ca {how}"), f"moat ctl member remove {gone['member_id']}")
     remove(cluster, gone["member_id"])
-    has(cluster.lab.run("moat doctor", "ann")[1], "is pending", f"moat pki revoke {gone['member']}  # on the CA's "
-        "machine; if that machine is lost, run `moat pki recover")
+    has(cluster.lab.run("moat doctor", "ann")[1], "is pending",
+        f"moat pki revoke {gone['member']}  # on the CA's machine; "
+        "if that machine is lost, run `moat pki recover")
     cluster.attend().logs(f"Revoked the machine {gone['id']}")
     wait_for(lambda: not value_of(cluster, f"/_moat/cert/{gone['member']}"), WAIT_S, "the publication")
     check(gone["user"] not in cluster.sh("moat ctl user list").split())
