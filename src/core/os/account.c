@@ -1,6 +1,7 @@
 #include "core/os/account.h"
 
 #include "core/base/mem.h"
+#include "core/base/must.h"
 #include "core/os/nss.h"
 
 #include <errno.h>
@@ -136,6 +137,7 @@ bool os_group_is_private(gid_t gid, uid_t owner, uid_t user)
     struct group group;
     if (find_group(NULL, gid, room, &group) != RC_OK || find(NULL, owner, &a, NULL) != RC_OK)
         return false;
+    must(a.name);
     bool has_member = group.gr_mem[0] != NULL;
     bool is_shared = has_member && (strcmp(group.gr_mem[0], a.name) != 0 || group.gr_mem[1]);
     walk_begin();

@@ -10,6 +10,7 @@
 #define MOAT_DB_MVCC_STORAGE_H
 
 #include "core/base/err.h"
+#include "core/base/must.h"
 #include "core/base/slice.h"
 
 #include <stdatomic.h>
@@ -148,6 +149,7 @@ enum rc storage_report_damage(struct storage *s, const char *fmt, ...) PRINTF(2,
 /* Return the text of the first report, or NULL if no damage is known. */
 static inline const char *storage_damage(const struct storage *s)
 {
+    must(s);
     return atomic_load(&s->damaged) ? s->damage.text : NULL;
 }
 

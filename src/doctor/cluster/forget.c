@@ -2,6 +2,8 @@
  * which of them may get the password. */
 #include "doctor/cluster/forget.h"
 
+#include "core/base/must.h"
+
 static void complain(struct forgetting *f, const struct survey_member *m, struct slice why)
 {
     f->failed++;
@@ -13,6 +15,7 @@ static void complain(struct forgetting *f, const struct survey_member *m, struct
 static bool ask(struct forgetting *f, const struct survey_member *m, const char *id,
                 struct pb_backup_forget_response *out)
 {
+    must(m->server); /* only a member that has answered is asked */
     AUTO(buf_fini) struct buf why = {0};
     struct client_status *status = &f->cluster.calls.status;
     const struct client_request request = {METHOD_BACKUP_FORGET,
