@@ -69,7 +69,7 @@ fuzz: setup ## fuzz each target for FUZZ_SECONDS (60)
 	@FUZZ_SECONDS=$${FUZZ_SECONDS:-60} tools/fuzz $(ONLY)
 
 soak: packages := check
-soak: setup ## run or continue the long tests, about four and a half hours; ONLY=sim selects parts; ARGS=--list, --table or --again; MOAT_SOAK_FACTOR=2 doubles the seeds
+soak: setup ## run or continue the long tests, five hours or more; ONLY=sim selects parts; ARGS=--list, --table or --again; MOAT_SOAK_FACTOR=2 doubles the seeds
 	@exec tools/soak $(ARGS) $(ONLY)
 
 install: build ## install the program, man pages and shell completions: make install PREFIX=/usr DESTDIR=/tmp/x SERVICES=yes
