@@ -124,7 +124,7 @@ bool authority_has_route(const char *dir)
 bool authority_is_of(const char *dir, const char *cluster)
 {
     AUTO(arena_fini) struct arena arena = {0};
-    struct cluster_file f;
+    struct cluster_file f = {.id = ""};
     return cluster_file_read(dir, &arena, &f, &(struct err){0}) == RC_OK &&
            strcmp(f.id, cluster) == 0;
 }

@@ -136,7 +136,7 @@ struct rotation_clients rotation_list(const struct ca_dir *ca, const struct rota
             add_once(
                 &list, arena,
                 (struct rotation_client){ROTATION_BY_HAND, "", i->name, "", i, .connected = hosts});
-        if (!m || !(m->adopted || (m->client && m->client->key == i->key)))
+        if (!i->key || !m || !(m->adopted || (m->client && m->client->key == i->key)))
             continue;
         const bool confirmed = strstr(f->confirmed, m->key);
         enum rotation_fate fate = m->adopted && !texts_contain(keep, m->id) ? ROTATION_ADOPTED

@@ -372,7 +372,7 @@ static bool is_refused(struct step *s)
     if (!strstr(s->a->connect_error.text, REVOKED))
         return false;
     const struct issued *own = step_read_ca(s, &ca) == RC_OK ? ca_find(&ca, AUTHORITY_USER) : NULL;
-    bool refused = ca_is_valid(&ca, own) &&
+    bool refused = own && ca_is_valid(&ca, own) &&
                    slice_has_prefix(buf_slice(&s->a->client_basis), slice_str(own->cert));
     ca_close(&ca);
     return refused;

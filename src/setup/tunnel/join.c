@@ -358,7 +358,7 @@ static void report(void *arg)
                   setup_word(j->s, t->name));
         tunnel_warn_if_unserved(j->to);
     }
-    for (size_t i = 0; i < j->listen.n; i++) {
+    for (size_t i = 0; i < j->listen.n && i < t->reach.n; i++) {
         struct address a = tunnel_address(t->reach.v[i]);
         setup_say("%s now leads to port %u of %s%s. Every user of this machine can connect to it.",
                   j->listen.v[i], a.port,

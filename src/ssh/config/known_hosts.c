@@ -173,7 +173,7 @@ static bool read_line(struct slice line, const char *name, struct arena *arena,
         skip(h, KNOWN_HOST_SKIPPED, "the line must have a host, a key type and a key");
     else if (!matches)
         return false;
-    else if (is_authority && marker.p[marker.n] == '\t' &&
+    else if (is_authority && marker.p && h->names.n > 0 && marker.p[marker.n] == '\t' &&
              memchr(marker.p, ' ', (size_t)(line.p + line.n - marker.p)))
         skip(h, KNOWN_HOST_SKIPPED, "ssh needs a space after @cert-authority, not a tab");
     else

@@ -3,6 +3,7 @@
  * before it confirms the near side's channel. */
 #include "core/base/ip.h"
 #include "core/base/mem.h"
+#include "core/base/must.h"
 #include "net/io/dial.h"
 #include "ssh/hub/inner.h"
 
@@ -240,6 +241,7 @@ static void make_splice(struct forward *f, struct tenant *near, struct tenant *f
 
 static void set_failure(struct endpoint *e, const char *why)
 {
+    must(e); /* a forward has a far client only if it has an endpoint */
     free(e->failure);
     e->failure = why ? mem_strdup(why) : NULL;
     e->failed_s = why ? hub_now_s(e->hub) : 0;
