@@ -304,9 +304,8 @@ static struct route current_route(struct move *m)
     const char *dir = m->alone ? node_find_ca(m->n) : NULL;
     if (!dir)
         return own;
-    struct ca_owner owner = ca_owner_enter(dir);
+    CA_OWNER_SCOPE(dir);
     const struct route issued = route_read(dir, &m->s->arena);
-    ca_owner_leave(&owner);
     return route_is_older(&own, &issued) ? issued : own;
 }
 
@@ -350,8 +349,8 @@ static enum rc revoke_old_issuer(void *arg)
     setup_say(
         "If a script or container has the old --address, change it, or the member moves back.");
     if (m->alone && m->client.routed && !published)
-        setup_say("Before you run the following command, wait until the attendant has reached the "
-                  "cluster. Then run the command on this machine too.");
+        setup_say("Before you run the following command, wait until moat-ca.service or `moat pki "
+                  "attend` has reached the cluster. Run the command on this machine too.");
     if (m->alone)
         setup_say("On each client, run: %s", node_client_command(m->n, current_route(m)));
     if (m->alone && m->list.members_n > 1)
