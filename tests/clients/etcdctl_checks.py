@@ -586,5 +586,8 @@ def check_perf(scratch):
     server = scratch.server()
     # Whether the throughput and the latencies pass depends on this machine and its other work.
     _, out, err = finish(server, "check", "perf", "--load", "s", timeout=150)
-    check(re.search(r"Throughput (is|too low:) [1-9]\d* writes/s", out + err), out + err)
+    found = re.search(r"(PASS: Throughput is|FAIL: Throughput too low:) ([1-9]\d*) writes/s", out + err)
+    check(found, out + err)
+    rate = int(found[2])  # rounded up; more than 90% of 150 writes a second pass
+    check(rate >= 136 if found[1].startswith("PASS") else rate <= 136, found[0])
     check("too many errors" not in out + err, out + err)
