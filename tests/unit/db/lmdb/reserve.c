@@ -94,7 +94,7 @@ static void a_released_reserve_is_taken_back_after_the_commit(void **state)
     struct storage_stats before;
     struct storage_stats after;
     if (!set_disk(p, "size=8m", false))
-        skip();
+        skip(); /* needs the right to mount */
     assert_int_equal(place_open(p), RC_OK);
     for (unsigned n = 0; !is_low(p); n += 100)
         assert_int_equal(fill(p, n, 100, 1000), RC_OK);
