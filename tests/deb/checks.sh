@@ -5,7 +5,7 @@
 passed=0
 failed=0
 skipped=
-previous=7746ec72
+previous=7746ec72 previous_version=0.4.0
 . tests/deb/machines.sh
 
 begin()
@@ -66,7 +66,7 @@ make_base()
     chroot "$work/base" apt-get -qq update
 }
 
-# Add /opt/previous.deb: the previous release's own packaging, around the program that the upgrade tests use.
+# Add /opt/previous.deb: the packaging of the release $previous, around the program that the upgrade tests use.
 build_previous()
 {
     tools/previous-release $previous
@@ -75,7 +75,7 @@ build_previous()
     mkdir -p "$copy/build/src/cmd"
     git archive $previous debian docs man tools '*.md' | tar -x -C "$copy"
     cp build/previous/$previous/moat "$copy/build/src/cmd"
-    tools/deb --changelog 0.4.0 "$(date +%s)" >"$copy/debian/changelog"
+    tools/deb --changelog $previous_version "$(date +%s)" >"$copy/debian/changelog"
     printf '%s\n\t%s\n\t%s\n' override_dh_auto_install: 'DESTDIR=debian/tmp PREFIX=/usr tools/install' \
         'mkdir -p debian/tmp/usr/share/man' >>"$copy/debian/rules"
     env -C "$copy" DEB_BUILD_OPTIONS=nostrip DPKG_DEB_COMPRESSOR_LEVEL=0 \
