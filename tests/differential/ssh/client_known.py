@@ -18,7 +18,7 @@ KNOWN = {
     "tilde": r"does not expand ~",
     "lenient": None,
     "key-order": None,
-    "stricter-trust": r"which moat cannot use|revokes|signed with SHA-1|Port forwarding is disabled"
+    "stricter-trust": r"moat cannot use the listed key|revokes|signed with SHA-1|Port forwarding is disabled"
                       r"|(for the IP address|HAS CHANGED)[\s\S]*"
                       r"(host's certificate is signed|Certificate invalid)",
     "openssh-10": r"not permitted by HostkeyAlgorithms|Certificate invalid: the certificate does not list"
