@@ -54,7 +54,11 @@ def use_members_file(site, hosts, settings="/etc/moat/moat.yaml", language="yaml
 
 
 def await_voters(shell, names):
-    """Wait until exactly these members are healthy voters."""
+    """Wait until exactly these members are healthy voters.
+
+    The list is read again after the health check. A member that is being replaced is at first still
+    listed as a voter, and the check skips its replacement until that has published a client URL.
+    """
     listed = "moat ctl member list -w json | jq -r '.members[] | .isLearner // .name' | sort | xargs"
-    shell.sh(f'until [ "$({listed})" = "{" ".join(names)}" ] && moat ctl endpoint health --cluster\n'
-             "do sleep 0.1; done")
+    voters = f'[ "$({listed})" = "{" ".join(names)}" ]'
+    shell.sh(f"until {voters} && moat ctl endpoint health --cluster && {voters}\ndo sleep 0.1; done")
