@@ -7,6 +7,7 @@
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stdlib.h>
+#include <string.h>
 #include <unistd.h>
 
 #include <cmocka.h>
@@ -27,6 +28,23 @@ static void a_line_that_is_cut_has_no_key(void **state)
     for (size_t n = 0; n <= line.n; n++) {
         assert_int_equal(has(slice_of(line.p, n), "db", KNOWN_HOST_AUTHORITY), n == line.n);
         assert_false(has(slice_of(line.p, n), "db", KNOWN_HOST_KEY));
+    }
+}
+
+/* Each copy has the exact size, so that AddressSanitizer reports a read past its end. */
+static void a_listing_stays_within_a_line_that_is_cut(void **state)
+{
+    const struct slice line = SLICE_LIT("@cert-authority a,d* " KEY);
+    (void)state;
+    for (size_t n = 1; n <= line.n; n++) {
+        AUTO(known_hosts_fini) struct known_hosts k = {0};
+        uint8_t *copy = malloc(n);
+        assert_non_null(copy);
+        memcpy(copy, line.p, n);
+        known_hosts_collect(&k, NULL, "file", slice_of(copy, n));
+        assert_int_equal(k.n, 1);
+        assert_int_equal(k.at[0].flaw == NULL, n == line.n);
+        free(copy);
     }
 }
 
@@ -62,6 +80,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_line_that_is_cut_has_no_key),
+        cmocka_unit_test(a_listing_stays_within_a_line_that_is_cut),
         cmocka_unit_test(a_change_leaves_the_rest_as_it_was),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
