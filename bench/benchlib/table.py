@@ -53,7 +53,7 @@ HIGHER = ("rate", "prompt", "gb_per_cpu_s", "mb_per_s", "trips")
 # These figures describe the load or the disk, so neither direction is better. The memory of idle tunnels
 # is among them because the servers get different numbers of tunnels.
 NEUTRAL = ("writes", "payload_mb", "compactions", "requests", "sent", "served", "tunnels", "tunnels_mb",
-           "disk_ms", "copying_ms")
+           "disk_ms")
 # One bad round must show in these figures, so a cell is their maximum instead of their median.
 MAXIMA = ("worst_ms", "longest_ms", "elections", "failures", "leases_lost", "pause_ms", "exits", "worst_s",
           "invite_s", "join_s", "revoke_s")
