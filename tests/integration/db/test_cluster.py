@@ -110,6 +110,8 @@ def leases(scratch):
         same([c.value(b"k%d" % lease) for c in clients], [None] * 3)
         same([left(c, lease) for c in clients], [-1] * 3)
     wait_for(lambda: clients[2].value(b"short") is None, 20, "a lease to end that nobody renews")
+    # LeaseLeases is not linearizable, in etcd either. A get makes each member apply the revocation first.
+    same([client.value(b"short") for client in clients], [None] * 3)
     same([client.call(LEASE + "LeaseLeases").leases for client in clients], [[]] * 3)
 
 
