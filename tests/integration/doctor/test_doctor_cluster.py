@@ -11,6 +11,7 @@ import threading
 from concurrent.futures import ThreadPoolExecutor
 
 from cluster import Cluster, Etcd
+from cluster_restore import seen_by_all
 from diagnosis import FAST, USUAL, Doctor, ctl, environment, for_each_kind, moat
 from harness import MOAT, Server, check, free_port, has, peer, run, same, test, wait_for
 from network import Switch
@@ -183,6 +184,7 @@ def old_copy(scratch):
     for number in range(5):
         ctl(leader, "put", "key", str(number))
     cluster.caught_up(member)
+    seen_by_all(cluster, member, 2)  # its second start, which the copy lacks
     cluster.lose_data(member)
     os.rename(scratch.sub("copy"), member.data)
     member.spawn()
