@@ -173,7 +173,8 @@ def refusals(scratch):
         m.write(path, "# ann's notes\n")
         m.refuses(path + " exists, but moat did not write it")
         os.remove(path)
-    m.sh("useradd moat-forward")
+    # usermod refuses if any process has the user ID, and other labs run processes with the next free one.
+    m.sh("useradd --uid 58000 moat-forward")
     m.paste(m.refuses("moat did not create it"))
     early = m.write(f"{CONFIG}.d/00-a.conf", "NoSuchKeyword yes\n")
     m.refuses("Bad configuration option: NoSuchKeyword")
