@@ -69,7 +69,8 @@ access.yaml:10: monitor can read "/service/pg/secret/", allowed by line 4 (read:
 	*plan* also reports whether authentication is disabled, and any reason why *apply* would refuse the file. *plan*
 	warns in these cases:
 
-	- A user that the file does not list would remain in the cluster and violate an *only* test.
+	- After *apply*, the cluster would still have a user that the file does not list, and that user would fail one of
+	  the file's *only* tests.
 	- A moat member does not compact its history.
 	- A moat member's quota is too small for the file's limits and the member's history retention.
 

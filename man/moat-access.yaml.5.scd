@@ -228,8 +228,8 @@ moat evaluates each test for every possible etcd key. A _QUESTION_ names a right
 	test fails because of leases, add *leases:* _N_ under *limits.default*. Choose an _N_ above the number of leases
 	that *moat ctl limits* shows for any user. If you do not want to limit leases, remove the test.
 
-	Choose a _SIZE_ below the server's real quota. The test ignores the database's overhead, and assumes that a user
-	writes through only one member at a time.
+	Choose a _SIZE_ below the server's real quota, because a *fits* test can underestimate the space. It ignores the
+	database's overhead, and it assumes that a user writes through only one member at a time.
 
 *user*, *can* and *cannot* also accept lists. A _QUESTION_ is one of:
 

@@ -303,8 +303,9 @@ revision.
 
 *--time* _TIME_
 	Restore the last revision that had reached *backup run* by _TIME_. *restore* warns if *backup run* was not receiving
-	changes at _TIME_, and fails if the object that covers _TIME_ is missing. If this machine's clock is behind,
-	*restore* may reject a recent _TIME_ as being in the future; use *--revision* instead.
+	changes at _TIME_. It fails if the part of the backup that holds the changes from that time is missing. If this
+	machine's clock is behind, *restore* may reject a recent _TIME_ as being in the future; use *--revision*
+	instead.
 
 *--timeline* _ID_
 	Restore from this timeline. If several timelines have the requested revision, the default is the one with the latest

@@ -127,9 +127,9 @@ with 1 if no tunnel is running or if a tunnel does not respond.
 # OTHER OPTIONS
 
 *--ssh-url* _URL_, *--ssh-hostkey*, *--ssh-id*
-	Specify the SSH host as in *moat-ctl*(1). With *--ssh-url*, no remote command runs, and configuration
-	files are read only with *-F*. If *--ssh-url* contains *%h*, all servers in *--seeds* must be on one host, and *%h*
-	stands for that host. The SSH host then reaches these servers through localhost.
+	Specify the SSH host as in *moat-ctl*(1). With *--ssh-url*, no remote command runs, and moat reads no SSH
+	configuration file unless you name one with *-F*. If *--ssh-url* contains *%h*, all servers in *--seeds* must be on
+	one host, and *%h* stands for that host. The SSH host then reaches these servers through localhost.
 
 *--seeds* _URL_,... [*--listen* [_ADDRESS_:]_PORT_,...]
 	Forward to these servers, as seen from the SSH host. Each server in *--seeds* gets a local port on 127.0.0.1,
