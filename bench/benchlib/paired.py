@@ -10,7 +10,7 @@ CHANCE_MAX = 0.005  # about 200 figures are tested, so a laxer bound would flag 
 PAIRS_MIN = 8  # with fewer, no result is that unlikely
 CHANGE_MIN = 0.03
 UNCLEAR_MIN = 0.25
-UNRELATED = ("disk_ms", "copying_ms")  # do not depend on the build
+UNRELATED = ("disk_ms",)  # does not depend on the build
 
 
 class Verdict(NamedTuple):
