@@ -81,10 +81,10 @@ example after downtime, the logged time is later than the time of the request.
 	because of a lagging member, a snapshot, log rotation or tampering; *compare* cannot tell which. Differences from
 	before a cluster restore are also listed as *not compared*.
 
-	*compare* ignores a missing change if the other logs recorded it before *--since* or after *--until*. If two
-	logs contradict each other, *compare* reports that regardless of these options. While clients are writing, use
-	*compare --until 1m*, because some logs may not have the newest changes yet. Use *--since* to skip a gap whose cause
-	you know.
+	*compare* ignores a missing change if the other logs recorded it before *--since* or after *--until*. While clients
+	are writing, use *compare --until 1m*, because some logs may not have the newest changes yet. Use *--since* to skip
+	a gap whose cause you know. These options can also hide differences from before a cluster restore, but *compare*
+	always reports logs that contradict each other about a later change.
 
 # GAPS
 

@@ -128,8 +128,11 @@ with 1 if no tunnel is running or if a tunnel does not respond.
 
 *--ssh-url* _URL_, *--ssh-hostkey*, *--ssh-id*
 	Specify the SSH host as in *moat-ctl*(1). With *--ssh-url*, no remote command runs, and moat reads no SSH
-	configuration file unless you name one with *-F*. If *--ssh-url* contains *%h*, all servers in *--seeds* must be on
-	one host, and *%h* stands for that host. The SSH host then reaches these servers through localhost.
+	configuration file for that host unless you name one with *-F*. If *--ssh-url* contains *%h*, all servers in
+	*--seeds* must be on one host, and *%h* stands for that host. The SSH host then reaches these servers through
+	localhost.
+
+	These three options do not apply to the hosts in *--also*, which use the usual configuration files.
 
 *--seeds* _URL_,... [*--listen* [_ADDRESS_:]_PORT_,...]
 	Forward to these servers, as seen from the SSH host. Each server in *--seeds* gets a local port on 127.0.0.1,
