@@ -214,7 +214,7 @@ def upgrade(scratch):
     reader.sh(f"(ETCDCTL_ENDPOINTS=https://etcd-1:2379\n{save.text})")
     for program in ("/run/lab/bin/moat", "/run/lab/installed", "/run/lab/bin/moat"):
         for host in MEMBERS:
-            site.sh(host, f"cp {program} moat_0.5.0-1_amd64.deb && {install.text}")
+            site.sh(host, f"cp {program} moat_0.6.0-1_amd64.deb && {install.text}")
             repeat(reader, health)
         site.on(MEMBERS, f"cmp {program} /proc/$(cat /run/host/moat.pid)/exe")
     reader.run(verify)
