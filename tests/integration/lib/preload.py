@@ -6,6 +6,16 @@ import shutil
 
 from harness import MOAT, LeftOut, run, same, without_sanitizers
 
+SSHD_CLOCK = b"""#include <time.h>
+time_t time(time_t *out)
+{
+    struct timespec now;
+    clock_gettime(CLOCK_REALTIME, &now);
+    now.tv_sec += %dL;
+    return out ? (*out = now.tv_sec) : now.tv_sec;
+}
+"""
+
 
 @functools.cache
 def is_static():
@@ -27,6 +37,11 @@ def environment(library, source):
     status, _, said = run(["cc", "-shared", "-fPIC", "-o", library, "-xc", "-"], input=source)
     same(status, 0, said.decode())
     return {"LD_PRELOAD": library, "ASAN_OPTIONS": "verify_asan_link_order=0"}
+
+
+def sshd_clock(library, seconds):
+    """Build a library that shifts sshd's clock, and return the variables that load it."""
+    return environment(library, SSHD_CLOCK % seconds)
 
 
 def faketime_library(name="libfaketime"):

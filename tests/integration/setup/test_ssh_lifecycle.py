@@ -11,15 +11,6 @@ from invited import form, tokens_of
 from ssh_site import ETCDCTL, HEALTH, MEMBERS, eventually, refused, token, with_client
 
 # With libfaketime, sshd's sandbox kills some logins.
-SSHD_CLOCK = b"""#include <time.h>
-time_t time(time_t *out)
-{
-    struct timespec now;
-    clock_gettime(CLOCK_REALTIME, &now);
-    now.tv_sec += %d * 86400L;
-    return out ? (*out = now.tv_sec) : now.tv_sec;
-}
-"""
 
 
 @test("the move to port 22 waits for a member that is down, and cancels only unused member tokens",
@@ -97,7 +88,7 @@ def downtime(site, days):
     clock = f"LD_PRELOAD={library} FAKETIME=+{days}d FAKETIME_DONT_FAKE_MONOTONIC=1"
     site.on(site.names, f"sed -i 's|^SetEnv|& {clock}|' /etc/ssh/sshd_config.d/lab.conf")
     site.switch_off(*site.names)
-    preload.environment("/run/lab/clock.so", SSHD_CLOCK % days)
+    preload.sshd_clock("/run/lab/clock.so", days * 86400)
     # libfaketime names its files in /dev/shm by process ID, and the hosts use the same IDs.
     site.lab.sh("sed -i 's|^exec|mount -t tmpfs none /dev/shm; & env LD_PRELOAD=/run/lab/clock.so|' "
                 "/run/lab/boot")
