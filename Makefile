@@ -10,7 +10,7 @@ export CCACHE_DEPEND := 1
 
 program := src/cmd/moat
 packages := run
-last_release := 7746ec72
+last_release := 5865cc1e
 TIER := test
 $(if $(filter test ci soak,$(TIER)),,$(error Unknown TIER "$(TIER)"; use test, ci or soak))
 
@@ -107,7 +107,7 @@ test-kubernetes: ## test the Helm chart on a real kubelet; requires root and mic
 	@tools/setup test-kubernetes
 	@$(MAKE) --no-print-directory build
 	@$(call ninja,$(program)-static)
-	@tools/previous-release 7746ec72
+	@tools/previous-release $(last_release) 7746ec72
 	@tests/kubernetes/run $(ONLY)
 
 test-bare: packages := test-deb

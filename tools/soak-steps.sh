@@ -48,7 +48,7 @@ etcd_suites()
 {
     build
     tools/peers
-    tools/previous-release 7746ec72
+    tools/previous-release 5865cc1e
     tests/etcd/build common e2e
     tools/clients --etcd-v2
 }
@@ -58,7 +58,7 @@ kubernetes_programs()
     tools/setup test-kubernetes
     build src/cmd/moat-static
     tools/peers
-    tools/previous-release "$(sed -n 's/^last_release := //p' Makefile)"
+    tools/previous-release 5865cc1e 7746ec72
 }
 
 # strictly COMMAND... - fail on a skip that CI would not accept either.

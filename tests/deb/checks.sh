@@ -5,7 +5,7 @@
 passed=0
 failed=0
 skipped=
-previous=7746ec72 previous_version=0.4.0
+previous=5865cc1e previous_version=0.5.0
 . tests/deb/machines.sh
 
 begin()

@@ -11,7 +11,7 @@ from pathlib import Path
 from containers import ADDRESS
 from harness import WAIT_S, LeftOut, check, has, optional, peer, run, same, test, wait_for
 from howto import blocks
-from previous_release import LATEST, PREVIOUS, RELEASE_0_4, require
+from previous_release import LAST_RELEASE, LATEST, PREVIOUS, RELEASE_0_4, require
 
 VERSION = re.search(r"^  version: '(.*)',", Path("meson.build").read_text("utf-8"), re.M)[1]
 MOAT = f"localhost/moat:{VERSION}"
@@ -263,9 +263,10 @@ def init_and_join(host):
     same(members[2].exec("moat ctl get k"), "k\nv")
 
 
-@test("the volumes of moat server 0.2.0, 0.3.0 and 0.4.0 keep working")
+@test("the volumes of moat server 0.2.0 to 0.5.0 keep working")
 def old_server(host):
-    for program in filter(None, (optional(require, PREVIOUS), optional(require, LATEST), RELEASE_0_4)):
+    older = [optional(require, program) for program in (PREVIOUS, LATEST, RELEASE_0_4)]
+    for program in filter(None, (*older, LAST_RELEASE)):
         old = containerfile_image(host, program)
         fill(host.start(f"-v {old}:/var/lib/moat {old}"), "moat ctl")
         expect_value(host.start(f"-v {old}:/var/lib/moat {MOAT}"))
@@ -281,7 +282,7 @@ def old_init(host):
 
 @test("the image moat has the Containerfile's settings")
 def same_settings(host):
-    old = containerfile_image(host, RELEASE_0_4)
+    old = containerfile_image(host, LAST_RELEASE)
     built, released = (image["Config"] for image in
                        json.loads(host.sh(f"docker inspect {old} {MOAT}")))
     for key in ("Cmd", "Volumes", "ExposedPorts"):

@@ -6,7 +6,8 @@ import os
 from harness import MOAT, LeftOut, Server, run, same, wait_for
 
 BUILT = os.path.abspath(os.path.join(os.path.dirname(__file__), "../../../build/previous"))
-RELEASE_0_4 = f"{BUILT}/7746ec72/moat"
+LAST_RELEASE = f"{BUILT}/5865cc1e/moat"  # 0.5.0, the only release that a plain `make test` builds
+RELEASE_0_4 = f"{BUILT}/7746ec72/moat"  # has peer protocol 2, and no SSH route
 LATEST = f"{BUILT}/890d0f97/moat"  # 0.3.0, the latest release at level 4
 PREVIOUS = os.path.abspath(os.environ.get("MOAT_PREVIOUS", f"{BUILT}/50ff2a3d/moat"))  # 0.2.0, at level 3
 

@@ -1,6 +1,6 @@
 """Clusters from `moat init` on separate hosts, with the CA on the host "one" and a client on "app"."""
 
-from harness import WAIT_S, Scratch, check, has, wait_for
+from harness import MOAT, WAIT_S, Scratch, check, has, wait_for
 from hosts import Site
 from invited import form, tokens_in
 
@@ -13,9 +13,9 @@ def token(site: Site, options: str = "--user app --root") -> str:
     return tokens_in(site.sh("one", f"moat invite --no-wait {options}"))[0]
 
 
-def with_client(scratch: Scratch, *members: str) -> Site:
+def with_client(scratch: Scratch, *members: str, program: str = MOAT) -> Site:
     """A cluster over SSH and its enrolled client. The hosts have no firewall yet."""
-    site = Site(scratch, *members, "app", separate=True)
+    site = Site(scratch, *members, "app", program=program, separate=True)
     form(site, *members, options="--ssh")
     site.sh("app", f"moat join {token(site)}")
     return site

@@ -1,4 +1,4 @@
-"""From releases 0.2.0, 0.3.0 and 0.4.0 to this one and back, as in docs/howto/upgrade.md.
+"""Upgrades from each release since 0.2.0, and rollbacks, as in docs/howto/upgrade.md.
 
 tools/previous-release builds their programs; MOAT_PREVIOUS names another 0.2.0."""
 
@@ -7,8 +7,8 @@ from cluster import Cluster
 from cluster_restore import DIFFERENT, is_unhealthy, says
 from cluster_writer import Writer, written_once
 from harness import MOAT, Client, check, has, run, same, test, wait_for
-from previous_release import (LATEST, PREVIOUS, RELEASE_0_4, Installed, ctl, install, level, require,
-                              wait_until_connected)
+from previous_release import (LAST_RELEASE, LATEST, PREVIOUS, RELEASE_0_4, Installed, ctl, install, level,
+                              require, wait_until_connected)
 
 ELECTION_S = 30
 PAUSE_S_MAX = 1
@@ -20,10 +20,16 @@ def refused_raise(member, wanted="4"):
     return said.decode()
 
 
-class LastRelease(Installed):
+class Release04(Installed):
     """A member that starts with release 0.4.0."""
 
     program = RELEASE_0_4
+
+
+class LastRelease(Installed):
+    """A member that starts with the last release."""
+
+    program = LAST_RELEASE
 
 
 @test("members are upgraded one by one, and go back so, while clients write without an error or a pause")
@@ -31,7 +37,13 @@ def rolling(scratch):
     return roll(scratch, Installed, 3)
 
 
-@test("members of 0.4 are upgraded one by one and go back, while clients write without an error or a pause")
+@test("members of 0.4 are upgraded one by one and go back, while clients write without an error or a pause",
+      tier="ci")
+def rolling_from_0_4(scratch):
+    return roll(scratch, Release04, 5)
+
+
+@test("members of 0.5 are upgraded one by one and go back, while clients write without an error or a pause")
 def rolling_from_last(scratch):
     return roll(scratch, LastRelease, 5)
 
