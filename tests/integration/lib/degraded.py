@@ -48,11 +48,11 @@ class Member(Server):
 
 
 class Degraded(Cluster):
-    """Three members. tls is mutual, for clients and peers. With volume_mb, each member has a tmpfs."""
+    """tls is mutual, for clients and peers. With volume_mb, each member has a tmpfs."""
 
     def __init__(self, scratch: Scratch, *flags: str, program: Sequence[str] = (MOAT, "server"),
-                 tls: bool = False, volume_mb: int = 0) -> None:
-        self.network = Network(scratch, 3)
+                 tls: bool = False, volume_mb: int = 0, size: int = 3) -> None:
+        self.network = Network(scratch, size)
         self.sshds: list[Any] = []
         self.program = program
         self.volume_mb = volume_mb
@@ -65,7 +65,7 @@ class Degraded(Cluster):
             for side in ("--", "--peer-"):
                 flags += (side + "cert-file", cert, side + "key-file", key, side + "trusted-ca-file", ca,
                           side + "client-cert-auth")
-        super().__init__(scratch, 3, *flags, kind=Member, scheme="https" if tls else "http")
+        super().__init__(scratch, size, *flags, kind=Member, scheme="https" if tls else "http")
 
     def make(self) -> Member:
         member = super().make()

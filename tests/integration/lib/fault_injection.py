@@ -16,13 +16,20 @@ _SUBNETS = itertools.count(1)  # the kernel removes the devices of an earlier te
 
 def _compiled(scratch: Scratch, name: str) -> str:
     """Return the path of a program whose C source is in this folder."""
-    program = scratch.sub(name)
+    program = os.path.join(os.environ.get("MOAT_FAULT_PROGRAMS", scratch.path), name)
     if not shutil.which("cc"):
         raise LeftOut("there is no C compiler")
     if not os.path.exists(program):
         status, _, said = run(["cc", "-D_GNU_SOURCE", "-o", program, Path(__file__).with_name(name + ".c")])
         same(status, 0, said.decode())
     return program
+
+
+def precompiled(scratch: Scratch) -> dict[str, str]:
+    """Compile the programs once. Return the variables with which other processes use them."""
+    for name in ("delay_syncs", "packet_relay"):
+        _compiled(scratch, name)
+    return {"MOAT_FAULT_PROGRAMS": scratch.path}
 
 
 class Disk:

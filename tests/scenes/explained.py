@@ -1,0 +1,12 @@
+"""The cases in which moat may be worse than etcd. docs/reference/differences.md must explain each.
+
+An entry names the measures (verdict.MEASURES), selects the scenes, and quotes the page:
+
+    Explained(("late_s",), lambda scene: any(fault.kind == "hung disk" for fault in scene.faults),
+              "a sentence of the page")
+
+No entry can excuse an early expiry, a missed watch event or a member's exit."""
+
+from verdict import Explained
+
+EXCEPTIONS: list[Explained] = []
