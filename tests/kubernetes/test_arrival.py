@@ -1,28 +1,45 @@
-"""Data that arrives from chart 0.4, or from etcd under another chart."""
+"""Data that arrives from an earlier chart, or from etcd under another chart."""
 
 import subprocess
+from pathlib import Path
 
 from harness import LeftOut, has, peer, run, same, test
 from howto import CHECKOUT
-from previous_release import RELEASE_0_4, require
+from previous_release import LAST_RELEASE, RELEASE_0_4, require
 from release import CTL, WAIT, eventually, plain_ctl, secret
 
-RELEASED = "7746ec72"
 KEPT = ("client-ca", "peer-ca", "user-root", "user-app", "password-root", "password-app")
 OLD_ETCD = "http://127.0.0.1:12379"
 
 
-def unpack_released_chart(db):
-    """Put the chart into old/, and load its image."""
-    if run(["git", "-C", CHECKOUT, "cat-file", "-e", RELEASED])[0]:
-        raise LeftOut(f"the checkout lacks the commit {RELEASED}")
-    db.sh(f"mkdir old\ngit -C '{CHECKOUT}' archive {RELEASED} charts | tar -x -C old\n"
-          f"load-image 0.4.0 '{require(RELEASE_0_4)}'")
+def unpack_released_chart(db, program):
+    """Put the chart of this program's release into old/, and load its image. Return its version."""
+    commit = Path(program).parent.name
+    if run(["git", "-C", CHECKOUT, "cat-file", "-e", commit])[0]:
+        raise LeftOut(f"the checkout lacks the commit {commit}")
+    version = db.sh(f"'{require(program)}' version").split()[1]
+    db.sh(f"mkdir old\ngit -C '{CHECKOUT}' archive {commit} charts | tar -x -C old\n"
+          f"load-image {version} '{program}'")
+    return version
+
+
+@test("the last release's chart is upgraded and rolled back, and loses no acknowledged write")
+def last_chart(db):
+    old = unpack_released_chart(db, LAST_RELEASE)
+    new = db.sh("moat version").split()[1]
+    db.sh(f"helm install db old/charts/moat {WAIT}")
+    db.start_writer()
+    members = db.settled(3)
+    for command, version in (("upgrade db charts/moat", new), ("rollback db", old)):
+        db.sh(f"helm {command} {WAIT}\nkubectl rollout status statefulset/db")
+        same(db.settled(3), members)
+        for pod in members:
+            has(db.sh(f"kubectl exec {pod} -- moat version"), version)
 
 
 @test("the how-to saves a snapshot, and upgrades chart 0.4 with its CAs, passwords, volumes and backup")
 def released_chart(db):
-    unpack_released_chart(db)
+    unpack_released_chart(db, RELEASE_0_4)
     db.follow("Back up", slice(2))
     db.sh("helm install db old/charts/moat --set plainHTTP=true,backup.enabled=true,access.users.app.write=a "
           + WAIT)
