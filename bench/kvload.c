@@ -25,6 +25,7 @@ static const char usage_text[] =
     "  list, slist     the keys of the prefix      count           how many those are\n"
     "  txn             one compare, one put        fresh           a new connection, one put\n"
     "  lease           grant a lease               leaseput        a put with such a lease\n"
+    "  renew           renew such a lease, with a new stream for each renewal\n"
     "  watch           -n puts to -w watchers      idlewatch       -w watchers, each of a key\n"
     "  fill            100 puts in one transaction\n"
     "  stream          the keys of the prefix by RangeStream (etcd 3.7)\n"
@@ -42,7 +43,8 @@ static const char usage_text[] =
     "  -R            TLS, resuming sessions      -A TOKEN    of a logged-in user\n"
     "  -i ID         lease of fill's keys          -B BYTES    a shorter response fails\n"
     "\n"
-    "lease grants consecutive IDs, offset by -s. leaseput uses the first -k IDs of -s 0.\n"
+    "lease grants consecutive IDs, offset by -s.\n"
+    "leaseput and renew use the first -k IDs of -s 0.\n"
     "The exit status is 3 if a request has failed.\n"
     "-r does not correct for coordinated omission: look at max, too, not only at p99.\n";
 
@@ -58,6 +60,7 @@ static const char *const op_names[OP_MAX] = {
     [OP_FILL] = "fill",
     [OP_LEASE] = "lease",
     [OP_LEASE_PUT] = "leaseput",
+    [OP_RENEW] = "renew",
     [OP_FRESH] = "fresh",
     [OP_WATCH] = "watch",
     [OP_WATCH_IDLE] = "idlewatch",

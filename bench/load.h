@@ -25,6 +25,7 @@ enum op {
     OP_FILL,
     OP_LEASE,
     OP_LEASE_PUT,
+    OP_RENEW,
     OP_FRESH,
     OP_WATCH,
     OP_WATCH_IDLE,

@@ -27,6 +27,7 @@ enum {
     REQUEST_PUT = 2,
     LEASE_TTL = 1,
     LEASE_ID = 2,
+    KEEP_ALIVE_ID = 1,
     WATCH_CREATE = 1,
     WATCH_CREATED = 3,
     WATCH_CANCELED = 4,
@@ -188,6 +189,9 @@ static void put_request(struct writer *w, struct load *l, enum op op, int64_t nu
         put_number(w, LEASE_TTL, l->opt.lease_ttl);
         put_number(w, LEASE_ID, LEASE_FIRST + l->opt.first_key + number);
         break;
+    case OP_RENEW:
+        put_number(w, KEEP_ALIVE_ID, LEASE_FIRST + number % l->opt.keys);
+        break;
     case OP_COMPACT:
         put_number(w, COMPACT_REVISION, l->opt.limit);
         put_number(w, COMPACT_PHYSICAL, 1);
@@ -247,6 +251,8 @@ const char *request_path(enum op op)
         return "/etcdserverpb.KV/RangeStream";
     case OP_LEASE:
         return "/etcdserverpb.Lease/LeaseGrant";
+    case OP_RENEW:
+        return "/etcdserverpb.Lease/LeaseKeepAlive";
     case OP_WATCH:
     case OP_WATCH_IDLE:
         return "/etcdserverpb.Watch/Watch";

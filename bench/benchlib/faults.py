@@ -9,7 +9,7 @@ import threading
 import time
 from functools import partial
 from types import SimpleNamespace
-from typing import Any, Callable, Dict, Iterator, List, NamedTuple
+from typing import Any, Callable, Dict, Iterator, List, NamedTuple, Tuple
 
 from . import trickle
 from .family import family
@@ -24,7 +24,7 @@ degraded: Any = __import__("degraded")
 full_disk: Any = __import__("full_disk")
 harness: Any = __import__("harness")
 
-CATCH_UP_S_MAX = 60
+WAIT_S_MAX = 60  # for a member to catch up, or for a lease to expire
 
 
 def succeeds(client: Any, method: str, timeout: float = TIMEOUT_S, **fields: object) -> bool:
@@ -45,11 +45,12 @@ def get(client: Any) -> Callable[[], bool]:
     return partial(succeeds, client, "Range")
 
 
-def observe(cluster: Any, members: List[Any], after_s: float, seconds: float = 20) -> Figures:
+def observe(cluster: Any, members: List[Any], after_s: float, seconds: float = 20,
+            size: int = 256) -> Figures:
     """Load all members. Return the figures of the worst of `members`, without the first seconds."""
     samples = trickle.send(
         [(m, request) for m in cluster.members
-         for request in (put(cluster.client(m)), get(cluster.client(m)))],
+         for request in (put(cluster.client(m), size), get(cluster.client(m)))],
         after_s + seconds)
     each = [[s for s in samples if s.member is m and s.sent_s >= after_s] for m in members]
     return {"prompt": min(100 * statistics.fmean(s.prompt for s in own) for own in each),
@@ -84,25 +85,52 @@ def dead_follower(cluster: Any) -> Figures:
             "p90_ms": percentile(after, 90)}
 
 
-def catch_up(cluster: Any) -> Figures:
+def duration(condition: Callable[[], object]) -> Figures:
+    """Return the time until the condition holds, or the time limit."""
+    try:
+        return {"took_ms": wait_for(condition, "", WAIT_S_MAX, 0.1)}
+    except Failed:
+        return {"unfinished_ms": WAIT_S_MAX * 1e3}
+
+
+def has_revision(cluster: Any, member: Any, revision: int) -> bool:
+    """Return whether a member has applied a revision."""
+    status = cluster.status(member)
+    return bool(status and status.header.revision >= revision)
+
+
+def catch_up(cluster: Any, **link: float) -> Figures:
     """Count the IP packets to a restarted follower until it has all values."""
     leader, follower, other = cluster.roles()
     follower.kill()
     count, size = 300, 10000
-    revision = max(cluster.client(leader).put(b"%d" % n, os.urandom(size)).header.revision
-                   for n in range(count))
+    revision = degraded.bulk_write(cluster.client(leader), count, size)
     for member in (leader, other):
-        cluster.link(member, follower, mbit=1)
+        cluster.link(member, follower, **link)
     before = sum(cluster.network.sent_bytes(m.host, follower.host) for m in (leader, other))
     follower.spawn()
-    try:
-        figures = {"took_ms": wait_for(
-            lambda: (status := cluster.status(follower)) and status.header.revision >= revision,
-            "the follower", CATCH_UP_S_MAX, 0.1)}
-    except Failed:
-        figures = {"unfinished_ms": CATCH_UP_S_MAX * 1e3}
+    figures = duration(partial(has_revision, cluster, follower, revision))
     sent = sum(cluster.network.sent_bytes(m.host, follower.host) for m in (leader, other)) - before
     return {"sent_ratio": sent / (count * size), **figures}
+
+
+def lagging_lease(cluster: Any) -> Figures:
+    """Put 6 MB at the leader, while a follower with links of 2 Mbit/s renews a lease of 10 s."""
+    leader, follower, other = cluster.roles()
+    for member in (leader, other):
+        cluster.link(member, follower, mbit=2)
+    with degraded.RenewedLease(cluster.client(follower), 10) as lease:
+        revision = degraded.bulk_write(cluster.client(leader), 200, 30000)
+        figures = duration(partial(has_revision, cluster, follower, revision))
+        return {"leases_lost": int(not lease.exists(cluster.client(other))), **figures}
+
+
+def abandoned_lease(cluster: Any) -> Figures:
+    """Measure the time from the grant of a lease of 15 s until its key is deleted."""
+    client = cluster.client(cluster.follower())
+    client.put(b"abandoned", lease=client.call(degraded.LEASE + "Grant", ttl=15).id)
+    with degraded.stalling_disks(cluster):
+        return duration(lambda: not client.range(b"abandoned", serializable=True).kvs)
 
 
 def cut_link(cluster: Any, outward: bool = True, inward: bool = True) -> Figures:
@@ -137,6 +165,15 @@ def slow_link(cluster: Any) -> Figures:
     """Delay the packets between the leader and one follower."""
     cluster.link(*cluster.roles()[:2], delay_ms=75)
     return observe(cluster, cluster.members, 20)
+
+
+def loaded_link(cluster: Any, **link: float) -> Figures:
+    """Degrade the link between the leader and a follower that renews a lease. Each put has 6 kB."""
+    leader, follower, other = cluster.roles()
+    with degraded.RenewedLease(cluster.client(follower), 10) as lease:
+        cluster.link(leader, follower, **link)
+        figures = observe(cluster, cluster.members, 30, size=6000)
+        return {**figures, "leases_lost": int(not lease.exists(cluster.client(other)))}
 
 
 def leader_links(cluster: Any, **link: float) -> Figures:
@@ -267,13 +304,17 @@ class Row(NamedTuple):
     measure: Callable[[Any], Figures]
     volume_mb: int = 0
     jobs_max: int = sys.maxsize  # limits --jobs for a row that needs much CPU time
+    flags: Tuple[str, ...] = ()  # of each member
 
 
 ROWS: Dict[str, Row] = {
     "four large puts on links of 5 Mbit/s": Row(partial(large_puts, 4, mbit=5)),
     "three large puts with round trips of 150 ms": Row(partial(large_puts, 3, delay_ms=75)),
     "occasional puts with a dead follower": Row(dead_follower),
-    "a member is 3 MB behind at 1 Mbit/s": Row(catch_up),
+    "a member is 3 MB behind at 1 Mbit/s": Row(partial(catch_up, mbit=1)),
+    "a member needs a snapshot of 3 MB at 1 Mbit/s":
+        Row(partial(catch_up, mbit=1, delay_ms=25), flags=degraded.TRIMMED_LOG),
+    "a lease of 10 s is renewed at a member that is 25 s behind": Row(lagging_lease),
     "cut link between the leader and a follower, after 5 s": Row(cut_link),
     "one-way failure from the leader to a follower, after 5 s": Row(partial(cut_link, inward=False)),
     "one-way failure from a follower to the leader, after 5 s": Row(partial(cut_link, outward=False)),
@@ -281,6 +322,8 @@ ROWS: Dict[str, Row] = {
     "a follower returns from an outage of 20 s": Row(partial(outage, 20)),
     "the leader is killed": Row(dead_leader),
     "slow link (150 ms) between the leader and a follower, after 20 s": Row(slow_link),
+    "overloaded link (512 kbit/s) with puts of 6 kB, after 30 s": Row(partial(loaded_link, mbit=0.512)),
+    "delayed link (300 ms) with puts of 6 kB, after 30 s": Row(partial(loaded_link, delay_ms=150)),
     "distant leader (150 ms), at the others after 20 s": Row(partial(leader_links, delay_ms=75)),
     "8% loss on the leader's links, at the others after 20 s": Row(partial(leader_links, loss=0.08)),
     "distant leader under a steady 300 puts/s": Row(partial(busy_leader_links, delay_ms=75), jobs_max=2),
@@ -289,6 +332,7 @@ ROWS: Dict[str, Row] = {
     "a follower's syncs take 300 ms": Row(partial(slow_disk, 1)),
     "the leader's syncs take 300 ms": Row(partial(slow_disk, 0)),
     "the leader's disk hangs for 10 s": Row(hung_disk),
+    "an abandoned lease of 15 s while disks stall in turn": Row(abandoned_lease),
     "the leader's disk is full": Row(full_leader, volume_mb=250),
     "kube-apiserver at a follower that needs 300 ms per sync": Row(api_servers, jobs_max=1),
     "no fault": Row(lambda cluster: observe(cluster, cluster.members, 0)),

@@ -23,6 +23,7 @@ LOADS = {
     "get 10x10 at a follower": "range -c 10 -m 10 -B 256",
     "get serializable 10x10 at a follower": "srange -c 10 -m 10 -B 256",
 }
+RENEWALS = dict.fromkeys(("lease renewal 10x10", "lease renewal 10x10 at a follower"), "renew -c 10 -m 10")
 FAULTS = {
     "puts while a follower is suspended": signal.SIGSTOP,
     "puts while a follower is down": signal.SIGKILL,
@@ -41,11 +42,17 @@ def load_keys(cluster: Cluster) -> None:
     cluster.settled()[0].fill("/bench/", 10000)
 
 
-def load(row: str, seconds: float, cluster: Cluster, r: int) -> Figures:
+def grant_leases(cluster: Cluster) -> None:
+    """Start a cluster that has the leases of the renewals."""
+    cluster.renew()
+    cluster.settled()[0].load("lease -n 10000 -c 10 -m 100")
+
+
+def load(row: str, options: str, seconds: float, cluster: Cluster, r: int) -> Figures:
     """Run one round of a load."""
     leader, followers = cluster.settled()
     member = followers[0] if "follower" in row else leader
-    return cost(member.load(f"{LOADS[row]} -t {seconds} -s {r}"))
+    return cost(member.load(f"{options} -t {seconds} -s {r}"))
 
 
 def faulty_follower(how: int, seconds: float, cluster: Cluster, _: int) -> Figures:
@@ -203,13 +210,16 @@ def measure(session: Session) -> None:
     clusters = session.clusters()
     seconds, keys = session.args.seconds, session.args.million
     session.prepare([*LOADS, *FAULTS, SLOW_DISK], clusters, load_keys)
-    for row in LOADS:
-        session.measure(row, clusters, functools.partial(load, row, seconds))
+    for row, options in LOADS.items():
+        session.measure(row, clusters, functools.partial(load, row, options, seconds))
     for row, how in FAULTS.items():
         session.measure(row, clusters, functools.partial(faulty_follower, how, seconds))
     # LD_PRELOAD has no effect on etcd, because Go does not call the C library.
     moats = [cluster for cluster in clusters if cluster.name in ("moat", "other")]
     session.measure(SLOW_DISK, moats, functools.partial(slow_disk, seconds))
+    session.prepare(list(RENEWALS), clusters, grant_leases)
+    for row, options in RENEWALS.items():
+        session.measure(row, clusters, functools.partial(load, row, options, seconds))
     for cluster in clusters:
         cluster.erase()
     for _, cluster in session.turns(clusters, 1):

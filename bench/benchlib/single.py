@@ -38,7 +38,7 @@ WATCH_LOADS = {
     "watch event to 1,000 watchers with a connection each": "watch -w 1000 -c 1000 -n 100",
 }
 GATEWAY = "list 10k keys through the JSON gateway"
-GRANT, LEASE_PUT = "lease grant 10x10", "put with a lease 10x10"
+GRANT, LEASE_PUT, RENEWAL = "lease grant 10x10", "put with a lease 10x10", "lease renewal 10x10"
 # The arguments of bench/echo.c. The sizes are about those of the row's messages on the wire.
 FLOORS = {
     "put c100": "reply 100 1 320 60",
@@ -123,12 +123,13 @@ def measure(session: Session) -> None:
     session.measure("start without data", servers, lambda s, _: s.renew())
     session.measure("memory when idle", servers, lambda s, _: start_idle(s))
     session.measure("memory of 10,000 idle watchers on 10 streams", servers, idle_watchers, 1)
-    session.prepare([*LOADS, *WATCH_LOADS, GATEWAY, GRANT, LEASE_PUT], servers, load_keys)
+    session.prepare([*LOADS, *WATCH_LOADS, GATEWAY, GRANT, LEASE_PUT, RENEWAL], servers, load_keys)
     for row, options in {**LOADS, **WATCH_LOADS}.items():
         measure_load(session, servers, row, options)
     session.measure(GATEWAY, servers, lambda s, _: list_as_json(s, session.args.seconds))
-    session.prepare([LEASE_PUT], servers, lambda s: s.load(f"lease -n {KEYS} -c 10 -m 100"))
+    session.prepare([LEASE_PUT, RENEWAL], servers, lambda s: s.load(f"lease -n {KEYS} -c 10 -m 100"))
     measure_load(session, servers, LEASE_PUT, "leaseput -c 10 -m 10")
+    measure_load(session, servers, RENEWAL, "renew -c 10 -m 10")
     measure_load(session, servers, GRANT, "lease -c 10 -m 10")
     for server in servers:
         server.erase()

@@ -1,4 +1,4 @@
-"""Patroni keeps its primary while one member has a bad link or disk."""
+"""With bad links and disks, Patroni keeps a live primary, and replaces a dead primary on time."""
 
 import contextlib
 import os
@@ -7,7 +7,7 @@ import time
 from pathlib import Path
 from typing import Iterator
 
-from degraded import Degraded, Member, outlast_lease
+from degraded import Degraded, Member, bulk_write, outlast_lease, stalling_disks
 from full_disk import fill_disk
 from harness import MOAT, WAIT_S, Client, check, peer, same, test, wait_for
 from patroni_node import START_S_MAX, Node, can_run, ctl
@@ -90,6 +90,39 @@ def hung_disk(scratch: Scratch) -> None:
             same(local.disk.blocked_sync(), sync, "the blocked sync")
             local.disk.heal()
             outlast_lease(cluster.client(other), 5)
+
+
+@test("a primary that uses only its local member stays while a bulk write fills that member's slow links",
+      tier="soak")
+def slow_site(scratch: Scratch) -> None:
+    cluster = started(scratch)
+    leader, remote, third = cluster.roles()
+    with no_failover(cluster, [remote.address, leader.address], LOCAL):
+        cluster.move_leader(leader)
+        for member in (leader, third):
+            cluster.link(member, remote, mbit=2)
+        revision = bulk_write(cluster.client(leader), 400, 30000)  # a link needs 48 s for these
+        outlast_lease(cluster.client(third), TTL_S)
+        check(cluster.status(remote).header.revision < revision, "the remote member has caught up too soon")
+        cluster.link(*cluster.members)
+        cluster.caught_up(remote)
+
+
+@test("a replica replaces a dead primary within the TTL plus 5 s while the disks stall in turn", tier="soak")
+def failover_with_stalls(scratch: Scratch) -> str:
+    cluster = started(scratch)
+    endpoints = ",".join(member.address for member in cluster.members)
+    with Node(scratch, endpoints, "one") as primary:
+        primary.wait_for_role("master", "primary")
+        with Node(scratch, endpoints, "two") as replica:
+            replica.wait_for_role("replica")
+            with stalling_disks(cluster):
+                primary.kill()
+                killed = time.monotonic()
+                wait_for(lambda: replica.is_running_as("master", "primary"), TTL_S + 5, "the failover")
+                seconds = time.monotonic() - killed
+                wait_for(lambda: replica.sql("create table t as select 1") == "SELECT 1", WAIT_S, "a write")
+    return f"the failover took {seconds:.1f} s"
 
 
 def member_of(cluster: Degraded, node: Node) -> Member:

@@ -8,9 +8,10 @@
 
 import contextlib
 import itertools
+import os
 import threading
 from pathlib import Path
-from typing import Any, Optional, Sequence
+from typing import Any, Iterator, Optional, Sequence
 
 import pb
 from certificates import Certificates
@@ -20,6 +21,7 @@ from harness import MOAT, WAIT_S, Client, Scratch, Server, wait_for
 from sshlab import Lab
 
 LEASE = "/etcdserverpb.Lease/Lease"
+TRIMMED_LOG = ("--snapshot-count", "20", "--snapshot-catchup-entries", "5")
 
 
 class Member(Server):
@@ -142,6 +144,41 @@ class RenewedLease:
 
     def exists(self, client: Client) -> bool:
         return client.call(LEASE + "TimeToLive", id=self.id).ttl >= 0
+
+
+@contextlib.contextmanager
+def stalling_disks(cluster: Degraded, stall_s: float = 0.8, every_s: float = 3) -> Iterator[None]:
+    """Stall the next member's disk in each interval. Each member gets five puts per second meanwhile."""
+    over = threading.Event()
+
+    def stall() -> None:
+        for member in itertools.cycle(cluster.members):
+            member.disk.hang()
+            over.wait(stall_s)
+            member.disk.heal()
+            if over.wait(every_s - stall_s):
+                return
+
+    def write(client: Client) -> None:
+        while not over.wait(0.2):
+            with contextlib.suppress(client.grpc.RpcError):
+                client.put(b"stalling", os.urandom(256), timeout=5)
+
+    threads = [threading.Thread(target=stall),
+               *(threading.Thread(target=write, args=[cluster.client(m)]) for m in cluster.members)]
+    for thread in threads:
+        thread.start()
+    try:
+        yield
+    finally:
+        over.set()
+        for thread in threads:
+            thread.join()
+
+
+def bulk_write(client: Client, count: int, size: int) -> int:
+    """Put values that cannot be compressed, and return the last revision."""
+    return max(client.put(b"bulk/%d" % n, os.urandom(size)).header.revision for n in range(count))
 
 
 def outlast_lease(client: Client, ttl_s: int) -> None:

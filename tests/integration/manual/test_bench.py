@@ -40,12 +40,12 @@ def moat_with(scratch, flag):
       tier="soak")
 def leases(scratch):
     saved = Path(scratch.sub("table.json"))
-    status, out, err = bench("run", *ALONE, "--rows=lease 10x10,lease grant,each", "--skip=reading",
-                             f"--json={saved}")
+    status, out, err = bench("run", *ALONE, "--rows=lease 10x10,lease renewal,lease grant,each",
+                             "--skip=reading", f"--json={saved}")
     same(status, 0, out + err)
     rows = json.loads(saved.read_text("utf-8"))["rows"]
     same([[(name, len(cell["cpu_us"])) for name, cell in sorted(row.items())] for row in rows.values()],
-         [[("echo", 3), ("moat", 3)], [("moat", 3)], [("moat", 3)]])
+         [[("echo", 3), ("moat", 3)], [("moat", 3)], [("moat", 3)], [("moat", 3)]])
 
 
 @test("refused requests fail the row of bench/run, bench/cluster and bench/large, and the exit status",
