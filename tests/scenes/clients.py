@@ -10,6 +10,7 @@ from typing import Any, AsyncIterator
 
 import pb
 import watching
+from harness import check
 
 from channel import Channel, Stream
 from record import Outcome, Record, WatchHistory
@@ -67,14 +68,15 @@ class Clients:
                 await self.sleep_until(request.at_s)
                 group.create_task(self.send(request, number))
 
-    async def grant(self, number: int) -> bool:
+    async def grant(self, number: int) -> None:
         """Grant a lease with one key. The lease's ID is its number plus 1."""
         lease, history = self.scene.leases[number], self.record.leases[number]
         channel = self._channels[lease.role]
         history.last_sent_s = self.now_s()
         history.promised_s = history.last_sent_s + lease.ttl_s
-        return bool(await channel.call("Lease/LeaseGrant", id=number + 1, ttl=lease.ttl_s)
-                    and await channel.call("KV/Put", key=LEASE_PREFIX + b"%d" % number, lease=number + 1))
+        check(await channel.call("Lease/LeaseGrant", id=number + 1, ttl=lease.ttl_s), "a grant has failed")
+        check(await channel.call("KV/Put", key=LEASE_PREFIX + b"%d" % number, lease=number + 1),
+              "the put of a lease's key has failed")
 
     async def renew(self, number: int) -> None:
         """Renew a lease on a stream of its own, until the lease is abandoned or has expired."""

@@ -13,7 +13,7 @@ TTLS_S = (5, 10, 15)
 RATES_MBIT = (0.5, 0.5, 1, 1, 2)
 ABANDONED_LEASES = 3
 OVERDUE_S = 10  # an abandoned lease is due at least so long before the end, so that a late expiry shows
-BACKLOG_PUTS = 60  # more entries than a trimmed log keeps (see stage.py)
+BACKLOG_PUTS = 60  # more entries than a trimmed log keeps (degraded.TRIMMED_LOG)
 
 
 def _times(rng: Random, every_s: float) -> list[float]:
@@ -181,4 +181,9 @@ def draw(seed: int) -> Scene:
               *(_abandoned_lease(rng, size) for _ in range(ABANDONED_LEASES)))
     watchers = tuple(sorted(rng.sample(range(size), rng.randint(1, 3))))
     makers = rng.choices(list(FAULTS), list(FAULTS.values()), k=rng.choices((0, 1, 2), (1, 15, 14))[0])
-    return Scene(seed, loads, leases, watchers, tuple(make(rng, size) for make in makers))
+    faults = tuple(make(rng, size) for make in makers)
+    # Under a heavy load, a returning member catches up with neither program, which shows no difference.
+    if _snapshot in makers and rng.random() < 0.6:
+        writer = rng.randrange(2 * size)
+        loads = tuple(_load(rng, role, "kubernetes" if role == writer else "idle") for role in range(size))
+    return Scene(seed, loads, leases, watchers, faults)

@@ -13,7 +13,7 @@ import sys
 from pathlib import Path
 from typing import Any, Callable
 
-from degraded import Degraded
+from degraded import TRIMMED_LOG, Degraded
 from harness import START_S_MAX, Failure, Scratch, check
 
 from channel import TIMEOUT_S, Channel
@@ -22,7 +22,6 @@ from draw import draw
 from scene import DURATION_S, Scene, role_name
 from verdict import Measurement
 
-TRIMMED_LOG = ("--snapshot-count", "20", "--snapshot-catchup-entries", "5")
 VOLUME_MB = 1000  # each member has a tmpfs, so that the scenes do not share a disk
 SETTLE_S_MAX = 20  # for all members to catch up, after the load and the faults have ended
 POLL_S = 0.2
@@ -37,7 +36,9 @@ async def _roles(members: list[Any]) -> list[Any]:
                 await asyncio.sleep(POLL_S)
                 for member in members:
                     member.must_live()
-                if all([await channel.call("KV/Range", key=b"ready") for channel in channels]):
+                # A new member of etcd may serve reads, but still lose the writes that it forwards.
+                if all([await channel.call(method, key=b"absent") for method in ("KV/Range", "KV/DeleteRange")
+                        for channel in channels]):
                     statuses = [await channel.call("Maintenance/Status") for channel in channels]
                     if all(statuses) and len({status.leader for status in statuses}) == 1:
                         for member, status in zip(members, statuses):
@@ -113,7 +114,8 @@ class Stage:
         numbers = range(len(scene.leases))
         limited = {link for effect in scene.effects if effect.mbit for link in effect.links}
         first = await Channel(self.members[0].address).call("Maintenance/Status")
-        check(first and all(await asyncio.gather(*map(clients.grant, numbers))), "cannot grant the leases")
+        check(first, "the leader does not report its status")
+        await asyncio.gather(*map(clients.grant, numbers))
         async with asyncio.TaskGroup() as group:
             endless = [group.create_task(client) for client in (
                 self._measure_stalls(), *map(clients.renew, numbers),
