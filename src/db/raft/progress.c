@@ -165,6 +165,10 @@ void progress_confirmed(struct consensus *q, uint64_t from,
     struct progress *l = find_progress(q, from);
     if (!l)
         return;
+    /* The core probes with all entries since its last trim. A follower that needs a snapshot would
+     * reject them all, and they would take the link away from the snapshot. */
+    if (r->rejected > 0 && r->last_log_index < q->raft.trail.offset)
+        l->append_n = 0;
     bool waits = l->append_n > 0;
     if (r->rejected == 0)
         traffic_confirmed(&q->traffic, from, r->last_log_index, env_now_ns(q->env));

@@ -53,6 +53,39 @@ static struct slice body_of(const struct raft_entry *e)
     return slice_of(e->buf.base, e->buf.len);
 }
 
+static uint64_t entries_heard_after_ms(struct lab *l, uint64_t ms)
+{
+    struct lab_talk t;
+    lab_pass_ms(l, ms);
+    lab_confirm(l, 1, wal_next_index(l->wal) - 1); /* keeps the quorum */
+    lab_hear(l, 2, ALL, &t);
+    uint64_t entries = t.entries;
+    lab_forget(&t);
+    return entries;
+}
+
+static void a_follower_that_needs_a_snapshot_gets_no_entries(void **state)
+{
+    (void)state;
+    struct lab *l = lab_one_of_three(&lab);
+    consensus_connected(l->consensus, LAB_MEMBER + 1, true);
+    consensus_connected(l->consensus, LAB_MEMBER + 2, true);
+    lab_lead(l);
+    consensus_trim(l->consensus, 10, 1);
+    propose_large(l, 3, 1000);
+    lab_pass_ms(l, 200); /* the leader queues a probe with all entries */
+    struct raft_message rejection = {.type = RAFT_APPEND_ENTRIES_RESULT};
+    rejection.append_entries_result = (struct raft_append_entries_result){
+        .term = consensus_term(l->consensus), .rejected = 10, .last_log_index = 3};
+    for (unsigned i = 0; i < 30; i++) {
+        lab_receive(l, 2, &rejection);
+        assert_int_equal(entries_heard_after_ms(l, 100), 0);
+    }
+    lab_confirm(l, 2, 10); /* it has installed the snapshot */
+    assert_int_equal(entries_heard_after_ms(l, 100), 4);
+    lab_fini(l);
+}
+
 static void entries_go_out_once(void **state)
 {
     (void)state;
@@ -600,6 +633,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(entries_go_out_once),
+        cmocka_unit_test(a_follower_that_needs_a_snapshot_gets_no_entries),
         cmocka_unit_test(the_order_is_that_of_speaking),
         cmocka_unit_test(a_commit_is_told_at_once),
         cmocka_unit_test(large_messages_are_split),
