@@ -39,8 +39,9 @@ struct peers {
     struct peer_source {
         uint64_t id;
         char ip[PEER_SOURCE_MAX + 1];
-    } sources[PEERS_MAX]; /* in the order of the file */
-    uint64_t seen;        /* value of member_peers_version when the connections were last updated */
+    } sources[PEERS_MAX];            /* in the order of the file */
+    struct sources_job *sources_job; /* writes that file; NULL if no write is in progress */
+    uint64_t seen; /* value of member_peers_version when the connections were last updated */
     struct list snapshot_sends;
     /* The last result of sending a snapshot, kept so that a failure is logged only once. */
     enum rc snapshot_send_rc;

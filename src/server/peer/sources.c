@@ -4,6 +4,7 @@
  * could not find each other. They are only hints, so the file is not synced, and its errors are
  * ignored. */
 #include "core/base/ip.h"
+#include "core/base/mem.h"
 #include "server/peer/inner.h"
 
 #include <inttypes.h>
@@ -12,6 +13,17 @@
 
 #define ID_BYTES   17u /* "MEMBER " */
 #define LINE_BYTES (ID_BYTES + PEER_SOURCE_MAX + 1u)
+
+/* A worker writes the file, because a frozen file system must not block the event loop. */
+struct sources_job {
+    struct job job;
+    struct peers *peers;
+    const char *path;
+    struct buf lines;
+    bool outdated; /* an address has changed since the job was submitted */
+};
+
+static void save(struct peers *p);
 
 /* When the table is full, a new member takes the slot of another one. */
 static size_t slot_of(const struct peers *p, uint64_t id)
@@ -45,14 +57,41 @@ const char *peers_source(const struct peers *p, uint64_t id)
     return s->id == id && ip_is_address(s->ip) ? s->ip : NULL;
 }
 
+static void write_file(struct job *job)
+{
+    struct sources_job *j = CONTAINER_OF(job, struct sources_job, job);
+    struct file *f = NULL;
+    if (disk_open(j->peers->env->disk, j->path, DISK_CREATE, &f, NULL) == RC_OK)
+        (void)!file_pwrite(f, j->lines.p, j->lines.n, 0);
+    file_close(f);
+}
+
+static void on_written(struct job *job)
+{
+    struct sources_job *j = CONTAINER_OF(job, struct sources_job, job);
+    j->peers->sources_job = NULL;
+    if (j->outdated && j->peers->opt.sources)
+        save(j->peers);
+    buf_fini(&j->lines);
+    free(j);
+}
+
+static void save(struct peers *p)
+{
+    struct sources_job *j = p->sources_job = mem_alloc(sizeof(*j));
+    *j = (struct sources_job){
+        .job = {.run = write_file, .done = on_written}, .peers = p, .path = p->opt.sources};
+    for (size_t i = 0; i < PEERS_MAX && p->sources[i].id != 0; i++)
+        buf_printf(&j->lines, "%016" PRIx64 " %-*s\n", p->sources[i].id, (int)PEER_SOURCE_MAX,
+                   p->sources[i].ip);
+    worker_submit(p->env->workers, QUEUE_POOL, &j->job);
+}
+
 void sources_store(struct peers *p, const struct peer_source *s)
 {
-    char line[LINE_BYTES + 1];
-    struct file *f = NULL;
-    size_t slot = slot_of(p, s->id);
-    p->sources[slot] = *s;
-    snprintf(line, sizeof(line), "%016" PRIx64 " %-*s\n", s->id, (int)PEER_SOURCE_MAX, s->ip);
-    if (disk_open(p->env->disk, p->opt.sources, DISK_CREATE, &f, NULL) == RC_OK)
-        (void)!file_pwrite(f, line, LINE_BYTES, slot * LINE_BYTES);
-    file_close(f);
+    p->sources[slot_of(p, s->id)] = *s;
+    if (p->sources_job)
+        p->sources_job->outdated = true;
+    else
+        save(p);
 }
