@@ -30,7 +30,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t n)
         return 0;
     condition_encode(&report, &out);
     must(slice_eq(slice_of(data, n), buf_slice(&out)));
-    round_trip_receive(&trip, &report.ping, 1000, UINT64_MAX / 2);
+    round_trip_receive(&trip, &report.ping, UINT64_MAX / 2);
     must(round_trip_high_us(&trip, report.condition.late_us) == trip.base_us);
     must(placement_pause_ms(report.move.reason, report.move.streak) <= PLACEMENT_STREAK_MS);
     choose_leader(&report.condition);

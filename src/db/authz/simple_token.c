@@ -210,19 +210,41 @@ static bool matches(struct token *token, struct slice letters)
     return token->has_letters;
 }
 
-bool simple_tokens_find(struct simple_tokens *t, struct slice text, struct slice *user)
+static struct token *find_valid(struct simple_tokens *t, uint64_t index, uint64_t now)
 {
-    uint64_t now = env_now_ns(t->env);
-    uint64_t index = simple_token_index(text);
     forget_old(t, now);
     struct token *token = index != 0 ? lookup(t, index) : NULL;
-    if (!token || now - token->used_ns >= t->ttl_ns ||
-        !matches(token, slice_of(text.p, SIMPLE_TOKEN_LETTERS)))
-        return false;
+    return token && now - token->used_ns < t->ttl_ns ? token : NULL;
+}
+
+/* Renew the token, and return its user. */
+static struct slice use(struct simple_tokens *t, struct token *token, uint64_t now)
+{
     touch(t, token, now);
     if (now - token->reported_ns >= t->ttl_ns / SIMPLE_TOKEN_REPORTS)
         report(t, token, true);
-    *user = token->record.user;
+    return token->record.user;
+}
+
+bool simple_tokens_find(struct simple_tokens *t, struct slice text, struct slice *user)
+{
+    uint64_t now = env_now_ns(t->env);
+    struct token *token = find_valid(t, simple_token_index(text), now);
+    if (!token || !matches(token, slice_of(text.p, SIMPLE_TOKEN_LETTERS)))
+        return false;
+    *user = use(t, token, now);
+    return true;
+}
+
+bool simple_tokens_find_digest(struct simple_tokens *t, uint64_t index,
+                               const uint8_t digest[SIMPLE_TOKEN_DIGEST_LEN], struct slice *user)
+{
+    uint64_t now = env_now_ns(t->env);
+    struct token *token = find_valid(t, index, now);
+    if (!token || !secret_eq(slice_of(digest, SIMPLE_TOKEN_DIGEST_LEN),
+                             slice_of(token->record.digest, SIMPLE_TOKEN_DIGEST_LEN)))
+        return false;
+    *user = use(t, token, now);
     return true;
 }
 

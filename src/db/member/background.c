@@ -100,18 +100,40 @@ static bool propose_lease_entry(void *arg, struct lessor_proposal *of, uint32_t 
     return proposed;
 }
 
-/* Leases expire only on the leader: start or stop the lessor. As in etcd, a new leader extends
- * every lease by one election timeout. */
-void background_lead(struct member *m, bool leads)
+static void confirmed_for_lessor(struct member_read *r, enum rc rc)
 {
-    const struct lessor_ops ops = {.propose = propose_lease_entry,
-                                   .arg = m,
-                                   .checkpoint_ns = m->opt.lease_checkpoint_ns,
-                                   .extension_ns = member_election_ns(m)};
-    if (leads)
-        lessor_lead(state_lessor(m->state), &ops);
-    else
+    lessor_confirmed(state_lessor(r->member->state), rc == RC_OK);
+}
+
+/* Each renewal waits for a read, and reads finish in order. */
+static void confirm_for_lessor(void *arg)
+{
+    struct member *m = arg;
+    m->before_expiry.done = confirmed_for_lessor;
+    member_read(m, &m->before_expiry);
+}
+
+/* Leases expire only on the leader, and only after it has applied the entries of earlier leaders.
+ * As in etcd, a new leader extends every lease by one election timeout. */
+void background_follow_role(struct member *m)
+{
+    bool leads = consensus_is_caught_up_leader(m->consensus) && !member_is_suspended(m);
+    if (leads == m->expires_leases)
+        return;
+    m->expires_leases = leads;
+    if (leads) {
+        lessor_lead(state_lessor(m->state),
+                    &(struct lessor_ops){.propose = propose_lease_entry,
+                                         .arg = m,
+                                         .checkpoint_ns = m->opt.lease_checkpoint_ns,
+                                         .extension_ns = member_election_ns(m),
+                                         .confirm = confirm_for_lessor});
+        lease_handover_lead(m);
+    } else {
+        member_read_cancel(&m->before_expiry);
+        lease_handover_follow(m);
         lessor_follow(state_lessor(m->state));
+    }
 }
 
 /* ---- Tokens ---- */

@@ -129,7 +129,7 @@ const char *move_reason_name(enum move_reason reason)
         [MOVE_LEAVING] = "leaving",     [MOVE_DISK_FULL] = "disk_full",
         [MOVE_DISK_HUNG] = "disk_hung", [MOVE_LINK_DOWN] = "link_down",
         [MOVE_PRIORITY] = "priority",   [MOVE_DISK_SLOW] = "disk_slow",
-        [MOVE_LINK_SLOW] = "link_slow",
+        [MOVE_LINK_SLOW] = "link_slow", [MOVE_CPU_SLOW] = "cpu_slow",
     };
     return names[reason];
 }

@@ -39,6 +39,7 @@ enum move_reason {
     MOVE_PRIORITY,
     MOVE_DISK_SLOW,
     MOVE_LINK_SLOW,
+    MOVE_CPU_SLOW, /* since peer protocol 4 */
     MOVE_REASON_COUNT
 };
 
@@ -46,10 +47,12 @@ struct condition_link {
     uint64_t peer;
     enum link_state state;
     uint32_t rtt_us; /* the median of the recent round trips; 0 if there are none */
-    /* Their 95th percentile, without the delays that the members' own traffic or busy processors
-     * can explain. A value far above rtt_us indicates packet loss. */
+    /* Their 95th percentile, without the delays that busy processors can explain. It is at most
+     * rtt_us while the link is loaded, so a value far above rtt_us indicates packet loss. */
     uint32_t rtt_high_us;
-    uint32_t rtt_peak_us; /* like rtt_high_us, but it also shows rare delays, and for longer */
+    /* The worst round trip to expect if one end were the leader: it also shows rare delays, and the
+     * result of a load test (load_test.h). */
+    uint32_t rtt_peak_us;
 };
 
 /* A leadership transfer. */
@@ -60,7 +63,7 @@ struct leader_move {
     uint64_t to;
     uint64_t peer; /* for MOVE_LINK_DOWN and MOVE_LINK_SLOW, the bad link joins `from` and `peer` */
     uint32_t age_ms;
-    uint8_t streak; /* the number of automatic moves since the last hour without one */
+    uint8_t streak; /* the number of automatic moves in a row, without those because of disks */
 };
 
 struct condition {
@@ -79,7 +82,7 @@ struct condition {
 struct condition_ping {
     uint64_t sent_ns; /* the sender's clock */
     uint64_t echo_ns; /* sent_ns of the receiver's oldest unanswered report, or 0 */
-    uint32_t held_us; /* the time since that report arrived, plus its wait behind other messages */
+    uint32_t held_us; /* the time since that report arrived */
     bool loaded; /* the receiver has sent so much that its traffic may have delayed that report */
 };
 
@@ -95,6 +98,11 @@ MUST_USE enum rc condition_decode(struct slice in, struct condition_report *out)
 
 /* Return the link to a peer, or NULL if the peer is not listed. */
 const struct condition_link *condition_link_to(const struct condition *c, uint64_t peer);
+
+static inline bool move_reason_is_disk(enum move_reason reason)
+{
+    return reason == MOVE_DISK_FULL || reason == MOVE_DISK_HUNG || reason == MOVE_DISK_SLOW;
+}
 
 /* Stable names for logs, metrics and JSON, such as "full", "one_way" and "link_down". */
 const char *disk_state_name(enum disk_state state);

@@ -2,103 +2,24 @@
  * has lasted long enough, and tells the other members why the leader moves. */
 #include "core/base/compare.h"
 #include "db/member/inner.h"
-#include "db/member/placement.h"
 
 #include <inttypes.h>
 #include <stdio.h>
 
-#define HUNG_TIMEOUTS 5u /* a WAL write that takes this many election timeouts always counts */
+/* In election timeouts: */
+#define STALL_TIMEOUTS 3u /* a shorter WAL write counts only if it keeps clients waiting */
+#define HUNG_TIMEOUTS  5u /* a WAL write that takes this long always counts */
 #define RETRY_TIMEOUTS                                                                             \
     3u /* writes wait during a transfer, so a failed one is not repeated at once */
 #define RECENT_SYNC_NS ((uint64_t)PLACEMENT_PREFERENCE_MS / 2 * NS_PER_MS)
 
-/* ---- The record of moves ---- */
-
-static struct leader_move with_age(const struct member *m, struct leader_move move, uint64_t at_ns)
-{
-    uint64_t age_ms = move.age_ms + (env_now_ns(m->env) - at_ns) / NS_PER_MS;
-    move.age_ms = (uint32_t)min_u64(age_ms, UINT32_MAX);
-    return move;
-}
-
-static bool has_made_leader(const struct member *m, const struct leader_move *move)
-{
-    return move->reason != MOVE_NONE && move->term == consensus_term(m->consensus) &&
-           move->to == consensus_leader(m->consensus);
-}
-
-static void note_success(struct member *m)
-{
-    struct handover *h = &m->monitor.handover;
-    if (!has_made_leader(m, &h->latest) || h->made.term == h->latest.term)
-        return;
-    h->made = h->latest;
-    h->made_ns = h->latest_ns;
-    /* A record with an age came from a peer, so an earlier process has made that move. */
-    h->counts[h->made.reason] += h->made.from == m->id.member && h->made.age_ms == 0;
-}
-
-static void record(struct member *m, const struct leader_move *move)
-{
-    note_success(m);
-    m->monitor.handover.latest = *move;
-    m->monitor.handover.latest_ns = env_now_ns(m->env);
-}
-
-struct leader_move handover_latest(const struct member *m)
-{
-    return with_age(m, m->monitor.handover.latest, m->monitor.handover.latest_ns);
-}
-
-/* A leader may try several transfers in one term, and its own report has the last one. */
-void handover_learn(struct member *m, uint64_t from, const struct leader_move *move)
-{
-    uint64_t known = m->monitor.handover.latest.term;
-    if (move->term <= consensus_term(m->consensus) + 1 &&
-        (move->term > known || (move->term == known && move->from == from)))
-        record(m, move);
-}
-
-struct leader_move member_last_move(const struct member *m)
-{
-    const struct handover *h = &m->monitor.handover;
-    if (has_made_leader(m, &h->latest))
-        return handover_latest(m);
-    return has_made_leader(m, &h->made) ? with_age(m, h->made, h->made_ns)
-                                        : (struct leader_move){0};
-}
-
-uint64_t member_move_count(const struct member *m, enum move_reason reason)
-{
-    return m->monitor.handover.counts[reason];
-}
-
-/* An election since the last move counts too, because a flapping link can also cause elections. */
-static unsigned streak_of(const struct member *m)
-{
-    const struct leader_move last = handover_latest(m);
-    if (last.streak == 0 || last.age_ms >= PLACEMENT_STREAK_MS)
-        return 0;
-    return last.streak + (last.term < consensus_term(m->consensus) ? 1u : 0u);
-}
+/* ---- Moving ---- */
 
 /* Return true if this leader has already attempted a transfer in its term. */
 static bool has_attempted(const struct member *m)
 {
     return m->monitor.handover.latest.term > consensus_term(m->consensus);
 }
-
-/* Failed attempts and failing disks must not delay the escape from a cut link. */
-static uint8_t streak_after(const struct member *m, enum move_reason reason)
-{
-    bool repeats = has_attempted(m);
-    if (reason == MOVE_OPERATOR || reason == MOVE_LEAVING)
-        return 0;
-    return (uint8_t)min_u64(
-        streak_of(m) + 1, reason == MOVE_LINK_DOWN && !repeats ? UINT8_MAX : PLACEMENT_STREAK_MAX);
-}
-
-/* ---- Moving ---- */
 
 static void log_move(const struct member *m, const struct leader_choice *p)
 {
@@ -110,7 +31,8 @@ static void log_move(const struct member *m, const struct leader_choice *p)
         [MOVE_LINK_DOWN] = "this member has no working link to member",
         [MOVE_PRIORITY] = "the other member has a higher --leader-priority",
         [MOVE_DISK_SLOW] = "this member's disk is slow",
-        [MOVE_LINK_SLOW] = "this member has a slow or lossy link to member",
+        [MOVE_LINK_SLOW] = "this member has a slow, overloaded or lossy link to member",
+        [MOVE_CPU_SLOW] = "this member is short of CPU time",
     };
     char with_peer[ERR_TEXT_MAX];
     snprintf(with_peer, sizeof(with_peer), "%s %" PRIx64, texts[p->reason], p->peer);
@@ -132,15 +54,15 @@ static enum rc start_transfer(struct member *m, const struct leader_choice *p)
                                      .from = m->id.member,
                                      .to = p->to,
                                      .peer = p->peer,
-                                     .streak = streak_after(m, p->reason)};
+                                     .streak = moves_streak_after(m, p->reason)};
     bool under_way = p->to != 0 && p->to == consensus_transferee(m->consensus);
     enum rc rc = under_way ? RC_OK : consensus_transfer(m->consensus, p->to);
     if (rc != RC_OK)
         return rc;
     if (has_attempted(m)) /* only the first attempt is repeated without new evidence */
-        h->reach_ms = h->outranked_ms = 0;
+        h->outranked_ms = 0;
     h->retry_ns = env_now_ns(m->env) + RETRY_TIMEOUTS * member_election_ns(m);
-    record(m, &move);
+    moves_record(m, &move);
     log_move(m, p);
     monitor_report(m);
     return RC_OK;
@@ -148,9 +70,10 @@ static enum rc start_transfer(struct member *m, const struct leader_choice *p)
 
 /* ---- The facts ---- */
 
-/* Return the duration of the WAL write in progress if it counts as hung, and otherwise 0. It does
- * when the others have been ahead of it for half an election timeout. But a follower may be unable
- * to get ahead because it needs old entries from this disk, so the wait for that is limited. */
+/* Return the duration of the WAL write in progress if it counts as hung, and otherwise 0. While
+ * the others are ahead of it, it does so soon if this member cannot apply entries, and later if
+ * applying them early hides the stall. A follower may be unable to get ahead because it needs old
+ * entries from this disk, so the wait for that is limited. */
 static uint64_t measure_wal_hang(struct member *m)
 {
     struct handover *h = &m->monitor.handover;
@@ -160,7 +83,10 @@ static uint64_t measure_wal_hang(struct member *m)
         h->lagging_since_ns = 0;
     else if (h->lagging_since_ns == 0 || h->lagging_since_ns < now - writing_ns)
         h->lagging_since_ns = now;
-    bool lags = h->lagging_since_ns != 0 && now - h->lagging_since_ns >= member_election_ns(m) / 2;
+    uint64_t patience_ns = consensus_awaits_disk(m->consensus)
+                               ? member_election_ns(m) / 2
+                               : STALL_TIMEOUTS * member_election_ns(m);
+    bool lags = h->lagging_since_ns != 0 && now - h->lagging_since_ns >= patience_ns;
     return lags || writing_ns >= HUNG_TIMEOUTS * member_election_ns(m) ? writing_ns : 0;
 }
 
@@ -202,6 +128,10 @@ static struct leader_choice choose(struct member *m, bool leaving)
                                             m->monitor.handover.pinned_term == consensus_term(q)};
     member_condition(m, m->id.member, &own);
     own.disk = disk_as_leader(m, own.disk, view.wal_hung_us > 0);
+    /* A write needs the leader's processor twice: to be sent on, and to be committed. */
+    own.late_us = (uint32_t)min_u64(2ull * samples_mean(&m->monitor.lateness), own.late_us);
+    for (struct condition_link *l = own.links; l < own.links + own.link_n; l++)
+        l->rtt_high_us = monitor_suffered_us(m, monitor_link_to(m, l->peer));
     view.voters[0] = (struct placement_voter){
         .id = m->id.member, .condition = &own, .stored = m->wal ? wal_durable_index(m->wal) : 0};
     size_t n = consensus_servers(q, servers, ARRAY_LEN(servers));
@@ -214,26 +144,22 @@ static struct leader_choice choose(struct member *m, bool leaving)
 /* ---- When to move ---- */
 
 /* A short gap in the evidence, as is usual with packet loss, does not restart the wait. */
-static uint32_t accumulate(uint32_t ms, bool holds, uint32_t limit_ms)
+static uint32_t accumulate(uint32_t ms, bool holds)
 {
-    return (uint32_t)(holds ? min_u64(ms + MONITOR_TICK_MS, limit_ms)
+    return (uint32_t)(holds ? min_u64(ms + MONITOR_TICK_MS, PLACEMENT_PREFERENCE_MS)
                             : ms - min_u64(ms, 2ull * MONITOR_TICK_MS));
 }
 
-static bool is_due(const struct member *m, enum move_reason reason)
+/* The load test begins when half of the wait is over, so that it adds no delay. */
+static bool is_due(struct member *m, const struct leader_choice *p)
 {
     const struct handover *h = &m->monitor.handover;
-    unsigned streak = streak_of(m);
-    /* A transfer over a lossy link often fails, so a streak's first attempt causes no pause. */
-    if (streak == 1 && has_attempted(m))
-        streak = 0;
-    if (reason == MOVE_NONE || env_now_ns(m->env) < h->retry_ns ||
-        handover_latest(m).age_ms < placement_pause_ms(reason, streak))
+    if (p->reason == MOVE_NONE || env_now_ns(m->env) < h->retry_ns ||
+        h->outranked_ms < p->patience_ms / 2 || lease_handover_is_pending(m) ||
+        moves_are_paused(m, p->reason))
         return false;
-    if (reason == MOVE_DISK_FULL || reason == MOVE_DISK_HUNG)
-        return true;
-    return (reason == MOVE_LINK_DOWN && h->reach_ms >= PLACEMENT_REACH_MS) ||
-           h->outranked_ms >= PLACEMENT_PREFERENCE_MS;
+    return (p->reason != MOVE_LINK_SLOW || monitor_test_links_of(m, p->to)) &&
+           h->outranked_ms >= p->patience_ms;
 }
 
 static void move_if_due(struct member *m, const struct leader_choice *p)
@@ -242,18 +168,23 @@ static void move_if_due(struct member *m, const struct leader_choice *p)
     /* A write on a slow disk can also miss the deadline for a hung one. */
     if (p->reason == MOVE_DISK_HUNG && m->monitor.logged_disk == DISK_SLOW)
         move.reason = MOVE_DISK_SLOW;
-    if (is_due(m, p->reason))
+    if (is_due(m, p))
         (void)start_transfer(m, &move); /* the next tick tries again */
 }
 
 void handover_tick(struct member *m, bool late)
 {
     struct handover *h = &m->monitor.handover;
-    note_success(m);
+    moves_note_success(m);
     if (!consensus_is_leader(m->consensus)) {
-        h->reach_ms = h->outranked_ms = 0;
+        h->outranked_ms = 0;
         h->retry_ns = h->lagging_since_ns = 0;
+        h->postponed.reason = MOVE_NONE;
         return;
+    }
+    if (h->postponed.reason != MOVE_NONE && !lease_handover_is_pending(m)) {
+        (void)start_transfer(m, &h->postponed); /* its requester notices a failure by waiting */
+        h->postponed.reason = MOVE_NONE;
     }
     /* A pause of this process also pauses its WAL write, which then needs a moment to finish. A
      * process that is late every time is excused only every second time. */
@@ -261,9 +192,7 @@ void handover_tick(struct member *m, bool late)
     if (h->excused)
         return;
     const struct leader_choice p = choose(m, false);
-    h->reach_ms =
-        accumulate(h->reach_ms, p.reason == MOVE_LINK_DOWN && !p.doubtful, PLACEMENT_REACH_MS);
-    h->outranked_ms = accumulate(h->outranked_ms, p.reason != MOVE_NONE, PLACEMENT_PREFERENCE_MS);
+    h->outranked_ms = accumulate(h->outranked_ms, p.reason != MOVE_NONE);
     move_if_due(m, &p);
 }
 
@@ -295,5 +224,10 @@ enum rc member_transfer(struct member *m, uint64_t to, enum move_reason reason)
         return consensus_transfer(m->consensus, to);
     to = to ? to : transferee;
     const struct leader_choice p = {.reason = reason, .to = to ? to : choose(m, true).to};
-    return start_transfer(m, &p);
+    /* A leader that moved on now would pass on full TTLs, so repeated transfers would keep leases
+     * alive. */
+    if (!lease_handover_is_pending(m) || !consensus_is_voter(m->consensus, p.to))
+        return start_transfer(m, &p);
+    h->postponed = p;
+    return RC_OK;
 }

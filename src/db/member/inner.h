@@ -6,6 +6,7 @@
 #include "core/base/err.h"
 #include "db/member/compactor.h"
 #include "db/member/delegate.h"
+#include "db/member/lease_handover.h"
 #include "db/member/level.h"
 #include "db/member/member.h"
 #include "db/member/monitor_inner.h"
@@ -76,7 +77,9 @@ struct member {
 
     /* The leader last reported to observers; UINT64_MAX before the first report. */
     uint64_t leader;
-    bool expires_leases; /* this member's clock decides when leases expire */
+    bool expires_leases;              /* this member's clock decides when leases expire */
+    struct member_read before_expiry; /* see lessor_ops.confirm */
+    struct lease_handover lease_handover;
     /* Publishes this member's name and client URLs. */
     struct member_proposal publication;
     bool publishing;
@@ -158,6 +161,11 @@ static inline bool member_is_suspended(const struct member *m)
     return m->delegate && *m->delegate->suspension;
 }
 
+static inline bool member_speaks_protocol_4(const struct member *m, uint64_t peer)
+{
+    return !m->delegate && member_support(m, peer).protocol >= MEMBER_PROTOCOL_LEASES;
+}
+
 /* member.c */
 /* Open the WAL that continues the database, and start libraft. See consensus_snapshot.term_min. */
 MUST_USE enum rc member_open_log(struct member *m, const struct state_restored *restored,
@@ -189,7 +197,7 @@ void propose_time_out(struct member *m, uint64_t now);
 void propose_refuse_all(struct member *m);
 
 /* background.c: entries that no client requested */
-void background_lead(struct member *m, bool leads);
+void background_follow_role(struct member *m); /* start or stop the lessor, if that is due */
 void background_raise_no_space(struct member *m);
 /* Propose a request without reporting its outcome to anyone. */
 void background_propose(struct member *m, uint32_t field, const struct wire_message *type,
@@ -243,8 +251,13 @@ enum member_message {
     MEMBER_MESSAGE_ANSWER,
     MEMBER_MESSAGE_HASH, /* corrupt_check.h */
     MEMBER_MESSAGE_HASHED,
-    MEMBER_MESSAGE_LINEAGE,  /* lineage.h */
-    MEMBER_MESSAGE_CONDITION /* condition.h */
+    MEMBER_MESSAGE_LINEAGE,   /* lineage.h */
+    MEMBER_MESSAGE_CONDITION, /* condition.h */
+    /* Since MEMBER_PROTOCOL_LEASES: */
+    MEMBER_MESSAGE_RENEW,           /* lease_messages.h; gets MEMBER_MESSAGE_ANSWER */
+    MEMBER_MESSAGE_ASK_LEASE_TIMES, /* lease_handover.h */
+    MEMBER_MESSAGE_LEASE_TIMES,
+    MEMBER_MESSAGE_LOAD_TEST /* load_test.h */
 };
 
 /* level.c */

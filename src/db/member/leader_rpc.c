@@ -5,8 +5,20 @@
 #include "core/base/rd.h"
 #include "core/base/wr.h"
 #include "db/member/inner.h"
+#include "db/member/lease_messages.h"
 
 #include <stdlib.h>
+
+/* The reasons for RC_PERMISSION. A peer gets the position in this table. */
+static const enum etcd_error denials[] = {ETCD_PERMISSION_DENIED, ETCD_NOT_CAPABLE, ETCD_USER_EMPTY,
+                                          ETCD_INVALID_AUTH_TOKEN, ETCD_AUTH_OLD_REVISION};
+
+/* A lease must not expire because its renewal waits behind large entries. */
+static void send_urgent(struct member *m, uint64_t to, struct slice message)
+{
+    if (!m->opt.send_back || !m->opt.send_back(m->opt.arg, to, message))
+        consensus_send(m->consensus, to, message);
+}
 
 static void finish_rpc(struct leader_rpc *a, enum rc rc, int64_t value)
 {
@@ -23,6 +35,24 @@ static void renewed(struct lessor_renewal *r, enum rc rc, int64_t ttl)
         a->asked = 0; /* the next leader is asked */
     else
         finish_rpc(a, rc, ttl);
+}
+
+/* Everything that was committed when the request came is applied now. So the permissions are
+ * current, and a lease that does not exist was not granted before (etcd#13932). */
+static void authorize_and_renew(struct member_read *r, enum rc rc)
+{
+    struct leader_rpc *a = CONTAINER_OF(r, struct leader_rpc, confirmation);
+    struct state *s = a->member->state;
+    if (rc != RC_OK) {
+        finish_rpc(a, rc, 0);
+        return;
+    }
+    enum etcd_error e =
+        auth_may_renew(state_auth(s), a->caller, leases_find(state_leases(s), a->id));
+    if (e == ETCD_OK)
+        lessor_renew(state_lessor(s), a->id, &a->renewal);
+    else
+        finish_rpc(a, RC_PERMISSION, e);
 }
 
 static void answer_time_left(struct member *m, struct leader_rpc *a)
@@ -48,6 +78,8 @@ static bool asks_for_forwards(const struct leader_rpc *a)
 
 static bool can_answer(const struct member *m, const struct leader_rpc *a)
 {
+    if (a->question == MEMBER_TIME_LEFT && lease_handover_is_pending(m))
+        return false;
     return m->expires_leases && !(asks_for_forwards(a) && forward_pending_before(m, a->number));
 }
 
@@ -55,7 +87,10 @@ static void answer_here(struct member *m, struct leader_rpc *a)
 {
     switch (a->question) {
     case MEMBER_RENEW:
-        lessor_renew(state_lessor(m->state), a->id, &a->renewal);
+        if (a->caller)
+            member_read(m, &a->confirmation);
+        else
+            lessor_renew(state_lessor(m->state), a->id, &a->renewal);
         return;
     case MEMBER_TIME_LEFT:
         answer_time_left(m, a);
@@ -82,6 +117,18 @@ static void put_question(struct member *m, const struct leader_rpc *a)
     buf_fini(&message);
 }
 
+static void forward_renewal(struct member *m, struct leader_rpc *a)
+{
+    AUTO(buf_fini) struct buf message = {0};
+    if (!member_speaks_protocol_4(m, a->asked)) {
+        finish_rpc(a, RC_PERMISSION, ETCD_NOT_CAPABLE);
+        return;
+    }
+    buf_append_u8(&message, MEMBER_MESSAGE_RENEW);
+    renewal_request_encode(&(struct renewal_request){a->number, a->id, *a->caller}, &message);
+    send_urgent(m, a->asked, buf_slice(&message));
+}
+
 /* Put the question unless it was, or nobody leads. a may be gone after. */
 static void send_if_due(struct member *m, struct leader_rpc *a)
 {
@@ -90,8 +137,11 @@ static void send_if_due(struct member *m, struct leader_rpc *a)
     if (leader == 0 || a->asked == leader || early)
         return;
     a->asked = leader;
+    member_read_cancel(&a->confirmation); /* a former leader's disk must not delay a renewal */
     if (leader == m->id.member)
         answer_here(m, a);
+    else if (a->caller)
+        forward_renewal(m, a);
     else if (m->delegate)
         m->delegate->ask_leader(m->delegate, a);
     else
@@ -114,11 +164,14 @@ void leader_rpc_repeat(struct member *m, uint64_t asked)
     }
 }
 
-void leader_rpc(struct member *m, enum leader_rpc_kind question, int64_t id, struct leader_rpc *a)
+static void begin_rpc(struct member *m, enum leader_rpc_kind question, int64_t id,
+                      const struct auth_caller *caller, struct leader_rpc *a)
 {
     *a = (struct leader_rpc){.done = a->done,
                              .member = m,
                              .renewal = {.done = renewed},
+                             .caller = caller,
+                             .confirmation = {.done = authorize_and_renew},
                              .question = question,
                              .id = id,
                              .number = ++m->next_id,
@@ -128,11 +181,23 @@ void leader_rpc(struct member *m, enum leader_rpc_kind question, int64_t id, str
     send_if_due(m, a);
 }
 
+void leader_rpc(struct member *m, enum leader_rpc_kind question, int64_t id, struct leader_rpc *a)
+{
+    begin_rpc(m, question, id, NULL, a);
+}
+
+void leader_rpc_renew(struct member *m, int64_t id, const struct auth_caller *caller,
+                      struct leader_rpc *a)
+{
+    begin_rpc(m, MEMBER_RENEW, id, caller, a);
+}
+
 void leader_rpc_cancel(struct leader_rpc *a)
 {
     if (!a->member || list_empty(&a->link))
         return;
     list_remove(&a->link);
+    member_read_cancel(&a->confirmation);
     lessor_cancel(&a->renewal);
 }
 
@@ -141,7 +206,7 @@ void member_leader_answer(struct member *m, uint64_t from, uint64_t number, enum
 {
     list_each (item, &m->leader_rpcs) {
         struct leader_rpc *a = CONTAINER_OF(item, struct leader_rpc, link);
-        if (a->number != number || a->asked != from)
+        if (a->number != number || a->asked != from || (rc == RC_PERMISSION && !a->caller))
             continue;
         if (rc == RC_NOT_LEADER)
             a->asked = 0;
@@ -154,6 +219,7 @@ void member_leader_answer(struct member *m, uint64_t from, uint64_t number, enum
 static void give_up(struct member *m, enum rc rc)
 {
     struct leader_rpc *a = CONTAINER_OF(m->leader_rpcs.next, struct leader_rpc, link);
+    member_read_cancel(&a->confirmation);
     lessor_cancel(&a->renewal);
     finish_rpc(a, rc, 0);
 }
@@ -180,16 +246,32 @@ struct remote_rpc {
     struct leader_rpc ask;
     uint64_t from;
     uint64_t number;
+    struct auth_caller caller;
+    uint8_t user[]; /* the caller's name */
 };
+
+static uint64_t denial_number(int64_t error)
+{
+    uint64_t i = ARRAY_LEN(denials) - 1;
+    while (i > 0 && denials[i] != error)
+        i--;
+    return i;
+}
 
 static void send_answer(struct member *m, const struct remote_rpc *f, enum rc rc, int64_t value)
 {
     struct buf message = {0};
     buf_append_u8(&message, MEMBER_MESSAGE_ANSWER);
     buf_append_u64(&message, f->number);
-    buf_append_u8(&message, (uint8_t)(rc == RC_OK ? 0 : rc == RC_NOT_FOUND ? 1 : 2));
-    buf_append_u64(&message, (uint64_t)value);
-    consensus_send(m->consensus, f->from, buf_slice(&message));
+    buf_append_u8(&message, (uint8_t)(rc == RC_OK           ? 0
+                                      : rc == RC_NOT_FOUND  ? 1
+                                      : rc == RC_PERMISSION ? 3
+                                                            : 2));
+    buf_append_u64(&message, rc == RC_PERMISSION ? denial_number(value) : (uint64_t)value);
+    if (f->ask.caller && member_speaks_protocol_4(m, f->from))
+        send_urgent(m, f->from, buf_slice(&message));
+    else if (!f->ask.caller) /* otherwise the asker has restarted with an earlier release */
+        consensus_send(m->consensus, f->from, buf_slice(&message));
     buf_fini(&message);
 }
 
@@ -212,13 +294,32 @@ static void remote_leads(struct member_read *r, enum rc rc)
 
 static enum rc receive_answer(struct member *m, uint64_t from, struct rd *r)
 {
-    static const enum rc codes[] = {RC_OK, RC_NOT_FOUND, RC_AGAIN};
+    static const enum rc codes[] = {RC_OK, RC_NOT_FOUND, RC_AGAIN, RC_PERMISSION};
     uint64_t number = rd_u64(r);
     unsigned code = rd_u8(r);
     int64_t value = (int64_t)rd_u64(r);
     if (rd_done(r) != RC_OK || code >= ARRAY_LEN(codes))
         return RC_MALFORMED;
-    member_leader_answer(m, from, number, codes[code], value);
+    if (codes[code] == RC_PERMISSION && (uint64_t)value >= ARRAY_LEN(denials))
+        return RC_MALFORMED;
+    member_leader_answer(m, from, number, codes[code],
+                         codes[code] == RC_PERMISSION ? denials[value] : value);
+    return RC_OK;
+}
+
+static enum rc receive_renewal(struct member *m, uint64_t from, struct slice body)
+{
+    struct renewal_request r;
+    if (renewal_request_decode(body, &r) != RC_OK)
+        return RC_MALFORMED;
+    struct slice user = r.caller.who.user;
+    struct remote_rpc *f = mem_zalloc(sizeof(*f) + user.n);
+    *f = (struct remote_rpc){
+        .ask = {.done = remote_done}, .from = from, .number = r.number, .caller = r.caller};
+    if (user.n > 0)
+        memcpy(f->user, user.p, user.n);
+    f->caller.who.user = slice_of(f->user, user.n);
+    leader_rpc_renew(m, r.id, &f->caller, &f->ask);
     return RC_OK;
 }
 
@@ -227,6 +328,8 @@ enum rc leader_rpc_receive(struct member *m, uint64_t from, unsigned kind, struc
     struct rd r = {.in = body};
     if (kind == MEMBER_MESSAGE_ANSWER)
         return receive_answer(m, from, &r);
+    if (kind == MEMBER_MESSAGE_RENEW)
+        return receive_renewal(m, from, body);
     unsigned question = rd_u8(&r);
     uint64_t number = rd_u64(&r);
     int64_t id = (int64_t)rd_u64(&r);

@@ -404,16 +404,6 @@ static void note_leader(struct member *m)
     }
 }
 
-/* An earlier leader may have renewed leases with entries that we have not applied yet. */
-static void update_lessor_role(struct member *m)
-{
-    bool leads = consensus_is_caught_up_leader(m->consensus) && !member_is_suspended(m);
-    if (leads == m->expires_leases)
-        return;
-    m->expires_leases = leads;
-    background_lead(m, leads);
-}
-
 static void begin(struct member *m)
 {
     m->stored_ns = env_now_ns(m->env);
@@ -424,7 +414,7 @@ static void begin(struct member *m)
     m->corrupt_check = corrupt_check_new(m, on_fatal);
     m->scrub = scrub_new(m);
     note_leader(m);
-    update_lessor_role(m);
+    background_follow_role(m);
     serving_begin(m);
 }
 
@@ -496,7 +486,7 @@ bool member_turn(struct member *m)
     if (m->holds_back)
         on_durable(m, wal_durable_index(m->wal));
     note_leader(m);
-    update_lessor_role(m);
+    background_follow_role(m);
     voters_leave(m);
     leader_rpc_step(m);
     level_step(m);
@@ -555,6 +545,7 @@ void member_free(struct member *m)
     timer_stop(m->env->timers, &m->overdue);
     timer_stop(m->env->timers, &m->expiry.poll);
     monitor_fini(m);
+    buf_fini(&m->lease_handover.kept.deadlines);
     compactor_free(m->compactor);
     corrupt_check_free(m->corrupt_check);
     conflict_halt(m->conflict);

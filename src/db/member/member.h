@@ -12,6 +12,7 @@
 #include "db/member/condition.h"
 #include "db/member/waiting.h"
 #include "db/raft/consensus.h"
+#include "db/state/auth.h"
 #include "db/state/etcd_version.h"
 #include "db/state/lessor.h"
 #include "db/state/state.h"
@@ -22,6 +23,10 @@
 /* Each piece of this size in a large message counts as contact with the sender. A leader that
  * delivers less in an election timeout is replaced. */
 #define MEMBER_CONTACT_BYTES (16u << 10)
+
+/* The peer protocol version that adds renewals that the leader authorizes, the handover of leases,
+ * and load tests. */
+#define MEMBER_PROTOCOL_LEASES 4u
 
 struct changes_observer;
 struct member;
@@ -92,6 +97,9 @@ struct member_options {
     /* Called when there is output for member `to` (see member_emit). May be NULL if no peer is ever
      * connected. */
     void (*wake)(void *arg, uint64_t to);
+    /* Send a short message back on the connection that member `to` has opened, where it waits
+     * behind no entries. Return false if that is not possible now. May be NULL. */
+    bool (*send_back)(void *arg, uint64_t to, struct slice message);
     /* Called when this member has applied its own removal from the cluster and its vote is no
      * longer needed (member_has_left). May be NULL. */
     void (*on_removed)(void *arg);
@@ -269,6 +277,8 @@ struct leader_rpc {
     struct list link;
     struct member *member;
     struct lessor_renewal renewal;
+    const struct auth_caller *caller; /* NULL unless the leader must authorize the renewal */
+    struct member_read confirmation;  /* precedes that authorization */
     enum leader_rpc_kind question;
     int64_t id; /* the lease ID or member ID */
     uint64_t number;
@@ -279,6 +289,13 @@ struct leader_rpc {
 /* Send a request to the leader. Unless it is cancelled, done is called once, possibly from within
  * this call. */
 void leader_rpc(struct member *m, enum leader_rpc_kind question, int64_t id, struct leader_rpc *a);
+/* Like leader_rpc with MEMBER_RENEW, but the leader confirms its quorum and authorizes the caller,
+ * so this member need not have caught up. The caller must stay valid until done is called.
+ *
+ * done can also get RC_PERMISSION, with an enum etcd_error in value. ETCD_NOT_CAPABLE means that
+ * the leader runs an earlier release or etcd: read, authorize and use leader_rpc instead. */
+void leader_rpc_renew(struct member *m, int64_t id, const struct auth_caller *caller,
+                      struct leader_rpc *a);
 void leader_rpc_cancel(struct leader_rpc *a); /* does nothing if the request is not pending */
 /* Pass on the answer of member `from` to request `number`. RC_NOT_LEADER means that no answer will
  * come, so the request is sent again in the next event loop iteration. */
@@ -324,6 +341,8 @@ bool member_has_left(const struct member *m, uint64_t id);
  * passes 0 and MOVE_LEAVING even as a follower, so that no leader chooses it. If `to` is this
  * leader, it stays as the operator's choice. */
 MUST_USE enum rc member_transfer(struct member *m, uint64_t to, enum move_reason reason);
+/* Return true if this member keeps no deadlines of leases that its successor has yet to fetch. */
+bool member_has_handed_over(const struct member *m);
 
 /* ---- Observe ---- */
 

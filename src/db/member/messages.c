@@ -11,6 +11,14 @@
  * in large batches that delay other syncs. */
 #define REPLAY_WAL_BYTES_MAX (64u << 20)
 
+/* The message that ended this member's term may have come in the same event loop iteration. */
+static enum rc receive_lease_times(struct member *m, uint64_t from, unsigned kind,
+                                   struct slice body)
+{
+    background_follow_role(m);
+    return lease_handover_receive(m, from, kind, body);
+}
+
 enum rc member_receive(struct member *m, uint64_t from, struct slice message, struct err *err)
 {
     struct rd r = {.in = message};
@@ -31,12 +39,16 @@ enum rc member_receive(struct member *m, uint64_t from, struct slice message, st
         rc = conflict_receive(m->conflict, from, r.in);
     else if (kind == MEMBER_MESSAGE_CONDITION)
         rc = monitor_receive(m, from, r.in);
+    else if (kind == MEMBER_MESSAGE_LOAD_TEST)
+        rc = monitor_receive_load_test(m, from, r.in);
     else if (m->opt.repairs || storage_damage(m->storage))
         rc = RC_OK; /* the sender repeats its request to the next leader */
     else if (kind == MEMBER_MESSAGE_FORWARD || kind == MEMBER_MESSAGE_REFUSED)
         rc = forward_receive(m, from, kind, r.in, &why);
     else if (kind == MEMBER_MESSAGE_HASH || kind == MEMBER_MESSAGE_HASHED)
         rc = corrupt_check_receive(m->corrupt_check, from, kind, r.in);
+    else if (kind == MEMBER_MESSAGE_ASK_LEASE_TIMES || kind == MEMBER_MESSAGE_LEASE_TIMES)
+        rc = receive_lease_times(m, from, kind, r.in);
     else
         rc = leader_rpc_receive(m, from, kind, r.in);
     return rc == RC_OK
@@ -95,7 +107,11 @@ bool member_reaches(const struct member *m, uint64_t id)
 
 void member_emit(struct member *m, uint64_t to, struct buf *out, size_t max)
 {
+    struct monitor_link *l = monitor_link_to(m, to);
+    size_t before = out->n;
     consensus_emit(m->consensus, to, out, max);
+    if (l)
+        l->sent_bytes += out->n - before;
 }
 
 void member_send(struct member *m, uint64_t to, struct slice message)

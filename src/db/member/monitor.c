@@ -36,12 +36,15 @@ void monitor_report(struct member *m)
     AUTO(buf_fini) struct buf message = {0};
     struct condition_report report;
     describe(m, &report.condition);
-    report.move = handover_latest(m);
     for (size_t i = 0; i < m->monitor.link_n; i++) {
         struct monitor_link *l = m->monitor.links[i];
         if (member_support(m, l->own.peer).protocol < CONDITION_PROTOCOL)
             continue;
         report.ping = round_trip_ping(&l->round_trip, env_now_ns(m->env));
+        report.ping.loaded = env_now_ns(m->env) < l->flooded_ns;
+        report.move = moves_latest(m);
+        if (report.move.reason == MOVE_CPU_SLOW && !member_speaks_protocol_4(m, l->own.peer))
+            report.move.reason = MOVE_LINK_SLOW;
         buf_clear(&message);
         buf_append_u8(&message, MEMBER_MESSAGE_CONDITION);
         condition_encode(&report, &message);
@@ -60,11 +63,11 @@ enum rc monitor_receive(struct member *m, uint64_t from, struct slice body)
     l->report = report.condition;
     l->reported = true;
     monitor_heard(m, from);
-    /* Under heavy traffic, the leader needs the whole delays to compare its links. */
-    size_t ahead = l->bytes < MONITOR_LOAD_BYTES ? l->bytes : 0;
-    round_trip_receive(&l->round_trip, &report.ping, ahead, env_now_ns(m->env));
-    l->bytes = 0;
-    handover_learn(m, from, &report.move);
+    round_trip_receive(&l->round_trip, &report.ping, env_now_ns(m->env));
+    if (report.ping.loaded)
+        l->loaded_ns = env_now_ns(m->env) + SAMPLES_MAX * MONITOR_TICK_NS;
+    l->received_bytes = 0;
+    moves_learn(m, from, &report.move);
     return RC_OK;
 }
 
@@ -95,10 +98,12 @@ static void on_tick(struct timer *t)
         monitor_disk_tick(m);
     m->monitor.quorum_full = is_quorum_full(m);
     monitor_report(m);
+    lease_handover_tick(m);
     handover_tick(m, late_ns > MONITOR_TICK_NS);
 }
 
-/* A single member has no use for the timer, and stays asleep while it is idle. */
+/* A single member has no use for the timer, and stays asleep while it is idle. The period varies,
+ * because ticks in step with a CPU quota, which has the same period, would never be late. */
 void monitor_turn(struct member *m)
 {
     struct monitor *o = &m->monitor;
@@ -107,7 +112,8 @@ void monitor_turn(struct member *m)
     if (timer_active(&o->tick) || (state_members(m->state)->n <= 1 && o->link_n == 0))
         return;
     o->tick.fire = on_tick;
-    env_after(m->env, &o->tick, MONITOR_TICK_NS);
+    env_after(m->env, &o->tick,
+              rng_between(m->env->rng, MONITOR_TICK_NS * 4 / 5, MONITOR_TICK_NS * 6 / 5));
 }
 
 void monitor_fini(struct member *m)

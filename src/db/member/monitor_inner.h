@@ -1,9 +1,11 @@
-/* monitor_inner - the state that monitor.c, monitor_disk.c, monitor_links.c and handover.c share.
- * Private to this folder. */
+/* monitor_inner - the state that handover.c, moves.c and the files named monitor*.c share. Private
+ * to this folder. */
 #ifndef MOAT_DB_MEMBER_MONITOR_INNER_H
 #define MOAT_DB_MEMBER_MONITOR_INNER_H
 
+#include "db/member/load_test.h"
 #include "db/member/monitor.h"
+#include "db/member/placement.h"
 #include "db/member/round_trip.h"
 
 /* Durations are counted in ticks where a pause of this process must not count. */
@@ -19,25 +21,21 @@
 #define MONITOR_STALLED_MS      3000u
 #define MONITOR_STALLED_FULL_MS 1000u
 
-/* A follower that was away catches up in rounds. In each round, it receives the entries that the
- * leader had at the start of that round. */
-struct catch_up {
-    uint64_t goal;           /* the last index of the current round */
-    uint64_t ticks;          /* the duration of the current round */
-    uint64_t previous_ticks; /* the duration of the previous round, or 0 */
-    bool falls_behind;       /* the rounds are getting longer */
-    bool done;
-};
-
 struct monitor_link {
     struct condition_link own; /* what this member reports about the link */
     struct condition report;   /* the peer's last report */
     bool reported;
-    struct catch_up catch_up;
-    bool warned;          /* peer.link_down was the last event that was logged */
-    uint64_t heard_ticks; /* the link is down when this many more ticks pass in silence */
-    size_t bytes;         /* received since the peer's last report */
+    bool warned;           /* peer.link_down was the last event that was logged */
+    bool has_caught_up;    /* the peer has had this leader's entries since the link came up */
+    uint64_t heard_ticks;  /* the link is down when this many more ticks pass in silence */
+    size_t received_bytes; /* since the peer's last report */
+    size_t sent_bytes;     /* since the last review */
+    uint64_t flooded_ns;   /* the traffic from the peer counts as heavy until this time */
+    uint64_t loaded_ns;    /* the recent round trips include heavy traffic until this time */
     struct round_trip round_trip;
+    uint32_t usual_us; /* round_trip_high_us at the last review */
+    struct load_test load_test;
+    uint64_t test_asked_ns; /* when this leader last asked the peer for a load test, or 0 */
 };
 
 struct handover {
@@ -47,11 +45,13 @@ struct handover {
     uint64_t made_ns;
     uint64_t counts[MOVE_REASON_COUNT];
     bool leaving;
+    uint8_t streak;     /* see leader_move */
+    uint64_t streak_ns; /* when the last move of the streak began */
     /* The remaining fields are used only while this member is the leader. */
     uint64_t pinned_term;
     uint64_t retry_ns;
-    uint32_t reach_ms;         /* for how long another voter has reached more voters */
-    uint32_t outranked_ms;     /* for how long another voter has ranked higher for any reason */
+    struct leader_choice postponed; /* a requested transfer that waits for the leases' times */
+    uint32_t outranked_ms;          /* for how long another voter has ranked higher */
     uint64_t lagging_since_ns; /* since when the WAL write in progress lacks committed entries */
     bool excused;              /* the last tick was late, so the disk was not checked */
 };
@@ -63,7 +63,8 @@ struct monitor {
     size_t link_n;
     struct samples lateness; /* of the ticks */
     uint32_t late_us;
-    uint64_t committed[2]; /* the commit index at the last two reviews, oldest first */
+    uint64_t busiest_bytes; /* the most that this member has recently sent to one peer per second */
+    uint64_t committed[2];  /* the commit index at the last two reviews, oldest first */
     enum disk_state logged_disk;
     uint64_t struggles_until_ns; /* a database commit has recently taken long */
     uint64_t applied;            /* at the last tick */
@@ -98,11 +99,26 @@ void monitor_heard(struct member *m, uint64_t from);
 void monitor_count_traffic(struct member *m, uint64_t from, size_t bytes, bool complete);
 void monitor_links_tick(struct member *m);
 
+/* monitor_load.c */
+/* On the leader, return the delay that clients usually suffer on a link. */
+uint32_t monitor_suffered_us(const struct member *m, const struct monitor_link *l);
+/* On the leader, ask a follower to test its links, unless it has done so recently. Returns true if
+ * the results have had time to arrive, or if no test is possible. */
+bool monitor_test_links_of(struct member *m, uint64_t id);
+MUST_USE enum rc monitor_receive_load_test(struct member *m, uint64_t from, struct slice body);
+
 /* handover.c */
 void handover_tick(struct member *m, bool late);
 void handover_consider(struct member *m); /* decide now, without waiting for the next tick */
-/* Return the latest attempted transfer, or learn of one from a peer. */
-struct leader_move handover_latest(const struct member *m);
-void handover_learn(struct member *m, uint64_t from, const struct leader_move *move);
+
+/* moves.c */
+void moves_record(struct member *m, const struct leader_move *move); /* an attempted transfer */
+void moves_learn(struct member *m, uint64_t from, const struct leader_move *move); /* from a peer */
+void moves_note_success(struct member *m); /* call regularly, so that no success is missed */
+struct leader_move moves_latest(const struct member *m);
+/* Return leader_move.streak for a transfer that begins now. */
+uint8_t moves_streak_after(const struct member *m, enum move_reason reason);
+/* Return true if the recent transfers forbid another one for this reason. */
+bool moves_are_paused(const struct member *m, enum move_reason reason);
 
 #endif

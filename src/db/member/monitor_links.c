@@ -2,13 +2,11 @@
 #include "core/base/compare.h"
 #include "core/base/mem.h"
 #include "db/member/inner.h"
-#include "db/member/placement.h"
 
 #include <stdlib.h>
 
 #define REVIEW_TICKS    10u /* the statistics are updated once in this many ticks */
 #define LOAD_TICKS      3u  /* a load counts for this long, so that the next report mentions it */
-#define ROUND_TICKS     50u /* a shorter round of a catch-up never counts as falling behind */
 #define LATE_PERCENTILE 97u /* ignores one late tick */
 
 struct monitor_link *monitor_link_to(const struct member *m, uint64_t id)
@@ -38,7 +36,8 @@ bool monitor_lags(const struct member *m, uint64_t id)
 
 static void note_load(const struct member *m, struct monitor_link *l)
 {
-    l->round_trip.loaded_ns = env_now_ns(m->env) + LOAD_TICKS * MONITOR_TICK_NS;
+    l->flooded_ns = env_now_ns(m->env) + LOAD_TICKS * MONITOR_TICK_NS;
+    l->loaded_ns = l->flooded_ns + SAMPLES_MAX * MONITOR_TICK_NS;
 }
 
 void monitor_heard(struct member *m, uint64_t from)
@@ -56,9 +55,9 @@ void monitor_count_traffic(struct member *m, uint64_t from, size_t bytes, bool c
     struct monitor_link *l = monitor_link_to(m, from);
     if (!l)
         return;
-    if (l->bytes + bytes >= MONITOR_LOAD_BYTES)
+    if (l->received_bytes + bytes >= MONITOR_LOAD_BYTES)
         note_load(m, l);
-    l->bytes += complete ? bytes : 0;
+    l->received_bytes += complete ? bytes : 0;
 }
 
 /* ---- Each tick ---- */
@@ -114,71 +113,21 @@ static void set_state(const struct member *m, struct monitor_link *l, enum link_
     l->own.state = state;
 }
 
-/* If the rounds get longer, the link carries less than the clients write. */
-static void note_catch_up(const struct member *m, struct monitor_link *l)
-{
-    const struct consensus *q = m->consensus;
-    struct catch_up *c = &l->catch_up;
-    uint64_t id = l->own.peer;
-    if (!consensus_is_leader(q) || !consensus_is_connected(q, id) || l->own.state != LINK_UP ||
-        l->report.disk > DISK_SLOW) {
-        *c = (struct catch_up){.goal = consensus_last_index(q)};
-        return;
-    }
-    if (c->done)
-        return;
-    c->ticks++;
-    bool longer = c->previous_ticks > 0 && c->ticks > max_u64(c->previous_ticks, ROUND_TICKS);
-    if (consensus_match(q, id) >= c->goal)
-        *c = (struct catch_up){.goal = consensus_last_index(q), .previous_ticks = c->ticks};
-    c->falls_behind = c->falls_behind || longer;
-    c->done = c->previous_ticks > 0 && !monitor_lags(m, id);
-}
-
-static bool has_recently_avoided_link(const struct member *m)
-{
-    const struct handover *h = &m->monitor.handover;
-    return h->made.reason == MOVE_LINK_SLOW &&
-           (env_now_ns(m->env) - h->made_ns) / NS_PER_MS + h->made.age_ms < PLACEMENT_STREAK_MS;
-}
-
-/* Return true if only the entries that this leader sends to every follower keep a link busy.
- * Two members that fall behind with every leader must not cause moves in turn. */
-static bool is_comparable(const struct member *m, const struct monitor_link *l)
-{
-    uint64_t loaded_ns = l->round_trip.loaded_ns;
-    if (loaded_ns > 0 && env_now_ns(m->env) < loaded_ns + SAMPLES_MAX * MONITOR_TICK_NS)
-        return false;
-    return l->catch_up.done || (l->catch_up.falls_behind && !has_recently_avoided_link(m));
-}
-
-/* Traffic does not excuse a link if another link carries the same traffic much faster. But if the
- * leader has already moved for this peer, the bottleneck is at the peer, and no move will help. */
-static uint32_t compare_with_others(const struct member *m, const struct monitor_link *l,
-                                    uint64_t late_us)
-{
-    const struct leader_move *made = &m->monitor.handover.made;
-    uint64_t excess_us = 0;
-    if (!is_comparable(m, l) || (made->reason == MOVE_LINK_SLOW && made->peer == l->own.peer))
-        return 0;
-    for (size_t i = 0; i < m->monitor.link_n; i++) {
-        const struct monitor_link *other = m->monitor.links[i];
-        if (other != l && other->catch_up.done)
-            excess_us = max_u64(excess_us,
-                                round_trip_excess_us(&l->round_trip, &other->round_trip, late_us));
-    }
-    return (uint32_t)excess_us;
-}
-
-static void update_round_trip(const struct member *m, struct monitor_link *l)
+static void review_link(struct member *m, struct monitor_link *l)
 {
     struct round_trip *r = &l->round_trip;
+    uint64_t now = env_now_ns(m->env);
     uint64_t late_us = (uint64_t)m->monitor.late_us + l->report.late_us;
-    l->own.rtt_us = samples_percentile(&r->all.recent, 50);
+    l->usual_us = round_trip_high_us(r, late_us);
+    l->own.rtt_us = samples_percentile(&r->recent, 50);
     l->own.rtt_high_us =
-        (uint32_t)max_u64(round_trip_high_us(r, late_us), compare_with_others(m, l, late_us));
-    l->own.rtt_peak_us = round_trip_peak_us(r, late_us);
+        (uint32_t)min_u64(l->usual_us, now < l->loaded_ns ? l->own.rtt_us : UINT32_MAX);
+    uint64_t tested_us = (uint64_t)r->base_us + load_test_delay_us(&l->load_test, now);
+    l->own.rtt_peak_us =
+        (uint32_t)min_u64(max_u64(round_trip_peak_us(r, late_us), tested_us), UINT32_MAX);
     round_trip_end_period(r);
+    m->monitor.busiest_bytes = max_u64(m->monitor.busiest_bytes, l->sent_bytes);
+    l->sent_bytes = 0;
 }
 
 void monitor_links_tick(struct member *m)
@@ -188,6 +137,7 @@ void monitor_links_tick(struct member *m)
     follow_members(m);
     if (reviews) {
         o->late_us = samples_percentile(&o->lateness, LATE_PERCENTILE);
+        o->busiest_bytes -= o->busiest_bytes / 4;
         o->committed[0] = o->committed[1];
         o->committed[1] = consensus_committed(m->consensus);
     }
@@ -198,8 +148,9 @@ void monitor_links_tick(struct member *m)
         if (m->hold_n > 0) /* a snapshot has its own connection, but shares the network */
             note_load(m, l);
         set_state(m, l, classify(m, l->own.peer));
-        note_catch_up(m, l);
-        if (reviews || (l->own.rtt_us == 0 && l->round_trip.all.recent.added > 0))
-            update_round_trip(m, l);
+        l->has_caught_up = l->own.state == LINK_UP && consensus_is_leader(m->consensus) &&
+                           (l->has_caught_up || !monitor_lags(m, l->own.peer));
+        if (reviews || (l->own.rtt_us == 0 && l->round_trip.recent.added > 0))
+            review_link(m, l);
     }
 }

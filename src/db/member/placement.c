@@ -1,94 +1,54 @@
 #include "db/member/placement.h"
 
 #include "core/base/compare.h"
-#include "core/base/must.h"
 
 #include <stdlib.h>
 
-#define PAUSE_DOUBLINGS_MAX 5u
-#define JITTER_US_MAX       180000u /* safely below the shortest retransmission timeout, 200 ms */
+enum storing { STORES_NOTHING, STORES_DELETES, STORES_ALL, STORING_COUNT };
 
-enum storing { STORES_NOTHING, STORES_DELETES, STORES_IN_RESERVE, STORES_ALL };
+/* In the order of their importance. */
+enum criterion { ELIGIBLE, STORING, VOTERS, LEARNERS, OWN_DISK, PRIORITY, LATENCY, NO_CRITERION };
 
 struct rank {
     const struct placement_voter *voter;
-    bool ready;
-    enum storing storing;
-    /* The remaining fields are 0 while a voter is running but sends no reports. */
-    size_t reach;
-    int32_t priority;
+    int64_t by[LATENCY]; /* higher is better */
     uint64_t latency_us;
-    uint64_t commit_us; /* the part of latency_us that the leader's own clients see */
+    bool lossy; /* one of its links to the other followers loses packets */
 };
 
-/* ---- Ranking ---- */
+/* ---- Members and links ---- */
 
-static bool has_slow_disk(const struct placement_voter *v)
+static enum storing storing_of(const struct placement_view *view, const struct placement_voter *v)
 {
-    return v->condition && v->condition->disk == DISK_SLOW;
+    enum disk_state disk = v->condition ? v->condition->disk : DISK_OK;
+    if (disk == DISK_HUNG || disk == DISK_DAMAGED || (v == view->voters && view->wal_hung_us > 0))
+        return STORES_NOTHING;
+    return disk == DISK_FULL ? STORES_DELETES : STORES_ALL;
 }
 
-static enum storing storing_of(const struct condition *c)
+static bool is_slow(const struct condition *c)
 {
-    if (!c)
-        return STORES_ALL;
-    if (c->disk == DISK_HUNG || c->disk == DISK_DAMAGED)
-        return STORES_NOTHING;
-    if (c->disk == DISK_FULL)
-        return STORES_DELETES;
-    return c->tight ? STORES_IN_RESERVE : STORES_ALL;
+    return c->disk == DISK_SLOW || c->late_us >= PLACEMENT_LATE_US;
 }
 
 /* Returns NULL unless the link works in both directions. */
-static const struct condition_link *working_link(const struct placement_voter *from,
-                                                 const struct placement_voter *to)
+static const struct condition_link *working_link(const struct condition *from, uint64_t to)
 {
-    const struct condition_link *l = condition_link_to(from->condition, to->id);
+    const struct condition_link *l = from ? condition_link_to(from, to) : NULL;
     return l && l->state == LINK_UP ? l : NULL;
 }
 
-/* Return a working link with the longer delays of its two ends. They differ at random on a lossy
- * link, and that must not make one end look better than the other. */
-static struct condition_link merge_ends(const struct placement_voter *from,
-                                        const struct placement_voter *to)
+/* The leader measures its own links under their real load. A link between two followers is idle, so
+ * it counts with the worst delay that one of its ends has seen, or that a load test has caused. */
+static uint64_t delay_us(const struct placement_view *view, const struct placement_voter *a,
+                         const struct placement_voter *b)
 {
-    const struct condition_link *forth = working_link(from, to);
-    must(forth);
-    struct condition_link l = *forth;
-    const struct condition_link *back = to->condition ? working_link(to, from) : NULL;
-    if (!back)
-        return l;
-    /* A member that starts on a busy link counts queueing as distance. Its rtt_high_us is then at
-     * most its median, so ignore that value. Both ends measure a real distance. */
-    if (back->rtt_high_us > back->rtt_us)
-        l.rtt_high_us = (uint32_t)max_u64(l.rtt_high_us, back->rtt_high_us);
-    l.rtt_peak_us = (uint32_t)max_u64(l.rtt_peak_us, back->rtt_peak_us);
-    return l;
-}
-
-/* A write travels from its member to the leader and back, and waits until a quorum has synced it.
- * Some entries also wait for the leader's own disk, which matters if that disk is slow. */
-static void rank_links(const struct placement_view *view, struct rank *r)
-{
-    const struct condition *own = r->voter->condition;
-    uint64_t synced_us[ARRAY_LEN(view->voters)];
-    uint64_t travel_us = 0;
-    synced_us[r->reach++] = own->sync_us;
-    for (const struct placement_voter *v = view->voters; v < view->voters + view->n; v++) {
-        if (v == r->voter || !working_link(r->voter, v))
-            continue;
-        const struct condition_link l = merge_ends(r->voter, v);
-        /* If all links lose a few packets, one of them looks good now and then. So a link that the
-         * next leader would newly depend on must have been good for longer. */
-        bool is_new = v != view->voters && r->voter != view->voters;
-        uint64_t rtt_us = max_u64(l.rtt_high_us, is_new ? l.rtt_peak_us : 0);
-        synced_us[r->reach++] = rtt_us + (v->condition ? v->condition->sync_us : 0);
-        travel_us += rtt_us;
-    }
-    qsort(synced_us, r->reach, sizeof(*synced_us), compare_u64);
-    uint64_t commit_us = r->reach > view->n / 2 ? synced_us[view->n / 2] : UINT32_MAX;
-    r->commit_us = max_u64(commit_us, has_slow_disk(r->voter) ? own->sync_us : 0);
-    r->latency_us = r->commit_us + travel_us / r->reach;
+    const struct placement_voter *leader = view->voters;
+    const struct condition_link *forth = working_link(a->condition, b->id);
+    const struct condition_link *back = working_link(b->condition, a->id);
+    if (a == leader || (b == leader && back))
+        return (a == leader ? forth : back)->rtt_high_us;
+    return max_u64(max_u64(forth->rtt_high_us, forth->rtt_peak_us), back ? back->rtt_peak_us : 0);
 }
 
 static bool lacks_reports(const struct placement_view *view)
@@ -99,192 +59,186 @@ static bool lacks_reports(const struct placement_view *view)
     return false;
 }
 
+/* Without everyone's reports, all voters are assumed to reach those that the leader reaches. */
+static bool reaches(const struct placement_view *view, const struct placement_voter *from,
+                    const struct placement_voter *to)
+{
+    if (lacks_reports(view))
+        return to == view->voters || to->connected;
+    return from == to || working_link(from->condition, to->id);
+}
+
+/* ---- The filter ---- */
+
+/* If the leader's WAL hangs and the voter's is no faster, as on overloaded shared storage, a
+ * transfer would only add a pause. */
+static bool can_take_over(const struct placement_view *view, const struct rank *r)
+{
+    const struct placement_voter *v = r->voter;
+    const struct condition *c = v->condition;
+    bool willing = c ? !c->unready && working_link(view->voters[0].condition, v->id) : v->older;
+    bool faster = v->stored > view->voters[0].stored &&
+                  (c ? (uint64_t)c->sync_us : 0) * CONDITION_HUNG_SYNCS <= view->wal_hung_us;
+    return willing && !v->lags && !v->removed && r->by[STORING] > STORES_NOTHING &&
+           (view->wal_hung_us == 0 || faster);
+}
+
+/* ---- Ranking ---- */
+
+/* A disk that is using its reserve would soon be full too, and the leadership would circle. So it
+ * counts as full, unless the leader's disk is in the same state. */
+static void rank_disks(const struct placement_view *view, struct rank *r)
+{
+    const struct condition *leader = view->voters[0].condition;
+    const struct condition *c = r->voter->condition;
+    size_t able[STORING_COUNT] = {0}; /* the voters that store at least this much */
+    for (const struct placement_voter *v = view->voters; v < view->voters + view->n; v++)
+        for (enum storing s = STORES_NOTHING; s <= storing_of(view, v); s++)
+            able[s] += reaches(view, r->voter, v);
+    enum storing own = storing_of(view, r->voter);
+    if (own == STORES_ALL && c && c->tight && (!leader->tight || leader->disk == DISK_FULL))
+        own = STORES_DELETES;
+    r->by[OWN_DISK] = r->by[STORING] = own;
+    while (r->by[STORING] > STORES_NOTHING && able[r->by[STORING]] <= view->n / 2)
+        r->by[STORING]--;
+}
+
+/* A write travels from its member to the leader and back, and waits until a quorum has synced it.
+ * It also waits for the leader's own disk and processor, which matters if one of them is slow. */
+static void rank_links(const struct placement_view *view, struct rank *r)
+{
+    const struct condition *own = r->voter->condition;
+    uint64_t synced_us[ARRAY_LEN(view->voters)] = {own->sync_us};
+    uint64_t travel_us = 0;
+    size_t n = 1;
+    for (const struct placement_voter *v = view->voters; v < view->voters + view->n; v++) {
+        const struct condition_link *l = working_link(own, v->id);
+        if (v == r->voter || !l)
+            continue;
+        synced_us[n++] = delay_us(view, r->voter, v) + (v->condition ? v->condition->sync_us : 0);
+        travel_us += delay_us(view, r->voter, v);
+        if (v != view->voters && l->rtt_high_us > (uint64_t)l->rtt_us + PLACEMENT_LOSSY_US)
+            r->lossy = true;
+    }
+    qsort(synced_us, n, sizeof(*synced_us), compare_u64);
+    uint64_t commit_us = n > view->n / 2 ? synced_us[view->n / 2] : UINT32_MAX;
+    r->latency_us = max_u64(commit_us, own->disk == DISK_SLOW ? own->sync_us : 0) + travel_us / n;
+    if (max_u64(own->late_us, view->voters[0].condition->late_us) >= PLACEMENT_LATE_US)
+        r->latency_us += own->late_us;
+    r->by[VOTERS] = (int64_t)n;
+    r->by[LEARNERS] = 1 - (int64_t)n;
+    for (size_t i = 0; i < own->link_n; i++)
+        r->by[LEARNERS] += own->links[i].state == LINK_UP;
+}
+
 static struct rank rank_of(const struct placement_view *view, const struct placement_voter *v)
 {
     const struct condition *c = v->condition;
-    bool willing = c ? !c->unready && working_link(&view->voters[0], v) : v->older;
-    struct rank r = {
-        .voter = v, .ready = willing && !v->lags && !v->removed, .storing = storing_of(c)};
-    if (c && !lacks_reports(view)) {
-        r.priority = c->priority;
-        rank_links(view, &r);
-    }
+    struct rank r = {.voter = v};
+    rank_disks(view, &r);
+    r.by[ELIGIBLE] = v == view->voters || can_take_over(view, &r);
+    if (!c || lacks_reports(view))
+        return r;
+    rank_links(view, &r);
+    if (view->pinned && !view->leaving)
+        r.latency_us = 0;
+    else /* no priority moves the leadership to a slow member from a fast one */
+        r.by[PRIORITY] =
+            is_slow(c) && !is_slow(view->voters[0].condition) ? INT32_MIN : c->priority;
     return r;
 }
 
-static bool is_shorter(uint64_t us, unsigned factor, uint64_t other_us)
+/* ---- The comparison ---- */
+
+/* Return the criterion by which a outranks b, or NO_CRITERION if it does not. */
+static enum criterion advantage_of(const struct rank *a, const struct rank *b)
 {
-    return us * factor <= other_us && us + PLACEMENT_GAIN_US <= other_us;
+    for (enum criterion i = ELIGIBLE; i < LATENCY; i++)
+        if (a->by[i] != b->by[i])
+            return a->by[i] > b->by[i] ? i : NO_CRITERION;
+    bool faster =
+        2 * a->latency_us <= b->latency_us && a->latency_us + PLACEMENT_GAIN_US <= b->latency_us;
+    return faster ? LATENCY : NO_CRITERION;
 }
 
-static bool is_much_faster(const struct rank *a, const struct rank *b)
+/* Of two equal voters, the one with the longer log takes over sooner. */
+static bool is_better_successor(const struct rank *a, const struct rank *b)
 {
-    return is_shorter(a->latency_us, 2, b->latency_us);
+    return advantage_of(a, b) != NO_CRITERION ||
+           (advantage_of(b, a) == NO_CRITERION && a->voter->stored > b->voter->stored);
 }
 
-static bool is_better(const struct rank *a, const struct rank *b)
-{
-    if (a->ready != b->ready)
-        return a->ready;
-    if (a->storing != b->storing)
-        return a->storing > b->storing;
-    if (a->reach != b->reach)
-        return a->reach > b->reach;
-    if (has_slow_disk(a->voter) != has_slow_disk(b->voter)) /* its election would be slow too */
-        return has_slow_disk(b->voter);
-    if (a->priority != b->priority)
-        return a->priority > b->priority;
-    if (is_much_faster(a, b) || is_much_faster(b, a) || a->voter->stored == b->voter->stored)
-        return a->latency_us < b->latency_us;
-    return a->voter->stored > b->voter->stored;
-}
+/* ---- The reason ---- */
 
-/* ---- Reasons to move ---- */
-
-/* A leader with a hung WAL cannot store its vote, so the others must form a quorum without it. If
- * their disks are as slow, as on overloaded shared storage, a transfer would only add a pause. */
-static bool can_replace_hung_wal(const struct placement_view *view, const struct placement_voter *v)
+/* Return the member at the end of the leader's worst link, among those that `next` reaches. */
+static uint64_t worst_peer(const struct condition *leader, const struct placement_voter *next)
 {
-    size_t connected = 0;
-    for (size_t i = 1; i < view->n; i++)
-        connected += view->voters[i].connected;
-    uint64_t sync_us = v->condition ? v->condition->sync_us : 0;
-    return connected > view->n / 2 && v->stored > view->voters[0].stored &&
-           sync_us * CONDITION_HUNG_SYNCS <= view->wal_hung_us;
-}
-
-/* Return true if the links from `next` to the other followers all lose packets, and are not much
- * shorter than the leader's, which then look worse only because they carry more packets. */
-static bool is_equally_lossy(const struct placement_view *view, const struct placement_voter *next)
-{
-    for (const struct placement_voter *v = view->voters + 1; v < view->voters + view->n; v++) {
-        if (v == next || !working_link(next, v))
-            continue;
-        const struct condition_link *current = working_link(&view->voters[0], v);
-        const struct condition_link l = merge_ends(next, v);
-        uint64_t lossy_us = (uint64_t)l.rtt_us + PLACEMENT_LOSSY_US;
-        if (l.rtt_high_us <= lossy_us || !current || current->rtt_us > lossy_us)
-            return false;
-    }
-    return true;
-}
-
-static enum move_reason reason_of_preference(const struct rank *leader, const struct rank *other)
-{
-    if (has_slow_disk(other->voter) && !has_slow_disk(leader->voter))
-        return MOVE_NONE;
-    if (other->priority != leader->priority)
-        return other->priority > leader->priority ? MOVE_PRIORITY : MOVE_NONE;
-    if (!is_much_faster(other, leader))
-        return MOVE_NONE;
-    return has_slow_disk(leader->voter) && !has_slow_disk(other->voter) ? MOVE_DISK_SLOW
-                                                                        : MOVE_LINK_SLOW;
-}
-
-static enum move_reason reason_to_move(const struct placement_view *view, const struct rank *leader,
-                                       const struct rank *other)
-{
-    if (view->leaving)
-        return MOVE_LEAVING;
-    bool lacks_quorum = other->reach > 0 && other->reach <= view->n / 2;
-    if (!other->ready || lacks_quorum || other->storing == STORES_NOTHING)
-        return MOVE_NONE;
-    if (view->wal_hung_us > 0 && !can_replace_hung_wal(view, other->voter))
-        return MOVE_NONE;
-    if (leader->storing == STORES_NOTHING)
-        return MOVE_DISK_HUNG;
-    /* A disk that is using its reserve would soon be full too, and the leadership would circle.
-     * That is still better than a WAL without room even for deletes. */
-    if (leader->storing == STORES_DELETES &&
-        (other->storing == STORES_ALL || view->wal_hung_us > 0))
-        return MOVE_DISK_FULL;
-    if (other->storing < leader->storing || other->reach < leader->reach)
-        return MOVE_NONE;
-    if (other->reach > leader->reach)
-        return MOVE_LINK_DOWN;
-    return view->pinned ? MOVE_NONE : reason_of_preference(leader, other);
-}
-
-/* Return the voter at the end of the leader's worst link, among those that `next` reaches. */
-static const struct placement_voter *worst_peer(const struct placement_view *view,
-                                                const struct placement_voter *next)
-{
-    const struct placement_voter *worst = next;
+    uint64_t worst = next->id;
     uint64_t worst_us = 0;
-    for (const struct placement_voter *v = view->voters + 1; v < view->voters + view->n; v++) {
-        uint64_t us =
-            working_link(view->voters, v) ? merge_ends(view->voters, v).rtt_high_us : UINT64_MAX;
-        if (us >= worst_us && (v == next || working_link(next, v))) {
-            worst = v;
+    for (const struct condition_link *l = leader->links; l < leader->links + leader->link_n; l++) {
+        uint64_t us = l->state == LINK_UP ? l->rtt_high_us : UINT64_MAX;
+        if (us >= worst_us && (l->peer == next->id || working_link(next->condition, l->peer))) {
+            worst = l->peer;
             worst_us = us;
         }
     }
     return worst;
 }
 
-/* Return true if a link with this peak is better than the leader's link to `peer`, although its
- * round trips vary. With longer peaks, the leader's traffic could make the link just as slow. */
-static bool is_jitter_harmless(const struct placement_view *view,
-                               const struct placement_voter *peer, uint64_t peak_us)
+static enum move_reason reason_for(const struct placement_view *view, enum criterion criterion)
 {
-    if (peak_us >= JITTER_US_MAX || !working_link(view->voters, peer))
-        return false;
-    const struct condition_link l = merge_ends(view->voters, peer);
-    return is_shorter(peak_us, 2, min_u64(l.rtt_us, l.rtt_high_us));
+    const struct condition *leader = view->voters[0].condition;
+    if (criterion == PRIORITY)
+        return MOVE_PRIORITY;
+    if (criterion == LATENCY && is_slow(leader))
+        return leader->disk == DISK_SLOW ? MOVE_DISK_SLOW : MOVE_CPU_SLOW;
+    if (criterion == LATENCY)
+        return MOVE_LINK_SLOW;
+    if (criterion == VOTERS || criterion == LEARNERS ||
+        storing_of(view, view->voters) == STORES_ALL)
+        return MOVE_LINK_DOWN;
+    return leader->disk == DISK_FULL ? MOVE_DISK_FULL : MOVE_DISK_HUNG;
 }
 
-/* If all links to one member lose packets, each of them is the worst one now and then. */
-static struct leader_choice consider(const struct placement_view *view, const struct rank *leader,
-                                     const struct rank *other)
+static struct leader_choice explain(const struct placement_view *view, const struct rank *next,
+                                    enum criterion criterion)
 {
-    struct leader_choice c = {.reason = reason_to_move(view, leader, other),
-                              .to = other->voter->id};
-    if (c.reason != MOVE_LINK_DOWN && c.reason != MOVE_LINK_SLOW)
-        return c;
-    if (c.reason == MOVE_LINK_SLOW && is_equally_lossy(view, other->voter))
-        return (struct leader_choice){0};
-    const struct placement_voter *peer = worst_peer(view, other->voter);
-    c.peer = peer->id;
-    if (peer == other->voter)
-        return c;
-    const struct condition_link l = merge_ends(other->voter, peer);
-    uint64_t lossy_us = (uint64_t)l.rtt_us + PLACEMENT_LOSSY_US;
-    c.doubtful = l.rtt_high_us > lossy_us;
-    if (c.reason == MOVE_LINK_SLOW && l.rtt_peak_us > lossy_us &&
-        !is_shorter(other->commit_us, 1, leader->commit_us) &&
-        !is_jitter_harmless(view, peer, l.rtt_peak_us))
-        c.reason = MOVE_NONE;
+    struct leader_choice c = {.reason = reason_for(view, criterion),
+                              .to = next->voter->id,
+                              .patience_ms = PLACEMENT_PREFERENCE_MS};
+    if (c.reason == MOVE_DISK_FULL || c.reason == MOVE_DISK_HUNG)
+        c.patience_ms = 0;
+    /* If all links to one member lose packets, each of them is down now and then. */
+    if (c.reason == MOVE_LINK_DOWN && criterion != LEARNERS && !next->lossy)
+        c.patience_ms = PLACEMENT_REACH_MS;
+    if (c.reason == MOVE_LINK_DOWN || c.reason == MOVE_LINK_SLOW)
+        c.peer = worst_peer(view->voters[0].condition, next->voter);
     return c;
 }
 
 struct leader_choice placement_choose_leader(const struct placement_view *view)
 {
-    const struct rank leader = rank_of(view, &view->voters[0]);
-    struct leader_choice choice = {0};
+    const struct rank leader = rank_of(view, view->voters);
     struct rank best = {0};
     for (const struct placement_voter *v = view->voters + 1; v < view->voters + view->n; v++) {
         const struct rank r = rank_of(view, v);
-        const struct leader_choice c = consider(view, &leader, &r);
-        if (!v->connected || c.reason == MOVE_NONE || (best.voter && !is_better(&r, &best)))
-            continue;
-        best = r;
-        choice = c;
+        if (v->connected && (view->leaving || advantage_of(&r, &leader) != NO_CRITERION) &&
+            (!best.voter || is_better_successor(&r, &best)))
+            best = r;
     }
-    return choice;
-}
-
-static uint32_t doubled_pause_ms(unsigned moves)
-{
-    return moves == 0 ? 0 : PLACEMENT_PREFERENCE_MS << min_u64(moves - 1, PAUSE_DOUBLINGS_MAX);
+    if (!best.voter)
+        return (struct leader_choice){0};
+    if (view->leaving)
+        return (struct leader_choice){.reason = MOVE_LEAVING, .to = best.voter->id};
+    return explain(view, &best, advantage_of(&best, &leader));
 }
 
 /* A flapping link causes repeated moves only if the leadership returns to it. So the pause delays
- * the return, and not the escape, unless several links fail in turn. */
+ * the return, and never the escape from a failed link or a bad disk. */
 uint32_t placement_pause_ms(enum move_reason reason, unsigned streak)
 {
-    if (reason == MOVE_DISK_FULL || reason == MOVE_DISK_HUNG)
+    if (streak <= 1 || reason == MOVE_LINK_DOWN || move_reason_is_disk(reason))
         return 0;
-    if (reason == MOVE_LINK_DOWN)
-        return doubled_pause_ms(streak > PLACEMENT_STREAK_MAX ? streak - PLACEMENT_STREAK_MAX : 0);
-    return streak < PLACEMENT_STREAK_MAX ? doubled_pause_ms(streak) : PLACEMENT_STREAK_MS;
+    return streak < PLACEMENT_STREAK_MAX ? PLACEMENT_PREFERENCE_MS << (streak - 1)
+                                         : PLACEMENT_STREAK_MS;
 }

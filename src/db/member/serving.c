@@ -93,6 +93,16 @@ enum member_service member_service(const struct member *m)
     return m->serving.restricted && service > m->serving.most ? MEMBER_SERVES_NOTHING : service;
 }
 
+/* While there is no leader, a renewal waits for the next one. */
+bool member_forwards_renewals(const struct member *m)
+{
+    uint64_t leader = consensus_leader(m->consensus);
+    bool electing = leader == 0 && m->serving.all && !m->delegate;
+    return (electing || member_speaks_protocol_4(m, leader)) && member_has_joined(m) &&
+           !m->serving.restricted && !*member_conflict(m) && !storage_damage(m->storage) &&
+           !initial_auth_next(m);
+}
+
 void member_restrict(struct member *m, enum member_service most, const char *reason)
 {
     m->serving.restricted = most != MEMBER_SERVES_ALL;

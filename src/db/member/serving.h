@@ -29,6 +29,9 @@ enum member_service {
  * in a member_turn that returns true. After that, only a conflict with another member (conflict.h),
  * damage (repair.h) or a stalled disk (monitor.h) interrupts the service. */
 enum member_service member_service(const struct member *m);
+/* Return true if the member can pass renewals of leases to the leader, although it may lag or be
+ * stalled. */
+bool member_forwards_renewals(const struct member *m);
 /* Serve no more than `most`. The reason is borrowed, and may be NULL. */
 void member_restrict(struct member *m, enum member_service most, const char *reason);
 /* Return that reason while the member is restricted or has no leader, the reason for a stall, or

@@ -10,6 +10,7 @@
 #ifndef MOAT_DB_STATE_AUTH_H
 #define MOAT_DB_STATE_AUTH_H
 
+#include "db/authz/simple_token.h"
 #include "wire/etcd.h"
 #include "wire/status.h"
 
@@ -23,6 +24,16 @@ struct auth_who {
     struct slice user;
     uint64_t revision;
 };
+
+/* A caller as a member can describe it without its own state, which may be outdated. */
+struct auth_caller {
+    /* From a JWT, or from a certificate with the revision AUTH_ANY_REVISION; otherwise {0}. */
+    struct auth_who who;
+    uint64_t token_index; /* of a simple token; 0 if there is none */
+    uint8_t token_digest[SIMPLE_TOKEN_DIGEST_LEN];
+};
+
+#define AUTH_ANY_REVISION UINT64_MAX
 
 enum auth_need {
     AUTH_NOTHING,
@@ -76,6 +87,11 @@ MUST_USE enum etcd_error auth_may_know_lease(struct auth *a, const struct auth_w
 MUST_USE enum etcd_error auth_may_lease(struct auth *a, const struct auth_who *who,
                                         enum auth_need need, struct lease *l,
                                         struct auth_denial *why);
+
+/* Identify the caller, and check that it may renew the lease, which may be NULL. Fails as
+ * auth_may_lease does, or with INVALID_AUTH_TOKEN. */
+MUST_USE enum etcd_error auth_may_renew(struct auth *a, const struct auth_caller *caller,
+                                        struct lease *l);
 
 /* Decode a request and check that the user may execute it now. field is the request's enum
  * raft_request_field. */

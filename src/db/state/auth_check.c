@@ -175,6 +175,22 @@ enum etcd_error auth_may_lease(struct auth *a, const struct auth_who *who, enum 
     return e;
 }
 
+enum etcd_error auth_may_renew(struct auth *a, const struct auth_caller *caller, struct lease *l)
+{
+    struct auth_who who = caller->who;
+    struct auth_denial why;
+    if (!a->enabled)
+        return ETCD_OK;
+    if (caller->token_index != 0) {
+        who.revision = a->revision;
+        if (!a->tokens || !simple_tokens_find_digest(a->tokens, caller->token_index,
+                                                     caller->token_digest, &who.user))
+            return ETCD_INVALID_AUTH_TOKEN;
+    }
+    enum etcd_error e = may_enter(a, &who);
+    return e == ETCD_OK ? auth_may_lease(a, &who, AUTH_WRITE, l, &why) : e;
+}
+
 /* ---- Requests ---- */
 
 struct authorizing {

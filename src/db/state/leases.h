@@ -32,6 +32,8 @@ struct lease_deadline {
     bool checkpointing; /* an entry that records the remaining TTL was proposed */
     bool clearing;      /* an entry that clears the checkpoint was proposed */
     bool ending;        /* the deletion of the lease's keys is being prepared */
+    bool assumed;       /* a new leader has chosen the deadline without knowing the last renewal */
+    bool extended;      /* a leadership transfer has moved the deadline since the last renewal */
     bool over;          /* the lease is being revoked and can no longer be renewed */
 };
 

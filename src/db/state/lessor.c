@@ -1,5 +1,6 @@
 #include "db/state/lessor.h"
 
+#include "core/base/compare.h"
 #include "core/base/mem.h"
 #include "core/base/must.h"
 #include "wire/etcd.h"
@@ -27,10 +28,27 @@ static void on_wake(struct timer *t)
     struct lessor *l = CONTAINER_OF(t, struct lessor, wake);
     uint64_t late = env_now_ns(l->env) - t->due_ns;
     l->excused = !l->excused && late > (uint64_t)LESSOR_LATE_MS * NS_PER_MS;
-    if (l->excused)
+    if (l->excused) {
         env_after(l->env, t, (uint64_t)LESSOR_GRACE_MS * NS_PER_MS);
+        return;
+    }
+    l->confirming = true;
+    l->asked_ns = env_now_ns(l->env);
+    if (l->ops.confirm)
+        l->ops.confirm(l->ops.arg);
     else
+        lessor_confirmed(l, true);
+}
+
+void lessor_confirmed(struct lessor *l, bool succeeded)
+{
+    l->confirming = false;
+    if (succeeded) {
+        l->confirmed_ns = l->asked_ns;
         run(l);
+    } else if (l->leading) {
+        env_after(l->env, &l->wake, RETRY_NS);
+    }
 }
 
 static void batch_done(struct lessor_proposal *p, bool applied);
@@ -48,7 +66,7 @@ void lessor_init(struct lessor *l, struct env *env, struct leases *leases)
 static void arm(struct lessor *l)
 {
     uint64_t next = timers_next(&l->terms);
-    if (l->batch.out || next == TIMERS_NEVER) {
+    if (l->batch.out || l->confirming || next == TIMERS_NEVER) {
         timer_stop(l->env->timers, &l->wake);
         return;
     }
@@ -71,6 +89,7 @@ static void schedule(struct lessor *l, struct lease *lease)
 static void begin_term(struct lessor *l, struct lease *lease, int64_t seconds, uint64_t extra_ns)
 {
     lease->term.deadline_ns = env_now_ns(l->env) + (uint64_t)seconds * NS_PER_S + extra_ns;
+    lease->term.assumed = lease->term.extended = false;
     schedule(l, lease);
     arm(l);
 }
@@ -82,9 +101,26 @@ void lessor_lead(struct lessor *l, const struct lessor_ops *ops)
     if (l->ops.checkpoint_ns == 0)
         l->ops.checkpoint_ns = (uint64_t)LESSOR_CHECKPOINT_S * NS_PER_S;
     l->leading = true;
-    for (struct lease *i = leases_after(l->leases, NULL); i; i = leases_after(l->leases, i))
+    for (struct lease *i = leases_after(l->leases, NULL); i; i = leases_after(l->leases, i)) {
         begin_term(l, i, i->remaining > 0 && !l->in_etcd ? i->remaining : i->ttl,
                    ops->extension_ns);
+        i->term.assumed = true;
+    }
+}
+
+void lessor_inherit(struct lessor *l, uint64_t as_of, struct lease_time time, uint64_t grace_ns)
+{
+    struct lease *lease = leases_find(l->leases, time.id);
+    if (!l->leading || !lease || lease->granted > as_of || !lease->term.assumed)
+        return;
+    uint64_t left_ns = time.extended ? time.left_ns : max_u64(time.left_ns, grace_ns);
+    lease->term.assumed = false;
+    lease->term.extended = time.extended || left_ns > time.left_ns;
+    if (left_ns >= lessor_left_ns(l, lease))
+        return;
+    lease->term.deadline_ns = env_now_ns(l->env) + left_ns;
+    schedule(l, lease);
+    arm(l);
 }
 
 void lessor_granted(struct lessor *l, struct lease *lease)
@@ -319,7 +355,7 @@ static void run(struct lessor *l)
 {
     if (!l->leading || l->batch.out)
         return;
-    gather(l, env_now_ns(l->env));
+    gather(l, l->ops.confirm ? l->confirmed_ns : env_now_ns(l->env));
     if (batch_count(&l->batch) > 0) {
         l->batch.out = l->batch.expires ? propose_expiry(l) : propose_checkpoint(l);
         if (!l->batch.out)
@@ -330,7 +366,7 @@ static void run(struct lessor *l)
 
 void lessor_follow(struct lessor *l)
 {
-    l->leading = false;
+    l->leading = l->confirming = false;
     timer_stop(l->env->timers, &l->wake);
     for (struct lease *i = leases_after(l->leases, NULL); i; i = leases_after(l->leases, i)) {
         timer_stop(&l->terms, &i->term.timer);

@@ -5,7 +5,8 @@
  * when that entry is applied. A deadline is counted from when the grant was applied on this member,
  * or from the last renewal. After a restart it is counted from the restart, with the time that
  * remained at the last checkpoint. An outage can therefore make a lease last longer than its TTL,
- * but never shorter.
+ * but never shorter. After a leadership transfer, the former leader's deadlines apply
+ * (lessor_inherit).
  *
  * A renewal needs no entry unless a committed or pending checkpoint records less than the full TTL.
  * In that case an entry that clears the checkpoint is committed first, so that a crash cannot undo
@@ -46,6 +47,16 @@ struct lessor_ops {
     void *arg;
     uint64_t checkpoint_ns; /* checkpoint interval; 0 means LESSOR_CHECKPOINT_S */
     uint64_t extension_ns;  /* lessor_lead extends every lease by this time */
+    /* Called before leases expire. Call lessor_confirmed when every renewal that has reached this
+     * member by now was passed to lessor_renew. NULL means that renewals are passed at once. */
+    void (*confirm)(void *arg);
+};
+
+/* The time that a lease had left under the former leader. */
+struct lease_time {
+    int64_t id;
+    uint64_t left_ns;
+    bool extended; /* see lease_deadline */
 };
 
 struct lessor {
@@ -57,6 +68,9 @@ struct lessor {
     struct timers terms;
     struct timer wake; /* in env's timers; fires with the earliest timer in `terms` */
     bool excused;      /* the grace period after a late timer is running */
+    bool confirming;   /* ops.confirm was called at asked_ns, and has not finished */
+    uint64_t asked_ns;
+    uint64_t confirmed_ns; /* only the timers up to this time may be acted on */
     struct lessor_batch {
         struct lessor_proposal proposal;
         bool out;
@@ -89,6 +103,14 @@ void lessor_fini(struct lessor *l);
  * TTL, or the time remaining at its checkpoint, plus ops->extension_ns, because clients need time
  * to find the new leader. */
 void lessor_lead(struct lessor *l, const struct lessor_ops *ops);
+
+/* Shorten a deadline that lessor_lead has set to the time that the former leader knew. Nothing
+ * happens if the lease was renewed since, or was granted after the index as_of. A lease with less
+ * than grace_ns left gets that much, but only once between two renewals. */
+void lessor_inherit(struct lessor *l, uint64_t as_of, struct lease_time time, uint64_t grace_ns);
+
+/* Finish ops->confirm, possibly from within that call. After a failure, it is called again. */
+void lessor_confirmed(struct lessor *l, bool succeeded);
 
 /* Stop tracking deadlines because this member is no longer the leader. Pending renewals fail with
  * RC_NOT_LEADER. */

@@ -25,6 +25,7 @@ static const struct {
     {"disk_full", "the former leader's disk was full", .for_disk = true},
     {"disk_hung", "the former leader's disk did not respond", .for_disk = true},
     {"disk_slow", "the former leader's disk was slow", .for_disk = true},
+    {"cpu_slow", "the former leader was short of CPU time"},
     {"priority", "the new leader has a higher --leader-priority"},
     {"link_down", "the new leader reached more voters", "the former leader had no working link to"},
     {"link_slow", "the new leader had faster links", "the former leader had a slow link to"},

@@ -550,12 +550,19 @@ void call_reject(struct rpc_call *call, enum grpc_code code, const char *text, c
     leave(call);
 }
 
-void rpc_end_streams(struct rpc_server *s, enum etcd_error error)
+void rpc_end_streams(struct rpc_server *s, enum etcd_error error,
+                     const struct rpc_stream_ops *spared)
 {
-    struct list *item;
-    while ((item = list_pop(&s->streams)))
-        call_reject(CONTAINER_OF(item, struct rpc_call, in.link), etcd_error_code(error),
-                    etcd_error_text(error), NULL);
+    struct list all;
+    list_init(&all);
+    list_move_all(&all, &s->streams);
+    for (struct list *item = list_pop(&all); item; item = list_pop(&all)) {
+        struct rpc_call *call = CONTAINER_OF(item, struct rpc_call, in.link);
+        if (spared && call->method->stream == spared)
+            list_add_tail(&s->streams, item);
+        else
+            call_reject(call, etcd_error_code(error), etcd_error_text(error), NULL);
+    }
 }
 
 /* Unary calls are left out: they have a time limit of their own, or wait for something else than a

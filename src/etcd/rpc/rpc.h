@@ -381,8 +381,9 @@ struct http_handler *rpc_server_handler(struct rpc_server *s, enum rpc_protocols
 void rpc_retry_deferred(struct rpc_server *s);
 /* At shutdown, send this error to the calls that may wait indefinitely, so that their clients can
  * distinguish the shutdown from a broken connection. A call that is producing its single response
- * still completes. */
-void rpc_end_streams(struct rpc_server *s, enum etcd_error error);
+ * still completes, and so do the streams with the callbacks `spared`, which may be NULL. */
+void rpc_end_streams(struct rpc_server *s, enum etcd_error error,
+                     const struct rpc_stream_ops *spared);
 /* End all streams that require a leader. Call it when the cluster has had no leader for too
  * long. */
 void rpc_refuse_leaderless(struct rpc_server *s, enum grpc_code code, const char *text,

@@ -64,7 +64,7 @@ void grpcproxy_turn(struct grpcproxy *p)
 
 void grpcproxy_leave(struct grpcproxy *p)
 {
-    rpc_end_streams(p->rpc, ETCD_STOPPED);
+    rpc_end_streams(p->rpc, ETCD_STOPPED, NULL);
     resolver_leave(p->resolver);
 }
 

@@ -20,7 +20,7 @@
 
 /* The range of peer protocol versions that this program supports. */
 #define PEER_VERSION_OLDEST 1u
-#define PEER_VERSION_NEWEST 3u
+#define PEER_VERSION_NEWEST 4u
 
 struct peer_hello {
     unsigned oldest, newest; /* range of supported protocol versions */

@@ -93,6 +93,8 @@ bool peers_is_fetching(const struct peers *p);
 
 /* Signal that there is output for member `to` (member_options.wake). */
 void peers_wake(struct peers *p, uint64_t to);
+/* See member_options.send_back. */
+bool peers_send_back(struct peers *p, uint64_t to, struct slice message);
 
 /* Return the top protocol layer for an incoming peer connection from which PEER_PREFACE has been
  * read. address is the remote address, for log messages. The address and the certificate (NULL if

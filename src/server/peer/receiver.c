@@ -262,9 +262,10 @@ static enum rc answer_ping(struct receiver *i, struct slice message)
  */
 static bool is_for_members(struct slice message)
 {
-    enum { READ = 10, FORWARD = 64, ASK = 66, HASH = 68, HASHED = 69 };
+    enum { READ = 10, FORWARD = 64, ASK = 66, HASH = 68, HASHED = 69, RENEW = 72, LOAD_TEST = 75 };
     static const uint8_t kinds[] = {READ, FORWARD, ASK, HASH, HASHED, TRANSFER_ASK};
-    return message.n > 0 && memchr(kinds, message.p[0], sizeof(kinds));
+    return message.n > 0 && (memchr(kinds, message.p[0], sizeof(kinds)) ||
+                             (message.p[0] >= RENEW && message.p[0] <= LOAD_TEST));
 }
 
 /* A server that is alone has no leader to follow, so a stranger may only report its lineage. */
@@ -464,14 +465,30 @@ void receivers_review(struct peers *p)
     }
 }
 
-bool receivers_include(const struct peers *p, uint64_t id)
+static struct receiver *find_receiver(const struct peers *p, uint64_t id)
 {
     list_each (item, &p->receivers) {
-        const struct receiver *i = CONTAINER_OF(item, struct receiver, link);
+        struct receiver *i = CONTAINER_OF(item, struct receiver, link);
         if (i->from == id && !i->for_state && !i->over)
-            return true;
+            return i;
     }
-    return false;
+    return NULL;
+}
+
+bool receivers_include(const struct peers *p, uint64_t id)
+{
+    return find_receiver(p, id);
+}
+
+/* Half of the room for unread replies stays free for the pings. */
+bool peers_send_back(struct peers *p, uint64_t to, struct slice message)
+{
+    struct receiver *i = find_receiver(p, to);
+    if (!i || !i->has_message || message.n > PEER_HELLO_BYTES_MAX ||
+        i->out.n > RECEIVER_UNREAD_MAX / 2)
+        return false;
+    receiver_reply(i, message);
+    return true;
 }
 
 void receivers_close(struct peers *p)

@@ -1,5 +1,5 @@
 /* receiver - an incoming peer connection. The other member sends messages on it, and this member
- * sends only acknowledgements. Private to this folder. */
+ * sends only acknowledgements and the messages of peers_send_back. Private to this folder. */
 #ifndef MOAT_SERVER_PEER_RECEIVER_H
 #define MOAT_SERVER_PEER_RECEIVER_H
 

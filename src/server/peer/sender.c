@@ -27,7 +27,7 @@
  * Slow link. Pings and heartbeats share one ordered stream with the entries, and are sent between
  * batches of about 64 KiB, or after one larger entry. While bytes arrive, the receiver replies
  * every 2 s, and a partly delivered message counts as contact for Raft (member_receiving). A
- * snapshot uses a second connection.
+ * snapshot uses a second connection, and renewals of leases use the reverse direction.
  *
  * Slow disk. Votes wait until they are on disk. Pings and other messages do not.
  *
@@ -155,6 +155,22 @@ static void become_active(struct sender *o)
         peers_review(p);
 }
 
+/* Renewals of leases and their answers use this direction, which carries no entries. */
+static enum rc take_reverse_message(struct sender *o, struct slice message)
+{
+    enum { ANSWER = 67, RENEW = 72 };
+    struct peers *p = o->peers;
+    struct err err = {0};
+    unsigned kind = message.n > 0 ? message.p[0] : PEER_PING;
+    if (kind != ANSWER && (kind != RENEW || identity_is_stranger(p, o->id)))
+        return RC_OK;
+    enum rc rc = member_receive(p->opt.member, o->id, message, &err);
+    if (rc != RC_OK)
+        log_error(p->env->log, "peer.not_understood", "remote-peer-id", HEX64(o->id), "why",
+                  STR(err.text));
+    return rc;
+}
+
 static enum rc take_message(struct sender *o, struct slice message)
 {
     if (o->state == SENDER_HANDSHAKE) {
@@ -163,9 +179,10 @@ static enum rc take_message(struct sender *o, struct slice message)
             become_active(o);
         return rc;
     }
-    if (sender_liveness_receive(o, message) || !o->snapshot_send)
+    if (sender_liveness_receive(o, message))
         return RC_OK;
-    return snapshot_send_receive(o->snapshot_send, message);
+    return o->snapshot_send ? snapshot_send_receive(o->snapshot_send, message)
+                            : take_reverse_message(o, message);
 }
 
 static enum rc sender_feed(struct layer *l, struct slice in)

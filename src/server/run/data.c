@@ -73,6 +73,12 @@ static void on_peer_output(void *arg, uint64_t to)
         peers_wake(s->peer_transport.peers, to);
 }
 
+static bool send_back(void *arg, uint64_t to, struct slice message)
+{
+    struct server *s = arg;
+    return s->peer_transport.peers && peers_send_back(s->peer_transport.peers, to, message);
+}
+
 static void on_snapshot(void *arg, uint64_t leader, uint64_t index)
 {
     struct server *s = arg;
@@ -142,6 +148,7 @@ static enum rc open_member(struct server *s, struct err *err)
                                  .open_storage = open_storage,
                                  .loaded = loaded,
                                  .wake = on_peer_output,
+                                 .send_back = send_back,
                                  .on_snapshot = on_snapshot,
                                  .on_removed = server_on_removed,
                                  .on_damage = server_on_damage,

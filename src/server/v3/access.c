@@ -34,9 +34,36 @@ enum etcd_error access_caller(struct api *a, struct rpc_call *call, struct auth_
     return access_identify(a, call->token, call->name, out);
 }
 
+void access_describe_caller(struct api *a, struct rpc_call *call, struct buf *user,
+                            struct auth_caller *out)
+{
+    struct auth_who who = {0};
+    *out = (struct auth_caller){0};
+    if (!call->token.p) {
+        who = (struct auth_who){call->name, call->name.n > 0 ? AUTH_ANY_REVISION : 0};
+    } else if (a->opt.jwt) {
+        if (!token_cache_verify(a, call->token, &who))
+            return;
+    } else if (simple_token_index(call->token) != 0) {
+        out->token_index = simple_token_index(call->token);
+        (void)simple_token_digest(slice_of(call->token.p, SIMPLE_TOKEN_LETTERS), out->token_digest);
+        (void)!auth_find_token(state_auth(a->state), call->token, &who); /* keeps it valid here */
+        return;
+    }
+    buf_append_slice(user, who.user);
+    out->who = (struct auth_who){buf_slice(user), who.revision};
+}
+
+/* This member may not have applied the caller's login yet, and need not wait for that. */
+static bool is_left_to_leader(const struct api *a, const struct rpc_call *call)
+{
+    return call_is_method(call, METHOD_LEASE_KEEP_ALIVE) && (call->token.p || call->name.n > 0) &&
+           member_forwards_renewals(a->member);
+}
+
 bool access_awaits_login(struct api *a, const struct rpc_call *call, uint64_t waited_ns)
 {
-    if (!call->token.p)
+    if (!call->token.p || is_left_to_leader(a, call))
         return false;
     uint64_t login = simple_token_index(call->token);
     /* etcd's token may name the entry before the login. */
@@ -336,7 +363,7 @@ bool access_admit(void *arg, struct rpc_call *call, struct slice message)
         rpc_fail_etcd(call, ETCD_NOT_SUPPORTED_FOR_LEARNER, NULL);
         return false;
     }
-    if (!auth_is_enabled(auth))
+    if (!auth_is_enabled(auth) || is_left_to_leader(a, call))
         return true;
     enum auth_need need = need_of(a, call, message);
     enum etcd_error e = need == AUTH_NOTHING ? ETCD_OK : access_caller(a, call, &who);

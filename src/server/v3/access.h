@@ -18,6 +18,11 @@ MUST_USE enum etcd_error access_identify(struct api *a, struct slice token, stru
 /* Identify the caller of an RPC call, as access_identify does. */
 MUST_USE enum etcd_error access_caller(struct api *a, struct rpc_call *call, struct auth_who *out);
 
+/* Describe the caller for the leader, which authorizes renewals of leases. The name is appended to
+ * `user`, from which *out borrows it. */
+void access_describe_caller(struct api *a, struct rpc_call *call, struct buf *user,
+                            struct auth_caller *out);
+
 /* How long a call waits if its auth token was issued at a log index that this member has not
  * applied yet. Such a token may come from a recent login on another member, but may also date from
  * before a restore. */

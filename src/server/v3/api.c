@@ -169,7 +169,7 @@ void api_end_streams(struct api *a)
 {
     readiness_stop(a);
     probes_stop(a);
-    rpc_end_streams(a->rpc, ETCD_STOPPED);
+    rpc_end_streams(a->rpc, ETCD_STOPPED, NULL);
     if (a->hooks)
         a->hooks->stopping(a->hooks);
 }

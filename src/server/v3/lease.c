@@ -187,8 +187,10 @@ void serve_lease_leases(void *arg, struct rpc_call *call, struct slice message)
 struct keepalive_stream {
     struct api *api;
     struct rpc_call *call;
-    struct member_read leading; /* first it must be known which leases there are */
     struct leader_rpc renewal;
+    struct auth_caller caller;
+    struct buf user;            /* the caller's name */
+    struct member_read leading; /* only if this member must authorize the renewal itself */
     struct pb_response_header header;
     int64_t id;
 };
@@ -196,6 +198,7 @@ struct keepalive_stream {
 static void forget(struct keepalive_stream *k)
 {
     k->call->user = NULL;
+    buf_fini(&k->user);
     free(k);
 }
 
@@ -206,11 +209,37 @@ static void fail(struct keepalive_stream *k, enum etcd_error e, const char *expl
     rpc_fail_etcd(call, e, explain);
 }
 
+/* A member with an outdated state must not decide, but its own reason for a denial is more exact.
+ * Below feature level 4, a token that is in use here can have expired on the leader. */
+static void denied(struct keepalive_stream *k, enum etcd_error e)
+{
+    struct api *a = k->api;
+    struct rpc_call *call = k->call;
+    struct auth_who who;
+    enum etcd_error identified = access_caller(a, call, &who);
+    if (e == ETCD_NOT_CAPABLE ||
+        (e == ETCD_INVALID_AUTH_TOKEN && identified == ETCD_OK && who.user.n > 0)) {
+        member_read(a->member, &k->leading);
+        return;
+    }
+    struct lease *l = leases_find(state_leases(a->state), k->id);
+    bool logged = e == ETCD_PERMISSION_DENIED && access_to_lease(a, call, AUTH_WRITE, l) == e;
+    const struct auth_denial why = {.need = AUTH_WRITE, .user = who.user, .leased = true};
+    forget(k);
+    access_deny(a, call, e == ETCD_USER_EMPTY && call->token.p ? ETCD_INVALID_AUTH_TOKEN : e,
+                logged ? NULL : &why);
+}
+
 static void renewed(struct leader_rpc *ask, enum rc rc, int64_t ttl)
 {
     struct keepalive_stream *k = CONTAINER_OF(ask, struct keepalive_stream, renewal);
+    if (rc == RC_PERMISSION) {
+        denied(k, (enum etcd_error)ttl);
+        return;
+    }
     if (rc == RC_TIMEOUT) {
-        fail(k, ETCD_TIMEOUT, api_explain_voters(k->api));
+        fail(k, consensus_leader(k->api->consensus) == 0 ? ETCD_NO_LEADER : ETCD_TIMEOUT,
+             api_explain_voters(k->api));
         return;
     }
     if (rc == RC_CLOSED) {
@@ -231,8 +260,8 @@ static void renewed(struct leader_rpc *ask, enum rc rc, int64_t ttl)
     rpc_unhold(k->call); /* perhaps the next request is answered within, or the client ends */
 }
 
-/* Everything that was committed when the request came is applied now. So a lease that does not
- * exist was not granted before (etcd#13932). */
+/* Everything that was committed when the request came is applied now, so the permissions are
+ * current. */
 static void may_renew(struct member_read *r, enum rc rc)
 {
     struct keepalive_stream *k = CONTAINER_OF(r, struct keepalive_stream, leading);
@@ -264,8 +293,10 @@ static void keep_alive_message(void *arg, struct rpc_call *call, struct slice me
     }
     k->id = r.id;
     k->header = api_header(k->api);
+    buf_clear(&k->user);
+    access_describe_caller(k->api, call, &k->user, &k->caller);
     rpc_hold(call);
-    member_read(k->api->member, &k->leading);
+    leader_rpc_renew(k->api->member, k->id, &k->caller, &k->renewal);
 }
 
 static void keep_alive_open(void *arg, struct rpc_call *call)

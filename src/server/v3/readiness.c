@@ -66,7 +66,9 @@ static bool is_exempt(const struct api *a, const struct rpc_call *call)
                *member_conflict(a->member);
     if (call_is_method(call, METHOD_DEFRAGMENT) || call_is_method(call, METHOD_MOVE_LEADER))
         return member_is_stalled(a->member) &&
-               !*member_conflict(a->member);    /* these may end the stall */
+               !*member_conflict(a->member); /* these may end the stall */
+    if (call_is_method(call, METHOD_LEASE_KEEP_ALIVE))
+        return member_forwards_renewals(a->member);
     if (call_is_method(call, METHOD_LEVEL_GET)) /* reports the state of a switch from etcd */
         return state_etcd_version(a->state) != 0;
     if (call_is_method(call, METHOD_DIAGNOSE))
@@ -223,7 +225,8 @@ void readiness_turn(struct api *a)
         retry_all(a);
     /* Otherwise its watches would silently miss all events. */
     if (before && (readiness_is_suspended(a) || member_is_stalled(a->member)))
-        rpc_end_streams(a->rpc, ETCD_STOPPED);
+        rpc_end_streams(a->rpc, ETCD_STOPPED,
+                        member_forwards_renewals(a->member) ? &lease_keep_alive : NULL);
 }
 
 void readiness_stop(struct api *a)

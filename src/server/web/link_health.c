@@ -28,7 +28,6 @@ static uint32_t shorter(uint32_t a_us, uint32_t b_us)
     return a_us < b_us ? a_us : b_us;
 }
 
-/* The median includes delays by the members' own load, and rtt_high_us does not. */
 static bool has_faster_detour(const struct member_reports *all, const struct link_health *h)
 {
     for (size_t i = 0; i < all->n; i++) {
@@ -36,8 +35,7 @@ static bool has_faster_detour(const struct member_reports *all, const struct lin
         const struct condition_link *second = condition_link_to(&all->v[i].condition, h->to);
         if (has_state(first, LINK_UP) && has_state(second, LINK_UP) && first->rtt_us > 0 &&
             second->rtt_us > 0 &&
-            shorter(h->rtt_us, h->rtt_high_us) >
-                2 * ((uint64_t)first->rtt_us + second->rtt_us) + LINK_DETOUR_GAIN_US)
+            h->rtt_us > 2 * ((uint64_t)first->rtt_us + second->rtt_us) + LINK_DETOUR_GAIN_US)
             return true;
     }
     return false;

@@ -55,7 +55,7 @@ unsigned levels_protocol(const struct site *s)
 {
     if (is_old(s))
         return 1;
-    return s->lacks_reports ? MEMBER_PROTOCOL_LINEAGE : CONDITION_PROTOCOL;
+    return s->lacks_reports ? MEMBER_PROTOCOL_LINEAGE : MEMBER_PROTOCOL_LEASES;
 }
 
 /* ---- The operator ---- */

@@ -310,11 +310,12 @@ static void the_leadership_moves_if_a_member_cannot_catch_up_on_its_link(void **
 static void catch_up_under_load(struct scenario *s)
 {
     restart_behind_throttled_link(s, 15);
+    scenario_set_links(s, s->followers[0], (struct tcp_link){.bytes_per_s = MBIT(1)});
     write_steadily(s, MBIT(1) / 2, 55);
     assert_int_equal(scenario_new_terms(s), 0);
 }
 
-static void the_leader_stays_while_a_member_catches_up_under_load(void **state)
+static void the_leader_stays_while_a_member_catches_up_on_equal_links(void **state)
 {
     (void)state;
     scenario_run(3, catch_up_under_load);
@@ -325,13 +326,80 @@ static void throttle_two_members(struct scenario *s)
     for (size_t i = 0; i < 2; i++)
         scenario_set_links(s, s->followers[i], (struct tcp_link){.bytes_per_s = MBIT(1)});
     write_steadily(s, MBIT(1) * 3 / 2, 70);
-    assert_in_range(scenario_new_terms(s), 0, 1);
+    assert_int_equal(scenario_new_terms(s), 0);
 }
 
-static void two_members_that_fall_behind_cause_at_most_one_move(void **state)
+static void two_members_that_fall_behind_cause_no_move(void **state)
 {
     (void)state;
     scenario_run(5, throttle_two_members);
+}
+
+/* ---- Load at every member ---- */
+
+/* Each member writes five objects of the size of a Kubernetes pod per second. */
+static void write_everywhere(struct scenario *s, unsigned seconds)
+{
+    for (size_t i = 0; i < seconds * s->n * 5; i++) {
+        scenario_put(s, &s->c->sites[i % s->n], 6000);
+        scenario_pass(s, 200 / s->n);
+    }
+}
+
+static void expect_prompt_under_load(struct scenario *s)
+{
+    scenario_grant_leases(s, 10);
+    write_everywhere(s, 25);
+    scenario_forget(s);
+    write_everywhere(s, 20);
+    scenario_await(s);
+    assert_int_equal(scenario_lost_leases(s), 0);
+    assert_int_equal(scenario_new_terms(s), 1);
+    for (size_t i = 0; i < s->n - 1; i++)
+        assert_int_equal(scenario_prompt_percent(s, s->followers[i]), 100);
+}
+
+static void degrade_one_loaded_link(struct scenario *s)
+{
+    const struct tcp_link bad[] = {{.bytes_per_s = MBIT(1) / 2}, {.delay_ns = MS(150)}};
+    scenario_set_link(s->leader, s->followers[0], bad[s->c->opt.seed % 2]);
+    expect_prompt_under_load(s);
+    assert_int_equal(scenario_prompt_percent(s, s->leader), 100);
+}
+
+static void writes_at_every_member_do_not_hide_a_bad_link(void **state)
+{
+    (void)state;
+    scenario_run(3, degrade_one_loaded_link);
+    scenario_run(5, degrade_one_loaded_link);
+}
+
+static void move_loaded_leader_away(struct scenario *s)
+{
+    scenario_set_links(s, s->leader, distant);
+    expect_prompt_under_load(s);
+}
+
+static void writes_at_every_member_do_not_hide_a_distant_leader(void **state)
+{
+    (void)state;
+    scenario_run(3, move_loaded_leader_away);
+}
+
+static void overload_one_member(struct scenario *s)
+{
+    enum { SECONDS = 120 };
+    const struct pipe *idle = &s->c->pipes[s->followers[1]->at][s->followers[0]->at];
+    scenario_set_links(s, s->followers[0], (struct tcp_link){.bytes_per_s = MBIT(1)});
+    write_steadily(s, MBIT(1) * 5 / 4, SECONDS);
+    assert_int_equal(scenario_new_terms(s), 0);
+    assert_in_range(idle->bytes, MBIT(1), SECONDS * MBIT(1) / 20);
+}
+
+static void load_tests_of_equal_links_add_little_traffic(void **state)
+{
+    (void)state;
+    scenario_run(3, overload_one_member);
 }
 
 /* ---- A leader that cannot lead ---- */
@@ -395,8 +463,11 @@ int main(void)
         cmocka_unit_test(the_leadership_moves_away_from_a_single_overloaded_link),
         cmocka_unit_test(slight_loss_on_other_links_does_not_hide_a_delayed_link),
         cmocka_unit_test(the_leadership_moves_if_a_member_cannot_catch_up_on_its_link),
-        cmocka_unit_test(the_leader_stays_while_a_member_catches_up_under_load),
-        cmocka_unit_test(two_members_that_fall_behind_cause_at_most_one_move),
+        cmocka_unit_test(the_leader_stays_while_a_member_catches_up_on_equal_links),
+        cmocka_unit_test(writes_at_every_member_do_not_hide_a_bad_link),
+        cmocka_unit_test(writes_at_every_member_do_not_hide_a_distant_leader),
+        cmocka_unit_test(load_tests_of_equal_links_add_little_traffic),
+        cmocka_unit_test(two_members_that_fall_behind_cause_no_move),
         cmocka_unit_test(an_isolated_leader_loses_office),
         cmocka_unit_test(a_trickling_leader_loses_office),
     };

@@ -1,4 +1,5 @@
 /* The leadership moves only for a reason, and not too often. All times are simulated. */
+#include "db/member/placement.h"
 #include "unit/seeds.h"
 #include "unit/sim/scenario.h"
 
@@ -54,6 +55,19 @@ static void equally_lossy_links_cause_no_move(void **state)
     scenario_run(3, lose_evenly);
 }
 
+static void lose_at_one_member(struct scenario *s)
+{
+    scenario_set_links(s, s->followers[0], (struct tcp_link){.delay_ns = MS(2), .loss_ppm = 50000});
+    scenario_measure(s, 3 * MINUTE_MS);
+    assert_int_equal(scenario_new_terms(s), 0);
+}
+
+static void one_member_whose_links_all_lose_packets_causes_no_move(void **state)
+{
+    (void)state;
+    scenario_run(3, lose_at_one_member);
+}
+
 /* Only the leader's links carry the load, so they look worse than those between the followers. */
 static void saturate_links(struct scenario *s)
 {
@@ -97,6 +111,42 @@ static void light_load_on_equally_slow_links_causes_no_move(void **state)
     scenario_run(3, load_slow_links_lightly);
 }
 
+static void stall_in_turn(struct scenario *s)
+{
+    for (size_t i = 0; i < 20; i++) {
+        trouble_hang(&s->c->sites[i % s->n], SITE_DISK, MS(800));
+        scenario_pass(s, 3000);
+    }
+    scenario_await(s);
+    assert_in_range(scenario_worst_percent(s), 95, 100);
+    assert_int_equal(scenario_new_terms(s), 0);
+}
+
+static void disks_that_stall_in_turn_cause_no_move(void **state)
+{
+    (void)state;
+    scenario_run(3, stall_in_turn);
+}
+
+static void hang_each_leader_then_delay(struct scenario *s)
+{
+    for (size_t i = 0; i <= PLACEMENT_STREAK_MAX; i++) {
+        trouble_hang(scenario_leader(s), SITE_DISK, MS(5000));
+        scenario_pass(s, 10000);
+    }
+    assert_int_equal(scenario_new_terms(s), PLACEMENT_STREAK_MAX + 1);
+    struct site *distant = scenario_leader(s);
+    scenario_set_links(s, distant, (struct tcp_link){.delay_ns = MS(75)});
+    scenario_pass(s, 20000);
+    assert_ptr_not_equal(scenario_leader(s), distant);
+}
+
+static void moves_because_of_disks_do_not_delay_a_move_because_of_links(void **state)
+{
+    (void)state;
+    scenario_run(3, hang_each_leader_then_delay);
+}
+
 /* The members in the bit set wait for a processor for most of the time. */
 static void starve(struct scenario *s, unsigned members)
 {
@@ -109,23 +159,37 @@ static void starve(struct scenario *s, unsigned members)
     }
     scenario_await(s);
     assert_int_equal(scenario_failures(s), 0);
-    assert_int_equal(scenario_new_terms(s), 0);
 }
 
 static void starve_leader(struct scenario *s)
 {
     starve(s, 1u << s->leader->at);
+    assert_int_equal(member_move_count(s->leader->node.member, MOVE_CPU_SLOW), 1);
+    assert_int_equal(scenario_new_terms(s), 1);
 }
 
-static void a_busy_processor_of_the_leader_causes_no_move(void **state)
+static void a_leader_that_is_short_of_cpu_time_hands_over(void **state)
 {
     (void)state;
     scenario_run(3, starve_leader);
 }
 
+static void starve_follower(struct scenario *s)
+{
+    starve(s, 1u << s->followers[0]->at);
+    assert_int_equal(scenario_new_terms(s), 0);
+}
+
+static void a_busy_processor_of_a_follower_causes_no_move(void **state)
+{
+    (void)state;
+    scenario_run(3, starve_follower);
+}
+
 static void starve_all(struct scenario *s)
 {
     starve(s, s->c->existing);
+    assert_int_equal(scenario_new_terms(s), 0);
 }
 
 static void busy_processors_of_all_members_cause_no_move(void **state)
@@ -237,6 +301,49 @@ static void the_leader_that_an_operator_chose_stays_until_a_link_is_cut(void **s
     scenario_run(3, choose_bad_leader);
 }
 
+/* ---- A star: the followers have no link to each other ---- */
+
+static void make_star(struct scenario *s)
+{
+    scenario_cut(s->followers[0], s->followers[1], true);
+    scenario_pass(s, 3000);
+    scenario_forget(s);
+}
+
+static void degrade_centre(struct scenario *s)
+{
+    make_star(s);
+    trouble_hang(s->leader, SITE_DISK, MS(10000));
+    scenario_pass(s, 15000);
+    scenario_slow_disk(s->leader, SITE_DISK, 300);
+    scenario_pass(s, MINUTE_MS);
+    scenario_await(s);
+    assert_int_equal(scenario_failures(s), 0);
+    assert_int_equal(scenario_new_terms(s), 0);
+}
+
+static void the_centre_of_a_star_keeps_the_lead_with_a_hung_or_slow_disk(void **state)
+{
+    (void)state;
+    scenario_run(3, degrade_centre);
+}
+
+static void restart_centre(struct scenario *s)
+{
+    make_star(s);
+    for (size_t i = 0; i < 10; i++) {
+        restart_with_priority(s, s->leader, 0);
+        scenario_pass(s, 8000);
+        assert_ptr_equal(scenario_leader(s), s->leader);
+    }
+}
+
+static void the_centre_of_a_star_regains_the_lead_after_each_restart(void **state)
+{
+    (void)state;
+    scenario_run(3, restart_centre);
+}
+
 /* ---- A flapping link ---- */
 
 static void flap_for_an_hour(uint64_t down_ms, uint64_t up_ms, int32_t priority)
@@ -323,7 +430,7 @@ static void a_cut_link_in_a_mixed_cluster_affects_only_one_member(void **state)
 static void hang_leader(struct scenario *s)
 {
     trouble_hang(s->leader, SITE_DISK, MS(20000));
-    scenario_pass(s, 2000);
+    scenario_pass(s, 4500);
     assert_ptr_not_equal(scenario_leader(s), s->leader);
     scenario_measure(s, 5000);
     assert_int_equal(scenario_prompt_percent(s, s->followers[0]), 100);
@@ -344,7 +451,13 @@ int main(void)
         cmocka_unit_test(equally_lossy_links_cause_no_move),
         cmocka_unit_test(light_load_on_equally_slow_links_causes_no_move),
         cmocka_unit_test(load_that_saturates_equal_links_causes_no_move),
-        cmocka_unit_test(a_busy_processor_of_the_leader_causes_no_move),
+        cmocka_unit_test(one_member_whose_links_all_lose_packets_causes_no_move),
+        cmocka_unit_test(disks_that_stall_in_turn_cause_no_move),
+        cmocka_unit_test(moves_because_of_disks_do_not_delay_a_move_because_of_links),
+        cmocka_unit_test(a_leader_that_is_short_of_cpu_time_hands_over),
+        cmocka_unit_test(a_busy_processor_of_a_follower_causes_no_move),
+        cmocka_unit_test(the_centre_of_a_star_keeps_the_lead_with_a_hung_or_slow_disk),
+        cmocka_unit_test(the_centre_of_a_star_regains_the_lead_after_each_restart),
         cmocka_unit_test(busy_processors_of_all_members_cause_no_move),
         cmocka_unit_test(the_member_with_the_highest_priority_leads_after_ten_seconds),
         cmocka_unit_test(a_failed_transfer_does_not_restart_the_wait),

@@ -111,6 +111,10 @@ static int64_t lease_of(const struct site *site)
 static void on_renewed(struct leader_rpc *renewal, enum rc rc, int64_t ttl)
 {
     struct scenario_client *k = CONTAINER_OF(renewal, struct scenario_client, renewal);
+    if (rc == RC_PERMISSION) { /* the leader runs an earlier release */
+        member_read(k->site->node.member, &k->before_renewal);
+        return;
+    }
     k->renewal_ns =
         k->site->c->now_ns + (rc == RC_OK ? (uint64_t)ttl * NS_PER_S / 3 : MS(RENEWAL_RETRY_MS));
 }
@@ -146,6 +150,7 @@ void scenario_grant_leases(struct scenario *s, int64_t ttl)
 /* Send the requests that are due, and return the time of the next one. */
 static uint64_t run_client(struct scenario *s, struct scenario_client *k)
 {
+    static const struct auth_caller anonymous = {0};
     struct cluster *c = s->c;
     if (!k->site->up || site_is_still(k->site))
         return UINT64_MAX;
@@ -157,8 +162,9 @@ static uint64_t run_client(struct scenario *s, struct scenario_client *k)
     if (k->renewal_ns <= c->now_ns) {
         k->renewal_ns = UINT64_MAX;
         k->before_renewal = (struct member_read){.done = renew};
+        k->renewal = (struct leader_rpc){.done = on_renewed};
         k->site->busy = true;
-        member_read(k->site->node.member, &k->before_renewal);
+        leader_rpc_renew(k->site->node.member, lease_of(k->site), &anonymous, &k->renewal);
     }
     return s->pause_ms != 0 ? min_u64(k->due_ns, k->renewal_ns) : k->renewal_ns;
 }

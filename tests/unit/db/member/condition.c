@@ -60,7 +60,7 @@ static void invalid_values_are_rejected(void **state)
         {0, 8},   /* flags */
         {21, 5},  /* disk */
         {23, 4},  /* priority */
-        {32, 9},  /* reason */
+        {32, 10}, /* reason */
         {33, 0},  /* term */
         {70, 65}, /* number of links */
         {79, 3},  /* state of a link */

@@ -33,6 +33,7 @@ static void begin(struct cluster *c)
     for (size_t i = 0; i < VOTERS; i++) {
         c->of[i].sync_us = 1000;
         c->of[i].link_n = VOTERS;
+        c->of[i].links[i] = (struct condition_link){i + 1, LINK_DOWN};
         c->view.voters[i] = (struct placement_voter){
             .id = i + 1, .condition = &c->of[i], .stored = 9, .connected = true};
         set_link(c, i, (i + 1) % VOTERS, LINK_UP, 1);
@@ -60,9 +61,9 @@ static void a_cut_link_outranks_priority_and_the_operator(void **state)
     set_link(&c, A, B, LINK_ONE_WAY, 1);
     assert_true(moves(&c, MOVE_LINK_DOWN, C));
     assert_int_equal(placement_choose_leader(&c.view).peer, B + 1);
-    assert_false(placement_choose_leader(&c.view).doubtful);
+    assert_int_equal(placement_choose_leader(&c.view).patience_ms, PLACEMENT_REACH_MS);
     c.of[C].links[B].rtt_high_us = 100000;
-    assert_true(placement_choose_leader(&c.view).doubtful);
+    assert_int_equal(placement_choose_leader(&c.view).patience_ms, PLACEMENT_PREFERENCE_MS);
     set_link(&c, C, B, LINK_DOWN, 1); /* B is dead */
     assert_true(stays(&c));
 }
@@ -91,34 +92,62 @@ static void a_link_with_jitter_is_better_than_one_that_is_always_slow(void **sta
     set_link(&c, A, B, LINK_UP, 2000);
     c.of[C].links[B].rtt_peak_us = 150000;
     assert_true(moves(&c, MOVE_LINK_SLOW, C));
-    c.of[C].links[B].rtt_peak_us = 250000; /* retransmission timeouts */
+    c.of[B].links[C].rtt_peak_us = UINT32_MAX; /* it has failed a load test */
     assert_true(stays(&c));
 }
 
-static void a_delay_that_one_end_measures_counts_for_both_ends(void **state)
+static void a_leader_without_cpu_time_moves_unless_the_others_have_none(void **state)
 {
     (void)state;
     struct cluster c;
     begin(&c);
-    c.of[B].links[A].rtt_high_us = 300000;
-    assert_true(moves(&c, MOVE_LINK_SLOW, C));
-    assert_int_equal(placement_choose_leader(&c.view).peer, B + 1);
-    c.of[B].links[C].rtt_peak_us = 100000;
+    c.of[A].late_us = PLACEMENT_LATE_US - 1;
+    assert_true(stays(&c));
+    c.of[A].late_us = PLACEMENT_LATE_US;
+    assert_true(moves(&c, MOVE_CPU_SLOW, B));
+    c.of[B].late_us = PLACEMENT_LATE_US - 1;
+    assert_true(moves(&c, MOVE_CPU_SLOW, C));
+    c.of[C].late_us = PLACEMENT_LATE_US - 1;
     assert_true(stays(&c));
 }
 
-static void only_distance_moves_the_leader_if_all_links_are_lossy(void **state)
+static void swap_leader(struct cluster *c, size_t at)
+{
+    const struct placement_voter leader = c->view.voters[0];
+    c->view.voters[0] = c->view.voters[at];
+    c->view.voters[at] = leader;
+}
+
+/* The quorum of each leaf needs the centre's disk. */
+static void the_centre_of_a_star_leads_whatever_its_disk_does(void **state)
 {
     (void)state;
+    for (enum disk_state disk = DISK_OK; disk <= DISK_HUNG; disk++) {
+        struct cluster c;
+        begin(&c);
+        set_link(&c, B, C, LINK_DOWN, 1);
+        c.of[A].disk = disk;
+        c.of[A].sync_us = disk == DISK_SLOW ? 300000 : 1000;
+        c.of[B].priority = 1;
+        assert_true(stays(&c));
+        swap_leader(&c, B);
+        assert_true(disk == DISK_HUNG ? stays(&c) : moves(&c, MOVE_LINK_DOWN, A));
+    }
+}
+
+static void learners_count_after_voters(void **state)
+{
+    (void)state;
+    enum { LEARNER = VOTERS + 1 };
     struct cluster c;
     begin(&c);
-    c.of[A].links[B].rtt_high_us = c.of[A].links[C].rtt_high_us = 600000;
-    assert_true(moves(&c, MOVE_LINK_SLOW, B));
-    c.of[C].links[B].rtt_high_us = 100000;
+    for (size_t i = 0; i < VOTERS; i++)
+        c.of[i].links[c.of[i].link_n++] =
+            (struct condition_link){LEARNER, i == C ? LINK_UP : LINK_DOWN};
+    assert_true(moves(&c, MOVE_LINK_DOWN, C));
+    assert_int_equal(placement_choose_leader(&c.view).peer, LEARNER);
+    set_link(&c, B, C, LINK_DOWN, 1);
     assert_true(stays(&c));
-    set_link(&c, A, B, LINK_UP, 600);
-    set_link(&c, A, C, LINK_UP, 600);
-    assert_true(moves(&c, MOVE_LINK_SLOW, B));
 }
 
 static void priority_needs_a_fit_voter_and_no_choice_of_the_operator(void **state)
@@ -202,10 +231,7 @@ static bool settles(struct cluster *c)
         const struct leader_choice choice = placement_choose_leader(&c->view);
         if (choice.reason == MOVE_NONE)
             return true;
-        size_t at = c->view.voters[1].id == choice.to ? 1 : 2;
-        const struct placement_voter leader = c->view.voters[0];
-        c->view.voters[0] = c->view.voters[at];
-        c->view.voters[at] = leader;
+        swap_leader(c, c->view.voters[1].id == choice.to ? 1 : 2);
     }
     return false;
 }
@@ -221,6 +247,7 @@ static void the_leadership_never_circles_under_constant_conditions(void **state)
         for (size_t i = 0; i < VOTERS; i++) {
             c.of[i].disk = (enum disk_state)rng_below(&rng, DISK_DAMAGED);
             c.of[i].sync_us = 1u << rng_below(&rng, 20);
+            c.of[i].late_us = 1u << rng_below(&rng, 19);
             c.of[i].tight = rng_below(&rng, 4) == 0;
             c.of[i].priority = (int32_t)rng_below(&rng, 2);
             enum link_state link = rng_below(&rng, 4) ? LINK_UP : LINK_DOWN;
@@ -233,13 +260,12 @@ static void the_leadership_never_circles_under_constant_conditions(void **state)
 static void pauses_delay_a_return_but_not_an_escape(void **state)
 {
     (void)state;
-    static const uint32_t seconds[] = {0, 10, 20, 40, 80, 3600};
+    static const uint32_t seconds[] = {0, 0, 20, 40, 80, 3600};
     for (unsigned streak = 0; streak < ARRAY_LEN(seconds); streak++) {
         assert_int_equal(placement_pause_ms(MOVE_PRIORITY, streak), seconds[streak] * 1000);
         assert_int_equal(placement_pause_ms(MOVE_LINK_DOWN, streak), 0);
     }
-    assert_int_equal(placement_pause_ms(MOVE_LINK_DOWN, 6), 10000);
-    assert_int_equal(placement_pause_ms(MOVE_LINK_DOWN, 255), 320000);
+    assert_int_equal(placement_pause_ms(MOVE_LINK_DOWN, 255), 0);
     assert_int_equal(placement_pause_ms(MOVE_DISK_FULL, 255), 0);
 }
 
@@ -249,8 +275,9 @@ int main(void)
         cmocka_unit_test(a_cut_link_outranks_priority_and_the_operator),
         cmocka_unit_test(only_a_much_better_latency_moves_the_leader),
         cmocka_unit_test(a_link_with_jitter_is_better_than_one_that_is_always_slow),
-        cmocka_unit_test(a_delay_that_one_end_measures_counts_for_both_ends),
-        cmocka_unit_test(only_distance_moves_the_leader_if_all_links_are_lossy),
+        cmocka_unit_test(a_leader_without_cpu_time_moves_unless_the_others_have_none),
+        cmocka_unit_test(the_centre_of_a_star_leads_whatever_its_disk_does),
+        cmocka_unit_test(learners_count_after_voters),
         cmocka_unit_test(priority_needs_a_fit_voter_and_no_choice_of_the_operator),
         cmocka_unit_test(a_full_leader_moves_only_to_a_disk_with_room),
         cmocka_unit_test(a_slow_leader_stays_if_every_quorum_is_slow),

@@ -1,4 +1,4 @@
-/* A round trip is measured without comparing clocks, and without delays that any leader has. */
+/* A round trip is measured without comparing clocks. */
 #include "db/member/round_trip.h"
 
 #include <setjmp.h>
@@ -12,8 +12,6 @@
 struct ends {
     struct round_trip own, peer;
     uint64_t now_ns;
-    uint64_t lost_ns; /* by the peer's clock */
-    size_t ahead;
     bool one_period;
 };
 
@@ -21,10 +19,9 @@ static void exchange(struct ends *e, unsigned times, uint64_t one_way_ms)
 {
     for (unsigned i = 0; i < times; i++) {
         struct condition_ping ping = round_trip_ping(&e->own, e->now_ns += 70 * MS);
-        round_trip_receive(&e->peer, &ping, e->ahead,
-                           PEER_CLOCK_NS - e->lost_ns + (e->now_ns += one_way_ms * MS));
-        ping = round_trip_ping(&e->peer, PEER_CLOCK_NS - e->lost_ns + (e->now_ns += 30 * MS));
-        round_trip_receive(&e->own, &ping, e->ahead, e->now_ns += one_way_ms * MS);
+        round_trip_receive(&e->peer, &ping, PEER_CLOCK_NS + (e->now_ns += one_way_ms * MS));
+        ping = round_trip_ping(&e->peer, PEER_CLOCK_NS + (e->now_ns += 30 * MS));
+        round_trip_receive(&e->own, &ping, e->now_ns += one_way_ms * MS);
         if (e->one_period)
             continue;
         round_trip_end_period(&e->own);
@@ -41,7 +38,7 @@ static void repeated_delays_count_until_they_are_old(void **state)
     assert_int_equal(round_trip_high_us(&e.own, 0), 2000);
     exchange(&e, 1, 100);
     assert_int_equal(round_trip_high_us(&e.own, 0), 200000);
-    assert_int_equal(samples_percentile(&e.own.all.recent, 50), 2000);
+    assert_int_equal(samples_percentile(&e.own.recent, 50), 2000);
     exchange(&e, SAMPLES_MAX, 1);
     assert_int_equal(round_trip_high_us(&e.own, 0), 2000);
 }
@@ -57,44 +54,14 @@ static void a_single_stall_does_not_count(void **state)
     assert_int_equal(round_trip_peak_us(&e.own, 0), 2000);
 }
 
-static void traffic_and_late_timers_explain_delays_but_not_the_distance(void **state)
+static void late_timers_explain_delays_but_not_the_distance(void **state)
 {
     (void)state;
     struct ends e = {0};
     exchange(&e, 2, 20);
     exchange(&e, SAMPLES_MAX, 100);
+    assert_int_equal(round_trip_high_us(&e.own, 30000), 140000);
     assert_int_equal(round_trip_high_us(&e.own, 500000), 40000);
-    e.peer.loaded_ns = UINT64_MAX;
-    exchange(&e, SAMPLES_MAX, 100); /* the way back is not loaded, so its 80 ms count */
-    assert_in_range(round_trip_high_us(&e.own, 0), 110000, 120000);
-    e.own.loaded_ns = UINT64_MAX;
-    exchange(&e, SAMPLES_MAX, 100);
-    assert_int_equal(round_trip_high_us(&e.own, 0), 40000);
-    assert_int_equal(round_trip_high_us(&e.peer, 0), 40000);
-}
-
-static void light_traffic_explains_a_short_delay_but_not_a_lasting_one(void **state)
-{
-    (void)state;
-    struct ends e = {.ahead = 4000};
-    for (unsigned i = 0; i < SAMPLES_MAX; i++)
-        exchange(&e, 1, i % 2 ? 40 : 1);
-    assert_in_range(round_trip_high_us(&e.own, 0), 2000, 3000);
-    exchange(&e, 2 * SAMPLES_MAX, 40);
-    assert_int_equal(round_trip_high_us(&e.own, 0), 80000);
-}
-
-static void a_paused_clock_does_not_shorten_the_distance(void **state)
-{
-    (void)state;
-    struct ends e = {.ahead = 2000};
-    exchange(&e, SAMPLES_MAX, 30);
-    e.lost_ns = 2000 * MS;
-    e.now_ns += e.lost_ns;
-    e.own.echo_ns = 0;
-    exchange(&e, SAMPLES_MAX, 30);
-    assert_int_equal(e.own.base_us, 60000);
-    assert_int_equal(e.peer.base_us, 60000);
 }
 
 static void an_echo_for_an_earlier_process_is_ignored(void **state)
@@ -102,8 +69,8 @@ static void an_echo_for_an_earlier_process_is_ignored(void **state)
     (void)state;
     struct round_trip r = {0};
     (void)round_trip_ping(&r, 50 * MS);
-    round_trip_receive(&r, &(struct condition_ping){.echo_ns = 49 * MS}, 0, 60 * MS);
-    round_trip_receive(&r, &(struct condition_ping){.echo_ns = 61 * MS}, 0, 60 * MS);
+    round_trip_receive(&r, &(struct condition_ping){.echo_ns = 49 * MS}, 60 * MS);
+    round_trip_receive(&r, &(struct condition_ping){.echo_ns = 61 * MS}, 60 * MS);
     assert_int_equal(round_trip_high_us(&r, 0), 0);
 }
 
@@ -112,9 +79,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(repeated_delays_count_until_they_are_old),
         cmocka_unit_test(a_single_stall_does_not_count),
-        cmocka_unit_test(traffic_and_late_timers_explain_delays_but_not_the_distance),
-        cmocka_unit_test(light_traffic_explains_a_short_delay_but_not_a_lasting_one),
-        cmocka_unit_test(a_paused_clock_does_not_shorten_the_distance),
+        cmocka_unit_test(late_timers_explain_delays_but_not_the_distance),
         cmocka_unit_test(an_echo_for_an_earlier_process_is_ignored),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -256,7 +256,7 @@ static void at_a_stop_streams_end_and_others_are_answered(void **state)
     struct caller_reply *chat =
         caller_send(&l.caller, &(struct caller_request){.path = "/t.T/Chat", .open = true});
     struct caller_reply *wait = caller_call(&l.caller, "/t.T/Wait", SLICE_LIT("x"));
-    rpc_end_streams(l.server, ETCD_STOPPED);
+    rpc_end_streams(l.server, ETCD_STOPPED, NULL);
     caller_pump(&l.caller);
     caller_refused(chat, GRPC_UNAVAILABLE, "etcdserver: server stopped");
     assert_int_equal(l.closed, 1);
