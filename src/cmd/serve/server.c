@@ -13,6 +13,8 @@
 #include <stdio.h>
 #include <unistd.h>
 
+#define FAILURE_WAIT_S 10u
+
 static int fail(enum rc rc, const struct err *err)
 {
     struct buf usage = {0};
@@ -100,6 +102,7 @@ static int serve(struct cli *cli, bool proxy)
         const struct logger_options log = conf_options_log(&conf);
         /* Bitnami's script deletes the data after a fatal line, but etcd's data is still needed. */
         bool etcds = switch_dir_kind(conf.data_dir, conf.wal_dir) != SWITCH_DIR_NONE;
+        alarm(FAILURE_WAIT_S); /* ends the process even if a log output is blocked */
         logger_failure(&log, etcds ? LOG_ERROR : LOG_FATAL, sentence);
         fprintf(stderr, "moat: %s\n", sentence);
     }

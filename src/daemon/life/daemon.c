@@ -20,7 +20,6 @@ static enum rc serve(struct daemon *d, struct err *err)
 {
     const struct daemon_options *opt = d->opt;
     d->env = io_loop_env(d->loop);
-    logger_workers(&d->logger, d->env->workers);
     enum rc rc = opt->start(opt->arg, err);
     if (rc == RC_OK && !d->stopping) {
         if (!d->defers_ready)
@@ -31,7 +30,6 @@ static enum rc serve(struct daemon *d, struct err *err)
             io_loop_run(d->loop);
         notify(d, NOTIFY_STOPPING);
     }
-    logger_workers(&d->logger, NULL);
     return opt->stop(opt->arg, rc == RC_CANCELED ? RC_OK : rc);
 }
 
@@ -54,6 +52,8 @@ enum rc daemon_run(struct daemon *d, const struct daemon_options *opt, struct er
         rc = process_lock_memory(err);
     if (rc == RC_OK && opt->prepare)
         rc = opt->prepare(opt->arg, err);
+    if (rc == RC_OK && opt->log)
+        rc = logger_start(&d->logger, err);
     if (rc == RC_OK)
         rc = io_loop_new(&loop, &d->loop, err);
     if (rc == RC_OK) {

@@ -1,138 +1,71 @@
 #include "daemon/log/logger.h"
 
+#include "core/base/metric.h"
+#include "core/env/env.h"
+#include "core/os/clock.h"
 #include "core/os/journal.h"
-#include "core/text/json_write.h"
-#include "core/text/time_text.h"
+#include "daemon/log/output.h"
 
 #include <errno.h>
-#include <fcntl.h>
-#include <inttypes.h>
-#include <stdio.h>
+#include <poll.h>
+#include <signal.h>
 #include <string.h>
-#include <time.h>
 #include <unistd.h>
 
-#define CLUSTER_MISMATCH "cluster ID mismatch"
+#define DROPPED_METRIC "moat_log_lines_dropped_total"
 
-static void append_duration(struct buf *b, uint64_t ns)
-{
-    if (ns >= 1000000000u)
-        buf_printf(b, "%.3fs", (double)ns / 1e9);
-    else if (ns >= 1000000u)
-        buf_printf(b, "%.3fms", (double)ns / 1e6);
-    else
-        buf_printf(b, "%.1fus", (double)ns / 1e3);
-}
+/* The logger whose threads run. A signal handler has no other way to find it. */
+static struct logger *_Atomic started_logger;
 
-/* A value that could be mistaken for a pair or a line, or that would control a terminal, is printed
- * as a quoted string. */
-static bool needs_quotes(struct slice s)
+/* Bit i of `outputs` selects output i. */
+static void wait_for_outputs(struct logger *l, unsigned outputs)
 {
-    for (size_t i = 0; i < s.n; i++)
-        if (s.p[i] <= ' ' || s.p[i] == '"' || s.p[i] == '=' || s.p[i] == 0x7f)
-            return true;
-    return s.n == 0;
-}
-
-static void append_text_value(struct buf *b, const struct log_value *v)
-{
-    if (v->kind == LOG_KIND_NS)
-        append_duration(b, v->u);
-    else if (v->kind == LOG_KIND_HEX)
-        buf_printf(b, "%" PRIx64, v->u);
-    else if (v->kind == LOG_KIND_STR && !needs_quotes(v->s))
-        buf_append(b, v->s.p, v->s.n < JSON_LOG_LINE_MAX ? v->s.n : JSON_LOG_LINE_MAX);
-    else
-        json_put_value(&(struct json_writer){b, JSON_LOG}, NULL, *v);
-}
-
-static void append_time(struct buf *b)
-{
-    struct timespec now;
-    char text[TIME_TEXT_MAX];
-    clock_gettime(CLOCK_REALTIME, &now);
-    time_text(now.tv_sec, "%FT%T", text, sizeof(text));
-    buf_printf(b, "%s.%06ldZ", text, now.tv_nsec / 1000);
-}
-
-static void format_json(struct logger *l, enum log_level level, const char *event,
-                        const struct log_pair *pairs)
-{
-    struct json_writer w = json_begin(&l->line, JSON_LOG);
-    JSON_PUT(&w, "level", STR(log_level_name(level)));
-    buf_append_u8(json_next(&w, "ts"), '"');
-    append_time(w.out);
-    buf_append_u8(w.out, '"');
-    if (l->opt.as_etcd) /* parsers of etcd's log require the key */
-        JSON_PUT(&w, "caller", STR("moat"));
-    JSON_PUT(&w, "msg", STR(event));
-    for (; pairs->name; pairs++) {
-        if (pairs->value.kind != LOG_KIND_NS) {
-            json_put_value(&w, pairs->name, pairs->value);
-            continue;
-        }
-        buf_append_u8(json_next(&w, pairs->name), '"');
-        append_duration(w.out, pairs->value.u);
-        buf_append_u8(w.out, '"');
+    const uint64_t budget_ns = LOGGER_WAIT_MS * (uint64_t)NS_PER_MS;
+    uint64_t now_ns = os_clock_now_ns();
+    if (now_ns - l->second_ns >= NS_PER_S) {
+        l->second_ns = now_ns;
+        l->waited_ns = 0;
     }
-    json_finish_line(&w);
-}
-
-static void format_text(struct buf *b, enum log_level level, const char *event,
-                        const struct log_pair *pairs)
-{
-    append_time(b);
-    buf_printf(b, "  %-5s  %s", log_level_name(level), event);
-    for (; pairs->name; pairs++) {
-        buf_printf(b, "  %s=", pairs->name);
-        append_text_value(b, &pairs->value);
-    }
-    buf_append_u8(b, '\n');
-}
-
-/* JSON is etcd's default, so start scripts look for these two kinds of line in that form without
- * asking for it. Bitnami's script would wait for them without a time limit. */
-static bool is_awaited_as_json(enum log_level level, const struct log_pair *pairs)
-{
-    for (; pairs->name; pairs++)
-        if (pairs->value.kind == LOG_KIND_STR && strcmp(pairs->name, "error") == 0 &&
-            slice_eq(pairs->value.s, SLICE_LIT(CLUSTER_MISMATCH)))
-            return true;
-    return level == LOG_FATAL;
+    if (l->waited_ns >= budget_ns)
+        return;
+    for (size_t i = 0; i < l->output_n; i++)
+        if (outputs >> i & 1)
+            log_output_wait(l->outputs[i], now_ns + budget_ns - l->waited_ns);
+    l->waited_ns += os_clock_now_ns() - now_ns;
 }
 
 static void write_event(struct log *log, enum log_level level, const char *event,
                         const struct log_pair *pairs)
 {
     struct logger *l = CONTAINER_OF(log, struct logger, log);
+    unsigned were_idle = 0;
     buf_clear(&l->line);
-    if (l->opt.json || (l->opt.as_etcd && is_awaited_as_json(level, pairs)))
-        format_json(l, level, event, pairs);
-    else
-        format_text(&l->line, level, event, pairs);
-    if (rotate_is_due(&l->rotate, l->line.n)) {
-        struct timespec now;
-        clock_gettime(CLOCK_REALTIME, &now);
-        l->fds[l->rotate_at] = rotate_now(&l->rotate, l->fds[l->rotate_at], now);
-    }
-    l->rotate.bytes += l->line.n;
-    for (size_t i = 0; i < l->fd_n; i++) {
-        bool is_journal = l->journals >> i & 1;
-        if (is_journal && journal_send(l->fds[i], level, buf_slice(&l->line)))
-            continue;
-        ssize_t n = write(is_journal ? STDERR_FILENO : l->fds[i], l->line.p, l->line.n);
-        (void)n;
+    log_format(&l->line, (struct log_style){l->opt.json, l->opt.as_etcd}, level, event, pairs);
+    for (size_t i = 0; i < l->output_n; i++)
+        were_idle |= (unsigned)log_output_write(l->outputs[i], level, buf_slice(&l->line)) << i;
+    wait_for_outputs(l, were_idle);
+    for (size_t i = 0; i < l->output_n; i++) {
+        int errnum = log_output_take_error(l->outputs[i]);
+        if (errnum != 0)
+            log_warn(log, "server.log_not_reopened", "file", STR(l->opt.outputs[i]), "why",
+                     STR(strerrordesc_np(errnum)));
     }
 }
 
-static int open_file(const char *path)
+/* A failed assertion and a failed allocation end with abort(). */
+static void on_abort(int signum)
 {
-    return open(path, O_WRONLY | O_APPEND | O_CREAT | O_CLOEXEC, 0600);
+    const struct logger *l = started_logger;
+    unsigned ms = 0;
+    for (size_t i = 0; l && i < l->output_n; i++)
+        for (; ms < LOGGER_FLUSH_MS && !log_output_is_idle(l->outputs[i]); ms++)
+            poll(NULL, 0, 1);
+    raise(signum);
 }
 
 static enum rc open_output(struct logger *l, const char *name, struct err *err)
 {
-    if (l->fd_n == LOGGER_OUTPUTS_MAX)
+    if (l->output_n == LOGGER_OUTPUTS_MAX)
         return err_set(err, RC_LIMIT, "--log-outputs: at most %d outputs are allowed",
                        LOGGER_OUTPUTS_MAX);
     bool is_journal = strcmp(name, LOGGER_JOURNAL) == 0;
@@ -142,7 +75,7 @@ static enum rc open_output(struct logger *l, const char *name, struct err *err)
     else if (strcmp(name, "stdout") == 0)
         fd = STDOUT_FILENO;
     else
-        fd = is_journal ? journal_open() : open_file(name);
+        fd = is_journal ? journal_open() : rotate_open_file(name);
     if (fd < 0 && is_journal)
         return err_set(err, rc_of_errno(errno),
                        "--log-outputs=%s: can't find journal at " JOURNAL_SOCKET
@@ -151,8 +84,13 @@ static enum rc open_output(struct logger *l, const char *name, struct err *err)
     if (fd < 0)
         return err_set(err, rc_of_errno(errno), "--log-outputs: cannot open %s: %s", name,
                        strerrordesc_np(errno));
-    l->journals |= (unsigned)is_journal << l->fd_n;
-    l->fds[l->fd_n++] = fd;
+    l->outputs[l->output_n++] = log_output_open(
+        &(struct log_output_options){.fd = fd,
+                                     .path = logger_is_file(name) ? name : NULL,
+                                     .is_journal = is_journal,
+                                     .rotate_bytes = l->opt.rotates ? l->opt.rotate_bytes : 0,
+                                     .keep = l->opt.keep,
+                                     .style = {l->opt.json, l->opt.as_etcd}});
     return RC_OK;
 }
 
@@ -173,12 +111,6 @@ enum rc logger_open(struct logger *l, const struct logger_options *opt, struct e
             logger_fini(l);
             return rc;
         }
-        if (!opt->rotates || !logger_is_file(opt->outputs[i]))
-            continue;
-        l->rotate = (struct rotate){.rotated = opt->keep, .bytes_max = opt->rotate_bytes};
-        l->rotate.rotated.path = opt->outputs[i];
-        l->rotate_at = i;
-        rotate_begin(&l->rotate, l->fds[i]);
     }
     return RC_OK;
 }
@@ -194,51 +126,56 @@ void logger_failure(const struct logger_options *opt, enum log_level level, cons
     if ((!opt->as_etcd && !opt->json) || logger_open(&l, &json, &(struct err){0}) != RC_OK)
         return;
     struct log_pair pairs[3] = {{"error", STR(sentence)}};
-    if (strncmp(sentence, CLUSTER_MISMATCH, strlen(CLUSTER_MISMATCH)) == 0) {
-        pairs[0].value = STR(CLUSTER_MISMATCH);
+    if (strncmp(sentence, LOG_CLUSTER_MISMATCH, strlen(LOG_CLUSTER_MISMATCH)) == 0) {
+        pairs[0].value = STR(LOG_CLUSTER_MISMATCH);
         pairs[1] = (struct log_pair){"why", STR(sentence)};
     }
     log_event(&l.log, level, "server.failed", pairs);
     logger_fini(&l);
 }
 
-void logger_workers(struct logger *l, struct workers *workers)
+enum rc logger_start(struct logger *l, struct err *err)
 {
-    if (!workers) {
-        rotate_stop(&l->rotate);
-    } else if (l->rotate.rotated.path) {
-        l->rotate.workers = workers;
-        rotate_tidy(&l->rotate);
+    for (size_t i = 0; i < l->output_n; i++) {
+        int errnum = log_output_start(l->outputs[i]);
+        if (errnum != 0)
+            return err_set(err, RC_LIMIT, "cannot start a thread for the log: %s",
+                           strerrordesc_np(errnum));
     }
+    started_logger = l;
+    const struct sigaction action = {.sa_handler = on_abort, .sa_flags = (int)SA_RESETHAND};
+    sigaction(SIGABRT, &action, NULL);
+    return RC_OK;
 }
 
 size_t logger_reopen(struct logger *l)
 {
-    char *const *outputs = l->opt.outputs;
-    size_t opened = 0;
+    size_t files = 0;
     for (size_t i = 0; i < l->opt.output_n; i++) {
-        if (!logger_is_file(outputs[i]))
+        if (!logger_is_file(l->opt.outputs[i]))
             continue;
-        int fd = open_file(outputs[i]);
-        if (fd < 0) {
-            log_warn(&l->log, "server.log_not_reopened", "file", STR(outputs[i]), "why",
-                     STR(strerrordesc_np(errno)));
-            continue;
-        }
-        close(l->fds[i]);
-        l->fds[i] = fd;
-        if (l->rotate.rotated.path && l->rotate_at == i)
-            rotate_begin(&l->rotate, fd);
-        opened++;
+        log_output_reopen(l->outputs[i]);
+        files++;
     }
-    return opened;
+    return files;
+}
+
+void logger_metrics(const struct logger *l, struct buf *out)
+{
+    uint64_t dropped = 0;
+    for (size_t i = 0; i < l->output_n; i++)
+        dropped += log_output_dropped(l->outputs[i]);
+    metric_family(out, DROPPED_METRIC, METRIC_COUNTER,
+                  "Log lines that were lost because a log output was blocked, slow or failing.");
+    metric_sample(out, DROPPED_METRIC, "", dropped);
 }
 
 void logger_fini(struct logger *l)
 {
-    for (size_t i = 0; i < l->fd_n; i++)
-        if (l->fds[i] > STDERR_FILENO)
-            close(l->fds[i]);
+    if (started_logger == l)
+        started_logger = NULL;
+    for (size_t i = 0; i < l->output_n; i++)
+        log_output_close(l->outputs[i], os_clock_now_ns() + LOGGER_FLUSH_MS * (uint64_t)NS_PER_MS);
     buf_fini(&l->line);
     *l = (struct logger){0};
 }

@@ -1,17 +1,23 @@
 /* logger - writes log events, either as JSON lines in etcd's format (zap) or as plain text.
  *
  * Each line is written with a single write() per output, so lines from several processes do not
- * interleave. Write errors are ignored: a full log disk must not stop the server. */
+ * interleave. A line that cannot be written is dropped and counted: a full log disk must not stop
+ * the server. After logger_start, a blocked output does not stop the server either (output.h). */
 #ifndef MOAT_DAEMON_LOG_LOGGER_H
 #define MOAT_DAEMON_LOG_LOGGER_H
 
 #include "core/base/buf.h"
 #include "core/base/err.h"
 #include "core/base/log.h"
-#include "daemon/log/rotate.h"
+#include "daemon/log/rotated.h"
 
 #define LOGGER_OUTPUTS_MAX 8
 #define LOGGER_JOURNAL     "systemd/journal"
+/* The caller waits until its line is written, so that kill -9 or a crash rarely loses a line. It
+ * waits at most this long in each second, and never for an output that has a backlog. */
+#define LOGGER_WAIT_MS 10u
+/* How long logger_fini and abort() wait for an output to write its queued lines. */
+#define LOGGER_FLUSH_MS 2000u
 
 struct logger_options {
     enum log_level level;
@@ -31,11 +37,10 @@ struct logger_options {
 struct logger {
     struct log log;
     struct logger_options opt;
-    int fds[LOGGER_OUTPUTS_MAX];
-    size_t fd_n;
-    unsigned journals;    /* bit i is set if fds[i] is a socket to the systemd journal */
-    struct rotate rotate; /* rotation state of the file fds[rotate_at] */
-    size_t rotate_at;
+    struct log_output *outputs[LOGGER_OUTPUTS_MAX];
+    size_t output_n;
+    uint64_t second_ns; /* when the current second of LOGGER_WAIT_MS began */
+    uint64_t waited_ns; /* in that second */
     struct buf line;
 };
 
@@ -46,12 +51,13 @@ MUST_USE enum rc logger_open(struct logger *l, const struct logger_options *opt,
 /* Open the outputs once more and log the error that stopped the server, as a JSON line of this
  * level. Does nothing unless opt->json or opt->as_etcd is set. */
 void logger_failure(const struct logger_options *opt, enum log_level level, const char *sentence);
-/* Set the worker threads that delete and compress rotated files. Pass NULL before the workers are
- * freed. The logger must not move while it has workers. */
-void logger_workers(struct logger *l, struct workers *workers);
-/* Reopen the log files by name, and return how many were reopened. If a file cannot be reopened,
- * the logger keeps the old descriptor and logs a warning. */
+/* Give each output a thread, start to delete and compress rotated files, and handle SIGABRT. From
+ * now on, the logger must not move, and a forked process must not use it. */
+MUST_USE enum rc logger_start(struct logger *l, struct err *err);
+/* Reopen the log files by name when the next line is written, and return their number. If a file
+ * cannot be reopened, the logger keeps the old descriptor and logs a warning. */
 size_t logger_reopen(struct logger *l);
+void logger_metrics(const struct logger *l, struct buf *out);
 void logger_fini(struct logger *l);
 
 #endif

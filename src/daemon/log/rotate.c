@@ -1,62 +1,16 @@
 #include "daemon/log/rotate.h"
 
-#include "core/base/mem.h"
+#include "net/io/workers.h"
 
 #include <fcntl.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
-/* ---- Old files: in a worker, one job at a time ---- */
-
-struct rotate_job {
-    struct job job;
-    struct rotate *rotate;
-    struct timespec now;
-    atomic_bool stop;
-};
-
-static void run(struct job *job)
+int rotate_open_file(const char *path)
 {
-    struct rotate_job *j = CONTAINER_OF(job, struct rotate_job, job);
-    rotated_tidy(&j->rotate->rotated, j->now, &j->stop);
+    return open(path, O_WRONLY | O_APPEND | O_CREAT | O_CLOEXEC, 0600);
 }
-
-static void done(struct job *job)
-{
-    struct rotate_job *j = CONTAINER_OF(job, struct rotate_job, job);
-    struct rotate *r = j->rotate;
-    free(j);
-    r->job = NULL;
-    if (r->again && r->workers)
-        rotate_tidy(r);
-}
-
-void rotate_tidy(struct rotate *r)
-{
-    const struct rotated *b = &r->rotated;
-    if (!r->workers || (b->days_max == 0 && b->backups_max == 0 && !b->compress))
-        return;
-    r->again = r->job != NULL; /* it may have listed the files already */
-    if (r->job)
-        return;
-    struct rotate_job *j = mem_zalloc(sizeof(*j));
-    j->job = (struct job){.run = run, .done = done};
-    j->rotate = r;
-    clock_gettime(CLOCK_REALTIME, &j->now);
-    r->job = j;
-    worker_submit(r->workers, QUEUE_POOL, &j->job);
-}
-
-void rotate_stop(struct rotate *r)
-{
-    r->workers = NULL;
-    if (r->job)
-        atomic_store(&r->job->stop, true);
-}
-
-/* ---- The file ---- */
 
 void rotate_begin(struct rotate *r, int fd)
 {
@@ -76,13 +30,47 @@ int rotate_now(struct rotate *r, int fd, struct timespec now)
     rotated_name(&r->rotated, now, aside);
     if (rename(path, aside) != 0)
         return fd;
-    int fresh = open(path, O_WRONLY | O_APPEND | O_CREAT | O_CLOEXEC, 0600);
+    int fresh = rotate_open_file(path);
     if (fresh < 0) {
         (void)!rename(aside, path);
         return fd;
     }
     close(fd);
     r->bytes = 0;
-    rotate_tidy(r);
+    if (r->started)
+        sem_post(&r->due);
     return fresh;
+}
+
+static void *tidy(void *arg)
+{
+    struct rotate *r = arg;
+    while (!r->stop) {
+        struct timespec now;
+        clock_gettime(CLOCK_REALTIME, &now);
+        rotated_tidy(&r->rotated, now, &r->stop);
+        sem_wait(&r->due);
+    }
+    return NULL;
+}
+
+int rotate_start(struct rotate *r)
+{
+    const struct rotated *b = &r->rotated;
+    if (!b->path || (b->days_max == 0 && b->backups_max == 0 && !b->compress))
+        return 0;
+    sem_init(&r->due, 0, 0);
+    int errnum = io_thread_start(&r->thread, tidy, r, "moat-log-tidy");
+    r->started = errnum == 0;
+    return errnum;
+}
+
+void rotate_stop(struct rotate *r)
+{
+    if (!r->started)
+        return;
+    r->stop = true;
+    sem_post(&r->due);
+    pthread_join(r->thread, NULL);
+    r->started = false;
 }

@@ -186,6 +186,7 @@ static void write_metrics(void *arg, struct buf *out)
     if (s->switching.transport)
         rafthttp_metrics(s->switching.transport, out);
     learner_lag_metrics(&s->open.services.lag, out);
+    logger_metrics(&s->daemon.logger, out);
     process_write_metrics(out);
 }
 

@@ -298,6 +298,13 @@ def damaged_database(seen, scratch):
     learner.kill()
 
 
+def full_log(seen, scratch):
+    server = scratch.server("--log-outputs", "stderr,/dev/full", data="full-log", log="full-log.log")
+    server.start()
+    seen.until(server, "moat_log_lines_dropped_total")
+    server.stop()
+
+
 @test("every series of the server changes", tier="ci")
 def of_server(scratch):
     seen = Exported()
@@ -307,6 +314,7 @@ def of_server(scratch):
     damaged_database(seen, scratch)
     moved_leader(seen, scratch)
     limited_user(seen, scratch)
+    full_log(seen, scratch)
     server = single_server(seen, scratch)
     for call in calls:
         same(call.exception(60).code().name, "UNAVAILABLE")

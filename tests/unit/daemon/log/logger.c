@@ -2,19 +2,27 @@
 #include "daemon/log/logger.h"
 
 #include "core/base/mem.h"
+#include "core/base/must.h"
+#include "daemon/log/output.h"
 
+#include <fcntl.h>
 #include <setjmp.h>
+#include <signal.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <sys/prctl.h>
 #include <sys/stat.h>
+#include <sys/wait.h>
 #include <unistd.h>
 
 #include <cmocka.h>
 
+#define LINE_BYTES 1000u
+
 struct bench {
     struct logger logger;
-    char *outputs[1];
+    char *outputs[2];
     char path[128];
     char other[128];
     struct buf text;
@@ -212,11 +220,124 @@ static void a_file_that_was_moved_is_opened_anew(void **state)
     assert_non_null(strstr(read_all(b, b->other), "moved\n"));
     assert_null(strstr(read_all(b, b->other), "after"));
     assert_non_null(strstr(read_all(b, b->path), "after\n"));
-    assert_int_equal(unlink(b->path), 0);
+    assert_int_equal(rename(b->path, b->other), 0);
     assert_int_equal(mkdir(b->path, 0700),
                      0); /* now it cannot: the file that is open must say so */
-    assert_int_equal(logger_reopen(&b->logger), 0);
+    logger_reopen(&b->logger);
+    log_info(&b->logger.log, "kept");
+    assert_non_null(strstr(read_all(b, b->other), "kept\n"));
+    assert_non_null(strstr(read_all(b, b->other), "server.log_not_reopened"));
     assert_int_equal(rmdir(b->path), 0);
+}
+
+/* Log to a pipe that nobody reads yet, and to the file b->other. Return the pipe's reading end. */
+static FILE *start_with_pipe(struct bench *b)
+{
+    assert_int_equal(unlink(b->path), 0);
+    assert_int_equal(mkfifo(b->path, 0600), 0);
+    int fd = open(b->path, O_RDONLY | O_NONBLOCK);
+    b->outputs[0] = b->path;
+    b->outputs[1] = b->other;
+    assert_int_equal(open_outputs(b, LOG_INFO, false, b->outputs, 2, NULL), RC_OK);
+    assert_int_equal(fcntl(fd, F_SETFL, 0), 0);
+    assert_int_equal(logger_start(&b->logger, NULL), RC_OK);
+    return fdopen(fd, "r");
+}
+
+/* Each line has more than LINE_BYTES. */
+static void log_numbers(struct log *log, unsigned from, unsigned count)
+{
+    char padding[LINE_BYTES + 1] = "";
+    memset(padding, 'x', LINE_BYTES);
+    for (unsigned i = from; i < from + count; i++)
+        log_info(log, "e", "number", U64(i), "padding", STR(padding));
+}
+
+/* Read until `count` lines are read or reported as dropped, in order. Return the dropped ones. */
+static unsigned read_numbers(FILE *f, unsigned count)
+{
+    char text[2 * LINE_BYTES];
+    unsigned dropped = 0;
+    unsigned next = 0;
+    while (next < count) {
+        assert_non_null(fgets(text, sizeof(text), f));
+        unsigned value = (unsigned)strtoul(strchr(text, '=') + 1, NULL, 10);
+        if (strstr(text, "server.log_lines_dropped  lines=")) {
+            dropped += value;
+            next += value;
+        } else {
+            assert_int_equal(value, next++);
+        }
+    }
+    assert_int_equal(next, count);
+    return dropped;
+}
+
+static void a_blocked_output_drops_lines_and_blocks_nothing_else(void **state)
+{
+    struct bench *b = *state;
+    const unsigned count = 4 * LOG_OUTPUT_QUEUE_BYTES_MAX / LINE_BYTES;
+    FILE *pipe = start_with_pipe(b);
+    for (unsigned i = 0; i < count; i++) {
+        log_numbers(&b->logger.log, i, 1);
+        log_output_wait(b->logger.outputs[1], INT64_MAX);
+    }
+    FILE *file = fopen(b->other, "r");
+    assert_int_equal(read_numbers(file, count), 0);
+    unsigned dropped = read_numbers(pipe, count);
+    assert_in_range(dropped, count / 4, count - 1);
+    AUTO(mem_free_at) char *sample = mem_printf("\nmoat_log_lines_dropped_total %u\n", dropped);
+    logger_metrics(&b->logger, &b->text);
+    assert_non_null(memmem(b->text.p, b->text.n, sample, strlen(sample)));
+    fclose(file);
+    fclose(pipe);
+}
+
+/* The child queues more lines than its pipe holds, and then ends. Return its status. */
+static int end_with_backlog(bool aborts, bool reads)
+{
+    const unsigned count = LOG_OUTPUT_QUEUE_BYTES_MAX / LINE_BYTES / 4;
+    int lines[2];
+    int queued[2];
+    int status = 0;
+    assert_int_equal(pipe(lines) | pipe(queued), 0);
+    pid_t pid = fork();
+    if (pid == 0) {
+        struct logger l;
+        must(dup2(lines[1], STDERR_FILENO) >= 0 && prctl(PR_SET_DUMPABLE, 0) == 0);
+        must(logger_open(&l, &(struct logger_options){0}, NULL) == RC_OK);
+        must(logger_start(&l, NULL) == RC_OK);
+        log_numbers(&l.log, 0, count);
+        close(queued[1]);
+        if (aborts)
+            abort();
+        logger_fini(&l);
+        _exit(0);
+    }
+    close(lines[1]);
+    close(queued[1]);
+    assert_int_equal(read(queued[0], &status, 1), 0);
+    FILE *f = fdopen(lines[0], "r");
+    if (reads)
+        assert_int_equal(read_numbers(f, count), 0);
+    assert_int_equal(waitpid(pid, &status, 0), pid);
+    close(queued[0]);
+    fclose(f);
+    return status;
+}
+
+static void an_exit_and_an_abort_write_the_queued_lines(void **state)
+{
+    (void)state;
+    assert_int_equal(end_with_backlog(false, true), 0);
+    assert_int_equal(end_with_backlog(true, true), SIGABRT);
+}
+
+static void a_blocked_output_prevents_neither_an_exit_nor_an_abort(void **state)
+{
+    (void)state;
+    assert_int_equal(end_with_backlog(false, false), 0);
+    assert_int_equal(end_with_backlog(true, false), SIGABRT);
 }
 
 static void outputs_that_cannot_be_opened_are_named(void **state)
@@ -247,6 +368,10 @@ int main(void)
         cmocka_unit_test_setup_teardown(a_long_value_is_cut, setup, teardown),
         cmocka_unit_test_setup_teardown(levels_and_outputs, setup, teardown),
         cmocka_unit_test_setup_teardown(a_file_that_was_moved_is_opened_anew, setup, teardown),
+        cmocka_unit_test_setup_teardown(a_blocked_output_drops_lines_and_blocks_nothing_else, setup,
+                                        teardown),
+        cmocka_unit_test(an_exit_and_an_abort_write_the_queued_lines),
+        cmocka_unit_test(a_blocked_output_prevents_neither_an_exit_nor_an_abort),
         cmocka_unit_test_setup_teardown(outputs_that_cannot_be_opened_are_named, setup, teardown),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
