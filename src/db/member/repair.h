@@ -13,8 +13,8 @@
 
 #include "db/member/member.h"
 
-/* After a peer has offered itself, the member waits this long for the leader. Only the leader can
- * keep the entries that follow the database while it is being sent. */
+/* After a peer has offered itself, the member waits this long for the leader. A leader of an older
+ * release keeps the entries that follow the database only if it sends the database itself. */
 #define REPAIR_LEADER_WAIT_MS 300u
 
 /* Return what is wrong with the database, or NULL. May be called after member_open has failed. */

@@ -1,9 +1,11 @@
 /* Decides when the log is trimmed, and how many entries it keeps.
  *
  * The log is limited both in entries and in bytes. A leader exceeds the byte limit for a follower
- * that would otherwise need a larger snapshot, or another snapshot right after the last one. */
+ * that would otherwise need a larger snapshot. Every member exceeds both limits for a member that
+ * receives a snapshot, so that a leader change does not make another snapshot necessary. */
 #include "core/base/compare.h"
 #include "core/env/metrics.h"
+#include "db/member/conflict_inner.h"
 #include "db/member/inner.h"
 #include "db/state/members.h"
 
@@ -15,6 +17,13 @@ static void count_snapshot(struct env *env, uint64_t trim_ns)
 
 /* ---- Members that receive a snapshot ---- */
 
+/* Return the last entry that the member is known to have. Only the leader gets acknowledgements. */
+static uint64_t last_confirmed(const struct member *m, uint64_t id)
+{
+    const struct contact *p = find_contact(m->conflict, id);
+    return max_u64(consensus_match(m->consensus, id), p && p->reported ? p->report.applied : 0);
+}
+
 void member_keep_log(struct member *m, uint64_t to, uint64_t ns)
 {
     size_t i = 0;
@@ -24,7 +33,7 @@ void member_keep_log(struct member *m, uint64_t to, uint64_t ns)
         return;
     m->hold_n += i == m->hold_n;
     m->holds[i] = (struct log_hold){.member = to,
-                                    .match = consensus_match(m->consensus, to),
+                                    .match = last_confirmed(m, to),
                                     .lag = UINT64_MAX,
                                     .period_ns = ns,
                                     .until_ns = env_now_ns(m->env) + ns};
@@ -33,7 +42,7 @@ void member_keep_log(struct member *m, uint64_t to, uint64_t ns)
 /* Return the last entry that the member has confirmed since its snapshot, or 0. */
 static uint64_t confirmed_since(const struct member *m, const struct log_hold *h)
 {
-    uint64_t match = consensus_match(m->consensus, h->member);
+    uint64_t match = last_confirmed(m, h->member);
     return match > h->match ? match : 0;
 }
 
@@ -41,9 +50,8 @@ static uint64_t confirmed_since(const struct member *m, const struct log_hold *h
  * up, so its hold ends too. */
 static bool renew_hold(const struct member *m, struct log_hold *h)
 {
-    uint64_t leader = consensus_leader(m->consensus);
     uint64_t confirmed = confirmed_since(m, h);
-    if ((leader != 0 && leader != m->id.member) || (confirmed > 0 && confirmed >= m->safe_index))
+    if (member_has_left(m, h->member) || (confirmed > 0 && confirmed >= m->safe_index))
         return false;
     if (env_now_ns(m->env) < h->until_ns)
         return true;

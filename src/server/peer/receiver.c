@@ -263,7 +263,7 @@ static enum rc answer_ping(struct receiver *i, struct slice message)
 static bool is_for_members(struct slice message)
 {
     enum { READ = 10, FORWARD = 64, ASK = 66, HASH = 68, HASHED = 69, RENEW = 72, LOAD_TEST = 75 };
-    static const uint8_t kinds[] = {READ, FORWARD, ASK, HASH, HASHED, TRANSFER_ASK};
+    static const uint8_t kinds[] = {READ, FORWARD, ASK, HASH, HASHED, TRANSFER_ASK, TRANSFER_KEEP};
     return message.n > 0 && (memchr(kinds, message.p[0], sizeof(kinds)) ||
                              (message.p[0] >= RENEW && message.p[0] <= LOAD_TEST));
 }
@@ -315,6 +315,8 @@ static enum rc take(struct receiver *i, struct slice message)
         return snapshot_recv_message(i->peers->snapshot_recv, i, i->from, message);
     if (message.n > 0 && message.p[0] == TRANSFER_ASK)
         return snapshot_send_requested(i->peers, i->from, message);
+    if (message.n > 0 && message.p[0] == TRANSFER_KEEP)
+        return snapshot_send_keep_log(i->peers, i->from, message);
     enum rc rc = member_receive(i->peers->opt.member, i->from, message, &err);
     if (rc != RC_OK)
         log_error(i->peers->env->log, "peer.not_understood", "remote-peer-id", HEX64(i->from),

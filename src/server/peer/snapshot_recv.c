@@ -6,6 +6,7 @@
 #include "core/base/rd.h"
 #include "core/base/wr.h"
 #include "core/env/metrics.h"
+#include "db/member/level.h"
 #include "db/member/repair.h"
 #include "server/peer/receiver.h"
 
@@ -39,6 +40,8 @@ struct snapshot_recv {
     unsigned silent_polls; /* consecutive polls that found no connection */
     bool over;             /* nothing is left to do but to remove the file */
     bool here;             /* the file is on_state's, and this member about to begin anew */
+    uint64_t polled_at;    /* received.at at the last poll */
+    uint64_t progress_ns;  /* when a part was last received, written or synced */
     uint64_t began_ns;
     struct step writing;
     struct step syncing;
@@ -160,6 +163,27 @@ static void request_snapshot(struct snapshot_recv *f)
     buf_append_u8(&message, TRANSFER_ASK);
     buf_append_u64(&message, f->number);
     member_send(f->peers->opt.member, f->from, buf_slice(&message));
+}
+
+static bool keeps_log(const struct peers *p, uint64_t member)
+{
+    return member_support(p->opt.member, member).protocol >= TRANSFER_KEEP_PROTOCOL;
+}
+
+/* Any member may be the leader when the snapshot is installed. A member that has failed to store a
+ * snapshot may fail again and again, and must not make the logs of all members grow. */
+static void ask_to_keep_logs(const struct snapshot_recv *f)
+{
+    const struct peers *p = f->peers;
+    uint8_t message[1 + sizeof(f->size)] = {TRANSFER_KEEP};
+    if (p->backoff_until_ns > 0)
+        return;
+    store_u64(message + 1, f->size);
+    for (size_t i = 0; i < p->n; i++) {
+        uint64_t id = sender_id(p->senders[i]);
+        if (id != f->from && keeps_log(p, id))
+            member_send(p->opt.member, id, slice_of(message, sizeof(message)));
+    }
 }
 
 static void send_progress(struct snapshot_recv *f)
@@ -328,6 +352,7 @@ static void store_more(struct snapshot_recv *f)
 static void resume_receiving(struct snapshot_recv *f)
 {
     if (!f->over && !is_whole(f)) {
+        f->progress_ns = env_now_ns(f->peers->env);
         store_more(f);
         return;
     }
@@ -340,7 +365,7 @@ static void resume_receiving(struct snapshot_recv *f)
         submit(&f->writing, adopt_file, on_adopted);
 }
 
-/* Outside a repair, Raft names the source: it is always the leader. */
+/* For a repair, during which no leader's offer replaces a failed source. */
 static bool has_source_failed(struct snapshot_recv *f)
 {
     struct peers *p = f->peers;
@@ -354,6 +379,9 @@ static void on_poll(struct timer *t)
 {
     struct snapshot_recv *f = CONTAINER_OF(t, struct snapshot_recv, poll);
     env_after(f->peers->env, t, SNAPSHOT_RECV_POLL_MS * (uint64_t)NS_PER_MS);
+    if (f->received.at > f->polled_at)
+        ask_to_keep_logs(f);
+    f->polled_at = f->received.at;
     if (consensus_applied(member_consensus(f->peers->opt.member)) >= f->lacked)
         snapshot_recv_close(f); /* another leader's log has reached back */
     else if (f->peers->opt.repairs && has_source_failed(f))
@@ -362,10 +390,28 @@ static void on_poll(struct timer *t)
         request_snapshot(f);
 }
 
+/* The cluster may be unable to commit without this member, so a failed sender is replaced soon. */
+static bool has_stalled(const struct snapshot_recv *f)
+{
+    uint64_t idle_ms = (env_now_ns(f->peers->env) - f->progress_ns) / NS_PER_MS;
+    if (!f->receiver && !peers_is_connected(f->peers, f->from))
+        return true;
+    return !f->writing.busy && !f->syncing.busy && idle_ms >= SNAPSHOT_RECV_STALL_MS;
+}
+
+/* Handle the offer of a leader that is not the sender. */
+static void consider_offer(struct snapshot_recv *f, uint64_t leader)
+{
+    if (f->received.at == 0 || !keeps_log(f->peers, leader))
+        give_up(f, "the leader has changed");
+    else if (has_stalled(f))
+        give_up(f, "the former leader has stopped sending its snapshot");
+}
+
 void snapshot_recv_begin(struct peers *p, uint64_t from, uint64_t index)
 {
     if (p->snapshot_recv && p->snapshot_recv->from != from && !is_whole(p->snapshot_recv))
-        give_up(p->snapshot_recv, "the leader has changed");
+        consider_offer(p->snapshot_recv, from);
     if (peers_is_fetching(p))
         return;
     struct snapshot_recv *f = mem_alloc(sizeof(*f));
@@ -375,6 +421,7 @@ void snapshot_recv_begin(struct peers *p, uint64_t from, uint64_t index)
     f->began_ns = env_now_ns(p->env);
     p->snapshot_recv = f;
     env_gauge(p->env, snapshot_applying, 1);
+    ask_to_keep_logs(f);
     request_snapshot(f);
     env_after(p->env, &f->poll, SNAPSHOT_RECV_POLL_MS * (uint64_t)NS_PER_MS);
     log_info(p->env->log, "peer.state_asked", "remote-peer-id", HEX64(from), "index", U64(index),
@@ -419,7 +466,7 @@ static enum rc take_image(struct snapshot_recv *f, struct receiver *receiver, st
     }
     f->receiver = receiver;
     if (f->number != number)
-        give_up(f, "the leader no longer has the snapshot that it started to send");
+        give_up(f, "the sender no longer has the snapshot that it started to send");
     else
         send_progress(f);
     return RC_OK;

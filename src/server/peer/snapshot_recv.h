@@ -12,6 +12,8 @@
 
 /* Interval at which the snapshot is requested again while it is still needed. */
 #define SNAPSHOT_RECV_POLL_MS 3000u
+/* A new leader's offer replaces a transfer that has made no progress for this long. */
+#define SNAPSHOT_RECV_STALL_MS 3000u
 /* A repair asks the next peer after this many polls without a connection. The number grows with
  * each peer, because a peer first verifies its database, which may be large. */
 #define SNAPSHOT_RECV_SILENT_POLLS 20u
@@ -33,8 +35,9 @@ struct receiver;
 struct peers;
 
 /* Ask the leader `from` for a snapshot that includes the log entry `index`. p->snapshot_recv is set
- * until the transfer ends. A running transfer from the same member continues; one from another
- * member is ended. */
+ * until the transfer ends. A running transfer from the same member continues. A transfer from
+ * another member continues if it has begun, has not stalled, and `from` keeps the entries that
+ * follow it (TRANSFER_KEEP_PROTOCOL). */
 void snapshot_recv_begin(struct peers *p, uint64_t from, uint64_t index);
 /* End the snapshot transfer. f is freed when its worker jobs (QUEUE_POOL) have finished. Accepts
  * NULL. */

@@ -67,11 +67,16 @@ static void end_transfer(struct snapshot_send *s)
 }
 
 /* The member will need the entries that follow the image. */
+static void keep_log(struct peers *p, uint64_t to, uint64_t image_bytes)
+{
+    uint64_t ms = SNAPSHOT_SEND_IDLE_MS + image_bytes / SNAPSHOT_INSTALL_BYTES_PER_MS;
+    member_keep_log(p->opt.member, to, ms * NS_PER_MS);
+}
+
 static void extend_idle_timeout(struct snapshot_send *s)
 {
     env_after(s->peers->env, &s->unused, SNAPSHOT_SEND_IDLE_MS * (uint64_t)NS_PER_MS);
-    uint64_t ms = SNAPSHOT_SEND_IDLE_MS + s->size / SNAPSHOT_INSTALL_BYTES_PER_MS;
-    member_keep_log(s->peers->opt.member, s->to, ms * NS_PER_MS);
+    keep_log(s->peers, s->to, s->size);
 }
 
 /* ---- In a worker ---- */
@@ -229,6 +234,16 @@ enum rc snapshot_send_requested(struct peers *p, uint64_t from, struct slice mes
     if (s) /* the member begins anew, and may as well have the newest */
         end_transfer(s);
     begin(p, from);
+    return RC_OK;
+}
+
+enum rc snapshot_send_keep_log(struct peers *p, uint64_t from, struct slice message)
+{
+    struct rd r = {.in = slice_skip(message, 1)};
+    uint64_t size = rd_u64(&r);
+    if (rd_done(&r) != RC_OK || size > TRANSFER_BYTES_MAX)
+        return RC_MALFORMED;
+    keep_log(p, from, size);
     return RC_OK;
 }
 

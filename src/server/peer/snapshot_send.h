@@ -22,6 +22,8 @@ struct snapshot_send;
 /* Handle a member's request for a snapshot (TRANSFER_ASK). If no transfer starts, the member
  * repeats its request. */
 MUST_USE enum rc snapshot_send_requested(struct peers *p, uint64_t from, struct slice message);
+/* Handle TRANSFER_KEEP from a member that receives a snapshot from another member. */
+MUST_USE enum rc snapshot_send_keep_log(struct peers *p, uint64_t from, struct slice message);
 /* Set the URLs to which a member's snapshot is sent. */
 void snapshot_send_set_urls(struct peers *p, uint64_t id, const char *urls);
 /* End all outgoing snapshot transfers. Each is freed when its worker jobs (QUEUE_POOL) have

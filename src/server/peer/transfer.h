@@ -4,7 +4,10 @@
  * The lagging member (snapshot_recv.h) requests the snapshot. The leader (snapshot_send.h) sends an
  * image of its database in parts, on a dedicated connection, so that Raft messages never wait
  * behind it. The leader opens that connection, so it proves its identity in the same way as when it
- * sends entries. */
+ * sends entries.
+ *
+ * A transfer that has begun continues from the same member, whoever leads. The lagging member
+ * therefore asks all other members to keep the log entries that follow the snapshot. */
 #ifndef MOAT_SERVER_PEER_TRANSFER_H
 #define MOAT_SERVER_PEER_TRANSFER_H
 
@@ -15,6 +18,8 @@
 /* Maximum bytes sent but not yet known to be on the receiver's disk. */
 #define TRANSFER_WINDOW_BYTES (8u << 20)
 #define TRANSFER_BYTES_MAX    (1ull << 40)
+/* The first peer protocol version that has TRANSFER_KEEP. */
+#define TRANSFER_KEEP_PROTOCOL 4u
 
 /* Offset of the checksummed data in a TRANSFER_PART message, after the message type and the
  * checksum. */
@@ -25,7 +30,8 @@ enum transfer_kind {
     TRANSFER_IMAGE,
     TRANSFER_HAVE,
     TRANSFER_PART,
-    TRANSFER_ENOUGH
+    TRANSFER_ENOUGH,
+    TRANSFER_KEEP
 };
 
 /* The progress of a snapshot transfer. */

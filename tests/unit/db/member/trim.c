@@ -1,4 +1,5 @@
 /* The log is limited in bytes, except for the followers that are worth waiting for. */
+#include "db/member/conflict.h"
 #include "db/member/inner.h"
 #include "db/raft/driver.h"
 
@@ -121,6 +122,30 @@ static void test_a_hold_lasts_until_the_follower_stops_gaining(void **state)
     group_close(g);
 }
 
+static void test_a_hold_survives_leader_changes_until_the_follower_has_caught_up(void **state)
+{
+    (void)state;
+    struct group *g = &group;
+    open_group(g);
+    g->protocol = MEMBER_PROTOCOL_LINEAGE;
+    write_entries(g, 1);
+    group_connect(g, LAGGING, false);
+    uint64_t needed = state_applied(g->m[LAGGING].node.state);
+    for (size_t i = 0; i < LAGGING; i++)
+        member_keep_log(g->m[i].node.member, GROUP_FIRST + LAGGING, 1000 * (uint64_t)NS_PER_S);
+    write_entries(g, 4 * LIMIT_PUTS);
+    group_lead(g, 1);
+    group_pass_ms(g, PERIOD_MS);
+    for (size_t i = 0; i < LAGGING; i++)
+        assert_true(wal_first_index(g->m[i].node.member->wal) <= needed);
+    group_connect(g, LAGGING, true);
+    for (unsigned ms = 0; ms < 2 * PERIOD_MS; ms += 100)
+        group_pass_ms(g, 100);
+    for (size_t i = 0; i < LAGGING; i++)
+        assert_int_equal(g->m[i].node.member->hold_n, 0);
+    group_close(g);
+}
+
 /* Otherwise a start could not notice that the segment is missing. */
 static void test_an_entry_of_a_new_segment_is_stored_at_once(void **state)
 {
@@ -152,6 +177,7 @@ int main(void)
         cmocka_unit_test(test_a_connected_follower_may_lag_by_twice_the_limit),
         cmocka_unit_test(test_a_hold_ends_when_the_follower_has_caught_up),
         cmocka_unit_test(test_a_hold_lasts_until_the_follower_stops_gaining),
+        cmocka_unit_test(test_a_hold_survives_leader_changes_until_the_follower_has_caught_up),
         cmocka_unit_test(test_an_entry_of_a_new_segment_is_stored_at_once),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -5,6 +5,8 @@
 #include "core/base/crc32c.h"
 #include "core/base/wr.h"
 #include "db/member/inner.h"
+#include "db/member/level.h"
+#include "server/peer/receiver.h"
 
 #include "lab.h"
 
@@ -196,11 +198,6 @@ static void a_lost_connection_costs_what_was_in_it(void **state)
     lab_close(l);
 }
 
-static bool is_logged(struct lab *l)
-{
-    return strstr(l->logged, "peer.state_not_sent the disk is nearly full");
-}
-
 /* Between two jumps there are turns enough for an answer: else everybody would seem silent. */
 static bool is_here_at_last(struct lab *l)
 {
@@ -208,6 +205,92 @@ static bool is_here_at_last(struct lab *l)
     if (++turns % 20 == 0)
         lab_skip_ms(l, 500);
     return is_here(l);
+}
+
+/* Member 0 has begun to send, and member 2 plays the new leader. */
+static struct lab *under_way_with_three(void)
+{
+    struct lab *l = opened();
+    lab_start(l, 2);
+    lab_until(l, lab_all_connected);
+    l->sides[0].peers->opt.rate = STATE_BYTES / 8;
+    peers_fetch(l->sides[1].peers, LAB_FIRST, LACKS);
+    lab_until(l, has_begun);
+    return l;
+}
+
+static void offer_from_new_leader(struct lab *l)
+{
+    peers_fetch(l->sides[1].peers, LAB_FIRST + 2, LACKS);
+}
+
+static bool third_keeps_log(struct lab *l)
+{
+    return l->sides[2].member->hold_n == 1;
+}
+
+static void a_transfer_continues_under_a_new_leader_that_keeps_its_log(void **state)
+{
+    (void)state;
+    struct lab *l = under_way_with_three();
+    lab_until(l, third_keeps_log);
+    offer_from_new_leader(l);
+    l->sides[0].peers->opt.rate = 0;
+    lab_until(l, is_here);
+    expect_whole(l);
+    assert_int_equal(l->sides[0].read, STATE_BYTES);
+    lab_close(l);
+}
+
+static void a_transfer_ends_under_a_new_leader_of_an_older_release(void **state)
+{
+    (void)state;
+    struct lab *l = under_way_with_three();
+    member_set_support(l->sides[1].member, LAB_FIRST + 2,
+                       (struct member_support){.protocol = TRANSFER_KEEP_PROTOCOL - 1});
+    offer_from_new_leader(l);
+    assert_non_null(strstr(l->logged, "peer.state_not_received the leader has changed"));
+    lab_close(l);
+}
+
+static bool is_here_from_new_leader(struct lab *l)
+{
+    offer_from_new_leader(l);
+    return is_here_at_last(l);
+}
+
+static void the_new_leader_replaces_a_sender_that_has_stalled(void **state)
+{
+    (void)state;
+    struct lab *l = under_way_with_three();
+    l->sides[2].state = l->sides[0].state;
+    l->sides[0].peers->opt.rate = 1;
+    lab_until(l, is_here_from_new_leader);
+    expect_whole(l);
+    lab_close(l);
+}
+
+static bool has_lost_sender(struct lab *l)
+{
+    const struct peers *p = l->sides[1].peers;
+    return !peers_is_connected(p, LAB_FIRST) && !receivers_include(p, LAB_FIRST);
+}
+
+static void the_new_leader_replaces_a_stopped_sender_at_once(void **state)
+{
+    (void)state;
+    struct lab *l = under_way_with_three();
+    lab_stop(l, 0);
+    lab_until(l, has_lost_sender);
+    lab_turns(l, 20);
+    offer_from_new_leader(l);
+    assert_non_null(strstr(l->logged, "peer.state_not_received the former leader has stopped"));
+    lab_close(l);
+}
+
+static bool is_logged(struct lab *l)
+{
+    return strstr(l->logged, "peer.state_not_sent the disk is nearly full");
 }
 
 static void an_image_that_fails_is_made_again(void **state)
@@ -413,6 +496,13 @@ static void nonsense_is_refused(void **state)
     for (size_t n = 1; n < sizeof(ask); n++)
         assert_int_equal(snapshot_send_requested(l->sides[1].peers, LAB_FIRST, slice_of(ask, n)),
                          RC_MALFORMED);
+    uint8_t keep[10] = {TRANSFER_KEEP};
+    for (size_t n = 1; n <= sizeof(keep); n++)
+        assert_int_equal(snapshot_send_keep_log(l->sides[1].peers, LAB_FIRST, slice_of(keep, n)),
+                         n == 9 ? RC_OK : RC_MALFORMED);
+    store_u64(keep + 1, TRANSFER_BYTES_MAX + 1);
+    assert_int_equal(snapshot_send_keep_log(l->sides[1].peers, LAB_FIRST, slice_of(keep, 9)),
+                     RC_MALFORMED);
     assert_int_equal(tell_image(c, 7, 1000), RC_CLOSED); /* nothing was asked for */
     peers_fetch(l->sides[1].peers, LAB_FIRST, LACKS);
     assert_int_equal(tell_part(c, 0, 4), RC_MALFORMED); /* of no image */
@@ -434,6 +524,10 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(the_state_comes_as_it_was),
         cmocka_unit_test(a_lost_connection_costs_what_was_in_it),
+        cmocka_unit_test(a_transfer_continues_under_a_new_leader_that_keeps_its_log),
+        cmocka_unit_test(a_transfer_ends_under_a_new_leader_of_an_older_release),
+        cmocka_unit_test(the_new_leader_replaces_a_sender_that_has_stalled),
+        cmocka_unit_test(the_new_leader_replaces_a_stopped_sender_at_once),
         cmocka_unit_test(an_image_that_fails_is_made_again),
         cmocka_unit_test(who_cannot_write_it_does_not_ask_at_once),
         cmocka_unit_test(who_has_caught_up_needs_none),
