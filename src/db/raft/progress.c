@@ -104,6 +104,7 @@ void progress_queue(struct consensus *q, const struct raft_message *m)
         if (l->append_n > 0 && (a->prev_log_index <= l->appends[0].prev ||
                                 a->prev_log_index <= l->appends[l->append_n - 1].prev))
             l->heartbeat_due = true;
+        l->heartbeat_due = l->heartbeat_due || l->unanswered;
         queue_append(l, a);
         if (l->term != a->term)
             note_sent(l, a->term, a->prev_log_index, a->prev_log_term);
@@ -170,6 +171,7 @@ void progress_confirmed(struct consensus *q, uint64_t from,
     if (r->rejected > 0 && r->last_log_index < q->raft.trail.offset)
         l->append_n = 0;
     bool waits = l->append_n > 0;
+    l->unanswered = false;
     if (r->rejected == 0)
         traffic_confirmed(&q->traffic, from, r->last_log_index, env_now_ns(q->env));
     if (r->rejected > 0) { /* what follows is sent again */
@@ -318,7 +320,7 @@ static bool emit_append(struct progress *l, struct buf *out)
         put_empty(l, MESSAGE_APPEND, out); /* it was a heartbeat, too */
         return true;
     }
-    bool full = l->older.bytes + l->newer.bytes >= PROGRESS_WINDOW_BYTES;
+    bool full = l->unanswered || l->older.bytes + l->newer.bytes >= PROGRESS_WINDOW_BYTES;
     if (!full && get_entry(l, a->prev + 1, &e)) {
         put_entries(l, a, out);
         if (a->n == 0)
@@ -420,6 +422,7 @@ void progress_connected(struct consensus *q, uint64_t to, bool up)
         l = add_progress(q, to);
     forget(l);
     l->up = up;
+    l->unanswered = up && consensus_is_leader(q);
     if (!up && !l->log_read.busy) /* else fetch_done does it */
         discard(l);
 }

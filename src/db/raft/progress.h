@@ -64,6 +64,9 @@ struct progress {
     uint64_t sent_index;  /* entries up to this index are in flight or delivered */
     uint64_t sent_commit; /* the commit index last sent to the peer */
     bool heartbeat_due;   /* send a heartbeat even though no entries can be sent now */
+    /* The peer has returned and has not said yet where its log ends. It gets only heartbeats,
+     * because entries that it rejects would waste a slow link. */
+    bool unanswered;
     struct log_read log_read;
 };
 

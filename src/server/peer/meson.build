@@ -15,4 +15,5 @@ lib = static_library(folder.underscorify(), files(
   'snapshot_send.c',
   'sniff.c',
   'sources.c',
+  'sparse_part.c',
 ), kwargs: folder_options)

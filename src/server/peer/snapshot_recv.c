@@ -9,6 +9,7 @@
 #include "db/member/level.h"
 #include "db/member/repair.h"
 #include "server/peer/receiver.h"
+#include "server/peer/sparse_part.h"
 
 #include <inttypes.h>
 #include <stdlib.h>
@@ -491,11 +492,21 @@ static enum rc take_part(struct snapshot_recv *f, struct slice message)
     return RC_OK;
 }
 
+static enum rc take_any_part(struct snapshot_recv *f, struct slice message)
+{
+    AUTO(buf_fini) struct buf part = {0};
+    if (message.n == 0 || message.p[0] != TRANSFER_SPARSE)
+        return take_part(f, message);
+    enum rc rc = sparse_part_unpack(message, &part);
+    return rc == RC_OK ? take_part(f, buf_slice(&part)) : rc;
+}
+
 enum rc snapshot_recv_message(struct snapshot_recv *f, struct receiver *receiver, uint64_t from,
                               struct slice message)
 {
     if (awaits(f, from))
-        return f->receiver == receiver ? take_part(f, message) : take_image(f, receiver, message);
+        return f->receiver == receiver ? take_any_part(f, message)
+                                       : take_image(f, receiver, message);
     send_enough(receiver);
     return RC_CLOSED;
 }

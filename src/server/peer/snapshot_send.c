@@ -5,7 +5,9 @@
 #include "core/base/mem.h"
 #include "core/base/rd.h"
 #include "core/base/wr.h"
+#include "db/member/level.h"
 #include "server/peer/inner.h"
+#include "server/peer/sparse_part.h"
 
 #include <stdlib.h>
 
@@ -42,6 +44,7 @@ struct snapshot_send {
     uint64_t size;
     struct transfer_position next;
     uint64_t until; /* no part is read that begins here, or later */
+    bool sparse;    /* the member understands TRANSFER_SPARSE */
     struct buf out; /* whole messages */
     enum rc rc;
 };
@@ -107,6 +110,8 @@ static enum rc read_part(struct snapshot_send *s)
     s->next.at += n;
     s->next.crc = crc32c(s->next.crc, slice_skip(buf_slice(&s->out), begun + TRANSFER_CHECKED_AT));
     store_u32(s->out.p + begun + 1, s->next.crc);
+    if (s->sparse)
+        sparse_part_pack(&s->out, begun);
     frame_end(&s->out, begun);
     return RC_OK;
 }
@@ -156,6 +161,7 @@ static void seek(struct snapshot_send *s)
 {
     s->state = SEND_ACTIVE;
     s->next = s->wanted;
+    s->sparse = member_support(s->peers->opt.member, s->to).protocol >= TRANSFER_KEEP_PROTOCOL;
     buf_clear(&s->out);
     log_info(s->peers->env->log, "peer.sending_state", "remote-peer-id", HEX64(s->to), "bytes",
              U64(s->size), "from", U64(s->next.at));

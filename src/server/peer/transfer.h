@@ -18,7 +18,7 @@
 /* Maximum bytes sent but not yet known to be on the receiver's disk. */
 #define TRANSFER_WINDOW_BYTES (8u << 20)
 #define TRANSFER_BYTES_MAX    (1ull << 40)
-/* The first peer protocol version that has TRANSFER_KEEP. */
+/* The first peer protocol version that has TRANSFER_KEEP and TRANSFER_SPARSE. */
 #define TRANSFER_KEEP_PROTOCOL 4u
 
 /* Offset of the checksummed data in a TRANSFER_PART message, after the message type and the
@@ -31,7 +31,8 @@ enum transfer_kind {
     TRANSFER_HAVE,
     TRANSFER_PART,
     TRANSFER_ENOUGH,
-    TRANSFER_KEEP
+    TRANSFER_KEEP,
+    TRANSFER_SPARSE /* sparse_part.h */
 };
 
 /* The progress of a snapshot transfer. */

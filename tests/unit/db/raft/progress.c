@@ -504,6 +504,10 @@ static void a_follower_with_an_empty_log_gets_entries_until_one_is_trimmed(void 
     lab_hear(l, 2, ALL, &t);
     assert_int_equal(t.v[0].kind, MESSAGE_APPEND);
     assert_int_equal(t.v[0].m.append_entries.prev_log_index, 10);
+    assert_int_equal(t.entries, 0); /* until the follower has said where its log ends */
+    lab_forget(&t);
+    lab_confirm(l, 2, 10);
+    lab_hear(l, 2, ALL, &t);
     assert_int_equal(t.entries, 13);
     lab_forget(&t);
 

@@ -7,6 +7,7 @@ foreach name : [
   'sender',
   'snapshot_recv',
   'sniff',
+  'sparse_part',
 ]
   test(folder / name,
     executable('test_' + name, name + '.c',
