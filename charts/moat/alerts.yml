@@ -106,7 +106,7 @@ groups:
         for: 1m
         annotations: {summary: "The disk of member {{ $labels.member }}{{ range printf `etcd_server_id{server_id='%s'}` $labels.member | query }} ({{ .Labels.instance }}){{ end }} does not respond. Read that machine's kernel log."}
       - alert: MoatLeaderMoved
-        expr: increase(moat_leader_moves_total{reason=~"disk_.*|link_down"}[15m]) > 0
+        expr: increase(moat_leader_moves_total{reason=~"disk_.*|link_down|cpu_slow"}[15m]) > 0
         annotations: {summary: "{{ $labels.instance }} has handed over the leadership because of a fault: {{ $labels.reason }}. Run moat doctor."}
 
   # The standby and the leader both report the lag, so the alert fires in either site.

@@ -48,7 +48,14 @@ static uint64_t delay_us(const struct placement_view *view, const struct placeme
     const struct condition_link *back = working_link(b->condition, a->id);
     if (a == leader || (b == leader && back))
         return (a == leader ? forth : back)->rtt_high_us;
-    return max_u64(max_u64(forth->rtt_high_us, forth->rtt_peak_us), back ? back->rtt_peak_us : 0);
+    uint64_t us = max_u64(forth->rtt_high_us, forth->rtt_peak_us);
+    us = max_u64(us, back ? back->rtt_peak_us : 0);
+    /* A link that loses packets gets worse under load. It improves on the leader's link to the same
+     * member only if even its worst round trip is far below that link's median. */
+    const struct condition_link *current = working_link(leader->condition, b->id);
+    if (current && us >= (uint64_t)forth->rtt_us + PLACEMENT_LOSSY_US && 2 * us > current->rtt_us)
+        return max_u64(us, current->rtt_high_us);
+    return us;
 }
 
 static bool lacks_reports(const struct placement_view *view)

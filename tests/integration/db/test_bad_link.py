@@ -2,7 +2,9 @@
 
 import os
 import signal
+import time
 
+import pb
 from degraded import Degraded, DegradedOverSsh, Member, RenewedLease, outlast_lease
 from full_disk import can_put
 from harness import MOAT, WAIT_S, Scratch, check, same, test, wait_for
@@ -51,6 +53,43 @@ def slow_link(scratch: Scratch) -> None:
     cluster.link(leader, follower, delay_ms=75)
     cluster.wait_for_leader(third)
     all_serve(cluster)
+
+
+@test("an overloaded link is reported as slow while every member writes, even if the leader stays", tier="ci")
+def overloaded_link(scratch: Scratch) -> None:
+    cluster = Degraded(scratch, volume_mb=VOLUME_MB).start()
+    leader, follower, third = cluster.roles()
+    cluster.move_leader(leader)
+    cluster.link(leader, follower, mbit=0.5)
+    calls = []  # gRPC cancels a call that has no reference
+
+    def is_reported() -> bool:
+        for member, size in ((leader, 30000), (follower, 6000)):
+            request = pb.PUT.encode(key=b"pod", value=os.urandom(size))
+            calls.append(cluster.client(member).method("/etcdserverpb.KV/Put").future(request, timeout=5))
+        time.sleep(0.2)
+        return any(name.startswith("moat_link_state") and 'state="slow"' in name
+                   for name in scrape(third.address).values)
+
+    wait_for(is_reported, 2 * WAIT_S, "a slow link")
+    same(cluster.leader().name, leader.name)
+
+
+@test("a leader that is short of CPU time hands over", tier="soak")
+def starved_leader(scratch: Scratch) -> None:
+    cluster = Degraded(scratch, volume_mb=VOLUME_MB).start()
+    leader = cluster.leader()
+
+    def has_moved() -> bool:
+        for _ in range(5):
+            leader.process.send_signal(signal.SIGSTOP)
+            time.sleep(0.2)
+            leader.process.send_signal(signal.SIGCONT)
+            time.sleep(0.02)
+        return "cpu_slow" in leader.log()
+
+    wait_for(has_moved, 2 * WAIT_S, "a transfer")
+    cluster.wait_for_leader(*(member for member in cluster.members if member is not leader))
 
 
 @test("puts that travel for longer than the election timeout succeed without an election", tier="ci")

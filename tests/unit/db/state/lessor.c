@@ -29,6 +29,7 @@ struct rig {
     size_t n;
     bool refuse;
     unsigned proposed;
+    unsigned confirmations;
 };
 
 struct asked {
@@ -573,11 +574,101 @@ static void test_a_renewal_that_needs_an_entry_says_when_there_is_none(void **st
     close(&r);
 }
 
+#define GRACE_NS (3ull * NS_PER_S / 2)
+
+static void inherit(struct rig *r, int64_t id, uint64_t left_ms, bool extended)
+{
+    lessor_inherit(&r->lessor, 1, (struct lease_time){id, left_ms * NS_PER_MS, extended}, GRACE_NS);
+}
+
+static uint64_t left_ms(struct rig *r, int64_t id)
+{
+    return lessor_left_ns(&r->lessor, leases_find(&r->leases, id)) / NS_PER_MS;
+}
+
+static void test_only_an_assumed_deadline_of_the_same_grant_is_inherited(void **state)
+{
+    (void)state;
+    enum { ABANDONED = 1, RENEWED, GRANTED_AGAIN, LONGER, UNKNOWN };
+    struct rig r;
+    struct asked a;
+    open(&r);
+    for (int64_t id = ABANDONED; id < UNKNOWN; id++)
+        grant_at(&r, id, 60, id == GRANTED_AGAIN ? 2 : 1);
+    lessor_follow(&r.lessor);
+    lead(&r);
+    renew(&r, RENEWED, &a);
+    for (int64_t id = ABANDONED; id <= UNKNOWN; id++)
+        inherit(&r, id, id == LONGER ? 70000 : 5000, false);
+    assert_int_equal(left_ms(&r, ABANDONED), 5000);
+    for (int64_t id = RENEWED; id < UNKNOWN; id++)
+        assert_int_equal(left_ms(&r, id), 60000);
+    pass_ms(&r, 5000);
+    settle(&r, true);
+    assert_null(leases_find(&r.leases, ABANDONED));
+    close(&r);
+}
+
+static void test_a_lease_gets_the_grace_once_between_two_renewals(void **state)
+{
+    (void)state;
+    struct rig r;
+    struct asked a;
+    open(&r);
+    const struct lease *first = grant(&r, 1, 60);
+    const struct lease *again = grant(&r, 2, 60);
+    lessor_follow(&r.lessor);
+    lead(&r);
+    inherit(&r, 1, 100, false);
+    inherit(&r, 2, 100, true);
+    assert_int_equal(left_ms(&r, 1), 1500);
+    assert_int_equal(left_ms(&r, 2), 100);
+    assert_true(first->term.extended && again->term.extended);
+    renew(&r, 1, &a);
+    assert_false(first->term.extended);
+    close(&r);
+}
+
+static void count_confirmation(void *arg)
+{
+    ((struct rig *)arg)->confirmations++;
+}
+
+static void test_a_lease_expires_only_after_the_renewals_that_came_in_time(void **state)
+{
+    (void)state;
+    struct rig r;
+    struct asked a;
+    open(&r);
+    lessor_follow(&r.lessor);
+    lessor_lead(&r.lessor,
+                &(struct lessor_ops){.propose = propose, .arg = &r, .confirm = count_confirmation});
+    grant(&r, 1, 5);
+    grant(&r, 2, 5);
+    grant(&r, 3, 6);
+    pass_ms(&r, 5000);
+    lessor_confirmed(&r.lessor, false);
+    pass_ms(&r, LESSOR_RETRY_MS);
+    pass_ms(&r, 1000);
+    assert_int_equal(r.confirmations, 2);
+    assert_int_equal(r.proposed, 0);
+    renew(&r, 1, &a);
+    assert_int_equal(a.rc, RC_OK);
+    lessor_confirmed(&r.lessor, true);
+    settle(&r, true);
+    assert_true(leases_find(&r.leases, 1) && !leases_find(&r.leases, 2));
+    assert_non_null(leases_find(&r.leases, 3)); /* it was due only after the confirmation began */
+    close(&r);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_a_lease_ends_when_its_time_is_up_and_not_before),
         cmocka_unit_test(test_a_renewal_gives_all_the_time_again),
+        cmocka_unit_test(test_only_an_assumed_deadline_of_the_same_grant_is_inherited),
+        cmocka_unit_test(test_a_lease_gets_the_grace_once_between_two_renewals),
+        cmocka_unit_test(test_a_lease_expires_only_after_the_renewals_that_came_in_time),
         cmocka_unit_test(test_a_renewal_waits_for_an_end_that_is_on_its_way),
         cmocka_unit_test(test_an_end_that_is_dropped_ends_nothing),
         cmocka_unit_test(test_what_cannot_be_proposed_is_tried_again),

@@ -50,8 +50,8 @@ static void test_distance_is_no_fault_unless_a_detour_is_much_faster(void **stat
     set_link(2, 3, LINK_UP, 0, 0); /* not measured yet */
     assert_link(1, 3, "up");
     set_link(2, 3, LINK_UP, 2, 2);
-    set_link(1, 3, LINK_UP, 230, 2); /* busy with a snapshot */
-    assert_link(1, 3, "up");
+    set_link(1, 3, LINK_UP, 230, 2); /* load does not excuse it */
+    assert_link(1, 3, "slow");
 }
 
 static void test_both_ends_must_see_the_loss(void **state)
