@@ -176,11 +176,13 @@ void read_index_answer(struct read_index *ri, uint64_t from, uint64_t number, ui
         ri->acks[at].number = number;
 }
 
+/* The reads keep their order: a lease's expiry must not overtake a renewal that came before it. */
 void read_index_restart(struct read_index *ri)
 {
     ri->finished = ri->number;
+    move_all(&ri->asking, &ri->applying);
+    move_all(&ri->queued, &ri->applying);
     move_all(&ri->applying, &ri->queued);
-    move_all(&ri->asking, &ri->queued);
 }
 
 void read_index_repeat(struct read_index *ri)

@@ -90,8 +90,8 @@ void read_index_follow(struct read_index *ri, uint64_t leader, uint64_t applied)
 void read_index_leader_answer(struct read_index *ri, uint64_t from, uint64_t number,
                               uint64_t index);
 
-/* Queue all pending reads for a new round. Call this when there is no leader or a response may have
- * been lost. */
+/* Queue all pending reads for a new round, in their order. Call this when there is no leader or a
+ * response may have been lost. */
 void read_index_restart(struct read_index *ri);
 
 /* Resend the request of the newest round. The request or a response may have been lost because the

@@ -250,6 +250,23 @@ static void without_the_lead_all_wait(void **state)
     expect_done(&queued, RC_OK);
 }
 
+static void a_restart_keeps_the_order_of_the_reads(void **state)
+{
+    (void)state;
+    struct bench b;
+    struct waiter v[3]; /* applying, asking and queued */
+    begin(&b, 3);
+    b.committed = 12;
+    add(&b, &v[0]);
+    answer(&b, 2, b.number, 5);
+    add(&b, &v[1]);
+    add(&b, &v[2]);
+    read_index_restart(&b.ri);
+    const struct list *item = b.ri.queued.next;
+    for (size_t i = 0; i < ARRAY_LEN(v); i++, item = item->next)
+        assert_ptr_equal(item, &v[i].read.link);
+}
+
 static void at_the_end_all_fail(void **state)
 {
     (void)state;
@@ -466,6 +483,7 @@ int main(void)
         cmocka_unit_test(no_read_waits_for_what_a_later_one_needs),
         cmocka_unit_test(a_number_is_never_used_again),
         cmocka_unit_test(without_the_lead_all_wait),
+        cmocka_unit_test(a_restart_keeps_the_order_of_the_reads),
         cmocka_unit_test(at_the_end_all_fail),
         cmocka_unit_test(voters_may_change_meanwhile),
         cmocka_unit_test(a_reader_may_read_again_at_once),
