@@ -174,6 +174,15 @@ static void add(struct cluster_result *sum, const struct cluster_result *r)
     sum->left += r->left;
     sum->forced += r->forced;
     sum->renewals += r->renewals;
+    sum->direct_renewals += r->direct_renewals;
+    sum->timely_renewals += r->timely_renewals;
+    sum->older_renewals += r->older_renewals;
+    sum->handed_over += r->handed_over;
+    sum->graces += r->graces;
+    sum->overdue_leases += r->overdue_leases;
+    sum->equal_idle += r->equal_idle;
+    sum->equal_loaded += r->equal_loaded;
+    sum->to_protocol_3 += r->to_protocol_3;
     sum->watched += r->watched;
     sum->disk_errors += r->disk_errors;
     sum->full_disks += r->full_disks;
@@ -221,6 +230,18 @@ static bool run(const struct options *o, uint64_t seed, struct cluster_result *s
                seed, opt.seconds, o->damage, (int)o->settings.n,
                o->settings.n > 0 ? (const char *)o->settings.p : "");
     return ok;
+}
+
+static void print_lease_checks(const struct cluster_result *sum)
+{
+    printf("renewals sent at once %" PRIu64 ", in time at the leader %" PRIu64
+           ", for an earlier release %" PRIu64 ", deadlines handed over %" PRIu64
+           ", with the grace %" PRIu64 ", deadlines passed %" PRIu64 "\n",
+           sum->direct_renewals, sum->timely_renewals, sum->older_renewals, sum->handed_over,
+           sum->graces, sum->overdue_leases);
+    printf("equal members without load %" PRIu64 ", with load %" PRIu64
+           ", messages to peer protocol 3 %" PRIu64 "\n",
+           sum->equal_idle, sum->equal_loaded, sum->to_protocol_3);
 }
 
 int main(int argc, char **argv)
@@ -274,6 +295,7 @@ int main(int argc, char **argv)
            ", repairs from a peer %" PRIu64 ", from the WAL %" PRIu64 "\n",
            sum.damages[DAMAGE_ROW], sum.damages[DAMAGE_MISSING], sum.damages[DAMAGE_WAL],
            sum.damages[DAMAGE_REPAIR], sum.damaged_leaders, sum.repairs, sum.rebuilds);
+    print_lease_checks(&sum);
     printf("%.1f s of CPU, %.0f times real time\n", cpu_seconds(),
            (o.once ? 1 : 2) * (double)sum.sim_ns / 1e9 / cpu_seconds());
     printf("%" PRIu64 " passed, %" PRIu64 " failed\n", s - o.first - failed, failed);

@@ -140,7 +140,7 @@ static void random_ops(struct rng *rng, uint64_t next, struct arena *a, struct p
     }
 }
 
-static uint32_t lease_write(struct rng *rng, struct buf *out)
+uint32_t client_lease_write(struct rng *rng, struct buf *out)
 {
     if (rng_chance(rng, 700000)) {
         const struct pb_lease_grant_request grant = {.id = client_lease(rng),
@@ -158,7 +158,7 @@ uint32_t client_write(struct rng *rng, uint64_t next, int64_t revision, int64_t 
 {
     uint64_t kind = rng_below(rng, 100);
     if (kind < 4)
-        return lease_write(rng, out);
+        return client_lease_write(rng, out);
     if (kind < 60) {
         struct pb_put_request put = random_put(rng, next, a);
         wire_encode(&wire_put_request, &put, out);

@@ -11,6 +11,9 @@
 /* Return one of a few lease IDs, at random. */
 int64_t client_lease(struct rng *rng);
 
+/* Like client_write, but the request grants or revokes a lease. */
+uint32_t client_lease_write(struct rng *rng, struct buf *out);
+
 /* Generate a random write: append its encoding to out, and return its field number (enum
  * raft_request_field). `next` makes each value unique. revision and compacted are the store's
  * current values, so that generated compactions are meaningful. */

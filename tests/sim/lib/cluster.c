@@ -146,12 +146,15 @@ static bool follow_lifecycle(struct site *s)
 
 void cluster_end_turns(struct cluster *c)
 {
+    deadlines_step(c);
     for (struct site *s = site_after(c, NULL); s; s = site_after(c, s)) {
         if (!s->up || !s->busy || site_is_still(s))
             continue;
         s->busy = false;
-        if (!s->node.stopped && !sim_disk_dead(s->disk))
+        if (!s->node.stopped && !sim_disk_dead(s->disk)) {
             s->busy = node_turn(&s->node);
+            deadlines_observe(s);
+        }
         if (follow_lifecycle(s)) {
             if (s->up)
                 net_pump(s);

@@ -16,8 +16,11 @@
  *   returns what the model has at that point.
  * - On every member, a lease lasts as long as its client was promised (promises.h), and a watch
  *   misses no event (watchers.h).
+ * - No lease expires whose renewal has reached the leader in time (cluster_renewals.c). An
+ *   abandoned lease expires on time, also after planned transfers (cluster_deadlines.c).
  * - The feature level is not raised while a member is too old for it, and no entry of a newer
- *   level is committed before the raise (cluster_level.c).
+ *   level is committed before the raise. No member gets a message that its release cannot read
+ *   (cluster_level.c).
  * - All of this also holds if one member at a time restarts with the wrong data directory, and
  *   no member reports a conflict without cause (cluster_operator.c).
  * - All of this also holds if a minority's disks are damaged. All damage is repaired, and none is
@@ -30,8 +33,9 @@
  * Within CLUSTER_HEAL_S seconds, each remaining member must accept a write and serve a read. Then
  * all members run and must do the same again. Removed members must have left, and the state and the
  * Raft configuration must list the same members everywhere. Next, one link or one disk is bad, and
- * every member must still serve. Finally, the simulated operator may replace the data of any set of
- * members (cluster_mistakes.c). */
+ * every member must still serve. Then the operator moves the leadership again and again, and may
+ * replace the data of any set of members (cluster_mistakes.c). Finally, a new cluster of equal
+ * members must keep its leader (equal.h). */
 #ifndef MOAT_SIM_LIB_CLUSTER_H
 #define MOAT_SIM_LIB_CLUSTER_H
 
@@ -90,6 +94,16 @@ struct cluster_result {
     uint64_t left;                 /* members that were notified of their removal */
     uint64_t forced;               /* starts with --force-new-cluster */
     uint64_t renewals;             /* lease renewals */
+    uint64_t direct_renewals;      /* renewals that had to leave their member at once */
+    uint64_t timely_renewals;      /* renewals that reached the leader before the deadline */
+    uint64_t older_renewals;       /* renewals that needed a read, because of an earlier release */
+    uint64_t handed_over;          /* leases that had to keep their deadline after a transfer */
+    uint64_t graces;               /* those of them that could get the one-time grace */
+    uint64_t overdue_leases;       /* deadlines that have passed on a leader */
+    uint64_t equal_idle;           /* 1 if equal members without load have kept their leader */
+    uint64_t equal_loaded;         /* the same with load */
+    uint64_t to_protocol_3;        /* messages to members with peer protocol 3 */
+    uint64_t sent_back;            /* messages in the reverse direction of a connection */
     uint64_t v2_expired;           /* expired v2 nodes */
     uint64_t watched;              /* batches of watch events received */
     uint64_t upgrades, downgrades; /* changes of a member's release */

@@ -64,6 +64,8 @@ static uint32_t make_write(struct site *s)
 {
     struct cluster *c = s->c;
     const struct kv *kv = state_kv(s->node.state);
+    if (c->odds.lease_write_ppm > 0 && rng_chance(&c->rng, c->odds.lease_write_ppm))
+        return client_lease_write(&c->rng, &c->scratch);
     if (c->limited && rng_chance(&c->rng, c->odds.limits_write_ppm))
         return limits_model_write(&c->checker.limits, &c->rng, s->node.state, &c->scratch);
     if (c->limited && rng_chance(&c->rng, c->odds.auth_write_ppm))
@@ -166,40 +168,13 @@ static void read_once(struct site *s)
 
 /* ---- Leases ---- */
 
-static void renewed(struct leader_rpc *ask, enum rc rc, int64_t ttl)
-{
-    struct site *s = CONTAINER_OF(ask, struct site, keeping.ask);
-    struct cluster *c = s->c;
-    (void)ttl;
-    s->keeping.waiting = false;
-    if (rc != RC_OK)
-        return;
-    promises_hold(&c->promises, s->keeping.id, s->keeping.granted, s->keeping.begun_ns);
-    c->out->renewals++;
-}
-
-static void may_renew(struct member_read *read, enum rc rc)
-{
-    struct site *s = CONTAINER_OF(read, struct site, keeping.read);
-    s->keeping.waiting = rc == RC_OK;
-    if (rc == RC_OK)
-        leader_rpc(s->node.member, MEMBER_RENEW, s->keeping.id, &s->keeping.ask);
-}
-
-/* As server/v3/lease.c does it. */
 static void renew_once(struct site *s)
 {
-    struct keeping *k = &s->keeping;
-    if (k->waiting)
+    struct cluster *c = s->c;
+    if (s->keeping.waiting)
         return;
-    int64_t id = client_lease(&s->c->rng);
-    *k = (struct keeping){.read.done = may_renew,
-                          .ask.done = renewed,
-                          .waiting = true,
-                          .id = id,
-                          .granted = promises_granted(&s->c->promises, id),
-                          .begun_ns = s->c->now_ns};
-    member_read(s->node.member, &k->read);
+    const struct auth_who who = c->limited ? somebody(s) : (struct auth_who){0};
+    renewals_begin(s, client_lease(&c->rng), who, NULL, NULL);
 }
 
 /* ---- All ---- */

@@ -6,6 +6,8 @@
  * cluster_site.c      opens, closes and observes a member
  * cluster_net.c       connections between members
  * cluster_clients.c   client requests
+ * cluster_renewals.c  renews leases, and checks the renewals
+ * cluster_deadlines.c checks the leader's deadlines of leases
  * cluster_admin.c     membership changes
  * cluster_trouble.c   fault injection
  * cluster_degrade.c   bad links and slow disks
@@ -33,9 +35,19 @@
 #define SITE_DATABASE (1u << QUEUE_STORE)
 #define SITE_DISK     (SITE_WAL | SITE_DATABASE)
 
+/* The first bytes of peer messages (docs/internals/formats/peer.md). */
+enum peer_kind {
+    PEER_ASK = 66,
+    PEER_ANSWER = 67,
+    PEER_CONDITION = 71,
+    PEER_RENEW = 72, /* the first kind of peer protocol 4 */
+    PEER_ASK_LEASE_TIMES = 73,
+    PEER_LEASE_TIMES = 74
+};
+
 struct cluster;
 
-/* A one-way connection from one member to another. */
+/* A connection from one member to another. Only member_options.send_back uses its reverse. */
 struct pipe {
     bool up;
     bool cut;
@@ -48,6 +60,9 @@ struct pipe {
     struct frames out;    /* splits what is sent, for durable_sent */
     struct frames in;
     struct tcp tcp;
+    struct tcp back; /* on the link of the opposite pipe, but not behind that pipe's bytes */
+    struct frames back_in;
+    uint64_t fault_ns; /* when the connection was last lost, or its link was changed */
 };
 
 /* A simulated machine, which runs at most one member. */
@@ -67,6 +82,8 @@ struct site {
     /* the member runs an old release and so prevents a level raise (cluster_level.c) */
     bool holds_level;
     bool lacks_reports;   /* the member's release has peer protocol 2 at most */
+    bool lacks_handover;  /* the member's release has peer protocol 3 at most */
+    bool expires_leases;  /* as last observed */
     bool foreign;         /* the member's first log entries differ from the cluster's */
     bool was_among_three; /* the member's stored configuration has at least three voting members */
     struct site_copy {
@@ -129,9 +146,15 @@ struct site {
         int64_t acknowledged; /* the greatest revision acknowledged before it began */
         uint64_t answered;
     } reading;
-    struct keeping { /* a lease renewal in progress: member_read, then leader_rpc */
-        struct member_read read;
+    struct keeping { /* a lease renewal in progress */
         struct leader_rpc ask;
+        struct auth_caller caller;
+        struct member_read read; /* only if the leader runs an earlier release */
+        void (*done)(void *arg, enum rc rc);
+        void *arg;
+        uint64_t reached;     /* the member at which it has last arrived */
+        uint64_t timely_term; /* that member's term, if it was the leader and in time; or 0 */
+        uint64_t expired_by;  /* the entry with which that leader has expired the lease, or 0 */
         bool waiting;
         int64_t id;
         uint64_t granted;
@@ -174,6 +197,32 @@ struct errand {
     bool busy;
 };
 
+/* What cluster_deadlines.c knows. Members are given by their IDs. */
+struct deadlines {
+    uint64_t term; /* of the newest leader that expires leases */
+    uint64_t leader;
+    uint64_t led_ns;     /* since when it does so */
+    uint64_t transferee; /* as last observed */
+    struct planned_transfer {
+        uint64_t from;
+        uint64_t to;
+        uint64_t begun_ns;
+        uint64_t asked_ns; /* when `from` was first asked for the remaining times */
+        bool awaited;      /* the full TTLs are still allowed */
+    } handover, next;      /* the transfers to and from that leader */
+    struct deadline {
+        int64_t id;
+        uint64_t granted;
+        uint64_t latest_ns;  /* 0 until a leader has had the lease */
+        uint64_t begun_term; /* of the leader that has set it without a handover */
+        bool had_grace;
+        unsigned rounds; /* begun since the deadline */
+        /* The round ends after round_ns, when an entry after round_index is applied. */
+        uint64_t round_index;
+        uint64_t round_ns;
+    } v[CLIENT_LEASES]; /* in the order of promises.v */
+};
+
 /* Replaces the administrator and the operator, if the servers manage the membership themselves
  * (tests/sim/reconcile). */
 struct cluster_manager {
@@ -197,6 +246,7 @@ struct cluster {
     struct rng damage_rng;
     struct checker checker;
     struct promises promises;
+    struct deadlines deadlines;
     struct site sites[CLUSTER_MEMBERS_MAX];
     unsigned existing; /* bit set of the sites that have a member */
     struct pipe pipes[CLUSTER_MEMBERS_MAX][CLUSTER_MEMBERS_MAX]; /* [from][to] */
@@ -303,6 +353,7 @@ static inline struct site *site_after(struct cluster *c, const struct site *s)
 
 /* Defined in cluster_net.c. */
 void net_wake(void *arg, uint64_t to);
+bool net_send_back(void *arg, uint64_t to, struct slice message);
 void net_pump(struct site *s); /* sends the member's pending messages */
 /* Return the time of the next network event, and its connection in *which. */
 uint64_t net_due(struct cluster *c, struct pipe **which);
@@ -315,14 +366,30 @@ void net_refuse(struct site *from, struct site *to);
 /* Cut or restore one direction of a link. The connection breaks only after a while. */
 void net_cut(struct cluster *c, size_t from, size_t to, bool cut);
 void net_set_link(struct site *from, const struct site *to, struct tcp_link link);
+/* Return true if the connection has been up since since_ns, on a link without faults. */
+bool net_is_perfect(const struct site *from, const struct site *to, uint64_t since_ns);
 void net_free(struct cluster *c);
 
 /* Defined in cluster_clients.c. */
 void clients_step(struct cluster *c);
-/* Send requests to a member that was paused, so that it reads them before any timer fires. */
+/* Send a read, a renewal and a write now, for example to a member whose pause ends, so that it
+ * reads them before any timer fires. */
 void clients_meanwhile(struct site *s);
 void clients_applied(struct site *s, struct member_proposal *p, const struct wal_entry *e);
 void clients_gone(struct site *s); /* call when the member goes down */
+
+/* Defined in cluster_renewals.c. */
+/* Renew a lease at a member whose last renewal has ended. done may be NULL. */
+void renewals_begin(struct site *s, int64_t id, struct auth_who who,
+                    void (*done)(void *arg, enum rc rc), void *arg);
+void renewals_received(struct site *s, struct site *from, struct slice message); /* before s */
+/* Call when a command is first applied, between checker_entry and promises_judge. */
+void renewals_applied(struct cluster *c, const struct wal_entry *e);
+
+/* Defined in cluster_deadlines.c. */
+void deadlines_received(struct site *s, const struct site *from, struct slice message);
+void deadlines_step(struct cluster *c); /* call after each event, before the turns */
+void deadlines_observe(struct site *s); /* call after each event loop turn */
 
 /* Defined in cluster_admin.c. */
 void admin_step(struct cluster *c);
@@ -404,6 +471,7 @@ bool levels_greet(struct site *from, struct site *to);
 /* Return whether rc is the expected failure of an old member that missed a level raise. If so, stop
  * and upgrade the member. */
 bool levels_excuse(struct site *s, enum rc rc);
+void levels_sent(const struct site *from, const struct site *to, struct slice message);
 void levels_applied(struct site *s, const struct state *state, struct slice body, bool first);
 
 /* Defined in cluster_operator.c. */

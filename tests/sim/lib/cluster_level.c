@@ -6,6 +6,7 @@
  * A member that joins or is downgraded while a raise may be in progress can be rejected as too old,
  * and is then upgraded. Every other old member prevents the raise, and must never be rejected. */
 #include "core/base/compare.h"
+#include "core/base/rd.h"
 #include "db/member/condition.h"
 #include "db/member/conflict.h"
 #include "db/member/level.h"
@@ -49,13 +50,16 @@ void levels_choose(struct site *s)
     s->links.raises_new_cluster = true;
     s->holds_level = is_old(s) && !s->links.joins;
     s->lacks_reports = rng_chance(&l->rng, s->c->odds.old_protocol_ppm);
+    s->lacks_handover = rng_chance(&l->rng, s->c->odds.protocol_3_ppm);
 }
 
 unsigned levels_protocol(const struct site *s)
 {
     if (is_old(s))
         return 1;
-    return s->lacks_reports ? MEMBER_PROTOCOL_LINEAGE : MEMBER_PROTOCOL_LEASES;
+    if (s->lacks_reports)
+        return MEMBER_PROTOCOL_LINEAGE;
+    return s->lacks_handover ? CONDITION_PROTOCOL : MEMBER_PROTOCOL_LEASES;
 }
 
 /* ---- The operator ---- */
@@ -69,6 +73,15 @@ static void install(struct site *s, unsigned level)
     s->links.level_max = level;
     c->out->upgrades += level == LEVEL_NEWEST;
     c->out->downgrades += level == LEVEL_BASE;
+    if (s->up)
+        site_stop(s, false);
+}
+
+/* The releases with peer protocols 3 and 4 support the same feature level. */
+static void change_protocol(struct site *s)
+{
+    s->lacks_handover = !s->lacks_handover;
+    cluster_say(s->c, "member %zu gets a release with peer protocol %u", s->at, levels_protocol(s));
     if (s->up)
         site_stop(s, false);
 }
@@ -106,6 +119,9 @@ void levels_step(struct cluster *c)
         return;
     if (rng_chance(&l->rng, is_old(s) ? c->odds.upgrade_ppm : c->odds.downgrade_ppm))
         install(s, is_old(s) ? LEVEL_NEWEST : LEVEL_BASE);
+    else if (levels_protocol(s) >= CONDITION_PROTOCOL &&
+             rng_chance(&l->rng, c->odds.protocol_change_ppm))
+        change_protocol(s);
     else
         ask(s, rng_chance(&l->rng, c->odds.raise_ppm));
 }
@@ -140,6 +156,31 @@ bool levels_greet(struct site *from, struct site *to)
 }
 
 /* ---- Invariants ---- */
+
+static bool needs_protocol_4(struct slice message)
+{
+    enum { DENIED = 3 };
+    struct rd r = {.in = message};
+    struct condition_report report;
+    unsigned kind = rd_u8(&r);
+    if (kind == PEER_CONDITION)
+        return condition_decode(r.in, &report) != RC_OK || report.move.reason >= MOVE_CPU_SLOW;
+    if (kind != PEER_ANSWER)
+        return kind >= PEER_RENEW;
+    (void)rd_u64(&r);
+    return rd_u8(&r) >= DENIED;
+}
+
+void levels_sent(const struct site *from, const struct site *to, struct slice message)
+{
+    unsigned protocol = levels_protocol(to);
+    from->c->out->to_protocol_3 += protocol == CONDITION_PROTOCOL;
+    if (protocol < MEMBER_PROTOCOL_LEASES && needs_protocol_4(message))
+        cluster_fail(from->c,
+                     "member %zu sends a message of kind %u that member %zu cannot read with peer "
+                     "protocol %u",
+                     from->at, message.p[0], to->at, protocol);
+}
 
 void levels_applied(struct site *s, const struct state *state, struct slice body, bool first)
 {

@@ -77,7 +77,10 @@ static bool hand_over(struct site *s)
         c->out->damaged_leaders += transfers && s->node.damaged;
         s->transfer_until_ns = c->now_ns + TRANSFER_NS;
     }
-    return !consensus_is_leader(s->node.consensus) || c->now_ns >= s->transfer_until_ns;
+    if (consensus_is_leader(s->node.consensus))
+        return c->now_ns >= s->transfer_until_ns;
+    return s->node.damaged || member_has_handed_over(s->node.member) ||
+           c->now_ns >= s->transfer_until_ns + TRANSFER_NS;
 }
 
 /* A service manager starts the server again, unless its member was removed. */

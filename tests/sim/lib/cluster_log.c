@@ -15,6 +15,7 @@ void cluster_fail(struct cluster *c, const char *fmt, ...)
     c->out->failed = true;
     vsnprintf(c->out->text, sizeof(c->out->text), fmt, args);
     va_end(args);
+    cluster_say(c, "FAILURE: %s", c->out->text);
 }
 
 void cluster_trace(struct cluster *c, uint64_t what, uint64_t value)

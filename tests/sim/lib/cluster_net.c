@@ -10,6 +10,8 @@
 static void forget_bytes(struct pipe *p)
 {
     tcp_reset(&p->tcp);
+    tcp_reset(&p->back);
+    frames_fini(&p->back_in);
     frames_fini(&p->out);
     frames_fini(&p->in);
     p->writable_ns = 0;
@@ -40,17 +42,38 @@ static uint64_t pick_delay_ns(struct cluster *c)
     return DELAY_NS_MIN + rng_below(&c->rng, most_ns);
 }
 
-static void send(struct site *s, struct pipe *p, struct slice bytes)
+static void send(struct site *s, const struct site *to, struct slice bytes)
 {
     struct cluster *c = s->c;
+    struct pipe *p = pipe_of(c, s->at, to->at);
     struct slice message;
     tcp_write(&p->tcp, bytes, &c->rng, c->now_ns, pick_delay_ns(c));
     uint64_t writable_ns = tcp_writable_ns(&p->tcp);
     p->writable_ns = writable_ns > c->now_ns ? writable_ns : 0;
     p->bytes += bytes.n;
     p->out.max = SIZE_MAX;
-    while (bytes.n > 0 && frames_next(&p->out, &bytes, &message) == RC_OK)
+    while (bytes.n > 0 && frames_next(&p->out, &bytes, &message) == RC_OK) {
         durable_sent(s, message);
+        levels_sent(s, to, message);
+    }
+}
+
+bool net_send_back(void *arg, uint64_t to, struct slice message)
+{
+    AUTO(buf_fini) struct buf frame = {0};
+    struct site *s = arg;
+    struct cluster *c = s->c;
+    const struct site *other = site_of(c, to);
+    if (!other || !pipe_of(c, other->at, s->at)->up)
+        return false;
+    size_t begun = frame_begin(&frame);
+    buf_append_slice(&frame, message);
+    frame_end(&frame, begun);
+    tcp_write(&pipe_of(c, other->at, s->at)->back, buf_slice(&frame), &c->rng, c->now_ns,
+              pick_delay_ns(c));
+    levels_sent(s, other, message);
+    c->out->sent_back++;
+    return true;
 }
 
 static void lose(struct cluster *c, size_t from, size_t to)
@@ -59,6 +82,7 @@ static void lose(struct cluster *c, size_t from, size_t to)
     struct site *s = &c->sites[from];
     bool was = p->up;
     p->up = p->refused = false;
+    p->fault_ns = c->now_ns;
     p->due_ns = c->now_ns + odds_within_ms(&c->rng, c->odds.reconnect_ms);
     forget_bytes(p);
     s->busy = true;
@@ -126,7 +150,7 @@ void net_pump(struct site *s)
             p->woken = bytes->n > 0;
             if (bytes->n > 0) {
                 s->said = s->damage.missing ? s->said : consensus_term(s->node.consensus);
-                send(s, p, buf_slice(bytes));
+                send(s, o, buf_slice(bytes));
                 if (is_stalled(s) && consensus_leader(s->node.consensus) == 0)
                     end_stall(s);
             }
@@ -136,7 +160,7 @@ void net_pump(struct site *s)
 
 /* ---- Receiving ---- */
 
-static void receive(struct site *s, const struct site *from, struct slice message)
+static void receive(struct site *s, struct site *from, struct slice message)
 {
     struct cluster *c = s->c;
     const struct consensus *q = s->node.consensus;
@@ -146,6 +170,8 @@ static void receive(struct site *s, const struct site *from, struct slice messag
     c->out->messages++;
     c->out->bytes += FRAME_HEAD_BYTES + message.n;
     cluster_trace(c, 2, from->at << 8 ^ s->at ^ message.n << 16);
+    renewals_received(s, from, message);
+    deadlines_received(s, from, message);
     enum rc rc = member_receive(s->node.member, from->links.id, message, &err);
     if (levels_excuse(s, rc))
         return;
@@ -173,6 +199,20 @@ static void deliver(struct cluster *c, size_t from, size_t to)
                          frames_part(&p->in));
     if (rc == RC_LIMIT)
         cluster_fail(c, "member %zu sends what is too long for a message", from);
+}
+
+static void deliver_back(struct cluster *c, size_t opener, size_t acceptor)
+{
+    struct pipe *p = pipe_of(c, opener, acceptor);
+    struct site *s = &c->sites[opener];
+    struct slice message;
+    buf_clear(&c->arrived);
+    tcp_read(&p->back, &c->arrived);
+    struct slice in = buf_slice(&c->arrived);
+    p->back_in.max = FRAME_MAX;
+    s->busy = true;
+    while (s->up && !s->node.stopped && frames_next(&p->back_in, &in, &message) == RC_OK)
+        receive(s, &c->sites[acceptor], message);
 }
 
 /* ---- Connections ---- */
@@ -206,6 +246,8 @@ void net_cut(struct cluster *c, size_t from, size_t to, bool cut)
     if (p->up && cut && !p->cut)
         p->due_ns =
             c->now_ns + 500 * (uint64_t)NS_PER_MS + odds_within_ms(&c->rng, c->odds.cut_noticed_ms);
+    if (p->cut != cut)
+        p->fault_ns = c->now_ns;
     p->cut = cut;
 }
 
@@ -213,9 +255,18 @@ void net_set_link(struct site *from, const struct site *to, struct tcp_link link
 {
     struct cluster *c = from->c;
     struct pipe *p = pipe_of(c, from->at, to->at);
+    if (!tcp_link_is_perfect(&p->tcp.link))
+        p->fault_ns = c->now_ns;
     tcp_set_link(&p->tcp, link, &c->rng, c->now_ns);
+    tcp_set_link(&pipe_of(c, to->at, from->at)->back, link, &c->rng, c->now_ns);
     if (p->writable_ns != 0)
         p->writable_ns = max_u64(tcp_writable_ns(&p->tcp), c->now_ns);
+}
+
+bool net_is_perfect(const struct site *from, const struct site *to, uint64_t since_ns)
+{
+    const struct pipe *p = pipe_of(from->c, from->at, to->at);
+    return p->up && !p->cut && p->fault_ns < since_ns && tcp_link_is_perfect(&p->tcp.link);
 }
 
 void net_storm(struct cluster *c)
@@ -233,7 +284,15 @@ static bool may_connect(const struct site *from, const struct site *to)
            !site_is_still(to) && !from->node.stopped && !to->node.stopped;
 }
 
-static uint64_t pipe_due(const struct site *from, const struct site *to)
+static uint64_t back_due(const struct site *from, const struct site *to)
+{
+    uint64_t due = tcp_due_ns(&pipe_of(from->c, from->at, to->at)->back);
+    if (due == UINT64_MAX || pipe_of(from->c, to->at, from->at)->cut)
+        return UINT64_MAX;
+    return site_is_still(from) ? max_u64(due, from->still_until_ns + 1) : due;
+}
+
+static uint64_t forward_due(const struct site *from, const struct site *to)
 {
     const struct pipe *p = pipe_of(from->c, from->at, to->at);
     if (p->refused)
@@ -250,9 +309,14 @@ static uint64_t pipe_due(const struct site *from, const struct site *to)
     return p->writable_ns != 0 ? min_u64(due, p->writable_ns) : due;
 }
 
+static uint64_t pipe_due(const struct site *from, const struct site *to)
+{
+    return min_u64(forward_due(from, to), back_due(from, to));
+}
+
 static bool is_idle(const struct pipe *p)
 {
-    return p->up && !p->cut && p->tcp.n == 0;
+    return p->up && !p->cut && p->tcp.n == 0 && p->back.n == 0;
 }
 
 uint64_t net_due(struct cluster *c, struct pipe **which)
@@ -307,7 +371,9 @@ void net_step(struct cluster *c, const struct pipe *p)
     size_t at = (size_t)(p - c->pipes[0]);
     size_t from = at / CLUSTER_MEMBERS_MAX;
     size_t to = at % CLUSTER_MEMBERS_MAX;
-    if (p->refused)
+    if (back_due(&c->sites[from], &c->sites[to]) <= c->now_ns)
+        deliver_back(c, from, to);
+    else if (p->refused)
         refuse(&c->sites[from], &c->sites[to]);
     else if (p->up && p->cut)
         lose(c, from, to);

@@ -81,6 +81,7 @@ static void forget_log(struct cluster *c)
     c->errand.field = 0;
     c->levels.raised = c->checker.limits.version != 0;
     memset(c->led, 0, sizeof(c->led));
+    c->deadlines = (struct deadlines){0};
 }
 
 void restore_note_member(struct storage *backup, const struct site *s)

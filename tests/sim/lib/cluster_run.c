@@ -1,7 +1,9 @@
-/* cluster_run - the phases of one run: fault injection, recovery, one lasting fault, and the
- * operator's mistakes. */
+/* cluster_run - the phases of one run: fault injection, recovery, one lasting fault, planned
+ * transfers, the operator's mistakes, and equal members. */
+#include "core/base/compare.h"
 #include "db/member/monitor.h"
 #include "sim/lib/cluster_inner.h"
+#include "sim/lib/equal.h"
 
 #include <inttypes.h>
 
@@ -120,6 +122,46 @@ static void check_progress(struct cluster *c)
                      at);
 }
 
+/* ---- Planned transfers ---- */
+
+static struct site *find_leader(struct cluster *c)
+{
+    for (struct site *s = site_after(c, NULL); s; s = site_after(c, s))
+        if (s->up && !site_needs_repair(s) && consensus_is_leader(s->node.consensus))
+            return s;
+    return NULL;
+}
+
+/* The requests cross the transfer. */
+static void transfer_among_requests(struct site *leader)
+{
+    struct cluster *c = leader->c;
+    struct site *s = cluster_pick(c, true);
+    s->busy = leader->busy = true;
+    clients_meanwhile(s);
+    if (member_transfer(leader->node.member, 0, MOVE_OPERATOR) == RC_OK)
+        cluster_say(c, "member %zu is asked to transfer the leadership", leader->at);
+    cluster_end_turns(c);
+}
+
+/* Among the other faults, a lease seldom lives through several transfers without an election. */
+static void transfer_repeatedly(struct cluster *c)
+{
+    uint64_t until = c->now_ns + odds_within_ms(&c->rng, c->odds.transfers_ms);
+    c->odds.lease_write_ppm = c->odds.transfer_lease_write_ppm;
+    while (!c->out->failed && c->now_ns < until) {
+        uint64_t elections = c->out->elections;
+        uint64_t next = c->now_ns + 1 + odds_within_ms(&c->rng, c->odds.transfer_pause_ms);
+        next = min_u64(next, until);
+        bool at_once = rng_chance(&c->rng, c->odds.transfer_at_once_ppm);
+        while (!c->out->failed && c->now_ns < next && !(at_once && c->out->elections > elections))
+            cluster_step(c, next);
+        struct site *leader = find_leader(c);
+        if (leader && c->now_ns < until)
+            transfer_among_requests(leader);
+    }
+}
+
 /* ---- A run ---- */
 
 static void begin(struct cluster *c)
@@ -172,9 +214,13 @@ void cluster_run(const struct cluster_options *opt, struct cluster_result *out)
     heal(c, EVERYTHING);
     check_progress(c);
     heal(c, EVERYTHING);
+    transfer_repeatedly(c);
+    heal(c, EVERYTHING);
     if (rng_chance(&c->rng, c->odds.mistakes_ppm))
         mistakes_run(c);
     for (struct site *s = site_after(c, NULL); s && out->failed; s = site_after(c, s))
         describe(s);
     cluster_free(c);
+    if (!out->failed)
+        equal_run(opt, out);
 }

@@ -62,6 +62,8 @@ static void applied(struct member_observer *o, struct state *state, const struct
         wrong = checker_limits(&c->checker, e->index, state);
     if (!wrong && first && s->lost)
         wrong = "it has lost its data, and takes part in the cluster";
+    if (!wrong && first && body.n > 0)
+        renewals_applied(c, e);
     if (!wrong && first)
         wrong = promises_judge(&c->promises, e, reply, false);
     if (wrong)
@@ -109,7 +111,7 @@ static void lose_disk(struct site *s, bool power_loss)
 static void end(struct site *s)
 {
     sim_disk_die_at(s->disk, 0);
-    s->up = false;
+    s->up = s->expires_leases = false;
     net_down(s);
     clients_gone(s);
     node_crash(&s->node);
@@ -249,6 +251,7 @@ void site_make(struct site *s, uint64_t id, const struct consensus_bootstrap *be
                                    .joins = joins,
                                    .arg = s,
                                    .wake = net_wake,
+                                   .send_back = net_send_back,
                                    .on_snapshot = on_snapshot};
     levels_choose(s);
     if (c->prioritized)

@@ -135,6 +135,7 @@ static void lose_majority(struct cluster *c, struct site *s)
         if (o != s)
             site_free(o);
     memset(c->led, 0, sizeof(c->led)); /* it may not have heard of their last terms */
+    c->deadlines = (struct deadlines){0};
     site_stop(s, false);
     s->alone = true;
     c->out->forced++;

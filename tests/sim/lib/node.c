@@ -56,6 +56,12 @@ static void on_wake(void *arg, uint64_t to)
         n->links->wake(n->links->arg, to);
 }
 
+static bool send_back(void *arg, uint64_t to, struct slice message)
+{
+    const struct node *n = arg;
+    return n->links && n->links->send_back && n->links->send_back(n->links->arg, to, message);
+}
+
 static void on_snapshot(void *arg, uint64_t leader, uint64_t index)
 {
     const struct node *n = arg;
@@ -135,6 +141,7 @@ enum rc node_open(struct node *n, const struct node_place *place, struct err *er
                                  .raises_new_cluster = links && links->raises_new_cluster,
                                  .leader_priority = links ? links->leader_priority : 0,
                                  .wake = on_wake,
+                                 .send_back = send_back,
                                  .on_snapshot = on_snapshot,
                                  .on_removed = on_removed,
                                  .log_dir = "/wal",

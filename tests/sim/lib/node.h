@@ -28,6 +28,7 @@ struct node_links {
     int32_t leader_priority;
     void *arg;
     void (*wake)(void *arg, uint64_t to);
+    bool (*send_back)(void *arg, uint64_t to, struct slice message); /* may be NULL */
     void (*on_snapshot)(void *arg, uint64_t leader, uint64_t index);
 };
 

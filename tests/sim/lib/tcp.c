@@ -10,11 +10,6 @@
 #define WINDOW_MIN_BYTES   (2 * (size_t)TCP_PACKET_BYTES)
 #define LOSSES_MAX         5u /* of one packet */
 
-static bool is_perfect(const struct tcp_link *l)
-{
-    return l->bytes_per_s == 0 && l->delay_ns == 0 && l->loss_ppm == 0;
-}
-
 /* Return when the congestion window allows a packet that is ready at at_ns. */
 static uint64_t wait_for_window(struct tcp *t, size_t bytes, uint64_t at_ns)
 {
@@ -69,7 +64,7 @@ void tcp_reset(struct tcp *t)
 
 void tcp_set_link(struct tcp *t, struct tcp_link link, struct rng *rng, uint64_t now_ns)
 {
-    if (is_perfect(&link) && is_perfect(&t->link))
+    if (tcp_link_is_perfect(&link) && tcp_link_is_perfect(&t->link))
         return;
     t->link = link;
     t->sent_ns = t->round_end_ns = 0;
@@ -89,7 +84,7 @@ void tcp_write(struct tcp *t, struct slice bytes, struct rng *rng, uint64_t now_
         }
         struct tcp_packet *p = &t->packets[t->n++];
         /* On a perfect link, all packets of a write would arrive together. */
-        p->bytes = is_perfect(&t->link) ? left : min_u64(left, TCP_PACKET_BYTES);
+        p->bytes = tcp_link_is_perfect(&t->link) ? left : min_u64(left, TCP_PACKET_BYTES);
         left -= p->bytes;
         transmit(t, p, rng, now_ns, extra_ns);
     }

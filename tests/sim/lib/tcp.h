@@ -21,6 +21,11 @@ struct tcp_link {         /* {0} is a perfect link */
     uint32_t loss_ppm;
 };
 
+static inline bool tcp_link_is_perfect(const struct tcp_link *l)
+{
+    return l->bytes_per_s == 0 && l->delay_ns == 0 && l->loss_ppm == 0;
+}
+
 struct tcp {
     struct tcp_link link;
     struct tcp_packet {

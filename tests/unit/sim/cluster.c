@@ -67,6 +67,34 @@ static void much_happens(void **state)
     assert_true(sum.renewals > 100 && sum.watched > 1000 && sum.v2_expired > 100);
 }
 
+/* A check that is excused too often finds nothing. */
+static void the_checks_of_leases_and_moves_apply_often(void **state)
+{
+    (void)state;
+    struct cluster_result sum = {0};
+    for (uint64_t seed = 1; seed <= 24; seed++) {
+        struct cluster_result r;
+        cluster_run(
+            &(struct cluster_options){.seed = seed, .seconds = 8, .mixed_levels = seed % 4 == 0},
+            &r);
+        assert_string_equal(r.text, "");
+        sum.direct_renewals += r.direct_renewals;
+        sum.timely_renewals += r.timely_renewals;
+        sum.older_renewals += r.older_renewals;
+        sum.handed_over += r.handed_over;
+        sum.graces += r.graces;
+        sum.overdue_leases += r.overdue_leases;
+        sum.equal_idle += r.equal_idle;
+        sum.equal_loaded += r.equal_loaded;
+        sum.to_protocol_3 += r.to_protocol_3;
+    }
+    assert_true(sum.direct_renewals > 100 && sum.timely_renewals > 100 && sum.older_renewals > 20);
+    assert_true(sum.handed_over > 100 && sum.graces > 20 && sum.overdue_leases > 50);
+    assert_int_equal(sum.equal_idle + sum.equal_loaded, 24);
+    assert_true(sum.equal_idle >= 2 && sum.equal_loaded >= 12);
+    assert_true(sum.to_protocol_3 > 1000);
+}
+
 /* Consensus rests on what is said to be on disk. */
 static void disks_that_lie_are_noticed(void **state)
 {
@@ -83,6 +111,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(one_seed_is_one_history),
         cmocka_unit_test(much_happens),
+        cmocka_unit_test(the_checks_of_leases_and_moves_apply_often),
         cmocka_unit_test(disks_that_lie_are_noticed),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -38,6 +38,7 @@ static void settings_reach_the_run(void **state)
     (void)state;
     assert_int_equal(odds_set(&o, "stop_weight=1000", NULL), RC_OK);
     assert_int_equal(odds_set(&o, "renewal_ppm=0", NULL), RC_OK);
+    assert_int_equal(odds_set(&o, "transfers_ms=1", NULL), RC_OK);
     assert_int_equal(odds_set(&o, "mistakes_ppm=0", NULL), RC_OK);
     cluster_run(&(struct cluster_options){.seed = 1, .seconds = 10, .odds = &o}, &r);
     assert_string_equal(r.text, "");

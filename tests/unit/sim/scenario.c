@@ -108,37 +108,28 @@ static int64_t lease_of(const struct site *site)
     return 1 + (int64_t)site->at;
 }
 
-static void on_renewed(struct leader_rpc *renewal, enum rc rc, int64_t ttl)
+static void on_renewed(void *arg, enum rc rc)
 {
-    struct scenario_client *k = CONTAINER_OF(renewal, struct scenario_client, renewal);
-    if (rc == RC_PERMISSION) { /* the leader runs an earlier release */
-        member_read(k->site->node.member, &k->before_renewal);
-        return;
-    }
+    struct scenario_client *k = arg;
     k->renewal_ns =
-        k->site->c->now_ns + (rc == RC_OK ? (uint64_t)ttl * NS_PER_S / 3 : MS(RENEWAL_RETRY_MS));
+        k->site->c->now_ns + (rc == RC_OK ? (uint64_t)k->ttl * NS_PER_S / 3 : MS(RENEWAL_RETRY_MS));
 }
 
-/* As server/v3/lease.c does it. */
-static void renew(struct member_read *read, enum rc rc)
+void scenario_grant(struct scenario *s, struct site *via, int64_t id, int64_t ttl)
 {
-    struct scenario_client *k = CONTAINER_OF(read, struct scenario_client, before_renewal);
-    k->renewal = (struct leader_rpc){.done = on_renewed};
-    if (rc == RC_OK)
-        leader_rpc(k->site->node.member, MEMBER_RENEW, lease_of(k->site), &k->renewal);
-    else
-        on_renewed(&k->renewal, rc, 0);
+    AUTO(buf_fini) struct buf body = {0};
+    wire_encode(&wire_lease_grant_request, &(struct pb_lease_grant_request){.id = id, .ttl = ttl},
+                &body);
+    scenario_write(
+        s, via,
+        &(struct member_request){.field = RAFT_REQUEST_LEASE_GRANT, .body = buf_slice(&body)});
 }
 
 void scenario_grant_leases(struct scenario *s, int64_t ttl)
 {
     EACH_SITE (site, s) {
-        AUTO(buf_fini) struct buf body = {0};
-        const struct pb_lease_grant_request grant = {.id = lease_of(site), .ttl = ttl};
-        wire_encode(&wire_lease_grant_request, &grant, &body);
-        scenario_write(
-            s, site,
-            &(struct member_request){.field = RAFT_REQUEST_LEASE_GRANT, .body = buf_slice(&body)});
+        scenario_grant(s, site, lease_of(site), ttl);
+        s->clients[site->at].ttl = ttl;
         s->clients[site->at].renewal_ns = s->c->now_ns + MS(RENEWAL_RETRY_MS);
     }
     scenario_pass(s, 1000 + rng_below(&s->c->rng, (uint64_t)ttl * 1000 / 3));
@@ -150,7 +141,6 @@ void scenario_grant_leases(struct scenario *s, int64_t ttl)
 /* Send the requests that are due, and return the time of the next one. */
 static uint64_t run_client(struct scenario *s, struct scenario_client *k)
 {
-    static const struct auth_caller anonymous = {0};
     struct cluster *c = s->c;
     if (!k->site->up || site_is_still(k->site))
         return UINT64_MAX;
@@ -161,10 +151,8 @@ static uint64_t run_client(struct scenario *s, struct scenario_client *k)
     }
     if (k->renewal_ns <= c->now_ns) {
         k->renewal_ns = UINT64_MAX;
-        k->before_renewal = (struct member_read){.done = renew};
-        k->renewal = (struct leader_rpc){.done = on_renewed};
         k->site->busy = true;
-        leader_rpc_renew(k->site->node.member, lease_of(k->site), &anonymous, &k->renewal);
+        renewals_begin(k->site, lease_of(k->site), (struct auth_who){0}, on_renewed, k);
     }
     return s->pause_ms != 0 ? min_u64(k->due_ns, k->renewal_ns) : k->renewal_ns;
 }

@@ -36,8 +36,7 @@ struct scenario_client {
     struct tally writes;
     struct tally reads;
     uint64_t due_ns;
-    struct member_read before_renewal;
-    struct leader_rpc renewal;
+    int64_t ttl;
     uint64_t renewal_ns; /* UINT64_MAX while a renewal is in progress, or without a lease */
 };
 
@@ -75,7 +74,10 @@ void scenario_measure(struct scenario *s, uint64_t ms);
 void scenario_write(struct scenario *s, struct site *via, const struct member_request *r);
 void scenario_put(struct scenario *s, struct site *via, size_t value_bytes); /* up to MEGABYTE */
 void scenario_delete(struct scenario *s, struct site *via);
-/* Give each client a lease, which it renews after a third of the TTL, as etcd's client does. */
+/* Grant a lease that nobody renews. At most CLIENT_LEASES leases can exist at a time. */
+void scenario_grant(struct scenario *s, struct site *via, int64_t id, int64_t ttl);
+/* Give each client a lease with the ID 1 + site.at, which it renews after a third of the TTL, as
+ * etcd's client does. */
 void scenario_grant_leases(struct scenario *s, int64_t ttl);
 
 /* These three change both directions. */
