@@ -158,8 +158,10 @@ static bool is_due(struct member *m, const struct leader_choice *p)
         h->outranked_ms < p->patience_ms / 2 || lease_handover_is_pending(m) ||
         moves_are_paused(m, p->reason))
         return false;
-    return (p->reason != MOVE_LINK_SLOW || monitor_test_links_of(m, p->to)) &&
-           h->outranked_ms >= p->patience_ms;
+    /* A slow disk or processor names the move, but the gain may still come from idle links. */
+    bool for_latency =
+        p->reason == MOVE_LINK_SLOW || p->reason == MOVE_DISK_SLOW || p->reason == MOVE_CPU_SLOW;
+    return (!for_latency || monitor_test_links_of(m, p->to)) && h->outranked_ms >= p->patience_ms;
 }
 
 static void move_if_due(struct member *m, const struct leader_choice *p)

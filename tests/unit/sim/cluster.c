@@ -2,6 +2,8 @@
  * is noticed. */
 #include "sim/lib/cluster.h"
 
+#include "sim/lib/equal.h"
+
 #include <setjmp.h>
 #include <stdarg.h>
 
@@ -95,6 +97,20 @@ static void the_checks_of_leases_and_moves_apply_often(void **state)
     assert_true(sum.to_protocol_3 > 1000);
 }
 
+static void equally_slow_disks_and_loaded_links_cause_no_move(void **state)
+{
+    (void)state;
+    struct odds odds = odds_defaults;
+    struct cluster_result r = {0};
+    odds.equal_slow_disk_ppm = odds.equal_slow_link_ppm = odds.equal_load_ppm = 1000000;
+    odds.equal_distant_ppm = odds.equal_mixed_ppm = 0;
+    for (uint64_t seed = 1; seed <= 30; seed++) {
+        equal_run(&(struct cluster_options){.seed = seed, .odds = &odds}, &r);
+        assert_string_equal(r.text, "");
+    }
+    assert_int_equal(r.equal_loaded, 30);
+}
+
 /* Consensus rests on what is said to be on disk. */
 static void disks_that_lie_are_noticed(void **state)
 {
@@ -112,6 +128,7 @@ int main(void)
         cmocka_unit_test(one_seed_is_one_history),
         cmocka_unit_test(much_happens),
         cmocka_unit_test(the_checks_of_leases_and_moves_apply_often),
+        cmocka_unit_test(equally_slow_disks_and_loaded_links_cause_no_move),
         cmocka_unit_test(disks_that_lie_are_noticed),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
