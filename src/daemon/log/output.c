@@ -60,8 +60,10 @@ static void report_dropped(struct log_output *o)
         o->unreported = 0;
 }
 
-static void reopen_file(struct log_output *o)
+static void reopen_if_asked(struct log_output *o)
 {
+    if (!atomic_exchange(&o->reopens, false))
+        return;
     int fd = rotate_open_file(o->path);
     if (fd < 0) {
         o->reopen_error = errno;
@@ -74,8 +76,7 @@ static void reopen_file(struct log_output *o)
 
 static void write_line(struct log_output *o, enum log_level level, struct slice line)
 {
-    if (atomic_exchange(&o->reopens, false))
-        reopen_file(o);
+    reopen_if_asked(o);
     report_dropped(o);
     if (!send_line(o, level, line)) {
         o->unreported++;
@@ -91,6 +92,7 @@ static void write_queue(struct log_output *o)
     o->queue = (struct buf){0};
     o->overflow = 0;
     pthread_mutex_unlock(&o->mutex);
+    reopen_if_asked(o);
     for (struct rd r = {.in = buf_slice(&batch)}; r.in.n > 0;) {
         enum log_level level = rd_u8(&r);
         write_line(o, level, rd_bytes(&r, rd_u32(&r)));
@@ -105,7 +107,7 @@ static void *run(void *arg)
     struct log_output *o = arg;
     pthread_mutex_lock(&o->mutex);
     while (o->queue.n > 0 || !o->closing) {
-        if (o->queue.n > 0) {
+        if (o->queue.n > 0 || o->reopens) {
             write_queue(o);
             continue;
         }
@@ -169,7 +171,10 @@ bool log_output_write(struct log_output *o, enum log_level level, struct slice l
 
 void log_output_reopen(struct log_output *o)
 {
+    pthread_mutex_lock(&o->mutex);
     o->reopens = true;
+    pthread_mutex_unlock(&o->mutex);
+    pthread_cond_broadcast(&o->changed);
 }
 
 int log_output_take_error(struct log_output *o)

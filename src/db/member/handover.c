@@ -233,3 +233,8 @@ enum rc member_transfer(struct member *m, uint64_t to, enum move_reason reason)
     h->postponed = p;
     return RC_OK;
 }
+
+bool member_transfer_is_postponed(const struct member *m)
+{
+    return m->monitor.handover.postponed.reason != MOVE_NONE;
+}

@@ -68,6 +68,7 @@ struct member {
         uint64_t index;       /* the applied index that the leader reported; 0 until then */
     } lost_check;
     struct list leader_rpcs; /* pending struct leader_rpc, oldest first */
+    struct list *next_rpc;   /* the next one that leader_rpc_step visits */
     uint64_t deletes;        /* number of keys that proposals in the log will delete */
     size_t new_bytes;        /* bytes that those proposals may add to the database */
     uint64_t next_id;        /* the next request ID */

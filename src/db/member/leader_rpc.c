@@ -20,9 +20,16 @@ static void send_urgent(struct member *m, uint64_t to, struct slice message)
         consensus_send(m->consensus, to, message);
 }
 
+static void unlist(struct leader_rpc *a)
+{
+    if (a->member->next_rpc == &a->link)
+        a->member->next_rpc = a->link.next;
+    list_remove(&a->link);
+}
+
 static void finish_rpc(struct leader_rpc *a, enum rc rc, int64_t value)
 {
-    list_remove(&a->link);
+    unlist(a);
     a->done(a, rc, value);
 }
 
@@ -43,6 +50,10 @@ static void authorize_and_renew(struct member_read *r, enum rc rc)
 {
     struct leader_rpc *a = CONTAINER_OF(r, struct leader_rpc, confirmation);
     struct state *s = a->member->state;
+    if (rc == RC_TIMEOUT) { /* a stall ends all reads early, but the renewal has arrived in time */
+        a->asked = 0;
+        return;
+    }
     if (rc != RC_OK) {
         finish_rpc(a, rc, 0);
         return;
@@ -148,11 +159,13 @@ static void send_if_due(struct member *m, struct leader_rpc *a)
         put_question(m, a);
 }
 
-/* Who is answered may ask again, but none of the others is answered within. */
+/* Starting a read can finish other requests, so the position in the list is kept in the member. */
 void leader_rpc_step(struct member *m)
 {
-    list_each (item, &m->leader_rpcs)
+    for (struct list *item = m->leader_rpcs.next; item != &m->leader_rpcs; item = m->next_rpc) {
+        m->next_rpc = item->next;
         send_if_due(m, CONTAINER_OF(item, struct leader_rpc, link));
+    }
 }
 
 void leader_rpc_repeat(struct member *m, uint64_t asked)
@@ -196,7 +209,7 @@ void leader_rpc_cancel(struct leader_rpc *a)
 {
     if (!a->member || list_empty(&a->link))
         return;
-    list_remove(&a->link);
+    unlist(a);
     member_read_cancel(&a->confirmation);
     lessor_cancel(&a->renewal);
 }

@@ -6,7 +6,8 @@
 #include "db/member/inner.h"
 #include "db/member/lease_messages.h"
 
-#define PENDING_TIMEOUTS 2u /* how long others wait for the times, in election timeouts */
+/* A client whose renewal failed during the fault or the transfer tries again within a second. */
+#define GRACE_MIN_NS (1500ull * NS_PER_MS)
 
 struct kept_deadline {
     int64_t id;
@@ -110,15 +111,15 @@ void lease_handover_lead(struct member *m)
     begin_if_due(m);
 }
 
-/* A client whose renewal failed during the fault or the transfer tries again within a second. */
 static void inherit(struct member *m, uint64_t from, struct lease_times times)
 {
     struct lease_handover *h = &m->lease_handover;
+    uint64_t grace_ns = max_u64(member_election_ns(m) * 3 / 2, GRACE_MIN_NS);
     if (from != h->fetch.from || times.term + 1 != h->fetch.term ||
         times.position != h->fetch.position)
         return;
     for (struct lease_time t; lease_time_take(&times.rows, &t); h->fetch.position++)
-        lessor_inherit(state_lessor(m->state), times.as_of, t, member_election_ns(m) * 3 / 2);
+        lessor_inherit(state_lessor(m->state), times.as_of, t, grace_ns);
     h->fetch.until_ns = give_up_ns(m, env_now_ns(m->env));
     if (times.total > 0)
         ask(m);
@@ -133,7 +134,7 @@ bool lease_handover_is_pending(const struct member *m)
     bool finished = h->fetch.term == move.term && h->fetch.from == 0;
     return move.to == m->id.member && !finished && can_hand_over(m, move.from) &&
            consensus_is_connected(m->consensus, move.from) &&
-           move.age_ms < PENDING_TIMEOUTS * member_election_ns(m) / NS_PER_MS;
+           move.age_ms < MEMBER_POSTPONED_TIMEOUTS * member_election_ns(m) / NS_PER_MS;
 }
 
 /* ---- Both ---- */

@@ -336,11 +336,15 @@ uint64_t member_peers_version(const struct member *m);
  * Returns false while the member is still in the Raft configuration, because changing the
  * configuration may need its vote. */
 bool member_has_left(const struct member *m, uint64_t id);
+/* A new leader postpones a transfer until it has fetched the leases' remaining times, but at most
+ * for this many election timeouts. */
+#define MEMBER_POSTPONED_TIMEOUTS 2u
 /* Transfer leadership to member `to`, or to the best-placed voter if `to` is 0; see
  * consensus_transfer. The reason is MOVE_OPERATOR or MOVE_LEAVING. A member that is about to close
  * passes 0 and MOVE_LEAVING even as a follower, so that no leader chooses it. If `to` is this
  * leader, it stays as the operator's choice. */
 MUST_USE enum rc member_transfer(struct member *m, uint64_t to, enum move_reason reason);
+bool member_transfer_is_postponed(const struct member *m);
 /* Return true if this member keeps no deadlines of leases that its successor has yet to fetch. */
 bool member_has_handed_over(const struct member *m);
 

@@ -47,6 +47,7 @@ struct peers {
     enum rc snapshot_send_rc;
     struct snapshot_recv *snapshot_recv; /* NULL if no snapshot is being received */
     uint64_t backoff_until_ns;           /* no snapshot is requested before this time */
+    bool has_left_slow_sender;           /* for a new leader's snapshot */
     struct backoff backoff;              /* delay after a snapshot could not be stored */
     unsigned silent_sources; /* number of peers that did not send a database for a repair */
     struct peer_stats_table peer_stats_table;

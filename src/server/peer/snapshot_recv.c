@@ -171,13 +171,18 @@ static bool keeps_log(const struct peers *p, uint64_t member)
     return member_support(p->opt.member, member).protocol >= TRANSFER_KEEP_PROTOCOL;
 }
 
+static bool has_failed_before(const struct peers *p)
+{
+    return p->backoff_until_ns > 0;
+}
+
 /* Any member may be the leader when the snapshot is installed. A member that has failed to store a
  * snapshot may fail again and again, and must not make the logs of all members grow. */
 static void ask_to_keep_logs(const struct snapshot_recv *f)
 {
     const struct peers *p = f->peers;
     uint8_t message[1 + sizeof(f->size)] = {TRANSFER_KEEP};
-    if (p->backoff_until_ns > 0)
+    if (has_failed_before(p))
         return;
     store_u64(message + 1, f->size);
     for (size_t i = 0; i < p->n; i++) {
@@ -400,13 +405,26 @@ static bool has_stalled(const struct snapshot_recv *f)
     return !f->writing.busy && !f->syncing.busy && idle_ms >= SNAPSHOT_RECV_STALL_MS;
 }
 
+/* The new leader's link may be much faster, and trying it loses little. Leaders may change again
+ * and again, so there is only one such attempt. */
+static bool is_worth_restarting(const struct snapshot_recv *f)
+{
+    uint64_t ms = (env_now_ns(f->peers->env) - f->began_ns) / NS_PER_MS;
+    return !f->peers->has_left_slow_sender && ms >= SNAPSHOT_RECV_SLOW_MS &&
+           f->received.at < f->size / SNAPSHOT_RECV_SLOW_SHARE;
+}
+
 /* Handle the offer of a leader that is not the sender. */
 static void consider_offer(struct snapshot_recv *f, uint64_t leader)
 {
-    if (f->received.at == 0 || !keeps_log(f->peers, leader))
+    if (f->received.at == 0 || !keeps_log(f->peers, leader) || has_failed_before(f->peers)) {
         give_up(f, "the leader has changed");
-    else if (has_stalled(f))
+    } else if (has_stalled(f)) {
         give_up(f, "the former leader has stopped sending its snapshot");
+    } else if (is_worth_restarting(f)) {
+        f->peers->has_left_slow_sender = true;
+        give_up(f, "the former leader sends its snapshot slowly");
+    }
 }
 
 void snapshot_recv_begin(struct peers *p, uint64_t from, uint64_t index)

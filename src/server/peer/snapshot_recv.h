@@ -14,6 +14,9 @@
 #define SNAPSHOT_RECV_POLL_MS 3000u
 /* A new leader's offer replaces a transfer that has made no progress for this long. */
 #define SNAPSHOT_RECV_STALL_MS 3000u
+/* A new leader also replaces a sender that has not sent a tenth of the snapshot in 30 s. */
+#define SNAPSHOT_RECV_SLOW_MS    30000u
+#define SNAPSHOT_RECV_SLOW_SHARE 10u
 /* A repair asks the next peer after this many polls without a connection. The number grows with
  * each peer, because a peer first verifies its database, which may be large. */
 #define SNAPSHOT_RECV_SILENT_POLLS 20u

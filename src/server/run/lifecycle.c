@@ -101,6 +101,11 @@ static bool follows(void *arg)
     return !consensus_is_leader(member_consensus(((const struct server *)arg)->open.member));
 }
 
+static bool has_begun_transfer(void *arg)
+{
+    return !member_transfer_is_postponed(((const struct server *)arg)->open.member);
+}
+
 static bool has_handed_over(void *arg)
 {
     return member_has_handed_over(((const struct server *)arg)->open.member);
@@ -115,10 +120,13 @@ static bool has_no_clients(void *arg)
 /* Let another member lead, so that the others need not find out that this one is gone. */
 static void transfer_leadership(struct server *s)
 {
-    if (member_transfer(s->open.member, 0, MOVE_LEAVING) == RC_OK)
-        io_loop_run_until(s->loop, (uint32_t)s->conf->election_timeout_ms, follows, s);
+    uint32_t timeout_ms = (uint32_t)s->conf->election_timeout_ms;
+    if (member_transfer(s->open.member, 0, MOVE_LEAVING) == RC_OK) {
+        io_loop_run_until(s->loop, MEMBER_POSTPONED_TIMEOUTS * timeout_ms, has_begun_transfer, s);
+        io_loop_run_until(s->loop, timeout_ms, follows, s);
+    }
     if (follows(s) && !member_damage(s->open.member))
-        io_loop_run_until(s->loop, (uint32_t)s->conf->election_timeout_ms, has_handed_over, s);
+        io_loop_run_until(s->loop, timeout_ms, has_handed_over, s);
 }
 
 static void drain_clients(struct server *s)

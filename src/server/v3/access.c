@@ -54,11 +54,17 @@ void access_describe_caller(struct api *a, struct rpc_call *call, struct buf *us
     out->who = (struct auth_who){buf_slice(user), who.revision};
 }
 
-/* This member may not have applied the caller's login yet, and need not wait for that. */
-static bool is_left_to_leader(const struct api *a, const struct rpc_call *call)
+/* This member may not have applied the caller's login or creation yet, and need not wait for that.
+ */
+static bool is_left_to_leader(struct api *a, const struct rpc_call *call)
 {
-    return call_is_method(call, METHOD_LEASE_KEEP_ALIVE) && (call->token.p || call->name.n > 0) &&
-           member_forwards_renewals(a->member);
+    struct auth_who who;
+    if (!call_is_method(call, METHOD_LEASE_KEEP_ALIVE) || !member_forwards_renewals(a->member))
+        return false;
+    if (!call->token.p)
+        return call->name.n > 0;
+    return a->opt.jwt ? token_cache_verify(a, call->token, &who)
+                      : simple_token_index(call->token) > state_applied(a->state);
 }
 
 bool access_awaits_login(struct api *a, const struct rpc_call *call, uint64_t waited_ns)
@@ -152,7 +158,7 @@ static const char *need_name(enum auth_need need)
     return need == AUTH_LOGIN ? "user" : need == AUTH_OWNER ? "owner" : "root";
 }
 
-static void log_denial(struct api *a, struct rpc_call *call, const struct auth_denial *why)
+void access_log_denial(struct api *a, struct rpc_call *call, const struct auth_denial *why)
 {
     struct buf keys = {0};
     if (!log_limit_first(&a->denials, why->user, call->method->spec->path))
@@ -185,7 +191,7 @@ void access_deny(struct api *a, struct rpc_call *call, enum etcd_error e,
         rpc_fail_etcd(call, e, explain_error(e));
         return;
     }
-    log_denial(a, call, why);
+    access_log_denial(a, call, why);
     explain_denial(&text, state_auth(a->state), why);
     buf_append_u8(&text, 0);
     rpc_fail_etcd(call, e, (const char *)text.p);
@@ -215,7 +221,7 @@ enum etcd_error access_to_keys(struct api *a, struct rpc_call *call, enum auth_n
     enum etcd_error e = authorize_keys(a, call, need, key, range_end, &why);
     log_invalid_token(a, call, e);
     if (e == ETCD_PERMISSION_DENIED)
-        log_denial(a, call, &why);
+        access_log_denial(a, call, &why);
     return e;
 }
 
@@ -247,7 +253,7 @@ enum etcd_error access_to_lease(struct api *a, struct rpc_call *call, enum auth_
     if (e == ETCD_OK)
         e = auth_may_lease(state_auth(a->state), &who, need, l, &why);
     if (e == ETCD_PERMISSION_DENIED)
-        log_denial(a, call, &why);
+        access_log_denial(a, call, &why);
     return e;
 }
 

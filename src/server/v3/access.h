@@ -70,6 +70,7 @@ bool access_still_allows(struct api *a, struct slice user, enum auth_need need, 
 /* Append a name or key for an explanation: printable, quoted, and cut if it is long. */
 void access_append_quoted(struct buf *out, struct slice s);
 
+void access_log_denial(struct api *a, struct rpc_call *call, const struct auth_denial *why);
 /* Log a denial and answer the call with the error e. why may be NULL. */
 void access_deny(struct api *a, struct rpc_call *call, enum etcd_error e,
                  const struct auth_denial *why);

@@ -209,8 +209,9 @@ static void fail(struct keepalive_stream *k, enum etcd_error e, const char *expl
     rpc_fail_etcd(call, e, explain);
 }
 
-/* A member with an outdated state must not decide, but its own reason for a denial is more exact.
- * Below feature level 4, a token that is in use here can have expired on the leader. */
+/* If the leader cannot authorize renewals, this member decides after a read. It also does so if
+ * only the leader rejects the token: below feature level 4, a token that is in use here can have
+ * expired on the leader. */
 static void denied(struct keepalive_stream *k, enum etcd_error e)
 {
     struct api *a = k->api;
@@ -224,10 +225,10 @@ static void denied(struct keepalive_stream *k, enum etcd_error e)
     }
     struct lease *l = leases_find(state_leases(a->state), k->id);
     bool logged = e == ETCD_PERMISSION_DENIED && access_to_lease(a, call, AUTH_WRITE, l) == e;
-    const struct auth_denial why = {.need = AUTH_WRITE, .user = who.user, .leased = true};
+    if (e == ETCD_PERMISSION_DENIED && !logged) /* this member does not know the reason yet */
+        access_log_denial(a, call, &(struct auth_denial){.need = AUTH_LOGIN, .user = who.user});
     forget(k);
-    access_deny(a, call, e == ETCD_USER_EMPTY && call->token.p ? ETCD_INVALID_AUTH_TOKEN : e,
-                logged ? NULL : &why);
+    access_deny(a, call, e == ETCD_USER_EMPTY && call->token.p ? ETCD_INVALID_AUTH_TOKEN : e, NULL);
 }
 
 static void renewed(struct leader_rpc *ask, enum rc rc, int64_t ttl)

@@ -230,6 +230,20 @@ static void a_file_that_was_moved_is_opened_anew(void **state)
     assert_int_equal(rmdir(b->path), 0);
 }
 
+static void a_file_is_reopened_without_a_further_line(void **state)
+{
+    struct bench *b = *state;
+    b->outputs[0] = b->path;
+    assert_int_equal(open_outputs(b, LOG_WARN, false, b->outputs, 1, NULL), RC_OK);
+    assert_int_equal(logger_start(&b->logger, NULL), RC_OK);
+    assert_int_equal(rename(b->path, b->other), 0);
+    logger_reopen(&b->logger);
+    for (unsigned ms = 0; access(b->path, F_OK) != 0; ms++) {
+        assert_in_range(ms, 0, 60000);
+        usleep(1000);
+    }
+}
+
 /* Log to a pipe that nobody reads yet, and to the file b->other. Return the pipe's reading end. */
 static FILE *start_with_pipe(struct bench *b)
 {
@@ -370,6 +384,7 @@ int main(void)
         cmocka_unit_test_setup_teardown(a_file_that_was_moved_is_opened_anew, setup, teardown),
         cmocka_unit_test_setup_teardown(a_blocked_output_drops_lines_and_blocks_nothing_else, setup,
                                         teardown),
+        cmocka_unit_test_setup_teardown(a_file_is_reopened_without_a_further_line, setup, teardown),
         cmocka_unit_test(an_exit_and_an_abort_write_the_queued_lines),
         cmocka_unit_test(a_blocked_output_prevents_neither_an_exit_nor_an_abort),
         cmocka_unit_test_setup_teardown(outputs_that_cannot_be_opened_are_named, setup, teardown),

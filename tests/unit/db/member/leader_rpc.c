@@ -201,6 +201,26 @@ static void a_leader_that_hears_nobody_answers_nothing(void **state)
     group_close(g);
 }
 
+/* A member whose disk stalls ends all of its pending reads at once. */
+static void a_renewal_outlasts_the_read_that_confirms_it(void **state)
+{
+    (void)state;
+    static const struct auth_caller anonymous = {0};
+    struct group *g = opened();
+    struct question q = {.ask.done = done};
+    for (size_t i = 0; i < 2; i++)
+        member_set_support(g->m[i].node.member, GROUP_FIRST + 1 - i,
+                           (struct member_support){MEMBER_PROTOCOL_LEASES, LEVEL_NEWEST});
+    g->silent[0][1] = g->silent[0][2] = true;
+    leader_rpc_renew(g->m[1].node.member, LEASE, &anonymous, &q.ask);
+    group_run(g);
+    read_time_out(g->m[0].node.member, UINT64_MAX);
+    g->silent[0][1] = g->silent[0][2] = false;
+    group_pass_ms(g, 700);
+    assert_true(q.told == 1 && q.rc == RC_OK && q.value == TTL_S);
+    group_close(g);
+}
+
 static void nobody_waits_for_ever(void **state)
 {
     (void)state;
@@ -259,6 +279,7 @@ int main(void)
         cmocka_unit_test(what_is_not_there_is_not_found),
         cmocka_unit_test(a_question_without_an_answer_is_put_again),
         cmocka_unit_test(a_leader_that_hears_nobody_answers_nothing),
+        cmocka_unit_test(a_renewal_outlasts_the_read_that_confirms_it),
         cmocka_unit_test(nobody_waits_for_ever),
         cmocka_unit_test(what_cannot_be_read_is_refused),
     };

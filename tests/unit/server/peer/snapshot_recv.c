@@ -253,6 +253,31 @@ static void a_transfer_ends_under_a_new_leader_of_an_older_release(void **state)
     lab_close(l);
 }
 
+static bool has_two_parts(struct lab *l)
+{
+    return peer_stats_of(&l->sides[1].peers->peer_stats_table, LAB_FIRST)->received >
+           2ull * TRANSFER_PART_BYTES;
+}
+
+static void a_very_slow_transfer_is_given_up_for_a_new_leader_only_once(void **state)
+{
+    (void)state;
+    for (int before = 1; before >= 0; before--) {
+        struct lab *l = opened();
+        lab_start(l, 2);
+        lab_until(l, lab_all_connected);
+        l->sides[0].peers->opt.rate = 3ull * TRANSFER_PART_BYTES;
+        l->sides[1].peers->has_left_slow_sender = before;
+        peers_fetch(l->sides[1].peers, LAB_FIRST, LACKS);
+        l->skipped_ns += SNAPSHOT_RECV_SLOW_MS * (uint64_t)NS_PER_MS;
+        lab_until(l, has_two_parts);
+        offer_from_new_leader(l);
+        assert_int_equal(strstr(l->logged, "sends its snapshot slowly") != NULL, !before);
+        assert_true(l->sides[1].peers->has_left_slow_sender);
+        lab_close(l);
+    }
+}
+
 static bool is_here_from_new_leader(struct lab *l)
 {
     offer_from_new_leader(l);
@@ -526,6 +551,7 @@ int main(void)
         cmocka_unit_test(a_lost_connection_costs_what_was_in_it),
         cmocka_unit_test(a_transfer_continues_under_a_new_leader_that_keeps_its_log),
         cmocka_unit_test(a_transfer_ends_under_a_new_leader_of_an_older_release),
+        cmocka_unit_test(a_very_slow_transfer_is_given_up_for_a_new_leader_only_once),
         cmocka_unit_test(the_new_leader_replaces_a_sender_that_has_stalled),
         cmocka_unit_test(the_new_leader_replaces_a_stopped_sender_at_once),
         cmocka_unit_test(an_image_that_fails_is_made_again),
