@@ -50,14 +50,15 @@ static const char *lacking(struct cluster *c, size_t *at)
 }
 
 /* A former member learns it from those that it knows. If all of these have gone, too, somebody ends
- * it. */
+ * it, but not while a member may still need its vote. */
 static void end_strangers(struct cluster *c)
 {
     for (struct site *s = site_after(c, NULL); s; s = site_after(c, s)) {
         bool heard = roster_has(&c->checker.roster, s->links.id) || c->checker.roster.n == 0;
         for (struct site *o = site_after(c, NULL); o; o = site_after(c, o))
-            heard =
-                heard || (roster_has(&c->checker.roster, o->links.id) && (s->known >> o->at & 1));
+            if (roster_has(&c->checker.roster, o->links.id))
+                heard = heard || s->known >> o->at & 1 || !o->up ||
+                        consensus_is_voter(o->node.consensus, s->links.id);
         if (!heard && s->up)
             site_free(s);
     }
