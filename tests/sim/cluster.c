@@ -17,6 +17,7 @@
 #include "sim/lib/calm.h"
 
 #include <inttypes.h>
+#include <malloc.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -255,6 +256,9 @@ int main(int argc, char **argv)
     struct cluster_result sum = {0};
     uint64_t failed = 0;
     setvbuf(stdout, NULL, _IOLBF, 0); /* what fails is seen at once */
+    /* Otherwise each seed pays page faults for the memory that the last one has returned. */
+    (void)mallopt(M_TRIM_THRESHOLD, 512 << 20);
+    (void)mallopt(M_MMAP_THRESHOLD, 32 << 20);
     parse(argc, argv, &o);
     o.cluster.damage = parse_damage(o.damage);
     if (o.list) {
