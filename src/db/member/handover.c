@@ -24,6 +24,7 @@ static bool has_attempted(const struct member *m)
 static void log_move(const struct member *m, const struct leader_choice *p)
 {
     static const char *const texts[MOVE_REASON_COUNT] = {
+        [MOVE_NONE] = "",
         [MOVE_OPERATOR] = "a client has requested the transfer (move-leader)",
         [MOVE_LEAVING] = "this member is stopping, being repaired or being removed",
         [MOVE_DISK_FULL] = "this member's disk is full",

@@ -4,8 +4,9 @@
 #include "core/base/wr.h"
 #include "db/member/inner.h"
 
-#define TEST_RESULT_MS 3000u /* the results of a load test arrive within this time */
-#define QUEUE_SPREAD   4u    /* the queues of equal links can differ by this factor */
+#define TEST_RESULT_MS 3000u       /* the results of a load test arrive within this time */
+#define IDLE_BYTES     (10u << 10) /* per second; reports, heartbeats and a few small requests */
+#define QUEUE_SPREAD   4u          /* the queues of equal links can differ by this factor */
 
 static bool can_test_links(const struct member *m)
 {
@@ -26,20 +27,28 @@ static bool is_slower_than_others(const struct member *m, const struct monitor_l
         return false;
     for (size_t i = 0; i < m->monitor.link_n; i++) {
         const struct monitor_link *other = m->monitor.links[i];
-        if (other->has_caught_up && (uint64_t)other->own.rtt_us * QUEUE_SPREAD < l->own.rtt_us)
+        if (other->has_caught_up && (uint64_t)other->usual_us * QUEUE_SPREAD < l->own.rtt_us)
             return true;
     }
     return false;
 }
 
-/* A delay under load counts only if the successor's links can be tested under the same load. That
- * excludes the time of a snapshot, which stays with its sender, and members of an earlier release.
- */
+/* Without a load test, the leader's traffic may explain all delays of a loaded link, and the
+ * occasional ones of a link that is not idle. */
+static uint32_t certain_delay_us(const struct member *m, const struct monitor_link *l)
+{
+    if (env_now_ns(m->env) < l->loaded_ns)
+        return is_slower_than_others(m, l) ? l->usual_us : l->round_trip.base_us;
+    return m->monitor.busiest_bytes < IDLE_BYTES ? l->usual_us
+                                                 : (uint32_t)min_u64(l->usual_us, l->own.rtt_us);
+}
+
+/* A snapshot stays with its sender, so no move removes the delays that it causes. */
 uint32_t monitor_suffered_us(const struct member *m, const struct monitor_link *l)
 {
-    bool doubtful =
-        env_now_ns(m->env) < l->loaded_ns && !can_test_links(m) && !is_slower_than_others(m, l);
-    return m->hold_n > 0 || doubtful ? l->round_trip.base_us : l->usual_us;
+    if (m->hold_n > 0)
+        return l->round_trip.base_us;
+    return can_test_links(m) ? l->usual_us : certain_delay_us(m, l);
 }
 
 static void send_load_test(struct member *m, uint64_t to, enum load_test_step step, uint32_t bytes)

@@ -49,7 +49,7 @@ static void put(struct equal *e, struct flight *f)
     cluster_end_turns(c);
 }
 
-static void draw(struct equal *e, bool mixed)
+static void draw(struct equal *e)
 {
     struct cluster *c = e->c;
     const struct odds *o = &c->odds;
@@ -64,7 +64,7 @@ static void draw(struct equal *e, bool mixed)
         disk.ns = odds_within_ms(&c->rng, o->equal_sync_ms);
     }
     uint64_t most = link.bytes_per_s ? link.bytes_per_s * PUT_PAUSE_MS / 1000 : SLOWEST_BYTES / 4;
-    if (rng_chance(&c->rng, mixed ? o->equal_mixed_load_ppm : o->equal_load_ppm))
+    if (rng_chance(&c->rng, o->equal_load_ppm))
         e->value_bytes = rng_between(&c->rng, 1, min_u64(most, VALUE_BYTES_MAX));
     for (struct site *s = site_after(c, NULL); s; s = site_after(c, s)) {
         s->schedule.slow = disk;
@@ -119,7 +119,7 @@ void equal_run(const struct cluster_options *opt, struct cluster_result *out)
         s->lacks_handover = rng_below(&c->rng, 2);
     while (!own.failed && c->deadlines.term == 0 && c->now_ns < RUN_NS)
         cluster_step(c, RUN_NS);
-    draw(&e, mixed);
+    draw(&e);
     pass(&e, c->now_ns + RUN_NS);
     cluster_free(c);
     out->trace ^= own.trace;

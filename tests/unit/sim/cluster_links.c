@@ -361,10 +361,11 @@ static void expect_prompt_under_load(struct scenario *s)
         assert_int_equal(scenario_prompt_percent(s, s->followers[i]), 100);
 }
 
+static const struct tcp_link bad_links[] = {{.bytes_per_s = MBIT(1) / 2}, {.delay_ns = MS(150)}};
+
 static void degrade_one_loaded_link(struct scenario *s)
 {
-    const struct tcp_link bad[] = {{.bytes_per_s = MBIT(1) / 2}, {.delay_ns = MS(150)}};
-    scenario_set_link(s->leader, s->followers[0], bad[s->c->opt.seed % 2]);
+    scenario_set_link(s->leader, s->followers[0], bad_links[s->c->opt.seed % 2]);
     expect_prompt_under_load(s);
     assert_int_equal(scenario_prompt_percent(s, s->leader), 100);
 }
@@ -374,6 +375,22 @@ static void writes_at_every_member_do_not_hide_a_bad_link(void **state)
     (void)state;
     scenario_run(3, degrade_one_loaded_link);
     scenario_run(5, degrade_one_loaded_link);
+}
+
+static void without_load_tests_a_link_that_is_slower_than_another_is_still_avoided(void **state)
+{
+    (void)state;
+    for (uint64_t seed = 1; seed <= 2; seed++) {
+        struct scenario s;
+        scenario_init(&s, 3, seed);
+        EACH_SITE (site, &s)
+            site->lacks_handover = true;
+        scenario_start(&s);
+        scenario_set_link(s.leader, s.followers[0], bad_links[seed % 2]);
+        write_everywhere(&s, 25);
+        assert_ptr_equal(scenario_leader(&s), s.followers[1]);
+        scenario_fini(&s);
+    }
 }
 
 static void move_loaded_leader_away(struct scenario *s)
@@ -467,6 +484,7 @@ int main(void)
         cmocka_unit_test(the_leadership_moves_if_a_member_cannot_catch_up_on_its_link),
         cmocka_unit_test(the_leader_stays_while_a_member_catches_up_on_equal_links),
         cmocka_unit_test(writes_at_every_member_do_not_hide_a_bad_link),
+        cmocka_unit_test(without_load_tests_a_link_that_is_slower_than_another_is_still_avoided),
         cmocka_unit_test(writes_at_every_member_do_not_hide_a_distant_leader),
         cmocka_unit_test(load_tests_of_equal_links_add_little_traffic),
         cmocka_unit_test(two_members_that_fall_behind_cause_no_move),
