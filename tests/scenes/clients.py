@@ -5,6 +5,7 @@ import collections
 import contextlib
 import math
 import os
+import struct
 import time
 from typing import Any, AsyncIterator
 
@@ -19,6 +20,7 @@ from scene import Request, Scene, role_name
 RETRY_S = 0.5  # as in clientv3, for a new stream and for an unanswered renewal
 LEASE_PREFIX = b"/leases/"
 KEYS = 20  # of each member's load
+SENT = struct.Struct("d")  # a value begins with the time of its request, whose response may never come
 _DELETE = 1
 _KEEP_ALIVE = "/etcdserverpb.Lease/LeaseKeepAlive"
 
@@ -47,7 +49,7 @@ class Clients:
     async def send(self, request: Request, number: int) -> None:
         channel, sent_s = self._channels[request.role], self.now_s()
         key = b"/load/%d/%d" % (request.role, number % KEYS)
-        put = {"key": key, "value": os.urandom(request.size)}
+        put = {"key": key, "value": SENT.pack(sent_s) + os.urandom(max(0, request.size - SENT.size))}
         if request.kind == "get":
             response = await channel.call("KV/Range", key=LEASE_PREFIX)
         elif request.kind == "put":
@@ -133,6 +135,8 @@ class Clients:
         history = self.record.watches[role] = WatchHistory(revision)
         async for event in self._events(role, b"\0", b"\0", revision):
             history.add(event.kv.mod_revision, event.kv.key, len(event.kv.value))
+            if len(event.kv.value) >= SENT.size:
+                self.record.sent_s[event.kv.mod_revision] = SENT.unpack_from(event.kv.value)[0]
 
     async def watch_leases(self, role: int, revision: int) -> None:
         async for event in self._events(role, LEASE_PREFIX, pb.prefix_end(LEASE_PREFIX), revision):

@@ -9,4 +9,7 @@ No entry can excuse an early expiry, a missed watch event or a member's exit."""
 
 from verdict import Explained
 
-EXCEPTIONS: list[Explained] = []
+EXCEPTIONS = [
+    Explained(("sent_kb", "limited_kb"), lambda scene: sum(r.size for r in scene.requests) < 200000,
+              "each link of an idle cluster carries about 4 kB/s in each direction"),
+]

@@ -57,6 +57,7 @@ class Record:
         self.scene = scene
         self.outcomes: list[Outcome] = []
         self.writes: dict[int, bytes] = {}  # the key of each acknowledged revision
+        self.sent_s: dict[int, float] = {}  # when the request of each watched revision was sent
         self.leases = [LeaseHistory() for _ in scene.leases]
         self.watches: dict[int, WatchHistory] = {}
         self.revisions: list[list[tuple[float, int]]] = [[] for _ in scene.roles]  # (time, revision)
@@ -87,13 +88,19 @@ class Record:
                          if lease.abandoned_s is not None)])
 
     def catch_up_s(self, end_s: float) -> float:
-        """Return the longest time that a member needed to reach a revision of another member."""
+        """Return the longest time from a write's request until a member had the write.
+
+        The time counts from the request, so that a program gains nothing by committing late. It counts
+        from the member's return if that is later, so that it gains nothing by committing nothing."""
         longest = 0.0
-        for samples in self.revisions:
+        for role, samples in enumerate(self.revisions):
             reached = list(itertools.accumulate((revision for _, revision in samples), max))
             times = [*(at_s for at_s, _ in samples), end_s]
-            for at_s, revision in itertools.chain(*self.revisions):
-                longest = max(longest, times[bisect.bisect_left(reached, revision)] - at_s)
+            returns = [e.end_s for e in self.scene.effects
+                       if e.killed == role or (e.loss == 1 and any(role in link for link in e.links))]
+            for revision, sent_s in self.sent_s.items():
+                at_s = times[bisect.bisect_left(reached, revision)]
+                longest = max(longest, at_s - max([sent_s, *(s for s in returns if s <= at_s)]))
         return longest
 
     def violations(self) -> list[str]:

@@ -88,7 +88,7 @@ static enum rc join_two(struct listen_spec *a, struct listen_spec *b, bool apart
 static struct layer *on_accept(void *arg, struct io_conn *c, struct slice address)
 {
     const struct listening *at = arg;
-    const struct http_peer peer = {.address = address, .local = at->local};
+    const struct http_peer peer = {.address = address, .local = at->local, .conn = c};
     if (at->mixed)
         return mixed_port_accept(at->tls, c, &peer, at->serve, at->arg);
     return at->tls ? tls_config_accept(at->tls, &peer, at->serve, at->arg)

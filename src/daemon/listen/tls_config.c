@@ -18,6 +18,7 @@ struct arrival {
     struct tls_config *config;
     struct slice address;
     bool local;
+    struct io_conn *conn;
     listen_serve_fn *serve;
     void *arg;
 };
@@ -29,8 +30,11 @@ struct arrival {
 static struct layer *on_ready(void *arg, const struct tls_peer *peer)
 {
     struct arrival a = *(struct arrival *)arg;
-    struct http_peer who = {
-        .address = a.address, .tls = true, .local = a.local, .certificate = peer->certificate};
+    struct http_peer who = {.address = a.address,
+                            .tls = true,
+                            .local = a.local,
+                            .certificate = peer->certificate,
+                            .conn = a.conn};
     if (a.config->opt.tls.clients.ask || a.config->opt.proxy)
         who.name = peer->name;
     free(arg);
@@ -69,7 +73,7 @@ struct layer *tls_config_accept(struct tls_config *s, const struct http_peer *pe
                                 listen_serve_fn *serve, void *arg)
 {
     struct arrival *a = mem_alloc(sizeof(*a));
-    *a = (struct arrival){s, peer->address, peer->local, serve, arg};
+    *a = (struct arrival){s, peer->address, peer->local, peer->conn, serve, arg};
     return tls_rescan_admit(&s->rescan, begin_handshake, a);
 }
 

@@ -61,7 +61,7 @@ static enum rc start_transfer(struct member *m, const struct leader_choice *p)
     if (rc != RC_OK)
         return rc;
     if (has_attempted(m)) /* only the first attempt is repeated without new evidence */
-        h->outranked_ms = 0;
+        h->reach_ms = h->outranked_ms = 0;
     h->retry_ns = env_now_ns(m->env) + RETRY_TIMEOUTS * member_election_ns(m);
     moves_record(m, &move);
     log_move(m, p);
@@ -155,14 +155,15 @@ static uint32_t accumulate(uint32_t ms, bool holds)
 static bool is_due(struct member *m, const struct leader_choice *p)
 {
     const struct handover *h = &m->monitor.handover;
+    uint32_t held_ms = p->patience_ms == PLACEMENT_REACH_MS ? h->reach_ms : h->outranked_ms;
     if (p->reason == MOVE_NONE || env_now_ns(m->env) < h->retry_ns ||
-        h->outranked_ms < p->patience_ms / 2 || lease_handover_is_pending(m) ||
+        held_ms < p->patience_ms / 2 || lease_handover_is_pending(m) ||
         moves_are_paused(m, p->reason))
         return false;
     /* A slow disk or processor names the move, but the gain may still come from idle links. */
     bool for_latency =
         p->reason == MOVE_LINK_SLOW || p->reason == MOVE_DISK_SLOW || p->reason == MOVE_CPU_SLOW;
-    return (!for_latency || monitor_test_links_of(m, p->to)) && h->outranked_ms >= p->patience_ms;
+    return (!for_latency || monitor_test_links_of(m, p->to)) && held_ms >= p->patience_ms;
 }
 
 static void move_if_due(struct member *m, const struct leader_choice *p)
@@ -180,7 +181,7 @@ void handover_tick(struct member *m, bool late)
     struct handover *h = &m->monitor.handover;
     moves_note_success(m);
     if (!consensus_is_leader(m->consensus)) {
-        h->outranked_ms = 0;
+        h->reach_ms = h->outranked_ms = 0;
         h->retry_ns = h->lagging_since_ns = 0;
         h->postponed.reason = MOVE_NONE;
         return;
@@ -195,6 +196,7 @@ void handover_tick(struct member *m, bool late)
     if (h->excused)
         return;
     const struct leader_choice p = choose(m, false);
+    h->reach_ms = accumulate(h->reach_ms, p.patience_ms == PLACEMENT_REACH_MS);
     h->outranked_ms = accumulate(h->outranked_ms, p.reason != MOVE_NONE);
     move_if_due(m, &p);
 }

@@ -78,6 +78,7 @@ struct member {
 
     /* The leader last reported to observers; UINT64_MAX before the first report. */
     uint64_t leader;
+    uint64_t last_leader;             /* the last one that was not 0 */
     bool expires_leases;              /* this member's clock decides when leases expire */
     struct member_read before_expiry; /* see lessor_ops.confirm */
     struct lease_handover lease_handover;

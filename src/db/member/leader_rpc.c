@@ -9,15 +9,21 @@
 
 #include <stdlib.h>
 
+#define COPY_NS (250ull * NS_PER_MS) /* a renewal without an answer is sent once more after this   \
+                                      */
+
 /* The reasons for RC_PERMISSION. A peer gets the position in this table. */
 static const enum etcd_error denials[] = {ETCD_PERMISSION_DENIED, ETCD_NOT_CAPABLE, ETCD_USER_EMPTY,
                                           ETCD_INVALID_AUTH_TOKEN, ETCD_AUTH_OLD_REVISION};
 
-/* A lease must not expire because its renewal waits behind large entries. */
-static void send_urgent(struct member *m, uint64_t to, struct slice message)
+/* A lease must not expire because its renewal waits behind large entries. Returns true if the
+ * message goes back on the peer's connection. */
+static bool send_urgent(struct member *m, uint64_t to, struct slice message)
 {
-    if (!m->opt.send_back || !m->opt.send_back(m->opt.arg, to, message))
-        consensus_send(m->consensus, to, message);
+    if (m->opt.send_back && m->opt.send_back(m->opt.arg, to, message))
+        return true;
+    consensus_send(m->consensus, to, message);
+    return false;
 }
 
 static void unlist(struct leader_rpc *a)
@@ -128,6 +134,12 @@ static void put_question(struct member *m, const struct leader_rpc *a)
     buf_fini(&message);
 }
 
+static void encode_renewal(const struct leader_rpc *a, struct buf *out)
+{
+    buf_append_u8(out, MEMBER_MESSAGE_RENEW);
+    renewal_request_encode(&(struct renewal_request){a->number, a->id, *a->caller}, out);
+}
+
 static void forward_renewal(struct member *m, struct leader_rpc *a)
 {
     AUTO(buf_fini) struct buf message = {0};
@@ -135,19 +147,40 @@ static void forward_renewal(struct member *m, struct leader_rpc *a)
         finish_rpc(a, RC_PERMISSION, ETCD_NOT_CAPABLE);
         return;
     }
-    buf_append_u8(&message, MEMBER_MESSAGE_RENEW);
-    renewal_request_encode(&(struct renewal_request){a->number, a->id, *a->caller}, &message);
-    send_urgent(m, a->asked, buf_slice(&message));
+    encode_renewal(a, &message);
+    a->copy_ns = send_urgent(m, a->asked, buf_slice(&message)) ? env_now_ns(m->env) + COPY_NS : 0;
+}
+
+/* After an outage, TCP can leave one connection idle for seconds while the other one works. */
+static void send_copy_if_due(struct member *m, struct leader_rpc *a, uint64_t now)
+{
+    AUTO(buf_fini) struct buf message = {0};
+    if (a->copy_ns == 0 || now < a->copy_ns || !member_speaks_protocol_4(m, a->asked) ||
+        !consensus_is_connected(m->consensus, a->asked))
+        return;
+    a->copy_ns = 0;
+    encode_renewal(a, &message);
+    consensus_send(m->consensus, a->asked, buf_slice(&message));
+}
+
+/* A member that has lost contact sends renewals to the last leader that it knew, so that they
+ * arrive as soon as the link returns. A former leader passes them on. */
+static uint64_t choose_addressee(const struct member *m, const struct leader_rpc *a)
+{
+    uint64_t leader = consensus_connected_leader(m->consensus);
+    bool guesses = leader == 0 && a->caller && member_speaks_protocol_4(m, m->last_leader);
+    return guesses ? m->last_leader : leader;
 }
 
 /* Put the question unless it was, or nobody leads. a may be gone after. */
 static void send_if_due(struct member *m, struct leader_rpc *a)
 {
-    uint64_t leader = consensus_connected_leader(m->consensus);
+    uint64_t leader = choose_addressee(m, a);
     bool early = leader == m->id.member && !can_answer(m, a);
     if (leader == 0 || a->asked == leader || early)
         return;
     a->asked = leader;
+    a->copy_ns = 0;
     member_read_cancel(&a->confirmation); /* a former leader's disk must not delay a renewal */
     if (leader == m->id.member)
         answer_here(m, a);
@@ -242,6 +275,8 @@ void leader_rpc_time_out(struct member *m, uint64_t now)
     while (!list_empty(&m->leader_rpcs) &&
            CONTAINER_OF(m->leader_rpcs.next, struct leader_rpc, link)->due_ns <= now)
         give_up(m, RC_TIMEOUT);
+    list_each (item, &m->leader_rpcs)
+        send_copy_if_due(m, CONTAINER_OF(item, struct leader_rpc, link), now);
 }
 
 void leader_rpc_refuse_all(struct member *m)
@@ -282,7 +317,7 @@ static void send_answer(struct member *m, const struct remote_rpc *f, enum rc rc
                                                             : 2));
     buf_append_u64(&message, rc == RC_PERMISSION ? denial_number(value) : (uint64_t)value);
     if (f->ask.caller && member_speaks_protocol_4(m, f->from))
-        send_urgent(m, f->from, buf_slice(&message));
+        (void)send_urgent(m, f->from, buf_slice(&message));
     else if (!f->ask.caller) /* otherwise the asker has restarted with an earlier release */
         consensus_send(m->consensus, f->from, buf_slice(&message));
     buf_fini(&message);

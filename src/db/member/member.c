@@ -395,8 +395,10 @@ static void note_leader(struct member *m)
     if (leader == m->leader)
         return;
     m->leader = leader;
-    if (leader != 0)
+    if (leader != 0) {
+        m->last_leader = leader;
         env_count(m->env, leader_changes, 1);
+    }
     list_each (item, &m->observers) {
         struct member_observer *o = CONTAINER_OF(item, struct member_observer, link);
         if (o->led)

@@ -282,7 +282,8 @@ struct leader_rpc {
     enum leader_rpc_kind question;
     int64_t id; /* the lease ID or member ID */
     uint64_t number;
-    uint64_t asked; /* the member that the request was sent to; 0 if unsent */
+    uint64_t asked;   /* the member that the request was sent to; 0 if unsent */
+    uint64_t copy_ns; /* when a renewal is also sent on the other connection, or 0 */
     uint64_t due_ns;
 };
 

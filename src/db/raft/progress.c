@@ -297,11 +297,13 @@ static void skip_sent(const struct progress *l, struct append *a)
     if (l->term != a->term || l->sent_index <= a->prev)
         return;
     uint64_t n = l->sent_index - a->prev < a->n ? l->sent_index - a->prev : a->n;
-    if (a->prev + n < wal_first_index(wal))
+    /* Entries that were trimmed from the WAL are still sent from memory. */
+    const struct cached_entry *last = entry_cache_at(&l->consensus->entry_cache, a->prev + n);
+    if (!last && a->prev + n < wal_first_index(wal))
         return; /* its term is not known any more */
     a->n -= n;
     a->prev += n;
-    a->prev_term = wal_term(wal, a->prev);
+    a->prev_term = last ? last->term : wal_term(wal, a->prev);
 }
 
 /* False: it must wait. */

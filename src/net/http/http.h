@@ -19,6 +19,7 @@
 
 struct http_stream;
 struct http_conn;
+struct io_conn;
 
 struct http_header {
     struct slice name; /* lower case */
@@ -51,6 +52,7 @@ struct http_peer {
     bool local;           /* the listener is on loopback or on a Unix socket */
     /* The peer's verified certificate, or NULL. Valid only during the call that receives it. */
     const struct x509_st *certificate;
+    struct io_conn *conn; /* the socket, for its options; may be NULL */
 };
 
 /* A source is an object that produces the body of an HTTP response piece by piece, on demand. */

@@ -557,6 +557,13 @@ void io_conn_limit_unsent(struct io_conn *c, uint32_t bytes)
     (void)setsockopt(c->fd, IPPROTO_TCP, TCP_NOTSENT_LOWAT, &bytes, sizeof(bytes));
 }
 
+void io_conn_limit_backoff(struct io_conn *c)
+{
+    enum { RTO_MAX_MS_OPTION = 44 }; /* TCP_RTO_MAX_MS, which older headers lack */
+    const int ms = 1000;
+    (void)setsockopt(c->fd, IPPROTO_TCP, RTO_MAX_MS_OPTION, &ms, sizeof(ms));
+}
+
 void io_conn_read_in_bulk(struct io_conn *c)
 {
     c->reads_in_bulk = true;

@@ -55,6 +55,9 @@ struct io_sockaddr io_conn_remote(const struct io_conn *c);
 int io_conn_fd(const struct io_conn *c); /* for socket options */
 /* Limit the bytes that wait unsent in the kernel, where later messages cannot overtake them. */
 void io_conn_limit_unsent(struct io_conn *c, uint32_t bytes);
+/* Retransmit at least once per second, so that data arrives soon after an outage. Use it only for a
+ * direction with little data. It has no effect before Linux 6.15. */
+void io_conn_limit_backoff(struct io_conn *c);
 /* Read up to IO_BULK_READ_MAX bytes, once per loop iteration. Linux sizes the receive buffer by the
  * bytes that are read per round trip, so small reads throttle a fast sender nearby. */
 void io_conn_read_in_bulk(struct io_conn *c);

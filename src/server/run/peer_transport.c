@@ -102,6 +102,8 @@ static struct layer *on_known(void *arg, bool member)
     struct peer_transport *o = c->peer_transport;
     if (member && !o->peers) /* between two states; it will come again */
         return o->serve_probe ? o->serve_probe(o->arg) : NULL;
+    if (member && c->peer.conn) /* this end sends the renewals of leases, and no entries */
+        io_conn_limit_backoff(c->peer.conn);
     return member ? peers_accept(o->peers, c->peer.address, c->certificate)
                   : o->serve(o->arg, &c->peer);
 }

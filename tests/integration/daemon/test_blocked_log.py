@@ -10,6 +10,7 @@ from typing import Iterator
 from cluster import Cluster
 from harness import WAIT_S, Scratch, Server, check, has, run, same, test, wait_for
 from json_gateway import ask
+from limits import GET
 from metrics_page import scrape
 
 DROPPED = "moat_log_lines_dropped_total"
@@ -89,7 +90,7 @@ def freeze(scratch: Scratch) -> None:
     member.data = volume + "/data"
     member.flags += ["--log-outputs", f"{path},stderr"]
     client = cluster.start().client(member)
-    wait_for(lambda: client.call("/moatpb.Limits/Get").level >= 5, WAIT_S, "feature level 5")
+    wait_for(lambda: client.call(GET).level >= 5, WAIT_S, "feature level 5")
     cluster.client(cluster.leader()).call("/etcdserverpb.Maintenance/MoveLeader",
                                           target=cluster.member_id(member))
     check(cluster.leader() is member, "the leader has not moved")

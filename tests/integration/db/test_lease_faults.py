@@ -6,6 +6,7 @@ import queue
 import time
 from typing import Any, Optional
 
+import limits
 import pb
 from auth_session import AUTH, CHEAP, KV, WRITE, Session, move_in, perm
 from degraded import LEASE, TRIMMED_LOG, Degraded, DegradedOverSsh, Member
@@ -22,7 +23,7 @@ DENIED = ("PERMISSION_DENIED", "etcdserver: permission denied")
 def settled(cluster: Degraded) -> list[Member]:
     """Return the roles. A new cluster raises its feature level, and that entry would wait for a hung disk."""
     for client in map(cluster.client, cluster.members):
-        wait_for(lambda c=client: c.call("/moatpb.Limits/Get").level >= 5, WAIT_S, "feature level 5")
+        wait_for(lambda c=client: c.call(limits.GET).level >= 5, WAIT_S, "feature level 5")
     return cluster.roles()
 
 

@@ -77,6 +77,7 @@ def observed_figures(_):
                      record.Outcome(1, 3.2, math.inf), record.Outcome(2, 3, 0.1)]
     seen.leases = [record.LeaseHistory(confirmed_s=[9, 18, 27, 36]), record.LeaseHistory(12, 7, 15)]
     seen.revisions = [[(1, 5), (2, 9)], [(1, 5), (2, 5), (8, 9)], [(1, 5), (3, 9)]]
+    seen.sent_s = {5: 0.5, 9: 2}
     same(seen.figures(45), {"unserved_s": 1.5, "slow_s": 2, "leases_lost": 0, "leases_given_up": 0,
                             "late_s": 3, "catch_up_s": 6, "data_kb": 3})
     seen.leases[0].confirmed_s.remove(18)
@@ -86,6 +87,8 @@ def observed_figures(_):
     same([found[name] for name in ("leases_lost", "leases_given_up", "late_s", "catch_up_s")], [0, 1, 28, 43])
     seen.leases[0].expired_s = 30
     same(seen.figures(45)["leases_lost"], 1)
+    seen.scene = SCENE._replace(faults=(scene.Fault("cut", "", (scene.Effect(1, 35, ((0, 2),), loss=1),)),))
+    same(seen.figures(45)["catch_up_s"], 10)
 
 
 @test("an early expiry, and a missed, repeated or wrong watch event are violations")

@@ -13,6 +13,7 @@
 #define TTL_S 30
 
 static struct group group;
+static const struct auth_caller anonymous = {0};
 
 struct question {
     struct leader_rpc ask;
@@ -201,16 +202,60 @@ static void a_leader_that_hears_nobody_answers_nothing(void **state)
     group_close(g);
 }
 
+static void speak_protocol_4(struct group *g)
+{
+    for (size_t i = 0; i < 2; i++)
+        member_set_support(g->m[i].node.member, GROUP_FIRST + 1 - i,
+                           (struct member_support){MEMBER_PROTOCOL_LEASES, LEVEL_NEWEST});
+}
+
+static bool lose_message(void *arg, uint64_t to, struct slice message)
+{
+    (void)arg;
+    (void)to;
+    return message.n > 0;
+}
+
+static void a_renewal_that_is_stuck_on_one_connection_takes_the_other(void **state)
+{
+    (void)state;
+    struct group *g = opened();
+    struct question q = {.ask.done = done};
+    speak_protocol_4(g);
+    g->m[1].node.member->opt.send_back = lose_message;
+    leader_rpc_renew(g->m[1].node.member, LEASE, &anonymous, &q.ask);
+    group_run(g);
+    assert_int_equal(q.told, 0);
+    group_pass_ms(g, 1000);
+    assert_true(q.told == 1 && q.rc == RC_OK);
+    group_close(g);
+}
+
+static void a_member_without_a_leader_sends_renewals_to_the_last_one(void **state)
+{
+    (void)state;
+    struct group *g = opened();
+    struct question q = {.ask.done = done};
+    const struct lease *l = leases_find(state_leases(g->m[0].node.state), LEASE);
+    speak_protocol_4(g);
+    g->silent[0][1] = true;
+    group_pass_ms(g, 3000);
+    assert_int_equal(consensus_leader(g->m[1].node.consensus), 0);
+    leader_rpc_renew(g->m[1].node.member, LEASE, &anonymous, &q.ask);
+    group_run(g);
+    assert_int_equal(lessor_left_ns(state_lessor(g->m[0].node.state), l),
+                     TTL_S * (uint64_t)NS_PER_S);
+    g->silent[0][1] = false;
+    group_close(g);
+}
+
 /* A member whose disk stalls ends all of its pending reads at once. */
 static void a_renewal_outlasts_the_read_that_confirms_it(void **state)
 {
     (void)state;
-    static const struct auth_caller anonymous = {0};
     struct group *g = opened();
     struct question q = {.ask.done = done};
-    for (size_t i = 0; i < 2; i++)
-        member_set_support(g->m[i].node.member, GROUP_FIRST + 1 - i,
-                           (struct member_support){MEMBER_PROTOCOL_LEASES, LEVEL_NEWEST});
+    speak_protocol_4(g);
     g->silent[0][1] = g->silent[0][2] = true;
     leader_rpc_renew(g->m[1].node.member, LEASE, &anonymous, &q.ask);
     group_run(g);
@@ -280,6 +325,8 @@ int main(void)
         cmocka_unit_test(a_question_without_an_answer_is_put_again),
         cmocka_unit_test(a_leader_that_hears_nobody_answers_nothing),
         cmocka_unit_test(a_renewal_outlasts_the_read_that_confirms_it),
+        cmocka_unit_test(a_renewal_that_is_stuck_on_one_connection_takes_the_other),
+        cmocka_unit_test(a_member_without_a_leader_sends_renewals_to_the_last_one),
         cmocka_unit_test(nobody_waits_for_ever),
         cmocka_unit_test(what_cannot_be_read_is_refused),
     };

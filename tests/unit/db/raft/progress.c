@@ -269,6 +269,23 @@ static void what_is_on_its_way_is_not_sent_again(void **state)
     lab_fini(l);
 }
 
+static void repeated_entries_are_sent_once_even_if_they_were_trimmed(void **state)
+{
+    (void)state;
+    struct lab *l = leader();
+    struct lab_talk t;
+    propose_large(l, 3, 1000);
+    for (int beat = 0; beat < 15; beat++) {
+        lab_confirm(l, 1, 14);
+        lab_pass_ms(l, CONSENSUS_HEARTBEAT_MS + 1);
+    }
+    consensus_trim(l->consensus, 14, 0);
+    lab_hear(l, 2, ALL, &t);
+    assert_int_equal(t.entries, 3);
+    lab_forget(&t);
+    lab_fini(l);
+}
+
 /* While the core offers a snapshot, its heartbeats name the snapshot's last entry. Afterwards it
  * repeats the `sent` entries, followed by `waiting` new ones. */
 static void lose_confirmation(unsigned sent, unsigned waiting)
@@ -645,6 +662,7 @@ int main(void)
         cmocka_unit_test(a_heartbeat_passes_what_must_wait),
         cmocka_unit_test(repeated_later_entries_count_as_a_heartbeat),
         cmocka_unit_test(what_is_on_its_way_is_not_sent_again),
+        cmocka_unit_test(repeated_entries_are_sent_once_even_if_they_were_trimmed),
         cmocka_unit_test(a_lost_confirmation_is_requested_again),
         cmocka_unit_test(a_lost_confirmation_does_not_keep_the_window_full),
         cmocka_unit_test(small_messages_pass_entries_that_must_wait),
