@@ -91,6 +91,24 @@ static bool is_only_voter(const struct raft_configuration *c, raft_id id)
     return true;
 }
 
+/* If several servers are to leave, those without a connection go first, and this leader goes last.
+ * Otherwise the remaining voters could need the vote of a server that is gone for good. */
+static raft_id first_to_leave(const struct consensus *q)
+{
+    const struct raft_configuration *c = &q->raft.configuration;
+    raft_id first = 0;
+    for (unsigned i = 0; i < c->n; i++) {
+        raft_id id = c->servers[i].id;
+        if (find_wanted(q, id) || is_only_voter(c, id))
+            continue;
+        if (id != q->opt.member_id && !consensus_is_connected(q, id))
+            return id;
+        if (first == 0 || first == q->opt.member_id)
+            first = id;
+    }
+    return first;
+}
+
 /* A server by which configuration and members differ, or 0. Who is to vote, and has the log, comes
  * first, and who is to leave comes before those that are new. But the last voter stays until there
  * is another: without any, nobody could lead again. */
@@ -102,9 +120,8 @@ static raft_id first_difference(const struct consensus *q)
         if (s && s->role != role_of(&q->wanted[i]))
             return q->wanted[i].id;
     }
-    for (unsigned i = 0; i < c->n; i++)
-        if (!find_wanted(q, c->servers[i].id) && !is_only_voter(c, c->servers[i].id))
-            return c->servers[i].id;
+    if (first_to_leave(q) != 0)
+        return first_to_leave(q);
     for (size_t i = 0; i < q->wanted_n; i++)
         if (!find_configured(c, q->wanted[i].id))
             return q->wanted[i].id;

@@ -233,6 +233,22 @@ static void members_come_one_at_a_time(void **state)
     lab_fini(l);
 }
 
+/* If the leader left first, the last member would need the vote of the lost one. */
+static void a_lost_member_leaves_before_the_leader(void **state)
+{
+    (void)state;
+    static const struct consensus_member last[] = {{LAB_MEMBER + 1, false}};
+    struct lab *l = lab_one_of_three(&lab);
+    consensus_connected(l->consensus, LAB_MEMBER + 1, true);
+    lab_lead(l);
+    lab_run(l);
+    lab_confirm(l, 1, wal_next_index(l->wal) - 1);
+    consensus_set_members(l->consensus, last, 1);
+    assert_true(consensus_is_voter(l->consensus, LAB_MEMBER));
+    assert_false(consensus_is_voter(l->consensus, LAB_MEMBER + 2));
+    lab_fini(l);
+}
+
 /* Promoted, and the other removed, before consensus has followed: without a voter nobody could lead
  * again. */
 static void the_last_voter_stays_until_there_is_another(void **state)
@@ -370,6 +386,7 @@ int main(void)
         cmocka_unit_test(what_was_committed_together_is_applied_first),
         cmocka_unit_test(a_start_is_told_when_it_is_over),
         cmocka_unit_test(members_come_one_at_a_time),
+        cmocka_unit_test(a_lost_member_leaves_before_the_leader),
         cmocka_unit_test(the_last_voter_stays_until_there_is_another),
         cmocka_unit_test(forced_it_goes_on_alone),
         cmocka_unit_test(a_crash_leaves_the_old_or_the_new),
