@@ -11,6 +11,8 @@
 #define HUNG_TIMEOUTS  5u /* a WAL write that takes this long always counts */
 #define RETRY_TIMEOUTS                                                                             \
     3u /* writes wait during a transfer, so a failed one is not repeated at once */
+
+#define STEP_MS_MAX    1000u /* one pause of this process is no lasting evidence */
 #define RECENT_SYNC_NS ((uint64_t)PLACEMENT_PREFERENCE_MS / 2 * NS_PER_MS)
 
 /* ---- Moving ---- */
@@ -145,10 +147,10 @@ static struct leader_choice choose(struct member *m, bool leaving)
 /* ---- When to move ---- */
 
 /* A short gap in the evidence, as is usual with packet loss, does not restart the wait. */
-static uint32_t accumulate(uint32_t ms, bool holds)
+static uint32_t accumulate(uint32_t ms, bool holds, uint64_t step_ms)
 {
-    return (uint32_t)(holds ? min_u64(ms + MONITOR_TICK_MS, PLACEMENT_PREFERENCE_MS)
-                            : ms - min_u64(ms, 2ull * MONITOR_TICK_MS));
+    return (uint32_t)(holds ? min_u64(ms + step_ms, PLACEMENT_PREFERENCE_MS)
+                            : ms - min_u64(ms, 2 * step_ms));
 }
 
 /* The load test begins when half of the wait is over, so that it adds no delay. */
@@ -196,8 +198,11 @@ void handover_tick(struct member *m, bool late)
     if (h->excused)
         return;
     const struct leader_choice p = choose(m, false);
-    h->reach_ms = accumulate(h->reach_ms, p.patience_ms == PLACEMENT_REACH_MS);
-    h->outranked_ms = accumulate(h->outranked_ms, p.reason != MOVE_NONE);
+    h->reach_ms = accumulate(h->reach_ms, p.patience_ms == PLACEMENT_REACH_MS, MONITOR_TICK_MS);
+    /* A member that is short of CPU time has few ticks, so the time between them counts. */
+    uint64_t step_ms = min_u64((env_now_ns(m->env) - h->ranked_ns) / NS_PER_MS, STEP_MS_MAX);
+    h->ranked_ns = env_now_ns(m->env);
+    h->outranked_ms = accumulate(h->outranked_ms, p.reason != MOVE_NONE, step_ms);
     move_if_due(m, &p);
 }
 

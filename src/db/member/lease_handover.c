@@ -20,6 +20,13 @@ static bool can_hand_over(const struct member *m, uint64_t peer)
     return member_speaks_protocol_4(m, peer) && leases_count(state_leases(m->state)) > 0;
 }
 
+/* The peer may have restarted with an earlier release. */
+static void send_to(struct member *m, uint64_t peer, const struct buf *message)
+{
+    if (member_speaks_protocol_4(m, peer))
+        consensus_send(m->consensus, peer, buf_slice(message));
+}
+
 static uint64_t give_up_ns(const struct member *m, uint64_t since_ns)
 {
     return since_ns + LEASE_HANDOVER_TIMEOUTS * member_election_ns(m);
@@ -74,7 +81,7 @@ static void answer(struct member *m, uint64_t to, uint64_t term, uint64_t positi
     buf_append_u8(&message, MEMBER_MESSAGE_LEASE_TIMES);
     lease_times_encode(
         &(struct lease_times){term, h->kept.as_of, total, position, buf_slice(&rows)}, &message);
-    consensus_send(m->consensus, to, buf_slice(&message));
+    send_to(m, to, &message);
 }
 
 /* ---- The successor ---- */
@@ -86,7 +93,7 @@ static void ask(struct member *m)
     buf_append_u8(&message, MEMBER_MESSAGE_ASK_LEASE_TIMES);
     buf_append_u64(&message, h->fetch.term - 1);
     buf_append_u64(&message, h->fetch.position);
-    consensus_send(m->consensus, h->fetch.from, buf_slice(&message));
+    send_to(m, h->fetch.from, &message);
     h->fetch.again_ns = env_now_ns(m->env) + member_election_ns(m);
 }
 
@@ -127,12 +134,13 @@ static void inherit(struct member *m, uint64_t from, struct lease_times times)
         h->fetch.from = 0;
 }
 
+/* A leader that has not caught up may not know of any lease yet. */
 bool lease_handover_is_pending(const struct member *m)
 {
     const struct lease_handover *h = &m->lease_handover;
     const struct leader_move move = member_last_move(m);
     bool finished = h->fetch.term == move.term && h->fetch.from == 0;
-    return move.to == m->id.member && !finished && can_hand_over(m, move.from) &&
+    return move.to == m->id.member && !finished && member_speaks_protocol_4(m, move.from) &&
            consensus_is_connected(m->consensus, move.from) &&
            move.age_ms < MEMBER_POSTPONED_TIMEOUTS * member_election_ns(m) / NS_PER_MS;
 }

@@ -53,6 +53,7 @@ struct handover {
     struct leader_choice postponed; /* a requested transfer that waits for the leases' times */
     uint32_t reach_ms;              /* for how long another voter has reached more voters */
     uint32_t outranked_ms;          /* for how long another voter has ranked higher */
+    uint64_t ranked_ns;             /* when the voters were last ranked */
     uint64_t lagging_since_ns; /* since when the WAL write in progress lacks committed entries */
     bool excused;              /* the last tick was late, so the disk was not checked */
 };

@@ -6,6 +6,7 @@
 
 #define TEST_RESULT_MS 3000u       /* the results of a load test arrive within this time */
 #define IDLE_BYTES     (10u << 10) /* per second; reports, heartbeats and a few small requests */
+#define RETRANSMIT_US  180000u     /* just below TCP's shortest retransmission timeout */
 #define QUEUE_SPREAD   4u          /* the queues of equal links can differ by this factor */
 
 static bool can_test_links(const struct member *m)
@@ -34,13 +35,13 @@ static bool is_slower_than_others(const struct member *m, const struct monitor_l
 }
 
 /* Without a load test, the leader's traffic may explain all delays of a loaded link, and the
- * occasional ones of a link that is not idle. */
+ * occasional ones of other links, except for retransmissions on an idle link. */
 static uint32_t certain_delay_us(const struct member *m, const struct monitor_link *l)
 {
     if (env_now_ns(m->env) < l->loaded_ns)
         return is_slower_than_others(m, l) ? l->usual_us : l->round_trip.base_us;
-    return m->monitor.busiest_bytes < IDLE_BYTES ? l->usual_us
-                                                 : (uint32_t)min_u64(l->usual_us, l->own.rtt_us);
+    uint64_t lost_us = m->monitor.busiest_bytes < IDLE_BYTES ? l->usual_us : 0;
+    return (uint32_t)min_u64(l->usual_us, lost_us >= RETRANSMIT_US ? lost_us : l->own.rtt_us);
 }
 
 /* A snapshot stays with its sender, so no move removes the delays that it causes. */
@@ -54,7 +55,7 @@ uint32_t monitor_suffered_us(const struct member *m, const struct monitor_link *
 static void send_load_test(struct member *m, uint64_t to, enum load_test_step step, uint32_t bytes)
 {
     AUTO(buf_fini) struct buf message = {0};
-    if (bytes == 0)
+    if (bytes == 0 || !member_speaks_protocol_4(m, to))
         return;
     buf_append_u8(&message, MEMBER_MESSAGE_LOAD_TEST);
     load_test_encode((struct load_test_message){step, bytes}, &message);

@@ -274,14 +274,17 @@ static void repeated_entries_are_sent_once_even_if_they_were_trimmed(void **stat
     (void)state;
     struct lab *l = leader();
     struct lab_talk t;
-    propose_large(l, 3, 1000);
+    propose_large(l, 6, LARGE);
     for (int beat = 0; beat < 15; beat++) {
-        lab_confirm(l, 1, 14);
+        lab_confirm(l, 1, 17);
         lab_pass_ms(l, CONSENSUS_HEARTBEAT_MS + 1);
     }
-    consensus_trim(l->consensus, 14, 0);
+    propose_large(l, 1, LARGE);
+    lab_confirm(l, 1, 18);
+    consensus_trim(l->consensus, 18, 0);
+    assert_true(wal_first_index(l->wal) > 17);
     lab_hear(l, 2, ALL, &t);
-    assert_int_equal(t.entries, 3);
+    assert_in_range(t.entries, 6, 7);
     lab_forget(&t);
     lab_fini(l);
 }
