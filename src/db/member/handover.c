@@ -9,8 +9,7 @@
 /* In election timeouts: */
 #define STALL_TIMEOUTS 3u /* a shorter WAL write counts only if it keeps clients waiting */
 #define HUNG_TIMEOUTS  5u /* a WAL write that takes this long always counts */
-#define RETRY_TIMEOUTS                                                                             \
-    3u /* writes wait during a transfer, so a failed one is not repeated at once */
+#define RETRY_TIMEOUTS 3u /* writes wait during a transfer, so a failed one is repeated late */
 
 #define STEP_MS_MAX    1000u /* one pause of this process is no lasting evidence */
 #define RECENT_SYNC_NS ((uint64_t)PLACEMENT_PREFERENCE_MS / 2 * NS_PER_MS)

@@ -9,8 +9,8 @@
 
 #include <stdlib.h>
 
-#define COPY_NS (250ull * NS_PER_MS) /* a renewal without an answer is sent once more after this   \
-                                      */
+/* A renewal without an answer is sent once more after this time. */
+#define COPY_NS (250ull * NS_PER_MS)
 
 /* The reasons for RC_PERMISSION. A peer gets the position in this table. */
 static const enum etcd_error denials[] = {ETCD_PERMISSION_DENIED, ETCD_NOT_CAPABLE, ETCD_USER_EMPTY,
