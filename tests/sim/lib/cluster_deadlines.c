@@ -12,6 +12,7 @@
  * - The election was not planned, or took longer than an election timeout.
  * - The new or the former leader has a peer protocol below 4.
  * - The handover has not arrived, and one of the two or the link between them has a fault.
+ * - The former leader has been removed from the cluster.
  * - The former leader never applied the grant. */
 #include "core/base/compare.h"
 #include "core/base/rd.h"
@@ -64,7 +65,8 @@ static bool can_hand_over(struct cluster *c)
     const struct site *to = site_of(c, c->deadlines.handover.to);
     uint64_t since_ns = c->deadlines.handover.begun_ns;
     return from && to && is_sound(from) && is_sound(to) && net_is_perfect(from, to, since_ns) &&
-           net_is_perfect(to, from, since_ns);
+           net_is_perfect(to, from, since_ns) &&
+           !members_was_removed(state_members(to->node.state), from->links.id);
 }
 
 static void note_transfer(struct site *leader)
