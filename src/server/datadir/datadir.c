@@ -137,6 +137,10 @@ enum rc datadir_make(const struct datadir *d, struct disk *disk, struct err *err
         rc = os_disk_make_path(disk, d->home, err);
     if (rc == RC_OK && d->layout == LAYOUT_ETCD)
         rc = layout_complete(disk, d->data, !d->wal_apart, err);
+    /* A first start may have been killed before the name of its database was durable. After a power
+     * loss, a WAL without that database would count as damage. */
+    if (rc == RC_OK && exists(d->db) && !datadir_has_log(d, disk))
+        rc = disk_sync_dir(disk, d->root, err);
     return rc == RC_OK ? os_disk_make_path(disk, parent, err) : rc;
 }
 

@@ -206,6 +206,27 @@ static void what_a_killed_process_left_is_removed(void **state)
         assert_int_equal(access(at(b, names[i]), F_OK), i < 3 ? -1 : 0);
 }
 
+static enum rc refuse_sync_of_home(struct disk *d, const char *path, struct err *err)
+{
+    (void)d;
+    return strcmp(strrchr(path, '/'), "/moat") == 0 ? err_set(err, RC_IO, "%s", path) : RC_OK;
+}
+
+static void the_database_of_a_killed_first_start_is_made_durable(void **state)
+{
+    struct bench *b = *state;
+    struct disk_ops ops = *b->disk.ops;
+    struct disk refusing = {.ops = &ops};
+    ops.sync_dir = refuse_sync_of_home;
+    assert_int_equal(open_dir(b, b->root, ""), RC_OK);
+    make_file(b, "/moat/db");
+    datadir_fini(&b->dir);
+    AUTO(mem_free_at) char *wal = mem_strdup(at(b, "/wal"));
+    assert_int_equal(datadir_find(b->root, wal, &b->dir, &b->err), RC_OK);
+    assert_int_equal(datadir_make(&b->dir, &refusing, &b->err), RC_IO);
+    assert_string_equal(b->err.text, b->dir.root);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -219,6 +240,8 @@ int main(void)
         cmocka_unit_test_setup_teardown(what_cannot_be_made_is_named, setup, teardown),
         cmocka_unit_test_setup_teardown(data_do_not_go_on_without_their_log, setup, teardown),
         cmocka_unit_test_setup_teardown(what_a_killed_process_left_is_removed, setup, teardown),
+        cmocka_unit_test_setup_teardown(the_database_of_a_killed_first_start_is_made_durable, setup,
+                                        teardown),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
