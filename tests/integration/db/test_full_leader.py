@@ -76,7 +76,9 @@ def follower_full(scratch: Scratch) -> None:
         return run(["curl", "-sf", *options, full.url + path])[0]
 
     write_until(lambda: "store.no_space" in full.log())
-    cluster.client(full).put(b"forwarded")
+    # It forwards only after the leader's first report of its disk, which a new cluster may not have sent.
+    forwarder = cluster.client(full)
+    wait_for(lambda: can_put(forwarder), WAIT_S, "a forwarded put")
     write_until(lambda: curl("/readyz") == CURL_HTTP_ERROR)
     wait_for(lambda: curl("/v3/kv/put", "-d", '{"key":"YQ=="}') == CURL_EMPTY_REPLY, WAIT_S, "a disconnect")
     same(curl("/v2/keys/a", "-XPUT"), CURL_EMPTY_REPLY)
