@@ -7,23 +7,12 @@
 
 #include "core/base/arena.h"
 #include "core/base/err.h"
+#include "setup/decide/dir.h"
 
 struct setup;
 
 #define PLAN_CLIENT_PORT 2379
 #define PLAN_PEER_PORT   2380
-
-enum plan_step {
-    PLAN_NONE,       /* nothing is stored */
-    PLAN_BEGUN,      /* the files in the member's directories belong to this plan */
-    PLAN_ADOPTING,   /* the CA exists, and init is changing the new or adopted data */
-    PLAN_STAGED,     /* init's database is complete, and may not be in its place yet */
-    PLAN_CONFIGURED, /* the server can start */
-    PLAN_JOINED,     /* the member has caught up; the inviter may not know that join has finished */
-    PLAN_DONE,
-    PLAN_FAILED, /* the cluster has removed the newcomer again, so its data is worthless */
-    PLAN_STEPS
-};
 
 struct plan {               /* no string of a loaded plan is NULL */
     unsigned step;          /* enum plan_step */

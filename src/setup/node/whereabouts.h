@@ -1,18 +1,9 @@
-/* whereabouts - finds out where the member of this machine's files runs.
- *
- * A cloned machine has the original's ID and keys, so the cluster cannot tell the two apart. Every
- * command that removes, moves or starts a member first makes sure that it is not on such a copy. */
+/* whereabouts - finds out where the member of this machine's files runs. */
 #ifndef MOAT_SETUP_NODE_WHEREABOUTS_H
 #define MOAT_SETUP_NODE_WHEREABOUTS_H
 
+#include "setup/decide/location.h"
 #include "setup/node/node.h"
-
-enum whereabouts {
-    RUNS_HERE,
-    RUNS_UNSEEN, /* it is stopped or cut off, here or on another machine */
-    RUNS_ELSEWHERE,
-    RUNS_UNCLEAR, /* the cluster may be connected to the server here, or to another one */
-};
 
 /* Find the member that has this ID or the plan's name. If the cluster has a quorum, its connections
  * count, and the call can take several seconds. Otherwise only the member's address is tried. */
