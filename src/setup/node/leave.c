@@ -433,7 +433,7 @@ static enum rc find_member(struct leaving *c)
     setup_forget(s);
     enum rc rc = node_find(&c->n, s, dir_name);
     if (rc == RC_OK)
-        rc = plan_load(s, c->n.dir, &c->n.plan, &s->err);
+        rc = node_load(&c->n);
     if (rc != RC_OK || !plan_exists(&c->n.plan))
         return rc;
     if (name && strcmp(name, c->n.plan.name) != 0)

@@ -111,13 +111,19 @@ enum rc node_find(struct node *n, struct setup *s, const char *name)
     return RC_OK;
 }
 
+enum rc node_load(struct node *n)
+{
+    enum rc rc = plan_load(n->s, n->dir, &n->plan, &n->s->err);
+    return rc == RC_OK ? plan_check_possible(n->s, n->dir, &n->plan) : rc;
+}
+
 enum rc node_open(struct node *n, struct setup *s, const char *name)
 {
     enum rc rc = node_find(n, s, name);
     if (rc == RC_OK)
         rc = node_lock(n);
     if (rc == RC_OK)
-        rc = plan_load(s, n->dir, &n->plan, &s->err);
+        rc = node_load(n);
     if (rc != RC_OK || !steps_are_pending(&n->plan, "leave"))
         return rc;
     setup_advise(s, "To finish that, run: %s", node_leave_command(n));

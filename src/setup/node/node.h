@@ -33,9 +33,10 @@ struct node {
  * --dir, an ordinary user's directory is named after `name`. n begins as {0}. Call node_close
  * afterwards, even on failure. Returns RC_LOCKED if another command has the lock. */
 MUST_USE enum rc node_open(struct node *n, struct setup *s, const char *name);
-/* The two halves of node_open: neither loads the plan, and node_find changes nothing. */
+/* The three parts of node_open. Only node_lock changes anything: it creates a missing directory. */
 MUST_USE enum rc node_find(struct node *n, struct setup *s, const char *name);
 MUST_USE enum rc node_lock(struct node *n);
+MUST_USE enum rc node_load(struct node *n);
 void node_close(struct node *n);
 /* Choose the account and the kind of service. Repeat this after installing the units. */
 void node_choose_service(struct node *n);

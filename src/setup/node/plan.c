@@ -65,6 +65,44 @@ enum rc plan_load(struct setup *s, const char *dir, struct plan *out, struct err
     return RC_OK;
 }
 
+/* Return true if the plan's command has this operation. */
+static bool has_operation(const struct plan *p, const char *name)
+{
+    if (!*name || strcmp(name, "move") == 0 || strcmp(name, "leave") == 0)
+        return true;
+    return *p->invitation ? strcmp(name, "join") == 0
+                          : strcmp(name, "init") == 0 || strcmp(name, "restore") == 0;
+}
+
+static const char *find_contradiction(struct setup *s, const struct plan *p)
+{
+    const struct dir_facts facts = plan_facts(p);
+    const char *kind = facts.is_join ? "with an invitation" : "without an invitation";
+    if (!plan_exists(p))
+        return *p->name ? "it records no step" : NULL;
+    if (dir_classify(&facts) == DIR_IMPOSSIBLE)
+        return setup_text(s, "a member %s never reaches the step \"%s\"", kind, steps[p->step]);
+    if (!has_operation(p, p->operation))
+        return setup_text(s, "a member %s has no operation %s", kind,
+                          text_quote(slice_str(p->operation), (char[TEXT_QUOTED_MAX]){0}));
+    return NULL;
+}
+
+enum rc plan_check_possible(struct setup *s, const char *dir, const struct plan *p)
+{
+    const char *cause = find_contradiction(s, p);
+    if (!cause)
+        return RC_OK;
+    setup_advise(s, "If the file was edited, undo the edit. If a later release wrote it, use that "
+                    "release.");
+    setup_advise(s, "A member that is already set up also starts without the file:");
+    setup_advise(s, "  moat server --config-file %s",
+                 setup_word(s, setup_text(s, "%s/moat.yaml", dir)));
+    return err_set(&s->err, RC_CORRUPT,
+                   "cannot use %s/" PLACES_PLAN_FILE ", because %s; nothing was changed", dir,
+                   cause);
+}
+
 enum rc plan_save(struct setup *s, const char *dir, const struct plan *p)
 {
     AUTO(buf_fini) struct buf text = {0};
@@ -72,6 +110,11 @@ enum rc plan_save(struct setup *s, const char *dir, const struct plan *p)
     buf_append_u8(&text, '\n');
     return atomic_file_write(setup_text(s, "%s/" PLACES_PLAN_FILE, dir), buf_slice(&text),
                              ATOMIC_FILE_PUBLIC, &s->err);
+}
+
+struct dir_facts plan_facts(const struct plan *p)
+{
+    return (struct dir_facts){p->step, text_is_set(p->invitation), p->member_id != 0};
 }
 
 bool plan_exists(const struct plan *p)

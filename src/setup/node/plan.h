@@ -45,8 +45,13 @@ struct plan {               /* no string of a loaded plan is NULL */
 
 /* Read the plan in a directory. A missing file gives PLAN_NONE. */
 MUST_USE enum rc plan_load(struct setup *s, const char *dir, struct plan *out, struct err *err);
+/* Fail if no release writes the plan that was loaded from dir. No command may act on it. */
+MUST_USE enum rc plan_check_possible(struct setup *s, const char *dir, const struct plan *p);
 /* Store the plan durably. */
 MUST_USE enum rc plan_save(struct setup *s, const char *dir, const struct plan *p);
+
+/* Return the facts that the plan alone provides; has_data and has_ca stay false. */
+struct dir_facts plan_facts(const struct plan *p);
 
 /* The member's state. */
 bool plan_exists(const struct plan *p);

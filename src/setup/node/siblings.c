@@ -93,11 +93,11 @@ enum rc siblings_list_members(struct setup *s, struct siblings *all)
 {
     const char *dir = s->options.dir;
     const char *name = s->options.name;
+    AUTO(mem_free_at) char *system_dir = os_disk_parent(PLACES_SYSTEM_CONFIG);
     size_t kept = 0;
     if (siblings_list(all, s) != RC_OK)
         return s->err.rc;
     if (*dir || geteuid() == 0) {
-        AUTO(mem_free_at) char *system_dir = os_disk_parent(PLACES_SYSTEM_CONFIG);
         all->v = arena_zalloc(&s->arena, sizeof(*all->v));
         all->n = 1;
         *all->v = (struct sibling){.dir_name = "", .dir = *dir ? dir : NULL};
@@ -105,9 +105,15 @@ enum rc siblings_list_members(struct setup *s, struct siblings *all)
             return s->err.rc;
         name = NULL; /* plan_check_flags explains another name */
     }
-    for (size_t i = 0; i < all->n; i++)
-        if (plan_is_startable(&all->v[i].plan) && (!name || strcmp(all->v[i].plan.name, name) == 0))
-            all->v[kept++] = all->v[i];
+    for (size_t i = 0; i < all->n; i++) {
+        const struct sibling *b = &all->v[i];
+        if (name && strcmp(b->plan.name, name) != 0)
+            continue;
+        if (plan_check_possible(s, b->dir ? b->dir : system_dir, &b->plan) != RC_OK)
+            return s->err.rc;
+        if (plan_is_startable(&b->plan))
+            all->v[kept++] = *b;
+    }
     all->n = kept;
     return RC_OK;
 }

@@ -62,11 +62,39 @@ static void a_missing_file_is_no_plan_and_a_truncated_one_is_damaged(void **stat
     (void)setup_end(&s, RC_OK);
 }
 
+static void expect_cause(const char *fields, const char *cause)
+{
+    struct setup s = {0};
+    struct plan p;
+    const char *text = setup_text(&s, "{%s\"name\":\"a\",\"address\":\"::1\"}", fields);
+    assert_int_equal(load(&s, slice_str(text), &p, NULL), RC_OK);
+    assert_int_equal(plan_check_possible(&s, "d", &p), cause ? RC_CORRUPT : RC_OK);
+    assert_true(!cause || strstr(s.err.text, cause));
+    setup_forget(&s);
+    (void)setup_end(&s, RC_OK);
+}
+
+static void a_plan_that_no_release_writes_is_refused_with_the_cause(void **state)
+{
+    (void)state;
+    expect_cause("", "d/setup.json, because it records no step");
+    expect_cause("\"step\":\"failed\",", "without an invitation never reaches the step \"failed");
+    expect_cause("\"step\":\"staged\",\"invitation\":\"1\",", "with an invitation never reaches");
+    expect_cause("\"step\":\"done\",\"operation\":\"join\",", "has no operation \"join\"");
+    expect_cause("\"step\":\"done\",\"invitation\":\"1\",\"operation\":\"init\",", "no operation");
+    expect_cause("\"step\":\"begun\",\"invitation\":\"1\",\"operation\":\"join\",", NULL);
+    expect_cause("\"step\":\"begun\",\"operation\":\"init\",", NULL);
+    expect_cause("\"step\":\"staged\",\"operation\":\"restore\",", NULL);
+    expect_cause("\"step\":\"done\",\"operation\":\"move\",", NULL);
+    expect_cause("\"step\":\"failed\",\"invitation\":\"1\",\"operation\":\"leave\",", NULL);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(the_sample_is_read_and_written_unchanged),
         cmocka_unit_test(a_missing_file_is_no_plan_and_a_truncated_one_is_damaged),
+        cmocka_unit_test(a_plan_that_no_release_writes_is_refused_with_the_cause),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
