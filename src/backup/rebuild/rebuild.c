@@ -120,7 +120,7 @@ static enum rc verify(void *arg)
     struct rebuild *r = arg;
     struct init *c = &r->init;
     const struct plan *p = &c->n.plan;
-    if (plan_has_prepared_data(p) && !plan_has_failed(p)) {
+    if (plan_has_prepared_data(p)) {
         setup_say("This member's data is already restored. To restore again, first run `moat leave "
                   "--force`.");
         if (p->ssh && !r->opt->new_ca)

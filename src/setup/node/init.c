@@ -138,16 +138,11 @@ static enum rc check_ca_is_new(struct init *c)
 static enum rc plan_new_cluster(struct init *c)
 {
     struct node *n = &c->n;
-    bool untouched = !plan_exists(&n->plan);
-    if (plan_has_failed(&n->plan) && n->plan.member_id) { /* left by `moat join` */
+    if (c->decision.stops_server)
         service_disable(&n->server);
-        if (store_delete(n, store_home(n)) != RC_OK)
-            return c->s.err.rc;
-    } else if (*n->plan.invitation && store_exists(n)) {
-        untouched = true; /* the operator has used the directory since that join */
-        n->plan.invitation = "";
-    }
-    if (*n->plan.invitation)
+    if (c->decision.data == DATA_DELETE && store_delete(n, store_home(n)) != RC_OK)
+        return c->s.err.rc;
+    if (c->decision.drops_keys)
         node_drop_keys(n);
     enum rc rc = make_plan(c);
     if (rc == RC_OK)
@@ -164,7 +159,7 @@ static enum rc plan_new_cluster(struct init *c)
         rc = node_check_client_dir(n, c->cluster ? c->cluster : "no cluster yet");
     if (rc == RC_OK)
         rc = read_passphrase(c);
-    if (rc == RC_OK && untouched)
+    if (rc == RC_OK && c->decision.files == FILES_OF_OPERATOR)
         rc = preflight_check_existing(n);
     n->plan.adopt = n->plan.adopt && store_exists(n);
     if (rc == RC_OK && c->opt->adopt && !n->plan.adopt)
@@ -221,12 +216,9 @@ static enum rc check_same_flags(struct init *c)
 enum rc init_settle_plan(void *arg)
 {
     struct init *c = arg;
-    const struct plan *p = &c->n.plan;
-    bool unused = !plan_exists(p) || plan_has_failed(p) ||
-                  (plan_is_only_begun(p) && (*p->invitation || !authority_exists(p->ca_dir)));
-    if (unused)
+    if (c->decision.action == DIR_BEGIN)
         return plan_new_cluster(c);
-    enum rc rc = *p->invitation ? refuse_joined(c) : check_same_flags(c);
+    enum rc rc = c->decision.action == DIR_REFUSE_JOINED ? refuse_joined(c) : check_same_flags(c);
     if (rc == RC_OK)
         rc = init_key_check(&c->n, c->opt->recovery_key);
     return rc == RC_OK ? read_passphrase(c) : rc;
@@ -467,17 +459,20 @@ static void resume_attending(struct init *c)
         setup_say("Invitations and renewals need `moat pki attend`: %s", why.text);
 }
 
-/* An unfinished restore must not become an empty cluster, and no other member a restored one. */
-static enum rc check_same_source(struct init *c)
+static enum rc decide(struct init *c)
 {
     const struct plan *p = &c->n.plan;
     const char *wanted = c->opt->restores;
-    if (!plan_exists(p) || plan_has_failed(p) ||
-        (wanted ? strcmp(wanted, p->restores) == 0 : !*p->restores || plan_has_prepared_data(p)))
+    const struct init_facts facts = {node_read_facts(&c->n), .plan_restores = *p->restores,
+                                     .command_restores = wanted,
+                                     .same_source = wanted && strcmp(wanted, p->restores) == 0};
+    c->decision = dir_decide_init(&facts);
+    const enum dir_action action = c->decision.action;
+    if (action != DIR_REFUSE_OTHER_RESTORE && action != DIR_REFUSE_RESTORE_MEMBER)
         return RC_OK;
     setup_advise(&c->s, "To set that member's data aside and begin again, first run:");
     setup_advise(&c->s, "  %s --force", node_leave_command(&c->n));
-    if (*p->restores && !plan_is_done(p))
+    if (action == DIR_REFUSE_OTHER_RESTORE)
         return err_set(
             &c->s.err, RC_EXISTS,
             "`moat init --restore %s` has not finished here; repeat that command to continue",
@@ -490,9 +485,9 @@ static enum rc run(struct init *c, const struct operation *op)
 {
     enum rc rc = open_node(c);
     if (rc == RC_OK)
-        rc = check_same_source(c);
+        rc = decide(c);
     bool was_done = plan_is_done(&c->n.plan);
-    if (rc == RC_OK && !*c->n.plan.invitation)
+    if (rc == RC_OK && c->decision.action == DIR_RESUME)
         rc = move_if_wanted(&c->n, c->opt->read_passphrase, &c->passphrase);
     if (rc != RC_OK)
         return rc;

@@ -11,6 +11,7 @@ struct init { /* {0} apart from opt and s is empty */
     const struct init_options *opt;
     struct setup s;
     struct node n;
+    struct dir_decision decision;
     struct buf passphrase; /* NUL-terminated; empty if there is none */
     struct first_store store;
     struct attendant *attendant;

@@ -5,7 +5,6 @@
 #include "setup/node/server.h"
 #include "setup/node/siblings.h"
 #include "setup/node/ssh_publish.h"
-#include "setup/node/store.h"
 
 #include <unistd.h>
 
@@ -46,7 +45,7 @@ static enum rc start(struct node *n)
     if (rc != RC_OK)
         return rc;
     setup_say("%s is serving %s.", p->name, plan_url(s, p, p->client_port));
-    if (plan_awaits_cluster(p))
+    if (!plan_has_joined(p))
         setup_say("Its join was interrupted. To finish it, repeat `moat join` with the token.");
     else
         node_share_client_dir(n, NULL);
@@ -68,7 +67,7 @@ int join_again(struct setup *s)
     }
     if (rc == RC_OK)
         rc = open_member(s, &all, &n);
-    if (rc == RC_OK && plan_awaits_cluster(&n.plan) && !store_exists(&n))
+    if (rc == RC_OK && node_read_state(&n) == DIR_JOIN_GRANTED)
         rc = err_set(&s->err, RC_INVALID,
                      "the join of %s was interrupted: repeat `moat join` with the token",
                      n.plan.name);

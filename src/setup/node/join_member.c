@@ -240,9 +240,7 @@ static enum rc settle_plan(void *arg)
 {
     struct member_join *c = arg;
     struct node *n = &c->n;
-    bool resumes =
-        n->s && strcmp(n->plan.invitation, c->j->token.id) == 0 &&
-        (plan_has_joined(&n->plan) || (plan_awaits_cluster(&n->plan) && store_exists(n)));
+    bool resumes = n->s && placement_resumes(c->j, n);
     enum rc rc = resumes ? move_if_wanted(n, NULL, NULL) : connect_to_cluster(c);
     if (rc == RC_OK && resumes)
         return plan_check_flags(c->s, n->places.config, &n->plan);

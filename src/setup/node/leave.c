@@ -4,6 +4,7 @@
 #include "core/base/secret.h"
 #include "core/os/atomic_file.h"
 #include "pki/trust/bundle.h"
+#include "setup/decide/leave.h"
 #include "setup/invite/authority.h"
 #include "setup/invite/dismiss.h"
 #include "setup/node/client_ports.h"
@@ -39,98 +40,7 @@ struct leaving {
     bool only_local; /* the cluster must not change, because the member may run elsewhere */
 };
 
-static enum rc require_force(struct leaving *c, const char *problem, const char *remedy)
-{
-    if (c->force)
-        return RC_OK;
-    setup_advise(c->s, "%s", remedy);
-    setup_advise(c->s, "To leave anyway, run:");
-    setup_advise(c->s, "  %s", setup_command(c->s, "force", NULL));
-    return err_set(&c->s->err, RC_INVALID, "%s cannot leave: %s", c->n.plan.name, problem);
-}
-
-/* ---- The cluster ---- */
-
-static enum rc check_quorum(struct leaving *c)
-{
-    c->others = membership_count(&c->n, &c->m.list, c->m.self->id);
-    c->n.plan.member_id = c->m.self->id;
-    c->n.plan.ends_cluster = c->others.count == 0;
-    c->can_remove = c->others.up > c->others.count / 2;
-    if (c->can_remove)
-        return RC_OK;
-    if (c->others.count == 0)
-        return require_force(c, "it is the last voter, so the cluster would end",
-                             "To keep the cluster, first add a member: moat invite --member");
-    return require_force(c,
-                         setup_text(c->s,
-                                    "the cluster would lose its quorum; these voters are down:%s",
-                                    c->others.down),
-                         "First start them, or remove them with `moat ctl member remove`.");
-}
-
-/* As at the end of a cluster, nothing is revoked, and no member needs this machine's CA. The plan
- * keeps that decision for a repeated command. */
-static enum rc leave_as_copy(struct leaving *c, enum whereabouts where)
-{
-    struct node *n = &c->n;
-    if (where == RUNS_UNCLEAR && !c->force) {
-        enum rc rc = whereabouts_check(n, where);
-        setup_advise(c->s, "To clear only this machine, without changing the cluster, run:");
-        setup_advise(c->s, "  %s", setup_command(c->s, "force", NULL));
-        return rc;
-    }
-    setup_say("The member %s %s on another machine, so it stays in the cluster.", n->plan.name,
-              where == RUNS_ELSEWHERE ? "runs" : "may run");
-    c->only_local = n->plan.ends_cluster = true;
-    return RC_OK;
-}
-
-/* A machine with a new address looks the same as a copy whose original is switched off. */
-static enum rc check_address(struct leaving *c)
-{
-    const struct plan *p = &c->n.plan;
-    if (!c->can_remove || !plan_has_joined(p) || !plan_has_lost_address(p))
-        return RC_OK;
-    return require_force(
-        c,
-        setup_text(c->s, "this machine does not have its address %s, and may be a copy",
-                   p->address),
-        "If this machine is a copy, start the original, and repeat this command. Leaving anyway "
-        "removes the member from the cluster.");
-}
-
-static enum rc check_cluster(struct leaving *c)
-{
-    struct node *n = &c->n;
-    AUTO(profile_fini) struct profile p = {0};
-    n->plan.ends_cluster = !*n->plan.invitation && !plan_was_configured(&n->plan);
-    if (!plan_is_startable(&n->plan))
-        return RC_OK;
-    c->m = membership_ask(n, MEMBERSHIP_ASK_MS);
-    const uint64_t id = c->m.self ? c->m.self->id : n->plan.member_id;
-    const enum whereabouts where =
-        c->m.removed || c->m.revoked ? RUNS_UNSEEN : whereabouts_find(n, id, c->m.why.rc == RC_OK);
-    if (where == RUNS_ELSEWHERE || where == RUNS_UNCLEAR)
-        return leave_as_copy(c, where);
-    if (c->m.self) {
-        enum rc rc = check_quorum(c);
-        return rc == RC_OK && where == RUNS_UNSEEN ? check_address(c) : rc;
-    }
-    bool never_ran = *n->plan.invitation && plan_awaits_cluster(&n->plan) && !store_exists(n);
-    if (never_ran || removal_is_shown(n, &c->m))
-        return RC_OK;
-    if (c->m.why.rc == RC_OK)
-        return require_force(
-            c, "the cluster's member of that name has another ID and peer URL",
-            "If that is this member, first remove it with `moat ctl member remove`.");
-    n->plan.ends_cluster = n->plan.members == 1 && profile_read(&p, n->client_dir, NULL) == RC_OK &&
-                           p.settings.endpoints_n == 1;
-    return require_force(
-        c, setup_text(c->s, "the cluster is unreachable or has no quorum: %s", c->m.why.text),
-        "Start the members, and repeat this command. The cluster may need this member for its "
-        "quorum.");
-}
+/* ---- Reading the facts ---- */
 
 /* An ordinary user's members share one CA directory. It belongs to the member that created it, or
  * else to the last member that leaves. */
@@ -150,16 +60,101 @@ static enum rc find_own_ca(struct leaving *c, const char **ca)
     return rc;
 }
 
-/* Return true if the cluster ends, or has moved its CA to another directory. */
-static bool is_obsolete(struct leaving *c, const char *ca)
+/* Return true if the cluster has moved its CA to another directory. */
+static bool is_superseded(struct leaving *c, const char *ca)
 {
     struct trust_bundle own;
     struct trust_bundle current;
-    return c->n.plan.ends_cluster ||
-           (trust_read(ca, &c->s->arena, &own, NULL) == RC_OK && own.pem &&
-            trust_read(c->n.places.pki, &c->s->arena, &current, NULL) == RC_OK && current.pem &&
-            own.generation < current.generation);
+    return trust_read(ca, &c->s->arena, &own, NULL) == RC_OK && own.pem &&
+           trust_read(c->n.places.pki, &c->s->arena, &current, NULL) == RC_OK && current.pem &&
+           own.generation < current.generation;
 }
+
+static void ask_cluster(struct leaving *c, struct leave_facts *f)
+{
+    struct node *n = &c->n;
+    AUTO(profile_fini) struct profile p = {0};
+    c->m = membership_ask(n, MEMBERSHIP_ASK_MS);
+    const uint64_t id = c->m.self ? c->m.self->id : n->plan.member_id;
+    const bool answered = c->m.why.rc == RC_OK;
+    f->location = c->m.removed || c->m.revoked ? RUNS_UNSEEN : whereabouts_find(n, id, answered);
+    if (c->m.self) {
+        f->listing = LEAVE_LISTED;
+        c->others = membership_count(n, &c->m.list, id);
+    } else if (removal_is_shown(n, &c->m)) {
+        f->listing = LEAVE_REMOVED;
+    } else {
+        f->listing = answered ? LEAVE_NAME_REUSED : LEAVE_UNANSWERED;
+    }
+    f->other_voters = c->others.count;
+    f->other_voters_up = c->others.up;
+    f->has_lost_address = plan_has_lost_address(&n->plan);
+    f->knows_no_other_member = n->plan.members == 1 &&
+                               profile_read(&p, n->client_dir, NULL) == RC_OK &&
+                               p.settings.endpoints_n == 1;
+}
+
+/* ---- Refusals ---- */
+
+static enum rc advise_force(struct leaving *c, const char *problem, const char *remedy)
+{
+    setup_advise(c->s, "%s", remedy);
+    setup_advise(c->s, "To leave anyway, run:");
+    setup_advise(c->s, "  %s", setup_command(c->s, "force", NULL));
+    return err_set(&c->s->err, RC_INVALID, "%s cannot leave: %s", c->n.plan.name, problem);
+}
+
+static enum rc refuse_unclear_location(struct leaving *c)
+{
+    enum rc rc = whereabouts_check(&c->n, RUNS_UNCLEAR);
+    setup_advise(c->s, "To clear only this machine, without changing the cluster, run:");
+    setup_advise(c->s, "  %s", setup_command(c->s, "force", NULL));
+    return rc;
+}
+
+static enum rc report_objection(struct leaving *c, enum leave_objection objection, const char *ca)
+{
+    struct setup *s = c->s;
+    switch (objection) {
+    case LEAVE_NO_OBJECTION:
+        break;
+    case LEAVE_LOCATION_UNCLEAR:
+        return refuse_unclear_location(c);
+    case LEAVE_LAST_VOTER:
+        return advise_force(c, "it is the last voter, so the cluster would end",
+                            "To keep the cluster, first add a member: moat invite --member");
+    case LEAVE_LOSES_QUORUM:
+        return advise_force(
+            c,
+            setup_text(s, "the cluster would lose its quorum; these voters are down:%s",
+                       c->others.down),
+            "First start them, or remove them with `moat ctl member remove`.");
+    case LEAVE_ADDRESS_LOST:
+        return advise_force(
+            c,
+            setup_text(s, "this machine does not have its address %s, and may be a copy",
+                       c->n.plan.address),
+            "If this machine is a copy, start the original, and repeat this command. Leaving "
+            "anyway "
+            "removes the member from the cluster.");
+    case LEAVE_OTHER_MEMBER:
+        return advise_force(
+            c, "the cluster's member of that name has another ID and peer URL",
+            "If that is this member, first remove it with `moat ctl member remove`.");
+    case LEAVE_NO_QUORUM:
+        return advise_force(
+            c, setup_text(s, "the cluster is unreachable or has no quorum: %s", c->m.why.text),
+            "Start the members, and repeat this command. The cluster may need this member for its "
+            "quorum.");
+    case LEAVE_HOLDS_CA:
+        return advise_force(c, setup_text(s, "this machine has the cluster's CA in %s", ca),
+                            "First move the CA. On another member, run: moat pki recover "
+                            "--recovery-key FILE --force");
+    }
+    return RC_OK;
+}
+
+/* ---- The cluster ---- */
 
 static enum rc request_removal(struct leaving *c)
 {
@@ -184,30 +179,43 @@ static enum rc request_removal(struct leaving *c)
     return err_set(&c->s->err, RC_IO, "cannot remove the member %s: %s", n->plan.name, why.text);
 }
 
+static enum rc confirm(struct leaving *c)
+{
+    if (c->only_local)
+        return setup_confirm(c->s, "Delete the keys on this machine, and set its data aside?");
+    return setup_confirm(
+        c->s,
+        setup_text(c->s, "Take %s out of its cluster, delete its keys and set its data aside?",
+                   c->n.plan.name));
+}
+
 /* This step runs without the directory's lock, which a foreground command holds. */
 static enum rc remove_member(void *arg)
 {
     struct leaving *c = arg;
     struct plan *p = &c->n.plan;
     const char *ca;
-    enum rc rc = find_own_ca(c, &ca);
-    if (rc == RC_OK)
-        rc = check_cluster(c);
-    if (rc == RC_OK && ca && !is_obsolete(c, ca))
-        rc = require_force(c, setup_text(c->s, "this machine has the cluster's CA in %s", ca),
-                           "First move the CA. On another member, run: moat pki recover "
-                           "--recovery-key FILE --force");
+    if (find_own_ca(c, &ca) != RC_OK)
+        return c->s->err.rc;
+    struct leave_facts facts = {node_read_facts(&c->n)};
+    if (plan_is_startable(p))
+        ask_cluster(c, &facts);
+    facts.holds_ca = ca && !is_superseded(c, ca);
+    const struct leave_decision d = leave_decide(&facts);
+    enum rc rc = c->force ? RC_OK : report_objection(c, d.objection, ca);
+    if (rc == RC_OK && d.only_local)
+        setup_say("The member %s %s on another machine, so it stays in the cluster.", p->name,
+                  facts.location == RUNS_ELSEWHERE ? "runs" : "may run");
+    c->only_local = d.only_local;
     if (rc == RC_OK && !c->yes)
-        rc = setup_confirm(
-            c->s,
-            c->only_local
-                ? "Delete the keys on this machine, and set its data aside?"
-                : setup_text(c->s,
-                             "Take %s out of its cluster, delete its keys and set its data aside?",
-                             p->name));
+        rc = confirm(c);
     if (rc != RC_OK)
         return rc;
-    if (c->can_remove)
+    c->can_remove = d.removes_member;
+    p->ends_cluster = d.ends_cluster; /* a repeated command needs this decision */
+    if (c->m.self && !d.only_local)
+        p->member_id = c->m.self->id;
+    if (d.removes_member)
         return request_removal(c);
     if (!c->m.removed && !p->ends_cluster)
         setup_say(
@@ -264,7 +272,7 @@ static enum rc release_ca(void *arg)
     struct attendant_options opt = {.stop_fd = -1};
     if (find_own_ca(c, &opt.dir) != RC_OK)
         return c->s->err.rc;
-    bool obsolete = opt.dir && is_obsolete(c, opt.dir);
+    bool obsolete = opt.dir && (c->n.plan.ends_cluster || is_superseded(c, opt.dir));
     if (opt.dir && service_is_unit(&c->n.server))
         (void)systemd_try(c->s, ARGV("disable", "--now", "moat-ca.service"));
     if (opt.dir)

@@ -5,6 +5,7 @@
 #include "core/os/atomic_file.h"
 #include "pki/ca/owner.h"
 #include "server/datadir/recover.h"
+#include "setup/decide/move.h"
 #include "setup/invite/authority.h"
 #include "setup/invite/newcomer.h"
 #include "setup/invite/reissue.h"
@@ -137,34 +138,62 @@ static bool is_connected(struct move *m, uint64_t id)
     return rc == RC_OK && attendant_sees_member(&level, id, NULL);
 }
 
-static enum rc check_quorum(struct move *m)
+static struct move_facts read_facts(struct move *m)
 {
-    if (m->client.routed) /* it may lack the host key of a newer member */
+    const char *from = m->n->plan.address;
+    const char *to = m->next.address;
+    struct move_facts f = {.members = m->list.members_n,
+                           .is_only_voter = m->alone,
+                           .changes_family = ip_is_address(from) && ip_is_address(to) &&
+                                             !strchr(from, ':') != !strchr(to, ':'),
+                           .over_ssh = *m->next.ssh_url || m->client.routed,
+                           .has_ca = true,
+                           .is_learner = m->self.is_learner};
+    if (m->alone)
+        return f;
+    f.location = whereabouts_find(m->n, m->self.id, true);
+    if (f.location == RUNS_ELSEWHERE || f.location == RUNS_UNCLEAR)
+        return f;
+    if (m->client.routed) /* the client directory may lack the host key of a newer member */
         (void)!renew_dir(m->client.dir, CALLS_TIMEOUT_MS, &(struct renew_result){0},
                          &(struct err){0});
     const struct other_voters others = membership_count(m->n, &m->list, m->self.id);
-    size_t voters = others.count + !m->self.is_learner;
-    if (others.up > voters / 2)
-        return RC_OK;
-    return err_set(&m->s->err, RC_INVALID,
-                   "moving %s would cost the quorum, which needs %zu of the %zu voters: %s",
-                   m->next.name, voters / 2 + 1, voters,
-                   voters == 2 ? "first add a third with `moat invite --member`"
-                               : "first start the members that are down");
+    f.other_voters = others.count;
+    f.other_voters_up = others.up;
+    return f;
 }
 
-/* A member accepts a peer only from the address in that peer's certificate. */
-static enum rc check_family(struct move *m)
+static enum rc refuse_without_ca(struct move *m)
 {
-    const struct plan *p = &m->next;
-    const char *old = m->n->plan.address;
-    if (m->list.members_n < 2 || *p->ssh_url || m->client.routed || !ip_is_address(old) ||
-        !ip_is_address(p->address) || !strchr(old, ':') == !strchr(p->address, ':'))
-        return RC_OK;
-    return err_set(&m->s->err, RC_INVALID,
-                   "%s cannot move between IPv4 and IPv6, because the other members would reject "
-                   "it: choose an address of the same kind as %s",
-                   p->name, old);
+    return err_set(&m->s->err, RC_NOT_FOUND,
+                   "the only voter needs the CA on its own machine to move. To bring it here, "
+                   "run: moat pki recover --recovery-key FILE");
+}
+
+static enum rc check_move(struct move *m)
+{
+    const struct move_facts facts = read_facts(m);
+    const size_t voters = move_count_voters(&facts);
+    switch (move_decide(&facts)) {
+    case MOVE_ACCEPTED:
+        break;
+    case MOVE_OTHER_FAMILY:
+        return err_set(&m->s->err, RC_INVALID,
+                       "%s cannot move between IPv4 and IPv6, because the other members would "
+                       "reject it: choose an address of the same kind as %s",
+                       m->next.name, m->n->plan.address);
+    case MOVE_NOT_HERE:
+        return whereabouts_check(m->n, facts.location);
+    case MOVE_LOSES_QUORUM:
+        return err_set(&m->s->err, RC_INVALID,
+                       "moving %s would cost the quorum, which needs %zu of the %zu voters: %s",
+                       m->next.name, voters / 2 + 1, voters,
+                       voters == 2 ? "first add a third with `moat invite --member`"
+                                   : "first start the members that are down");
+    case MOVE_NEEDS_CA:
+        return refuse_without_ca(m);
+    }
+    return RC_OK;
 }
 
 /* Any member may have the newest data, so this one must not be chosen without a comparison. */
@@ -202,9 +231,7 @@ static enum rc ask_ca(struct move *m, const char *csr)
     enum rc rc =
         m->ca ? reissue_locally(m->ca, m->next.name, alone, &r, &a, &s->err) : RC_NOT_FOUND;
     if (!m->ca && alone)
-        return err_set(&s->err, rc,
-                       "the only voter needs the CA on its own machine to move. To bring it here, "
-                       "run: moat pki recover --recovery-key FILE");
+        return refuse_without_ca(m);
     if (rc != RC_OK && rc != RC_INVALID && !alone) {
         setup_forget(s);
         rc = request_send(&m->c, &m->client, r, &a, &s->err);
@@ -228,11 +255,7 @@ static enum rc request_issuer(void *arg)
     if (rc == RC_TIMEOUT)
         advise_recovery(m->s);
     if (rc == RC_OK)
-        rc = check_family(m);
-    if (rc == RC_OK && !m->alone)
-        rc = whereabouts_check(m->n, whereabouts_find(m->n, m->self.id, true));
-    if (rc == RC_OK && !m->alone)
-        rc = check_quorum(m);
+        rc = check_move(m);
     if (rc == RC_OK)
         rc = node_ssh_prepare(m->n, &m->next, &m->ssh_host);
     if (rc == RC_OK)
@@ -372,7 +395,7 @@ enum rc move_if_wanted(struct node *n,
     struct setup *s = n->s;
     struct plan *p = &n->plan;
     struct move m = {n, s, *p};
-    if (!plan_is_startable(p) || (*p->invitation && !plan_has_joined(p)))
+    if (!move_is_possible(node_read_state(n)))
         return RC_OK;
     enum rc rc = plan_apply_flags(s, &m.next);
     bool differs = strcmp(m.next.address, p->address) != 0;

@@ -2,6 +2,7 @@
 
 #include "core/base/mem.h"
 #include "core/base/secret.h"
+#include "core/base/text.h"
 #include "core/os/atomic_file.h"
 #include "core/os/disk.h"
 #include "core/os/lock.h"
@@ -13,6 +14,7 @@
 #include "setup/invite/token.h"
 #include "setup/node/renew_timer.h"
 #include "setup/node/steps.h"
+#include "setup/node/store.h"
 #include "setup/profile/profile.h"
 #include "setup/profile/renew.h"
 
@@ -157,6 +159,20 @@ void node_choose_service(struct node *n)
         n->server.kind = service_choose(s, SERVICE_SYSTEM, n->server.unit);
     if (!n->places.system && !strchr(n->dir, ',')) /* log-outputs is a comma-separated list */
         n->server.log = setup_text(s, "%s/moat.log", n->dir);
+}
+
+struct dir_facts node_read_facts(struct node *n)
+{
+    struct dir_facts facts = plan_facts(&n->plan);
+    facts.has_data = store_exists(n);
+    facts.has_ca = text_is_set(n->plan.ca_dir) && authority_exists(n->plan.ca_dir);
+    return facts;
+}
+
+enum dir_state node_read_state(struct node *n)
+{
+    const struct dir_facts facts = node_read_facts(n);
+    return dir_classify(&facts);
 }
 
 const char *node_leave_command(struct node *n)

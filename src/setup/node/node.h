@@ -41,6 +41,10 @@ void node_close(struct node *n);
 /* Choose the account and the kind of service. Repeat this after installing the units. */
 void node_choose_service(struct node *n);
 
+/* Read the facts about the directory, whose plan is in n->plan. This changes nothing. */
+struct dir_facts node_read_facts(struct node *n);
+enum dir_state node_read_state(struct node *n);
+
 const char *node_leave_command(struct node *n);
 /* Return the directory in which this machine has the CA of the member's cluster, or NULL. */
 const char *node_find_ca(const struct node *n);

@@ -24,6 +24,7 @@ struct placing {
     struct siblings siblings;
     struct pb_member_list_response members;
     struct plan earlier; /* the plan that was in the node's directory */
+    struct dir_decision decision;
 };
 
 static const struct pb_member *member_at(struct placing *c, const struct plan *p, int64_t port)
@@ -43,17 +44,27 @@ static bool is_of_cluster(const struct placing *c, const struct plan *p)
     return strcmp(p->cluster, c->j->token.cluster) == 0;
 }
 
-/* Has the cluster removed this plan's member? Its URL, ID or name may have changed, but not all. */
-static bool is_gone(struct placing *c, const struct plan *p)
+/* A member's URL, ID or name may have changed, but not all of them. */
+static bool is_listed(struct placing *c, const struct plan *p)
 {
-    if (!is_of_cluster(c, p) || !plan_was_configured(p))
-        return false;
     bool listed = member_at(c, p, p->peer_port);
     for (size_t i = 0; i < c->members.members_n; i++) {
         const struct pb_member *m = &c->members.members[i];
         listed = listed || (p->member_id ? m->id == p->member_id : slice_is(m->name, p->name));
     }
-    return plan_has_failed(p) || !listed;
+    return listed;
+}
+
+static struct join_facts read_facts(struct placing *c, const struct plan *p, struct dir_facts dir)
+{
+    return (struct join_facts){dir, .same_token = strcmp(p->invitation, c->j->token.id) == 0,
+                               .same_cluster = is_of_cluster(c, p), .is_listed = is_listed(c, p)};
+}
+
+static bool is_removed(struct placing *c, const struct plan *p)
+{
+    const struct join_facts facts = read_facts(c, p, plan_facts(p));
+    return dir_member_is_removed(&facts);
 }
 
 static bool is_other_sibling(struct placing *c, const struct sibling *b)
@@ -194,6 +205,13 @@ enum rc placement_find(struct joining *j, struct node *n)
     return own ? node_open(n, &j->s, own->dir_name) : RC_OK;
 }
 
+bool placement_resumes(const struct joining *j, struct node *n)
+{
+    const struct join_facts facts = {node_read_facts(n),
+                                     .same_token = strcmp(n->plan.invitation, j->token.id) == 0};
+    return dir_decide_join(&facts).action == DIR_RESUME;
+}
+
 static enum rc open_sibling(struct placing *c)
 {
     const char *name = "";
@@ -202,7 +220,7 @@ static enum rc open_sibling(struct placing *c)
             return node_open(c->n, c->s, c->siblings.v[i].dir_name);
     for (size_t i = 0; !c->s->options.name && i < c->siblings.n; i++) {
         const struct plan *p = &c->siblings.v[i].plan;
-        if (is_gone(c, p) && (plan_has_failed(p) || strcmp(p->name, c->j->token.name) == 0))
+        if (is_removed(c, p) && (p->step == PLAN_FAILED || strcmp(p->name, c->j->token.name) == 0))
             return node_open(c->n, c->s, c->siblings.v[i].dir_name);
     }
     enum rc rc = choose_name(c, NULL, &name);
@@ -232,21 +250,13 @@ static enum rc refuse_occupied(struct placing *c)
                    p->name, ours ? "this" : "another");
 }
 
-/* Did an earlier join end before its server had any data? */
-static bool never_started(struct placing *c)
-{
-    const struct plan *p = &c->earlier;
-    return *p->invitation &&
-           (plan_is_only_begun(p) || (plan_awaits_cluster(p) && !store_exists(c->n)));
-}
-
 /* A learner that an attempt with another token has left would take the name and the address. */
 static enum rc await_removal(struct placing *c)
 {
     const struct plan *p = &c->earlier;
+    const struct join_facts facts = read_facts(c, p, plan_facts(p));
     enum rc rc = RC_OK;
-    if (!*p->invitation || strcmp(p->invitation, c->j->token.id) == 0 || plan_has_joined(p) ||
-        plan_has_failed(p) || !is_of_cluster(c, p))
+    if (!dir_may_have_left_learner(&facts))
         return RC_OK;
     for (int i = 0; i < REMOVAL_S_MAX && rc == RC_OK; i++) {
         const struct pb_member *m = member_at(c, p, p->peer_port);
@@ -263,13 +273,12 @@ static enum rc await_removal(struct placing *c)
 
 static enum rc check_earlier(struct placing *c)
 {
-    const struct plan *p = &c->earlier;
-    if (!plan_exists(p))
-        return preflight_check_existing(c->n);
-    if (!plan_has_failed(p) && !never_started(c) && !is_gone(c, p))
+    const struct dir_decision *d = &c->decision;
+    if (d->action != DIR_BEGIN) /* DIR_RESUME: the same command, run twice at once, has finished */
         return refuse_occupied(c);
-    bool had_no_data = plan_is_only_begun(p) || (plan_has_failed(p) && !p->member_id);
-    if (had_no_data && preflight_check_unused(c->n) != RC_OK)
+    if (d->files == FILES_OF_OPERATOR)
+        return preflight_check_existing(c->n);
+    if (d->files == FILES_OF_OPERATOR_IF_USED && preflight_check_unused(c->n) != RC_OK)
         return c->s->err.rc;
     service_disable(&c->n->server);
     store_await_unlocked(c->n);
@@ -284,16 +293,16 @@ static enum rc clear_earlier(struct placing *c, const char **replaced)
     enum rc rc = RC_OK;
     if (leftovers_set_ca_aside(n, n->places.ca) != RC_OK) /* a mount point, which may stay */
         setup_forget(c->s);
-    if (plan_has_failed(p) && p->member_id) {
+    if (c->decision.data == DATA_DELETE) {
         rc = store_delete(n, home);
-    } else if (plan_was_configured(p) && store_exists(n)) {
+    } else if (c->decision.data == DATA_SET_ASIDE) {
         const char *kept = setup_free_path(c->s, home);
         rc = store_rename(n, home, kept);
         if (rc == RC_OK)
             setup_say("The data of the earlier member %s is kept in %s, as after `moat leave`.",
                       p->name, kept);
     }
-    if (rc == RC_OK && plan_exists(p) && strcmp(p->invitation, c->j->token.id) != 0) {
+    if (rc == RC_OK && c->decision.drops_keys) {
         node_drop_keys(n);
         *replaced = p->name;
     }
@@ -307,7 +316,7 @@ static enum rc make_plan(struct placing *c, struct plan *p)
     const struct plan *was = &c->earlier;
     const struct token *t = &c->j->token;
     /* The cluster may already have granted this request, so it is sent again as it was. */
-    if (never_started(c) && strcmp(was->invitation, t->id) == 0) {
+    if (c->decision.repeats_request) {
         *p = *was;
         return plan_apply_flags(c->s, p);
     }
@@ -323,7 +332,7 @@ static enum rc make_plan(struct placing *c, struct plan *p)
     enum rc rc = plan_apply_flags(c->s, p);
     if (rc == RC_OK && !p->name && *t->name) /* the name of the member that is replaced */
         p->name = t->name;
-    else if (rc == RC_OK && !p->name && is_gone(c, was) && !name_is_taken(c, was->name))
+    else if (rc == RC_OK && !p->name && is_removed(c, was) && !name_is_taken(c, was->name))
         p->name = was->name;
     else if (rc == RC_OK)
         rc = choose_name(c, NULL, &p->name);
@@ -342,8 +351,11 @@ static enum rc place(struct placing *c, const char **replaced)
     c->earlier = n->plan;
     c->s->has_remote_members = has_remote_members(c);
     rc = await_removal(c);
-    if (rc == RC_OK)
-        rc = make_plan(c, &plan);
+    if (rc != RC_OK)
+        return rc;
+    const struct join_facts facts = read_facts(c, &c->earlier, node_read_facts(n));
+    c->decision = dir_decide_join(&facts);
+    rc = make_plan(c, &plan);
     if (rc == RC_OK && !*plan.ssh_url) /* a tunnel can end at a loopback address */
         rc = host_check_reachable(c->s, plan.address);
     if (rc == RC_OK)

@@ -12,6 +12,10 @@
  * user's directory has yet to be chosen, n stays closed. */
 MUST_USE enum rc placement_find(struct joining *j, struct node *n);
 
+/* Return true if the open node's member was started with this token, so that it needs no new plan.
+ */
+bool placement_resumes(const struct joining *j, struct node *n);
+
 /* Open the node if it is closed, make its plan, run the checks, and store the plan.
  * What an earlier member left there is set aside if the cluster no longer has that member;
  * *replaced is then its name. j must be connected. */

@@ -122,11 +122,6 @@ bool plan_exists(const struct plan *p)
     return p->step != PLAN_NONE;
 }
 
-bool plan_is_only_begun(const struct plan *p)
-{
-    return p->step == PLAN_BEGUN;
-}
-
 bool plan_is_preparing_data(const struct plan *p)
 {
     return p->step == PLAN_ADOPTING;
@@ -134,17 +129,7 @@ bool plan_is_preparing_data(const struct plan *p)
 
 bool plan_has_prepared_data(const struct plan *p)
 {
-    return p->step >= PLAN_STAGED;
-}
-
-bool plan_was_configured(const struct plan *p)
-{
-    return p->step >= PLAN_CONFIGURED;
-}
-
-bool plan_awaits_cluster(const struct plan *p)
-{
-    return p->step == PLAN_CONFIGURED;
+    return p->step == PLAN_STAGED || plan_is_startable(p);
 }
 
 bool plan_has_joined(const struct plan *p)
@@ -155,11 +140,6 @@ bool plan_has_joined(const struct plan *p)
 bool plan_is_done(const struct plan *p)
 {
     return p->step == PLAN_DONE;
-}
-
-bool plan_has_failed(const struct plan *p)
-{
-    return p->step == PLAN_FAILED;
 }
 
 /* ---- Flags ---- */
@@ -260,7 +240,8 @@ enum rc plan_check_flags(struct setup *s, const char *config, const struct plan 
 
 bool plan_is_startable(const struct plan *p)
 {
-    return p->step >= PLAN_CONFIGURED && p->step != PLAN_FAILED;
+    const struct dir_facts facts = plan_facts(p);
+    return dir_is_startable(dir_classify(&facts));
 }
 
 const char *plan_start_command(struct setup *s, const struct plan *p, const char *dir)

@@ -53,16 +53,12 @@ MUST_USE enum rc plan_save(struct setup *s, const char *dir, const struct plan *
 /* Return the facts that the plan alone provides; has_data and has_ca stay false. */
 struct dir_facts plan_facts(const struct plan *p);
 
-/* The member's state. */
+/* For the steps of a running command. Decisions about a directory use setup/decide/dir.h. */
 bool plan_exists(const struct plan *p);
-bool plan_is_only_begun(const struct plan *p); /* no certificate is installed yet */
 bool plan_is_preparing_data(const struct plan *p);
 bool plan_has_prepared_data(const struct plan *p);
-bool plan_was_configured(const struct plan *p); /* even if its join has failed since */
-bool plan_awaits_cluster(const struct plan *p); /* it can start, but has not joined */
 bool plan_has_joined(const struct plan *p);
 bool plan_is_done(const struct plan *p);
-bool plan_has_failed(const struct plan *p);
 
 /* Apply the flags that init and join share. Missing flags leave p unchanged. */
 MUST_USE enum rc plan_apply_flags(struct setup *s, struct plan *p);

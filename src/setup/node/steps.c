@@ -8,7 +8,7 @@ static bool is_finished(const struct plan *p, const struct operation *op,
     for (; step->name; step++) {
         if (steps_are_pending(p, op->name) && strcmp(p->finished, step->name) == 0)
             return true;
-        if (step->reaches != PLAN_NONE && step->reaches <= p->step && !plan_has_failed(p))
+        if (step->reaches != PLAN_NONE && step->reaches <= p->step && p->step != PLAN_FAILED)
             return true;
     }
     return false;
