@@ -101,7 +101,8 @@ static enum rc check_sealed_ca(struct rebuild *r)
 static enum rc check_ca(struct rebuild *r)
 {
     struct setup *s = &r->init.s;
-    enum rc rc = refound_choose(&r->ca, &s->err);
+    r->ca.unpacks = r->init.replaces_ca; /* the directory will be empty by then */
+    enum rc rc = r->ca.unpacks ? RC_OK : refound_choose(&r->ca, &s->err);
     if (rc != RC_OK || r->ca.unpacks)
         return rc == RC_OK ? check_sealed_ca(r) : rc;
     if (authority_exists(r->ca.dir))
@@ -140,9 +141,9 @@ static enum rc verify(void *arg)
         rc = open_source(r);
     if (rc == RC_OK)
         rc = rebuild_search(r);
-    if (rc == RC_OK && r->ca.from.copy.bundle.pem &&
-        !authority_is_of(dir, r->ca.from.copy.bundle.cluster))
-        rc = leftovers_set_ca_aside(&c->n, dir);
+    c->replaces_ca = rc == RC_OK && r->ca.from.copy.bundle.pem &&
+                     !authority_is_of(dir, r->ca.from.copy.bundle.cluster) &&
+                     leftovers_name_ca(&c->n, dir);
     if (rc == RC_OK && !r->opt->new_ca)
         rc = check_ca(r);
     if (rc == RC_OK && r->ca.clock_doubt)

@@ -2,6 +2,7 @@
 
 #include "core/base/mem.h"
 #include "core/base/must.h"
+#include "core/base/rd.h"
 #include "core/base/wr.h"
 #include "db/lmdb/store.h"
 #include "db/state/meta.h"
@@ -88,51 +89,56 @@ static bool is_write(const struct wal_entry *e)
     }
 }
 
+struct write_search {
+    uint64_t after_index; /* earlier entries do not count */
+    bool found;
+};
+
 static void note_entry(void *arg, const struct wal_entry *e)
 {
-    *(bool *)arg |= is_write(e);
+    struct write_search *search = arg;
+    search->found |= e->index > search->after_index && is_write(e);
 }
 
 static enum rc read_log(const struct inspection *s, struct env *env, const struct datadir *dir,
-                        struct wal_recovered *found, bool *written, struct err *err)
+                        struct wal_recovered *found, struct write_search *writes, struct err *err)
 {
     struct wal_options options = {
         .env = env, .dir = dir->wal, .cluster_id = s->cluster, .member_id = s->member};
-    options.arg = written;
+    options.arg = writes;
     *found = (struct wal_recovered){.next_index = 1};
     return datadir_has_log(dir, env->disk) ? wal_inspect(&options, 1, note_entry, found, err)
                                            : RC_OK;
 }
 
-static enum rc open_store(struct inspection *s, struct env *env, const char *db, struct err *err)
+static enum rc open_store(struct inspection *s, struct env *env, const char *db, bool read_only,
+                          struct err *err)
 {
+    const struct store_options options = {
+        .path = db, .defers_read_ahead = true, .read_only = read_only, .log = env->log};
     *s = (struct inspection){0};
-    enum rc rc =
-        store_open(&(struct store_options){.path = db, .defers_read_ahead = true, .log = env->log},
-                   &s->storage, err);
+    enum rc rc = store_open(&options, &s->storage, err);
     if (rc == RC_OK)
         store_owner(s->storage, &s->cluster, &s->member);
     return rc;
 }
 
-enum rc inspect_open(struct inspection *s, struct env *env, const struct datadir *dir,
-                     const char *db, struct err *err)
+static enum rc examine(struct inspection *s, struct env *env, const struct datadir *dir,
+                       struct err *err)
 {
     struct meta meta;
     struct wal_recovered log;
-    bool written = false;
-    enum rc rc = open_store(s, env, db, err);
-    if (rc == RC_OK)
-        rc = meta_load(s->storage, &meta, err);
+    struct write_search writes = {0};
+    enum rc rc = meta_load(s->storage, &meta, err);
     if (rc != RC_OK)
         return rc;
     bool restored = meta.applied_index == 0 && has_meta(s->storage, META_APPLIED);
     s->unowned = restored && s->member == 0 && !has_meta(s->storage, META_FOLLOWING);
     if (restored || s->member == 0 || !store_is_unwritten(s, &meta))
         return RC_OK;
-    rc = read_log(s, env, dir, &log, &written, err);
+    rc = read_log(s, env, dir, &log, &writes, err);
     /* If entries are missing from the log, they may have been writes. */
-    if (rc != RC_OK || written || log.next_index <= meta.applied_index ||
+    if (rc != RC_OK || writes.found || log.next_index <= meta.applied_index ||
         log.first_index > meta.applied_index + 1)
         return rc;
     uint64_t founder = s->member;
@@ -143,10 +149,55 @@ enum rc inspect_open(struct inspection *s, struct env *env, const struct datadir
     return RC_OK;
 }
 
+enum rc inspect_open(struct inspection *s, struct env *env, const struct datadir *dir,
+                     const char *db, struct err *err)
+{
+    enum rc rc = open_store(s, env, db, false, err);
+    return rc == RC_OK ? examine(s, env, dir, err) : rc;
+}
+
+enum rc inspect_open_read_only(struct inspection *s, struct env *env, const struct datadir *dir,
+                               struct err *err)
+{
+    enum rc rc = open_store(s, env, dir->db, true, err);
+    return rc == RC_OK ? examine(s, env, dir, err) : rc;
+}
+
 void inspect_close(struct inspection *s)
 {
     storage_close(s->storage);
     s->storage = NULL;
+}
+
+/* ---- The summary ---- */
+
+/* The rows of removed members have longer keys. */
+static bool count_member(void *arg, struct slice key, struct slice value)
+{
+    (void)value;
+    *(size_t *)arg += key.n == sizeof(uint64_t);
+    return true;
+}
+
+struct inspect_summary inspect_summarize(struct env *env, const struct datadir *dir)
+{
+    AUTO(inspect_close) struct inspection s = {0};
+    struct meta meta;
+    struct wal_recovered log;
+    struct slice auth;
+    size_t members = 0;
+    if (open_store(&s, env, dir->db, true, NULL) != RC_OK ||
+        meta_load(s.storage, &meta, NULL) != RC_OK)
+        return (struct inspect_summary){0};
+    struct write_search writes = {.after_index = meta.applied_index};
+    if (meta.applied_index == 0 || read_log(&s, env, dir, &log, &writes, NULL) != RC_OK ||
+        writes.found ||
+        storage_scan(s.storage, TABLE_MEMBER, (struct slice){0}, count_member, &members) != RC_OK)
+        return (struct inspect_summary){0};
+    const bool auth_enabled =
+        storage_get(s.storage, TABLE_META, SLICE_LIT(META_AUTH_ENABLED), &auth) == RC_OK &&
+        rd_u64(&(struct rd){.in = auth}) != 0;
+    return (struct inspect_summary){members, auth_enabled};
 }
 
 /* ---- Discarding ---- */
@@ -178,14 +229,14 @@ enum rc inspect_resume_discard(struct env *env, const struct datadir *dir, struc
 {
     AUTO(inspect_close) struct inspection s = {0};
     struct wal_recovered log;
-    bool written = false;
+    struct write_search writes = {0};
     if (!dir->fresh || access(dir->unused, F_OK) != 0)
         return RC_OK;
     /* Check the log again: the operator may have put another one there since the crash. */
-    enum rc rc = open_store(&s, env, dir->unused, err);
+    enum rc rc = open_store(&s, env, dir->unused, false, err);
     if (rc != RC_OK)
         return rc;
-    if (read_log(&s, env, dir, &log, &written, NULL) != RC_OK || written)
+    if (read_log(&s, env, dir, &log, &writes, NULL) != RC_OK || writes.found)
         return err_set(
             err, RC_FOREIGN,
             "an interrupted start left the empty database %s, but the WAL in %s is not empty or "

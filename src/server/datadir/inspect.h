@@ -26,7 +26,19 @@ struct inspection {
 /* Examine the database at db and the WAL of dir. Call inspect_close even after a failure. */
 MUST_USE enum rc inspect_open(struct inspection *s, struct env *env, const struct datadir *dir,
                               const char *db, struct err *err);
+/* Like inspect_open for dir->db, but no file changes, and inspect_discard must not follow. */
+MUST_USE enum rc inspect_open_read_only(struct inspection *s, struct env *env,
+                                        const struct datadir *dir, struct err *err);
 void inspect_close(struct inspection *s);
+
+struct inspect_summary {
+    size_t members;
+    bool auth_enabled;
+};
+
+/* Summarize the data of a stopped member without changing it. Returns {0} if the data cannot be
+ * read, or if the WAL has writes that the database lacks. */
+struct inspect_summary inspect_summarize(struct env *env, const struct datadir *dir);
 
 /* Remove a database that no client has written to, and its WAL, and close s. The database is first
  * renamed to dir->unused and is removed last. A crash therefore leaves either the complete database

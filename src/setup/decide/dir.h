@@ -58,7 +58,7 @@ enum dir_action {
     DIR_BEGIN                  /* make a new plan */
 };
 
-/* Whether the files may be the operator's, which preflight_check_existing then refuses. */
+/* Whether the files may be the operator's, which preflight_check_files then refuses. */
 enum dir_files {
     FILES_OF_SETUP,
     FILES_OF_OPERATOR,

@@ -82,28 +82,46 @@ static bool needs_login(const struct session *c)
     return client_status_is(&c->link.calls.status, ETCD_USER_EMPTY);
 }
 
+static enum rc refuse_cluster(struct node *n, size_t members)
+{
+    return err_set(&n->s->err, RC_UNSUPPORTED,
+                   "cannot adopt %s: it belongs to a cluster of %zu members, and --adopt accepts "
+                   "only a single server's data",
+                   n->places.data, members);
+}
+
+static enum rc refuse_auth(struct node *n)
+{
+    setup_advise(n->s,
+                 "Start the server as before, run this, and repeat the command. The users and "
+                 "roles are kept.");
+    setup_advise(n->s, "  moat ctl --user root auth disable");
+    return err_set(&n->s->err, RC_UNSUPPORTED,
+                   "cannot adopt %s while its authentication is enabled", n->places.data);
+}
+
+/* After a crash, only a server that has replayed the WAL knows the settings. */
 static enum rc check_adoptable(struct session *c)
 {
-    struct setup *s = c->n->s;
-    const char *data = c->n->places.data;
     struct pb_member_list_response list;
     struct pb_range_response keys;
     struct err why = {0};
     enum rc rc = call(c, METHOD_MEMBER_LIST, &(struct pb_member_list_request){0}, &list, &why);
     if (rc == RC_OK && list.members_n != 1)
-        return err_set(&s->err, RC_UNSUPPORTED,
-                       "cannot adopt %s: it belongs to a cluster of %zu members, and --adopt "
-                       "accepts only a single server's data",
-                       data, list.members_n);
+        return refuse_cluster(c->n, list.members_n);
     if (rc == RC_OK)
         rc = call(c, METHOD_RANGE, &(struct pb_range_request){.key = SLICE_LIT("a")}, &keys, &why);
-    if (rc == RC_OK || !needs_login(c))
-        return rc == RC_OK ? RC_OK : err_set(&s->err, rc, "%s", why.text);
-    setup_advise(s, "Start the server as before, run this, and repeat the command. The users and "
-                    "roles are kept.");
-    setup_advise(s, "  moat ctl --user root auth disable");
-    return err_set(&s->err, RC_UNSUPPORTED, "cannot adopt %s while its authentication is enabled",
-                   data);
+    if (rc == RC_OK)
+        return RC_OK;
+    return needs_login(c) ? refuse_auth(c->n) : err_set(&c->n->s->err, rc, "%s", why.text);
+}
+
+enum rc first_store_check_adoption(struct node *n)
+{
+    const struct inspect_summary found = store_summarize(n);
+    if (found.members > 1)
+        return refuse_cluster(n, found.members);
+    return found.auth_enabled ? refuse_auth(n) : RC_OK;
 }
 
 /* A server that root has run leaves files that the service's account cannot open. */

@@ -13,6 +13,9 @@ struct first_store {
     struct temp_server server;
 };
 
+/* Refuse data that cannot be adopted, as far as that is known without starting a server on it. */
+MUST_USE enum rc first_store_check_adoption(struct node *n);
+
 /* Start the temporary server. For data that is to be adopted, check that it can be. Call this
  * before the CA's key is in memory, and call first_store_close afterwards, even on failure. */
 MUST_USE enum rc first_store_open(struct first_store *f, struct node *n);

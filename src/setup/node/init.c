@@ -22,6 +22,7 @@
 #include "setup/node/ssh.h"
 #include "setup/node/ssh_publish.h"
 #include "setup/node/store.h"
+#include "setup/node/takeover.h"
 #include "setup/service/child.h"
 
 #include <fcntl.h>
@@ -37,7 +38,7 @@ static enum rc read_passphrase(struct init *c)
 {
     const char *dir = c->n.plan.ca_dir;
     bool given = c->opt->has_passphrase;
-    bool exists = authority_exists(dir);
+    bool exists = authority_exists(dir) && !c->new_ca.sets_ca_aside;
     bool needed = exists && authority_needs_passphrase(dir);
     if (c->cluster)
         return RC_OK;
@@ -106,27 +107,27 @@ static enum rc make_plan(struct init *c)
     return rc == RC_OK && !p->address ? host_choose_address(s, &p->address) : rc;
 }
 
-/* A container that restarts after `moat leave` must not serve a new, empty cluster. */
-static enum rc clear_leftovers(struct init *c)
+static enum rc decide_new_ca(struct init *c)
 {
+    struct setup *s = &c->s;
     struct node *n = &c->n;
-    if (getpid() == 1 && !c->opt->restores)
-        return err_set(&c->s.err, RC_EXISTS,
+    const char *dir = n->plan.ca_dir;
+    c->new_ca =
+        dir_decide_new_ca(&(struct new_ca_facts){.has_ca = authority_exists(dir),
+                                                 .has_left = leftovers_exist(n),
+                                                 .is_retired = leftovers_name_ca(n, dir),
+                                                 .is_container = getpid() == 1,
+                                                 .restores = c->opt->restores,
+                                                 .keeps_ca = c->cluster,
+                                                 .is_of_backup = !c->replaces_ca,
+                                                 .names_recovery_key = c->opt->recovery_key});
+    if (c->new_ca.refusal == NEW_CA_ACCEPTED)
+        return RC_OK;
+    if (c->new_ca.refusal == NEW_CA_CONTAINER_HAS_LEFT)
+        return err_set(&s->err, RC_EXISTS,
                        "the member in %s has left its cluster: remove this container, or give it "
                        "an empty volume for a new cluster",
                        n->dir);
-    enum rc rc = leftovers_set_ca_aside(n, n->plan.ca_dir);
-    if (rc == RC_OK && !c->opt->recovery_key && !authority_exists(n->plan.ca_dir))
-        rc = store_set_aside(n, setup_text(&c->s, "%s/" RECOVERY_KEY_FILE, n->dir));
-    return rc;
-}
-
-static enum rc check_ca_is_new(struct init *c)
-{
-    struct setup *s = &c->s;
-    const char *dir = c->n.plan.ca_dir;
-    if (c->cluster || !authority_exists(dir))
-        return RC_OK;
     setup_advise(s, "To add a member to that cluster, run:");
     setup_advise(s, "  moat invite --member --ca-dir %s", setup_word(s, dir));
     setup_advise(s, "If that cluster no longer exists, move its CA away and repeat the command:");
@@ -134,78 +135,80 @@ static enum rc check_ca_is_new(struct init *c)
     return err_set(&s->err, RC_EXISTS, "%s already holds the CA of a cluster", dir);
 }
 
-/* Until the CA exists, a repeated command may have other flags. */
-static enum rc plan_new_cluster(struct init *c)
+/* Leaves the new plan in the node, but does not store it. */
+static enum rc check_new_cluster(struct init *c)
 {
     struct node *n = &c->n;
-    if (c->decision.stops_server)
-        service_disable(&n->server);
-    if (c->decision.data == DATA_DELETE && store_delete(n, store_home(n)) != RC_OK)
-        return c->s.err.rc;
-    if (c->decision.drops_keys)
-        node_drop_keys(n);
     enum rc rc = make_plan(c);
     if (rc == RC_OK)
         rc = issuers_check_names(c->opt->names, n->plan.address, &c->s.err);
     if (rc == RC_OK)
         rc = node_ssh_check(n, &n->plan);
-    if (rc == RC_OK && !c->cluster && leftovers_exist(n))
-        rc = clear_leftovers(c);
     if (rc == RC_OK)
-        rc = check_ca_is_new(c);
+        rc = decide_new_ca(c);
     if (rc == RC_OK)
         rc = init_key_check(n, c->opt->recovery_key);
     if (rc == RC_OK)
         rc = node_check_client_dir(n, c->cluster ? c->cluster : "no cluster yet");
     if (rc == RC_OK)
         rc = read_passphrase(c);
-    if (rc == RC_OK && c->decision.files == FILES_OF_OPERATOR)
-        rc = preflight_check_existing(n);
-    n->plan.adopt = n->plan.adopt && store_exists(n);
-    if (rc == RC_OK && c->opt->adopt && !n->plan.adopt)
+    if (rc == RC_OK)
+        rc = preflight_check_files(n, &c->decision);
+    if (rc != RC_OK)
+        return rc;
+    n->plan.adopt = n->plan.adopt && c->decision.data != DATA_DELETE && store_exists(n);
+    if (c->opt->adopt && !n->plan.adopt)
         setup_say("Warning: --adopt found no data in %s, so the new cluster will be empty.",
                   n->places.data);
-    if (rc == RC_OK)
-        rc = image_check_volumes(n->places.data, !n->plan.adopt, &c->s.err);
+    rc = image_check_volumes(n->places.data, !n->plan.adopt, &c->s.err);
     if (rc == RC_OK)
         rc = preflight_check_ports(n);
     if (rc == RC_OK && n->places.system && !n->plan.adopt &&
         n->plan.client_port == PLAN_CLIENT_PORT)
         rc = c->opt->check_no_etcd(&c->s.err);
-    if (rc == RC_OK && n->plan.adopt) /* the service's account opens the data */
+    if (rc == RC_OK)
+        rc = preflight_check_takeover(n, &c->decision);
+    return rc == RC_OK && n->plan.adopt ? first_store_check_adoption(n) : rc;
+}
+
+static enum rc begin_new_cluster(struct init *c)
+{
+    struct node *n = &c->n;
+    const char *ca_dir = n->plan.ca_dir;
+    const char *created = store_first_missing_dir(n, ca_dir);
+    const struct takeover t = {c->decision, .retired_ca = c->new_ca.sets_ca_aside ? ca_dir : NULL,
+                               .sets_recovery_key_aside = c->new_ca.sets_recovery_key_aside};
+    enum rc rc = t.retired_ca ? RC_OK : ca_home_make(n); /* finds an unwritable --ca-dir in time */
+    if (rc == RC_OK && n->plan.adopt)                    /* the service's account opens the data */
         rc = preflight_install(n);
     if (rc == RC_OK && n->plan.adopt)
         rc = first_store_open(&c->store, n);
-    bool had_ca_dir = rc != RC_OK || access(n->plan.ca_dir, F_OK) == 0;
     if (rc == RC_OK)
-        rc = ca_home_make(n);
-    if (rc == RC_OK)
-        rc = preflight_commit(n);
+        rc = takeover_run(n, &t);
     if (rc == RC_OK) /* again, because the CA's account may be new */
         rc = ca_home_make(n);
-    if (rc != RC_OK && !had_ca_dir)
-        (void)rmdir(n->plan.ca_dir);
     if (rc != RC_OK) {
         first_store_close(&c->store);
-        preflight_undo(n);
+        store_remove_empty_dirs(n, ca_dir, created);
     }
     return rc;
 }
 
-static enum rc check_same_flags(struct init *c)
+/* Check the flags that describe the cluster. A move leaves these as they are. */
+static enum rc check_same_cluster(struct init *c)
 {
     struct setup *s = &c->s;
     struct plan *p = &c->n.plan;
     const char *ca_dir = c->opt->ca_dir;
-    enum rc rc = plan_check_flags(s, c->n.places.config, p);
-    if (*ca_dir) { /* the operator may have moved it */
+    if (*ca_dir) { /* the operator may have moved the CA */
         AUTO(mem_free_at) char *path = places_absolute(ca_dir);
         p->ca_dir = authority_exists(path) ? setup_text(s, "%s", path) : p->ca_dir;
     }
-    if (rc == RC_OK && c->opt->names.n > 0 && authority_exists(p->ca_dir))
-        rc = issuers_require_names(p->ca_dir, c->opt->names, &s->err);
-    if (rc != RC_OK || !c->opt->has_members || c->opt->members == p->members)
-        return rc;
+    if (c->opt->names.n > 0 && authority_exists(p->ca_dir) &&
+        issuers_require_names(p->ca_dir, c->opt->names, &s->err) != RC_OK)
+        return s->err.rc;
+    if (!c->opt->has_members || c->opt->members == p->members)
+        return init_key_check(&c->n, c->opt->recovery_key);
     setup_advise(s, "To continue with that cluster, run:");
     setup_advise(s, "  %s", setup_command(s, "members", setup_text(s, "%d", (int)p->members)));
     setup_advise(s, "To add a member afterwards, run: moat invite --member");
@@ -216,12 +219,17 @@ static enum rc check_same_flags(struct init *c)
 enum rc init_settle_plan(void *arg)
 {
     struct init *c = arg;
-    if (c->decision.action == DIR_BEGIN)
-        return plan_new_cluster(c);
-    enum rc rc = c->decision.action == DIR_REFUSE_JOINED ? refuse_joined(c) : check_same_flags(c);
+    struct node *n = &c->n;
+    if (c->decision.action == DIR_RESUME) {
+        enum rc rc = plan_check_flags(&c->s, n->places.config, &n->plan);
+        return rc == RC_OK ? read_passphrase(c) : rc;
+    }
+    enum rc rc = check_new_cluster(c);
     if (rc == RC_OK)
-        rc = init_key_check(&c->n, c->opt->recovery_key);
-    return rc == RC_OK ? read_passphrase(c) : rc;
+        rc = begin_new_cluster(c);
+    if (rc != RC_OK)
+        preflight_undo(n);
+    return rc;
 }
 
 /* ---- The first member ---- */
@@ -468,8 +476,10 @@ static enum rc decide(struct init *c)
                                      .same_source = wanted && strcmp(wanted, p->restores) == 0};
     c->decision = dir_decide_init(&facts);
     const enum dir_action action = c->decision.action;
-    if (action != DIR_REFUSE_OTHER_RESTORE && action != DIR_REFUSE_RESTORE_MEMBER)
+    if (action == DIR_BEGIN || action == DIR_RESUME)
         return RC_OK;
+    if (action == DIR_REFUSE_JOINED)
+        return refuse_joined(c);
     setup_advise(&c->s, "To set that member's data aside and begin again, first run:");
     setup_advise(&c->s, "  %s --force", node_leave_command(&c->n));
     if (action == DIR_REFUSE_OTHER_RESTORE)
@@ -487,6 +497,8 @@ static enum rc run(struct init *c, const struct operation *op)
     if (rc == RC_OK)
         rc = decide(c);
     bool was_done = plan_is_done(&c->n.plan);
+    if (rc == RC_OK && c->decision.action == DIR_RESUME)
+        rc = check_same_cluster(c);
     if (rc == RC_OK && c->decision.action == DIR_RESUME)
         rc = move_if_wanted(&c->n, c->opt->read_passphrase, &c->passphrase);
     if (rc != RC_OK)

@@ -1,10 +1,11 @@
 #include "setup/node/leftovers.h"
 
 #include "core/os/atomic_file.h"
-#include "setup/node/store.h"
 
 #include <sys/stat.h>
 #include <unistd.h>
+
+#define LEFTOVERS_FILE "left" /* beside setup.json, until the directory has a new member */
 
 static const char *note_path(struct node *n)
 {
@@ -31,10 +32,14 @@ bool leftovers_exist(struct node *n)
     return access(note_path(n), F_OK) == 0;
 }
 
-enum rc leftovers_set_ca_aside(struct node *n, const char *dir)
+bool leftovers_name_ca(struct node *n, const char *dir)
 {
     AUTO(buf_fini) struct buf note = {0};
-    bool unused = atomic_file_read(note_path(n), &note, NULL) == RC_OK && note.n > 0 &&
-                  slice_eq(buf_slice(&note), describe_ca(n, dir));
-    return unused ? store_set_aside(n, dir) : RC_OK;
+    return atomic_file_read(note_path(n), &note, NULL) == RC_OK && note.n > 0 &&
+           slice_eq(buf_slice(&note), describe_ca(n, dir));
+}
+
+void leftovers_forget(struct node *n)
+{
+    (void)unlink(note_path(n));
 }

@@ -7,12 +7,11 @@
 
 #include "setup/node/node.h"
 
-#define LEFTOVERS_FILE "left" /* beside setup.json, until the directory has a new member */
-
 /* Record that the member leaves. unused_ca is a CA directory that no cluster needs, or NULL. */
 MUST_USE enum rc leftovers_note(struct node *n, const char *unused_ca);
 bool leftovers_exist(struct node *n);
-/* Rename the directory if it is that unused CA. */
-MUST_USE enum rc leftovers_set_ca_aside(struct node *n, const char *dir);
+/* Return true if the directory holds that unused CA, and nothing has used the CA since. */
+bool leftovers_name_ca(struct node *n, const char *dir);
+void leftovers_forget(struct node *n);
 
 #endif

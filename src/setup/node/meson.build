@@ -36,6 +36,7 @@ lib = static_library(folder.underscorify(), install_files, files(
   'ssh_reach.c',
   'steps.c',
   'store.c',
+  'takeover.c',
   'unused_server.c',
   'whereabouts.c',
 ), kwargs: folder_options)

@@ -147,7 +147,7 @@ static struct move_facts read_facts(struct move *m)
                            .changes_family = ip_is_address(from) && ip_is_address(to) &&
                                              !strchr(from, ':') != !strchr(to, ':'),
                            .over_ssh = *m->next.ssh_url || m->client.routed,
-                           .has_ca = true,
+                           .has_ca = m->ca,
                            .is_learner = m->self.is_learner};
     if (m->alone)
         return f;

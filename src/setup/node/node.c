@@ -72,7 +72,7 @@ static enum rc refuse_running(struct node *n)
 enum rc node_lock(struct node *n)
 {
     struct err *err = &n->s->err;
-    n->created = access(n->dir, F_OK) != 0;
+    n->created = store_first_missing_dir(n, n->dir);
     enum rc rc = atomic_file_make_dir(n->dir, err);
     if (rc != RC_OK)
         return advise_other_dir(n, rc);
@@ -87,7 +87,7 @@ enum rc node_lock(struct node *n)
     struct err why = {0};
     rc = lock_take(n->lock, n->dir, LOCK_EXCLUSIVE, LOCK_WAIT_MS, &why);
     if (rc == RC_LOCKED) {
-        n->created = false;
+        n->created = NULL;
         return refuse_running(n);
     }
     return rc == RC_OK ? rc : err_set(err, rc, "%s", why.text);
@@ -137,8 +137,7 @@ void node_close(struct node *n)
 {
     if (!n->s)
         return;
-    if (n->created)
-        (void)rmdir(n->dir); /* succeeds only if nothing was written */
+    store_remove_empty_dirs(n, n->dir, n->created);
     if (n->lock >= 0)
         close(n->lock);
     places_fini(&n->places);

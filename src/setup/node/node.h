@@ -18,8 +18,8 @@ struct node {
     const char *client_dir; /* the member's own client directory, dir/client */
     struct account account; /* runs the server */
     struct service server;
-    bool created;         /* this command has created dir */
-    bool stopped_package; /* this command has stopped the server that the package had started */
+    const char *created; /* the outermost directory of `dir` that this command created, or NULL */
+    bool stopped_server; /* a check has stopped the service, which was running */
     int lock;
     struct plan plan;
     const struct operation *operation; /* these two belong to steps_run */

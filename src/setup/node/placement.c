@@ -8,7 +8,7 @@
 #include "setup/node/preflight.h"
 #include "setup/node/siblings.h"
 #include "setup/node/ssh.h"
-#include "setup/node/store.h"
+#include "setup/node/takeover.h"
 #include "setup/node/whereabouts.h"
 
 #include <stdlib.h>
@@ -271,44 +271,6 @@ static enum rc await_removal(struct placing *c)
     return rc;
 }
 
-static enum rc check_earlier(struct placing *c)
-{
-    const struct dir_decision *d = &c->decision;
-    if (d->action != DIR_BEGIN) /* DIR_RESUME: the same command, run twice at once, has finished */
-        return refuse_occupied(c);
-    if (d->files == FILES_OF_OPERATOR)
-        return preflight_check_existing(c->n);
-    if (d->files == FILES_OF_OPERATOR_IF_USED && preflight_check_unused(c->n) != RC_OK)
-        return c->s->err.rc;
-    service_disable(&c->n->server);
-    store_await_unlocked(c->n);
-    return RC_OK;
-}
-
-static enum rc clear_earlier(struct placing *c, const char **replaced)
-{
-    struct node *n = c->n;
-    const struct plan *p = &c->earlier;
-    const char *home = store_home(n);
-    enum rc rc = RC_OK;
-    if (leftovers_set_ca_aside(n, n->places.ca) != RC_OK) /* a mount point, which may stay */
-        setup_forget(c->s);
-    if (c->decision.data == DATA_DELETE) {
-        rc = store_delete(n, home);
-    } else if (c->decision.data == DATA_SET_ASIDE) {
-        const char *kept = setup_free_path(c->s, home);
-        rc = store_rename(n, home, kept);
-        if (rc == RC_OK)
-            setup_say("The data of the earlier member %s is kept in %s, as after `moat leave`.",
-                      p->name, kept);
-    }
-    if (rc == RC_OK && c->decision.drops_keys) {
-        node_drop_keys(n);
-        *replaced = p->name;
-    }
-    return rc;
-}
-
 /* ---- The plan ---- */
 
 static enum rc make_plan(struct placing *c, struct plan *p)
@@ -339,42 +301,56 @@ static enum rc make_plan(struct placing *c, struct plan *p)
     return rc == RC_OK ? choose_address(c, p) : rc;
 }
 
-static enum rc place(struct placing *c, const char **replaced)
+static enum rc decide(struct placing *c)
 {
     struct node *n = c->n;
-    struct plan plan;
     enum rc rc = newcomer_list_members(c->j->newcomer, &c->s->arena, &c->members, &c->s->err);
     if (rc == RC_OK && !n->s)
         rc = open_sibling(c);
     if (rc != RC_OK)
         return rc;
     c->earlier = n->plan;
-    c->s->has_remote_members = has_remote_members(c);
     rc = await_removal(c);
-    if (rc != RC_OK)
-        return rc;
+    c->s->has_remote_members = has_remote_members(c);
     const struct join_facts facts = read_facts(c, &c->earlier, node_read_facts(n));
     c->decision = dir_decide_join(&facts);
-    rc = make_plan(c, &plan);
+    return rc;
+}
+
+/* Leaves the new plan in the node, but does not store it. */
+static enum rc check(struct placing *c)
+{
+    struct node *n = c->n;
+    struct plan plan;
+    enum rc rc = make_plan(c, &plan);
     if (rc == RC_OK && !*plan.ssh_url) /* a tunnel can end at a loopback address */
         rc = host_check_reachable(c->s, plan.address);
     if (rc == RC_OK)
         rc = node_check_client_dir(n, c->j->token.cluster);
     if (rc != RC_OK)
         return rc;
-    n->plan.invitation = plan.invitation;
-    rc = check_earlier(c);
+    /* DIR_RESUME means here that the same command, started at the same time, has finished. */
+    if (c->decision.action != DIR_BEGIN)
+        return refuse_occupied(c);
+    n->plan = plan;
+    rc = preflight_check_files(n, &c->decision);
     if (rc != RC_OK)
         return rc;
     if (plan.client_port == 0 || plan.peer_port == 0)
-        choose_ports(c, &plan);
-    n->plan = plan;
+        choose_ports(c, &n->plan);
     rc = node_ssh_check(n, &n->plan); /* without root, other ports would not help */
     if (rc == RC_OK)
         rc = preflight_check_ports(n);
-    if (rc == RC_OK)
-        rc = clear_earlier(c, replaced);
-    return rc == RC_OK ? preflight_commit(n) : rc;
+    return rc == RC_OK ? preflight_check_takeover(n, &c->decision) : rc;
+}
+
+static enum rc take_over(struct placing *c)
+{
+    struct node *n = c->n;
+    const bool retired = leftovers_name_ca(n, n->places.ca);
+    const struct takeover t = {c->decision, .earlier_name = c->earlier.name,
+                               .retired_ca = retired ? n->places.ca : NULL, .ca_may_stay = true};
+    return takeover_run(n, &t);
 }
 
 enum rc placement_choose(struct joining *j, struct node *n, const char **replaced)
@@ -382,7 +358,13 @@ enum rc placement_choose(struct joining *j, struct node *n, const char **replace
     struct placing c = {.j = j, .s = &j->s, .n = n};
     enum rc rc = siblings_open(&c.siblings, c.s);
     if (rc == RC_OK)
-        rc = place(&c, replaced);
+        rc = decide(&c);
+    if (rc == RC_OK)
+        rc = check(&c);
+    if (rc == RC_OK)
+        rc = take_over(&c);
+    if (rc == RC_OK && c.decision.drops_keys)
+        *replaced = c.earlier.name;
     siblings_close(&c.siblings);
     if (rc != RC_OK && n->s)
         preflight_undo(n);

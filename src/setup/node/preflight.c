@@ -7,9 +7,7 @@
 #include "setup/node/config.h"
 #include "setup/node/host.h"
 #include "setup/node/install.h"
-#include "setup/node/leftovers.h"
 #include "setup/node/ports.h"
-#include "setup/node/steps.h"
 #include "setup/node/store.h"
 #include "setup/profile/profile.h"
 #include "setup/service/systemd.h"
@@ -122,16 +120,22 @@ static bool package_has_keys(void)
            answer.header && answer.header->revision > 1;
 }
 
-static enum rc stop_package(struct node *n)
+static enum rc stop_server(struct node *n)
 {
-    bool active = service_is_running(&n->server);
-    if (active && !n->plan.adopt && package_has_keys())
-        return refuse_data(n);
-    n->stopped_package = active;
+    if (!service_is_unit(&n->server))
+        return RC_OK;
+    n->stopped_server |= service_is_running(&n->server);
     return service_stop(&n->server);
 }
 
-enum rc preflight_check_existing(struct node *n)
+static enum rc stop_package(struct node *n)
+{
+    if (service_is_running(&n->server) && !n->plan.adopt && package_has_keys())
+        return refuse_data(n);
+    return stop_server(n);
+}
+
+static enum rc check_existing(struct node *n)
 {
     struct setup *s = n->s;
     enum store_state state = STORE_NONE;
@@ -155,18 +159,31 @@ enum rc preflight_check_existing(struct node *n)
     return check_no_other_file(n);
 }
 
-enum rc preflight_check_unused(struct node *n)
+/* If a server has been used since an attempt that left no data, the directory is the operator's. */
+static enum rc check_existing_if_used(struct node *n)
 {
     enum store_state state = STORE_NONE;
     enum rc rc = store_examine(n, &state);
-    return rc == RC_OK && state > STORE_UNWRITTEN ? preflight_check_existing(n) : rc;
+    return rc == RC_OK && state > STORE_UNWRITTEN ? check_existing(n) : rc;
+}
+
+enum rc preflight_check_files(struct node *n, const struct dir_decision *d)
+{
+    if (d->files == FILES_OF_OPERATOR)
+        return check_existing(n);
+    enum rc rc = d->files == FILES_OF_OPERATOR_IF_USED ? check_existing_if_used(n) : RC_OK;
+    if (rc != RC_OK || !d->stops_server)
+        return rc;
+    rc = stop_server(n);
+    store_await_unlocked(n);
+    return rc;
 }
 
 void preflight_undo(struct node *n)
 {
-    if (n->stopped_package)
+    if (n->stopped_server)
         (void)systemd_try(n->s, ARGV("start", n->server.unit));
-    n->stopped_package = false;
+    n->stopped_server = false;
 }
 
 /* ---- Ports ---- */
@@ -238,7 +255,7 @@ enum rc preflight_check_ports(struct node *n)
     return rc == RC_OK ? check_port(n, "peer", p->peer_port) : rc;
 }
 
-/* ---- Taking the directories over ---- */
+/* ---- Before the takeover ---- */
 
 /* This reads the settings and the key as the server will, without connecting. */
 static enum rc check_ssh(struct node *n)
@@ -269,15 +286,18 @@ static enum rc check_ssh(struct node *n)
     return rc;
 }
 
-enum rc preflight_clear_data(struct node *n)
+static enum rc check_unwritten(struct node *n)
 {
     enum store_state state = STORE_NONE;
     enum rc rc = store_examine(n, &state);
     if (rc != RC_OK)
         return rc;
-    if (state > STORE_UNWRITTEN)
-        return refuse_data(n);
-    rc = check_no_other_file(n);
+    return state > STORE_UNWRITTEN ? refuse_data(n) : check_no_other_file(n);
+}
+
+enum rc preflight_clear_data(struct node *n)
+{
+    enum rc rc = check_unwritten(n);
     return rc == RC_OK ? store_delete(n, store_home(n)) : rc;
 }
 
@@ -294,6 +314,33 @@ enum rc preflight_require_data(struct node *n)
                    n->plan.name, n->dir, n->places.data);
 }
 
+static enum rc check_space(struct node *n, enum dir_data action)
+{
+    const char *data = n->places.data;
+    /* Data that is adopted or deleted already has the space that the new member needs. */
+    if ((action != DATA_SET_ASIDE && store_exists(n)) ||
+        volume_check(data, data, 0, &n->s->err) == RC_OK)
+        return RC_OK;
+    setup_advise(n->s, "Free some space and repeat the command, or use --dir on another disk.");
+    return RC_NO_SPACE;
+}
+
+enum rc preflight_check_takeover(struct node *n, const struct dir_decision *d)
+{
+    enum rc rc = check_ssh(n);
+    if (rc == RC_OK)
+        rc = check_space(n, d->data);
+    if (rc == RC_OK && !n->stopped_server)
+        rc = stop_server(n);
+    if (rc != RC_OK || n->plan.adopt)
+        return rc;
+    if (d->data == DATA_DELETE_IF_UNWRITTEN)
+        return check_unwritten(n);
+    /* In etcd's layout, moving DATA/moat away would leave the data in place. */
+    const char *db = setup_text(n->s, "%s/member/snap/db", n->places.data);
+    return access(db, F_OK) == 0 ? refuse_data(n) : RC_OK;
+}
+
 enum rc preflight_install(struct node *n)
 {
     if (!install_is_needed(n->s))
@@ -305,31 +352,4 @@ enum rc preflight_install(struct node *n)
     }
     node_choose_service(n);
     return check_ssh(n); /* the new account must be able to read the key */
-}
-
-enum rc preflight_commit(struct node *n)
-{
-    struct setup *s = n->s;
-    const char *data = n->places.data;
-    if (check_ssh(n) != RC_OK)
-        return s->err.rc;
-    if (!store_exists(n) && volume_check(data, data, 0, &s->err) != RC_OK) {
-        setup_advise(s, "Free some space and repeat the command, or use --dir on another disk.");
-        return RC_NO_SPACE;
-    }
-    if (preflight_install(n) != RC_OK)
-        return s->err.rc;
-    enum rc rc = account_make_dir(&n->account, data, &s->err);
-    if (rc == RC_OK && access(data, W_OK | X_OK) != 0)
-        rc = err_set(&s->err, rc_of_errno(errno), "cannot write to %s: %s; use another --dir", data,
-                     rc_text(rc_of_errno(errno)));
-    if (rc != RC_OK)
-        return rc;
-    /* Until the setup is complete, a reboot must not start a server without authentication. */
-    service_disable(&n->server);
-    n->stopped_package = false;
-    if (!n->plan.adopt)
-        rc = preflight_clear_data(n);
-    (void)unlink(setup_text(n->s, "%s/" LEFTOVERS_FILE, n->dir));
-    return rc == RC_OK ? steps_commit(n) : rc;
 }

@@ -1,17 +1,13 @@
 /* preflight - the checks that run before `moat init` or `moat join` changes anything or uses a
- * token. */
+ * token. A check may stop the member's service, and preflight_undo starts it again. */
 #ifndef MOAT_SETUP_NODE_PREFLIGHT_H
 #define MOAT_SETUP_NODE_PREFLIGHT_H
 
 #include "setup/node/node.h"
 
-/* For a directory without a plan: refuse a configuration, keys or data that are not the package's
- * defaults, except for data that the plan adopts. The package's server is stopped. */
-MUST_USE enum rc preflight_check_existing(struct node *n);
-
-/* For a directory whose join has ended without data: if a server has been used there since, the
- * directory is the operator's, and is checked as by preflight_check_existing. */
-MUST_USE enum rc preflight_check_unused(struct node *n);
+/* If the files may be the operator's, refuse a configuration, keys or data that are not the
+ * package's defaults, except for data that the plan adopts. Stop a server that is in the way. */
+MUST_USE enum rc preflight_check_files(struct node *n, const struct dir_decision *d);
 
 /* Return true if the server could listen on this port. */
 bool preflight_port_is_free(const struct plan *p, int64_t port);
@@ -24,13 +20,13 @@ MUST_USE enum rc preflight_clear_data(struct node *n);
 /* Fail if a member that has been set up has no data. It must not start again without it. */
 MUST_USE enum rc preflight_require_data(struct node *n);
 
-/* Install the services if they are needed and missing. preflight_commit includes this. */
-MUST_USE enum rc preflight_install(struct node *n);
-/* Check the SSH settings and the free space, create the data directory, and store the plan with
- * steps_commit. Unless the plan adopts the data, this includes preflight_clear_data. */
-MUST_USE enum rc preflight_commit(struct node *n);
+/* Check the SSH settings, the free space, and that takeover_run will be able to clear the data. */
+MUST_USE enum rc preflight_check_takeover(struct node *n, const struct dir_decision *d);
 
-/* After a refusal, start the package's server again if preflight_check_existing has stopped it. */
+/* Install the services if they are needed and missing. takeover_run includes this. */
+MUST_USE enum rc preflight_install(struct node *n);
+
+/* After a refusal, start the server again if a check has stopped it. */
 void preflight_undo(struct node *n);
 
 #endif

@@ -25,18 +25,24 @@ static void list_members(struct siblings *all, struct setup *s, const char *stat
     }
 }
 
-enum rc siblings_open(struct siblings *all, struct setup *s)
+static enum rc open_state_dir(struct siblings *all, struct setup *s, bool creates)
 {
     *all = (struct siblings){.lock = -1};
     if (geteuid() == 0 || *s->options.dir)
         return RC_OK;
     AUTO(mem_free_at) char *state = places_state_dir();
-    if (!state || atomic_file_make_dir(state, NULL) != RC_OK || access(state, X_OK) != 0)
+    if (!state || (creates && atomic_file_make_dir(state, NULL) != RC_OK) ||
+        access(state, X_OK) != 0)
         return RC_OK; /* node_open reports the cause */
     enum rc rc = lock_take_dir(state, LOCK_TURN_MS, &all->lock, &s->err);
     if (rc == RC_OK)
         list_members(all, s, state);
     return rc;
+}
+
+enum rc siblings_open(struct siblings *all, struct setup *s)
+{
+    return open_state_dir(all, s, true);
 }
 
 void siblings_close(struct siblings *all)
@@ -48,7 +54,7 @@ void siblings_close(struct siblings *all)
 
 enum rc siblings_list(struct siblings *all, struct setup *s)
 {
-    enum rc rc = siblings_open(all, s);
+    enum rc rc = open_state_dir(all, s, false);
     siblings_close(all);
     return rc;
 }

@@ -20,8 +20,9 @@ struct siblings {
 /* List the account's members; there are none for root and with --dir. Until siblings_close, other
  * commands of the account wait here, so that no two choose the same name or ports. */
 MUST_USE enum rc siblings_open(struct siblings *all, struct setup *s);
-void siblings_close(struct siblings *all);                             /* the list stays valid */
-MUST_USE enum rc siblings_list(struct siblings *all, struct setup *s); /* open, then close */
+void siblings_close(struct siblings *all); /* the list stays valid */
+/* List the members without keeping the lock, and without creating their parent directory. */
+MUST_USE enum rc siblings_list(struct siblings *all, struct setup *s);
 
 /* Return the member that was set up with this invitation, or by `moat init` for "". */
 const struct sibling *siblings_find(const struct siblings *all, const char *invitation);

@@ -6,7 +6,6 @@
 #include "core/os/dir_names.h"
 #include "core/os/lock.h"
 #include "net/io/loop.h"
-#include "server/datadir/inspect.h"
 #include "server/datadir/recover.h"
 
 #include <errno.h>
@@ -71,7 +70,7 @@ static enum rc examine(const struct datadir *dir, struct env *env, enum store_st
         *out = datadir_has_log(dir, env->disk) ? STORE_WRITTEN : STORE_NONE;
         return RC_OK;
     }
-    rc = inspect_open(&found, env, dir, dir->db, err);
+    rc = inspect_open_read_only(&found, env, dir, err);
     bool unwritten = found.unwritten && found.single && dir->layout == LAYOUT_MOAT;
     *out = unwritten ? STORE_UNWRITTEN : STORE_WRITTEN;
     return rc;
@@ -136,6 +135,21 @@ enum rc store_examine_dir(const char *data, const char *wal, enum store_state *o
     return RC_OK;
 }
 
+struct inspect_summary store_summarize(struct node *n)
+{
+    struct log quiet = {.level = LOG_FATAL};
+    struct io_loop *loop = NULL;
+    struct datadir dir = {0};
+    struct inspect_summary summary = {0};
+    if (datadir_find(n->places.data, "", &dir, &(struct err){0}) == RC_OK && !dir.fresh &&
+        io_loop_new(&(struct io_loop_options){.log = &quiet}, &loop, NULL) == RC_OK) {
+        summary = inspect_summarize(io_loop_env(loop), &dir);
+        io_loop_free(loop);
+    }
+    datadir_fini(&dir);
+    return summary;
+}
+
 static bool is_other_file(const char *name)
 {
     static const char *const own[] = {
@@ -177,6 +191,22 @@ bool store_await_unlocked(struct node *n)
         locked = store_is_in_use(n);
     }
     return !locked;
+}
+
+const char *store_first_missing_dir(struct node *n, const char *path)
+{
+    const char *missing = NULL;
+    while (lstat(path, &(struct stat){0}) != 0 && errno == ENOENT && strchr(path, '/')) {
+        missing = path;
+        path = setup_text(n->s, "%.*s", (int)(strrchr(path, '/') - path), path);
+    }
+    return missing;
+}
+
+void store_remove_empty_dirs(struct node *n, const char *path, const char *outermost)
+{
+    while (outermost && strlen(path) >= strlen(outermost) && (rmdir(path) == 0 || errno == ENOENT))
+        path = setup_text(n->s, "%.*s", (int)(strrchr(path, '/') - path), path);
 }
 
 static int remove_entry(const char *path, const struct stat *st, int kind, struct FTW *at)

@@ -2,6 +2,7 @@
 #ifndef MOAT_SETUP_NODE_STORE_H
 #define MOAT_SETUP_NODE_STORE_H
 
+#include "server/datadir/inspect.h"
 #include "setup/node/node.h"
 
 enum store_state {
@@ -20,6 +21,9 @@ MUST_USE enum rc store_examine(struct node *n, enum store_state *out);
 MUST_USE enum rc store_examine_dir(const char *data, const char *wal, enum store_state *out,
                                    struct err *err);
 
+/* Read the membership and the authentication setting of the stopped server's data. */
+struct inspect_summary store_summarize(struct node *n);
+
 /* Return the path of a file in store_home that a server has not created for a new store, or NULL.
  */
 const char *store_find_other_file(struct node *n);
@@ -27,6 +31,12 @@ const char *store_find_other_file(struct node *n);
 bool store_is_in_use(struct node *n); /* by a server; also true if that is unknown */
 /* Give the server of a killed command some time to exit. Returns false if it still runs. */
 bool store_await_unlocked(struct node *n);
+
+/* Return the outermost directory that creating `path` would create, or NULL if path exists. */
+const char *store_first_missing_dir(struct node *n, const char *path);
+/* Remove path and its parents up to `outermost`, as far as they are empty. outermost may be NULL.
+ */
+void store_remove_empty_dirs(struct node *n, const char *path, const char *outermost);
 
 void store_remove_tree(const char *path); /* as its owner, and as far as possible */
 /* Delete a directory inside the data directory. It disappears at once, even if the command is
