@@ -5,6 +5,7 @@
 #include "core/x509/key.h"
 #include "pki/trust/route_names.h"
 #include "setup/service/tool.h"
+#include "setup/sshd/decide.h"
 #include "setup/sshd/sshd.h"
 
 /* debian/sshd.sh also knows the files, the account's home directory and the marker. */
@@ -70,8 +71,6 @@ void sshd_locks_remove(struct sshd_job *j);
 
 /* Return the output of `sshd -T` for a user, or NULL after setting the error. */
 const char *sshd_settings(struct sshd_job *j, const char *config, const char *user);
-/* Return a keyword's values, separated by spaces, or "". */
-const char *sshd_setting(struct sshd_job *j, const char *settings, const char *keyword);
 /* Check that the drop-in is in effect in a configuration, and that the account may log in. */
 MUST_USE enum rc sshd_settings_check(struct sshd_job *j, const char *config);
 /* Check the configuration that installing the drop-in would produce. Sets j->before. */
@@ -79,8 +78,10 @@ MUST_USE enum rc sshd_settings_preview(struct sshd_job *j);
 
 /* ---- policy.c ---- */
 
-MUST_USE enum rc sshd_policy_check(struct sshd_job *j, const char *settings);
-void sshd_policy_report_exceptions(struct sshd_job *j);
+/* Set the error and the advice for the verdict SSHD_KEEPS_OUT. */
+MUST_USE enum rc sshd_policy_refuse(struct sshd_job *j, const struct sshd_login *login);
+/* Print the administrator's limits on forwarding that the drop-in replaces. */
+void sshd_policy_report_replaced(struct sshd_job *j);
 
 /* ---- user.c ---- */
 

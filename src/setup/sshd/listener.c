@@ -203,25 +203,21 @@ static const char *unit_name(struct sshd_job *j)
 static void advise_address(struct sshd_job *j)
 {
     const struct sshd_listener *l = &j->sshd;
-    const char *address = j->opt->address;
-    const char *place =
-        setup_text(&j->s, strchr(address, ':') ? "[%s]:%u" : "%s:%u", address, l->port);
+    const char *settings = l->activated ? NULL : sshd_settings(j, l->config, "root");
+    const struct sshd_line line = sshd_decide_listen_line(settings ? settings : "", j->opt->address,
+                                                          l->port, l->activated, &j->s.arena);
     if (l->activated) {
         setup_advise(
             &j->s,
             "Add this line to sshd's socket unit, restart that unit, and repeat the command:");
-        setup_advise(&j->s, "  ListenStream=%s", place);
+        setup_advise(&j->s, "  %s=%s", line.keyword, line.value);
         return;
     }
-    const char *settings = sshd_settings(j, l->config, "root");
-    const char *family = settings ? sshd_setting(j, settings, "AddressFamily") : "";
-    bool excluded = strcmp(family, strchr(address, ':') ? "inet" : "inet6") == 0;
     setup_advise(&j->s,
                  "Add this line at the top of %s, check it with `sshd -t`, reload sshd, and repeat "
                  "the command:",
                  l->config);
-    setup_advise(&j->s, "  %s %s", excluded ? "AddressFamily" : "ListenAddress",
-                 excluded ? "any" : place);
+    setup_advise(&j->s, "  %s %s", line.keyword, line.value);
 }
 
 static enum rc explain_absence(struct sshd_job *j)
@@ -316,15 +312,12 @@ enum rc sshd_listener_reload(struct sshd_job *j)
         return j->s.err.rc;
     if (old.activated)
         return restart_behind_socket(j);
-    const char *addresses = setup_text(&j->s, " %s ", sshd_setting(j, settings, "ListenAddress"));
-    for (struct slice rest = old.all_bound; rest.n > 0;) {
-        const char *bound = arena_string(&j->s.arena, slice_take_until(&rest, ' '));
-        if (strstr(addresses, setup_text(&j->s, " %s ", bound)))
-            continue;
+    const char *closed = sshd_decide_closed_socket(settings, old.all_bound, &j->s.arena);
+    if (closed) {
         setup_advise(&j->s, "Undo that change or reload sshd yourself, and repeat the command.");
         return err_set(&j->s.err, RC_INVALID,
                        "%s has changed since sshd read it, and a reload would close %s", old.config,
-                       bound);
+                       closed);
     }
     if (!holds(j, old.pid, old.socket) || kill(old.pid, SIGHUP) != 0)
         return err_set(&j->s.err, RC_IO, "cannot reload sshd (pid %d); repeat the command",

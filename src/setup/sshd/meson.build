@@ -1,4 +1,5 @@
 lib = static_library(folder.underscorify(), files(
+  'decide.c',
   'files.c',
   'listener.c',
   'policy.c',

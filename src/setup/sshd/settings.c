@@ -49,17 +49,6 @@ const char *sshd_settings(struct sshd_job *j, const char *config, const char *us
     return NULL;
 }
 
-const char *sshd_setting(struct sshd_job *j, const char *settings, const char *keyword)
-{
-    AUTO(buf_fini) struct buf values = {0};
-    for (struct slice rest = slice_str(settings); rest.n > 0;) {
-        struct slice line = text_trim_space(slice_take_until(&rest, '\n'));
-        if (slice_eq_fold(slice_take_until(&line, ' '), slice_str(keyword)))
-            buf_printf(&values, "%s%.*s", values.n ? " " : "", (int)line.n, line.p);
-    }
-    return arena_string(&j->s.arena, buf_slice(&values));
-}
-
 static enum rc refuse_earlier_match(struct sshd_job *j, const char *what)
 {
     if (j->s.err.rc != RC_OK)
@@ -78,20 +67,14 @@ struct match_search {
     bool reached_drop_in;
 };
 
-static bool has_value(const struct sshconf_setting *setting, const char *wanted)
-{
-    const char *value = setting->n == 1 ? setting->words[0] : setting->rest;
-    return strcmp(wanted, strcasecmp(value, "no") == 0 ? "no" : value) == 0;
-}
-
 /* sshd uses the first value of a keyword, so only the lines before the drop-in can replace one. */
 static void check_match_line(void *arg, const struct sshconf_directive *d)
 {
     struct match_search *search = arg;
     struct sshd_job *j = search->job;
-    const char *wanted = sshd_setting(j, j->drop_in, d->keyword);
     search->reached_drop_in = search->reached_drop_in || sshd_file_member(j, d->at.file);
-    if (!search->reached_drop_in && *wanted && !has_value(&d->setting, wanted))
+    if (!search->reached_drop_in &&
+        sshd_decide_conflict(j->drop_in, d->keyword, &d->setting, &j->s.arena))
         refuse_earlier_match(
             j, setup_text(&j->s, "%s (%s, line %u)", d->keyword, d->at.file, d->at.line));
 }
@@ -115,15 +98,13 @@ enum rc sshd_settings_check(struct sshd_job *j, const char *config)
     const char *settings = sshd_settings(j, config, ROUTE_ACCOUNT);
     if (!settings || check_any_address(j, config) != RC_OK)
         return j->s.err.rc;
-    for (struct slice rest = slice_str(j->drop_in); rest.n > 0;) {
-        struct slice line = text_trim_space(slice_take_until(&rest, '\n'));
-        const char *keyword = arena_string(&j->s.arena, slice_take_until(&line, ' '));
-        const char *value = sshd_setting(j, settings, keyword);
-        /* sshd prints nothing for a feature that it was built without. */
-        if (*value && !slice_is(line, value))
-            return refuse_earlier_match(j, setup_text(&j->s, "\"%s %s\"", keyword, value));
-    }
-    return sshd_policy_check(j, settings);
+    const struct sshd_login login =
+        sshd_decide_login(settings, j->drop_in, j->sshd.host, &j->s.arena);
+    const struct sshd_line *cause = &login.causes.v[0];
+    if (login.verdict == SSHD_IGNORES_DROP_IN)
+        return refuse_earlier_match(j,
+                                    setup_text(&j->s, "\"%s %s\"", cause->keyword, cause->value));
+    return login.verdict == SSHD_KEEPS_OUT ? sshd_policy_refuse(j, &login) : RC_OK;
 }
 
 /* Append an Include line for each file of a pattern, with `candidate` in the place of DROP_IN.

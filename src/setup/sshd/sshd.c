@@ -153,7 +153,7 @@ static enum rc prepare(struct sshd_job *j)
     if (new_drop_in)
         opt->say("Wrote " DROP_IN ", and reloaded sshd.");
     if (!old_drop_in)
-        sshd_policy_report_exceptions(j);
+        sshd_policy_report_replaced(j);
     opt->changed |= created || new_script || new_drop_in;
     opt->ssh_port = opt->ssh_port ? opt->ssh_port : j->sshd.port;
     return RC_OK;

@@ -155,11 +155,11 @@ enum rc sshd_trial(struct sshd_job *j, const struct pki_key *ca)
 /* With HostKeyAgent, a HostKey file has only the public key. */
 bool sshd_has_host_key(struct sshd_job *j, struct slice blob)
 {
-    for (struct slice paths = slice_str(sshd_setting(j, j->before, "HostKey")); paths.n > 0;) {
+    const char *const *paths = sshd_decide_host_key_files(j->before, &j->s.arena);
+    for (size_t i = 0; paths[i]; i++) {
         AUTO(secret_buf_fini) struct buf text = {0};
         AUTO(buf_fini) struct buf key = {0};
-        if (atomic_file_read(arena_string(&j->s.arena, slice_take_until(&paths, ' ')), &text,
-                             NULL) == RC_OK &&
+        if (atomic_file_read(paths[i], &text, NULL) == RC_OK &&
             (ssh_private_public(buf_slice(&text), &key, NULL) == RC_OK ||
              ssh_line_read(buf_slice(&text), &key, NULL) == RC_OK) &&
             slice_eq(buf_slice(&key), blob))
