@@ -31,15 +31,26 @@ static const struct policy {
 };
 _Static_assert(ARRAY_LEN(policies) == SSHD_LINES_MAX, "a login can violate every policy");
 
+/* Advance *rest past the next line that has this keyword and a value. Returns false at the end. */
+static bool next_value(struct slice *rest, const char *keyword, struct slice *value)
+{
+    while (rest->n > 0) {
+        struct slice line = text_trim_space(slice_take_until(rest, '\n'));
+        if (slice_eq_fold(slice_take_until(&line, ' '), slice_str(keyword)) && line.n > 0) {
+            *value = line;
+            return true;
+        }
+    }
+    return false;
+}
+
 /* Return the values of all lines with this keyword, separated by spaces, or "". */
 static const char *values_of(const char *settings, const char *keyword, struct arena *arena)
 {
     AUTO(buf_fini) struct buf values = {0};
-    for (struct slice rest = slice_str(settings); rest.n > 0;) {
-        struct slice line = text_trim_space(slice_take_until(&rest, '\n'));
-        if (slice_eq_fold(slice_take_until(&line, ' '), slice_str(keyword)))
-            buf_printf(&values, "%s%.*s", values.n ? " " : "", (int)line.n, line.p);
-    }
+    struct slice value;
+    for (struct slice rest = slice_str(settings); next_value(&rest, keyword, &value);)
+        buf_printf(&values, "%s%.*s", values.n ? " " : "", (int)value.n, value.p);
     return arena_string(arena, buf_slice(&values));
 }
 
@@ -163,11 +174,16 @@ const char *sshd_decide_closed_socket(const char *settings, struct slice bound, 
     return NULL;
 }
 
+/* sshd prints each path on its own line, without quotes. */
 const char *const *sshd_decide_host_key_files(const char *settings, struct arena *arena)
 {
-    struct slice rest = slice_str(values_of(settings, "HostKey", arena));
-    const char **paths = arena_zalloc(arena, (rest.n + 1) * sizeof(*paths));
-    for (size_t n = 0; rest.n > 0; n++)
-        paths[n] = arena_string(arena, slice_take_until(&rest, ' '));
+    struct slice path;
+    size_t n = 0;
+    for (struct slice rest = slice_str(settings); next_value(&rest, "HostKey", &path);)
+        n++;
+    const char **paths = arena_zalloc(arena, (n + 1) * sizeof(*paths));
+    const char **next = paths;
+    for (struct slice rest = slice_str(settings); next_value(&rest, "HostKey", &path);)
+        *next++ = arena_string(arena, path);
     return paths;
 }

@@ -291,6 +291,13 @@ static void test_every_host_key_file_is_listed(void **state)
                         "</run/keys/ed25519></run/keys/ecdsa>");
 }
 
+static void test_the_path_of_a_host_key_may_contain_a_space(void **state)
+{
+    (void)state;
+    assert_string_equal(host_key_files(recorded("HostKey \"/run/keys/old key\"")),
+                        "</run/keys/ed25519></run/keys/old key>");
+}
+
 static void test_missing_keywords_restrict_nothing_and_configure_nothing(void **state)
 {
     static const char *const outputs[] = {"", "\n\n", "usepam no\n", "allowusers\nhostkey \n"};
@@ -353,6 +360,7 @@ int main(void)
         cmocka_unit_test(test_the_line_for_a_new_address_depends_on_its_family),
         cmocka_unit_test(test_a_reload_closes_the_sockets_that_are_no_longer_configured),
         cmocka_unit_test(test_every_host_key_file_is_listed),
+        cmocka_unit_test(test_the_path_of_a_host_key_may_contain_a_space),
         cmocka_unit_test(test_missing_keywords_restrict_nothing_and_configure_nothing),
         cmocka_unit_test(test_carriage_returns_are_ignored),
         cmocka_unit_test(test_a_truncated_output_keeps_the_causes_in_its_complete_lines),
