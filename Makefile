@@ -11,6 +11,7 @@ export CCACHE_DEPEND := 1
 program := src/cmd/moat
 packages := run
 last_release := 5865cc1e
+needs := build/test-needs.txt
 TIER := test
 $(if $(filter test ci soak,$(TIER)),,$(error Unknown TIER "$(TIER)"; use test, ci or soak))
 
@@ -21,8 +22,9 @@ configure = mkdir -p build; test -e build/build.ninja || echo "Configuring the b
 	>build/setup.log 2>&1 || { grep ERROR build/setup.log || cat build/setup.log; exit 1; }
 
 # Say nothing when nothing is to be done, and show progress only to a terminal.
+# The arguments are the targets, and optionally a description of them.
 ninja = ninja -C build -n $(1) | grep -q 'no work to do' || \
-	{ echo "Compiling $(1) ..." >&2; ninja -C build $$(test -t 1 || echo --quiet) $(1); }
+	{ echo "Compiling $(or $(2),$(1)) ..." >&2; ninja -C build $$(test -t 1 || echo --quiet) $(1); }
 
 .PHONY: build run quick test test-clients test-deb test-bare bench check fuzz soak install uninstall \
 	deb dist test-dist test-kubernetes setup unsetup format clean help
@@ -43,12 +45,14 @@ quick: setup ## build, then check the layers and run the unit tests with a few s
 	@MOAT_SIM_SEEDS=$${MOAT_SIM_SEEDS:-5} MOAT_CLUSTER_SEEDS=$${MOAT_CLUSTER_SEEDS:-5} tests/run unit
 
 test: packages := test
-test: setup ## build and run every suite; ONLY=lease selects by word or suite; TIER=ci or soak adds slow tests and etcd 3.7
+test: setup ## build and run every suite; ONLY=lease builds and runs a selection, by word or suite; TIER=ci or soak adds slow tests and etcd 3.7
 	@$(configure)
-	@$(call ninja,all $(if $(filter test,$(TIER)),,$(program)-static))
+	@MOAT_TIER=$(TIER) tests/run --needs $(ONLY) >$(needs)
+	@if targets=$$(grep -v ^tools/ $(needs)); then $(call ninja,$$targets,the tests' programs); fi
 	@ln -sf $(program) build/moat
-	@MOAT_TIER=$(TIER) tools/peers $(if $(filter test,$(TIER)),--debian)
-	@tools/previous-release $(if $(filter test,$(TIER)),$(last_release))
+	@! grep -qx tools/peers $(needs) || MOAT_TIER=$(TIER) tools/peers $(if $(filter test,$(TIER)),--debian)
+	@! grep -qx tools/previous-release $(needs) || \
+		tools/previous-release $(if $(filter test,$(TIER)),$(last_release))
 	@MOAT_TIER=$(TIER) tests/run $(ONLY)
 
 test-clients: packages := test

@@ -35,13 +35,13 @@ jobs:
       command: make dist && make test-dist
       dist: upload
 
-  # The job above ran the arm64 program only under qemu. Here, "make test" also prepares the test tools.
+  # The job above ran the arm64 program only under qemu. The suite "released" also prepares the test tools.
   dist-arm64:
     needs: dist
     uses: ./.github/workflows/debian.yml
     with:
       runner: ubuntu-24.04-arm
-      command: make test ONLY=unit && tests/dist/static
+      command: make test ONLY=unit && make test ONLY=released && tests/dist/static
       dist: download
 
   # Only this job can write, and it runs neither the build nor the tests.

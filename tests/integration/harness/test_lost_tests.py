@@ -116,6 +116,58 @@ echo 'ok       old: shown (0.0 s)'
         'no test matches "typo"', "2 passed, 3 failed")
 
 
+def sample_project(scratch):
+    """The Makefile and the runners, in a project whose programs are copies of scripts."""
+    tree = Tree(scratch, "Makefile", "tests/run", "tests/integration/run", "tools/unit-tests",
+                "tools/test-summary")
+    tree.add_harness()
+    copy = ("custom_target(input: '{0}.sh', output: '{0}', command: ['cp', '@INPUT@', '@OUTPUT@'], "
+            "build_by_default: {1})\n")
+    folders = {"src/cmd": ["moat", "moat-static"], "tests/unit": ["wal", "lease"],
+               "tests/powerloss": ["powerloss"]}
+    for folder, names in folders.items():
+        text = "".join(f"{name.replace('-', '_')} = " + copy.format(name, str(name != "moat-static").lower())
+                       for name in names)
+        tree.write(f"{folder}/meson.build", text)
+        for name in names:
+            tree.write(f"{folder}/{name}.sh", SH + PASSES)
+    tree.write("meson.build", "\n".join([
+        "project('sample')", *(f"subdir('{folder}')" for folder in folders),
+        *(f"test('db/{name}', find_program('sh'), args: {name}, suite: 'x')"
+          for name in folders["tests/unit"])]))
+    for name in ("tools/setup", "tools/slowest-tests"):
+        tree.write(name, SH)
+    for name in ("peers", "previous-release"):
+        tree.write(f"tools/{name}", SH + f"touch build/{name}")
+    tree.write("tests/released/run", SH)
+    tree.write("tests/powerloss/run", SH + "build/tests/powerloss/powerloss")
+    runs_moat = SAMPLE + "from harness import MOAT, run\nrun([MOAT])\n"
+    for name in ("server", "empty_root"):
+        tree.write(f"tests/integration/good/test_{name}.py", runs_moat)
+    return tree
+
+
+@test("make test ONLY=WORD builds only what the selected tests need, and runs no outdated program", tier="ci")
+def selective_build(scratch):
+    tree = sample_project(scratch)
+    make = ("env", "-u", "MAKEFLAGS", "-u", "MESON_OPTIONS", "make", "test")  # without the caller's TIER
+    server = {"moat", "peers", "previous-release"}
+    products = {*server, "moat-static", "wal", "lease", "powerloss"}
+    for words, wanted in (("typo", set()), ("unit", {"wal", "lease"}), ("powerloss", {"powerloss"}),
+                          ("server", server), ("empty_root lease", {*server, "moat-static", "lease"}),
+                          ("db/wal", {"wal"})):
+        for path in (tree.top / "build").rglob("*"):
+            if path.name in products and not path.is_dir():
+                path.unlink()
+        (tree.passes if wanted else tree.fails)(*make, "ONLY=" + words)
+        built = {path.name for path in (tree.top / "build").rglob("*") if path.is_file()}
+        same(built & products, wanted, words)
+    tree.write("tests/unit/wal.sh", SH + "exit 1")
+    has(tree.fails(*make, "ONLY=db/wal"), "0 passed, 1 failed")
+    (tree.top / "tests/unit/wal.sh").unlink()
+    check("passed" not in tree.fails(*make, "ONLY=db/wal"), "a test ran after a failed build")
+
+
 @test("a client suite fails if it does not compile, lists no check or is not in the runner's list")
 def clients(scratch):
     tree = Tree(scratch, "tools/clients", "tests/clients/run", "tests/clients/setting.py")
