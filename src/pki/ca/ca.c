@@ -20,7 +20,7 @@ char *ca_path(const struct ca_dir *a, const char *fmt, ...)
     return mem_printf("%s/%s", a->dir, rest);
 }
 
-/* ---- From events to what is ---- */
+/* ---- Applying recorded events to the state in memory ---- */
 
 const struct ca_names ca_names[CA_ROLE_COUNT] = {
     [CA_ROLE_TLS] = {"tls", "ca.pem", "crl.pem", "crl.der"},
@@ -29,7 +29,7 @@ const struct ca_names ca_names[CA_ROLE_COUNT] = {
 const char *const ca_ssh_ids[SSH_CERT_KINDS] = {
     "", [SSH_CERT_USER] = "ssh-user-1", [SSH_CERT_HOST] = "ssh-host-1"};
 
-/* An ID has the role and a number. */
+/* A CA's ID consists of its role and a number, as in "members-1". */
 static enum ca_role role_of(const char *id)
 {
     return strncmp(id, "members-", 8) == 0 ? CA_ROLE_MEMBERS : CA_ROLE_TLS;
@@ -91,7 +91,9 @@ static enum rc take_issued(struct ca_dir *a, struct issued_list *list, const str
     for (size_t i = 0; i < list->n && e->kind == EVENT_REVOKE && !is; i++)
         if (strcmp(list->v[i].serial, e->serial) == 0 && strcmp(list->v[i].ca, e->ca) == 0)
             is = &list->v[i];
-    if (!is && e->kind == EVENT_REVOKE) /* a CA that was adopted may revoke what is not here */
+    /* An imported CA may revoke certificates that it issued before the import, which the record
+     * file does not list. */
+    if (!is && e->kind == EVENT_REVOKE)
         is = add_issued(list,
                         &(struct event){.ca = e->ca, .serial = e->serial, .until_s = e->until_s});
     if (is)
@@ -136,7 +138,9 @@ static enum rc apply(struct ca_dir *a, const struct event *e, struct err *err)
         ca->alone = is_trusted_alone(e);
         ca->retired = e->kind == EVENT_RETIRE;
         ca->retired_s = ca->retired ? e->at_s : 0;
-        ca->crl_outdated = e->kind == EVENT_CA; /* its list has to have what others revoked, too */
+        /* When a CA starts to sign, its CRL must also list the revocations of the other CAs of its
+         * role. */
+        ca->crl_outdated = e->kind == EVENT_CA;
         return RC_OK;
     }
     if (e->kind == EVENT_CRL) {
@@ -193,7 +197,7 @@ enum rc ca_log_event(struct ca_dir *a, struct event *e, struct err *err)
     return rc;
 }
 
-/* ---- Looking ---- */
+/* ---- Looking up certificates and CAs ---- */
 
 const struct issued *issued_find(const struct issued_list *list, const char *name)
 {
@@ -374,7 +378,7 @@ enum rc ca_unlock(struct ca_dir *a, const char *passphrase, struct err *err)
             continue;
         rc = unlock(a, ca, passphrase, &why);
         if (rc == RC_NOT_FOUND && ca != ca_signer(a, ca->role))
-            rc = RC_OK; /* somebody has put it away */
+            rc = RC_OK; /* the key may be missing if the CA is not the current signer */
         if (rc != RC_OK)
             (void)err_set(err, rc, "%s", why.text);
     }

@@ -14,17 +14,18 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-/* A CA to be, not yet on disk. */
+/* A new or imported CA that has not been written to disk yet. */
 struct pending_ca {
     struct pki_key *key;
-    struct buf pem; /* its certificate, and those above it; for SSH its public key */
+    struct buf pem; /* the CA's certificate and its issuers; for an SSH CA, the public key */
     int64_t until_s;
-    const char *trust; /* as in struct event */
+    const char *trust; /* "self" omits the CA's issuers from ca.pem; NULL includes them */
 };
 
-/* ---- A new one ---- */
+/* ---- Generating a new CA ---- */
 
-/* Go matches no address with a network that has host bits. Other mistakes fail in the encoder. */
+/* Reject a network such as 10.0.0.1/8 that has host bits set, because in Go such a name constraint
+ * matches no address. The certificate encoder reports all other mistakes. */
 static enum rc check_network(const char *text, struct err *err)
 {
     int n = (int)strcspn(text, "/");
@@ -61,7 +62,7 @@ static enum rc check_permitted(const struct pki_list *permitted, struct err *err
     return RC_OK;
 }
 
-/* Make a key, and a certificate that it signs itself. */
+/* Generate a key and a self-signed CA certificate. */
 static enum rc make_self_signed(struct pki_template *t, const struct rules_key *kind,
                                 struct pending_ca *out, struct err *err)
 {
@@ -109,12 +110,14 @@ static enum rc make_like(const struct ca *like, const struct new_ca *new, int64_
     pki_list_fini(&t.excluded);
     names_limits(&like->chain, &t.permitted, &t.excluded);
     pki_list_add(&t.subject, PKI_COMMON_NAME, slice_str(new->name));
-    t.path_len = new->role == CA_ROLE_MEMBERS; /* how many CAs may be below it, in a row */
+    /* The path length constraint is 1 for the members' CA, because it signs one intermediate CA for
+     * each member. Otherwise it is 0. */
+    t.path_len = new->role == CA_ROLE_MEMBERS;
     t.serial_n = 0;
     t.life.from_s = now_s - CA_BACKDATE_S;
     t.life.to_s = t.life.from_s + life_s;
     rc = make_self_signed(&t, &kind, out, NULL);
-    if (rc != RC_OK) { /* one that was adopted may have a kind that we do not make */
+    if (rc != RC_OK) { /* an imported CA may have a key type that moat cannot generate */
         pki_key_free(out->key);
         out->key = NULL;
         rc = make_self_signed(&t, &usual, out, err);
@@ -124,7 +127,7 @@ static enum rc make_like(const struct ca *like, const struct new_ca *new, int64_
     return rc;
 }
 
-/* ---- One that is there ---- */
+/* ---- Importing an existing CA ---- */
 
 static enum rc check_ca(const struct pki_chain *chain, const struct pki_key *key, int64_t now_s,
                         int64_t *until_s, struct err *err)
@@ -159,7 +162,9 @@ static enum rc adopt(const struct create_options *opt, int64_t now_s, struct pen
     if (rc == RC_OK)
         rc = atomic_file_read(opt->cert_key, &key, err);
     if (rc != RC_OK)
-        return rc == RC_PERMISSION ? RC_IO : rc; /* which no passphrase mends */
+        /* To the caller, RC_PERMISSION means a wrong passphrase, so report an unreadable file as
+         * RC_IO. */
+        return rc == RC_PERMISSION ? RC_IO : rc;
     rc = pki_key_read(buf_slice(&key), opt->passphrase, &out->key, &why);
     if (rc != RC_OK)
         return err_set(err, rc, "%s: %s", opt->cert_key, why.text);
@@ -174,10 +179,11 @@ static enum rc adopt(const struct create_options *opt, int64_t now_s, struct pen
     return rc == RC_OK ? RC_OK : err_set(err, rc, "%s: %s", opt->cert, why.text);
 }
 
-/* ---- The directory ---- */
+/* ---- Setting up the CA directory ---- */
 
-/* Ours, or nobody's: the directory of something else is not to be filled. The record comes first
- * into it, so it is looked for last: another process may be at work. */
+/* Accept only a directory that is missing, is empty or is already a CA directory. Another process
+ * may be creating the CA at the same time. That process creates the file `record` first, so test
+ * for that file after listing the directory. */
 static enum rc check_directory(const char *dir, struct err *err)
 {
     AUTO(mem_free_at) char *record = mem_printf("%s/record", dir);
@@ -216,13 +222,14 @@ static enum rc store_new_ca(struct ca_dir *a, const struct new_ca *new, const st
     return rc == RC_OK ? ca_log_event(a, &e, err) : rc;
 }
 
-/* A file that may not be written is no matter of passphrases. */
+/* Report a file permission error as RC_IO, because callers treat RC_PERMISSION as a missing or
+ * wrong passphrase. */
 static enum rc permission_as_io(enum rc rc)
 {
     return rc == RC_PERMISSION ? RC_IO : rc;
 }
 
-/* Does its key need no passphrase? */
+/* Return true if the CA's private key can be read without a passphrase. */
 static bool key_is_unencrypted(const struct ca_dir *a, const struct ca *ca)
 {
     AUTO(mem_free_at) char *path = ca_path(a, "ca/%s/key.pem", ca->id);
@@ -241,7 +248,7 @@ enum rc ca_add(struct ca_dir *a, const struct new_ca *new, struct err *err)
     struct new_ca one = *new;
     struct pending_ca f = {0};
     if (key_is_unencrypted(a, like))
-        one.passphrase = NULL; /* whoever works with one works with both */
+        one.passphrase = NULL; /* leave the new key unencrypted, like the existing key */
     enum rc rc = make_like(like, &one, a->now_s, &f, err);
     if (rc == RC_OK)
         rc = store_new_ca(a, &one, &f, err);
@@ -272,7 +279,8 @@ enum rc ca_add_ssh(struct ca_dir *a, const char *id, const char *passphrase, str
     return permission_as_io(rc);
 }
 
-/* Who gives a passphrase relies on it. */
+/* Check that all existing CA keys are encrypted with this passphrase. A user who supplies a
+ * passphrase expects the keys to be protected. */
 static enum rc check_encrypted(struct ca_dir *a, const char *passphrase, struct err *err)
 {
     for (size_t i = 0; i < a->cas_n; i++)
@@ -285,11 +293,11 @@ static enum rc check_encrypted(struct ca_dir *a, const char *passphrase, struct 
     return ca_unlock(a, passphrase, err);
 }
 
-/* Is what is asked for what is there? */
+/* Check that the CA that already exists in the directory matches the requested options. */
 static enum rc check_matches_existing(struct ca_dir *a, const struct create_options *opt,
                                       const struct pending_ca *f, struct err *err)
 {
-    const struct ca *ca = &a->cas[0]; /* whatever has followed it */
+    const struct ca *ca = &a->cas[0]; /* the first CA, even if a rotation has replaced it */
     struct pki_key *key = pki_cert_key(ca->chain.v[0]);
     struct pki_template t = {0};
     enum rc rc = pki_cert_template(ca->chain.v[0], &t, err);
@@ -316,7 +324,8 @@ static enum rc check_matches_existing(struct ca_dir *a, const struct create_opti
     return rc;
 }
 
-/* Only the first CA can have been imported. */
+/* Apply --trust-issuers. The flag affects only the first CA, because no other CA can have been
+ * imported. */
 static enum rc set_trust(struct ca_dir *a, const struct create_options *opt, struct err *err)
 {
     const struct ca *ca = &a->cas[0];
@@ -326,11 +335,13 @@ static enum rc set_trust(struct ca_dir *a, const struct create_options *opt, str
                       .ca = ca->id,
                       .until_s = ca->until_s,
                       .trust = *opt->trust_issuers ? "chain" : "self"};
-    enum rc rc = ca_unlock(a, opt->passphrase, err); /* the event makes a new CRL due */
+    /* The event requires a new CRL, and the CA's key is needed to sign that CRL. */
+    enum rc rc = ca_unlock(a, opt->passphrase, err);
     return rc == RC_OK ? ca_log_event(a, &e, err) : rc;
 }
 
-/* Its key gets the passphrase of the one that is there. */
+/* Add the CA for members if it is missing. Its key gets the same passphrase as the existing CA's
+ * key. */
 static enum rc add_members(struct ca_dir *a, const char *passphrase, struct err *err)
 {
     if (ca_signer(a, CA_ROLE_MEMBERS))
@@ -346,8 +357,8 @@ static enum rc add_members(struct ca_dir *a, const char *passphrase, struct err 
                        : rc;
 }
 
-/* The first lists need the keys; if these are sealed, the next command that has them makes the
- * lists. */
+/* Write the derived files, including the first CRLs. If the CA keys cannot be unlocked, skip the
+ * CRLs: the next command that unlocks the keys will generate them. */
 static enum rc write_initial_files(struct ca_dir *a, const char *passphrase, struct err *err)
 {
     bool listed = true;

@@ -139,7 +139,8 @@ static void read_member(struct json_lex *l, struct arena *arena, struct event *o
     json_skip(l, &value);
 }
 
-/* Names become file names, and a line may come from another copy of the directory. */
+/* Detect a name that would be unsafe as a file name. Names in the record file are used in paths,
+ * and a line may come from another, untrusted copy of the CA directory. */
 static bool is_path(const char *name)
 {
     return name && (*name == '.' || strchr(name, '/'));

@@ -18,7 +18,7 @@ static enum rc first_error(enum rc before, enum rc now)
     return before == RC_OK ? now : before;
 }
 
-/* Write what others may read, unless it is there already. */
+/* Write a world-readable file, unless the file already has this content. */
 static enum rc write_if_changed(const char *path, struct slice want, struct err *err)
 {
     AUTO(buf_fini) struct buf is = {0};
@@ -27,8 +27,8 @@ static enum rc write_if_changed(const char *path, struct slice want, struct err 
     return atomic_file_write(path, want, ATOMIC_FILE_PUBLIC, err);
 }
 
-/* Take away what a command that was killed in the middle of a file has left
- * (core/os/atomic_file.h): nobody else writes here now. It may have a key in it. */
+/* Delete the temporary *.part files (core/os/atomic_file.h) that a killed command has left behind,
+ * because they may contain private keys. No other process writes to the directory at this time. */
 static void remove_partial_files(const char *dir)
 {
     AUTO(fd_close_at) int fd = open(dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
@@ -38,7 +38,8 @@ static void remove_partial_files(const char *dir)
             unlinkat(fd, names.v[i], 0);
 }
 
-/* The same below a directory of ours, also where the record knows of nobody yet, or any more. */
+/* Delete the *.part files in every subdirectory of `name`, including subdirectories that the CA's
+ * record file does not mention. */
 static void remove_partial_files_below(const struct ca_dir *a, const char *name)
 {
     AUTO(mem_free_at) char *path = ca_path(a, "%s", name);
@@ -50,8 +51,9 @@ static void remove_partial_files_below(const struct ca_dir *a, const char *name)
     }
 }
 
-/* A key that was written down before its certificate was: if that is this one, it takes its place.
- * Else the command was cut off before the certificate was in the record, and nobody has it. */
+/* A new private key is saved at CA_NEXT_KEY_PATH before its certificate is recorded. If that key
+ * matches certificate i, install it as key.pem. A key that does not match was left by an
+ * interrupted command and has no certificate. */
 static enum rc take_next_key(const struct ca_dir *a, const struct issued *i, struct err *err)
 {
     AUTO(mem_free_at) char *next = ca_path(a, CA_NEXT_KEY_PATH, i->name);
@@ -70,7 +72,8 @@ static enum rc take_next_key(const struct ca_dir *a, const struct issued *i, str
     return rc;
 }
 
-/* Who signs comes first: some programs read no further. */
+/* Return the trusted CA at position `turn`, or NULL if that position is to be skipped. The signing
+ * CA is at position 0, because some programs read only the first entry of a file. */
 static const struct ca *nth_trusted_ca(const struct ca_dir *a, enum ca_role role, size_t turn)
 {
     const struct ca *signer = ca_signer(a, role);
@@ -115,15 +118,17 @@ enum rc ca_append_crls(const struct ca_dir *a, enum ca_role role, struct buf *ou
     return rc;
 }
 
-/* Whom to trust: as a client of ours, as a server, as another member. A member's issuer could sign
- * for any user, so that the first is never the second. */
+/* The contents of the published trust files: the CA certificates and CRLs of each role, and
+ * servers.pem. The roles have separate files because a member's issuer can sign for any user name,
+ * so servers must never trust the members' CA for client authentication. */
 struct trusted {
     struct buf of[CA_ROLE_COUNT];
     struct buf revoked[CA_ROLE_COUNT];
     struct buf servers;
 };
 
-/* A member reads all that it needs where its issuer is. */
+/* Write the additional files that a member needs into the directory that holds the member's
+ * issuer. */
 static enum rc write_member_files(const struct ca_dir *a, const struct issued *i,
                                   const struct trusted *trusted, struct err *err)
 {
@@ -143,7 +148,8 @@ static enum rc write_member_files(const struct ca_dir *a, const struct issued *i
     return rc;
 }
 
-/* The key first: who loads the files between sees that they do not match, and keeps what he has. */
+/* Write the files in issued/NAME/. The key is replaced before the certificate. A program that loads
+ * the files in between sees that they do not match, and keeps its current pair. */
 static enum rc write_issued_files(const struct ca_dir *a, const struct issued *i,
                                   const struct trusted *trusted, struct err *err)
 {
@@ -173,7 +179,7 @@ bool ca_is_writable_dir(const char *dir)
     return euidaccess(dir, W_OK | X_OK) == 0;
 }
 
-/* What everybody gets of the CAs of a role. */
+/* Write the public files for one role: the CA certificates and the CRLs. */
 static enum rc publish(const struct ca_dir *a, enum ca_role role, struct trusted *out,
                        struct err *err)
 {
@@ -184,7 +190,7 @@ static enum rc publish(const struct ca_dir *a, enum ca_role role, struct trusted
     if (!signer)
         return RC_OK;
     ca_append_trusted(a, role, &out->of[role]);
-    /* While a list is missing, or lacks somebody, what was published stays. */
+    /* If a CRL is missing or lacks a revocation, leave the published CRL files unchanged. */
     enum rc listed = ca_append_crls(a, role, &out->revoked[role], err);
     bool complete = listed == RC_OK && !signer->crl_outdated;
     if (!complete)
@@ -217,8 +223,8 @@ static enum rc publish_ssh(const struct ca_dir *a, struct err *err)
     return rc;
 }
 
-/* Directories that somebody took away stay away, and those given to others are theirs. A file that
- * cannot be written holds up no other. */
+/* A directory under issued/ is skipped if it was removed or is no longer writable. If one file
+ * cannot be written, the other files are still updated. */
 enum rc ca_update_files(const struct ca_dir *a, struct err *err)
 {
     AUTO(mem_free_at) char *servers = ca_path(a, "servers.pem");
@@ -226,7 +232,7 @@ enum rc ca_update_files(const struct ca_dir *a, struct err *err)
     AUTO(mem_free_at) char *rotation = ca_path(a, "rotation");
     struct trusted trusted = {0};
     enum rc rc = RC_OK;
-    /* Another CA may be being recovered at the old path. */
+    /* Stop if the directory was moved, because another CA may be under recovery at the old path. */
     if (access(a->record.path, F_OK) != 0 ||
         (a->record.fd >= 0 && chain_log_was_renamed(a->record.fd, a->record.path)))
         return err_set(err, RC_NOT_FOUND, "%s was moved or replaced while it was in use", a->dir);

@@ -44,8 +44,8 @@ bool foreign_has_name(const struct ca_dir *a, const char *name)
     return false;
 }
 
-/* A thief of the CA's key could have written the note, so it never selects a certificate that is
- * known here, or a key. */
+/* An attacker with the CA's key could have forged a note. Therefore, ignore notes that refer to a
+ * certificate known in this directory, or to a revoked-key entry. */
 bool foreign_find_unrevoked(const struct ca_dir *a, const char *name, struct issued *out)
 {
     for (const struct ca_key *k = next_key(a, NULL); k; k = next_key(a, k)) {
@@ -70,7 +70,7 @@ bool foreign_record_is_complete(const struct ca_dir *a, struct slice record)
     return true;
 }
 
-/* ---- Gaps ---- */
+/* ---- Gaps: periods for which the record file may lack certificates ---- */
 
 bool foreign_is_gap(const struct event *note)
 {

@@ -22,7 +22,7 @@ bool issue_read_template(const struct issued *i, struct pki_template *out)
     return read;
 }
 
-/* ---- What is asked for ---- */
+/* ---- Checking the request and building the template ---- */
 
 static enum rc check_host(const struct pki_item *host, struct err *err)
 {
@@ -36,8 +36,9 @@ static enum rc check_host(const struct pki_item *host, struct err *err)
                    text_quote(slice_str(text), quoted), names_host_hint(text));
 }
 
-/* A member's issuer is for hosts that can be written as constraints. These count for a common name,
- * too, that looks like a host where there is no other. */
+/* Check that the hosts of a member's issuer can be expressed as name constraints. If a certificate
+ * has no DNS name, verifiers also apply the constraints to a common name that looks like a host
+ * name. */
 static enum rc check_member(const char *name, const struct pki_list *hosts, struct err *err)
 {
     if (strchr(name, '.') && names_is_domain(name) && !pki_list_find(hosts, PKI_DNS))
@@ -74,7 +75,7 @@ static void add_shared(const struct pki_list *shared, struct pki_template *issue
         pki_list_add_host(&issuer->names, slice_str(shared->v[i].text));
 }
 
-/* What it says, but for its life. */
+/* Fill in the certificate template from the profile, except for the validity period. */
 static enum rc follow_profile(const char *name, const struct rules_profile *profile,
                               const struct pki_list *hosts, struct pki_template *out,
                               struct err *err)
@@ -90,7 +91,8 @@ static enum rc follow_profile(const char *name, const struct rules_profile *prof
         profile->usages | (profile->issuer ? TO(PKI_CERT_SIGN) : TO(PKI_DIGITAL_SIGNATURE));
     if (!profile->nameless)
         pki_list_add(&out->subject, PKI_COMMON_NAME, slice_str(name));
-    if (profile->issuer) /* another subject than of what it issues */
+    /* The issuer's subject must differ from the subject of the certificates that it signs. */
+    if (profile->issuer)
         pki_list_add(&out->subject, PKI_ORGANIZATION, SLICE_LIT("issuer of a member"));
     add_hosts(profile, hosts, out);
     return rc;
@@ -123,7 +125,8 @@ static const struct ca *signer(const struct ca_dir *a, const struct rules_profil
     return ca_signer(a, profile->issuer ? CA_ROLE_MEMBERS : CA_ROLE_TLS);
 }
 
-/* Nobody believes a certificate for longer than its CA's. */
+/* Set the validity period. It ends no later than the CA's, because a certificate is not trusted
+ * after its CA has expired. */
 static enum rc set_life(const struct ca_dir *a, const struct rules_profile *profile,
                         struct pki_life *out, struct err *err)
 {
@@ -144,8 +147,9 @@ static enum rc set_life(const struct ca_dir *a, const struct rules_profile *prof
     return RC_OK;
 }
 
-/* A member adopts an issuer only if its notBefore is later (pki/trust/issuer.h). The backdating
- * leaves room to order the issuers of one second. */
+/* Make a new issuer's notBefore later than the previous issuer's, because a member switches only to
+ * a later issuer (pki/trust/issuer.h). Backdating leaves room for this even if both are issued in
+ * the same second. */
 static void start_after_previous(const struct ca_dir *a, const char *name, struct pki_template *t)
 {
     AUTO(pki_template_fini) struct pki_template old = {0};
@@ -156,7 +160,7 @@ static void start_after_previous(const struct ca_dir *a, const char *name, struc
 
 /* ---- Signing ---- */
 
-/* Is it good in the eyes of others? */
+/* Verify the new certificate against the CA's chain, as a TLS peer would. */
 static enum rc verify_new_cert(const struct ca *by, const struct pki_cert *cert,
                                const struct pki_template *t, int64_t now_s, struct err *err)
 {
@@ -197,8 +201,9 @@ static enum rc sign(const struct ca_dir *a, const struct ca *by, const struct pk
     return rc;
 }
 
-/* The CA's own certificate forbids a name in this one: say which, by trying each alone. If none is
- * to blame, it is the common name, which counts as a host where there is no other domain. */
+/* Report which name violates the CA's name constraints, by signing a trial certificate for each
+ * name. If all names pass, report the common name: verifiers treat it as a host name when there is
+ * no DNS name. */
 static enum rc explain(const struct ca_dir *a, const struct ca *by, const struct pki_template *t,
                        const struct pki_key *key, struct err *err)
 {
@@ -238,7 +243,8 @@ static enum rc sign_or_explain(const struct ca_dir *a, const struct ca *by,
     return rc == RC_OK ? RC_OK : err_set(err, rc, "%s", why.text);
 }
 
-/* Would the CA be trusted for what this issuer is to issue? */
+/* Before creating a member's issuer, sign a trial certificate for the member's hosts, to check that
+ * the CA's name constraints permit them. */
 static enum rc try_issuer(const struct ca_dir *a, const char *name,
                           const struct rules_profile *profile, const struct pki_list *hosts,
                           const struct pki_key *key, struct err *err)
@@ -267,7 +273,7 @@ enum rc issue_check_room(const struct ca_dir *a, struct err *err)
                          a->record.path, ISSUE_BYTES_MAX >> 20);
 }
 
-/* Write the new key down, if there is one, and record the certificate. */
+/* Save the new private key, if there is one, then add the certificate to the CA's record file. */
 static enum rc record_certificate(struct ca_dir *a, const char *name,
                                   const struct rules_profile *profile, const struct pki_cert *cert,
                                   const struct pki_key *key, struct err *err)
@@ -309,9 +315,10 @@ static enum rc record_certificate(struct ca_dir *a, const char *name,
     return rc;
 }
 
-/* ---- New ones ---- */
+/* ---- Issuing a certificate with a new key ---- */
 
-/* RC_OK: the name is free; *same: it has what is asked for. */
+/* Return RC_EXISTS if the name has a valid certificate that differs from the request, unless
+ * r->replace is set. If that certificate matches the request, set *same and return RC_OK. */
 static enum rc check_existing(const struct ca_dir *a, const struct issue_request *r,
                               const struct pki_template *t, bool *same, struct err *err)
 {
@@ -370,9 +377,10 @@ enum rc ca_issue(struct ca_dir *a, const struct issue_request *r, bool *made, st
     return rc;
 }
 
-/* ---- For a key that is kept elsewhere ---- */
+/* ---- Issuing a certificate for a given public key ---- */
 
-/* The key of an earlier certificate must not stay next to a certificate that it does not match. */
+/* Rename key.pem to key.old if it differs from `key`, so that the new certificate is not stored
+ * next to a key that does not match. */
 static void put_other_key_aside(const struct ca_dir *a, const char *name, const struct pki_key *key)
 {
     AUTO(mem_free_at) char *path = ca_path(a, "issued/%s/key.pem", name);
@@ -419,9 +427,10 @@ enum rc ca_issue_for_key(struct ca_dir *a, const struct issue_request *r, const 
     return rc;
 }
 
-/* ---- The same again ---- */
+/* ---- Renewing ---- */
 
-/* *exact: it is an issuer that does not cover subdomains. */
+/* Parse the old certificate and extract its hosts. Set *exact if the certificate is a member's
+ * issuer whose name constraints exclude subdomains. */
 static enum rc read_old(const struct issued *is, struct pki_cert **cert, struct pki_list *hosts,
                         bool *exact, struct err *err)
 {

@@ -54,7 +54,8 @@ bool ca_key_is_entry(const struct issued *i)
     return !i->name && slice_has_prefix(slice_str(i->serial), SLICE_LIT(KEY_SERIAL_PREFIX_HEX));
 }
 
-/* Earlier releases reject a new kind of line, so a note repeats which CA signs. */
+/* A note is written as an EVENT_CA line that repeats the current signing CA, because earlier
+ * releases reject unknown kinds of line. */
 enum rc ca_key_note(struct ca_dir *a, struct event note, struct err *err)
 {
     const struct ca *signer = ca_signer(a, CA_ROLE_TLS);
@@ -84,7 +85,9 @@ static void apply_issue(struct ca_dir *a, struct issued *i)
         return;
     hash_der(buf_slice(&der), hash);
     struct ca_key *k = i->key = find_or_add(a, hash);
-    /* Earlier releases wrote no note, but recorded an adopted certificate after it was signed. */
+    /* Earlier releases wrote no note for a certificate adopted from another copy of the CA. Such a
+     * certificate is recognized by its notBefore, which does not match the time of its line in the
+     * record file. */
     if (!k->name && !k->note.key)
         k->note.adopted = from_s != i->at_s - CA_BACKDATE_S;
     k->first = k->name ? k->first : i->order;
@@ -101,7 +104,9 @@ static void apply_revoke(struct ca_dir *a, struct issued *i)
     char hash[CA_KEY_HASH_LEN + 1];
     if (i->key && i->key->newest == i->order) {
         i->key->end = a->issued.n;
-        /* Earlier releases did not list a client's key. A member may retry a join with its keys. */
+        /* Treat a client's key as revoked once its newest certificate is, because earlier releases
+         * did not revoke the key itself. A member's keys are exempt, because the member may use
+         * them to retry a join. */
         i->key->revoked |= !i->key->is_issuer &&
                            !slice_has_suffix(slice_str(i->name), SLICE_LIT(MACHINE_ADMIN_SUFFIX));
     }

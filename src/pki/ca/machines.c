@@ -28,8 +28,10 @@ static const struct ca_key *find_partner(const struct ca_dir *a, const struct ca
     return NULL;
 }
 
-/* The record names no owner for an issuer that was adopted, issued by hand, or issued by an earlier
- * release. The first member's user is root. */
+/* Return the hash of the client key of the machine that has this issuer, or else the issuer's own
+ * hash. The record file names no owner if the issuer was adopted, issued manually, or issued by an
+ * earlier release. In that case, look for the member's admin user, which for the first member is
+ * root. */
 static const char *find_owner(const struct ca_dir *a, const struct ca_key *issuer)
 {
     if (issuer->note.owner)

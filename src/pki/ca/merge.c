@@ -19,7 +19,8 @@ static void record(struct merge *m, struct event *e)
 
 /* ---- Certificates ---- */
 
-/* This machine's clock must not decide which certificates a revocation covers. */
+/* Find the CA that signed cert. Verify as of the time of issue, so that this machine's clock cannot
+ * affect which certificates are merged and can later be revoked. */
 static const struct ca *find_issuer(const struct ca_dir *a, const struct pki_cert *cert,
                                     const struct pki_template *t)
 {
@@ -33,7 +34,9 @@ static const struct ca *find_issuer(const struct ca_dir *a, const struct pki_cer
     return NULL;
 }
 
-/* The CAs' own certificates verify too, and servers' certificates are not renewed unattended. */
+/* Return true if the certificate belongs to `name` and is a member's issuer or a client
+ * certificate. This excludes the CAs' own certificates, which would also verify, and server
+ * certificates, which are not renewed automatically. */
 static bool is_published_kind(const struct pki_template *t, struct slice name)
 {
     const char *own = pki_list_find(&t->subject, PKI_COMMON_NAME);
@@ -57,9 +60,11 @@ static bool adopt_key(struct merge *m, struct slice name, const struct pki_cert 
     bool used = ca_key_is_in_use(known);
     if (used && (!slice_is(name, known->name) || known->is_issuer != is_issuer))
         return false;
-    if (used && pki_cert_not_after_s(cert) <= m->ca->now_s) /* it would end the renewals */
+    /* an expired certificate would stop the key's renewals */
+    if (used && pki_cert_not_after_s(cert) <= m->ca->now_s)
         return false;
-    if (used && rotation_is_old(m->ca, by)) /* a thief could keep the key on the old CA */
+    /* Otherwise, an attacker with the old CA's key could keep this key certified by the old CA. */
+    if (used && rotation_is_old(m->ca, by))
         return false;
     struct event note = known ? known->note : (struct event){0};
     note.key = hash;
@@ -99,7 +104,7 @@ void merge_certificates(struct merge *m, struct slice name, struct slice pem)
     struct pki_chain certs = {0};
     if (pki_chain_read(pem, &certs, NULL) != RC_OK)
         return;
-    for (size_t i = certs.n; i-- > 0;) /* the newest is first */
+    for (size_t i = certs.n; i-- > 0;) /* oldest first; the file has the newest first */
         merge_certificate(m, name, certs.v[i]);
     pki_chain_fini(&certs);
 }
@@ -165,8 +170,8 @@ static void merge_list(struct merge *m, const struct ca *signer, struct slice pe
                                       .serial = is ? is->serial : serial,
                                       .until_s = is ? is->until_s : 0});
     }
-    /* The directory's CRL file then has a lower number than the record, so it is generated again.
-     */
+    /* Record a CRL number above the other copy's. The directory's CRL file then has a lower number
+     * than the record file, so the CRL is generated again. */
     if (crl.number >= signer->crl_number && !suffices(m->ca, signer, &crl))
         record(m, &(struct event){.kind = EVENT_CRL,
                                   .ca = signer->id,
@@ -174,7 +179,7 @@ static void merge_list(struct merge *m, const struct ca *signer, struct slice pe
                                   .number = crl.number + 1});
 }
 
-/* ---- Records ---- */
+/* ---- Record files ---- */
 
 static void merge_note(struct merge *m, struct event note)
 {
@@ -193,7 +198,9 @@ static void merge_foreign(struct merge *m, struct event note)
     merge_note(m, note);
 }
 
-/* A thief of the CA's key could have written the record, so its certificates are only adopted. */
+/* Merge one line of the other copy's record file. An attacker with the CA's key could have forged
+ * the line, so X.509 certificates are only marked as adopted (keys.h) or listed in a note
+ * (foreign.h). */
 static void merge_event(struct merge *m, const struct issued_list *list, struct event *e)
 {
     const struct issued *known = NULL;
@@ -250,7 +257,8 @@ bool merge_record(struct merge *m, struct slice other, const char *except)
     return complete;
 }
 
-/* The oldest CA goes first, because the next one's list repeats its serial numbers. */
+/* Process the CAs oldest first, because a newer CA's CRL repeats the serial numbers that the older
+ * CA has revoked. */
 void merge_crl(struct merge *m, enum ca_role role, struct slice pem)
 {
     const struct slice last_line = SLICE_LIT("-----END X509 CRL-----\n");

@@ -20,8 +20,8 @@ enum rc names_check(const char *name, struct err *err)
                    name, NAMES_MAX);
 }
 
-/* RFC 1123 2.1, with the underscores that people use, and a star for a first label (RFC 6125). The
- * last label is no number: that would be an address with a mistake in it. */
+/* Accept host names as in RFC 1123 2.1, plus underscores, which are common, and "*" as the first
+ * label (RFC 6125). Reject a numeric last label, which indicates a mistyped IP address. */
 bool names_is_domain(const char *text)
 {
     const char *dot = strrchr(text, '.');
@@ -92,7 +92,8 @@ void names_permit(struct pki_list *permitted, const char *host)
     }
 }
 
-/* Hosts of a kind without any constraint are free; here, only those that are permitted are. */
+/* X.509 allows all names of a type that has no constraint. So if `permitted` has no DNS name,
+ * exclude all DNS names, and likewise for IP addresses. */
 void names_constrain(struct pki_template *ca, const struct pki_list *permitted)
 {
     for (size_t i = 0; i < permitted->n; i++)

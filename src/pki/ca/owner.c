@@ -9,11 +9,12 @@
 #include <sys/syscall.h>
 #include <unistd.h>
 
-#define CA_ACCOUNT "moat-ca" /* runs moat-ca.service */
+#define CA_ACCOUNT "moat-ca" /* the account that runs moat-ca.service */
 #define NOGROUP    65534
 
-/* The C library's setgroups would change all threads. In a user namespace that forbids the call,
- * the groups give no access to other accounts' files. */
+/* Set the supplementary groups of this thread only; the C library's setgroups would change all
+ * threads. Errors are ignored: in a user namespace that forbids the call, the groups give no access
+ * to other accounts' files. */
 static void set_groups(int n, const gid_t *groups)
 {
 #ifdef SYS_setgroups32
@@ -23,7 +24,8 @@ static void set_groups(int n, const gid_t *groups)
 #endif
 }
 
-/* The directory's own group may be root's. */
+/* Return the primary group of the directory's owner. The directory's own group is only a fallback,
+ * because it may be root's group. */
 static gid_t group_of(const struct stat *dir)
 {
     AUTO(os_account_fini) struct os_account a = {0};

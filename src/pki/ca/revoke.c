@@ -8,7 +8,7 @@
 
 #include <stdlib.h>
 
-/* A longer serial number without a letter is almost certainly decimal. */
+/* A serial number that is longer than this and has only digits is almost certainly decimal. */
 #define HEX_WITHOUT_LETTER_MAX 16
 
 /* ---- Revoking ---- */
@@ -22,7 +22,9 @@ static enum rc revoke_one(struct ca_dir *a, const struct issued *i, struct err *
                       .serial = i->serial,
                       .until_s = i->until_s};
     const struct ca *by = ca_issuer_of(a, i);
-    /* Another CA can revoke a key, but not a serial number. A lost CA's tokens grant nothing. */
+    /* If the CA's key is lost, no CRL can list the serial number. That is acceptable only if the
+     * certificate's key is tracked, which another CA can revoke, or if the certificate is in an
+     * invitation token, which grants nothing once its CA is lost. */
     if (by->last_crl && !by->retired && !i->key &&
         !(i->profile && strcmp(i->profile, RULES_INVITATION) == 0))
         return err_set(err, RC_NOT_FOUND,
@@ -88,7 +90,9 @@ enum rc ca_revoke(struct ca_dir *a, const char *name, size_t *count, struct err 
     if (!ca_can_revoke(a, name))
         return err_set(err, RC_NOT_FOUND,
                        "no certificate was issued for %s: `moat pki list` shows all names", name);
-    for (size_t k = 0; k < a->issued.n && rc == RC_OK; k++) { /* entries only move up */
+    /* Revoking can insert entries, but that only moves the others to higher indexes, so none is
+     * skipped. */
+    for (size_t k = 0; k < a->issued.n && rc == RC_OK; k++) {
         const struct issued *i = &a->issued.v[k];
         if (!i->name || strcmp(i->name, name) != 0)
             continue;
@@ -124,7 +128,8 @@ static const struct issued *find_serial(const struct issued_list *list, const ch
     return NULL;
 }
 
-/* This directory's serial numbers are long and random, so at most one reading matches. */
+/* Try the text as hexadecimal and as decimal. At most one of the two matches, because this CA's
+ * serial numbers are long and random. */
 const struct issued *ca_find_serial(const struct ca_dir *a, const char *serial)
 {
     char text[EVENT_SERIAL_LEN + 1];
@@ -187,7 +192,7 @@ enum rc ca_revoke_serial(struct ca_dir *a, const char *serial, bool force, size_
                        "\"%s\" is not a valid serial number: write it in hexadecimal, as `openssl "
                        "x509 -serial` prints it",
                        serial);
-    if (find_serial(&a->issued, text)) /* already listed */
+    if (find_serial(&a->issued, text)) /* already revoked */
         return RC_OK;
     /* Any of the CAs may have signed the certificate. */
     for (size_t i = 0; i < a->cas_n && rc == RC_OK; i++) {
@@ -199,7 +204,7 @@ enum rc ca_revoke_serial(struct ca_dir *a, const char *serial, bool force, size_
     return rc;
 }
 
-/* ---- The lists ---- */
+/* ---- Revocation lists (CRLs) ---- */
 
 bool ca_must_list(const struct ca_dir *a, const struct issued *i)
 {
@@ -207,8 +212,9 @@ bool ca_must_list(const struct ca_dir *a, const struct issued *i)
            !(i->profile && strcmp(i->profile, RULES_INVITATION) == 0 && i->until_s <= a->now_s);
 }
 
-/* The CA that signs also lists what the others of its role have revoked, because etcd reads one
- * list, and looks only at serial numbers. Revoked keys outlast their CA. */
+/* Collect the entries for one CA's CRL. The current signing CA also lists the revocations of the
+ * other CAs of its role, because etcd reads only one CRL and compares only serial numbers. Revoked
+ * keys stay listed even after their CA is retired. */
 static void collect(const struct ca_dir *a, const struct ca *ca, struct buf *out)
 {
     for (size_t i = 0; i < a->issued.n; i++) {
@@ -243,7 +249,7 @@ enum rc ca_check_crl(const struct ca_dir *a, const struct ca *ca, struct err *er
                          path);
 }
 
-/* etcd 3.4 and moat read both forms, etcd 3.7 the plain one alone. */
+/* Write the CRL as PEM or DER. etcd 3.4 and moat read both forms, but etcd 3.7 reads only DER. */
 static enum rc write_crl(const struct ca_dir *a, const struct ca *ca, const struct pki_crl *crl,
                          bool pem, struct err *err)
 {
@@ -253,7 +259,8 @@ static enum rc write_crl(const struct ca_dir *a, const struct ca *ca, const stru
     return rc == RC_OK ? atomic_file_write(path, buf_slice(&text), ATOMIC_FILE_PUBLIC, err) : rc;
 }
 
-/* The files first: a list that is not in the record is none the worse, and is made again. */
+/* Write the CRL files before recording the new CRL number. If the command is interrupted in
+ * between, the files are still valid, and the next command generates them again. */
 static enum rc renew_crl(struct ca_dir *a, const struct ca *ca, struct err *err)
 {
     AUTO(buf_fini) struct buf entries = {0};
@@ -286,7 +293,8 @@ static bool is_due(const struct ca_dir *a, const struct ca *ca)
            ca_check_crl(a, ca, NULL) != RC_OK;
 }
 
-/* An interruption, an earlier release or another copy may have revoked only part of a key. */
+/* Find a revoked key that still has a valid certificate. An interrupted command, an earlier release
+ * or another copy of the CA can leave a key in this state. */
 static const struct ca_key *find_partly_revoked(const struct ca_dir *a)
 {
     for (size_t k = 0; k < a->issued.n; k++) {
@@ -306,8 +314,8 @@ bool ca_crls_are_due(const struct ca_dir *a)
     return find_partly_revoked(a);
 }
 
-/* One whose key was put away has revoked all that it will, until that is back. It holds up no
- * other. */
+/* A CA whose private key is missing cannot sign a CRL. That is an error only if the CA has new
+ * revocations, and the other CAs' CRLs are renewed in any case. */
 static enum rc renew_crls(struct ca_dir *a, bool only_due, struct err *err)
 {
     enum rc rc = RC_OK;

@@ -6,7 +6,7 @@
 
 #include <stdlib.h>
 
-#define NAME_BYTES 56 /* of a common name's 64, the rest for a number */
+#define NAME_BYTES 56 /* a common name has at most 64 bytes; the rest is for the number */
 
 static bool depends_on_ca(const struct ca_dir *a, const struct issued *i, const struct ca *ca)
 {
@@ -15,7 +15,8 @@ static bool depends_on_ca(const struct ca_dir *a, const struct issued *i, const 
            strcmp(i->ca, ca->id) == 0;
 }
 
-/* A token cannot be renewed, and must not hold up the end of a CA whose key has leaked. */
+/* Certificates in invitation tokens do not block a rotation: they cannot be renewed, and must not
+ * delay retiring a CA whose key has leaked. */
 bool issued_is_in_token(const struct issued *i)
 {
     return i->profile && strcmp(i->profile, RULES_INVITATION) == 0;
@@ -57,8 +58,8 @@ static bool is_taken(const struct ca_dir *a, const char *name)
     return taken;
 }
 
-/* "moat CA" is followed by "moat CA 2", and that by "moat CA 3": servers tell CAs by their names.
- */
+/* Choose an unused name for the next CA: "moat CA", "moat CA 2", "moat CA 3" and so on. Servers
+ * distinguish CAs by name. */
 static char *next_name(const struct ca_dir *a, const struct ca *ca)
 {
     struct pki_template t = {0};
@@ -71,7 +72,8 @@ static char *next_name(const struct ca_dir *a, const struct ca *ca)
     while (n > 0 && name[n - 1] >= '0' && name[n - 1] <= '9')
         n--;
     n = n > 1 && name[n] && name[n - 1] == ' ' ? n - 1 : strlen(name);
-    while (n > NAME_BYTES || (n > 0 && ((uint8_t)name[n] & 0xc0) == 0x80)) /* whole letters */
+    /* Shorten the name without splitting a UTF-8 character. */
+    while (n > NAME_BYTES || (n > 0 && ((uint8_t)name[n] & 0xc0) == 0x80))
         n--;
     for (unsigned number = 2; !next || is_taken(a, next); number++) {
         free(next);

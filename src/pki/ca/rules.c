@@ -10,7 +10,7 @@
 
 #define NS_PER_S 1000000000
 #define LIFE_MIN 3600                 /* seconds */
-#define LIFE_MAX (100L * 365 * 86400) /* before the year 9999 */
+#define LIFE_MAX (100L * 365 * 86400) /* keeps expiry dates before the year 9999 */
 
 const char rules_initial[] =
     "# What is issued here. Change it as you like: each command reads it anew.\n"
@@ -40,10 +40,10 @@ struct reader {
     struct err *err;
 };
 
-/* Takes a member of a mapping. */
+/* Callback that handles one key and value of a YAML mapping. */
 typedef enum rc take_member(struct reader *r, const char *key, const struct yml_node *value);
 
-/* ---- Keys ---- */
+/* ---- Key types ---- */
 
 enum rc rules_key_parse(const char *text, struct rules_key *out, struct err *err)
 {
@@ -71,7 +71,7 @@ enum rc rules_key_parse(const char *text, struct rules_key *out, struct err *err
     return RC_OK;
 }
 
-/* ---- The file ---- */
+/* ---- Parsing policy.yaml ---- */
 
 PRINTF(3, 4)
 static enum rc fail(const struct reader *r, const struct yml_node *at, const char *fmt, ...)

@@ -23,7 +23,8 @@ static bool is_missing_in(const struct ca_dir *a, const struct issued *i, struct
     struct pki_cert *issuer = NULL;
     if (!is_covered(a, i) || pki_cert_read(slice_str(i->cert), &issuer, NULL) != RC_OK)
         return false;
-    /* With a clock that is behind, no new certificate would be valid either. */
+    /* Never check at a time before the issuer was created. If the clock is that far behind, a new
+     * certificate would not be valid either. */
     struct pki_server_cert_search s = {issuer, &ca_issuer_of(a, i)->chain,
                                        a->now_s > i->at_s ? a->now_s : i->at_s};
     bool current = pki_server_cert_search(&s, pem) && pki_server_cert_is_current(&s);

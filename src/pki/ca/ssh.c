@@ -27,7 +27,7 @@ enum rc ca_ssh_create(struct ca_dir *a, const char *passphrase, bool *made, stru
     return rc;
 }
 
-/* Its key as others see it. */
+/* Append the SSH CA's public key to blob, in SSH wire format. */
 static void write_ca(const struct ca_dir *a, enum ssh_cert_kind kind, struct buf *blob)
 {
     if (a->ssh_cas[kind])
@@ -54,9 +54,10 @@ static enum rc unlock(const struct ca_dir *a, const struct ssh_request *r, struc
                          a->dir, ca);
 }
 
-/* ---- What is asked for ---- */
+/* ---- Checking the request and building the certificate ---- */
 
-/* An address, or a network without anything in it that is a host's, which sshd would refuse. */
+/* Return true for an IP address, or for a network whose host bits are zero. sshd rejects a network
+ * with host bits set. */
 static bool is_source(const char *text)
 {
     AUTO(mem_free_at) char *address = mem_strdup(text);
@@ -88,7 +89,8 @@ static enum rc check_host(const char *host, struct err *err)
     return err_set(err, RC_INVALID, "\"%s\" is not a valid host: %s", host, names_host_hint(host));
 }
 
-/* ssh asks for a host in small letters; sshd for an account as it is called. */
+/* Append a principal. Host names are converted to lower case, because ssh looks them up in lower
+ * case. Account names keep their case, because sshd compares them exactly. */
 static enum rc add_principal(const struct ssh_request *r, const char *text, struct buf *out,
                              struct err *err)
 {
@@ -131,7 +133,8 @@ static enum rc add_options(const struct ssh_request *r, struct buf *critical,
     return RC_OK;
 }
 
-/* A name is a host's or a user's, so that revoking it is one thing. */
+/* A name may have host certificates or user certificates, but not both, so that revoking by name is
+ * unambiguous. */
 static enum rc check_name(const struct ca_dir *a, const struct ssh_request *r, struct err *err)
 {
     const struct issued *is = issued_find(&a->ssh, r->name);
@@ -142,7 +145,7 @@ static enum rc check_name(const struct ca_dir *a, const struct ssh_request *r, s
     return rc;
 }
 
-/* The parts of a certificate that have to be put together; and its key. */
+/* Buffers for the encoded fields that a struct ssh_cert points to. */
 struct parts {
     struct buf key;
     struct buf principals;
@@ -241,7 +244,7 @@ enum rc ca_ssh_revoke(struct ca_dir *a, const char *name, size_t *count, struct 
                        "no SSH certificate was issued for %s: `moat pki list` shows all names",
                        name);
     for (size_t i = 0; i < a->ssh.n && rc == RC_OK; i++) {
-        const struct issued *is = &a->ssh.v[i]; /* the list stays in its order */
+        const struct issued *is = &a->ssh.v[i]; /* revoking does not reorder the list */
         if (!is->name || strcmp(is->name, name) != 0 || is->revoked_s)
             continue;
         struct event e = {.kind = EVENT_REVOKE,
@@ -255,7 +258,7 @@ enum rc ca_ssh_revoke(struct ca_dir *a, const char *name, size_t *count, struct 
     return rc;
 }
 
-/* ---- For others ---- */
+/* ---- Files for ssh and sshd ---- */
 
 static void write_known_hosts(const struct ca_dir *a, struct buf *out)
 {
@@ -267,7 +270,8 @@ static void write_user_ca(const struct ca_dir *a, struct buf *out)
     buf_append_str(out, a->ssh_cas[SSH_CERT_USER]);
 }
 
-/* All that was ever revoked: so the list depends on the record alone. */
+/* Write the key revocation list (KRL). It includes expired certificates, so that its content
+ * depends only on the CA's record file and not on the current time. */
 static void write_revoked(const struct ca_dir *a, struct buf *out)
 {
     uint64_t *serials = mem_calloc(a->ssh.n + 1, sizeof(*serials));

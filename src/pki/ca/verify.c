@@ -29,7 +29,7 @@ static void fault(struct pki_list *faults, const char *fmt, ...)
     pki_list_add(faults, 0, slice_str(text));
 }
 
-/* ---- The record ---- */
+/* ---- Checking the record file ---- */
 
 static enum rc compare_hash(void *arg, struct slice json, struct err *err)
 {
@@ -48,7 +48,8 @@ bool ca_had_hash(const struct ca_dir *a, const char *hash)
     return rc == RC_OK && s.found;
 }
 
-/* A line says in words what its certificate says, and the CA did issue that. */
+/* Check that a certificate matches the serial number and expiry time in its line of the record
+ * file, and that the CA signed the certificate. */
 static void check_issued(const struct ca_dir *a, const struct issued *i, struct pki_list *faults)
 {
     char serial[EVENT_SERIAL_LEN + 1] = "";
@@ -76,9 +77,10 @@ static void check_issued(const struct ca_dir *a, const struct issued *i, struct 
     pki_cert_free(cert);
 }
 
-/* ---- The files ---- */
+/* ---- Checking the other files ---- */
 
-/* Others, or a group, may have been given a certificate's key on purpose; everybody not. */
+/* Check a private key file. With may_group, group access is allowed, because an operator may share
+ * a certificate's key on purpose. Access for all users is always a fault. */
 static void check_key(const char *path, const struct pki_key *public, bool may_group,
                       const char *remedy, struct pki_list *faults)
 {
@@ -86,7 +88,7 @@ static void check_key(const char *path, const struct pki_key *public, bool may_g
     struct pki_key *key = NULL;
     struct stat st;
     if (stat(path, &st) != 0)
-        return; /* it may be where it is used alone */
+        return; /* the key may exist only on the machine that uses it */
     if (st.st_mode & (may_group ? 0007 : 0077))
         fault(faults, "%s: other users can read this key: chmod 600 %s", path, path);
     struct err why = {0};
@@ -96,7 +98,7 @@ static void check_key(const char *path, const struct pki_key *public, bool may_g
     if (rc == RC_OK && public && !pki_key_same(public, key))
         rc = err_set(&why, RC_INVALID,
                      "the key does not match the certificate in the same directory");
-    if (rc != RC_OK && rc != RC_PERMISSION) /* a passphrase is no fault */
+    if (rc != RC_OK && rc != RC_PERMISSION) /* an encrypted key is not a fault */
         fault(faults, "%s: %s: %s", path, why.text, remedy);
     pki_key_free(key);
 }
@@ -116,7 +118,7 @@ static void check_text(const char *path, struct slice want, bool whole, struct p
               path);
 }
 
-/* Whom to trust, by the name of the file. */
+/* Check the files of trusted CAs in dir: ca.pem, servers.pem and, if it exists, members.pem. */
 static void check_trusted(const struct ca_dir *a, const char *dir, struct pki_list *faults)
 {
     AUTO(mem_free_at) char *path = mem_printf("%s/servers.pem", dir);
@@ -140,7 +142,7 @@ static void check_files(const struct ca_dir *a, const struct issued *i, struct p
     AUTO(mem_free_at) char *remedy = mem_printf("moat pki renew %s --new-key", i->name);
     struct pki_cert *read = NULL;
     if (euidaccess(dir, X_OK) != 0)
-        return; /* taken to its machine, or given to another user */
+        return; /* the directory was moved elsewhere, or belongs to another user */
     check_text(cert, slice_str(i->cert), false, faults);
     check_trusted(a, dir, faults);
     if (pki_cert_read(slice_str(i->cert), &read, NULL) == RC_OK) {
@@ -155,7 +157,7 @@ static void check_lists(const struct ca_dir *a, enum ca_role role, struct pki_li
 {
     AUTO(buf_fini) struct buf lists = {0};
     AUTO(mem_free_at) char *path = ca_path(a, "%s", ca_names[role].revoked);
-    /* One that is missing is told by check_list. */
+    /* check_list reports a missing CRL, so it is not reported here. */
     if (ca_signer(a, role) && ca_append_crls(a, role, &lists, NULL) == RC_OK)
         check_text(path, buf_slice(&lists), true, faults);
 }
