@@ -9,7 +9,7 @@
 #include <openssl/pem.h>
 #include <openssl/rand.h>
 
-#define SERIAL_RANDOM 16 /* bytes */
+#define SERIAL_RANDOM 16 /* number of random bytes in a serial number */
 
 static struct pki_cert *ours(X509 *x)
 {
@@ -25,7 +25,7 @@ static void set_serial(X509 *x, const uint8_t *given, size_t n)
         n = SERIAL_RANDOM;
         int ok = RAND_bytes(serial, SERIAL_RANDOM);
         must(ok == 1);
-        serial[0] = (serial[0] & 0x7f) | 0x40; /* positive, and always as long */
+        serial[0] = (serial[0] & 0x7f) | 0x40; /* make the number positive and of a fixed length */
     } else {
         memcpy(serial, given, n);
     }
@@ -53,7 +53,8 @@ static void set_extension(X509 *x, int nid, void *value)
     must(ok == 1);
 }
 
-/* By these a verifier finds the issuer's certificate among several (RFC 5280 4.2.1.1). */
+/* Set the subject and authority key identifiers. A verifier uses them to find the issuer's
+ * certificate among several (RFC 5280 4.2.1.1). */
 static void set_key_ids(X509 *x, const struct pki_issuer *issuer)
 {
     ASN1_OCTET_STRING *id = X509_get_ext_d2i(x, NID_subject_key_identifier, NULL, NULL);
@@ -93,7 +94,8 @@ static enum rc check_issuer(const struct pki_issuer *issuer, const struct pki_ke
     return RC_OK;
 }
 
-/* Everything is set but the issuer, its link, and the signature. */
+/* Set the issuer name and the key identifiers, and sign the certificate. All other fields must
+ * already be set. */
 static enum rc seal(X509 *x, const struct pki_issuer *issuer, struct err *err)
 {
     const X509_NAME *above = X509_get_subject_name(issuer->cert ? pki_x509(issuer->cert) : x);
@@ -134,8 +136,9 @@ static void set_key(X509 *x, const struct pki_key *key)
     must(ok == 1);
 }
 
-/* X509_set_pubkey encodes a provider's key and decodes it again, which costs several signatures.
- * This writes a curve and a point alone (RFC 5480 2): x cannot be asked for its key afterwards. */
+/* A faster set_key for ECDSA keys. X509_set_pubkey encodes a provider's key and decodes it again,
+ * which takes as long as several signatures. This function writes only the curve and the point (RFC
+ * 5480 2), so X509_get_pubkey cannot be used on x afterwards. */
 static void set_key_bytes(X509 *x, const struct pki_key *key)
 {
     char name[CURVE_NAME_MAX];
@@ -164,7 +167,8 @@ static enum rc finish(X509 *x, const struct pki_issuer *issuer, struct pki_cert 
     return rc;
 }
 
-/* Make a certificate that lacks its key and its seal. */
+/* Create a certificate from the template. The caller must still set the public key and call
+ * seal. */
 static enum rc begin(const struct pki_template *t, const struct pki_key *key,
                      const struct pki_issuer *issuer, X509 **out, struct err *err)
 {
@@ -249,7 +253,7 @@ enum rc pki_cert_read(struct slice pem, struct pki_cert **out, struct err *err)
         return pki_unreadable(pem, "CERTIFICATE", err);
     X509 *x = pem_text_certificate(&b);
     unsigned line = x ? pem_text_unreadable_line(&t.flaws) : b.line;
-    if (line) { /* also of an earlier block, which may be the one that was meant */
+    if (line) { /* A damaged earlier block is also an error: the user may have meant that one. */
         X509_free(x);
         return pki_damaged("CERTIFICATE", line, err);
     }

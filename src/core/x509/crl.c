@@ -108,7 +108,7 @@ bool pki_crl_read_signed(struct slice pem, const struct pki_cert *ca, struct are
         return false;
     BIO *bio = pki_reader(pem);
     X509_CRL *crl = PEM_read_bio_X509_CRL(bio, NULL, pki_no_passphrase, NULL);
-    must(crl); /* it has just been parsed */
+    must(crl); /* pki_crl_number has just parsed the same text */
     const STACK_OF(X509_REVOKED) *entries = X509_CRL_get_REVOKED(crl);
     const ASN1_TIME *next = X509_CRL_get0_nextUpdate(crl);
     int n = entries ? sk_X509_REVOKED_num(entries) : 0;

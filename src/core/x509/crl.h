@@ -27,8 +27,8 @@ MUST_USE enum rc pki_crl_write(const struct pki_crl *crl, const struct pki_issue
 MUST_USE enum rc pki_crl_number(struct slice list, bool pem, const struct pki_cert *ca,
                                 uint64_t *out, struct err *err);
 
-/* Parse the first CRL of a PEM text, with its entries in the arena and without their times. Returns
- * false unless the CA has signed it and it has a CRL number. */
+/* Parse the first CRL of a PEM text. The entries are allocated in the arena, and their revocation
+ * times are not read. Returns false unless the CA signed the CRL and the CRL has a number. */
 MUST_USE bool pki_crl_read_signed(struct slice pem, const struct pki_cert *ca, struct arena *arena,
                                   struct pki_crl *out);
 

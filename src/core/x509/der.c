@@ -8,11 +8,11 @@
 
 #include <openssl/err.h>
 
-#define PEM_LINE_BYTES 48 /* are encoded as 64 characters */
+#define PEM_LINE_BYTES 48 /* bytes per PEM line, which are 64 characters of base64 */
 
 static void take_der(unsigned char *der, int n, struct buf *out)
 {
-    must(n > 0); /* only memory can be missing */
+    must(n > 0); /* encoding fails only when memory runs out */
     buf_append(out, der, (size_t)n);
     OPENSSL_free(der);
 }
@@ -42,7 +42,8 @@ struct pki_key *pki_der_read_public_key(struct slice der)
     return NULL;
 }
 
-/* Remove the first element from `in`, and return its contents. Damage makes both empty. */
+/* Remove the first DER element from `in`, and return its contents. If the element is malformed,
+ * empty `in` and return an empty slice. */
 static struct slice take_element(struct slice *in)
 {
     const unsigned char *at = in->p;
@@ -67,10 +68,11 @@ bool pki_der_peek(const char *pem, struct buf *key, int64_t *from_s)
     struct slice all = buf_slice(&der);
     struct slice cert = take_element(&all);
     struct slice rest = take_element(&cert);
-    for (int i = 0; i < 4; i++) /* RFC 5280 4.1: version, serial number, signature, issuer */
+    /* Skip version, serialNumber, signature and issuer (RFC 5280 4.1). */
+    for (int i = 0; i < 4; i++)
         take_element(&rest);
     struct slice validity = take_element(&rest);
-    take_element(&rest); /* subject */
+    take_element(&rest); /* skip the subject */
     const struct slice from_key = rest;
     ASN1_TIME *from =
         take_element(&rest).n > 0 ? d2i_ASN1_TIME(NULL, &validity.p, (long)validity.n) : NULL;

@@ -24,7 +24,8 @@ static const unsigned char ipv4_in_ipv6[12] = {[10] = 0xff, 0xff};
 
 /* ---- Subjects ---- */
 
-/* ASN.1's PrintableString, where it will do: that is what Go writes, and compares byte by byte. */
+/* Choose the ASN.1 string type of an attribute. Prefer PrintableString, because Go writes that type
+ * and compares names byte by byte. */
 static int string_type(unsigned kind, const char *text)
 {
     if (kind == PKI_EMAIL_ADDRESS)
@@ -45,7 +46,7 @@ static bool encode_bits(const struct pki_item *item, X509_NAME *out)
     ASN1_BIT_STRING *bits = der ? d2i_ASN1_BIT_STRING(NULL, &at, n) : NULL;
     ASN1_OBJECT *oid = pki_item_oid(item);
     X509_NAME_ENTRY *entry = bits && oid ? X509_NAME_ENTRY_new() : NULL;
-    /* Only a copy keeps the number of unused bits. */
+    /* Use ASN1_STRING_copy, because only a copy preserves the BIT STRING's count of unused bits. */
     bool added = entry && X509_NAME_ENTRY_set_object(entry, oid) == 1 &&
                  ASN1_STRING_copy(X509_NAME_ENTRY_get_data(entry), bits) == 1 &&
                  X509_NAME_add_entry(out, entry, -1, 0) == 1;
@@ -73,7 +74,8 @@ static enum rc encode_other_attribute(const struct pki_item *item, X509_NAME *ou
                            pki_reason());
 }
 
-/* As in Go, a common attribute that is given by its OID replaces those that are given by kind. */
+/* Return true if the subject also gives this kind of attribute by OID. As in Go, an attribute given
+ * by OID replaces the attributes of the same type that are given by kind. */
 static bool is_given_by_oid(const struct pki_list *subject, unsigned kind)
 {
     bool given = false;
@@ -92,7 +94,7 @@ enum rc pki_encode_name(const struct pki_list *subject, X509_NAME *out, struct e
     for (unsigned kind = 0; kind < PKI_OTHER_ATTRIBUTE; kind++) {
         if (is_given_by_oid(subject, kind))
             continue;
-        int set = 0; /* then -1: those of one kind are one set */
+        int set = 0; /* -1 after the first entry, so attributes of one kind share one RDN */
         for (size_t i = 0; i < subject->n; i++) {
             const char *text = subject->v[i].text;
             if (subject->v[i].kind != kind || !*text)
@@ -110,7 +112,8 @@ enum rc pki_encode_name(const struct pki_list *subject, X509_NAME *out, struct e
     return rc;
 }
 
-/* A zero in a name once fooled who compared it as a C string: it says nothing then. */
+/* Add a name to the list. Reject a name that contains a NUL byte, because code that compares it as
+ * a C string would see only a prefix. */
 static enum rc take(struct pki_list *list, unsigned kind, struct slice text, struct err *err)
 {
     if (slice_has_byte(text, 0))
@@ -145,7 +148,8 @@ enum rc pki_decode_name(const X509_NAME *name, struct pki_list *out, struct err 
 
 /* ---- Names ---- */
 
-/* The bytes of an address; of a network, "10.0.0.0/8", with its mask behind. */
+/* Encode an IP address as bytes. If `network` is set, the text is a network such as "10.0.0.0/8",
+ * and the mask follows the address. Returns NULL if the text is invalid. */
 static ASN1_OCTET_STRING *encode_address(const char *text, bool network)
 {
     unsigned char bytes[32] = {0};
@@ -240,7 +244,7 @@ static enum rc decode_host(const GENERAL_NAME *name, struct pki_list *out, struc
     return RC_OK;
 }
 
-/* ---- Extensions, one after another ---- */
+/* ---- Encoding extensions ---- */
 
 static void add(STACK_OF(X509_EXTENSION) **all, int nid, bool critical, void *value)
 {
@@ -290,7 +294,7 @@ static enum rc add_names(STACK_OF(X509_EXTENSION) **all, const struct pki_templa
         if (rc == RC_OK)
             sk_GENERAL_NAME_push(names, name);
     }
-    /* RFC 5280 4.2.1.6: critical, where they are all that names somebody. */
+    /* The extension must be critical if the subject is empty (RFC 5280 4.2.1.6). */
     if (rc == RC_OK && sk_GENERAL_NAME_num(names) > 0)
         add(all, NID_subject_alt_name, t->subject.n == 0, names);
     GENERAL_NAMES_free(names);
@@ -346,7 +350,7 @@ static enum rc add_urls(STACK_OF(X509_EXTENSION) **all, const struct pki_templat
         } else if (item->kind == PKI_URL_CRL) {
             DIST_POINT *point = DIST_POINT_new();
             point->distpoint = DIST_POINT_NAME_new();
-            point->distpoint->type = 0; /* a full name */
+            point->distpoint->type = 0; /* 0 selects fullName */
             point->distpoint->name.fullname = sk_GENERAL_NAME_new_null();
             sk_GENERAL_NAME_push(point->distpoint->name.fullname, url);
             sk_DIST_POINT_push(points, point);
@@ -396,9 +400,10 @@ enum rc pki_encode_extensions(const struct pki_template *t, bool request,
     return rc;
 }
 
-/* ---- Reading them ---- */
+/* ---- Decoding extensions ---- */
 
-/* NULL: there is none, or *rc is a failure. */
+/* Decode the extension with this NID. Returns NULL if the extension is absent, or if *rc already
+ * holds an error. A malformed extension sets *rc. */
 static void *find_extension(const STACK_OF(X509_EXTENSION) *extensions, int nid, enum rc *rc,
                             struct err *err)
 {

@@ -67,7 +67,8 @@ static char *oid_text(const ASN1_OBJECT *oid)
 
 /* ---- Reading ---- */
 
-/* x500UniqueIdentifier is a BIT STRING. It is kept as its DER, in the notation of RFC 4514 2.4. */
+/* Add an attribute whose value is a BIT STRING, such as x500UniqueIdentifier. The value is stored
+ * as DER in hexadecimal, in the notation of RFC 4514 2.4. */
 static void add_bits(const char *oid, const ASN1_BIT_STRING *value, struct pki_list *out)
 {
     AUTO(buf_fini) struct buf text = {0};
@@ -111,7 +112,8 @@ void pki_decode_raw_extensions(const STACK_OF(X509_EXTENSION) *extensions, struc
 
 /* ---- Writing ---- */
 
-/* RFC 5280 4.2: a certificate has at most one instance of an extension. Frees e. */
+/* Add e to `all`, replacing any extension with the same OID, because RFC 5280 4.2 allows only one
+ * instance of each. Frees e. */
 static void replace(STACK_OF(X509_EXTENSION) **all, X509_EXTENSION *e)
 {
     must(e);

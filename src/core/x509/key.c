@@ -25,7 +25,8 @@ static const char *curve_of(unsigned bits)
     return bits == 256 ? "P-256" : bits == 384 ? "P-384" : bits == 521 ? "P-521" : NULL;
 }
 
-/* Unlike a key file's encoding, the number is the same with every version of OpenSSL. */
+/* Copy the raw private key value to out, and return its length, or 0 on failure. Unlike the
+ * encoding of a key file, this value is the same in every version of OpenSSL. */
 static size_t read_secret(const EVP_PKEY *key, uint8_t *out, size_t cap)
 {
     BIGNUM *number = NULL;
@@ -168,7 +169,7 @@ void pki_take_bio(BIO *bio, struct buf *out)
 
 void pki_key_write(const struct pki_key *key, struct buf *out)
 {
-    BIO *bio = BIO_new(BIO_s_secmem()); /* wipes what it held */
+    BIO *bio = BIO_new(BIO_s_secmem()); /* this BIO wipes its memory when freed */
     must(bio);
     enum pki_key_type type = pki_key_type(key);
     int ok =

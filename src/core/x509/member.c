@@ -2,7 +2,7 @@
 
 #include <string.h>
 
-#define BACKDATE_S 300 /* for clocks that are behind */
+#define BACKDATE_S 300 /* start the validity this much earlier, to allow for slow clocks */
 
 void pki_member_hosts(const struct pki_template *issuer, struct pki_list *out)
 {
@@ -32,7 +32,7 @@ enum rc pki_member_issue(const struct pki_issuer *by, const struct pki_key *key,
                      "the issuer certificate has expired, so certificates that it signs would not "
                      "be trusted");
     if (now_s < issuer.life.from_s)
-        now_s = issuer.life.from_s; /* our clock is wrong */
+        now_s = issuer.life.from_s; /* the local clock must be wrong */
     if (rc == RC_OK) {
         pki_list_add(&t.subject, PKI_COMMON_NAME, slice_str(name));
         pki_member_hosts(&issuer, &t.names);
@@ -47,7 +47,8 @@ enum rc pki_member_issue(const struct pki_issuer *by, const struct pki_key *key,
     return rc;
 }
 
-/* The serial number is random already. */
+/* Renewal is due after two thirds of the lifetime, minus a random jitter. The jitter comes from the
+ * serial number, which is random. */
 int64_t pki_member_due_s(const struct pki_template *t)
 {
     int64_t life_s = t->life.to_s - t->life.from_s;

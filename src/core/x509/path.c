@@ -5,7 +5,7 @@
 
 #include <openssl/err.h>
 
-#define NAME_SHOWN_MAX 128 /* bytes of a subject in a message */
+#define NAME_SHOWN_MAX 128 /* maximum bytes of a subject name in an error message */
 
 struct walk {
     const struct pki_path_search *s;
@@ -18,7 +18,8 @@ struct walk {
 bool pki_path_is_link(const struct pki_cert *cert, const struct pki_cert *issuer)
 {
     int digest = NID_undef;
-    int ca = X509_check_ca(pki_x509(issuer)); /* 1: by basicConstraints; 3: a version 1 root */
+    /* Returns 1 for a CA according to basicConstraints, and 3 for a version 1 root. */
+    int ca = X509_check_ca(pki_x509(issuer));
     EVP_PKEY *key = X509_get0_pubkey(pki_x509(issuer));
     bool link = (ca == 1 || ca == 3) && key &&
                 X509_get_signature_info(pki_x509(cert), &digest, NULL, NULL, NULL) == 1 &&
@@ -32,7 +33,8 @@ bool pki_path_same(const struct pki_cert *a, const struct pki_cert *b)
     return X509_cmp(pki_x509(a), pki_x509(b)) == 0;
 }
 
-/* The fault of a complete path says more than a missing issuer, so it replaces that. */
+/* Record why a path failed. The first reason is kept, except that an error in a complete path
+ * replaces "no issuer", which is less informative. */
 static void note(struct walk *w, enum pki_path_result result, const X509_NAME *name,
                  const char *reason)
 {
@@ -63,7 +65,8 @@ static enum pki_path_result result_of(int error)
     }
 }
 
-/* OpenSSL is given only the certificates of this path, so it cannot validate another one. */
+/* Validate w->path. OpenSSL is given only the certificates of this path, so it cannot choose a
+ * different path. */
 static void validate(struct walk *w)
 {
     const struct pki_path *path = &w->path;
@@ -94,7 +97,8 @@ static void validate(struct walk *w)
     ERR_clear_error();
 }
 
-/* A CA is its name and its key: a second certificate for both would make the path a loop. */
+/* Return true if the path already has a certificate with the subject and key of x. Such a
+ * certificate belongs to the same CA, so adding x would create a loop. */
 static bool is_in_path(const struct pki_path *path, const X509 *x)
 {
     for (size_t i = 0; i < path->n; i++) {

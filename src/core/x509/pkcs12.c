@@ -5,7 +5,7 @@
 
 #include <openssl/pkcs12.h>
 
-#define ITERATIONS 100000 /* of PBKDF2, for each guess of the passphrase */
+#define ITERATIONS 100000 /* PBKDF2 iterations, which slow down passphrase guessing */
 
 enum rc pki_pkcs12_write(const char *name, const struct pki_key *key, const struct pki_chain *chain,
                          const char *passphrase, struct buf *out, struct err *err)

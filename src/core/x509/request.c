@@ -46,7 +46,7 @@ struct public_key {
 };
 
 struct request_info {
-    ASN1_ENCODING enc; /* as it came: what is signed */
+    ASN1_ENCODING enc; /* the original encoding, which the signature covers */
     ASN1_INTEGER *version;
     X509_NAME *subject;
     struct public_key *key;
@@ -59,7 +59,8 @@ struct request {
     ASN1_BIT_STRING *signature;
 };
 
-/* As OpenSSL has it, the item of a type is what its function TYPE_it returns. */
+/* Initializer for the ASN1_ITEM of a SEQUENCE. OpenSSL's ASN.1 macros get the item of a type TYPE
+ * by calling a function named TYPE_it. */
 #define SEQUENCE(type, fields, options)                                                            \
     {                                                                                              \
         ASN1_ITYPE_SEQUENCE, V_ASN1_SEQUENCE, fields, ARRAY_LEN(fields), options, sizeof(type),    \
@@ -101,7 +102,8 @@ static const ASN1_ITEM *request_it(void)
     return &item;
 }
 
-/* The key is made in the provider that verifies with it, so its curve is set up only once. */
+/* Create an EC public key from a curve and a point. The key is created directly in the provider
+ * that verifies the signature, so the curve is set up only once. */
 static EVP_PKEY *read_point(const ASN1_OBJECT *curve, const ASN1_BIT_STRING *point)
 {
     char name[CURVE_NAME_MAX];
@@ -120,7 +122,7 @@ static EVP_PKEY *read_point(const ASN1_OBJECT *curve, const ASN1_BIT_STRING *poi
     return key;
 }
 
-/* An RSA key, or one on a curve that has a name. */
+/* Decode an RSA key, or an EC key on a named curve. Returns NULL for any other key. */
 static EVP_PKEY *read_usual_key(const struct public_key *from)
 {
     const ASN1_OBJECT *algorithm;
@@ -139,7 +141,7 @@ static EVP_PKEY *read_usual_key(const struct public_key *from)
 static EVP_PKEY *read_key(const struct public_key *from)
 {
     if (ASN1_STRING_length(from->bits) <= 1)
-        return NULL; /* SEC 1 2.3.4: the point at infinity, for which anybody can sign */
+        return NULL; /* This is the point at infinity (SEC 1 2.3.4), for which anyone can sign. */
     EVP_PKEY *key = read_usual_key(from);
     unsigned char *der = NULL;
     if (key)
@@ -151,7 +153,7 @@ static EVP_PKEY *read_key(const struct public_key *from)
     return key;
 }
 
-/* The extensions that are asked for; NULL: none. */
+/* Return the requested extensions, or NULL if there are none. */
 static STACK_OF(X509_EXTENSION) *read_extensions(const STACK_OF(X509_ATTRIBUTE) *attributes)
 {
     int at = X509at_get_attr_by_NID(attributes, NID_ext_req, -1);

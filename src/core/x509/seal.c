@@ -8,7 +8,8 @@
 
 #define SALT_BYTES 16
 
-/* RFC 7914 2. OpenSSL opens nothing that takes more memory: 128 * N * r bytes. */
+/* scrypt parameters (RFC 7914 2). They need 128 * N * r bytes of memory; with a larger N, OpenSSL
+ * would refuse to decrypt the key. */
 #define SCRYPT_N (1u << 14)
 #define SCRYPT_R 8
 #define SCRYPT_P 5
@@ -23,7 +24,7 @@ void pki_key_write_encrypted(const struct pki_key *key, const char *passphrase, 
     BIO *bio = BIO_new(BIO_s_mem());
     int ok = sealed && bio ? PEM_write_bio_PKCS8(bio, sealed) : 0;
     must(ok == 1);
-    PKCS8_PRIV_KEY_INFO_free(plain); /* which wipes it */
+    PKCS8_PRIV_KEY_INFO_free(plain); /* also wipes the unencrypted key */
     X509_SIG_free(sealed);
     pki_take_bio(bio, out);
 }

@@ -2,8 +2,9 @@
 
 #include "core/x509/member.h"
 
-#define YEAR_S  (365 * 86400L)
-#define DELAY_S 86400 /* from notBefore until a renewal is used, for clocks that are behind */
+#define YEAR_S (365 * 86400L)
+/* A renewed certificate is first used this long after its notBefore, to allow for slow clocks. */
+#define DELAY_S 86400
 #define USAGES  (TO(PKI_DIGITAL_SIGNATURE) | TO(PKI_SERVER_AUTH))
 
 int pki_server_cert_year(const struct pki_cert *issuer, int64_t at_s)

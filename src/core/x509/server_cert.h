@@ -1,23 +1,28 @@
-/* server_cert - the certificate that a member presents to clients, signed directly by the members'
- * CA. BoringSSL and Java reject some name constraints of a member's issuer (core/x509/member.h).
+/* server_cert - the certificate that a member presents to clients. The members' CA signs it
+ * directly, because BoringSSL and Java reject some name constraints of a member's issuer
+ * certificate (core/x509/member.h).
  *
- * The certificate is derived from the issuer. It has the issuer's name, hosts and key, so the CA
- * can renew it without asking the member, and it is valid only for servers. There is one for each
- * year of the issuer's life, counted from 0. Its serial number is the issuer's followed by that
- * year, so every copy of the CA directory can revoke it together with the issuer.
+ * The server certificate is derived from the issuer certificate. It has the same name, hosts and
+ * key, so the CA can renew it without asking the member. It is valid only for server
+ * authentication. There is one server certificate for each year of the issuer's validity, counted
+ * from 0. The serial number is the issuer's serial number followed by that year, so every copy of
+ * the CA directory can revoke the server certificates together with the issuer.
  *
- * It also has the issuer's alternative names, which all members share. As a name constraint, such a
- * name would also permit the other members' hosts below it, or exclude the member's own host. */
+ * The server certificate also has the issuer's alternative names, which all members share. These
+ * names cannot be name constraints: such a constraint would either permit the other members' hosts
+ * below the name, or exclude the member's own host. */
 #ifndef MOAT_CORE_X509_SERVER_CERT_H
 #define MOAT_CORE_X509_SERVER_CERT_H
 
 #include "core/x509/chain.h"
 
-#define PKI_SERVER_CERT_FILE       "server-cert.pem"
-#define PKI_SERVER_CERT_LIFE_S     (825 * 86400L) /* Apple's clients accept no longer period */
-#define PKI_SERVER_CERTS_BYTES_MAX (256u << 10)   /* of all that are published in one cluster */
+#define PKI_SERVER_CERT_FILE "server-cert.pem"
+/* the longest validity that Apple's clients accept */
+#define PKI_SERVER_CERT_LIFE_S (825 * 86400L)
+/* maximum total size of the server certificates published in one cluster */
+#define PKI_SERVER_CERTS_BYTES_MAX (256u << 10)
 
-/* Return the year whose certificate should be in use at a time. */
+/* Return the year number of the server certificate that should be in use at the time at_s. */
 int pki_server_cert_year(const struct pki_cert *issuer, int64_t at_s);
 struct pki_serial pki_server_cert_serial(const struct pki_cert *issuer, int year);
 
@@ -30,11 +35,12 @@ struct pki_server_cert_search {
     const struct pki_cert *issuer;
     const struct pki_chain *cas;
     int64_t now_s;
-    struct buf pem; /* the best one so far, or empty; the caller frees it */
+    struct buf pem; /* the best certificate so far, or empty; the caller frees it */
     int year;
 };
 
-/* Continue the search in an untrusted PEM text. Returns true if it has a better certificate. */
+/* Search an untrusted PEM text. Returns true if the text has a valid certificate that is newer than
+ * s->pem, which is then replaced. */
 bool pki_server_cert_search(struct pki_server_cert_search *s, struct slice pem);
 /* Return true if the search has found a certificate that is not due for renewal. */
 bool pki_server_cert_is_current(const struct pki_server_cert_search *s);

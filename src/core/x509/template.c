@@ -37,14 +37,15 @@ bool pki_list_contains(const struct pki_list *list, const char *text)
     return false;
 }
 
-/* RFC 5322 3.4.1, without quoted names: one @, and nothing on its sides that would need quotes. */
+/* Return true for an email address without quoted parts (RFC 5322 3.4.1): exactly one @, and no
+ * character that would need quotes. */
 static bool is_email(const char *text)
 {
     const char *at = strchr(text, '@');
     return at && at > text && at[1] && !strchr(at + 1, '@') && !strpbrk(text, " \t()<>[]:;,\\\"");
 }
 
-/* "Ann <ann@example.com>": the part that is an address. */
+/* Return the address part of a text such as "Ann <ann@example.com>". */
 static struct slice without_name(struct slice host)
 {
     const uint8_t *open = memchr(host.p, '<', host.n);
