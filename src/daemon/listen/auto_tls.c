@@ -11,9 +11,9 @@
 
 #define YEAR_S (365 * 86400LL)
 
-/* The member's issuer; {0} if the certificate is self-signed. */
+/* The member's issuer certificate and key. All zero if the generated certificate is self-signed. */
 struct signer {
-    struct buf pem; /* its certificate, and those above it, for peers to see */
+    struct buf pem; /* the issuer's certificate chain, which is sent to peers */
     struct pki_cert *cert;
     struct pki_key *key;
     struct pki_life life;
@@ -65,7 +65,8 @@ static bool lasts(const struct pki_template *t, const struct signer *by, int64_t
            (now_s < pki_member_due_s(t) || t->life.to_s == by->life.to_s);
 }
 
-/* Read the certificate, and see that the key is its own. */
+/* Read the generated certificate and key. Returns false unless both are readable and match each
+ * other. */
 static bool read_pair(const struct auto_tls *s, struct buf *pem, struct pki_template *t)
 {
     AUTO(secret_buf_fini) struct buf key = {0};
@@ -99,9 +100,10 @@ static enum rc sign_itself(const struct auto_tls_options *opt, const struct pki_
     return rc;
 }
 
-/* Other members may have pinned the key for peers (--peer-identity=tofu), so a renewal keeps it. It
- * changes with the issuer's key, which is on the same machine and is replaced after a theft. NULL:
- * make a new one. */
+/* Return the existing peer key if the renewed certificate should reuse it, or NULL to generate a
+ * new key. Other members may have pinned the peer key (--peer-identity=tofu), so it is normally
+ * reused. It is replaced only when the issuer's key has changed: both keys are on the same machine,
+ * and the issuer's key is replaced after a theft. */
 static struct pki_key *key_to_keep(const struct auto_tls *s, const struct auto_tls_options *opt,
                                    const struct signer *by, struct slice old_chain)
 {

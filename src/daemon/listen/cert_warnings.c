@@ -38,7 +38,8 @@ static bool has_url(const struct conf_urls *urls, const struct conf_url *url)
     return false;
 }
 
-/* checked: URLs that need no second warning, or NULL. */
+/* Warn about each HTTPS URL whose host the certificate does not cover. URLs in `checked` (may be
+ * NULL) are skipped, because they were already checked. */
 static void check_urls(const struct tls_config *s, const struct conf_urls *urls,
                        const struct conf_urls *checked)
 {
@@ -59,7 +60,7 @@ void cert_warnings_served(const struct tls_config *s)
     bool any_hosts = false;
     struct tls_own own;
     if (s->own.cert && !s->issuer)
-        return; /* --auto-tls: nobody can verify the certificate anyway */
+        return; /* Clients cannot verify a self-signed --auto-tls certificate anyway. */
     for (size_t i = 0; tls_own_get(s->tls, i, &own); i++) {
         check_start(s, &own);
         any_hosts = any_hosts || own.has_hosts;

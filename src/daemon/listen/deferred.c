@@ -41,7 +41,7 @@ enum rc deferred_emit(struct layer *l, struct buf *out, size_t max)
 
 bool deferred_pending(const struct layer *l)
 {
-    const struct deferred_layer *d = (const void *)l; /* its first member */
+    const struct deferred_layer *d = (const void *)l; /* `layer` is the struct's first member */
     return d->above && d->above->ops->pending(d->above);
 }
 
@@ -55,7 +55,8 @@ static void deferred_close(struct layer *l, enum rc why)
     free(d);
 }
 
-/* A connection with early bytes is paused, so this one has sent none. */
+/* Forward the end of input. No bytes are buffered in `early`: a connection with buffered bytes is
+ * paused, so its end would not be seen. */
 static void deferred_ended(struct layer *l)
 {
     struct deferred *d = of(l);

@@ -38,8 +38,9 @@ static enum rc make_spec(enum listeners_role role, const char *flag, const struc
     return RC_OK;
 }
 
-/* Can a socket of that role also serve connections of this one? Client URLs serve everything that
- * the metrics URLs do. */
+/* Return true if a socket with the role `that` can also serve the connections of `role`. Client
+ * URLs serve everything that metrics URLs do. `apart` means that HTTP clients have their own listen
+ * URLs. */
 static bool finds_all(enum listeners_role role, enum listeners_role that, bool apart)
 {
     return role == that || (role == LISTENERS_METRICS &&
@@ -51,8 +52,9 @@ static bool speaks_all_of(const struct listen_spec *a, const struct listen_spec 
     return (a->tls || !b->tls) && (a->plaintext || !b->plaintext);
 }
 
-/* As in etcd, a client address may be given with both schemes. The addresses must be equal:
- * http://127.0.0.1 beside https://0.0.0.0 must not open plaintext to the network. */
+/* Merge two client URLs that have the same address into one socket for both TLS and plaintext, as
+ * etcd does. The addresses must be equal: http://127.0.0.1 together with https://0.0.0.0 must not
+ * expose plaintext to the network. */
 static void join_schemes(struct listen_spec *a, struct listen_spec *b)
 {
     bool for_clients = a->role == LISTENERS_CLIENT || a->role == LISTENERS_CLIENT_HTTP;
@@ -65,8 +67,9 @@ static void join_schemes(struct listen_spec *a, struct listen_spec *b)
     b->served = true;
 }
 
-/* The same address is often given twice, as 127.0.0.1 and localhost, or as 0.0.0.0 and a single
- * address. One socket serves both, if possible. */
+/* If the addresses of two URLs overlap, serve both with one socket, or fail if that is impossible.
+ * Users often give an address twice, as 127.0.0.1 and localhost, or as 0.0.0.0 and a specific
+ * address. */
 static enum rc join_two(struct listen_spec *a, struct listen_spec *b, bool apart, struct err *err)
 {
     if (a->served || b->served)

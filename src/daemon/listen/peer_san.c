@@ -13,7 +13,7 @@ struct peer_san {
     struct lookup *lookup;
     struct peer_san_options opt;
     struct tls_sans sans;
-    struct buf name; /* who.name's */
+    struct buf name; /* holds the bytes of opt.who.name */
 };
 
 static struct peer_san *of(struct layer *l)
@@ -21,7 +21,7 @@ static struct peer_san *of(struct layer *l)
     return CONTAINER_OF(l, struct peer_san, held.layer);
 }
 
-/* ---- The layer: once the peer is verified, it passes everything through ---- */
+/* ---- Layer (passes all data through once the peer is verified) ---- */
 
 static void san_close(struct layer *l, enum rc why)
 {
@@ -36,7 +36,7 @@ static void san_close(struct layer *l, enum rc why)
     free(d);
 }
 
-/* ---- The decision ---- */
+/* ---- Verifying the peer's address ---- */
 
 static void refuse(const struct peer_san_options *opt, const char *why)
 {
@@ -76,7 +76,7 @@ static void open_door(struct peer_san *d)
         below->wake(below);
 }
 
-/* The address without its port and brackets. */
+/* Copy the host part of the address to out, without the port and brackets. */
 static void host_of(struct slice address, char out[INET6_ADDRSTRLEN + 1])
 {
     size_t n = address.n;

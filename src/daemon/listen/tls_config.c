@@ -13,7 +13,7 @@
 #include <stdlib.h>
 #include <sys/stat.h>
 
-/* A connection whose handshake is under way. */
+/* A connection whose TLS handshake is in progress. */
 struct arrival {
     struct tls_config *config;
     struct slice address;
@@ -85,7 +85,8 @@ static void warn_if_expiring(const struct tls_config *s, struct tls_config_file 
 {
     static const unsigned steps[] = {0, 1, 7, 30};
     int64_t left_s = f->end.at_s - (int64_t)(s->env->clock->wall_ns(s->env->clock) / NS_PER_S);
-    int64_t days = left_s > 0 ? (left_s + 86399) / 86400 : -left_s / 86400; /* left, or past */
+    /* days until or since expiry */
+    int64_t days = left_s > 0 ? (left_s + 86399) / 86400 : -left_s / 86400;
     for (size_t i = 0; i < ARRAY_LEN(steps); i++) {
         if (left_s > (int64_t)steps[i] * 86400 || (int64_t)steps[i] * 86400 > f->end.life_s / 4)
             continue;
@@ -100,7 +101,8 @@ static void warn_if_expiring(const struct tls_config *s, struct tls_config_file 
     }
 }
 
-/* A generated certificate is renewed automatically, so the expiry to report is its issuer's. */
+/* Return the expiry of the issuer certificate. It is reported instead of the generated
+ * certificate's expiry, because that certificate is renewed automatically. */
 static struct tls_expiry issuer_end(const struct tls_config *s)
 {
     const struct pki_life *life = &s->own.issuer_life;
@@ -117,12 +119,13 @@ static void record_expiry(struct tls_config *s)
         bool issued = s->issuer && strcmp(ends[i].file, s->cert) == 0 && s->own.issuer_life.to_s &&
                       !s->renewal_failed;
         struct tls_expiry end = issued ? issuer_end(s) : ends[i];
-        bool known = i < before && f->end.at_s == end.at_s; /* this expiry time is already known */
+        bool known = i < before && f->end.at_s == end.at_s; /* the expiry time is unchanged */
         *f = (struct tls_config_file){end, known ? f->days : UINT_MAX};
     }
 }
 
-/* A self-signed certificate is skipped, because it is renewed automatically. */
+/* Warn about files that expire soon. A generated self-signed certificate is skipped, because it is
+ * renewed automatically. */
 static void check_expiry(struct tls_config *s, bool silent)
 {
     for (size_t i = 0; i < s->file_count; i++)
@@ -130,7 +133,7 @@ static void check_expiry(struct tls_config *s, bool silent)
             warn_if_expiring(s, &s->files[i], silent);
 }
 
-/* Returns true if new settings were loaded. */
+/* Finish a reload of TLS files, and log a failure. Returns true if new files were loaded. */
 static bool adopt(struct tls_config *s, struct tls_reading *r)
 {
     tls_reading_end(r);
@@ -200,7 +203,8 @@ static void warn_not_renewed(struct tls_config *s, const struct err *why)
              STR(why->text), "effect", STR("the old certificate remains in use until it expires"));
 }
 
-/* A failed renewal is logged immediately, and again at each rotation of the ticket keys. */
+/* Apply the result of renewing the generated certificate. A failed renewal is logged immediately,
+ * and again at each rotation of the session ticket keys. */
 static void adopt_own(struct tls_config *s, struct tls_config_scan *scan)
 {
     bool failed = scan->own_rc != RC_OK;
@@ -211,7 +215,7 @@ static void adopt_own(struct tls_config *s, struct tls_config_scan *scan)
         warn_not_renewed(s, &scan->own_err);
     if (failed != s->renewal_failed) {
         s->renewal_failed = failed;
-        record_expiry(s); /* the expiry that matters has changed */
+        record_expiry(s); /* Report the certificate's own expiry only while renewal fails. */
     }
 }
 
@@ -224,7 +228,8 @@ static void warn_of_fallback(const struct tls_config *s, const struct err *why)
                  "grpcio) and Java may reject"));
 }
 
-/* The generated certificate remains for clients that do not support the issuer's type of key. */
+/* Start to serve the server certificate from the CA, if there is a valid one. The generated
+ * certificate is also served, for clients that do not support the issuer's key type. */
 static void begin_kept(struct tls_config *s)
 {
     AUTO(mem_free_at) char *path = kept_cert_path(&s->opt.auto_tls);
@@ -248,8 +253,9 @@ static void switch_kept(struct tls_config *s)
     }
 }
 
-/* A replaced issuer's key no longer matches the kept certificate. Such a failure is reported only
- * if it remains after that certificate has been updated or dropped. */
+/* Apply a scan when the server certificate from the CA may be in use. After the issuer is replaced,
+ * the new key does not match the stored server certificate, so loading fails. Update or drop that
+ * certificate and retry, and report the failure only if it persists. */
 static void adopt_with_kept(struct tls_config *s, struct tls_config_scan *scan)
 {
     bool switches = scan->renews && s->serves_both != (scan->kept_rc == RC_OK);
@@ -265,7 +271,7 @@ static void adopt_with_kept(struct tls_config *s, struct tls_config_scan *scan)
         tls_config_reload(s);
 }
 
-/* ---- Scans ---- */
+/* ---- Rescanning the TLS files ---- */
 
 static struct tls_config *of_rescan(struct tls_rescan *r)
 {
@@ -290,7 +296,7 @@ static void prepare_scan(struct tls_rescan *r)
     s->reload_wanted = s->upkeep_wanted = false;
 }
 
-/* On the worker. */
+/* Renew the certificates and read the TLS files. Runs on a worker thread. */
 static void read_files(struct tls_rescan *r)
 {
     struct tls_config *s = of_rescan(r);
@@ -329,7 +335,8 @@ static void report_overdue(struct tls_rescan *r)
              "effect", STR("the previously loaded TLS files remain in use"));
 }
 
-/* Certificates expire without a change of any file, also while a scan hangs. */
+/* Periodically check for expired certificates. This check is independent of the file scan, because
+ * certificates also expire when no file changes or while a scan hangs. */
 static void on_check(struct timer *t)
 {
     struct tls_config *s = CONTAINER_OF(t, struct tls_config, check);
@@ -372,7 +379,9 @@ static enum rc load(struct tls_config *s, struct err *err)
     s->renew_ns = env_now_ns(s->env) + TLS_CONFIG_RENEW_H * 3600ull * NS_PER_S;
     env_after(s->env, &s->check, TLS_CONFIG_CHECK_S * (uint64_t)NS_PER_S);
     record_expiry(s);
-    if (s->opt.reviewed || !s->issuer) /* a published list may be about to supersede a file */
+    /* With an issuer, do not warn yet: a revocation list published in the cluster may soon
+     * supersede the file. */
+    if (s->opt.reviewed || !s->issuer)
         check_expiry(s, s->opt.reviewed);
     if (!s->opt.reviewed)
         cert_warnings_served(s);
@@ -425,7 +434,9 @@ enum rc tls_config_open(struct tls_config *s, struct io_loop *loop,
     }
     if (!*s->cert)
         return RC_OK;
-    enum rc rc = load(s, err); /* first: the readable "key" may be a swapped certificate */
+    /* Load before checking permissions: if the two paths were swapped, the world-readable "key" is
+     * really the certificate. */
+    enum rc rc = load(s, err);
     return rc == RC_OK ? check_mode(s, s->key, err) : rc;
 }
 
@@ -440,7 +451,7 @@ enum rc tls_config_begin(struct tls_config *s, struct err *err)
     s->renewal_failed = rc != RC_OK;
     if (s->renewal_failed && !s->own.usable)
         return err_set(err, rc, "%s", why.text);
-    if (s->renewal_failed) /* a half copied issuer, say, or a full disk */
+    if (s->renewal_failed) /* for example, a partly copied issuer or a full disk */
         warn_not_renewed(s, &why);
     if (s->issuer && !s->opt.peers)
         begin_kept(s);
@@ -492,7 +503,8 @@ static const char *kind_of(const struct tls_config *s, const struct tls_expiry *
     return crl && strcmp(end->file, crl) == 0 ? "crl" : "ca";
 }
 
-/* Append a sample for each file: its kind, or else the time until it expires. */
+/* Append one metric sample for each file: moat_tls_file_info if `kinds` is set, otherwise the
+ * seconds until expiry. */
 static void append_file_samples(const struct tls_config *s, bool kinds, struct buf *out)
 {
     for (size_t i = 0; i < s->file_count; i++) {

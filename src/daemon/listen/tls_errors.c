@@ -36,11 +36,11 @@ static const struct {
     [TLS_FAULT_CERTIFICATE] = {"trusted-ca-file"},
 };
 
-/* Advice by the cause, and by whose certificate has it. */
+/* Advice for each cause of failure, depending on which certificate has the problem. */
 static const struct {
-    const char *client; /* the client's own */
-    const char *ca;     /* that of a CA above it; NULL: the same advice */
-    const char *server; /* ours, which the client has refused */
+    const char *client; /* for the client's certificate */
+    const char *ca;     /* for a CA in the client's chain; NULL: use `client` */
+    const char *server; /* for this server's certificate, which the client rejected */
 } advice[TLS_CAUSE_COUNT] = {
     [TLS_CAUSE_UNKNOWN_CA] =
         {.client = "give the client a certificate from a trusted CA, followed by its intermediate "
@@ -106,7 +106,8 @@ static const char *help_for(const struct tls_failure *f)
     return help ? help : rules[f->fault].help;
 }
 
-/* For clients, the flags for revocation lists and allowed names also start with "client-". */
+/* Write the name of the flag that caused the rejection. On the client endpoint, the flags for
+ * revocation lists and allowed names start with "--client-". */
 static void name_flag(const struct tls_errors *r, enum tls_fault fault, char out[64])
 {
     bool of_peers = r->flags[2] != '\0';
@@ -114,7 +115,8 @@ static void name_flag(const struct tls_errors *r, enum tls_fault fault, char out
     const char *end = fault != TLS_FAULT_NOT_ALLOWED ? ""
                       : r->rules->name_count > 0     ? "-cn"
                                                      : "-hostname";
-    bool by_ca = fault == TLS_FAULT_NO_CERTIFICATE && !r->rules->ask; /* a CA asks for one, too */
+    /* A trusted CA file alone also makes the server require a client certificate. */
+    bool by_ca = fault == TLS_FAULT_NO_CERTIFICATE && !r->rules->ask;
     if (fault == TLS_FAULT_CIPHER && r->suites)
         snprintf(out, 64, "%s", r->suites);
     else if (fault == TLS_FAULT_CIPHER || fault == TLS_FAULT_VERSION)
@@ -152,7 +154,7 @@ static void log_refusal(struct tls_errors *r, struct slice address, const struct
     log_event(r->env->log, f->fault == TLS_FAULT_GONE ? LOG_DEBUG : LOG_WARN, event, pairs);
 }
 
-/* Whoever connects again and again must not fill the log. */
+/* Rate-limit the log messages, so that repeated connection attempts cannot flood the log. */
 static bool may_log(struct tls_errors *r)
 {
     uint64_t count = log_window_add(&r->window, env_now_ns(r->env));

@@ -17,8 +17,8 @@ static void append_duration(struct buf *b, uint64_t ns)
         buf_printf(b, "%.1fus", (double)ns / 1e3);
 }
 
-/* A value that could be mistaken for a pair or a line, or that would control a terminal, is printed
- * as a quoted string. */
+/* Return true if the value must be quoted, because it could be mistaken for another key=value pair
+ * or log line, or contains terminal control characters. */
 static bool needs_quotes(struct slice s)
 {
     for (size_t i = 0; i < s.n; i++)
@@ -56,7 +56,7 @@ static void format_json(struct buf *b, bool as_etcd, enum log_level level, const
     buf_append_u8(json_next(&w, "ts"), '"');
     append_time(w.out);
     buf_append_u8(w.out, '"');
-    if (as_etcd) /* parsers of etcd's log require the key */
+    if (as_etcd) /* parsers of etcd's log require the "caller" key */
         JSON_PUT(&w, "caller", STR("moat"));
     JSON_PUT(&w, "msg", STR(event));
     for (; pairs->name; pairs++) {
@@ -83,8 +83,9 @@ static void format_text(struct buf *b, enum log_level level, const char *event,
     buf_append_u8(b, '\n');
 }
 
-/* JSON is etcd's default, so start scripts look for these two kinds of line in that form without
- * asking for it. Bitnami's script would wait for them without a time limit. */
+/* Return true for fatal errors and cluster ID mismatches, which are logged as JSON even in text
+ * mode. JSON is etcd's default format, so start scripts search for these lines as JSON without
+ * setting the format. Bitnami's script would otherwise wait forever. */
 static bool is_awaited_as_json(enum log_level level, const struct log_pair *pairs)
 {
     for (; pairs->name; pairs++)

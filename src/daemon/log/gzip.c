@@ -12,7 +12,8 @@
 
 #define PIECE_BYTES (256u << 10)
 
-/* zlib counts in int, and keeps its own errno when the file failed. */
+/* Write n bytes, which must fit in an int, to the gzip stream. If the write to the file fails, zlib
+ * leaves the reason in errno. */
 static enum rc put(gzFile gz, const uint8_t *p, size_t n)
 {
     return gzwrite(gz, p, (unsigned)n) == (int)n ? RC_OK : rc_of_errno(errno ? errno : EIO);
@@ -31,10 +32,10 @@ static enum rc copy(int from, gzFile gz, const atomic_bool *stop)
     return rc;
 }
 
-/* Takes over neither descriptor. */
+/* Compress the file `from` into `to`, and sync it. The caller closes both descriptors. */
 static enum rc compress_into(int from, int to, const atomic_bool *stop)
 {
-    int own = fcntl(to, F_DUPFD_CLOEXEC, 0); /* gzclose closes it */
+    int own = fcntl(to, F_DUPFD_CLOEXEC, 0); /* gzclose closes this duplicate */
     gzFile gz = own >= 0 ? gzdopen(own, "wb") : NULL;
     if (!gz) {
         enum rc rc = rc_of_errno(own < 0 ? errno : ENOMEM);
@@ -44,7 +45,7 @@ static enum rc compress_into(int from, int to, const atomic_bool *stop)
     }
     errno = 0;
     enum rc rc = copy(from, gz, stop);
-    int closed = gzclose(gz); /* writes what is left */
+    int closed = gzclose(gz); /* flushes the remaining data */
     if (rc == RC_OK && closed != Z_OK)
         rc = rc_of_errno(closed == Z_ERRNO && errno ? errno : EIO);
     return rc == RC_OK && fdatasync(to) < 0 ? rc_of_errno(errno) : rc;

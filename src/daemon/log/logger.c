@@ -14,10 +14,11 @@
 
 #define DROPPED_METRIC "moat_log_lines_dropped_total"
 
-/* The logger whose threads run. A signal handler has no other way to find it. */
+/* The logger whose threads are running. It is global so that the SIGABRT handler can find it. */
 static struct logger *_Atomic started_logger;
 
-/* Bit i of `outputs` selects output i. */
+/* Wait until the selected outputs have written their lines, but for at most LOGGER_WAIT_MS in each
+ * second. Bit i of `outputs` selects output i. */
 static void wait_for_outputs(struct logger *l, unsigned outputs)
 {
     const uint64_t budget_ns = LOGGER_WAIT_MS * (uint64_t)NS_PER_MS;
@@ -52,7 +53,8 @@ static void write_event(struct log *log, enum log_level level, const char *event
     }
 }
 
-/* A failed assertion and a failed allocation end with abort(). */
+/* SIGABRT handler: give the log threads time to write their queued lines. Failed assertions and
+ * failed allocations call abort(). */
 static void on_abort(int signum)
 {
     const struct logger *l = started_logger;

@@ -13,11 +13,11 @@
 #include <unistd.h>
 
 struct log_output {
-    /* These fields belong to the thread, once it has been started. */
+    /* Once the writer thread has started, only that thread uses these four fields. */
     struct log_output_options opt;
     char *path;
     struct rotate rotate;
-    uint64_t unreported; /* dropped lines that the log does not mention yet */
+    uint64_t unreported; /* dropped lines that have not been reported in the log yet */
 
     bool started;
     pthread_t thread;
@@ -33,7 +33,7 @@ struct log_output {
     bool closing;
 };
 
-/* ---- On the thread that writes ---- */
+/* ---- Functions that run on the writer thread ---- */
 
 static bool send_line(struct log_output *o, enum log_level level, struct slice line)
 {
@@ -84,7 +84,7 @@ static void write_line(struct log_output *o, enum log_level level, struct slice 
     }
 }
 
-/* Called with the mutex held. */
+/* Write all queued lines. Call with the mutex held; it is released during the writes. */
 static void write_queue(struct log_output *o)
 {
     AUTO(buf_fini) struct buf batch = o->queue;
@@ -124,7 +124,7 @@ static void *run(void *arg)
     return NULL;
 }
 
-/* ---- On the thread that logs ---- */
+/* ---- Functions that run on the logging thread ---- */
 
 struct log_output *log_output_open(const struct log_output_options *opt)
 {

@@ -10,11 +10,12 @@
 #include <string.h>
 #include <unistd.h>
 
-#define STAMP_LEN  23 /* 2026-01-31T23-59-59.123 */
+#define STAMP_LEN  23 /* length of a timestamp such as 2026-01-31T23-59-59.123 */
 #define DAY_S      86400
 #define COMPRESSED ".gz"
 
-/* The parts of a name before and after the time: the path, and the extension. */
+/* Return the length of the path without its extension. The timestamp is inserted at that
+ * position. */
 static size_t stem_len(const char *path)
 {
     const char *slash = strrchr(path, '/');
@@ -42,7 +43,7 @@ void rotated_name(const struct rotated *b, struct timespec now, char out[ROTATED
     snprintf(out, ROTATED_NAME_MAX, "%.*s-%s%s", (int)stem, b->path, stamp, b->path + stem);
 }
 
-/* Is it a name that rotated_name made, compressed or not? */
+/* Return true if the name has the form that rotated_name produces, with or without ".gz". */
 static bool is_backup(const char *name, const char *stem, const char *extension)
 {
     size_t n = strlen(stem);
@@ -67,7 +68,8 @@ static bool is_compressed(const char *name)
     return n > strlen(COMPRESSED) && strcmp(name + n - strlen(COMPRESSED), COMPRESSED) == 0;
 }
 
-/* An existing compressed file may be incomplete: write it again. */
+/* Compress the file, and remove the original. An existing compressed file is overwritten, because
+ * it may be incomplete. */
 static void compress(const char *path, const atomic_bool *stop)
 {
     char *to = mem_printf("%s" COMPRESSED, path);
@@ -90,8 +92,8 @@ void rotated_tidy(const struct rotated *b, struct timespec now, const atomic_boo
     size_t stamp_at = strlen(name) + 1;
     now.tv_sec -= (time_t)b->days_max * DAY_S;
     write_stamp(b, now, oldest);
-    /* Newest first, as the time in a name sorts as text. If a file exists in both forms, the
-     * compressed one comes first. */
+    /* Visit the newest file first; the timestamps in the names sort as text. If a file exists both
+     * compressed and uncompressed, the compressed one is visited first. */
     for (size_t i = files.n; i-- > 0;) {
         if (!is_backup(files.v[i], name, b->path + stem))
             continue;
