@@ -11,9 +11,9 @@
  * deliberately changes the hashes of some passwords, to protect against a bug of another
  * implementation. */
 #define SETTING_PREFIX "$2b$"
-#define MINOR_AT       2 /* the letter in which the two differ */
+#define MINOR_AT       2 /* index of the letter in which "$2a$" and "$2b$" differ */
 
-/* crypt with a string for the password; out is untouched on failure. */
+/* Call crypt_r with a NUL-terminated copy of the password. out is unchanged on failure. */
 static bool crypt_into(struct slice password, const char *setting, char out[PASSWORD_HASH_LEN + 1])
 {
     struct crypt_data *data = mem_zalloc(sizeof(*data));
@@ -42,7 +42,7 @@ enum rc password_hash(struct slice password, unsigned cost, const uint8_t salt[P
         return RC_INVALID;
     const char *made = crypt_gensalt_rn(SETTING_PREFIX, cost, (const char *)salt, PASSWORD_SALT_LEN,
                                         setting, sizeof(setting));
-    /* A libcrypt without bcrypt. */
+    /* These calls fail if libcrypt does not support bcrypt. */
     if (!made || !crypt_into(password, setting, hash))
         return RC_UNSUPPORTED;
     hash[MINOR_AT] = 'a';

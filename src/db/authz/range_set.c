@@ -17,7 +17,7 @@ static bool is_open_end(struct slice range_end)
     return range_end.n == 1 && range_end.p[0] == 0;
 }
 
-/* The first key after this one: itself and a zero byte. */
+/* Return the smallest key that is greater than `key`: the key followed by a zero byte. */
 static struct slice successor(struct arena *a, struct slice key)
 {
     return slice_of(arena_string(a, key), key.n + 1);
@@ -65,7 +65,7 @@ bool range_set_covers(const struct range_set *s, struct slice key, struct slice 
 {
     size_t lo = 0;
     size_t hi = s->n;
-    while (lo < hi) { /* the last range that begins at or before key */
+    while (lo < hi) { /* find the last range that starts at or before key */
         size_t mid = lo + (hi - lo) / 2;
         if (slice_cmp(s->v[mid].from, key) <= 0)
             lo = mid + 1;

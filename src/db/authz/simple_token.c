@@ -10,19 +10,20 @@
 #include <stdlib.h>
 
 #define CONCEALED        "sha256:"
-#define INDEX_DIGITS_MAX 19u /* so that the number cannot overflow */
+#define INDEX_DIGITS_MAX 19u /* 19 decimal digits cannot overflow a uint64_t */
 
 _Static_assert(SIMPLE_TOKEN_DIGEST_LEN == DIGEST_SHA256_LEN, "the digest is SHA-256");
 
 struct token {
-    struct list age; /* in ages: the one used longest ago first */
+    struct list age; /* node in simple_tokens.ages, least recently used first */
     struct map_node node;
     /* Monotonic times. For a loaded token they may be before the clock's zero and wrap around, so
      * only their differences from now are used. */
     uint64_t used_ns;
     uint64_t reported_ns;
     struct simple_token record;
-    /* Kept in memory once they have matched the digest, so that later calls need no hashing. */
+    /* The token's letters are cached once they have matched the digest, so that later requests need
+     * no hashing. */
     bool has_letters;
     uint8_t letters[SIMPLE_TOKEN_LETTERS];
     uint8_t user[];
@@ -59,14 +60,14 @@ void simple_tokens_free(struct simple_tokens *t)
     free(t);
 }
 
-/* ---- The text of a token ---- */
+/* ---- Token format ---- */
 
 void simple_token_letters(const uint8_t random[SIMPLE_TOKEN_LETTERS],
                           char out[SIMPLE_TOKEN_LETTERS + 1])
 {
     static const char letters[] = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ";
-    /* 256 is not a multiple of 52, so some letters are more frequent than others (5 to 4). 16
-     * letters still have 90 bits. */
+    /* 256 is not a multiple of 52, so some letters are more frequent than others, by a ratio of 5
+     * to 4. The 16 letters still have 90 bits of entropy. */
     for (unsigned i = 0; i < SIMPLE_TOKEN_LETTERS; i++)
         out[i] = letters[random[i] % (sizeof(letters) - 1)];
     out[SIMPLE_TOKEN_LETTERS] = '\0';
@@ -112,9 +113,9 @@ bool simple_token_digest(struct slice carried, uint8_t out[SIMPLE_TOKEN_DIGEST_L
     return true;
 }
 
-/* ---- The table ---- */
+/* ---- Token table ---- */
 
-/* Clients do not choose the indexes, so they need no keyed hash; multiplying spreads them. */
+/* A simple multiplicative hash is enough, because clients cannot choose the log indexes. */
 static uint64_t hash_of(uint64_t index)
 {
     uint64_t h = index * 0x9e3779b97f4a7c15u;

@@ -66,7 +66,7 @@ void simple_tokens_load(struct simple_tokens *t, const struct simple_token *toke
                         uint64_t idle_ns);
 /* Look up the token's user and renew the token. The name is valid until the table changes. */
 bool simple_tokens_find(struct simple_tokens *t, struct slice text, struct slice *user);
-/* The same, for a token that is known by its index and the SHA-256 of its letters. */
+/* Like simple_tokens_find, but identify the token by its index and the SHA-256 of its letters. */
 bool simple_tokens_find_digest(struct simple_tokens *t, uint64_t index,
                                const uint8_t digest[SIMPLE_TOKEN_DIGEST_LEN], struct slice *user);
 /* Renew a token that was used on another member. A token that was removed is not restored. */
