@@ -29,7 +29,7 @@ static enum rc read_meta(struct slice file, uint64_t at, struct meta *out)
     (void)rd_u32(&r);
     m.root = rd_u64(&r);
     (void)rd_u64(&r); /* sequence */
-    (void)rd_u64(&r); /* freelist: what is free is of no interest */
+    (void)rd_u64(&r); /* freelist page, which the reader does not need */
     m.pages = rd_u64(&r);
     m.txid = rd_u64(&r);
     uint64_t sum = rd_u64(&r);
@@ -44,7 +44,8 @@ static enum rc read_meta(struct slice file, uint64_t at, struct meta *out)
     return RC_OK;
 }
 
-/* If the first meta page is damaged, the page size is unknown: search for the second one. */
+/* Find the second meta page by trying each page size. The page size is unknown if the first meta
+ * page is damaged. */
 static enum rc find_second(struct slice file, struct meta *out)
 {
     for (uint32_t size = BBOLT_PAGE_MIN; size <= BBOLT_PAGE_MAX; size *= 2)
@@ -75,11 +76,11 @@ enum rc bbolt_open(struct slice file, struct bbolt *out)
     return RC_OK;
 }
 
-/* ---- A walk over one tree ---- */
+/* ---- Tree traversal ---- */
 
 struct walk {
     const struct bbolt *b;
-    uint64_t left; /* pages that may still be visited, which ends a loop of pages */
+    uint64_t left; /* pages that may still be visited; stops a cycle in a damaged file */
     struct slice last;
     bool any;
     bool stopped;
@@ -89,12 +90,12 @@ struct walk {
 };
 
 struct node {
-    struct slice bytes; /* from its header on */
+    struct slice bytes; /* the whole node, including its page header */
     unsigned flags;
     unsigned count;
 };
 
-/* A header, with its elements' heads inside the bytes. */
+/* Parse a page header, and check that all element headers fit in `bytes`. */
 static enum rc parse_node(struct slice bytes, struct node *out)
 {
     struct rd r = {.in = bytes};
@@ -122,7 +123,8 @@ static enum rc read_page(struct walk *w, uint64_t page, struct node *out)
     return parse_node(slice_of(p, (size_t)(span * b->page_bytes)), out);
 }
 
-/* n bytes that lie pos behind an element's head. */
+/* Get the `len` bytes that start `pos` bytes after the element header at offset `head`. Returns
+ * false if they are outside the node. */
 static bool piece(const struct node *n, size_t head, uint64_t pos, uint64_t len, struct slice *out)
 {
     uint64_t at = head + pos;

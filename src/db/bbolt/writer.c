@@ -8,35 +8,36 @@
 
 #include <stdlib.h>
 
-#define FIRST_PAGE 2u /* behind the meta pages */
+#define FIRST_PAGE 2u /* the first page after the two meta pages */
 
 /* Rows that would leave much of a page empty are combined in a node of several pages. */
 #define LARGE_ROW_BYTES  (BBOLT_PAGE_BYTES / 4)
 #define LARGE_NODE_BYTES (16 * BBOLT_PAGE_BYTES)
 
-/* The page of one level that is being filled. */
+/* The page that is being filled at one level of the tree. */
 struct level {
-    struct buf heads; /* elements; their pos counts within data until the page is written */
+    /* element headers; each pos is relative to `data` until the page is written */
+    struct buf heads;
     struct buf data;
     struct buf first; /* key of the first element */
-    size_t bytes;     /* of heads and data, also where they are only counted */
+    size_t bytes;     /* size of heads and data; also tracked in the counting pass */
     unsigned n;
 };
 
 struct tree {
-    struct level levels[BBOLT_DEPTH_MAX]; /* leaves first */
+    struct level levels[BBOLT_DEPTH_MAX]; /* levels[0] is the leaf level */
     unsigned height;
-    struct buf last; /* key put last */
+    struct buf last; /* the most recently added key */
     bool any;
 };
 
 struct bbolt_writer {
-    struct buf *out; /* NULL: rows are counted */
+    struct buf *out; /* NULL in the counting pass */
     struct bbolt_shape shape;
     enum rc rc;
     uint64_t page;    /* the next page's number */
-    struct tree root; /* of buckets */
-    struct tree rows; /* of the bucket that is open */
+    struct tree root; /* the tree of buckets */
+    struct tree rows; /* the tree of the open bucket's rows */
     struct buf name;
     bool open;
 };
@@ -75,7 +76,7 @@ static void page_header(struct buf *out, uint64_t id, enum bbolt_page_flag flag,
     buf_append_u32(out, overflow);
 }
 
-/* Fill up the page, or pages, that began there. */
+/* Pad the output with zeros, so that the data from offset `begin` fills whole pages. */
 static void pad_page(struct buf *out, size_t begin)
 {
     size_t over = (out->n - begin) % BBOLT_PAGE_BYTES;
@@ -95,7 +96,7 @@ static void meta_page(struct buf *out, uint64_t number, const struct bbolt_shape
     buf_append_u64(out, 0); /* the root bucket's sequence */
     buf_append_u64(out, shape->freelist);
     buf_append_u64(out, shape->pages);
-    buf_append_u64(out, number); /* the transaction */
+    buf_append_u64(out, number); /* transaction ID */
     buf_append_u64(out, bbolt_checksum(slice_of(out->p + at, out->n - at)));
     must(out->n - at == BBOLT_META_BYTES);
     pad_page(out, at - BBOLT_PAGE_HEADER);
@@ -122,7 +123,7 @@ static void append_page(struct buf *out, struct level *l, bool leaf, uint64_t id
 {
     size_t begin = out->n;
     page_header(out, id, leaf ? BBOLT_LEAF : BBOLT_BRANCH, l->n, overflow);
-    /* An element's pos counts from its own head. */
+    /* Make each element's pos relative to its own header, as bbolt expects. */
     for (unsigned i = 0; i < l->n; i++) {
         uint8_t *pos = l->heads.p + (size_t)i * BBOLT_LEAF_HEAD + (leaf ? 4 : 0);
         store_u32(pos, load_u32(pos) + (uint32_t)(l->heads.n - (size_t)i * BBOLT_LEAF_HEAD));
@@ -134,8 +135,8 @@ static void append_page(struct buf *out, struct level *l, bool leaf, uint64_t id
     buf_clear(&l->data);
 }
 
-/* Write what the level holds as a page, with overflow if one large row asks for it; it is empty
- * after. Returns the page's number. */
+/* Write the level's elements as one page, followed by overflow pages if they need more space, and
+ * empty the level. Returns the page number. */
 static uint64_t write_page(struct bbolt_writer *w, struct level *l, bool leaf)
 {
     size_t bytes = BBOLT_PAGE_HEADER + l->bytes;
@@ -165,7 +166,8 @@ static void note_element(struct level *l, struct slice key, size_t bytes)
     l->bytes += BBOLT_LEAF_HEAD + bytes;
 }
 
-/* Add a child to the level above the leaves; a full page moves up as a child of the next. */
+/* Add a child page to the branch level at `height`. If that level's page is full, first write it
+ * and add it as a child to the next higher level. */
 static void add_child(struct bbolt_writer *w, struct tree *t, unsigned height, struct slice key,
                       uint64_t page)
 {
@@ -176,7 +178,8 @@ static void add_child(struct bbolt_writer *w, struct tree *t, unsigned height, s
     struct level *l = &t->levels[height];
     if (t->height < height)
         t->height = height;
-    if (l->n > 1 && !fits(l, key.n)) { /* at least two, or the tree would never get narrower */
+    /* A branch needs at least two children, or the tree would never narrow to one root. */
+    if (l->n > 1 && !fits(l, key.n)) {
         uint64_t id = write_page(w, l, false);
         add_child(w, t, height + 1, buf_slice(&l->first), id);
     }
@@ -219,7 +222,7 @@ static void add_row(struct bbolt_writer *w, struct tree *t, uint32_t flags, stru
     buf_append_slice(&l->data, value);
 }
 
-/* Write what is left of each level, and return the root's page; the tree is empty after. */
+/* Write the remaining page of each level, and reset the tree. Returns the root's page number. */
 static uint64_t close_tree(struct bbolt_writer *w, struct tree *t)
 {
     unsigned top = t->height;
@@ -227,7 +230,7 @@ static uint64_t close_tree(struct bbolt_writer *w, struct tree *t)
     for (unsigned h = 1; h <= top && w->rc == RC_OK; h++) {
         struct level *below = &t->levels[h - 1];
         add_child(w, t, h, buf_slice(&below->first), id);
-        top = t->height; /* that may have filled a page, and begun a level */
+        top = t->height; /* add_child may have added a level */
         id = write_page(w, &t->levels[h], false);
     }
     t->height = 0;
