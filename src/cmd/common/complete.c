@@ -8,7 +8,8 @@
 #include "pki/cfssl/cfssl.h"
 #include "pki/etcdca/etcdca.h"
 
-/* What works; the rest is known for old command lines, and nobody's to type. */
+/* Add the server flags that have an effect. The other flags are accepted only for compatibility
+ * with old command lines, so they are not offered. */
 static void add_server(struct completion *out)
 {
     completion_path(out, "server", "");
@@ -28,7 +29,8 @@ void complete_script(const char *shell, struct buf *out)
     completion_program(&all, "ctl", &ctl2_program);
     completion_program(&all, "etcd-ca", &etcdca_program);
     completion_program(&all, "etcdutl", &etcdutl_program);
-    /* Not the last name: ssh keeps OpenSSH's completion, which knows the user's hosts. */
+    /* Skip the last name, ssh, so that the shell keeps OpenSSH's completion, which knows the user's
+     * hosts. */
     must(completion_script(&all, shell, moat_names, moat_names_n - 1, out));
     completion_fini(&all);
 }
