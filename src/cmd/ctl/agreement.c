@@ -10,8 +10,8 @@ static bool has_status(const struct survey_server *s)
     return !s->status_denied && (s->reach == SURVEY_ANSWERED || s->suspended);
 }
 
-/* Replace `out` with a sentence about the first two servers that are in different clusters. Returns
- * false if there are none. */
+/* Find the first two servers that belong to different clusters, and replace `out` with a sentence
+ * that describes the difference. Returns false if all servers belong to the same cluster. */
 static bool find_difference(const struct survey_result *r, struct buf *out)
 {
     AUTO(buf_fini) struct buf why = {0};
@@ -35,7 +35,8 @@ bool agreement_check(struct ctl *ctl, const struct slice *endpoints, size_t n)
         return true;
     options.connect.endpoints = endpoints;
     options.connect.endpoints_n = n;
-    options.connect.timeout_ms = 0; /* a silent endpoint must not use up --command-timeout again */
+    /* do not wait for --command-timeout again if an endpoint is unresponsive */
+    options.connect.timeout_ms = 0;
     struct survey *survey = survey_new(&ctl->loop, &options);
     bool differs = find_difference(survey_run(survey, SURVEY_STATUS), &difference);
     if (differs) /* the leader may have changed between two answers, so ask again */

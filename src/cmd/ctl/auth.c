@@ -11,7 +11,8 @@ static int no_args(const struct ctl *ctl, const char *name)
     return cli_fail(EXIT_BAD_ARGS, "auth %s command does not accept any arguments", name);
 }
 
-/* Root must have the role root before authentication can be switched on: give it. */
+/* Create the role root and grant it to the user root. Authentication cannot be enabled without this
+ * role. */
 static enum rc make_root(struct ctl *ctl)
 {
     const struct pb_auth_role_add_request add = {.name = SLICE_INIT("root")};

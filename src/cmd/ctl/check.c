@@ -22,8 +22,8 @@
 struct model {
     const char *name;
     const char *alias;
-    uint64_t rate; /* check perf: puts a second */
-    size_t puts;   /* check datascale */
+    uint64_t rate; /* puts per second, for check perf */
+    size_t puts;   /* total number of puts, for check datascale */
     size_t clients;
 };
 
@@ -64,7 +64,7 @@ static int run_load(struct ctl *ctl, const struct load_options *opt, struct prog
     return code;
 }
 
-/* Existing keys must not be overwritten, or deleted afterwards. */
+/* Fail if any key has the prefix, because the test would overwrite or delete that key. */
 static int check_empty(struct ctl *ctl, struct slice prefix, const char *quote)
 {
     const struct pb_range_request request = {
@@ -117,7 +117,7 @@ static int defragment(struct ctl *ctl)
     return code;
 }
 
-/* Remove what was written, and what else was asked for. */
+/* Delete the test keys. Then compact and defragment if --auto-compact and --auto-defrag are set. */
 static int clean_up(struct ctl *ctl, struct slice prefix)
 {
     const struct pb_delete_range_request request = {
@@ -149,7 +149,7 @@ static bool report_errors(const struct load_result *r)
     return false;
 }
 
-/* perf */
+/* ---- check perf ---- */
 
 static int report_perf_verdict(const struct load_result *r, const struct model *m)
 {
@@ -190,7 +190,7 @@ int cmd_check_perf(struct ctl *ctl)
         code = check_empty(ctl, opt.prefix, "'");
     if (code != EXIT_OK)
         return code;
-    (void)ctl_catch_stop(ctl); /* what was written is removed also then */
+    (void)ctl_catch_stop(ctl); /* delete the test keys even after SIGINT or SIGTERM */
     progress_begin(&bar, "check perf", PERF_TIME_S);
     code = run_load(ctl, &opt, &bar, &r);
     progress_end(&bar);
@@ -202,7 +202,7 @@ int cmd_check_perf(struct ctl *ctl)
     return code;
 }
 
-/* datascale */
+/* ---- check datascale ---- */
 
 static int memory_of(struct ctl *ctl, const char *when, double *bytes)
 {

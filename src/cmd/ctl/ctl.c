@@ -15,7 +15,7 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-#define REASON_MS 1000u /* for asking a server why it is not ready */
+#define REASON_MS 1000u /* timeout for asking a server why it is not ready */
 
 void ctl_explain(const struct ctl *ctl, const char *fmt, ...)
 {
@@ -33,9 +33,10 @@ struct slice ctl_arg(const struct ctl *ctl, size_t i)
     return slice_str(ctl->args.v[i]);
 }
 
-/* Settings */
+/* ---- Settings ---- */
 
-/* Flags such as --write-out have variables too, so ctl checks all variables itself. */
+/* Apply the ETCDCTL_ environment variables, then resolve the connection settings. The variables are
+ * checked here because flags unrelated to connecting, such as --write-out, also have variables. */
 static int choose_settings(struct ctl *ctl)
 {
     const struct connect_sources sources = {.flags = ctl->flags, .all_members = ctl->all_members};
@@ -48,11 +49,12 @@ static int choose_settings(struct ctl *ctl)
     if (rc == RC_OK)
         rc = connect_resolve(&sources, no_directory ? &connect_policy_etcdctl : &connect_policy_ctl,
                              &ctl->choice, &err);
-    buf_clear(&ctl->choice.warnings); /* they were printed above */
+    buf_clear(&ctl->choice.warnings); /* the same warnings were printed above */
     return rc == RC_OK ? EXIT_OK : cli_fail(EXIT_ERROR, "%s", err.text);
 }
 
-/* After a failure to connect, say once whether the client directory was used. */
+/* After a connection failure, tell the user which settings came from the client directory, or why
+ * the directory was not used. Prints at most once. */
 static void explain_directory(struct ctl *ctl, const char *failure)
 {
     const struct connect_directory *use = &ctl->choice.directory;
@@ -165,10 +167,14 @@ int ctl_setup(struct ctl *ctl)
     return code == EXIT_OK ? resolve_route(ctl) : code;
 }
 
-/* Clients */
+/* ---- Clients ---- */
 
-/* A server without a usable member closes gRPC connections, and gives its reason only over HTTP.
- * This runs within the command's event loop, so it needs its own, which has no route over SSH. */
+/* If the connection to `url` was lost, ask the server's /health page for the reason and print it.
+ * Returns true if a reason was printed. A server whose member is not ready closes gRPC connections
+ * and reports the reason only over HTTP.
+ *
+ * This function is called from inside the command's event loop, so it needs a second loop. The
+ * second loop cannot connect through SSH. */
 static bool warn_if_waiting(const struct ctl *ctl, struct slice url, const char *trouble)
 {
     static const struct field fields[] = {{"reason", FIELD_TEXT, 0}, {NULL}};
@@ -289,7 +295,7 @@ enum rc ctl_number_arg(const char *text, enum value_unit unit, int64_t *out, str
     return err_set(err, rc, "%s", why.text);
 }
 
-/* Calls */
+/* ---- Calls ---- */
 
 uint64_t ctl_deadline(const struct ctl *ctl)
 {
@@ -319,7 +325,7 @@ int ctl_call_failed(struct ctl *ctl, int code, const char *around)
     else
         cli_fail(code, "%.*s", (int)text.n, (const char *)text.p);
     buf_fini(&text);
-    if (ctl->calls.status.explain.n > 0) /* what a moat server says beside etcd's text */
+    if (ctl->calls.status.explain.n > 0) /* a moat server may add an explanation to etcd's error */
         ctl_explain(ctl, "%.*s", (int)ctl->calls.status.explain.n,
                     (const char *)ctl->calls.status.explain.p);
     return code;
@@ -340,7 +346,7 @@ int ctl_call_no_deadline(struct ctl *ctl, enum wire_method_id m, const void *req
     return ctl_call_failed(ctl, EXIT_ERROR, NULL);
 }
 
-/* The program */
+/* ---- Entry point ---- */
 
 int ctl_main(int argc, char **argv, const struct ctl_caller *caller)
 {
@@ -349,7 +355,8 @@ int ctl_main(int argc, char **argv, const struct ctl_caller *caller)
     struct err err = {0};
     int code;
     if (cli_open(&cli, argc, argv, &code)) {
-        ctl.command = (const void *)cli.command; /* begins the row */
+        /* struct command is the first field of ctl_command */
+        ctl.command = (const void *)cli.command;
         ctl.args = cli.args;
         code = blocking_loop_init(&ctl.loop, &err) == RC_OK ? ctl.command->run(&ctl)
                                                             : cli_fail(EXIT_ERROR, "%s", err.text);

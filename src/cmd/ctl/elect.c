@@ -5,7 +5,7 @@
 
 #include <stdio.h>
 
-#define SESSION_TTL_S 60 /* as etcd's concurrency sessions */
+#define SESSION_TTL_S 60 /* the default session TTL of etcd's concurrency package */
 
 static int show(const struct ctl *ctl, struct pb_response_header *header, struct pb_key_value *kv)
 {
@@ -15,7 +15,7 @@ static int show(const struct ctl *ctl, struct pb_response_header *header, struct
     return code;
 }
 
-/* observe */
+/* ---- elect --listen ---- */
 
 struct observer {
     struct ctl *ctl;
@@ -25,7 +25,7 @@ struct observer {
 /* The result of one round of watching. */
 enum observed { OBSERVED_NEXT, OBSERVED_STOPPED, OBSERVED_LOST };
 
-/* Print each value that the leader's key takes, until it is deleted. */
+/* Print each new value of the leader's key until the key is deleted. */
 static enum observed watch_leader_key(struct observer *o, struct slice key, int64_t revision,
                                       int *code)
 {
@@ -53,7 +53,7 @@ static enum observed watch_leader_key(struct observer *o, struct slice key, int6
     return deleted ? OBSERVED_NEXT : end;
 }
 
-/* Wait for the first key below the prefix: before that there is no leader. */
+/* Wait until a key is created under the prefix. The election has no leader until then. */
 static enum observed await_leader(struct observer *o, int64_t revision)
 {
     const struct client_watch_options opt = {

@@ -11,16 +11,16 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-/* What one endpoint said. */
+/* The response of one endpoint. */
 struct answer {
     struct slice endpoint;
     bool answered;
     struct pb_status_response status;
     struct pb_hash_kv_response hash;
     bool healthy;
-    struct slice took; /* empty: there was no client to ask with */
+    struct slice took; /* duration of the health check, as text */
     struct slice error;
-    struct slice explain; /* what a moat server has said beside the error */
+    struct slice explain; /* explanation that a moat server added to the error */
 };
 
 struct answers {
@@ -69,7 +69,8 @@ int ctl_cluster_endpoints(struct ctl *ctl, const struct slice **out, size_t *n)
     return EXIT_OK;
 }
 
-/* --cluster: those of the member list; else those of --endpoints. */
+/* List the endpoints to query: the client URLs of all members with --cluster, otherwise
+ * --endpoints. */
 static int targets(struct ctl *ctl, struct answers *out)
 {
     const struct slice *endpoints = ctl->settings.endpoints;
@@ -85,7 +86,7 @@ static int targets(struct ctl *ctl, struct answers *out)
     return EXIT_OK;
 }
 
-/* Ask each of them with a client of its own. */
+/* Call `one` for each endpoint, with a separate client for each. */
 static int query_endpoints(struct ctl *ctl, struct answers *all,
                            void (*one)(struct ctl *, struct answer *))
 {
@@ -111,7 +112,8 @@ static void explain_failures(const struct ctl *ctl, const struct answers *all)
                         (int)a->explain.n, (const char *)a->explain.p);
 }
 
-/* With --cluster the member list came from one of the given endpoints, so check those as well. */
+/* Return whether the endpoints that answered belong to the same cluster. Also check the endpoints
+ * in --endpoints, because with --cluster one of them supplied the member list. */
 static bool is_one_cluster(struct ctl *ctl, const struct answers *all)
 {
     const struct slice *given = ctl->settings.endpoints;
@@ -142,7 +144,7 @@ static void print_box(const struct ctl *ctl, struct text_table *b)
     print_buf(&out);
 }
 
-/* `[{"Endpoint":…,"NAME":message},…]`; of those that answered. */
+/* Print `[{"Endpoint":...,"NAME":response},...]` for the endpoints that answered. */
 static void print_json(const struct answers *all, const char *name, const struct wire_message *m)
 {
     struct buf out = {0};
@@ -168,7 +170,7 @@ static void print_quoted_end(struct slice endpoint)
     print_quoted("Endpoint", endpoint);
 }
 
-/* status */
+/* ---- endpoint status ---- */
 
 static void ask_status(struct ctl *ctl, struct answer *a)
 {
@@ -301,7 +303,7 @@ int cmd_endpoint_status(struct ctl *ctl)
     return all_answered(&all) ? EXIT_OK : EXIT_ERROR;
 }
 
-/* hashkv */
+/* ---- endpoint hashkv ---- */
 
 static void ask_hash(struct ctl *ctl, struct answer *a)
 {
@@ -362,7 +364,7 @@ int cmd_endpoint_hashkv(struct ctl *ctl)
     return error.n ? cli_fail(EXIT_ERROR, "%.*s", (int)error.n, (const char *)error.p) : EXIT_OK;
 }
 
-/* health */
+/* ---- endpoint health ---- */
 
 static struct slice alarm_text(struct ctl *ctl, const struct pb_alarm_response *r)
 {
@@ -479,7 +481,8 @@ int cmd_endpoint_health(struct ctl *ctl)
             health_fields(&all.v[i]);
     }
     explain_failures(ctl, &all);
-    /* etcdctl succeeds for healthy endpoints of several clusters, and scripts may rely on that. */
+    /* etcdctl reports success even if the healthy endpoints belong to different clusters, and
+     * scripts may rely on that. So fail only if the program was not invoked as etcdctl. */
     if (!is_one_cluster(ctl, &all) && strcmp(ctl->caller->name, "etcdctl") != 0)
         failed = true;
     return failed ? cli_fail(EXIT_ERROR, "unhealthy cluster") : EXIT_OK;

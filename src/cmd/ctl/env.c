@@ -16,7 +16,8 @@ static char *value_of(struct ctl *ctl, const char *flag)
     return *text && strcmp(flag, "endpoints") != 0 ? places_absolute(text) : mem_strdup(text);
 }
 
-/* ETCDCTL_API is left out: 3 is the default since etcdctl 3.4, and 3.6 warns about the variable. */
+/* ETCDCTL_API is not printed: API version 3 is the default since etcdctl 3.4, and etcdctl 3.6 warns
+ * if the variable is set. */
 static void print_variables(struct ctl *ctl, const char *tunnel, bool json)
 {
     static const char *const flags[] = {"endpoints", "cacert", "cert", "key"};
@@ -60,7 +61,8 @@ static int no_directory(const struct connect_directory *use)
                     use->profile.dir);
 }
 
-/* The ETCDCTL_ variables are not read: they may be this command's output for another directory. */
+/* This command ignores the ETCDCTL_ variables, because they may have been set from its own output
+ * for a different client directory. */
 int cmd_env(struct ctl *ctl)
 {
     const char *format = flag_string(ctl->flags, "write-out");
@@ -87,6 +89,7 @@ int cmd_env(struct ctl *ctl)
                          "do; forward their ports with `moat tunnel`, or add --listen PORT to the "
                          "`moat join` command from `moat invite --ssh`");
     if (uses_ssh)
-        ctl->choice.directory.identity = false; /* no renewal: this command has no SSH session */
+        /* skip certificate renewal: this command has no SSH session */
+        ctl->choice.directory.identity = false;
     return EXIT_OK;
 }

@@ -37,7 +37,8 @@ static size_t element_size(const struct wire_field *f)
     return f->kind == WIRE_MESSAGE ? f->message->size : sizes[f->kind];
 }
 
-/* One value; of a message, at is the message itself. */
+/* Write one field value as JSON. For a message field, `at` points to the message itself, not to a
+ * pointer. */
 static void write_value(const struct wire_field *f, const uint8_t *at, bool hex_ids,
                         struct buf *out)
 {
@@ -85,7 +86,8 @@ static void put_field(struct json_writer *w, const struct wire_field *f, const u
     json_end(w);
 }
 
-/* IDs of clusters and members, where --hex shows them as text. */
+/* Return whether the field is a cluster ID or member ID that --hex prints as a hexadecimal
+ * string. */
 static bool is_hex_id(const struct wire_message *m, const struct wire_field *f)
 {
     return f->kind == WIRE_U64 && ((m == &wire_response_header && f->number <= 2) ||
@@ -107,7 +109,7 @@ static void put_fields(struct json_writer *w, const struct wire_message *m, cons
 void gojson_message(const struct wire_message *m, const void *msg, bool hex_ids, struct buf *out)
 {
     struct json_writer w = json_begin(out, JSON_GO);
-    if (m == &wire_response_op) /* Go's struct has the oneof in a field of its own */
+    if (m == &wire_response_op) /* the Go struct wraps the oneof in a field named Response */
         json_begin_object(&w, "Response");
     put_fields(&w, m, msg, hex_ids);
     json_finish(&w);

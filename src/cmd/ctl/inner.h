@@ -37,11 +37,11 @@ struct ctl {
     const struct ctl_caller *caller;
     struct cli *cli;
     const struct ctl_command *command;
-    struct flag_values *flags; /* flags, and the strings in args, are owned by cli */
+    struct flag_values *flags; /* cli owns flags and the strings in args */
     struct flag_args args;
     struct connect_choice choice;     /* set by ctl_setup */
     struct connect_settings settings; /* set by ctl_setup */
-    bool all_members;                 /* as in connect_sources */
+    bool all_members;                 /* the command contacts every member */
     bool directory_explained;         /* the user has been told where the settings came from */
     bool offline;                     /* the command works on files, and needs no server */
     bool patient;                     /* the command keeps running while the SSH host is down */
@@ -62,8 +62,8 @@ struct ctl {
 void ctl_explain(const struct ctl *ctl, const char *fmt, ...) PRINTF(2, 3);
 
 /* Read the options and environment variables common to all commands, including the connection
- * settings. Under the name `moat ctl`, the client directory supplies those that are not set.
- * Returns EXIT_OK, or an exit code after printing the error. */
+ * settings. If the program runs as `moat ctl`, settings that are not given are read from the client
+ * directory. Returns EXIT_OK, or an exit code after printing the error. */
 int ctl_setup(struct ctl *ctl);
 /* Call ctl_setup, then create an authenticated client in ctl->calls.client. Returns EXIT_OK, or an
  * exit code after printing the error. */
@@ -97,14 +97,14 @@ int ctl_call(struct ctl *ctl, enum wire_method_id m, const void *request, void *
 /* Like ctl_call, but without a deadline, because etcdctl has none for some calls. */
 int ctl_call_no_deadline(struct ctl *ctl, enum wire_method_id m, const void *request,
                          void *response);
-/* Print the error in ctl->calls.status and return code. If `around` is not NULL, it is a message in
- * which the error replaces one %s. */
+/* Print the error in ctl->calls.status and return `code`. If `around` is not NULL, print `around`
+ * with its %s replaced by the error. */
 int ctl_call_failed(struct ctl *ctl, int code, const char *around);
 
 struct slice ctl_arg(const struct ctl *ctl, size_t i);
 int ctl_lease_arg(const char *text, int64_t *id); /* parses a hexadecimal lease ID */
-/* Parse a numeric argument in Go's syntax or in moat's more lenient syntax for the unit. On
- * failure, err has Go's message. */
+/* Parse a numeric argument. Accepts Go's integer syntax, and also the more lenient syntax that
+ * value_int accepts for `unit`. On failure, err contains Go's error message. */
 MUST_USE enum rc ctl_number_arg(const char *text, enum value_unit unit, int64_t *out,
                                 struct err *err);
 

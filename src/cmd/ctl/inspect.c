@@ -12,9 +12,9 @@
 #include <stdio.h>
 #include <unistd.h>
 
-#define DU_GROUPS       10000 /* asked for: the most that a server tells */
-#define DU_LINES        20u   /* for people, unless they say otherwise */
-#define TOP_LINES_MAX   100   /* that a server tells of each list */
+#define DU_GROUPS       10000 /* number of groups to request; the server's maximum */
+#define DU_LINES        20u   /* default --limit for the simple and table formats */
+#define TOP_LINES_MAX   100   /* maximum number of entries that a server returns per list */
 #define TOP_SECONDS     2
 #define TOP_SECONDS_MAX 86400
 
@@ -26,7 +26,7 @@ static int no_answer(struct ctl *ctl)
     return ctl_call_failed(ctl, EXIT_ERROR, NULL);
 }
 
-/* Print a key, in quotes only if it has invisible characters. */
+/* Append a key to `out`. Quote the key only if it is empty or has characters that need escaping. */
 static void append_key(const struct ctl *ctl, struct slice key, struct buf *out)
 {
     struct buf quoted = {0};
@@ -49,14 +49,14 @@ static void append_box(const struct ctl *ctl, struct text_table *b, struct buf *
     table_fini(b);
 }
 
-/* du */
+/* ---- du ---- */
 
 static struct pb_weight weight_of(const struct pb_weight *w)
 {
     return w ? *w : (struct pb_weight){0};
 }
 
-/* Revisions beyond the live keys: what a compaction could free. */
+/* Return the number of old revisions, which a compaction could free. */
 static int64_t churn(struct pb_weight w)
 {
     return w.revisions - w.keys;
@@ -80,7 +80,7 @@ static struct pb_weight rest_of(const struct pb_usage_response *r)
     return rest;
 }
 
-/* A row but its last cell, which is returned. */
+/* Add a table row for `w`. Returns the last cell (the prefix), which the caller fills. */
 static struct buf *du_row(struct text_table *b, struct pb_weight w, struct pb_weight total)
 {
     double share = total.bytes > 0 ? 100.0 * (double)w.bytes / (double)total.bytes : 0;
@@ -99,14 +99,15 @@ static void du_note(struct text_table *b, struct pb_weight w, struct pb_weight t
         buf_append_str(du_row(b, w, total), note);
 }
 
-/* What du prints; the answer is first, for what takes that alone. */
+/* The data that du prints. `usage` must be the first field, because the other output formats treat
+ * a pointer to this struct as a pointer to the response. */
 struct du {
     struct pb_usage_response usage;
-    int64_t history; /* bytes that no live key has; 0: unknown, or none worth a line */
+    int64_t history; /* bytes used by old revisions; 0 if unknown or none */
 };
 
-/* The size of old revisions is known only for the whole storage, so it is printed only when all
- * keys are asked for. */
+/* Return the size of all old revisions, or 0 if it is unknown. The size is known only for the whole
+ * database, so du prints it only when no prefix is given. */
 static int64_t history_bytes(struct ctl *ctl, const struct pb_usage_response *r)
 {
     const struct pb_status_request ask = {0};
@@ -117,11 +118,11 @@ static int64_t history_bytes(struct ctl *ctl, const struct pb_usage_response *r)
     return status.db_size_in_use > total.bytes ? status.db_size_in_use - total.bytes : 0;
 }
 
-/* Beside the total, which is of live keys. */
+/* Add a separate row for old revisions. The size in the total row counts only live keys. */
 static void du_history(struct text_table *b, int64_t bytes, int64_t revisions)
 {
     go_size((uint64_t)bytes, table_cell(b));
-    buf_append_str(table_cell(b), "-"); /* whoever cuts columns out of it counts them */
+    buf_append_str(table_cell(b), "-"); /* no empty cells, so that scripts can split the columns */
     buf_append_str(table_cell(b), "-");
     buf_printf(table_cell(b), "%" PRId64, revisions);
     buf_printf(table_cell(b), "%" PRId64, revisions);
@@ -173,7 +174,8 @@ static void du_fields(const struct ctl *ctl, const void *reply)
 static const struct print_form form_du = {&wire_usage_response, du_simple, du_fields,
                                           .table = du_simple};
 
-/* How many groups are printed: for programs all, unless they say otherwise. */
+/* Return the maximum number of groups to print. Without --limit, machine-readable formats print all
+ * groups. */
 static size_t du_limit(const struct ctl *ctl)
 {
     bool people = ctl->format == FORMAT_SIMPLE || ctl->format == FORMAT_TABLE;
@@ -209,7 +211,7 @@ int cmd_du(struct ctl *ctl)
     return print_reply(ctl, &form_du, &du);
 }
 
-/* top */
+/* ---- top ---- */
 
 static void hottest(const struct ctl *ctl, const struct pb_top_response *r, struct buf *out)
 {
@@ -230,7 +232,7 @@ static void hottest(const struct ctl *ctl, const struct pb_top_response *r, stru
     append_box(ctl, &b, out);
 }
 
-/* One key, all with a prefix, or [from, to). */
+/* Append the watcher's key range as "key", "prefix*" or "[from, to)". */
 static void append_range(const struct ctl *ctl, const struct pb_slow_watcher *w, struct buf *out)
 {
     struct arena arena = {0};
@@ -299,19 +301,20 @@ static void top_text(const struct ctl *ctl, const struct pb_top_response *r, str
     user_usage_table(ctl, r->users, r->users_n, out);
 }
 
-/* An earlier answer, to tell how fast a count grows. */
+/* The previous sample of the read counter, used to calculate the read rate. */
 struct earlier {
     int64_t reads;
-    uint64_t at_ns; /* 0: there is none */
+    uint64_t at_ns; /* 0 if there is no previous sample */
 };
 
-/* Only for a terminal: programs read what follows it. */
+/* Append the heading, but only on a terminal, so that programs get just the lists. */
 static void top_head(const struct ctl *ctl, const struct pb_top_response *r, struct earlier *last,
                      struct buf *out)
 {
     uint64_t now = blocking_now_ns();
     const struct flag_value *endpoints = flag_strings(&ctl->choice.values, "endpoints");
-    if (!isatty(STDOUT_FILENO) || r->connections == 0) /* an older server does not tell */
+    /* older servers do not report these figures */
+    if (!isatty(STDOUT_FILENO) || r->connections == 0)
         return;
     buf_printf(out, "%s%s, revision %" PRId64 "\nsize ", endpoints->list[0],
                endpoints->list_n > 1 ? " (or another endpoint)" : "",
@@ -370,7 +373,8 @@ static void top_fields(const struct ctl *ctl, const void *reply)
         user_usage_fields(&r->users[i]);
 }
 
-/* The users are written as `limits` writes them, with their names as text. */
+/* Write the response as JSON. Users have the same format as in the `limits` command, with their
+ * names as text. */
 static void top_json(const void *reply, struct buf *out)
 {
     const struct pb_top_response *r = reply;
@@ -432,7 +436,8 @@ static int top_arguments(const struct ctl *ctl, int64_t *seconds)
     return EXIT_OK;
 }
 
-/* Only for people, who may take one member's figures for the cluster's. */
+/* On a terminal, suggest `top --cluster`, because a reader may mistake one member's figures for
+ * those of the whole cluster. */
 static void point_to_members(struct ctl *ctl)
 {
     const struct pb_member_list_request ask = {0};

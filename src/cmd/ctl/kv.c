@@ -9,7 +9,7 @@
 #include <strings.h>
 #include <unistd.h>
 
-#define FIRST_KEY   SLICE_LIT("\0") /* the smallest key; as the end of a range: no end */
+#define FIRST_KEY   SLICE_LIT("\0") /* the smallest key; as range_end, it means no upper bound */
 #define STDIN_STEP  65536
 #define STDIN_MAX   (1u << 30)
 #define DEL_PAUSE_S 2
@@ -27,7 +27,7 @@ int ctl_consistency(const char *text, bool *serializable)
     return EXIT_BAD_FEATURE;
 }
 
-/* The range of --prefix and --from-key, or of two arguments. */
+/* Compute the key range from the arguments, --prefix and --from-key. */
 static void range_of(struct ctl *ctl, struct slice *key, struct slice *end)
 {
     bool prefix = flag_bool(ctl->flags, "prefix");
@@ -61,7 +61,7 @@ static int check_range_args(const struct ctl *ctl)
     return EXIT_OK;
 }
 
-/* get */
+/* ---- get ---- */
 
 static int sorting(const struct ctl *ctl, struct pb_range_request *out)
 {
@@ -85,7 +85,8 @@ static int sorting(const struct ctl *ctl, struct pb_range_request *out)
         if (strcasecmp(by, targets[i].name) != 0)
             continue;
         out->sort_target = targets[i].target;
-        /* The server knows no sorting without an order (clientv3's WithSort). */
+        /* Ascending by key is the default order, so request no sorting, as clientv3's WithSort
+         * does. */
         if (out->sort_target == PB_SORT_TARGET_KEY && out->sort_order == PB_SORT_ORDER_ASCEND)
             out->sort_order = PB_SORT_ORDER_NONE;
         return EXIT_OK;
@@ -163,7 +164,7 @@ static void range_fields(const struct ctl *ctl, const void *reply)
 
 const struct print_form print_range = {&wire_range_response, range_simple, range_fields};
 
-/* The chunks of a RangeStream as one answer. */
+/* Call RangeStream and merge its chunks into one Range response. */
 static int get_stream(struct ctl *ctl, const struct pb_range_request *request,
                       struct pb_range_response *out)
 {
@@ -178,7 +179,8 @@ static int get_stream(struct ctl *ctl, const struct pb_range_request *request,
         struct arena arena = {0};
         struct pb_range_stream_response r;
         rc = wire_decode(&wire_range_stream_response, buf_slice(&chunk), &arena, &r);
-        /* Messages that follow each other are merged: protobuf's rule does the work. */
+        /* Concatenate the encoded chunks. Protobuf merges concatenated messages when it decodes
+         * them. */
         if (rc == RC_OK && r.range_response)
             wire_encode(&wire_range_response, r.range_response, &whole);
         arena_fini(&arena);
@@ -193,7 +195,8 @@ static int get_stream(struct ctl *ctl, const struct pb_range_request *request,
     client_call_free(call);
     buf_fini(&chunk);
     buf_fini(&whole);
-    /* A learner rejects every RangeStream. A Range is served, or goes on to the next endpoint. */
+    /* A learner rejects every RangeStream, so fall back to Range. The learner either serves the
+     * Range, or the client tries the next endpoint. */
     if (client_status_is(&ctl->calls.status, ETCD_NOT_SUPPORTED_FOR_LEARNER))
         return ctl_call(ctl, METHOD_RANGE, request, out);
     return fine ? EXIT_OK : ctl_call_failed(ctl, EXIT_ERROR, NULL);
@@ -226,9 +229,9 @@ int cmd_get(struct ctl *ctl)
     return print_reply(ctl, &print_range, &response);
 }
 
-/* put */
+/* ---- put ---- */
 
-/* All of standard input; false when it is empty or cannot be read. */
+/* Read all of standard input. Returns false if the input is empty or cannot be read. */
 static bool read_stdin(struct ctl *ctl, struct slice *out)
 {
     struct buf in = {0};
@@ -296,7 +299,7 @@ int cmd_put(struct ctl *ctl)
     return code == EXIT_OK ? print_reply(ctl, &print_put, &response) : code;
 }
 
-/* del */
+/* ---- del ---- */
 
 int ctl_del_request(struct ctl *ctl, struct pb_delete_range_request *out)
 {
@@ -360,7 +363,7 @@ int cmd_del(struct ctl *ctl)
     return code == EXIT_OK ? print_reply(ctl, &print_del, &response) : code;
 }
 
-/* compaction */
+/* ---- compaction ---- */
 
 int cmd_compaction(struct ctl *ctl)
 {

@@ -21,7 +21,7 @@ static int fail_inside(struct ctl *ctl, int code, enum rc rc, const char *around
     return rc == RC_OK ? EXIT_OK : ctl_call_failed(ctl, code, around);
 }
 
-/* grant */
+/* ---- lease grant ---- */
 
 static void grant_simple(const struct ctl *ctl, const void *reply)
 {
@@ -66,7 +66,7 @@ int cmd_lease_grant(struct ctl *ctl)
     return code == EXIT_OK ? print_reply(ctl, &form_grant, &response) : code;
 }
 
-/* revoke */
+/* ---- lease revoke ---- */
 
 static void revoke_simple(const struct ctl *ctl, const void *reply)
 {
@@ -94,7 +94,7 @@ int cmd_lease_revoke(struct ctl *ctl)
     return code == EXIT_OK ? print_reply(ctl, &form_revoke, &response) : code;
 }
 
-/* timetolive */
+/* ---- lease timetolive ---- */
 
 static void ttl_simple(const struct ctl *ctl, const void *reply)
 {
@@ -159,7 +159,7 @@ int cmd_lease_timetolive(struct ctl *ctl)
     return print_reply(ctl, &form_ttl, &response);
 }
 
-/* list */
+/* ---- lease list ---- */
 
 static void list_simple(const struct ctl *ctl, const void *reply)
 {
@@ -204,7 +204,7 @@ int cmd_lease_list(struct ctl *ctl)
     return print_reply(ctl, &form_list, &response);
 }
 
-/* keep-alive */
+/* ---- lease keep-alive ---- */
 
 static void keep_alive_simple(const struct ctl *ctl, const void *reply)
 {
@@ -245,7 +245,7 @@ static int keep_alive_once(struct ctl *ctl, int64_t id)
     return print_reply(ctl, &form_keep_alive, &response);
 }
 
-/* What a session's answers come to. */
+/* State of the keep-alive callback. `code` is the exit code from printing the responses. */
 struct keeping {
     struct ctl *ctl;
     int code;

@@ -66,7 +66,8 @@ static int call_and_print(struct ctl *ctl, enum wire_method_id method, const voi
     int code = ctl_connect(ctl);
     if (code != EXIT_OK)
         return code;
-    /* Otherwise a raise would take effect, and the command would fail afterwards. */
+    /* Reject unsupported formats before the call. Otherwise `level raise` would change the level
+     * and then report a failure. */
     if (ctl->format == FORMAT_FIELDS || ctl->format == FORMAT_TABLE)
         return print_unsupported(ctl->format == FORMAT_FIELDS ? "fields" : "table");
     if (ctl_try(ctl, method, request, &reply) == RC_OK)

@@ -6,7 +6,7 @@
 #include <sys/epoll.h>
 #include <unistd.h>
 
-/* Has input when SIGINT, SIGTERM or a key came. */
+/* Return a descriptor that becomes readable on SIGINT, SIGTERM or a key press. */
 static int open_wake(struct ctl *ctl, const struct screen *screen)
 {
     struct epoll_event input = {.events = EPOLLIN};
@@ -17,7 +17,8 @@ static int open_wake(struct ctl *ctl, const struct screen *screen)
     return fd;
 }
 
-/* False: it is to stop. */
+/* Wait until the deadline. Returns false if the user asked to quit or if writing to standard output
+ * has failed. */
 static bool wait_for_redraw(struct ctl *ctl, struct screen *screen, uint64_t deadline_ns, int wake)
 {
     while (blocking_now_ns() < deadline_ns)

@@ -17,7 +17,7 @@ static void keep_alive(void *session)
     (void)client_session_alive(session);
 }
 
-/* Run the program; the lock is given back after it. */
+/* Run the program while holding the lock, then release the lock. */
 static int run_locked(struct ctl *ctl, struct lock_waiter *c)
 {
     struct err err = {0};

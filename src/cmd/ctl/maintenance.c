@@ -8,7 +8,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 
-/* alarm */
+/* ---- alarm ---- */
 
 static const char *alarm_name(int32_t alarm)
 {
@@ -17,7 +17,7 @@ static const char *alarm_name(int32_t alarm)
                                             : "NONE";
 }
 
-/* Go's text form of the message. */
+/* Print each alarm in the protobuf text format that etcdctl prints. */
 static void alarm_simple(const struct ctl *ctl, const void *reply)
 {
     const struct pb_alarm_response *r = reply;
@@ -51,7 +51,8 @@ int cmd_alarm_list(struct ctl *ctl)
     return code == EXIT_OK ? print_reply(ctl, &form_alarm, &response) : code;
 }
 
-/* Each alarm that is set is ended by itself; the answers are shown as one. */
+/* Deactivate each active alarm with a separate request, and print the responses as a single
+ * response. */
 int cmd_alarm_disarm(struct ctl *ctl)
 {
     const struct pb_alarm_request list = {.action = PB_ALARM_ACTION_GET};
@@ -79,7 +80,7 @@ int cmd_alarm_disarm(struct ctl *ctl)
     return print_reply(ctl, &form_alarm, &shown);
 }
 
-/* defrag */
+/* ---- defrag ---- */
 
 static void defragment(struct ctl *ctl, struct slice endpoint, bool *failed)
 {
@@ -131,7 +132,7 @@ int cmd_defrag(struct ctl *ctl)
     return code == EXIT_OK && failed ? EXIT_ERROR : code;
 }
 
-/* move-leader */
+/* ---- move-leader ---- */
 
 static int no_leader(const struct slice *endpoints, size_t n)
 {
@@ -146,7 +147,7 @@ static int no_leader(const struct slice *endpoints, size_t n)
     return EXIT_BAD_ARGS;
 }
 
-/* Leave ctl->calls.client connected to the leader. */
+/* Find the leader among the endpoints. On success, ctl->calls.client is connected to the leader. */
 static int find_leader(struct ctl *ctl, uint64_t *leader)
 {
     const struct slice *endpoints = ctl->settings.endpoints;
@@ -217,7 +218,7 @@ int cmd_move_leader(struct ctl *ctl)
     return EXIT_OK;
 }
 
-/* downgrade */
+/* ---- downgrade ---- */
 
 static void downgraded(const char *what, const struct pb_downgrade_response *r)
 {

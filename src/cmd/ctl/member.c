@@ -19,14 +19,14 @@ static int check_member(const struct ctl *ctl)
     return EXIT_OK;
 }
 
-/* Connect, and set ctl->member_id to the member that the argument means. */
+/* Connect, and set ctl->member_id from the argument, which is a member ID or name. */
 static int find_member(struct ctl *ctl)
 {
     int code = ctl_connect(ctl);
     return code == EXIT_OK ? member_id_resolve(ctl, ctl->args.v[0], &ctl->member_id) : code;
 }
 
-/* The option's text by commas. */
+/* Split the value of --peer-urls at commas. */
 static struct slice *peer_urls(struct ctl *ctl, size_t *n)
 {
     const char *text = flag_string(ctl->flags, "peer-urls");
@@ -52,7 +52,7 @@ static void changed(const struct ctl *ctl, const char *what, const struct pb_res
     printf("Member %16" PRIx64 " %s cluster %16" PRIx64 "\n", ctl->member_id, what, cluster_of(h));
 }
 
-/* list */
+/* ---- member list ---- */
 
 static void fill_box(const struct pb_member_list_response *r, struct text_table *b)
 {
@@ -62,8 +62,8 @@ static void fill_box(const struct pb_member_list_response *r, struct text_table 
     for (size_t i = 0; i < r->members_n; i++) {
         const struct pb_member *m = &r->members[i];
         buf_printf(table_cell(b), "%" PRIx64, m->id);
-        /* A member without a name has not started, unless it has client URLs: names are hidden
-         * before a login. */
+        /* A member without a name has not started. The exception is a member with client URLs,
+         * because the server hides names from clients that have not logged in. */
         buf_append_str(table_cell(b), m->name.n || m->client_urls_n ? "started" : "unstarted");
         buf_append_slice(table_cell(b), m->name);
         const struct slice *lists[] = {m->peer_urls, m->client_urls};
@@ -135,7 +135,7 @@ int cmd_member_list(struct ctl *ctl)
     return code == EXIT_OK ? print_reply(ctl, &form_list, &response) : code;
 }
 
-/* add */
+/* ---- member add ---- */
 
 static void print_setting(const char *name, struct slice value)
 {
@@ -146,7 +146,7 @@ static void print_setting(const char *name, struct slice value)
     print_buf(&out);
 }
 
-/* What the new member must be started with. */
+/* Print the environment variables that the new member must be started with. */
 static void print_start(const struct ctl *ctl, const struct pb_member_add_response *r)
 {
     struct buf cluster = {0};
@@ -199,7 +199,8 @@ static int check_add(const struct ctl *ctl)
     return EXIT_OK;
 }
 
-/* A member with URLs that nobody can reach would cost the cluster a vote. */
+/* Validate --peer-urls. A member with unreachable URLs would count towards the quorum but could
+ * never vote. */
 static int check_urls(const struct ctl *ctl)
 {
     struct conf_urls urls = {0};
@@ -226,7 +227,7 @@ int cmd_member_add(struct ctl *ctl)
     return code == EXIT_OK ? print_reply(ctl, &form_add, &response) : code;
 }
 
-/* remove, update, promote */
+/* ---- member remove, update and promote ---- */
 
 static void remove_simple(const struct ctl *ctl, const void *reply)
 {

@@ -4,7 +4,8 @@
 
 #include <inttypes.h>
 
-/* Names such as "db1" are hexadecimal numbers, too, but not such long ones. */
+/* A hexadecimal argument with at least this many digits is always a member ID. A shorter argument,
+ * such as "db1", may be a member name. */
 #define ID_DIGITS_MIN 13
 
 enum rc member_id_check(const struct ctl *ctl, const char *text, struct err *err)
@@ -12,7 +13,8 @@ enum rc member_id_check(const struct ctl *ctl, const char *text, struct err *err
     uint64_t id;
     if (cli_is_etcdctl(ctl->caller->name))
         return go_uint_parse(text, 16, &id, err);
-    /* An empty argument is a variable that was not set, not the name of an unstarted member. */
+    /* Unstarted members have an empty name, but an empty argument most likely comes from an unset
+     * shell variable, so reject it. */
     return *text ? RC_OK : err_set(err, RC_INVALID, "the member's ID or name is empty");
 }
 
@@ -38,7 +40,8 @@ int member_id_resolve(struct ctl *ctl, const char *text, uint64_t *id)
     bool is_number = go_uint_parse(text, 16, id, NULL) == RC_OK;
     if (is_number && (strlen(text) >= ID_DIGITS_MIN || cli_is_etcdctl(ctl->caller->name)))
         return EXIT_OK;
-    /* A stale list could lack a new member, or have its predecessor under the same name. */
+    /* Read the list linearizably. A stale list could lack a new member, or contain a removed member
+     * with the same name. */
     const struct pb_member_list_request request = {.linearizable = true};
     struct pb_member_list_response list;
     int code = ctl_call(ctl, METHOD_MEMBER_LIST, &request, &list);
@@ -58,7 +61,7 @@ int member_id_resolve(struct ctl *ctl, const char *text, uint64_t *id)
         return fail_with_member_list("several members have the name", text, &list);
     if (named == 1)
         *id = found;
-    /* For an unknown ID the server's answer is the one that scripts know. */
+    /* Pass an unknown ID on to the server, because scripts expect the server's error message. */
     return named == 1 || is_number ? EXIT_OK
                                    : fail_with_member_list("no member has the name", text, &list);
 }

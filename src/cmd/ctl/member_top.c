@@ -14,7 +14,7 @@
 #include <unistd.h>
 
 #define EVERY_MS  1000u
-#define SAMPLE_MS 500u /* between the two looks that give the rates of a single printout */
+#define SAMPLE_MS 500u /* interval between the two samples for the rates of a one-time printout */
 
 #define NO_LOGIN_NOTE "the password or token was not sent, because the URL is not https"
 
@@ -30,18 +30,19 @@ struct cluster_view {
     struct tracker tracker;
     bool leaderless;
 
-    /* The last look. */
+    /* Results of the latest sample. */
     const struct survey_result *result;
     struct row rows[SURVEY_SERVERS_MAX];
     size_t n;
-    const char *unlisted;         /* why the members are not known, or NULL */
-    struct pb_member only_member; /* of the one row that is then shown */
+    const char *unlisted;         /* why the member list is unavailable, or NULL */
+    struct pb_member only_member; /* the only member shown if `unlisted` is set */
     struct slice only_url;
 };
 
-/* ---- Asking ---- */
+/* ---- Querying the members ---- */
 
-/* A member that has had no leader since its start reports its status, but not the members. */
+/* Find a given endpoint that answered but has no leader. A member that has had no leader since it
+ * started reports its status, but not the member list. */
 static const struct survey_server *find_leaderless(const struct survey_result *r)
 {
     for (const struct survey_server *s = r->servers; s < r->servers + r->servers_n; s++)
@@ -50,7 +51,8 @@ static const struct survey_server *find_leaderless(const struct survey_result *r
     return NULL;
 }
 
-/* If no server lists the members, wait for the endpoints and fail like any other command. */
+/* Query the servers. If no server returns the member list, wait for the endpoints until
+ * --command-timeout, and then fail like any other command. */
 static enum rc run_survey(struct ctl *ctl, struct cluster_view *v, uint64_t *begun_ns)
 {
     const uint64_t deadline_ns = ctl_deadline(ctl);
@@ -68,7 +70,8 @@ static enum rc run_survey(struct ctl *ctl, struct cluster_view *v, uint64_t *beg
     return rc;
 }
 
-/* Any status from the member's URL is shown, also that of a gRPC proxy or a suspended member. */
+/* Add a row for the member. The row shows any status received from the member's URL, even from a
+ * gRPC proxy or a suspended member. */
 static void add_row(struct cluster_view *v, const struct survey_member *m, uint64_t now_ns)
 {
     const struct survey_server *s = m->server;
@@ -104,9 +107,10 @@ static enum rc look(struct ctl *ctl, struct cluster_view *v)
     return RC_OK;
 }
 
-/* ---- Showing ---- */
+/* ---- Output ---- */
 
-/* Has the member refused its status, because the password or token could not be sent to it? */
+/* Return whether the member denied the Status request because the password or token was not
+ * sent. */
 static bool lacks_login(const struct row *row)
 {
     return row->server && row->server->login_withheld && row->server->status_denied;
@@ -124,7 +128,7 @@ static const char *role(const struct row *row)
                                                                               : "follower";
 }
 
-/* Entries that the member has not applied, of those that any of them has. */
+/* Return the highest Raft index of any member minus this member's applied index. */
 static uint64_t lag(const struct cluster_view *v, const struct row *row)
 {
     uint64_t last = 0;
@@ -243,7 +247,7 @@ static void append_table(const struct ctl *ctl, const struct cluster_view *v, st
     table_fini(&b);
 }
 
-/* Numbers as they are; what is not known is left out. */
+/* Write the rows as JSON, with unformatted numbers. Unknown values are omitted. */
 static void append_json(const struct cluster_view *v, struct buf *out)
 {
     struct json_writer w = {out, JSON_GO};
@@ -283,7 +287,7 @@ static enum rc draw(struct ctl *ctl, void *arg, struct buf *out)
 
 static enum rc draw_once(struct ctl *ctl, struct cluster_view *v, struct buf *out)
 {
-    if (ctl->format != FORMAT_JSON) { /* rates need an earlier look */
+    if (ctl->format != FORMAT_JSON) { /* rates need an earlier sample */
         uint64_t until = blocking_deadline(SAMPLE_MS);
         enum rc rc = look(ctl, v);
         if (rc != RC_OK)
@@ -304,17 +308,19 @@ int cmd_member_top(struct ctl *ctl)
     int code = ctl_setup(ctl);
     if (code == EXIT_OK)
         code = ctl_split_user(ctl, "Password: ", &ctl->settings);
-    if (code == EXIT_OK) /* a failed login is reported as by any other command */
+    if (code == EXIT_OK) /* connect here to report a failed login like other commands */
         ctl->calls.client = ctl_client_as(ctl, &ctl->settings, &code);
     if (code != EXIT_OK)
         return code;
     if (ctl->format == FORMAT_FIELDS || ctl->format == FORMAT_PROTOBUF)
         return print_unsupported(ctl->format == FORMAT_FIELDS ? "fields" : "protobuf");
-    /* The live view would hide the warning. */
+    /* If the endpoints belong to different clusters, print only once, because the live view would
+     * hide the warning. */
     bool once = !agreement_check_given(ctl) || flag_bool(ctl->flags, "once");
     struct survey_options options = {
         .connect = ctl->settings, .with_metrics = true, .trusts_members = true};
-    options.connect.timeout_ms = 0; /* a silent member must not stop each look for that long */
+    /* an unresponsive member must not delay each sample by --command-timeout */
+    options.connect.timeout_ms = 0;
     struct cluster_view *v = arena_zalloc(&ctl->arena, sizeof(*v));
     v->survey = survey_new(&ctl->loop, &options);
     if (once || ctl->format == FORMAT_JSON || !isatty(STDOUT_FILENO))

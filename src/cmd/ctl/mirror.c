@@ -38,7 +38,8 @@ static int resolve_destination(struct ctl *ctl, struct mirror *m)
     };
     who.secure = !flag_bool(ctl->flags, "dest-insecure-transport") || *who.tls.cacert ||
                  *who.tls.cert || *who.tls.key;
-    /* A cluster's route leads only to its own members. */
+    /* The source cluster's SSH route reaches only that cluster's members, so connect directly to
+     * any other destination. */
     who.direct = ctl->settings.ssh.refresh &&
                  !endpoints_contain(ctl->settings.endpoints, ctl->settings.endpoints_n, endpoint);
     int code = ctl_split_user(ctl, "Destination Password: ", &who);

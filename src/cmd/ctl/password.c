@@ -1,8 +1,8 @@
 /* password - reads a password from the terminal or from a pipe.
  *
  * Surrounding white space is removed, as in etcdctl. Unlike etcdctl, this code rejects an empty
- * password. It usually comes from an unset variable or a missing file, and would let anyone log in
- * as that user. */
+ * password. An empty password usually comes from an unset variable or a missing file, and would let
+ * anyone log in as that user. */
 #include "core/cli/password.h"
 #include "cmd/ctl/inner.h"
 

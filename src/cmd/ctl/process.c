@@ -38,7 +38,8 @@ bool ctl_take_stop(struct ctl *ctl)
     return process_take_stop(ctl->loop.stop_fd);
 }
 
-/* Our variables first: where a name comes twice, the first one counts. */
+/* Return `more` followed by the current environment. `more` is first because the first occurrence
+ * of a duplicate name takes effect. */
 static char **environment(char *const *more)
 {
     size_t n = 0;
@@ -53,7 +54,7 @@ static char **environment(char *const *more)
     return all;
 }
 
-/* How it ended, as Go's os/exec says it. */
+/* Convert a wait status into an exit code and an error message in the format of Go's os/exec. */
 static enum rc ended_with(int wait_status, int *status, struct err *err)
 {
     if (WIFEXITED(wait_status)) {
@@ -101,7 +102,7 @@ enum rc ctl_exec(struct ctl *ctl, char *const *argv, char *const *more, int *sta
     int ended = 0;
     int fd = ctl_signals_fd(child, ARRAY_LEN(child));
     enum rc rc = ctl_spawn(argv, more, true, &pid, err);
-    ctl->loop.stop_fd = -1; /* what is held for the program is held until it has ended */
+    ctl->loop.stop_fd = -1; /* ignore stop signals, so that a lock is held until the child exits */
     while (rc == RC_OK && waitpid(pid, &ended, WNOHANG) == 0) {
         struct signalfd_siginfo info;
         if (blocking_loop_wait(&ctl->loop, BLOCKING_FOREVER, fd) &&

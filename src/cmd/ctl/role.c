@@ -6,9 +6,9 @@
 #include <stdio.h>
 #include <strings.h>
 
-#define NO_END SLICE_LIT("\0") /* as the end of a range: all keys from its beginning on */
+#define NO_END SLICE_LIT("\0") /* a range_end that means no upper bound */
 
-/* add */
+/* ---- role add ---- */
 
 static void add_simple(const struct ctl *ctl, const void *reply)
 {
@@ -32,7 +32,7 @@ int cmd_role_add(struct ctl *ctl)
     return code == EXIT_OK ? print_reply(ctl, &form_add, &response) : code;
 }
 
-/* delete */
+/* ---- role delete ---- */
 
 static void delete_simple(const struct ctl *ctl, const void *reply)
 {
@@ -56,7 +56,7 @@ int cmd_role_delete(struct ctl *ctl)
     return code == EXIT_OK ? print_reply(ctl, &form_delete, &response) : code;
 }
 
-/* get */
+/* ---- role get ---- */
 
 static void print_permission(const struct pb_permission *p)
 {
@@ -149,7 +149,7 @@ int cmd_role_get(struct ctl *ctl)
     return code == EXIT_OK ? print_reply(ctl, &form_get, &response) : code;
 }
 
-/* list */
+/* ---- role list ---- */
 
 static void list_simple(const struct ctl *ctl, const void *reply)
 {
@@ -190,9 +190,10 @@ int cmd_role_list(struct ctl *ctl)
     return code == EXIT_OK ? print_reply(ctl, &form_list, &response) : code;
 }
 
-/* grant-permission, revoke-permission */
+/* ---- role grant-permission and revoke-permission ---- */
 
-/* The range that the arguments from the given one on say. */
+/* Compute the key range from the flags and the arguments. `from` is the index of the key
+ * argument. */
 static int permitted_range(struct ctl *ctl, size_t from, struct slice *key, struct slice *end)
 {
     bool prefix = flag_bool(ctl->flags, "prefix");

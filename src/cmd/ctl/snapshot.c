@@ -16,7 +16,7 @@ static void show_progress(void *bar, uint64_t received, uint64_t remaining)
 static int save(struct ctl *ctl, const char *path)
 {
     struct progress bar;
-    /* The stream has a deadline only if one was asked for. */
+    /* The download has a deadline only if --command-timeout was given explicitly. */
     bool limited = flag_changed(ctl->flags, "command-timeout");
     AUTO(client_snapshot_fini)
     struct client_snapshot s = {.calls = &ctl->calls,
@@ -55,7 +55,8 @@ int cmd_snapshot_save(struct ctl *ctl)
         return code;
     const struct slice *endpoints = ctl->settings.endpoints;
     size_t n = ctl->settings.endpoints_n;
-    /* Of the client directory's endpoints, the first that answers is used. */
+    /* Require exactly one endpoint, unless the endpoints come from the client directory. In that
+     * case, the first endpoint that answers is used. */
     if (n != 1 && connect_origin(&ctl->choice, "endpoints") != CONNECT_DIRECTORY) {
         struct buf list = {0};
         for (size_t i = 0; i < n; i++)

@@ -8,21 +8,23 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-/* A part of the transaction while it is read. */
+/* Parser state for one part of the transaction: the comparisons, the success requests or the
+ * failure requests. */
 struct part {
     struct ctl *ctl;
     const char *prompt;
     int (*add)(struct part *p, struct slice line);
-    const char *written; /* how a line of it is */
-    bool may_end;        /* the input, before an empty line has ended the part */
+    const char *written; /* syntax hint that is printed after an error */
+    bool may_end;        /* end of input may replace the empty line that ends this part */
     struct pb_compare *compares;
     struct pb_request_op *ops;
     size_t n;
-    struct err why; /* what etcdctl leaves unsaid of a request that it refuses, too */
+    struct err why; /* extra detail for an error that etcdctl also reports, but does not explain */
 };
 
-/* The next line, without spaces around it. EXIT_OK with an empty one: the part is over. Editors cut
- * empty lines at the end; but who ends the input on a terminal has thought better of it. */
+/* Read the next line and trim white space. An empty result with EXIT_OK ends the part. If
+ * p->may_end is set, end of input also ends the part, because editors remove trailing empty lines.
+ * On a terminal, end of input always cancels the transaction. */
 static int read_line(struct part *p, struct slice *out)
 {
     struct buf line = {0};
@@ -47,7 +49,7 @@ static int add_compare(struct part *p, struct slice line)
     return EXIT_OK;
 }
 
-/* The request of one command: sub has its options and arguments. */
+/* Build the request for one get, put or del command, whose options and arguments are in `sub`. */
 static int build(struct ctl *sub, struct pb_request_op *op)
 {
     struct arena *arena = &sub->arena;
@@ -61,7 +63,8 @@ static int build(struct ctl *sub, struct pb_request_op *op)
         op->request_case = PB_OP_PUT;
         if (sub->args.n == 1 && !flag_bool(sub->flags, "ignore-value"))
             return cli_fail(EXIT_BAD_ARGS, "put command needs 1 argument and input from stdin or 2 "
-                                           "arguments"); /* and this input is the transaction's */
+                                           /* stdin holds the transaction, not the value */
+                                           "arguments");
         return ctl_put_request(sub, op->request_put);
     }
     op->request_delete_range = arena_zalloc(arena, sizeof(*op->request_delete_range));
@@ -69,8 +72,8 @@ static int build(struct ctl *sub, struct pb_request_op *op)
     return ctl_del_request(sub, op->request_delete_range);
 }
 
-/* get, put and del know only their own options here. err has the cause of what etcdctl takes, why
- * that of what it refuses. */
+/* Parse a get, put or del line. Global options are not accepted here. On failure, the reason is in
+ * `why` if etcdctl also rejects the line, and in `err` if only moat rejects it. */
 static enum rc parse_request(struct ctl *sub, struct words *words, struct err *why, struct err *err)
 {
     const char *name = words->v[0];
@@ -86,7 +89,8 @@ static enum rc parse_request(struct ctl *sub, struct words *words, struct err *w
         return RC_NOT_FOUND;
     flag_values_add(sub->flags, sub->command->is.flags, sub->command->is.flags_n);
     enum rc rc = flag_values_parse(sub->flags, words->n - 1, words->v + 1, &sub->args, why);
-    if (rc == RC_OK && sub->args.n > 2 && sub->command->run != cmd_del) /* which says so itself */
+    /* del checks its own argument count */
+    if (rc == RC_OK && sub->args.n > 2 && sub->command->run != cmd_del)
         return err_set(err, RC_INVALID,
                        "unexpected argument \"%s\": put quotation marks around a key or value that "
                        "contains spaces",
@@ -116,7 +120,7 @@ static int add_op(struct part *p, struct slice line)
         code = build(&sub, &p->ops[p->n]);
     flag_args_fini(&sub.args);
     flag_values_fini(&flags);
-    p->ctl->arena = sub.arena; /* it has grown */
+    p->ctl->arena = sub.arena; /* sub allocated from its copy of the arena */
     p->n += code == EXIT_OK;
     return code;
 }

@@ -5,13 +5,13 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-/* "Role %s …": two words in a sentence. */
+/* Print the four strings as one line. */
 static void print_sentence(const char *before, const char *a, const char *between, const char *b)
 {
     printf("%s%s%s%s\n", before, a, between, b);
 }
 
-/* Passwords */
+/* ---- Passwords ---- */
 
 static int ask_twice(struct ctl *ctl, const char *name, struct slice *out)
 {
@@ -37,9 +37,9 @@ static int get_password(struct ctl *ctl, struct slice *out)
     return ctl_read_password(ctl, out);
 }
 
-/* add */
+/* ---- user add ---- */
 
-/* Name, password and options of a new user. */
+/* Fill in the request with the new user's name, password and options. */
 static int new_user(struct ctl *ctl, struct pb_auth_user_add_request *out)
 {
     struct pb_user_add_options *options = arena_zalloc(&ctl->arena, sizeof(*options));
@@ -90,7 +90,7 @@ int cmd_user_add(struct ctl *ctl)
     return code == EXIT_OK ? print_reply(ctl, &form_add, &response) : code;
 }
 
-/* delete */
+/* ---- user delete ---- */
 
 static void delete_simple(const struct ctl *ctl, const void *reply)
 {
@@ -114,7 +114,7 @@ int cmd_user_delete(struct ctl *ctl)
     return code == EXIT_OK ? print_reply(ctl, &form_delete, &response) : code;
 }
 
-/* get */
+/* ---- user get ---- */
 
 static void get_simple(const struct ctl *ctl, const void *reply)
 {
@@ -129,7 +129,7 @@ static void get_simple(const struct ctl *ctl, const void *reply)
 
 static const struct print_form form_get = {&wire_auth_user_get_response, get_simple};
 
-/* Each role with its permissions. */
+/* Print each of the user's roles with its permissions. */
 static int get_detail(struct ctl *ctl, const struct pb_auth_user_get_response *r)
 {
     printf("User: %s\n", ctl->args.v[0]);
@@ -163,7 +163,7 @@ int cmd_user_get(struct ctl *ctl)
     return print_reply(ctl, &form_get, &response);
 }
 
-/* list */
+/* ---- user list ---- */
 
 static void list_simple(const struct ctl *ctl, const void *reply)
 {
@@ -189,7 +189,7 @@ int cmd_user_list(struct ctl *ctl)
     return code == EXIT_OK ? print_reply(ctl, &form_list, &response) : code;
 }
 
-/* passwd */
+/* ---- user passwd ---- */
 
 static void passwd_simple(const struct ctl *ctl, const void *reply)
 {
@@ -216,7 +216,7 @@ int cmd_user_passwd(struct ctl *ctl)
     return code == EXIT_OK ? print_reply(ctl, &form_passwd, &response) : code;
 }
 
-/* grant-role, revoke-role */
+/* ---- user grant-role and revoke-role ---- */
 
 static void grant_simple(const struct ctl *ctl, const void *reply)
 {

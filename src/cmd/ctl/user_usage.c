@@ -9,9 +9,9 @@
 #include <inttypes.h>
 #include <stdio.h>
 
-/* By enum pb_limit_kind. */
+/* Properties of each kind of limit, indexed by enum pb_limit_kind. */
 static const struct {
-    const char *name; /* as in the access file */
+    const char *name; /* the limit's name in the access file */
     const char *field;
     bool bytes;
     bool rate;
@@ -26,7 +26,7 @@ static const struct {
     [PB_LIMIT_KIND_CONNECTIONS] = {"connections", "Connections"},
 };
 
-/* Return the usage that a kind of limit applies to. Rates are per second. */
+/* Return the user's current usage for one kind of limit. Rates are per second. */
 static double usage_of(const struct pb_user_usage *u, size_t kind)
 {
     const uint64_t amounts[] = {
@@ -51,7 +51,7 @@ static const struct pb_limit *find_limit(const struct pb_limit *limits, size_t n
     return NULL;
 }
 
-/* ---- For people ---- */
+/* ---- Human-readable output ---- */
 
 static void append_amount(size_t kind, uint64_t amount, struct buf *out)
 {
@@ -123,7 +123,7 @@ void user_usage_table(const struct ctl *ctl, const struct pb_user_usage *users, 
     table_fini(&b);
 }
 
-/* ---- For programs ---- */
+/* ---- Machine-readable output ---- */
 
 static void put_limits(struct json_writer *w, const char *name, const struct pb_limit *limits,
                        size_t n)
@@ -160,7 +160,7 @@ void user_usage_json(struct json_writer *w, const struct pb_user_usage *users, s
     json_end(w);
 }
 
-/* The prefix keeps these fields apart from the others that top prints. */
+/* The field names start with "User" to distinguish them from the other fields that `top` prints. */
 void user_usage_fields(const struct pb_user_usage *u)
 {
     print_quoted("User", u->name);
@@ -178,7 +178,7 @@ void user_usage_fields(const struct pb_user_usage *u)
            u->reported);
 }
 
-/* ---- The command limits ---- */
+/* ---- The `limits` command ---- */
 
 static void append_settings(const struct pb_limits_document *d, struct buf *out)
 {
@@ -236,7 +236,8 @@ static void limits_json(const void *reply, struct buf *out)
     json_finish(&w);
 }
 
-/* Read all pages. *users receives the struct pb_user_usage of the users that were asked for. */
+/* Fetch all pages of the response. Append a struct pb_user_usage to `users` for each user, or only
+ * for the user named in the argument. */
 static enum rc ask_pages(struct ctl *ctl, struct pb_limits_usage_response *page, struct buf *users)
 {
     struct pb_limits_usage_request request = {0};

@@ -15,21 +15,21 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-#define WATCHES_MAX  256 /* of one interactive session */
+#define WATCHES_MAX  256 /* per interactive session */
 #define LINE_MAX_LEN 65536
 
 static const char bad_number[] = "bad number of arguments";
 static const char conflict[] = "bad number of arguments (found conflicting environment key)";
 static const char no_command[] = "bad number of arguments (found separator --, but no commands)";
 
-/* What one watch prints, or runs. */
+/* One watch, and the program to run for each of its events. */
 struct target {
     struct client_watch *watch;
-    char *const *argv; /* NULL: only print */
-    char **words;      /* owned: argv is their end */
+    char *const *argv; /* program to run; NULL to only print the events */
+    char **words;      /* owned array of all arguments; argv points into it */
 };
 
-/* Printing */
+/* ---- Printing ---- */
 
 static void watch_simple(const struct ctl *ctl, const void *reply)
 {
@@ -57,7 +57,8 @@ static void watch_fields(const struct ctl *ctl, const void *reply)
     }
 }
 
-/* clientv3's WatchResponse: a struct without names for JSON, so the fields are called as in Go. */
+/* Write the JSON form of clientv3's WatchResponse. That struct has no JSON tags, so the keys are
+ * the Go field names. */
 static void watch_json(const void *reply, struct buf *out)
 {
     const struct pb_watch_response *r = reply;
@@ -84,10 +85,10 @@ static char *variable(const char *name, struct slice value)
     buf_printf(&text, "%s=", name);
     go_quote(value, &text);
     buf_append_u8(&text, 0);
-    return (char *)text.p; /* the caller frees */
+    return (char *)text.p; /* the caller frees the string */
 }
 
-/* Run the program for one event. EXIT_OK, or what to end with. */
+/* Run the program for one event. Returns EXIT_OK, or the exit code for the command. */
 static int run_for(struct ctl *ctl, const struct target *t, int64_t revision,
                    const struct pb_event *e)
 {
@@ -116,7 +117,8 @@ static int run_for(struct ctl *ctl, const struct target *t, int64_t revision,
     return EXIT_ERROR;
 }
 
-/* One answer. EXIT_OK, or what to end with. */
+/* Print one watch response and run the program for its events. Returns EXIT_OK, or the exit code
+ * for the command. */
 static int handle_response(struct ctl *ctl, const struct target *t,
                            const struct pb_watch_response *r)
 {
@@ -131,7 +133,7 @@ static int handle_response(struct ctl *ctl, const struct target *t,
     if (r->events_n == 0 && !r->canceled && r->compact_revision == 0 && revision != 0)
         printf("progress notify: %" PRId64 "\n", revision);
     struct pb_watch_response shown = *r;
-    shown.watch_id = 0; /* etcdctl has neither in its protobuf form */
+    shown.watch_id = 0; /* etcdctl's protobuf output has neither watch_id nor fragment */
     shown.fragment = false;
     if (ctl->format == FORMAT_PROTOBUF)
         shown.cancel_reason = (struct slice){0};
@@ -142,7 +144,7 @@ static int handle_response(struct ctl *ctl, const struct target *t,
     return code;
 }
 
-/* All answers that are there. *over: the watch has ended. */
+/* Handle all responses received so far. Sets *over if the watch has ended. */
 static int drain(struct ctl *ctl, const struct target *t, bool *over)
 {
     for (;;) {
@@ -157,9 +159,10 @@ static int drain(struct ctl *ctl, const struct target *t, bool *over)
     }
 }
 
-/* Arguments */
+/* ---- Arguments ---- */
 
-/* The key and the end of the range for one watch: from its words, or from the environment. */
+/* Get the key and range end of a watch from the arguments or the environment. Returns NULL, or an
+ * error message. */
 static const char *key_of(const struct ctl *words, struct slice *key, struct slice *end)
 {
     const char *env_key = environment_get("ETCDCTL_WATCH_KEY");
@@ -181,7 +184,8 @@ static const char *key_of(const struct ctl *words, struct slice *key, struct sli
     return NULL;
 }
 
-/* Begin the watch that words asks for; NULL, and *why, when they are wrong. */
+/* Start the watch described by the arguments and flags in `words`. If they are invalid, set *why
+ * and return NULL. */
 static struct client_watch *start_watch(struct ctl *ctl, struct ctl *words, const char **why)
 {
     struct client_watch_options opt = {0};
@@ -200,7 +204,7 @@ static struct client_watch *start_watch(struct ctl *ctl, struct ctl *words, cons
     return client_watch_new(ctl->calls.client, &opt);
 }
 
-/* Interactive */
+/* ---- Interactive mode ---- */
 
 struct interactive {
     struct ctl *ctl;
@@ -271,7 +275,7 @@ static int run_input_line(struct interactive *in, struct slice line)
     return EXIT_OK;
 }
 
-/* Read what is there and obey each whole line. */
+/* Read the available input and execute each complete line. */
 static int read_commands(struct interactive *in)
 {
     struct pollfd ready = {.fd = STDIN_FILENO, .events = POLLIN};

@@ -13,7 +13,8 @@
 #include <stdio.h>
 #include <unistd.h>
 
-/* The URL is printed when the first sample is complete, but no later than this. */
+/* The URL is printed when the first sample is complete, or after this delay, whichever comes
+ * first. */
 #define ANNOUNCE_MS 600u
 
 struct announcement {
@@ -21,7 +22,7 @@ struct announcement {
     const struct site *site;
 };
 
-/* Standard output gets only the URL, for scripts. */
+/* Print the URL. Nothing else goes to standard output, so that scripts can read the URL. */
 static void announce(struct timer *timer)
 {
     const struct announcement *a = CONTAINER_OF(timer, struct announcement, timer);
@@ -75,7 +76,7 @@ static int write_once(struct sampler *sampler, const char *path)
     AUTO(buf_fini) struct buf page = {0};
     struct err err = {0};
     if (sampler_next(sampler) && v->answering > 0)
-        (void)sampler_next(sampler); /* for the rates */
+        (void)sampler_next(sampler); /* rates need a second sample */
     warn_if_unreachable(v);
     page_render(v, PAGE_FILE, v->sampled_s, &page);
     if (strcmp(path, "-") == 0 || strcmp(path, "/dev/stdout") == 0)
@@ -91,7 +92,8 @@ static int show(struct ctl *ctl, const struct access_ssh_rights *ssh, struct buc
     ctl->patient = true;
     ctl->all_members = true;
     int code = ctl_setup(ctl);
-    /* Without a terminal, the prompt would go to standard output and spoil the page. */
+    /* Without a terminal, omit the prompt, because it would be mixed with the page on standard
+     * output. */
     if (code == EXIT_OK)
         code = ctl_split_user(ctl, isatty(STDIN_FILENO) ? "Password: " : NULL, &ctl->settings);
     if (code != EXIT_OK)

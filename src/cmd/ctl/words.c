@@ -5,9 +5,10 @@
 #include "core/text/gotext.h"
 #include "core/text/utf8.h"
 
-/* Quotes */
+/* ---- Quoted strings ---- */
 
-/* The number of n digits at the front; false when they are not all there. */
+/* Parse and consume exactly n digits from the start of *s. Returns false if there are fewer
+ * digits. */
 static bool take_digits(struct slice *s, size_t n, unsigned base, uint32_t *v)
 {
     uint64_t number;
@@ -18,7 +19,7 @@ static bool take_digits(struct slice *s, size_t n, unsigned base, uint32_t *v)
     return true;
 }
 
-/* What stands behind a backslash. */
+/* Decode and consume the escape sequence that follows a backslash, in Go's syntax. */
 static bool take_escape(struct slice *s, struct buf *out)
 {
     static const char named[] = "a\ab\bf\fn\nr\rt\tv\v\\\\\"\"";
@@ -50,7 +51,7 @@ static bool take_escape(struct slice *s, struct buf *out)
     return true;
 }
 
-/* The bytes of a quoted text; s is what stands between the quotes. */
+/* Decode a double-quoted string. `s` is the text between the quotes. */
 static bool unquote(struct slice s, struct buf *out)
 {
     while (s.n > 0) {
@@ -64,7 +65,8 @@ static bool unquote(struct slice s, struct buf *out)
     return true;
 }
 
-/* The length of the quoted text at the front, quotes included; 0 when it is not closed. */
+/* Return the length of the quoted string at the start of `s`, including the quotes, or 0 if the
+ * closing quote is missing. */
 static size_t quoted_len(struct slice s)
 {
     uint8_t quote = s.p[0];
@@ -77,13 +79,14 @@ static size_t quoted_len(struct slice s)
     return 0;
 }
 
-/* Does the word end where it seems to? */
+/* Set out->odd if the word looks like a mistake: text directly follows its closing quote, or an
+ * unquoted word fails text_check. `behind` is the rest of the line. */
 static void note_odd(struct slice word, bool quoted, struct slice behind, struct words *out)
 {
     if (quoted && behind.n > 0 && !text_is_space(behind.p[0]))
         err_set(&out->odd, RC_INVALID, "unexpected text directly after a closing quotation mark");
     while (!quoted && word.n > 0 && (word.p[word.n - 1] == '"' || word.p[word.n - 1] == '\''))
-        word.n--; /* part of a bare word, as in a shell's "a'b'" they are not */
+        word.n--; /* trailing quotes are literal characters here, unlike in a shell */
     struct err why = {0};
     if (!quoted && text_check(word, &why) != RC_OK)
         err_set(&out->odd, RC_INVALID, "%.*s: %.*s; to use it literally, write '%.*s'", (int)word.n,
@@ -128,14 +131,14 @@ enum rc words_split(struct slice line, struct arena *arena, struct words *out, s
     return RC_OK;
 }
 
-/* Comparisons */
+/* ---- Comparisons ---- */
 
 struct comparison {
     struct slice target;
     struct buf key;
     struct slice op;
     struct buf value;
-    struct slice rest; /* behind it */
+    struct slice rest; /* text after the comparison */
 };
 
 static bool take_quoted(struct slice *s, struct buf *out)
@@ -149,7 +152,8 @@ static bool take_quoted(struct slice *s, struct buf *out)
     return true;
 }
 
-/* Whether the whole pattern is there; what came before a difference is set. */
+/* Parse `"key") op "value"`. Returns false if the text is incomplete; `c` then holds the parts that
+ * were parsed. */
 static bool take_comparison(struct slice s, struct comparison *c)
 {
     if (!take_quoted(&s, &c->key) || s.n == 0 || s.p[0] != ')')
@@ -195,7 +199,7 @@ static bool set_target(struct comparison *c, struct arena *arena, struct pb_comp
         out->value = arena_copy(arena, buf_slice(&c->value));
         return true;
     }
-    /* Lease IDs are hexadecimal wherever people write them. */
+    /* Lease IDs are hexadecimal, as in all other commands. */
     int base = out->target == PB_COMPARE_TARGET_LEASE ? 16 : 10;
     int64_t v = 0;
     if (go_int_parse(arena_string(arena, buf_slice(&c->value)), base, &v, NULL) != RC_OK)
@@ -258,7 +262,7 @@ enum rc words_compare(struct slice line, struct arena *arena, struct pb_compare 
     enum rc rc = RC_OK;
     if (!take_comparison(slice_skip(line, c.target.n + 1), &c)) {
         rc = incomplete(line, &c, err);
-    } else if (c.rest.n > 0) { /* which etcdctl passes over: half of a condition, perhaps */
+    } else if (c.rest.n > 0) { /* etcdctl ignores trailing text, but it may be a second condition */
         rc = err_set(err, RC_INVALID,
                      "malformed comparison: %.*s (only one comparison is allowed per line)",
                      (int)line.n, (const char *)line.p);
