@@ -11,7 +11,7 @@
 #include <strings.h>
 
 #define BLANKS          " \t"
-#define ENVIRONMENT_MAX 1025u /* options of a line, as in OpenSSH */
+#define ENVIRONMENT_MAX 1025u /* environment= options per line, as in OpenSSH */
 #define TUNNEL_MAX      (INT32_MAX - 2)
 
 struct parser {
@@ -27,7 +27,8 @@ static bool option_is(const char *name, const char *option)
     return strcasecmp(name, option) == 0;
 }
 
-/* End a field at the first of these characters outside quotes, and step behind it. */
+/* Return the next field, which ends at the first unquoted character from `ends`. Advance *rest past
+ * the separators. */
 static char *take_field(char **rest, const char *ends)
 {
     char *field = *rest;
@@ -61,7 +62,7 @@ static bool set_flag(struct sshconf_key_options *o, const char *name)
         o->no_touch_required = no;
     else if (option_is(what, "verify-required"))
         o->verify_required = !no;
-    else /* a hub has none of these, whatever the line says */
+    else /* accepted but ignored: the hub does not implement these features */
         return option_is(what, "agent-forwarding") || option_is(what, "X11-forwarding") ||
                option_is(what, "user-rc");
     return true;
@@ -92,7 +93,7 @@ static enum rc set_once(struct parser *p, const char *name, const char *value, c
     return RC_OK;
 }
 
-/* sshd ends a list of principals there. */
+/* Truncate a list of principals at its first empty entry, as sshd does. */
 static const char *up_to_empty_entry(struct parser *p, const char *list)
 {
     const char *gap = *list == ',' ? list : strstr(list, ",,");
@@ -110,8 +111,9 @@ static enum rc set_expiry(struct parser *p, const char *value)
     return RC_OK;
 }
 
-/* Is a permission that is refused here one that sshd refuses, too? It knows all names in
- * /etc/services, and does not look at the host. */
+/* For a permitopen or permitlisten value that moat rejects, return true if sshd certainly rejects
+ * it too. sshd accepts any service name from /etc/services as the port, and does not validate the
+ * host. */
 static bool fails_in_sshd(enum sshconf_permit_use use, const char *value)
 {
     struct slice host;
@@ -198,7 +200,7 @@ static enum rc parse_options(struct parser *p, char *text)
     return rc;
 }
 
-/* What sshd checks only when it applies a line. */
+/* Run the checks that sshd performs only when it applies a line, not when it parses the line. */
 static enum rc check_options(struct parser *p)
 {
     const struct sshconf_key_options *o = &p->options;
@@ -245,7 +247,8 @@ static enum rc explain_no_key(struct slice line, struct err *err)
                    "and no spaces between the options");
 }
 
-/* OpenSSH wants the standard alphabet, the padding, and unused bits that are zero. */
+/* Decode base64 as strictly as OpenSSH: require the standard alphabet and padding, and require
+ * unused bits to be zero. */
 static bool decode_key(struct slice text, struct buf *blob)
 {
     AUTO(buf_fini) struct buf again = {0};
@@ -317,7 +320,7 @@ enum rc sshconf_authorized_principal(struct slice line, struct sshconf_at at, bo
     return RC_OK;
 }
 
-/* ---- Review ---- */
+/* ---- Warnings about ineffective options ---- */
 
 static bool permits_something(const struct sshconf_permits *list)
 {
@@ -367,7 +370,7 @@ void sshconf_authorized_review(const struct sshconf_authorized *line, struct ssh
                      "them before the key");
 }
 
-/* ---- Commands ---- */
+/* ---- Forced commands ---- */
 
 static bool skip(const char **text, const char *word)
 {

@@ -6,7 +6,8 @@
 #include <sys/stat.h>
 #include <time.h>
 
-/* The budget of this thread's running glob(3), whose callbacks have no argument for it. */
+/* The CPU time budget of the glob(3) call that is running in this thread. It is thread-local
+ * because glob's callbacks have no context argument. */
 static _Thread_local struct sshconf_budget *globbing;
 
 static uint64_t thread_cpu_ns(void)
@@ -47,7 +48,7 @@ static void *open_directory(const char *path)
 
 static struct dirent *read_directory(void *dir)
 {
-    return may_go_on() ? readdir(dir) : NULL; /* NOLINT(concurrency-mt-unsafe): not shared */
+    return may_go_on() ? readdir(dir) : NULL; /* NOLINT(concurrency-mt-unsafe): private DIR */
 }
 
 static void close_directory(void *dir)
@@ -74,7 +75,7 @@ void sshconf_budget_glob(struct sshconf_budget *b, const char *pattern, struct b
                     .gl_lstat = stat_link};
     sshconf_budget_resume(b);
     globbing = b;
-    /* NOLINTNEXTLINE(concurrency-mt-unsafe): only with GLOB_TILDE */
+    /* NOLINTNEXTLINE(concurrency-mt-unsafe): glob is unsafe only with GLOB_TILDE */
     if (glob(pattern, b ? GLOB_ALTDIRFUNC : 0, NULL, &found) == 0) {
         for (size_t i = 0; i < found.gl_pathc && (!b || i < b->matches_max); i++)
             buf_append(out, found.gl_pathv[i], strlen(found.gl_pathv[i]) + 1);

@@ -19,7 +19,7 @@
 struct reading {
     struct client_draft *draft;
     struct sshconf_files *files;
-    const char *folder; /* where Include looks */
+    const char *folder; /* base directory for relative Include paths */
     unsigned depth;
     unsigned files_read;
 };
@@ -61,7 +61,8 @@ static enum rc take_command_line(struct client_draft *d, const struct sshconf_qu
         if (i < q->options.n && client_draft_set_line(d, q->options.at[i], &why) != RC_OK)
             return err_set(err, why.rc, "command-line: line 0: %s", why.text);
     }
-    /* Now, because Match exec may pass it to a shell. */
+    /* Validate the user name before reading any file, because Match exec may pass the name to a
+     * shell. */
     return d->host.user ? client_user_check(d->host.user, err) : RC_OK;
 }
 
@@ -77,7 +78,8 @@ static bool is_pipe(const char *path)
 
 static enum rc read_pipe(const char *path, struct buf *out, struct err *err)
 {
-    /* Standard input may be a socket, or another user's pipe, which cannot be opened again. */
+    /* Read standard input directly: /dev/stdin cannot be opened if it is a socket or another user's
+     * pipe. */
     if (strcmp(path, "/dev/stdin") == 0)
         return sshconf_read_stream(STDIN_FILENO, path, out, err);
     int fd = open(path, O_RDONLY | O_NOCTTY | O_CLOEXEC);
@@ -96,13 +98,14 @@ enum rc sshconf_query_read_pipe(struct sshconf_query *query, struct arena *arena
         return RC_OK;
     if (read_pipe(query->file, &text, &why) != RC_OK)
         return err_set(err, why.rc, "Can't open user config file %s: %s", query->file, why.text);
-    buf_append_u8(&text, '\n'); /* so that it is not empty */
+    buf_append_u8(&text, '\n'); /* an empty `piped` would mean that no pipe was read */
     query->piped = arena_copy(arena, buf_slice(&text));
     return RC_OK;
 }
 
-/* A file can run commands, so others must not be able to write to it. ssh checks that for all but
- * the system's main file and that of -F. */
+/* Return true if the owner and permissions of the current file must be checked. A config file can
+ * run commands, so other users must not be able to write to it. Like ssh, check every file except
+ * /etc/ssh/ssh_config and the file given with -F. */
 static bool is_checked(const struct reading *r)
 {
     return r->depth > 0 || (!r->draft->query->file && strcmp(r->folder, SYSTEM_FOLDER) != 0);
@@ -111,7 +114,7 @@ static bool is_checked(const struct reading *r)
 static enum rc load(struct reading *r, const char *path, struct buf *out, struct err *err)
 {
     const struct sshconf_query *q = r->draft->query;
-    const struct sshconf_owner owner = {getuid(), path}; /* its directories are not checked */
+    const struct sshconf_owner owner = {getuid(), path}; /* parent directories are not checked */
     struct err why = {0};
     enum rc rc = RC_OK;
     if (path == q->file && q->piped.n > 0)
@@ -127,8 +130,8 @@ static enum rc load(struct reading *r, const char *path, struct buf *out, struct
     return RC_OK;
 }
 
-/* A file that nobody has asked for by name need not exist. */
-/* NOLINTNEXTLINE(misc-no-recursion): to SSHCONF_CLIENT_DEPTH_MAX */
+/* Read a default or included config file. A missing file is not an error. */
+/* NOLINTNEXTLINE(misc-no-recursion): depth is limited to SSHCONF_CLIENT_DEPTH_MAX */
 static enum rc read_found(struct reading *r, const char *path, bool enabled, struct err *err)
 {
     struct stat st;
@@ -144,7 +147,7 @@ static enum rc read_found(struct reading *r, const char *path, bool enabled, str
     return read_file(r, path, enabled, err);
 }
 
-/* NOLINTNEXTLINE(misc-no-recursion): to SSHCONF_CLIENT_DEPTH_MAX */
+/* NOLINTNEXTLINE(misc-no-recursion): depth is limited to SSHCONF_CLIENT_DEPTH_MAX */
 static enum rc include(struct reading *r, const struct sshconf_setting *s, bool enabled,
                        struct err *err)
 {
@@ -154,7 +157,7 @@ static enum rc include(struct reading *r, const struct sshconf_setting *s, bool 
         const char *pattern = s->words[i];
         struct err why = {0};
         rc = client_draft_expand(r->draft, EXPAND_PATH | EXPAND_FOR_MATCH, &pattern, &why);
-        if (rc != RC_OK && strstr(pattern, "${")) { /* ssh goes on if a variable is not set */
+        if (rc != RC_OK && strstr(pattern, "${")) { /* as in ssh, an unset variable is not fatal */
             client_draft_warn(
                 r->draft,
                 arena_printf(r->draft->arena, "an Include directive is skipped: %s", why.text));
@@ -174,8 +177,9 @@ static enum rc include(struct reading *r, const struct sshconf_setting *s, bool 
     return rc;
 }
 
-/* enabled false: it is included by a block that does not apply, and is only checked. */
-/* NOLINTNEXTLINE(misc-no-recursion): to SSHCONF_CLIENT_DEPTH_MAX */
+/* Read one config file. `enabled` is false if the file is included from a Host or Match block that
+ * does not apply; its lines are then validated but not applied. */
+/* NOLINTNEXTLINE(misc-no-recursion): depth is limited to SSHCONF_CLIENT_DEPTH_MAX */
 static enum rc read_file(struct reading *r, const char *path, bool enabled, struct err *err)
 {
     AUTO(buf_fini) struct buf text = {0};
@@ -224,7 +228,7 @@ static void meet_user(struct client_draft *d)
 {
     AUTO(os_account_fini) struct os_account own = {0};
     bool known = os_account_find_uid(getuid(), &own, NULL) == RC_OK;
-    /* NOLINTBEGIN(concurrency-mt-unsafe): nobody sets any */
+    /* NOLINTBEGIN(concurrency-mt-unsafe): no thread modifies the environment */
     const char *home = getenv("HOME");
     const char *name = known ? own.name : getenv("USER");
     /* NOLINTEND(concurrency-mt-unsafe) */
@@ -234,7 +238,8 @@ static void meet_user(struct client_draft *d)
     d->host.home = arena_printf(d->arena, "%s", home);
 }
 
-/* For ssh, HOST:PORT is a name like any other, which only a Host block can make work. */
+/* Warn if the destination looks like HOST:PORT. ssh treats that as a plain host name, which works
+ * only if a Host block maps it to a real host. */
 static void hint_at_port(struct client_draft *d)
 {
     const char *alias = d->host.alias;
@@ -249,7 +254,8 @@ static void hint_at_port(struct client_draft *d)
 
 static enum rc resolve_one(const struct sshconf_query *q, struct client_draft *d, struct err *err)
 {
-    /* The defaults of the settings that a second pass cannot change. */
+    /* Defaults that are applied after the first pass over the files, so that the second pass (Match
+     * final) cannot change these settings. */
     static const char *const fixed[] = {"Hostname %h", "CanonicalizeHostname no",
                                         "CanonicalizeMaxDots 1", "CanonicalizeFallbackLocal yes"};
     AUTO(sshconf_files_fini) struct sshconf_files disk = {0};
@@ -284,8 +290,9 @@ static enum rc resolve_one(const struct sshconf_query *q, struct client_draft *d
     return rc == RC_OK ? client_draft_expand_all(d, err) : rc;
 }
 
-/* As with ssh, the options of the command line are not a jump host's. It inherits only how we talk
- * with the user, and the way out of this network. */
+/* Build the query for the last jump host in d's ProxyJump list. As in ssh, command-line options do
+ * not apply to a jump host. The jump host inherits only BatchMode, ProxyURL and "ControlPath
+ * none". */
 static struct sshconf_query query_for_jump(struct client_draft *d,
                                            const struct sshconf_query *first)
 {
@@ -299,7 +306,8 @@ static struct sshconf_query query_for_jump(struct client_draft *d,
         sshconf_texts_add(
             &q.options, d->arena,
             arena_printf(d->arena, "ProxyJump %.*s", (int)(comma - h->jumps), h->jumps));
-    sshconf_texts_add(&q.options, d->arena, "SessionType none"); /* for Match, as with ssh -W */
+    /* as with ssh -W; Match can test it */
+    sshconf_texts_add(&q.options, d->arena, "SessionType none");
     if (client_draft_shares_nothing(d))
         sshconf_texts_add(&q.options, d->arena, "ControlPath none");
     if (h->batch_mode)
@@ -324,7 +332,7 @@ enum rc sshconf_host_resolve(const struct sshconf_query *query, struct arena *ar
         if (rc != RC_OK)
             return err_set(err, rc, "%s%s", why.text, d == way ? "" : " (for a jump host)");
         d->host.log_level = way->host.log_level;
-        if (d->host.connect_timeout_s == 0) /* ssh's runs while its jumps are made, too */
+        if (d->host.connect_timeout_s == 0) /* in ssh, the timeout also covers the jump hosts */
             d->host.connect_timeout_s = way->host.connect_timeout_s;
         if (!d->host.jumps)
             break;

@@ -6,8 +6,9 @@
 
 #define NO_SHARING "moat does not support connection sharing"
 
-/* Whoever switches one of these on would miss it, so it is reported. Those with a consequence
- * change the route or the lifetime of a tunnel. */
+/* Unimplemented keywords that moat reports when they are enabled, because the user expects an
+ * effect. Keywords that would change a tunnel's route or lifetime have a `consequence` text, and
+ * cause a warning instead of a note. */
 static const struct missed {
     const char *name;
     const char *consequence;
@@ -29,7 +30,8 @@ static const struct missed {
 };
 _Static_assert(ARRAY_LEN(missed) <= CLIENT_IGNORED_MAX, "each has a place in the draft");
 
-/* These make no difference to a tunnel, or to today's OpenSSH. */
+/* Keywords that are silently ignored, because they do not affect a tunnel or are obsolete in
+ * OpenSSH. */
 static const char idle[] =
     "AFSTokenPassing,ChallengeResponseAuthentication,Cipher,Compression,CompressionLevel,"
     "EnableEscapeCommandline,EnableSSHKeysign,EscapeChar,FallBackToRsh,FingerprintHash,"
@@ -43,12 +45,13 @@ static const char idle[] =
     "RSAAuthentication,SecurityKeyProvider,SendEnv,SkeyAuthentication,SyslogFacility,"
     "TISAuthentication,TunnelDevice,UseBlacklistedKeys,UsePrivilegedPort,UserKnownHostsFile2,"
     "UseRoaming,UseRsh,VersionAddendum,VisualHostKey,WarnWeakCrypto,XAuthLocation,"
-    /* Of macOS, SUSE, Solaris, and builds with the HPN patches. */
+    /* Extensions from macOS, SUSE, Solaris and the HPN patches. */
     "AppleMultipath,AskPassGUI,KeychainIntegration,UseKeychain,KexDHMin,DisableBanner,UseFIPS140,"
     "UseOpenSSLEngine,DisableMTAES,HPNBufferSize,HPNDisabled,NoneEnabled,NoneMacEnabled,TcpRcvBuf,"
     "TcpRcvBufPoll";
 
-/* The letters between what two words begin with alike, and end with alike. */
+/* A simple edit distance: remove the common prefix and suffix (ignoring case), and return the
+ * length of the longer remainder. */
 static size_t difference(const char *a, const char *b)
 {
     for (; *a && strncasecmp(a, b, 1) == 0; b++)
@@ -94,7 +97,8 @@ enum rc client_draft_ignore(struct client_draft *d, const struct sshconf_setting
                    : refuse_unknown(s->keyword, err);
     if (!applies || d->ignored[i])
         return RC_OK;
-    /* A script that starts a master goes on to control it with -O, which cannot work. */
+    /* Reject ControlMaster on the command line: a script that starts a master will later try to
+     * control it with -O, which moat does not support. */
     if (!d->in_file && client_word_is(s->keyword, "ControlMaster") &&
         client_word_is(s->words[0], "yes,true,ask"))
         return err_set(err, RC_UNSUPPORTED,
@@ -117,7 +121,8 @@ bool client_draft_shares_nothing(const struct client_draft *d)
     return d->ignored[find_ignored("ControlPath")] && !is_on(d, "ControlPath");
 }
 
-/* Without a ControlPath, ssh does not share connections either. */
+/* Warn that connection sharing is unsupported, but only if ControlPath is set. Without ControlPath,
+ * ssh does not share connections either. */
 static void report_sharing(struct client_draft *d)
 {
     if (!is_on(d, "ControlPath"))

@@ -119,7 +119,8 @@ static bool is_set(const struct client_draft *d, const char *name)
 
 /* ---- Lists ---- */
 
-/* Room for one more. An array is full when its length is a power of two. */
+/* Return an array with room for one more element. The capacity is not stored: the array is full
+ * when n is a power of two. */
 static void *grown(void *array, size_t n, size_t size, struct arena *arena)
 {
     if (n == 0)
@@ -217,7 +218,8 @@ static bool parse_seconds(const char *word, uint32_t *out)
     return client_word_is(word, "none") || (sshconf_seconds(word, out) && *out <= INT32_MAX);
 }
 
-/* The size and the time are two settings: a later line may give the time. */
+/* Parse RekeyLimit. The size and the time are independent settings: a later line may set the time
+ * if the first line did not. */
 static enum rc take_rekey(struct client_draft *d, const struct client_keyword *k,
                           const struct sshconf_setting *s, struct err *err)
 {
@@ -235,7 +237,8 @@ static enum rc take_rekey(struct client_draft *d, const struct client_keyword *k
     return RC_OK;
 }
 
-/* ssh passes the list through a shell, which allows a blank after a comma. */
+/* Parse ProxyJump. A space after a comma is allowed, because ssh passes the list through a
+ * shell. */
 static enum rc take_jumps(struct client_draft *d, const struct client_keyword *k,
                           const struct sshconf_setting *s, struct err *err)
 {
@@ -254,7 +257,8 @@ static enum rc take_jumps(struct client_draft *d, const struct client_keyword *k
     return RC_OK;
 }
 
-/* A choice, a time, or both. */
+/* Parse AddKeysToAgent, whose value is a choice (such as yes or confirm), a key lifetime, or
+ * both. */
 static enum rc take_adding(struct client_draft *d, const struct client_keyword *k,
                            const struct sshconf_setting *s, struct err *err)
 {
@@ -273,7 +277,8 @@ static enum rc take_algorithms(struct client_draft *d, const struct client_keywo
                      "a list without \"!\"; to remove algorithms, begin the list with \"-\"", err);
     AUTO(mem_free_at) char *left = ssh_algorithms_select(k->purpose, word);
     AUTO(mem_free_at) char *all = ssh_algorithms_select(k->purpose, NULL);
-    /* Our best ciphers need no MAC, and a plain host key needs no CA. */
+    /* An empty list is valid for MACs, which AEAD ciphers do not need, and for
+     * CASignatureAlgorithms, which plain host keys do not need. */
     if (!*left && k->purpose != SSH_FOR_MAC && !is_for_ca)
         return err_set(err, RC_INVALID, "%s %s selects no supported algorithm; moat supports: %s",
                        k->name, word, all);
@@ -384,7 +389,8 @@ static enum rc take_value(struct client_draft *d, const struct client_keyword *k
 
 /* ---- Settings ---- */
 
-/* The first of ProxyCommand and ProxyJump wins, but "ProxyJump none" rules out no ProxyCommand. */
+/* Return true if keyword k can still be set; for most keywords, the first value wins. ProxyCommand
+ * and ProxyJump exclude each other, except that a ProxyCommand may follow "ProxyJump none". */
 static bool is_open(const struct client_draft *d, const struct client_keyword *k)
 {
     if (k->kind == KIND_FILE_MORE || k->kind == KIND_FORWARD || k->kind == KIND_REKEY)
@@ -405,13 +411,15 @@ enum rc client_draft_set(struct client_draft *d, const struct sshconf_setting *s
             err, RC_INVALID,
             "keyword %s extra arguments at end of line: quote a value that contains spaces",
             s->keyword);
-    /* Another host may well need algorithms that only OpenSSH has, or a variable of its own. */
+    /* A line that has no effect is only validated. Skip even that for algorithm lists and for
+     * forwards with ${VAR}: a block for another host may use algorithms that only OpenSSH has, or a
+     * variable that is not set now. */
     if (!applies || !is_open(d, k))
         return k->kind == KIND_ALGORITHMS || (k->kind == KIND_FORWARD && strstr(s->rest, "${"))
                    ? RC_OK
                    : take_value(&(struct client_draft){.arena = d->arena}, k, s, err);
     enum rc rc = take_value(d, k, s, err);
-    /* As in ssh, a later line may still set a time that is "none". */
+    /* As in ssh, a time of "none" leaves the keyword unset, so a later line can still set it. */
     if (k->kind == KIND_SECONDS && client_word_is(s->words[0], "none"))
         d->probes_off |= k->at == AT(alive_interval_s);
     else

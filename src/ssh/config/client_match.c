@@ -27,7 +27,8 @@ static const char *session_type(const struct client_draft *d)
     return d->query->command ? "exec" : "shell";
 }
 
-/* What a criterion compares its patterns with; NULL: it is no such criterion. */
+/* Return the string that a Match criterion compares with its patterns, or NULL if the criterion is
+ * unknown or does not compare strings. */
 static const char *subject_of(const struct client_draft *d, const char *criterion)
 {
     if (client_word_is(criterion, "host"))
@@ -47,7 +48,8 @@ static const char *subject_of(const struct client_draft *d, const char *criterio
     return client_word_is(criterion, "version") ? "moat" : NULL;
 }
 
-/* matters false: an earlier criterion has failed, so the command is checked but not run. */
+/* Evaluate "Match exec". `matters` is false if an earlier criterion has already failed; the
+ * command's tokens are then validated, but the command is not run. */
 static enum rc run_exec(const struct client_draft *d, const char *command, bool matters,
                         bool *holds, struct err *err)
 {
@@ -84,7 +86,7 @@ static enum rc check_criterion(const struct client_draft *d, const char *name, c
                        value);
     if (!subject)
         *holds = client_is_in_network(slice_str(value));
-    else if (!*subject) /* no tag, or no command: not even * matches */
+    else if (!*subject) /* an unset tag or command matches only "", not even * */
         *holds = !*value;
     else
         *holds = ssh_patterns_match(slice_str(value), slice_str(subject),
@@ -105,7 +107,7 @@ enum rc client_match_applies(struct client_draft *d, const struct sshconf_settin
             holds = client_word_is(name, "all") || d->is_final;
         } else {
             const char *value = rest ? rest : ++i < s->n ? s->words[i] : NULL;
-            if (!rest && value && *value == '=') /* "host =name" */
+            if (!rest && value && *value == '=') /* "Match host =name": skip the '=' */
                 value++;
             enum rc rc = check_criterion(d, name, value, *applies, &holds, err);
             if (rc != RC_OK)

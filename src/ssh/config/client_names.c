@@ -19,7 +19,7 @@ static void url_decode(char *text)
     size_t n = percent_decode(slice_str(text), PERCENT_PLUS_IS_SPACE, (uint8_t *)text, NULL).n;
     text[n] = '\0';
     for (size_t i = strlen(text); i < n; i += strlen(text + i))
-        text[i] = '\n'; /* a NUL must be rejected instead of ending the name */
+        text[i] = '\n'; /* replace a decoded NUL, so that validation rejects the name */
 }
 
 static void cut_last(char *text, char letter)
@@ -44,7 +44,7 @@ struct client_destination client_destination_split(const struct client_draft *d,
     if (is_url)
         cut_last(host, '/');
     if (is_url && at) {
-        user[strcspn(user, ";")] = '\0'; /* ssh ignores the parameters */
+        user[strcspn(user, ";")] = '\0'; /* ssh ignores URI parameters after ';' */
         url_decode(user);
     }
     char *colon = is_url || has_port ? strrchr(host, ':') : NULL;
@@ -60,8 +60,9 @@ struct client_destination client_destination_split(const struct client_draft *d,
     return parts;
 }
 
-/* Names get into ProxyCommand and Match exec, where the shell must find nothing to run
- * (CVE-2023-51385, CVE-2025-61984). */
+/* Return true if a host or user name is safe to pass to a shell. Names are substituted into
+ * ProxyCommand and Match exec, so they must not allow command injection (CVE-2023-51385,
+ * CVE-2025-61984). */
 static bool is_harmless(const char *name, const char *forbidden)
 {
     size_t n = strlen(name);
@@ -96,7 +97,8 @@ static struct addrinfo *look_up(const struct client_draft *d, const char *name, 
     return getaddrinfo(name, NULL, &hints, &found) == 0 ? found : NULL;
 }
 
-/* "127.1" is known in known_hosts as "127.0.0.1". NULL: the name is no address. */
+/* Return the canonical form of a numeric address, as used in known_hosts: "127.1" becomes
+ * "127.0.0.1". Return NULL if the name is not a numeric address. */
 static const char *as_address(const struct client_draft *d, const char *name)
 {
     char text[NI_MAXHOST];
@@ -111,7 +113,8 @@ static const char *as_address(const struct client_draft *d, const char *name)
     return name;
 }
 
-/* A name from DNS gets into commands, so it must be a plain domain name. */
+/* Check a CNAME against CanonicalizePermittedCNAMEs. The CNAME comes from DNS and may be
+ * substituted into shell commands, so it must also be a plain domain name. */
 static bool is_permitted_cname(const struct client_draft *d, const char *name, const char *cname)
 {
     if (cname[strspn(cname, DOMAIN_LETTERS)] || strchr(".-", *cname))
@@ -125,8 +128,9 @@ static bool is_permitted_cname(const struct client_draft *d, const char *name, c
     return false;
 }
 
-/* If `asked` resolves, the host is `name`, or its CNAME where that is permitted. The connection
- * goes to `asked`, so that the resolver's search domains cannot lead to another host. */
+/* Look up `asked` in DNS. If it resolves, set the host name to `name`, or to its CNAME if that is
+ * permitted. The connection is made to `asked`, so that the resolver's search domains cannot lead
+ * to another host. */
 static bool try_name(struct client_draft *d, const char *asked, const char *name)
 {
     struct addrinfo *found = look_up(d, asked, AI_CANONNAME);
@@ -141,7 +145,8 @@ static bool try_name(struct client_draft *d, const char *asked, const char *name
     return true;
 }
 
-/* False: the name should have been found in one of the domains, and was not. */
+/* Try to canonicalize the name with each of the CanonicalDomains. Return false if a lookup was
+ * required and found nothing. */
 static bool try_domains(struct client_draft *d, const char *name)
 {
     size_t n = strlen(name);
@@ -188,7 +193,8 @@ enum rc client_draft_canonicalize(struct client_draft *d, struct err *err)
 
 /* ---- Local interfaces ---- */
 
-/* False: the interface is down, or this is no IP address. */
+/* Format the interface's IP address. Return false if the interface is down or the address is not
+ * IPv4 or IPv6. */
 static bool address_of(const struct ifaddrs *i, char out[ADDRESS_NAME_MAX])
 {
     int family = i->ifa_addr && i->ifa_flags & IFF_UP ? i->ifa_addr->sa_family : AF_UNSPEC;

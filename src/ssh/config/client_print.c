@@ -4,7 +4,8 @@
 #include <ctype.h>
 #include <inttypes.h>
 
-/* These are printed from the draft's `written`. */
+/* Keywords that are printed from client_draft.written, the copy that was saved before file names
+ * and proxy settings were expanded. */
 #define AS_WRITTEN                                                                                 \
     "CertificateFile,GlobalKnownHostsFile,IdentityFile,IdentityAgent,ProxyCommand,ProxyJump,"      \
     "RemoteCommand"
@@ -64,7 +65,7 @@ static void print_choice(const struct client_keyword *k, unsigned number, struct
     buf_printf(out, " %.*s", (int)strcspn(spellings, ", "), spellings);
 }
 
-/* The hosts before the last one are printed as they were written. */
+/* Print ProxyJump. Only the last jump host is normalized; the others are printed as written. */
 static void print_jumps(const struct client_draft *d, const char *jumps, struct buf *out)
 {
     const char *comma = strrchr(jumps, ',');
@@ -79,7 +80,8 @@ static void print_jumps(const struct client_draft *d, const char *jumps, struct 
         buf_printf(out, ":%u", port);
 }
 
-/* The value of a keyword that ssh prints otherwise than its field says; NULL: it does not. */
+/* Return the text that `ssh -G` prints for a keyword if it differs from the stored field's value.
+ * Otherwise return NULL. */
 static const char *special_value(const struct client_draft *d, const struct client_keyword *k)
 {
     const struct sshconf_host *h = &d->host;

@@ -10,9 +10,9 @@
 
 #include <strings.h>
 
-#define UNNAMED "?" /* stands in for the local user */
+#define UNNAMED "?" /* placeholder for the user name when a command gives none */
 
-/* A Host block, as far as it says who logs in where. */
+/* The settings of a Host block that determine the target host and the login user. */
 struct block {
     struct block *next;
     const char *alias;
@@ -25,7 +25,7 @@ struct block {
 
 struct review {
     struct client_draft draft;
-    struct block *blocks; /* the last one first */
+    struct block *blocks; /* in reverse file order */
     struct sshconf_notes *notes;
 };
 
@@ -65,7 +65,8 @@ static enum rc review_setting(struct review *r, const struct sshconf_setting *s,
     return client_draft_set(&r->draft, s, word_is(s->keyword, "ignoreunknown"), why);
 }
 
-/* Two recipes for one host with different accounts: the key is mostly authorized in only one. */
+/* Warn if a Host block and `source` (a command or a ProxyJump) log in to the same host as different
+ * users. The key is usually authorized for only one of the two accounts. */
 static void compare_user(struct review *r, const struct sshconf_host *h, const char *source)
 {
     const struct block *other = NULL;
@@ -133,7 +134,8 @@ void sshconf_review_client(struct sshconf_lines lines, char *const *command,
             sshconf_note(notes, SSHCONF_DEAD, lines.at, "%.*s: %s", line.n < 80 ? (int)line.n : 80,
                          (const char *)line.p, why.text);
     }
-    /* Match and Include are left to the reader itself, which stops at the first fault. */
+    /* To check the Match and Include lines, run the real config reader for a dummy host. That
+     * reader reports only the first error. */
     struct sshconf_query any = {"host.invalid", .file = lines.at.file, .is_dry = true};
     struct sshconf_host *host;
     struct err why = {0};

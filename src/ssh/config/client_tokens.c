@@ -11,7 +11,7 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-#define EXPANDED_MAX (128u << 10) /* bytes: Linux takes no longer argument */
+#define EXPANDED_MAX (128u << 10) /* bytes; Linux's limit for one exec argument */
 
 char *client_draft_lower(const struct client_draft *d, const char *text)
 {
@@ -107,7 +107,7 @@ static const char *token(const struct client_draft *d, unsigned how, char letter
 
 static const char *variable(const char *name)
 {
-    return getenv(name); /* NOLINT(concurrency-mt-unsafe): nobody sets any */
+    return getenv(name); /* NOLINT(concurrency-mt-unsafe): the environment is never modified */
 }
 
 static const char *home_of(const struct client_draft *d, const char *user)
@@ -178,7 +178,8 @@ static enum rc expand_address(const struct client_draft *d, struct address *p, s
     return rc;
 }
 
-/* IdentityAgent may name a variable that holds the path. */
+/* Return the agent's socket path, or NULL for no agent. IdentityAgent is either a path or the name
+ * of an environment variable that holds the path. */
 static const char *agent_socket(const struct client_draft *d, const char *agent)
 {
     if (agent && strcmp(agent, "none") == 0)
@@ -189,7 +190,8 @@ static const char *agent_socket(const struct client_draft *d, const char *agent)
     return agent && *agent ? arena_printf(d->arena, "%s", agent) : NULL;
 }
 
-/* What the user's own file says literally is trusted, as in ssh. */
+/* Expand tokens in the User setting. The name is validated only if expansion changed it: as in ssh,
+ * a literal name in the user's own config file is trusted. */
 static enum rc expand_user(struct client_draft *d, struct err *err)
 {
     const char *written = d->host.user;
@@ -202,7 +204,8 @@ static enum rc expand_user(struct client_draft *d, struct err *err)
                                                              : client_user_check(d->host.user, err);
 }
 
-/* The list is replaced, so that a copy of it keeps the texts as they were written. */
+/* Expand each entry into a new array. The old array stays unchanged, because client_draft.written
+ * may still refer to it. */
 static enum rc expand_list(const struct client_draft *d, unsigned how, struct sshconf_texts *list,
                            struct err *err)
 {
@@ -218,7 +221,8 @@ static enum rc expand_list(const struct client_draft *d, unsigned how, struct ss
     return RC_OK;
 }
 
-/* It is run without a shell, so it is split into words before its tokens are replaced. */
+/* KnownHostsCommand runs without a shell, so split it into words first and then expand the tokens
+ * in each argument. */
 static enum rc expand_known_hosts_command(struct client_draft *d, struct err *err)
 {
     struct sshconf_setting s = {0};
@@ -235,7 +239,7 @@ static enum rc expand_known_hosts_command(struct client_draft *d, struct err *er
     return rc;
 }
 
-/* What ssh expands before it prints its settings. */
+/* Expand the settings that `ssh -G` prints in expanded form. */
 static enum rc expand_printed(struct client_draft *d, struct err *err)
 {
     struct sshconf_host *h = &d->host;

@@ -74,8 +74,9 @@ static enum rc check_modes(struct sshconf_files *f, const struct stat *st, const
                            : "other users can write to it; run chmod go-w on it");
 }
 
-/* To be freed; NULL with errno. realpath(3) makes a system call for each component of each link,
- * which can take seconds, so it is used only where /proc has no answer. */
+/* Return the canonical path of an open file (the caller frees it), or NULL with errno set.
+ * realpath(3) makes a system call for each component of each symlink, which can take seconds, so it
+ * is only the fallback for /proc/self/fd. */
 static char *real_path_of(int fd, const char *path)
 {
     char real[PATH_MAX];
@@ -139,7 +140,7 @@ static void read_disk(struct sshconf_files *f, const char *path, const struct ss
         remember(f, owner ? OWNED_FILE : ANY_FILE, path, err.rc, slice_str(err.text));
         return;
     }
-    int fd = open(path, O_RDONLY | O_NONBLOCK | O_NOCTTY | O_CLOEXEC); /* a FIFO must not hold us */
+    int fd = open(path, O_RDONLY | O_NONBLOCK | O_NOCTTY | O_CLOEXEC); /* never block on a FIFO */
     int errnum = errno;
     (void)sshconf_budget_charge(f->budget);
     errno = errnum;
@@ -160,7 +161,7 @@ enum rc sshconf_files_read(struct sshconf_files *f, const char *path,
 {
     struct slice bytes;
     enum rc rc;
-    if (strcmp(path, "/dev/null") == 0) /* how people say "none" */
+    if (strcmp(path, "/dev/null") == 0) /* the usual way to configure "no file" */
         return RC_OK;
     while (!recall(f, owner ? OWNED_FILE : ANY_FILE, path, &rc, &bytes)) {
         if (f->replays)

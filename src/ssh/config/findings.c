@@ -4,7 +4,8 @@
 
 #include <stdio.h>
 
-/* Where a note turns from the cause to what should be done; its end, if it does not. */
+/* A note has the form "cause: advice" or "cause; advice". Return a pointer to the separator, or to
+ * the end of the text if there is no advice. */
 static const char *advice_of(const char *text)
 {
     static const char *const verbs[] = {

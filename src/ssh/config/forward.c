@@ -14,7 +14,7 @@
 struct parts {
     struct slice at[PARTS_MAX];
     size_t n;
-    char text[TEXT_MAX]; /* what they point into */
+    char text[TEXT_MAX]; /* storage for the slices in `at` */
 };
 
 static bool split(const char *text, struct parts *out)
@@ -38,7 +38,7 @@ static bool split(const char *text, struct parts *out)
     return false;
 }
 
-/* Append the text, with each ${NAME} replaced, and a terminating zero. */
+/* Append the text with each ${NAME} expanded, followed by a NUL byte. */
 static enum rc expand_variables(const char *text, struct buf *out, struct err *err)
 {
     for (const char *c = text + strspn(text, " \t"); *c && out->n < TEXT_MAX; c++) {
@@ -48,7 +48,7 @@ static enum rc expand_variables(const char *text, struct buf *out, struct err *e
         }
         char name[ADDRESS_NAME_MAX];
         snprintf(name, sizeof(name), "%.*s", (int)strcspn(c + 2, "}"), c + 2);
-        const char *value = getenv(name); /* NOLINT(concurrency-mt-unsafe): nobody sets any */
+        const char *value = getenv(name); /* NOLINT(concurrency-mt-unsafe): no setenv calls */
         if (!value)
             return err_set(err, RC_INVALID, "the environment variable %s is not set", name);
         buf_append_str(out, value);
@@ -58,7 +58,8 @@ static enum rc expand_variables(const char *text, struct buf *out, struct err *e
     return RC_OK;
 }
 
-/* Take an address off the end: a path, or a port with the host before it, if there is one. */
+/* Remove the last address from the parts and parse it. An address is a socket path or
+ * [HOST:]PORT. */
 static bool take_address(struct parts *p, struct address *out)
 {
     struct slice host = SLICE_LIT("");
@@ -121,7 +122,7 @@ bool sshconf_forward_eq(const struct sshconf_forward *a, const struct sshconf_fo
            address_eq(&a->listen, &b->listen) && address_eq(&a->target, &b->target);
 }
 
-/* Port 0 stands for all. */
+/* Parse a PermitRemoteOpen entry. The wildcard port "*" is returned as port 0. */
 static bool parse_permission(const char *text, struct address *out)
 {
     struct parts p;
@@ -144,7 +145,8 @@ bool sshconf_forward_permits(const char *permission, const struct address *addr)
     if (permitted.is_path || asked.is_path)
         return permitted.is_path == asked.is_path &&
                ssh_pattern_matches(slice_str(permitted.name), slice_str(asked.name), false);
-    /* No patterns here: 10.0.0.* would fit 10.0.0.example.com, which may lead anywhere. */
+    /* Host names are not matched as patterns: 10.0.0.* would match 10.0.0.example.com, which can
+     * resolve to any address. */
     return (permitted.port == 0 || permitted.port == asked.port) &&
            (strcmp(permitted.name, "*") == 0 || strcmp(permitted.name, asked.name) == 0);
 }

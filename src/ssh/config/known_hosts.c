@@ -24,7 +24,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#define HASHED       "|1|" /* then a salt, '|', and the name's HMAC-SHA1, both in base64 */
+#define HASHED       "|1|" /* prefix of a hashed name: |1|base64(salt)|base64(HMAC-SHA1) */
 #define HASH_LEN     20
 #define HASH_LETTERS 28
 #define NOT_TEXT     "the line contains NUL bytes or CR-only line endings; retype it"
@@ -77,7 +77,8 @@ static struct slice take_word(struct slice *rest)
     return word;
 }
 
-/* Is it a type's name and at least one field, with nothing cut off? */
+/* Return true if the blob is well-formed: a valid certificate, or a key type name followed by at
+ * least one field, with no field truncated. */
 static bool is_whole(struct slice blob)
 {
     struct rd r = {.in = blob};
@@ -89,7 +90,8 @@ static bool is_whole(struct slice blob)
     return !r.failed && strings > 1;
 }
 
-/* ssh also accepts the name of a signature algorithm as that of its key. */
+/* Return true if `type` is the blob's key type. Like ssh, also accept the name of a signature
+ * algorithm for that key type. */
 static bool is_named(struct slice blob, struct slice type)
 {
     const char *algorithm = ssh_algorithm_find(SSH_FOR_USERS, type);
@@ -97,7 +99,8 @@ static bool is_named(struct slice blob, struct slice type)
            (algorithm && ssh_algorithm_fits(algorithm, blob));
 }
 
-/* Keys are compared by their bytes, but ssh also reads an RSA key with zeros before its numbers. */
+/* Return false for an RSA key whose numbers have redundant leading zeros. ssh accepts such a key,
+ * but moat compares keys byte by byte and would miss a match. */
 static bool is_comparable(const struct ssh_key *key)
 {
     struct rd r = {.in = key->fields};
@@ -109,8 +112,8 @@ static bool is_comparable(const struct ssh_key *key)
     return true;
 }
 
-/* Sets the kind, and the key or the flaw. A line that grants trust is read as strictly as by ssh,
- * and one that revokes is read generously. */
+/* Parse the key on a line. Set h->kind and either h->key or h->flaw. A line that grants trust is
+ * parsed as strictly as in ssh; an @revoked line is parsed leniently. */
 static void read_key(struct slice text, struct arena *arena, struct known_host *h)
 {
     AUTO(buf_fini) struct buf decoded = {0};
@@ -123,7 +126,8 @@ static void read_key(struct slice text, struct arena *arena, struct known_host *
     struct slice blob = arena_copy(arena, buf_slice(&decoded));
     base64_encode(blob, &encoded);
     bool is_exact = is_named(blob, type) && slice_eq(letters, buf_slice(&encoded));
-    /* A revoked certificate revokes its key, whoever has signed it and however. */
+    /* An @revoked line with a certificate revokes the certified key, regardless of the CA and the
+     * signature. */
     if (revokes ? ssh_key_claimed(blob, &h->key, NULL) == RC_OK && is_comparable(&h->key)
                 : is_exact && ssh_key_parse(blob, &h->key, NULL) == RC_OK)
         return;
@@ -147,14 +151,16 @@ static void skip(struct known_host *h, enum known_host_kind kind, const char *fl
     *h = (struct known_host){kind, h->at, h->names, h->key, flaw, .is_bad = true};
 }
 
-/* A quick check for the lines of other hosts: every blob begins with the length of a short name. */
+/* A cheap syntax check for the lines of other hosts. Every key blob starts with the 32-bit length
+ * of a short type name, which is "AAAA" in base64. */
 static bool looks_like_key(struct slice text)
 {
     (void)take_word(&text);
     return slice_has_prefix(text, SLICE_LIT("AAAA"));
 }
 
-/* False: the line is empty, a comment, or for other hosts. */
+/* Parse one line into *h. Return false if the line is empty, is a comment, or is for other
+ * hosts. */
 static bool read_line(struct slice line, const char *name, struct arena *arena,
                       struct known_host *h)
 {
@@ -183,14 +189,14 @@ static bool read_line(struct slice line, const char *name, struct arena *arena,
 
 static void add(struct known_hosts *k, const struct known_host *h)
 {
-    if ((k->n & (k->n - 1)) == 0) /* the array may be full at each power of two */
+    if ((k->n & (k->n - 1)) == 0) /* grow the array when n is 0 or a power of two */
         k->at = mem_realloc(k->at, (k->n ? 2 * k->n : 1) * sizeof(*h));
     k->at[k->n++] = *h;
 }
 
-/* Such a line grants no trust. But skipping it must not make a known host a new one, or drop a
- * revocation, so it is read without its zero bytes. utf16: the flaw, if that encoding is the cause.
- */
+/* Parse a line that contains NUL bytes or bare CRs. Such a line never grants trust. But ignoring it
+ * could make a known host look new, or lose a revocation, so it is parsed with the NUL bytes
+ * removed. `utf16` is the error text if the cause is UTF-16 encoding, otherwise NULL. */
 static void read_non_text(struct known_hosts *k, const char *name, struct slice line,
                           struct sshconf_at at, const char *utf16)
 {
@@ -227,7 +233,8 @@ void known_hosts_collect(struct known_hosts *k, const char *name, const char *fi
     for (struct sshconf_at at = {file, 1}; text.n > 0; at.line++) {
         struct slice line = slice_take_until(&text, '\n');
         struct known_host h = {.at = at};
-        /* As in ssh, a zero byte ends the text of a line. In UTF-16 that text is one letter. */
+        /* As in ssh, a NUL byte ends the text of a line. In a UTF-16 file, at most one character
+         * precedes the first NUL. */
         struct slice head = slice_of(line.p, strnlen((const char *)line.p, line.n));
         struct slice tail = slice_skip(line, head.n);
         while (head.n > 0 && head.p[head.n - 1] == '\r')
@@ -274,7 +281,7 @@ bool known_host_has_patterns(const struct known_host *h)
     return false;
 }
 
-/* ---- Changing ---- */
+/* ---- Modifying a known_hosts file ---- */
 
 struct change {
     int fd; /* locked, and open for appending */
@@ -295,7 +302,8 @@ static enum rc unwritable(const char *path, struct err *err)
     return err_set(err, rc_of_errno(errno), "cannot write %s: %s", path, strerrordesc_np(errno));
 }
 
-/* The previous holder of the lock may have replaced the file, which counts as RC_LOCKED. */
+/* Lock the file without waiting. Also return RC_LOCKED if the previous lock holder has replaced the
+ * file, so that the caller opens it again. */
 static enum rc lock(int fd, const char *path, struct err *err)
 {
     struct stat held;
@@ -352,19 +360,21 @@ enum rc known_hosts_add(const char *path, const char *name, const struct ssh_key
     AUTO(change_fini) struct change c = {.fd = -1};
     AUTO(buf_fini) struct buf line = {0};
     AUTO(mem_free_at) char *directory = mem_strdup(path);
-    (void)mkdir(dirname(directory), 0700); /* NOLINT(concurrency-mt-unsafe): glibc's is safe */
+    (void)mkdir(dirname(directory), 0700); /* NOLINT(concurrency-mt-unsafe): safe in glibc */
     enum rc rc = change_begin(&c, path, name, err);
     if (rc != RC_OK || known_hosts_find(&c.known, KNOWN_HOST_KEY, key))
         return rc;
     if (c.text.n > 0 && c.text.p[c.text.n - 1] != '\n')
         buf_append_u8(&line, '\n');
-    /* Written plainly, such a name would mean other hosts, or none. */
+    /* Always hash a name that is empty or has special characters. In plain text, it would match
+     * other hosts or no host. */
     write_line(name, key, hashed || !*name || strpbrk(name, "*?!,@#| \t\r\n"), &line);
     return fd_write_all(c.fd, buf_slice(&line)) == RC_OK ? RC_OK : unwritable(path, err);
 }
 
-/* Append rest up to this line, and the line's other names. Returns what follows: the remainder of
- * the line, or the next one if no name is left. */
+/* Remove `name` from the line h. Append to `out` the text before that line's names, then the
+ * remaining names. Return the text still to be copied: the rest of the line, or the following lines
+ * if no name remains. */
 static struct slice cut_name(struct slice rest, const struct known_host *h, const char *name,
                              struct buf *out)
 {

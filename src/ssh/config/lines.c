@@ -30,7 +30,8 @@ enum rc sshconf_lines_init(struct sshconf_lines *l, const char *file, struct sli
         return err_set(err, RC_MALFORMED,
                        "%s has NUL bytes in line %u and may be UTF-16; save it as UTF-8 text", file,
                        line_of(text, zero));
-    /* They do not end a line for OpenSSH either: a key's comment must not become a second key. */
+    /* As in OpenSSH, a bare CR does not end a line. Otherwise a key's comment could contain a
+     * second key. */
     if (text.n > 1 && memchr(text.p, '\r', text.n - 1) && !memchr(text.p, '\n', text.n))
         return err_set(err, RC_MALFORMED,
                        "%s has CR-only line endings; save it with LF line endings", file);
@@ -62,14 +63,14 @@ static void note_utf16(const struct sshconf_lines *l, struct slice line)
                  command);
 }
 
-/* The text before the first zero byte. In UTF-16 that is one letter at most, which must not count
- * as a name, so a single word is dropped. */
+/* Return the part of the line before the first NUL byte. If that part is a single word, return
+ * nothing: a UTF-16 line has at most one character there, which must not be used as a name. */
 static struct slice usable_part(const struct sshconf_lines *l, struct slice line)
 {
     const uint8_t *zero = memchr(line.p, '\0', line.n);
     struct slice part = text_trim_blanks(zero ? slice_of(line.p, (size_t)(zero - line.p)) : line);
     if (zero && !memchr(part.p, ' ', part.n) && !memchr(part.p, '\t', part.n)) {
-        if (has_text(line)) /* UTF-16 leaves a zero byte after its last line feed */
+        if (has_text(line)) /* do not report the NUL after a UTF-16 file's last LF */
             note_utf16(l, line);
         return slice_of(line.p, 0);
     }
@@ -97,8 +98,8 @@ bool sshconf_lines_next(struct sshconf_lines *l, struct slice *line)
 
 /* ---- Settings ---- */
 
-/* Take the quotes and escapes off a word, in its place; returns where the next one may begin. NULL:
- * a quote is open. */
+/* Remove quotes and escapes from one word, in place. Return the start of the next word, or NULL if
+ * a quote is not closed. */
 static char *unquote(char *from)
 {
     char *to = from;
@@ -170,7 +171,8 @@ bool sshconf_flag(const char *word, bool *out)
     return true;
 }
 
-/* A number, which may have a fraction, and maybe one of these letters for its factor. */
+/* Parse a number with an optional fraction and an optional unit suffix from `letters`, and multiply
+ * it by that unit's factor. */
 static bool take_scaled(const char **word, const char *letters, const uint64_t *factors,
                         uint64_t *out)
 {

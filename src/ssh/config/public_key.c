@@ -20,8 +20,9 @@ bool sshconf_public_key_is_inline(struct slice value)
            ssh_key_type_find(slice_before(value, ' '), false);
 }
 
-/* Keep ASCII, and replace each other byte with a space. This removes byte-order marks and no-break
- * spaces, and converts UTF-16. Only the key's comment can lose something. */
+/* Copy printable ASCII and line ends, drop NUL bytes, and replace all other bytes with spaces. This
+ * removes byte-order marks and no-break spaces, and converts UTF-16. Only the key's comment can
+ * lose information. */
 static void to_ascii(struct slice text, struct buf *out)
 {
     secret_buf_reserve(out, text.n);
@@ -34,8 +35,8 @@ static void to_ascii(struct slice text, struct buf *out)
     }
 }
 
-/* Append the lines, without comments and without the frame and the headers of RFC 4716, as words
- * with a space after each. */
+/* Join the lines with spaces. Skip comment lines and the BEGIN, END and header lines of the RFC
+ * 4716 format. */
 static void join_lines(struct slice text, bool has_headers, struct buf *out)
 {
     for (bool continued = false; text.n > 0;) {
@@ -57,7 +58,8 @@ static struct slice take_word(struct slice *rest)
     return word;
 }
 
-/* Join words until they are a whole key, because mail programs and editors wrap the long line. */
+/* Concatenate words until they decode to a complete key, because mail programs and editors wrap the
+ * long base64 line. */
 static enum rc take_blob(struct slice *rest, struct buf *blob, struct ssh_key *key, struct err *err)
 {
     AUTO(buf_fini) struct buf digits = {0};

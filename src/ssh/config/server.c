@@ -23,7 +23,7 @@ void sshconf_server_free(struct sshconf_server *s)
     free(s->whole);
 }
 
-/* ---- The settings in force ---- */
+/* ---- Effective settings ---- */
 
 static void add(struct sshconf_strings *list, const struct sshconf_strings *more,
                 struct arena *arena)
@@ -47,7 +47,8 @@ void sshd_apply(const struct sshd_block *block, bool seen[SSHD_KEYWORDS_MAX], st
             *(struct sshconf_strings *)field = (struct sshconf_strings){.at = line->at};
         else if (first)
             memcpy(field, &line->value, k->type->size);
-        if (k->type->adds && (first || line->at.file)) /* a default adds to nothing */
+        /* never append a default to configured values */
+        if (k->type->adds && (first || line->at.file))
             add(field, &line->value.strings, arena);
     }
 }
@@ -56,7 +57,7 @@ static struct sshconf_rules rules_with(const struct sshd *s, const struct sshcon
                                        const struct sshd_match *supposed, struct arena *arena)
 {
     struct sshd result = {0};
-    memcpy(&result, s, offsetof(struct sshd, owners)); /* other threads change that count */
+    memcpy(&result, s, offsetof(struct sshd, owners)); /* not `owners`: other threads modify it */
     bool seen[SSHD_KEYWORDS_MAX] = {0};
     for (const struct sshd_block *b = s->blocks; b; b = b->next)
         if (b->match && (b->match == supposed || sshd_match_fit(b->match, c) == SSHD_FITS))
@@ -73,7 +74,8 @@ void sshconf_server_rules(const struct sshconf_server *s, const struct sshconf_c
 void sshconf_server_variants(const struct sshconf_server *s, const struct sshconf_connection *c,
                              void (*visit)(void *arg, const struct sshconf_rules *rules), void *arg)
 {
-    /* The first block is global, so it stands for no further Match. */
+    /* Visit the base settings once (for the first block, which is global), then once more for each
+     * Match block that might apply. */
     for (const struct sshd_block *b = s->whole->blocks; b; b = b->next) {
         if (b != s->whole->blocks && sshd_match_fit(b->match, c) != SSHD_MAY_FIT)
             continue;
@@ -107,9 +109,9 @@ bool sshconf_one_key_suffices(const struct sshconf_strings *methods)
 
 static bool is_for_channel(struct slice pattern, const char *type)
 {
-    if (strcmp(type, "global") == 0) /* no wildcard means it */
+    if (strcmp(type, "global") == 0) /* as a special case, wildcards do not match "global" */
         return slice_eq(pattern, SLICE_LIT("global"));
-    if (slice_has_prefix(pattern, SLICE_LIT("session:"))) /* the names before OpenSSH 9.7 */
+    if (slice_has_prefix(pattern, SLICE_LIT("session:"))) /* syntax before OpenSSH 9.7 */
         pattern = SLICE_LIT("session");
     return ssh_pattern_matches(pattern, slice_str(type), false);
 }
@@ -140,7 +142,7 @@ static void print_keyword(const struct sshd_keyword *k, const void *value, struc
     struct sshd_line line = {.keyword = k};
     memcpy(&line.value, value, k->type->size);
     for (size_t i = 0; i < (k->type->adds ? list->n : 1); i++) {
-        if (k->type->adds) /* a line for each */
+        if (k->type->adds) /* print each list value on its own line */
             line.value.strings = (struct sshconf_strings){&list->values[i], 1};
         print_name(k->name, out);
         k->type->print(&line, out);

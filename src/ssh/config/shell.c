@@ -12,7 +12,7 @@
 
 const char *sshconf_shell(void)
 {
-    const char *shell = getenv("SHELL"); /* NOLINT(concurrency-mt-unsafe): nobody sets any */
+    const char *shell = getenv("SHELL"); /* NOLINT(concurrency-mt-unsafe): no setenv calls */
     return shell && *shell ? shell : "/bin/sh";
 }
 

@@ -110,7 +110,7 @@ const struct sshd_absent sshd_absent[] = {
     {"SACLSupport", "the hub does not support macOS access control lists", "no", true},
 
     {"UsePAM", "the hub does not use PAM, so PAM rules do not restrict logins", "no"},
-    {"GSSAPIAuthentication", KEYS_ONLY, "no"}, /* Red Hat's stock file turns it on */
+    {"GSSAPIAuthentication", KEYS_ONLY, "no"}, /* enabled in Red Hat's default sshd_config */
     {"Compression", "the hub does not support compression", "no"},
     {"AllowAgentForwarding", TUNNELS_ONLY, "no"},
     {"X11Forwarding", TUNNELS_ONLY, "no"},

@@ -98,7 +98,8 @@ static const struct diag_rule rules[] = {
      "add \"AllowStreamLocalForwarding no\" to sshd_config", 1, true},
 };
 
-/* The line that shows the wish to confine; without a file: there is none. */
+/* Return the location of a line which shows that the administrator meant to restrict this key. The
+ * result's `file` is NULL if there is no such line. */
 static struct sshconf_at confined_at(const struct sshd_lint_case *c)
 {
     const struct sshconf_key_options *o = &c->key.options;
@@ -132,6 +133,7 @@ void sshd_lint_check(const struct sshd_lint_case *c, struct rule_report *out)
         return;
     sshconf_where(c->key.at.file ? c->key.at : at, where);
     for (size_t i = 0; i < ARRAY_LEN(rules); i++)
-        if (c->key.at.file || !is_known(out, &rules[i], where)) /* Matches share global lines */
+        /* report a global line only once, not once per Match block */
+        if (c->key.at.file || !is_known(out, &rules[i], where))
             (void)rule_apply(&rules[i], 1, 1, c, where, out);
 }

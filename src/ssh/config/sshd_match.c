@@ -4,16 +4,17 @@
 #include "ssh/config/sshd.h"
 #include "ssh/proto/pattern.h"
 
-/* Nobody who logs in is an Invalid-User. */
+/* NOBODY never matches. It represents Invalid-User, which cannot apply to a user who logs in, and
+ * conditions that failed to parse. */
 enum attribute { USER, GROUP, HOST, ADDRESS, LOCAL_ADDRESS, LOCAL_PORT, ALL, NOBODY };
 #define ATTRIBUTES  (NOBODY + 1)
-#define PATTERN_MAX 1022u /* bytes; for sshd, a list with a longer one matches nobody */
+#define PATTERN_MAX 1022u /* bytes; in sshd, a list with a longer pattern never matches */
 
 static const char *const attributes[ATTRIBUTES] = {
     "User", "Group", "Host", "Address", "LocalAddress", "LocalPort", "All", "Invalid-User"};
 
 struct sshd_match {
-    const struct sshd_match *also; /* all of a chain must fit */
+    const struct sshd_match *also; /* next condition; all conditions in the chain must match */
     enum attribute attribute;
     struct slice patterns;
     uint16_t port;
@@ -27,8 +28,9 @@ static bool has_long_pattern(struct slice list)
     return false;
 }
 
-/* The hub splits a line as OpenSSH 10 does. Return true if OpenSSH 9.2, which knows no single
- * quotes and also ends a word at =, CR or a closing quote, could match more clients. */
+/* Return true if this list could match more clients in OpenSSH 9.2 than in the hub. The hub splits
+ * a line as OpenSSH 10 does, whereas 9.2 has no single quotes and also ends a word at '=', CR or a
+ * closing quote. */
 static bool is_ambiguous(const char *list, const char *line)
 {
     const char *verbatim = strstr(line, list);
@@ -44,7 +46,7 @@ static bool is_ambiguous(const char *list, const char *line)
            (!verbatim && strpbrk(list, strchr(line, '\'') ? "#!" : "#"));
 }
 
-/* "User ann" or "User=ann"; steps over its words. */
+/* Parse one condition ("User ann" or "User=ann") and advance *i past its words. */
 static enum rc parse_condition(const struct sshconf_setting *setting, size_t *i,
                                struct sshd_match *m, struct err *err)
 {
@@ -144,7 +146,7 @@ static bool groups_fit(struct slice patterns, const struct sshconf_connection *c
     bool found = false;
     for (size_t i = 0; i < c->n_groups; i++) {
         if (!*c->groups[i])
-            continue; /* sshd does not see a group without a name */
+            continue; /* sshd ignores groups that have no name */
         enum ssh_match match = ssh_patterns_match(patterns, slice_str(c->groups[i]), false);
         if (match == SSH_MATCH_EXCLUDED)
             return false;

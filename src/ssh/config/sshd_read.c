@@ -15,21 +15,23 @@ struct reader {
     struct sshd *s;
     const struct sshconf_server_args *args;
     struct sshconf_files *files;
-    struct sshd_block *block;       /* the last one */
-    struct sshd_line **end;         /* of its lines */
-    const struct sshd_match *outer; /* in force where this file was included */
+    struct sshd_block *block;       /* the block being parsed (the last in the list) */
+    struct sshd_line **end;         /* where to link that block's next line */
+    const struct sshd_match *outer; /* Match conditions at the Include line of this file */
     unsigned depth;
     unsigned lines;
     bool noted[SSHD_ABSENT_MAX];
-    bool turned_off[SSHD_ABSENT_MAX]; /* by the command line */
-    bool off_first[SSHD_ABSENT_MAX];  /* by a global line, which hides later global ones */
-    struct sshconf_notes *faults;     /* if set, bad lines go there, and the reading goes on */
+    bool turned_off[SSHD_ABSENT_MAX]; /* sshd_absent keywords disabled with -o */
+    /* sshd_absent keywords disabled by a global line, which overrides later global lines */
+    bool off_first[SSHD_ABSENT_MAX];
+    struct sshconf_notes *faults; /* if set, collects errors so that parsing can continue */
     struct err *err;
 };
 
 static enum rc read_file(struct reader *r, const char *path, struct err *why);
 
-/* A line is bad. A review goes on behind it. */
+/* Report an invalid line. If r->faults is set, record the error there and continue parsing, unless
+ * a limit was exceeded. */
 static enum rc fail(struct reader *r, struct sshconf_at at, const struct err *why)
 {
     char where[SSHCONF_WHERE_MAX];
@@ -48,7 +50,7 @@ static void begin_block(struct reader *r, const struct sshd_match *match)
     r->end = &block->lines;
 }
 
-/* ---- A line ---- */
+/* ---- Parsing one line ---- */
 
 static enum rc parse_value(struct sshd *s, struct sshd_line *line, struct err *why)
 {
@@ -75,8 +77,8 @@ static bool names_files(const struct sshd_keyword *k)
            k->type == &sshd_own_path || k->type == &sshd_own_paths;
 }
 
-/* As in sshd, a bare ~ is the home of the account that runs the server, not of the one that logs
- * in. Otherwise users could authorize their own keys. */
+/* Expand a leading ~ or ~user. As in sshd, a bare ~ is the home directory of the account that runs
+ * the server, not of the user who logs in. Otherwise users could authorize their own keys. */
 static enum rc expand_tilde(struct reader *r, const struct sshd_line *line, const char **word,
                             struct err *why)
 {
@@ -177,12 +179,12 @@ static bool is_directory(struct reader *r, const char *path)
 {
     AUTO(buf_fini) struct buf found = {0};
     AUTO(mem_free_at) char *itself = mem_printf("%s/.", path);
-    if (!strpbrk(path, "*?[\\")) /* as a pattern, it could find another name */
+    if (!strpbrk(path, "*?[\\")) /* with wildcards, glob could match a different path */
         sshconf_files_glob(r->files, itself, &found);
     return found.n > 0;
 }
 
-/* NOLINTBEGIN(misc-no-recursion): no deeper than SSHCONF_SERVER_DEPTH_MAX */
+/* NOLINTBEGIN(misc-no-recursion): depth is limited to SSHCONF_SERVER_DEPTH_MAX */
 static enum rc take_include(struct reader *r, const struct sshconf_setting *setting,
                             struct err *why)
 {
@@ -206,17 +208,17 @@ static enum rc take_include(struct reader *r, const struct sshconf_setting *sett
         r->lines++;
         rc = read_file(r, (char *)paths.p + at, &cause);
         if (rc != RC_OK && is_directory(r, (char *)paths.p + at))
-            rc = RC_OK; /* sshd reads it as an empty file */
+            rc = RC_OK; /* sshd treats a directory as an empty file */
         if (rc != RC_OK)
             *why = cause;
-        begin_block(r, r->outer); /* a Match ends with its file */
+        begin_block(r, r->outer); /* a Match block ends at the end of its file */
     }
     r->depth--;
     r->outer = outer;
     return rc;
 }
 
-/* With RC_OK, why may have a warning. */
+/* Parse and store one line. Even on success, `why` may contain a warning. */
 static enum rc take_setting(struct reader *r, struct slice text, struct sshconf_at at,
                             struct err *why)
 {
@@ -254,7 +256,7 @@ static enum rc take_line(struct reader *r, struct slice text, struct sshconf_at 
     return RC_OK;
 }
 
-/* ---- The sources of lines ---- */
+/* ---- Files, command line and defaults ---- */
 
 static enum rc read_file(struct reader *r, const char *path, struct err *why)
 {
@@ -282,7 +284,8 @@ static enum rc read_main_file(struct reader *r)
     return err_set(r->err, rc, "%s", why.text);
 }
 
-/* The values of -p or -h, which are one word each, whatever is in them. */
+/* Apply the values of -p or -h. Each value is a single word, even if it contains spaces or
+ * quotes. */
 static enum rc take_switches(struct reader *r, const char *keyword, const char *const *values,
                              size_t n)
 {
@@ -321,7 +324,7 @@ static void take_defaults(struct reader *r)
     }
 }
 
-/* ---- What follows from all lines together ---- */
+/* ---- Settings derived from the whole configuration ---- */
 
 static void add_listen(struct sshd *s, struct sshconf_listen listen)
 {
@@ -384,7 +387,7 @@ static void resolve_penalties(struct sshd *s)
                                   .max_sources6 = 65536,
                                   .at = s->penalties.at};
     bool has_overflow6 = false;
-    for (size_t i = s->penalties.n; i-- > 0;) { /* backwards, so that the first counts */
+    for (size_t i = s->penalties.n; i-- > 0;) { /* in reverse, so that the first value wins */
         (void)sshd_penalty_set(&p, s->penalties.values[i]);
         has_overflow6 = has_overflow6 || strncasecmp(s->penalties.values[i], "overflow6", 9) == 0;
     }
@@ -402,7 +405,8 @@ static enum rc finish_config(struct reader *r)
     for (const struct sshd_block *b = s->blocks; b; b = b->next)
         if (sshd_match_is_all(b->match))
             sshd_apply(b, seen, &s->arena, s);
-    /* "Match All" is a Match all the same, and comes before the global lines. */
+    /* Recompute the rules, because "Match All" overrides the global lines like any other Match
+     * block. */
     sshconf_server_rules(&s->server, &(struct sshconf_connection){0}, &s->arena, &s->server.rules);
     s->server.offer = (struct ssh_offer){s->kex.value, s->host_key_algorithms.value,
                                          s->ciphers.value, s->macs.value};

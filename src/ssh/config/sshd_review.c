@@ -115,7 +115,7 @@ static void review_line(struct sshd *s, const struct sshd_line *line,
         review_for_hub(s, line);
 }
 
-/* Does the path lead to the same file for every account? */
+/* Return true if the path expands to the same file for every account. */
 static bool is_shared(const char *path)
 {
     for (const char *at = path; (at = strchr(at, '%')) && at[1]; at += 2)
@@ -155,7 +155,7 @@ static void review_repeat(struct sshd *s, const struct sshd_line *line,
                           const struct sshd_line *first)
 {
     char where[SSHCONF_WHERE_MAX];
-    bool on_purpose = first->at.line == 0; /* that is what -o is for */
+    bool on_purpose = first->at.line == 0; /* -o is meant to override the file */
     if (!on_purpose && strcmp(first->setting.rest, line->setting.rest) != 0)
         WARN(s, line->at, "%s has no effect: only the first value is used, which is set at %s",
              line->keyword->name, sshconf_where(first->at, where));

@@ -51,7 +51,8 @@ static bool parse_count(struct sshd_line *line)
     return parse_choice(line) || sshconf_count(first(line), INT32_MAX, number_of(line));
 }
 
-/* 0 stands for "none" here, while sshd would turn every client away. */
+/* Parse "none" (stored as 0) or a positive number. A literal 0 is rejected, because in sshd it
+ * would refuse every client. */
 static bool parse_limit(struct sshd_line *line)
 {
     if (parse_choice(line))
@@ -234,7 +235,7 @@ static bool parse_own_paths(struct sshd_line *line)
         return false;
     struct sshconf_strings *paths = &line->value.strings;
     paths->n = 0;
-    for (size_t i = 0; i < line->setting.n; i++) /* sshd skips "none" wherever it is */
+    for (size_t i = 0; i < line->setting.n; i++) /* sshd ignores "none" at any position */
         if (!word_is(line->setting.words[i], "none"))
             line->setting.words[paths->n++] = line->setting.words[i];
     return true;
@@ -328,7 +329,7 @@ const struct sshd_type sshd_ports = {STRINGS,       1,   "one port from 1 to 655
 const struct sshd_type sshd_addresses = {
     STRINGS, 1, "one HOST, HOST:PORT or [IPv6]:PORT", parse_addresses, NULL, true};
 
-/* ---- Places ---- */
+/* ---- PermitOpen, PermitListen and their Unix socket variants ---- */
 
 static enum rc add_permit(struct sshd_line *line, const char *word, struct err *err)
 {
@@ -341,7 +342,8 @@ static enum rc add_permit(struct sshd_line *line, const char *word, struct err *
     if (use != SSHCONF_FOR_PATHS && (*word == '/' || strncmp(word, "unix:", 5) == 0))
         return err_set(err, RC_INVALID, "list socket paths in PermitStreamLocal%s instead",
                        use == SSHCONF_TO_OPEN ? "Open" : "Listen");
-    if (use != SSHCONF_FOR_PATHS && strchr(word, '/')) /* only a key's line may have HOST/PORT */
+    /* HOST/PORT is valid only in authorized_keys */
+    if (use != SSHCONF_FOR_PATHS && strchr(word, '/'))
         return err_set(err, RC_INVALID, "networks are not supported; list HOST:PORT for each host");
     if (line->setting.n > 1 && (word_is(word, "none") || word_is(word, "any")))
         return err_set(err, RC_INVALID, "\"%s\" must appear alone", word);
@@ -373,7 +375,7 @@ const struct sshd_type sshd_permits = {sizeof(struct sshconf_permits), 0,
                                        "none, any, or a list of addresses", parse_permits,
                                        print_permits};
 
-/* ---- Several numbers ---- */
+/* ---- Values with several numbers ---- */
 
 static bool parse_rekey(struct sshd_line *line)
 {
@@ -390,7 +392,7 @@ static void print_rekey(const struct sshd_line *line, struct buf *out)
     buf_printf(out, " %" PRIu64 " %u", rekey->bytes, rekey->seconds);
 }
 
-/* Up to three numbers with colons between; how many. 0: it is something else. */
+/* Parse up to three colon-separated numbers. Return how many there are, or 0 on a syntax error. */
 static size_t split_numbers(const char *word, uint32_t out[3])
 {
     AUTO(mem_free_at) char *copy = mem_strdup(word);

@@ -3,13 +3,13 @@
 #include "core/base/text.h"
 
 #define WITH_VALUE "BDEFIJLOPQRSWbceilmopw"
-#define OVERRIDING "BSbcm"  /* as with those without a value, the last one wins */
-#define IDLE       "2CKeky" /* they switch off, or tune, what moat has not */
+#define OVERRIDING "BSbcm"  /* options with an argument for which the last occurrence wins */
+#define IDLE       "2CKeky" /* accepted and ignored: they control features that moat lacks */
 
 static const struct meaning {
     char letter;
     const char *keyword;
-    const char *value; /* NULL: the switch's own */
+    const char *value; /* NULL: use the option's argument */
 } meanings[] = {
     {'4', "AddressFamily", "inet"},
     {'6', "AddressFamily", "inet6"},
@@ -59,7 +59,8 @@ void sshconf_switches_set(struct sshconf_switches *s, struct arena *arena, const
     add_option(s, arena, (const char *)line.p);
 }
 
-/* Add a setting that beats all that stand before it. */
+/* Add a setting that overrides all earlier ones. It is inserted first, because the first value
+ * wins. */
 static void override(struct sshconf_switches *s, struct arena *arena, const char *keyword,
                      const char *value)
 {
@@ -95,7 +96,7 @@ static enum rc take_stdio(struct sshconf_switches *s, struct arena *arena, const
     struct address *addr = arena_alloc(arena, sizeof(*addr));
     if (s->stdio)
         return err_set(err, RC_INVALID, "stdio forward already specified");
-    struct sshconf_forward f; /* ssh reads it as it reads -D */
+    struct sshconf_forward f; /* ssh parses the argument of -W like that of -D */
     if (sshconf_forward_parse('D', value, &f, NULL) == RC_OK && *f.listen.name && !f.empty_address)
         *addr = f.listen;
     else if (strstr(value, "${") || address_parse(value, addr, NULL) != RC_OK)
@@ -158,7 +159,8 @@ static enum rc take_switch(struct sshconf_switches *s, struct arena *arena, char
     }
 }
 
-/* One word of letters. The last may have a value: the rest of the word, or else the next one. */
+/* Parse a group of single-letter options, such as -vNp22. The last option may have an argument: the
+ * rest of the word, or else the next word. */
 static enum rc take_letters(struct sshconf_switches *s, struct arena *arena, char *const **at,
                             struct err *err)
 {

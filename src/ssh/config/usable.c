@@ -7,12 +7,12 @@
 #include "ssh/proto/key.h"
 #include "ssh/proto/pattern.h"
 
-/* NOLINTNEXTLINE(bugprone-macro-parentheses): a member's name cannot have them */
+/* NOLINTNEXTLINE(bugprone-macro-parentheses): a member name cannot be parenthesized */
 #define RULE(field) offsetof(struct sshconf_rules, field.at)
 
 struct obstacle {
     bool (*blocks)(const struct sshconf_rules *r);
-    size_t at; /* the offset in the rules of the line to blame */
+    size_t at; /* offset in struct sshconf_rules of the file position to report */
     const char *text;
 };
 
@@ -33,7 +33,8 @@ static enum rc fail_at_line(struct err *err, struct sshconf_at at, const char *t
     return err_set(err, RC_INVALID, "%s: nobody can log in: %s", sshconf_where(at, where), text);
 }
 
-/* The text of the first obstacle that no Match lifts; NULL: there is none. */
+/* Find the first obstacle that blocks logins both globally and in every Match block. Return its
+ * message and set *at, or return NULL if there is none. */
 static const char *find_obstacle(const struct sshconf_server *s, const struct obstacle *all,
                                  struct sshconf_at *at)
 {
@@ -137,7 +138,8 @@ static bool has_star(const struct sshconf_strings *list)
     return false;
 }
 
-/* These lists know neither commas nor negation. */
+/* Return true if no entry can match a name. AllowUsers and AllowGroups support neither
+ * comma-separated lists nor negation with '!'. */
 static bool names_nobody(const struct sshconf_strings *list)
 {
     for (size_t i = 0; i < list->n; i++)

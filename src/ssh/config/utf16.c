@@ -8,8 +8,8 @@ bool sshconf_follows_utf16(struct slice line)
     return line.n > 2 && line.p[0] == '\0' && !memchr(line.p + 1, '\0', line.n - 1);
 }
 
-/* iconv would garble the plain lines of a file that has both encodings. Keys, options and host
- * names are ASCII, so removing zero bytes and byte-order marks converts them. */
+/* The command uses sed, because iconv would garble the 8-bit lines of a file with mixed encodings.
+ * Keys, options and host names are ASCII, so removing NUL bytes and byte-order marks is enough. */
 char *sshconf_utf16_command(const char *path)
 {
     AUTO(buf_fini) struct buf out = {0};

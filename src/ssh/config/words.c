@@ -14,8 +14,8 @@ void *sshconf_grow(struct arena *arena, const void *items, size_t n, size_t size
 {
     if (n == 0)
         return arena_alloc(arena, size);
-    bool full = (n & (n - 1)) == 0; /* its room is a power of two */
-    void *ours;                     /* it is const only to those who read it */
+    bool full = (n & (n - 1)) == 0; /* the capacity is always a power of two */
+    void *ours;                     /* `items` with const cast away; the arena owns the array */
     memcpy(&ours, &items, sizeof(ours));
     return full ? memcpy(arena_alloc(arena, 2 * n * size), items, n * size) : ours;
 }
@@ -23,7 +23,7 @@ void *sshconf_grow(struct arena *arena, const void *items, size_t n, size_t size
 bool sshconf_count(const char *word, uint32_t max, uint32_t *out)
 {
     word += strspn(word, " \t");
-    word += *word == '+'; /* OpenSSH allows both before a number */
+    word += *word == '+'; /* OpenSSH allows leading blanks and a plus sign */
     uint64_t number;
     if (value_digits(slice_str(word), 10, max, &number) != RC_OK)
         return false;
@@ -33,7 +33,8 @@ bool sshconf_count(const char *word, uint32_t max, uint32_t *out)
 
 bool sshconf_tcp_port(const char *word, uint16_t *out)
 {
-    /* sshd asks /etc/services, which a sandbox hides. */
+    /* Built-in service names. sshd looks them up in /etc/services, which is not readable in the
+     * hub's sandbox. */
     static const struct {
         const char *name;
         uint16_t port;
@@ -58,7 +59,7 @@ bool sshconf_host_split(const char *word, struct slice *host, const char **rest)
     if (bracket && *end != ']')
         return false;
     end += bracket;
-    if (*end && *end != ':' && *end != '/') /* host/port is the older way */
+    if (*end && *end != ':' && *end != '/') /* host/port is the legacy form of host:port */
         return false;
     *host = name;
     *rest = *end ? end + 1 : NULL;
@@ -70,7 +71,8 @@ static int two_digits(const char *at)
     return (at[0] - '0') * 10 + at[1] - '0';
 }
 
-/* Unlike mktime, time_zone_local reads the zone's file only once. */
+/* Return the local time zone's UTC offset at `when`. Unlike mktime, time_zone_local reads the time
+ * zone file only once. */
 static long zone_offset_s(time_t when)
 {
     struct tm tm;

@@ -8,7 +8,8 @@
 
 #define SEPARATORS ", \t"
 
-/* A list of daemons: "sshd", "sshd@192.0.2.1", "22", "ALL EXCEPT ftpd". */
+/* Return true if a hosts_access(5) daemon list includes sshd, as in "sshd", "sshd@192.0.2.1", "22"
+ * or "ALL EXCEPT ftpd". */
 static bool names_sshd(char *list)
 {
     bool named = false;
@@ -25,10 +26,10 @@ static bool names_sshd(char *list)
     return named;
 }
 
-/* The options of hosts_options(5) that can refuse a client. */
+/* Return true if the rule has a hosts_options(5) option that can refuse a client. */
 static bool has_refusing_option(char *fields)
 {
-    (void)strsep(&fields, ":"); /* the clients */
+    (void)strsep(&fields, ":"); /* skip the client list */
     while (fields) {
         char *field = strsep(&fields, ":");
         field += strspn(field, SEPARATORS);
@@ -55,7 +56,7 @@ static void review_file(const char *dir, const char *name, bool denies, struct s
         at = rule.n == 0 ? lines.at : at;
         buf_append_slice(&rule, line);
         rule.p[rule.n - 1] = line.p[line.n - 1] == '\\' ? ' ' : line.p[line.n - 1];
-        if (line.p[line.n - 1] == '\\') /* the rule goes on in the next line */
+        if (line.p[line.n - 1] == '\\') /* the rule continues on the next line */
             continue;
         buf_append_u8(&rule, '\0');
         char *rest = (char *)rule.p;
