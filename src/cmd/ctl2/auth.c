@@ -8,10 +8,10 @@
 
 #define NO_RIGHTS "{\"kv\":{\"read\":null,\"write\":null}}"
 
-/* One of the three things below /v2/auth. */
+/* One of the three resources under /v2/auth: users, roles or enable. */
 struct kind {
     const char *path;
-    const char *field; /* that has the name of one */
+    const char *field; /* JSON field that holds a user's or role's name */
     const char *title;
     const char *usage;
 };
@@ -22,8 +22,8 @@ static const struct kind switching = {"enable"};
 struct ask {
     const struct kind *kind;
     const char *method;
-    struct slice name; /* empty: all */
-    struct buf body;   /* freed by the call */
+    struct slice name; /* user or role name; empty for the whole collection */
+    struct buf body;   /* freed by call_auth_api */
 };
 
 /* Check the number of arguments, then connect. */
@@ -34,11 +34,12 @@ static int check_args_and_connect(struct ctl2 *c, const struct kind *kind)
         return ctl2_print_error(EXIT2_ERROR, "%s", takes ? kind->usage : "No arguments accepted");
     int code = ctl2_connect(c, true);
     if (code == EXIT2_OK)
-        ctl2_show_endpoints(c); /* etcdctl says it twice */
+        ctl2_show_endpoints(c); /* etcdctl prints the endpoints twice */
     return code;
 }
 
-/* Returns a cursor on the answer in *out, which may be NULL. */
+/* Send a request to /v2/auth. If `out` is not NULL, it receives a JSON reader for the response
+ * body. */
 static enum rc call_auth_api(struct ctl2 *c, struct ask *ask, struct client_v2_json *out)
 {
     AUTO(buf_fini) struct buf target = {0};
@@ -68,7 +69,7 @@ static struct json_writer begin_body(struct ask *ask)
     return w;
 }
 
-/* Make the call, and say what has become of the user or role. */
+/* Send the request, and on success print a line such as "User NAME created". */
 static int call_and_report(struct ctl2 *c, struct ask *ask, const char *done)
 {
     if (call_auth_api(c, ask, NULL) != RC_OK)
@@ -77,7 +78,8 @@ static int call_and_report(struct ctl2 *c, struct ask *ask, const char *done)
     return EXIT2_OK;
 }
 
-/* A list of users or roles: of their names, or of objects that have one. */
+/* Read a JSON array of users or roles. Each element is either a name or an object that contains the
+ * name. */
 static struct client_v2_texts read_names(struct client_v2_json *j, const struct kind *kind)
 {
     struct buf all = {0};
@@ -97,7 +99,8 @@ static struct client_v2_texts read_names(struct client_v2_json *j, const struct 
     return (struct client_v2_texts){client_v2_json_keep(j, &all), n};
 }
 
-/* GET, and take the list of that kind out of the answer. */
+/* Send the request, and extract the list of users or roles (selected by `kind`) from the
+ * response. */
 static enum rc get_names(struct ctl2 *c, struct ask *ask, const struct kind *kind,
                          struct client_v2_texts *out)
 {
@@ -136,7 +139,7 @@ static int remove_one(struct ctl2 *c, const struct kind *kind)
     return call_and_report(c, &(struct ask){kind, "DELETE", slice_str(c->args[0])}, "removed");
 }
 
-/* ---- The switch ---- */
+/* ---- auth enable and auth disable ---- */
 
 static int set_auth_enabled(struct ctl2 *c, bool on)
 {
@@ -261,8 +264,9 @@ struct rights {
     struct client_v2_texts write;
 };
 
-/* They are in {"permissions":{"kv":{…}}}: levels says how far down that is from here. */
-/* NOLINTNEXTLINE(misc-no-recursion): two levels */
+/* Read a role's permissions from {"permissions":{"kv":{...}}}. `levels` is the number of nested
+ * objects that remain to be entered. */
+/* NOLINTNEXTLINE(misc-no-recursion): the depth is at most two */
 static void read_rights(struct client_v2_json *j, unsigned levels, struct rights *out)
 {
     struct slice name;
@@ -278,7 +282,7 @@ static void read_rights(struct client_v2_json *j, unsigned levels, struct rights
     }
 }
 
-/* A call that is answered with a role. */
+/* Send a request whose response is a role, and return the role's permissions in *out. */
 static enum rc call_role(struct ctl2 *c, struct ask *ask, struct rights *out)
 {
     struct client_v2_json j;
@@ -393,7 +397,7 @@ static int change_right(struct ctl2 *c, const char *verb, const char *done)
     if (call_role(c, &ask, &after) != RC_OK)
         return ctl2_failed(c, "");
     if (before.read.n == after.read.n && before.write.n == after.write.n)
-        printf("Role unchanged; already %s", done); /* etcdctl ends no line here */
+        printf("Role unchanged; already %s", done); /* etcdctl prints no newline here */
     printf("Role %s updated\n", c->args[0]);
     return EXIT2_OK;
 }

@@ -19,7 +19,8 @@
 
 /* ---- Settings ---- */
 
-/* Unlike in API 3, an option wins over its variable, and not every option has one. */
+/* Apply the ETCDCTL_ environment variables. Unlike in the v3 etcdctl, an option overrides its
+ * variable, and some options have no variable. */
 static void apply_environment(struct ctl2 *c)
 {
     static const char *const without[] = {"debug",   "no-sync",       "output",
@@ -34,11 +35,11 @@ static void apply_environment(struct ctl2 *c)
         buf_append_u8(&name, 0);
         const char *value = environment_get((const char *)name.p);
         if (!given && value && *value && flag_value_set(v, value, NULL) != RC_OK)
-            v->boolean = true; /* for etcdctl, any text is */
+            v->boolean = true; /* etcdctl treats any text as true */
     }
 }
 
-/* NULL: none are given. */
+/* Return the value of --endpoints or of one of its aliases, or NULL if none is given. */
 static const char *endpoints_text(const struct ctl2 *c)
 {
     static const char *const names[] = {"endpoints", "endpoint", "peers"};
@@ -61,7 +62,8 @@ static bool has_tls_files(const struct ctl2 *c)
     return *files.cacert || *files.cert || *files.key;
 }
 
-/* As in API 3, files for TLS mean TLS for an endpoint without a scheme. */
+/* Add an endpoint to `all`. As in the v3 commands, an endpoint without a scheme uses TLS if any TLS
+ * file is given. */
 static int add_endpoint(struct ctl2 *c, struct slice text, struct client_endpoints *all)
 {
     static const char *const schemes[] = {"http://", "https://", "unix://", "unixs://"};
@@ -95,7 +97,8 @@ static int find_endpoints(struct ctl2 *c, struct client_endpoints *all)
         struct buf warnings = {0};
         client_drop_insecure(all, &warnings);
         cli_print(&warnings, stderr);
-        c->options.server_name = domain.name; /* whoever forges the records has no such name */
+        /* a forger of SRV records has no certificate for this domain */
+        c->options.server_name = domain.name;
     }
     if (all->n > 0)
         return EXIT2_OK;
@@ -191,7 +194,8 @@ void ctl2_show_endpoints(const struct ctl2 *c)
         print_endpoints(c, "Cluster-Endpoints: ", ", ", "");
 }
 
-/* Not before it is needed: to read the system's CAs takes longer than all the rest. */
+/* The TLS context is created only when needed, because loading the system's CAs takes longer than
+ * the rest of the command. */
 int ctl2_prepare_tls(struct ctl2 *c, const char *url)
 {
     struct tls_options files = tls_files(c);
@@ -226,7 +230,8 @@ struct client_v2_members_call ctl2_asking(struct ctl2 *c)
                                            &c->arena, &c->failure};
 }
 
-/* If a server answers, but not with its members, the command is tried all the same. */
+/* Replace the endpoints with the members' client URLs. If a server answers but does not return the
+ * member list, continue with the given endpoints. */
 static int sync_endpoints(struct ctl2 *c)
 {
     const struct client_v2_members_call asking = ctl2_asking(c);
@@ -270,7 +275,7 @@ int ctl2_connect(struct ctl2 *c, bool sync)
     return code;
 }
 
-/* ---- The program ---- */
+/* ---- Entry point ---- */
 
 int ctl2_backup(struct ctl2 *c)
 {
@@ -341,7 +346,7 @@ int ctl2_main(int argc, char **argv, const char *name)
     blocking_loop_fini(&c.loop);
     tls_destroy(c.options.tls);
     client_v2_failure_fini(&c.failure);
-    arena_wipe(&c.arena); /* passwords */
+    arena_wipe(&c.arena); /* the arena may contain passwords */
     arena_fini(&c.arena);
     ctl2_line_fini(&c.line);
     return cli_close(&(struct cli){0}, code);

@@ -11,7 +11,8 @@
 #define PAUSE_S         10u
 #define HEALTH_PAGE_MAX (64u << 10)
 
-/* "true" is a string with etcd, and was a bool with its first versions. */
+/* Parse the /health response. etcd sends "health" as the string "true"; its earliest versions sent
+ * a JSON boolean. */
 static enum rc read_health(struct slice page, bool *healthy, struct err *why)
 {
     AUTO(arena_fini) struct arena arena = {0};
@@ -30,7 +31,7 @@ static enum rc read_health(struct slice page, bool *healthy, struct err *why)
     return rc == RC_OK ? rc : err_set(why, rc, "%s", (const char *)failure.text.p);
 }
 
-/* RC_CANCELED: SIGINT has come. */
+/* Fetch /health from `url`. Returns RC_CANCELED on SIGINT. */
 static enum rc fetch_health(struct ctl2 *c, const char *url, bool *healthy, struct err *why)
 {
     const struct fetch_request_options opt = {.method = "GET",
@@ -54,7 +55,8 @@ static enum rc fetch_health(struct ctl2 *c, const char *url, bool *healthy, stru
     return rc;
 }
 
-/* The first URL that answers decides. RC_OK: the member is healthy. */
+/* Check one member, using the first of its client URLs that answers. Returns RC_OK if the member is
+ * healthy. */
 static enum rc check_member(struct ctl2 *c, const struct client_v2_member *m)
 {
     const char *id = (const char *)m->id.p;
@@ -82,7 +84,7 @@ static enum rc check_member(struct ctl2 *c, const struct client_v2_member *m)
     return RC_CLOSED;
 }
 
-/* RC_OK: all are healthy. */
+/* Check every member. Returns RC_OK if all members are healthy. */
 static enum rc check_all(struct ctl2 *c, const struct client_v2_members *members)
 {
     size_t healthy = 0;
@@ -119,7 +121,8 @@ int ctl2_cluster_health(struct ctl2 *c)
     if (code != EXIT2_OK)
         return code;
     struct client_v2_members_call asking = ctl2_asking(c);
-    if (c->options.head_timeout_ms > 0) /* silent endpoints must not use up the others' time */
+    /* extend the deadline, so that unresponsive endpoints leave time for the others */
+    if (c->options.head_timeout_ms > 0)
         for (size_t i = 1; client_v2_endpoint(c->client, i); i++)
             asking.deadline_ns += c->options.head_timeout_ms * NS_PER_MS;
     if (client_v2_members_list(&asking, &members) != RC_OK) {

@@ -3,7 +3,7 @@
 
 #include <stdio.h>
 
-#define LEFT_MAX 64 /* bytes of an option's spellings */
+#define LEFT_MAX 64 /* buffer size for the left column, such as "--output value, -o value" */
 
 static int spell(const struct flag *f, char out[LEFT_MAX])
 {

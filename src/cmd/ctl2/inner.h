@@ -61,7 +61,7 @@ struct ctl2 {
 
 /* Functions that return an int return EXIT2_OK, or an exit code after printing the error. */
 
-/* Create c->client. If sync is set and --no-sync is not given, also ask the cluster for its
+/* Create c->client. If `sync` is true and --no-sync is not given, also ask the cluster for its
  * endpoints. */
 int ctl2_connect(struct ctl2 *c, bool sync);
 /* Create the TLS context in c->options.tls if url uses TLS. */
@@ -76,7 +76,7 @@ int ctl2_ask_password(struct ctl2 *c, const char *prompt, struct slice *out);
 
 /* Print a line to standard error, and return code. */
 int ctl2_print_error(int code, const char *fmt, ...) PRINTF(2, 3);
-/* Return whether the program was invoked as etcdctl, in which case moat prints no extra lines. */
+/* Return whether the program was invoked as etcdctl. If so, moat adds no messages of its own. */
 bool ctl2_is_etcdctl(const struct ctl2 *c);
 /* Print c->failure in the format of the key commands, and return code. */
 int ctl2_error(const struct ctl2 *c, int code);

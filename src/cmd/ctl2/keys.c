@@ -26,7 +26,7 @@ static int read_value(struct ctl2 *c, struct slice *out)
     return EXIT2_OK;
 }
 
-/* Connect, complete op from the arguments, and carry it out. After a failure out is as it was. */
+/* Connect, fill in `op` from the arguments, and execute it. On failure, *out is unchanged. */
 static int run_key_op(struct ctl2 *c, struct client_v2_op *op, struct client_v2_event *out)
 {
     bool sets = op->verb == CLIENT_V2_SET || op->verb == CLIENT_V2_IN_ORDER;
@@ -48,7 +48,8 @@ static int run_key_op(struct ctl2 *c, struct client_v2_op *op, struct client_v2_
     op->deadline_ns = ctl2_asking(c).deadline_ns;
     if (client_v2_keys(c->client, op, &c->arena, out, &c->failure) == RC_OK)
         return EXIT2_OK;
-    /* etcdctl tries these two on one endpoint only, and so has no list of errors. */
+    /* etcdctl sends deletes and create-only writes to one endpoint only, so it reports a single
+     * error instead of a list. */
     if (c->failure.tried == 1 &&
         (op->verb == CLIENT_V2_DELETE || op->exists == CLIENT_V2_IF_MISSING)) {
         const struct client_v2_failure was = c->failure;
@@ -58,7 +59,8 @@ static int run_key_op(struct ctl2 *c, struct client_v2_op *op, struct client_v2_
     return ctl2_error(c, EXIT2_SERVER_ERROR);
 }
 
-/* The simple format has nothing to say about a directory. */
+/* Execute a write or a delete and print the result. The simple format prints nothing for a
+ * directory. */
 static int run_change(struct ctl2 *c, struct client_v2_op op)
 {
     struct client_v2_event e = {0};
@@ -143,7 +145,7 @@ int ctl2_get(struct ctl2 *c)
     return EXIT2_OK;
 }
 
-/* NOLINTNEXTLINE(misc-no-recursion): CLIENT_V2_DEPTH_MAX bounds it */
+/* NOLINTNEXTLINE(misc-no-recursion): the depth is at most CLIENT_V2_DEPTH_MAX */
 static void list(const struct client_v2_node *dir, bool slash)
 {
     for (size_t i = 0; i < dir->nodes_n; i++) {

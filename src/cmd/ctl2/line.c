@@ -16,7 +16,7 @@
 struct reader {
     char **argv;
     int argc;
-    int at; /* the next word */
+    int at; /* index of the next word in argv */
     struct ctl2_line *line;
 };
 
@@ -63,7 +63,7 @@ static void read_option(struct reader *r, const char *word)
     }
 }
 
-/* Is a word with a dash, behind a command, meant as an option? */
+/* Return whether a word that starts with a dash is an option rather than an argument. */
 static bool looks_like_option(struct ctl2_line *line, const char *word)
 {
     if (line->args.n == 0)
@@ -82,7 +82,7 @@ static void read_command(struct ctl2_line *line, const char *word)
     }
     for (const struct command *c = NULL; (c = command_next(&ctl2_program, c));) {
         if (command_is_below(c, parent) && strcmp(command_name(c), word) == 0) {
-            line->command = (const void *)c; /* begins the row */
+            line->command = (const void *)c; /* struct command is the first field of ctl2_command */
             flag_values_add(&line->flags, c->flags, c->flags_n);
             line->args.has_dash = false;
             return;
@@ -118,9 +118,10 @@ void ctl2_line_fini(struct ctl2_line *line)
     flag_args_fini(&line->args);
 }
 
-/* ---- Which API? ---- */
+/* ---- Choosing between the v2 and v3 API ---- */
 
-/* What API 3 takes these words for; it has abbreviations, such as `role grant`. NULL: nothing. */
+/* Return the v3 command that matches the name of the v2 command `c`, or NULL. v3 accepts
+ * abbreviations, so `role grant` matches `role grant-permission`. */
 static const struct command *in_api3(const struct command *c)
 {
     AUTO(mem_free_at) char *path = mem_strdup(c->path);

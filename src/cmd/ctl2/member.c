@@ -60,7 +60,7 @@ int ctl2_member_list(struct ctl2 *c)
     return EXIT2_OK;
 }
 
-/* The variables with which the new member is to start. */
+/* Print the environment variables that the new member must be started with. */
 static void print_settings(const struct client_v2_members *all, struct slice id, const char *name)
 {
     AUTO(buf_fini) struct buf cluster = {0};
@@ -98,8 +98,8 @@ int ctl2_member_add(struct ctl2 *c)
     return EXIT2_OK;
 }
 
-/* The ID of the only member with this name, unless the word is a member's ID; else the word itself.
- * etcdctl accepts no names. */
+/* If `word` is the name of exactly one member and is not a member ID, return that member's ID.
+ * Otherwise return `word`. Names are not accepted if the program was invoked as etcdctl. */
 static struct slice id_of(const struct ctl2 *c, const struct client_v2_members *members,
                           struct slice word)
 {

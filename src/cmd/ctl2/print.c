@@ -94,8 +94,8 @@ static void print_extended(const struct client_v2_event *e, bool deleted)
     }
 }
 
-/* Not the server's JSON, but that of the Go client's struct. */
-/* NOLINTNEXTLINE(misc-no-recursion): CLIENT_V2_DEPTH_MAX bounds it */
+/* Write a node as the Go client's struct encodes it, which differs from the server's JSON. */
+/* NOLINTNEXTLINE(misc-no-recursion): the depth is at most CLIENT_V2_DEPTH_MAX */
 static void append_node(const struct client_v2_node *n, struct buf *out)
 {
     if (!n) {

@@ -13,15 +13,16 @@
 
 struct watching {
     struct ctl2 *c;
-    /* What to do with a change; it may set over. */
+    /* Called for each change. Sets `over` to end the watch. */
     int (*handle)(struct watching *w, const struct client_v2_event *e);
     bool over;
-    char *const *program; /* of exec-watch */
+    char *const *program; /* the command that exec-watch runs */
     pid_t running[CTL2_PROGRAMS_MAX];
     size_t running_n;
 };
 
-/* Only our own programs are waited for: --ssh-command has children, too. */
+/* Read pending signals and reap finished programs. Wait only for the PIDs in w->running, because
+ * --ssh-command also creates child processes. */
 static void take_signals(struct watching *w, int fd)
 {
     struct signalfd_siginfo info;
@@ -84,7 +85,8 @@ int ctl2_watch(struct ctl2 *c)
     return run_watch(&(struct watching){c, print_change}, c->args[0]);
 }
 
-/* As with etcdctl, the next change does not wait for the program's end. */
+/* Start the program for one change. Like etcdctl, do not wait for the program to exit before
+ * handling the next change. */
 static int run_program(struct watching *w, const struct client_v2_event *e)
 {
     struct err err = {0};
@@ -103,7 +105,7 @@ static int run_program(struct watching *w, const struct client_v2_event *e)
     return EXIT2_OK;
 }
 
-/* KEY -- PROGRAM…; or, as etcdctl had it first, [--] PROGRAM… KEY. */
+/* Accepts `KEY -- PROGRAM...`, and also etcdctl's older syntax `[--] PROGRAM... KEY`. */
 int ctl2_exec_watch(struct ctl2 *c)
 {
     struct flag_args *args = &c->line.args;
