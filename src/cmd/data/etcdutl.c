@@ -34,7 +34,7 @@ static int fail(const struct err *err, enum rc rc)
 static void open_log(struct logger *l)
 {
     enum rc rc = logger_open(l, &(struct logger_options){.level = LOG_INFO}, NULL);
-    must(rc == RC_OK); /* it opens no file */
+    must(rc == RC_OK); /* cannot fail: no log file is opened */
 }
 
 static void warn_if_swapped(const char *path)
@@ -49,7 +49,7 @@ static void warn_if_swapped(const char *path)
 
 enum format { FORMAT_SIMPLE, FORMAT_JSON, FORMAT_TABLE, FORMAT_FIELDS, FORMAT_COUNT };
 
-/* Print an error, and return false, when there is none of that name. */
+/* Parse --write-out. If the format is unknown, print an error and return false. */
 static bool read_format(const struct cli *cli, enum format *out)
 {
     static const char *const names[FORMAT_COUNT] = {"simple", "json", "table", "fields"};
@@ -170,7 +170,8 @@ static int run_hashkv(struct cli *cli)
 
 /* ---- snapshot restore ---- */
 
-/* Of these the server has flags of the same name; what is not given is as there. */
+/* The restore flags that are also server flags. Flags that are not given get the server's
+ * defaults. */
 static const char *const server_flags[] = {
     "name",
     "data-dir",
@@ -244,7 +245,7 @@ static int run_defrag(struct cli *cli)
     return 0;
 }
 
-/* A number of up to three digits; 1000: it is none. */
+/* Parse a number of up to three digits. Returns 1000 if the text does not start with a digit. */
 static unsigned version_part(const char *text, const char **end)
 {
     unsigned n = 0;
@@ -255,7 +256,7 @@ static unsigned version_part(const char *text, const char **end)
     return at > text ? n : 1000;
 }
 
-/* "X.Y", of which etcdutl takes 3.5 and later. */
+/* Check that the target version has the form "X.Y" and is at least 3.5, as etcdutl requires. */
 static int check_target(const char *target)
 {
     const char *dot = strchr(target, '.');
@@ -274,9 +275,9 @@ static int check_target(const char *target)
     return cli_fail(EXIT_BAD_ARGS, "target version \"%s\" not supported. Minimal \"3.5\"", target);
 }
 
-/* What etcd's versions store differs; what moat stores is the same for all that it can be taken
- * for. So only that is looked at: it is moat's data, of a format that this version reads, and
- * nobody serves it. */
+/* etcd's storage format differs between versions, but moat uses one format for every etcd version
+ * that it can report. So migrate changes nothing. It only checks that the directory holds moat's
+ * data in a readable format, and that no server is using it. */
 static int run_migrate(struct cli *cli)
 {
     const char *target = flag_string(&cli->flags, "target-version");
@@ -302,7 +303,7 @@ static int run_migrate(struct cli *cli)
     return 0;
 }
 
-/* ---- */
+/* ---- Other commands, and the command table ---- */
 
 static int run_version(struct cli *cli)
 {
@@ -349,7 +350,7 @@ static const struct flag restore_flags[] = {
     {"initial-advertise-peer-urls", FLAG_STRING, "http://localhost:2380",
      "List of this member's peer URLs to advertise to the rest of the cluster"},
     {"name", FLAG_STRING, "default", "Human-readable name for this member"},
-    {"salvage", FLAG_BOOL, NULL, NULL}, /* hidden, so that the help equals etcdutl's */
+    {"salvage", FLAG_BOOL, NULL, NULL}, /* hidden, so that the help text matches etcdutl's */
     {"from-wal-dir", FLAG_STRING, NULL, NULL},
     {"skip-hash-check", FLAG_BOOL, NULL,
      "Ignore snapshot integrity hash value (required if copied from data directory)"},

@@ -20,7 +20,7 @@ static void show_progress(void *arg, uint64_t done, uint64_t bytes)
 
 enum rc import_bump(const struct flag_values *flags, struct restore_options *opt, struct err *err)
 {
-    /* etcdctl's restore has neither. */
+    /* Call flag_changed first, because `etcdctl snapshot restore` defines neither flag. */
     bool bump = flag_changed(flags, "bump-revision") && flag_uint(flags, "bump-revision") > 0;
     bool mark = flag_changed(flags, "mark-compacted") && flag_bool(flags, "mark-compacted");
     if (mark != bump)
@@ -71,7 +71,7 @@ enum rc import_with_flags(int argc, char *const *argv, struct restore_options *o
     return rc;
 }
 
-/* The first of these flags that is given; NULL: none. */
+/* Return the first flag in `names` that was given, or NULL if none was. */
 static const char *first_given(const struct flag_values *flags, const char *const *names)
 {
     while (*names && !flag_changed(flags, *names))

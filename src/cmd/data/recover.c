@@ -32,7 +32,7 @@ static int fail(const struct err *err, enum rc rc)
     return cli_fail(1, "%s", err->text[0] ? err->text : rc_text(rc));
 }
 
-/* ---- This machine's member ---- */
+/* ---- The local member ---- */
 
 static enum rc stop_service(const char *unit, struct err *err)
 {
@@ -42,8 +42,9 @@ static enum rc stop_service(const char *unit, struct err *err)
     return rc == RC_OK ? rc : err_set(err, rc, "%s", s.err.text);
 }
 
-/* The server must be able to open the new files, and root must not trust another account's. The
- * result is {0} for a caller other than root, who stays in its own account. */
+/* If run as root, find the account that owns the database; otherwise set *out to {0}. Root must
+ * switch to that account, so that the server can open the new files, and so that files of another
+ * account are not processed with root's privileges. */
 static enum rc find_owner(const struct local_member *m, struct account *out, struct err *err)
 {
     struct stat st;
@@ -73,7 +74,8 @@ static enum rc become_owner(const struct account *owner, const char *path, struc
                    (unsigned)owner->uid);
 }
 
-/* Afterwards, the process has only the rights of the member's account. */
+/* Create the recovery report of the local member. Afterwards, the process runs with the privileges
+ * of the member's account only. */
 static enum rc report_local(const struct cli *cli, bool stop, struct local_member *m,
                             struct arena *arena, struct pb_recover_report *out, struct err *err)
 {
@@ -96,7 +98,7 @@ static enum rc report_local(const struct cli *cli, bool stop, struct local_membe
     return rc == RC_OK ? rc : err_set(err, rc, "%s", why.text);
 }
 
-/* ---- Members in words ---- */
+/* ---- Formatting members ---- */
 
 static void append_shown(struct slice text, struct buf *out)
 {
@@ -121,7 +123,7 @@ static void append_urls(const struct pb_member *m, struct buf *out)
     }
 }
 
-/* "m1 (8e9e05c52164694d)", or the ID alone of one that has never said its name. */
+/* Append the member as "m1 (8e9e05c52164694d)", or only its ID if it has no name yet. */
 static void append_member(const struct pb_recover_report *r, uint64_t id, struct buf *out)
 {
     const struct pb_member *m = find_member(r, id);
@@ -141,7 +143,7 @@ static void append_time(struct slice when, struct buf *out)
         buf_append_str(out, "unknown");
 }
 
-/* ---- report ---- */
+/* ---- recover report ---- */
 
 static bool votes(const struct pb_recover_report *r, uint64_t id)
 {
@@ -197,7 +199,7 @@ int moat_recover_report(struct cli *cli)
     return rc == RC_OK ? 0 : fail(&err, rc);
 }
 
-/* ---- compare ---- */
+/* ---- recover compare ---- */
 
 static enum rc read_file(const char *path, struct arena *arena, struct pb_recover_report *out,
                          struct err *err)
@@ -218,7 +220,7 @@ struct reports {
     struct pb_recover_comparison found;
 };
 
-/* Append the reports that the command line names. */
+/* Read the report files given on the command line, and append them to `r`. */
 static enum rc read_files(const struct cli *cli, struct reports *r, struct err *err)
 {
     enum rc rc = RC_OK;
@@ -280,8 +282,9 @@ static void append_table(const struct reports *r, struct buf *out)
     table_fini(&b);
 }
 
-/* If the members are copies, a quorum of older ones could elect a leader without the newest. In a
- * group that is just a quorum, every vote is needed, so the newest member wins. */
+/* Advise which members to start first. If the data directories are copies, a quorum of older
+ * members could elect a leader without the newest member. If exactly a quorum is started, a leader
+ * needs every vote, so the newest member wins. */
 static void append_start_order(const struct reports *r, struct buf *out)
 {
     const struct pb_recover_comparison *c = &r->found;
@@ -384,9 +387,10 @@ int moat_recover_compare(struct cli *cli)
     return status;
 }
 
-/* ---- take ---- */
+/* ---- recover take ---- */
 
-/* Why it should not be done; "" if nothing speaks against it. */
+/* Append the reason why `take` should not run on this member. Appends nothing if there is no such
+ * reason. */
 static void append_objection(const struct reports *r, bool moved, struct buf *out)
 {
     const struct pb_recover_comparison *c = &r->found;
@@ -443,7 +447,8 @@ static void print_member_add(const struct pb_member *m, struct buf *out)
     buf_append_u8(out, '\n');
 }
 
-/* A member that has never started has no name that --replace could use. */
+/* Append the `moat invite` command that replaces a member. --replace is omitted for a member that
+ * has never started, because it has no name. */
 static void print_invite(const struct pb_member *m, struct buf *out)
 {
     buf_append_str(out, "    moat invite --member");
@@ -503,7 +508,7 @@ static void print_next_steps(const struct pb_recover_report *own, const struct l
                             "--renew` on each client.\n");
 }
 
-/* This member's own file is older than the report in r->v[0]. */
+/* Discard the report files of this member, because r->v[0] holds its current report. */
 static void drop_own_files(struct reports *r)
 {
     size_t kept = 1;
@@ -513,9 +518,11 @@ static void drop_own_files(struct reports *r)
     r->n = kept;
 }
 
-/* Every acknowledged write is on a quorum, so the newest member has all of them unless a quorum is
- * missing. If one member is an older copy, the others may be copies too, which no report shows. An
- * interrupted `take` has not kept its comparison. */
+/* Return the amount by which to raise the revision, or 0 if this member is known to have every
+ * acknowledged write. Each such write is stored on a quorum, so the newest member has all of them
+ * unless a quorum of reports is missing. Completeness is also unknown if any member has lost data
+ * (the others may be older copies too, which no report shows), and after an interrupted `take`,
+ * which does not save its comparison. */
 static uint64_t choose_bump(const struct cli *cli, const struct reports *r, bool again)
 {
     const struct pb_recover_comparison *c = &r->found;
@@ -535,9 +542,10 @@ static int take_over(const struct cli *cli, struct reports *r)
     AUTO(buf_fini) struct buf why = {0};
     struct buf out = {0};
     r->n = 1;
-    enum rc reading = read_files(cli, r, &unread); /* the member's account may have no access */
+    /* read before switching to the member's account, which may lack access */
+    enum rc reading = read_files(cli, r, &unread);
     enum rc rc = report_local(cli, false, &local, &r->arena, own, &err);
-    bool again = own->left_cluster_id != 0; /* it was agreed to before */
+    bool again = own->left_cluster_id != 0; /* an interrupted `take` was already confirmed */
     drop_own_files(r);
     if (rc == RC_OK && !again && reading != RC_OK)
         return fail(&unread, reading);

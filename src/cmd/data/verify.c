@@ -9,7 +9,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 
-#define KEY_SHOWN 80 /* bytes of a key in a sentence */
+#define KEY_SHOWN 80 /* maximum bytes of a key to print */
 
 enum { VERIFY_EQUAL, VERIFY_DIFFERS, VERIFY_FAILED };
 
@@ -109,7 +109,7 @@ static enum rc open_ours(struct connection *c, const struct flag_values *flags, 
                                       .cert = connect_given(choice, "cert"),
                                       .key = connect_given(choice, "key")};
     struct connect_settings with = connect_settings_of(connect_given(choice, "user"), files);
-    if (choice->directory.applies) { /* the SSH flags belong to the other side */
+    if (choice->directory.applies) { /* the SSH flags apply only to the --against server */
         with.ssh =
             (struct bastion_options){.url = choice->directory.profile.ssh, .try_names = true};
         follow_route(&choice->directory.profile, &with.ssh);
@@ -124,7 +124,7 @@ static enum rc open_theirs(struct connection *c, const struct flag_values *flags
                                       .cert = flag_given(flags, "against-cert"),
                                       .key = flag_given(flags, "against-key")};
     struct connect_settings with = connect_settings_of(flag_given(flags, "against-user"), files);
-    with.ssh = bastion_options_of(flags); /* the SSH flags apply only to this side */
+    with.ssh = bastion_options_of(flags); /* the SSH flags apply only to the --against server */
     return connect_open_urls(c, flag_string(flags, "against"), &with, err);
 }
 
