@@ -32,9 +32,9 @@ int moat_etcd_ca(struct cli *cli)
     return etcdca_main(cli->program ? "moat etcd-ca" : cli->name, (int)cli->args.n, cli->args.v);
 }
 
-/* `moat help ctl get` is `moat ctl get --help`. */
+/* Run `moat help ctl get` as `moat ctl get --help`. */
 int moat_help(struct cli *cli)
 {
-    cli->args.v[cli->args.n] = (char[]){"--help"}; /* where the NULL was */
+    cli->args.v[cli->args.n] = (char[]){"--help"}; /* replaces the terminating NULL */
     return cmd_main(cli->program, cli->name, (int)cli->args.n + 1, cli->args.v);
 }

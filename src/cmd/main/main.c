@@ -8,8 +8,8 @@
 #include <sys/prctl.h>
 #include <unistd.h>
 
-/* Standard descriptors may be closed at the start. Open them, so that no file or socket of ours
- * gets their numbers, and then our output. */
+/* Open /dev/null on any of the descriptors 0 to 2 that is closed at startup. Otherwise a file or
+ * socket could get that number and receive the program's output. */
 static void fill_standard_streams(void)
 {
     int fd;
@@ -30,7 +30,8 @@ int main(int argc, char **argv)
     const char *slash = argc > 0 ? strrchr(argv[0], '/') : NULL;
     const char *name = slash ? slash + 1 : argc > 0 ? argv[0] : "moat";
     char process[16] = "";
-    if (prctl(PR_GET_NAME, process) == 0 && strcmp(process, "exe") == 0) /* /proc/self/exe */
+    /* started through /proc/self/exe */
+    if (prctl(PR_GET_NAME, process) == 0 && strcmp(process, "exe") == 0)
         (void)prctl(PR_SET_NAME, name);
     struct cli cli = {.name = name, .args = {.v = argv + 1, .n = (size_t)argc - 1}};
     for (size_t i = 0; i < moat_names_n; i++)

@@ -26,7 +26,7 @@ static void print_libraries(void)
     printf("glibc %s\n", gnu_get_libc_version());
     printf("jansson %s\n", jansson_version_str());
     printf("libuv %s\n", uv_version_string());
-    printf("libxcrypt %s\n", XCRYPT_VERSION_STR); /* this library has no function for it */
+    printf("libxcrypt %s\n", XCRYPT_VERSION_STR); /* libxcrypt has no version function */
     printf("libyaml %s\n", yaml_get_version_string());
     printf("lmdb %d.%d.%d\n", lmdb[0], lmdb[1], lmdb[2]);
     printf("nghttp2 %s\n", nghttp2_version(0)->version_str);
