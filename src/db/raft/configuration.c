@@ -28,7 +28,7 @@ enum rc configuration_decode(struct slice in, struct raft_configuration *out)
 {
     if (!bounds_ok(in))
         return RC_MALFORMED;
-    struct buf copy = {0}; /* libraft takes no const */
+    struct buf copy = {0}; /* libraft's decoder needs a non-const buffer */
     buf_append_slice(&copy, in);
     int rv = raft_configuration_decode(&(struct raft_buffer){copy.p, copy.n}, out);
     buf_fini(&copy);
@@ -39,7 +39,7 @@ void configuration_encode(const struct raft_configuration *c, struct buf *out)
 {
     struct raft_buffer encoded;
     int rv = raft_configuration_encode(c, &encoded);
-    must(rv == 0); /* only memory can be missing */
+    must(rv == 0); /* fails only when out of memory */
     buf_append(out, encoded.base, encoded.len);
     raft_free(encoded.base);
 }

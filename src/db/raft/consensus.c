@@ -12,11 +12,13 @@
 
 #include <stdlib.h>
 
-/* Entries that stay in memory for others, once they are applied, … */
+/* Maximum number and total size of the applied entries that stay cached, so that they can be sent
+ * to followers without reading the WAL. */
 #define CONSENSUS_KEPT       10000u
-#define CONSENSUS_KEPT_BYTES (8u << 20) /* … and bytes of them */
+#define CONSENSUS_KEPT_BYTES (8u << 20)
 
-/* The synthetic candidate of R8: an ID no member can have by chance (a member ID is a hash). */
+/* The ID of the fake candidate in on_timeout (rule R8). Member IDs are hashes, so no real member
+ * has this ID in practice. */
 #define NOBODY 1u
 
 static void apply_entries(struct consensus *q);
@@ -37,18 +39,18 @@ struct consensus *consensus_new(const struct consensus_options *opt)
     q->opt = *opt;
     q->env = opt->env;
     int rv = raft_init(&q->raft, NULL, NULL, opt->member_id, opt->address);
-    must(rv == 0);         /* only memory can be missing */
-    q->raft.tracer = NULL; /* it would format text at every step */
+    must(rv == 0);         /* fails only when out of memory */
+    q->raft.tracer = NULL; /* the default tracer would format text at every step */
     raft_seed(&q->raft, (unsigned)rng_u64(q->env->rng));
     raft_set_pre_vote(&q->raft, !opt->no_pre_vote);
     raft_set_election_timeout(&q->raft,
                               opt->election_ms ? opt->election_ms : CONSENSUS_ELECTION_MS);
     raft_set_heartbeat_timeout(&q->raft,
                                opt->heartbeat_ms ? opt->heartbeat_ms : CONSENSUS_HEARTBEAT_MS);
-    raft_set_max_inflight_entries(&q->raft, CONSENSUS_INFLIGHT_MAX); /* R10 */
-    /* R18: once the leader has trimmed its log again, libraft ignores the rejections of a follower
-     * that needs a snapshot, until this timeout. Repeating the offer does not restart a transfer.
-     */
+    raft_set_max_inflight_entries(&q->raft, CONSENSUS_INFLIGHT_MAX); /* rule R10 */
+    /* Rule R18: if the leader trims its log again while a follower needs a snapshot, libraft
+     * ignores that follower's rejections until this timeout expires. A short timeout is safe,
+     * because a repeated snapshot offer does not restart a running transfer. */
     raft_set_install_snapshot_timeout(&q->raft, q->raft.election_timeout);
     q->timeout.fire = on_timeout;
     q->slow_sync.fire = on_slow_sync;
@@ -90,7 +92,8 @@ void consensus_propose(struct consensus *q, struct buf *body, void *ctx)
 static void drop_proposals(struct consensus *q, size_t from, size_t to)
 {
     for (size_t i = from; i < to; i++) {
-        struct proposal p = q->proposals[i]; /* on_drop may propose anew and move the array */
+        /* Copy the proposal, because on_drop may propose again, which can reallocate the array. */
+        struct proposal p = q->proposals[i];
         q->proposals[i] = (struct proposal){0};
         q->proposal_bytes -= p.body.n;
         if (p.ctx)
@@ -99,8 +102,9 @@ static void drop_proposals(struct consensus *q, size_t from, size_t to)
     }
 }
 
-/* Submit up to CONSENSUS_SUBMIT_MAX proposals in one step. The update returns our entries, where
- * keep_entries moves their bodies into the entry cache; it finds them by position. */
+/* Submit up to CONSENSUS_SUBMIT_MAX proposals to libraft in one step. Each entry's `batch` field
+ * points to its proposal, so that keep_entries can move the proposal's body into the entry
+ * cache. */
 static void submit(struct consensus *q, size_t from, size_t n)
 {
     if (n > q->scratch_cap) {
@@ -118,7 +122,7 @@ static void submit(struct consensus *q, size_t from, size_t n)
     event.submit.entries = q->scratch;
     event.submit.n = (unsigned)n;
     driver_step(q, &event);
-    /* Proposals that the core refused; accepted ones are empty now. */
+    /* Drop the proposals that libraft rejected. The accepted proposals are already empty. */
     drop_proposals(q, from, from + n);
 }
 
@@ -131,14 +135,15 @@ void consensus_flush(struct consensus *q)
     size_t n = q->proposal_n;
     for (size_t from = 0; from < n; from += CONSENSUS_SUBMIT_MAX) {
         size_t count = n - from < CONSENSUS_SUBMIT_MAX ? n - from : CONSENSUS_SUBMIT_MAX;
-        /* Who proposes counts on the term (consensus_propose); the first has the oldest. */
+        /* consensus_propose promises that a proposal enters the log only in the term in which it
+         * was made. The first proposal has the oldest term, so checking it is enough. */
         bool timely = q->proposals[from].term == q->raft.current_term;
         if (consensus_is_leader(q) && !raft_transferee(&q->raft) && timely)
             submit(q, from, count);
         else
             drop_proposals(q, from, from + count);
     }
-    /* Dropping a request may have caused new proposals: keep those for the next turn. */
+    /* on_drop may have queued new proposals. Keep them for the next call. */
     if (n > 0)
         memmove(q->proposals, q->proposals + n, (q->proposal_n - n) * sizeof(*q->proposals));
     q->proposal_n -= n;
@@ -173,14 +178,13 @@ void consensus_stop_applying(struct consensus *q)
 
 void consensus_durable(struct consensus *q, uint64_t index)
 {
-    /* R2: report only entries that are in the log now, and that the core does not know as durable
-     * yet. wal reports indexes after any truncation; entries that the core has not appended yet do
-     * not concern it. */
+    /* Rule R2: report each entry to libraft as durable only once, and only if it is still in the
+     * log. The WAL reports an index that already accounts for truncations. */
     if (q->phase == CONSENSUS_LOADING || q->failed)
         return;
     if (wal_hard_is_durable(q->wal))
         progress_release_votes(q);
-    progress_wake_all(q); /* hard state may have held them back */
+    progress_wake_all(q); /* output may have waited for the term and vote to be durable */
     if (index <= q->raft.last_stored)
         return;
     struct raft_event event = {.type = RAFT_PERSISTED_ENTRIES};
@@ -207,7 +211,8 @@ static void on_slow_sync(struct timer *t)
     driver_apply(CONTAINER_OF(t, struct consensus, slow_sync));
 }
 
-/* If the write in progress is not slow yet, a timer checks it again when it would be. */
+/* Return true if WAL writes are slow. If they are not, start a timer that checks again when the
+ * write in progress reaches CONSENSUS_SLOW_SYNC_MS. */
 static bool is_disk_slow(struct consensus *q)
 {
     const uint64_t slow_ns = (uint64_t)CONSENSUS_SLOW_SYNC_MS * NS_PER_MS;
@@ -230,15 +235,17 @@ static bool may_apply_early(struct consensus *q)
                                   e->kind == WAL_COMMAND ? buf_slice(&e->body) : (struct slice){0});
 }
 
-/* R3: a committed entry is durable on a quorum, but perhaps not yet on this member. */
+/* Return true if the next entry can be applied. A committed entry is durable on a quorum, but
+ * perhaps not yet on this member (rule R3). */
 static bool has_more(struct consensus *q)
 {
     return q->applied < raft_commit_index(&q->raft) &&
            (q->applied < q->raft.last_stored || may_apply_early(q));
 }
 
-/* Entries that are applied stay in memory for a while if there are others, who may need them. An
- * entry that is not durable cannot be read from the WAL, so it stays in any case. */
+/* Evict applied entries from the cache. If the cluster has other members, the newest applied
+ * entries stay cached for replication. An entry that is not yet durable always stays, because it
+ * cannot be read from the WAL. */
 static void forget_applied(struct consensus *q)
 {
     bool alone = q->raft.configuration.n <= 1;
@@ -261,13 +268,14 @@ static void apply_entries(struct consensus *q)
             driver_commit_change(q, index);
         q->unfinished = true;
         bool finished = q->opt.on_apply(q->opt.arg, &entry, e->ctx);
-        /* First others are served; at a start there are none. */
+        /* Let the event loop do other work before the entry continues. During startup there is no
+         * other work, so continue at once. */
         if (!finished && q->phase == CONSENSUS_RUNNING)
             break;
         if (!finished)
             continue;
         q->unfinished = false;
-        entry_cache_at(&q->entry_cache, index)->ctx = NULL; /* who proposed it may be gone */
+        entry_cache_at(&q->entry_cache, index)->ctx = NULL; /* the proposer may have freed ctx */
         q->applied = index;
         q->applied_term = entry.term;
         q->waiting_bytes -= entry.body.n;
@@ -278,18 +286,20 @@ static void apply_entries(struct consensus *q)
 
 void driver_apply(struct consensus *q)
 {
-    if (q->applying) /* changes by the inner step are seen by the outer loop */
+    if (q->applying) /* a nested call; the outer apply loop will see the changes */
         return;
-    if (!q->unfinished) /* else consensus_flush goes on with it */
+    if (!q->unfinished) /* consensus_flush continues an unfinished entry */
         apply_entries(q);
-    /* Before anything else can commit: who votes may have changed. */
+    /* The applied entries may have changed the voters. Update the Raft configuration before any
+     * further entry can commit. */
     membership_follow(q);
     if (!q->failed)
         reads_step(q);
 }
 
-/* R13: who does not vote by its own log never becomes a candidate, and the core would never forget
- * a leader that is gone. It would refuse its vote to every other. */
+/* Rule R13: a member that is not a voter according to its own log never becomes a candidate.
+ * libraft would then remember a dead leader forever, and reject every other candidate's vote
+ * request. So forget the leader when the election timer expires. */
 static void forget_lost_leader(struct consensus *q)
 {
     bool over = env_now_ns(q->env) / NS_PER_MS >= raft_timeout(&q->raft);
@@ -297,8 +307,9 @@ static void forget_lost_leader(struct consensus *q)
         q->raft.follower_state.current_leader.id = 0;
 }
 
-/* R17: the core repeats a failed election without a pre-vote, and after a leadership transfer it
- * also keeps the right to depose a leader. A candidate that cannot win would do so forever. */
+/* Rule R17: make a candidate whose election has timed out start again with a pre-vote. libraft
+ * would retry without a pre-vote, and after a leadership transfer it would keep disrupt_leader set.
+ * A candidate that cannot win would then depose leaders forever. */
 static void end_failed_election(struct consensus *q)
 {
     bool over = env_now_ns(q->env) / NS_PER_MS >= raft_timeout(&q->raft);
@@ -315,8 +326,9 @@ static void on_timeout(struct timer *t)
     contact_widen_window(q, t->due_ns);
     forget_lost_leader(q);
     end_failed_election(q);
-    /* R8, when an election timeout makes a sole voter leader: a fake vote request for the next
-     * term, which cannot be granted, makes the core adopt that term first, durably. */
+    /* Rule R8: this timeout makes a sole voter the leader, which must happen in a new term. A fake
+     * vote request for the next term, which cannot be granted, makes libraft adopt and store that
+     * term first. */
     if (raft_state(&q->raft) == RAFT_FOLLOWER && driver_sole_voter(q)) {
         struct raft_message m = {
             .type = RAFT_REQUEST_VOTE, .server_id = NOBODY, .server_address = "nobody"};
@@ -339,8 +351,8 @@ static void on_timeout(struct timer *t)
 
 static void core_trim(struct consensus *q, uint64_t index, uint64_t trailing)
 {
-    /* The configuration can be empty: the core uses it only if its index is newer than the
-     * committed one, which it never is. */
+    /* An empty configuration is safe here. libraft uses a snapshot's configuration only if its
+     * index is higher than that of the committed configuration, and the two are equal. */
     struct raft_event event = {.type = RAFT_SNAPSHOT};
     event.snapshot.metadata.index = index;
     event.snapshot.metadata.configuration_index = q->raft.configuration_committed_index;
@@ -357,8 +369,9 @@ void consensus_trim(struct consensus *q, uint64_t index, uint64_t trailing)
     if (index == 0 || index < t->snapshot.index || index > q->applied ||
         index > q->raft.last_stored)
         return;
-    /* After a takeover or an installed snapshot, only the core's snapshot has the term of the entry
-     * before the log. Keep it, so that a follower whose log ends there still gets entries. */
+    /* After a takeover from etcd or an installed snapshot, only libraft's snapshot metadata has the
+     * term of the entry just before the log. Keep that metadata, so that a follower whose log ends
+     * at that entry still receives entries instead of a snapshot. */
     bool keeps_base = t->offset > 0 && t->snapshot.index == t->offset;
     if (index > t->offset + trailing || (index > t->snapshot.index && !keeps_base))
         core_trim(q, index, trailing);
@@ -367,7 +380,8 @@ void consensus_trim(struct consensus *q, uint64_t index, uint64_t trailing)
 
 void consensus_prefer_snapshot(struct consensus *q, uint64_t stored)
 {
-    /* The core forgets only entry 1, so it still sends entries to every other member. */
+    /* Make libraft trim only entry 1. A member with an empty log then needs a snapshot, and all
+     * other members still receive entries. */
     const struct raft_trail *t = &q->raft.trail;
     uint64_t index = t->snapshot.index > 2 ? t->snapshot.index : 2;
     if (q->phase == CONSENSUS_RUNNING && t->offset == 0 && index <= stored &&

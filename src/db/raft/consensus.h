@@ -20,9 +20,11 @@
 #define CONSENSUS_HEARTBEAT_MS 100u
 #define CONSENSUS_INFLIGHT_MAX 32768u /* maximum entries in flight to one follower (rule R10) */
 #define CONSENSUS_SUBMIT_MAX   4096u  /* maximum proposals passed to libraft in one step */
-/* While WAL writes take this long, committed entries are applied before they are durable here. */
+/* If a WAL write takes at least this long, the member may apply committed entries before they are
+ * durable on its own disk. */
 #define CONSENSUS_SLOW_SYNC_MS 50u
-#define CONSENSUS_AHEAD_BYTES  (16u << 20) /* maximum total size of such entries */
+/* Maximum total size of the entries that are applied before they are durable on this member. */
+#define CONSENSUS_AHEAD_BYTES (16u << 20)
 
 struct consensus;
 
@@ -113,7 +115,7 @@ struct consensus_snapshot {
     uint64_t conf_index;
     struct slice conf; /* the output of consensus_configuration; borrowed */
     /* The database has data although index is 0, because it was restored from a snapshot and has no
-     * log. An applied index must be written to the database before anything is proposed. */
+     * log. The caller must write an applied index to the database before it proposes anything. */
     bool restored;
     /* The database is a snapshot from the leader, so the local log may end before index. */
     bool installed;
@@ -192,15 +194,17 @@ void consensus_send(struct consensus *q, uint64_t to, struct slice message);
  * contains an entry that this member cannot apply. */
 MUST_USE enum rc consensus_receive(struct consensus *q, uint64_t from, struct slice message,
                                    struct err *err);
-/* Report that entries from the leader of `term` are arriving. That counts as a heartbeat. */
+/* Report that a message with entries from the leader of `term` is partly received. The partial
+ * message counts as a heartbeat. */
 void consensus_heard_leader(struct consensus *q, uint64_t from, uint64_t term);
-/* Report that a member is forwarding writes for `term`. Its responses wait behind those writes, so
- * that counts as a response. */
+/* Report that a follower is forwarding writes for `term`. The follower's Raft responses are queued
+ * after those writes, so the writes count as a response. */
 void consensus_heard_follower(struct consensus *q, uint64_t from, uint64_t term);
 
 /* Transfer leadership to member `to`. Proposals are dropped during the transfer. Returns
  * RC_NOT_LEADER if this member is not the leader or is already transferring, and RC_NOT_FOUND if
- * the target is not a voter. Only a delegate chooses a target if `to` is 0. */
+ * the target is not a voter. `to` may be 0 only while a delegate is set (delegate.h), which then
+ * chooses the target. */
 MUST_USE enum rc consensus_transfer(struct consensus *q, uint64_t to);
 /* Return the target of the leadership transfer in progress, or 0 if there is none. */
 uint64_t consensus_transferee(const struct consensus *q);
@@ -268,7 +272,8 @@ consensus_connected_leader(const struct consensus *q);
 uint64_t consensus_term(const struct consensus *q);
 uint64_t consensus_applied(const struct consensus *q);
 uint64_t consensus_committed(const struct consensus *q);
-/* Return true if committed entries are not applied because this member's disk is behind. */
+/* Return true if committed entries cannot be applied yet because this member has not finished
+ * writing them to its WAL. */
 bool consensus_awaits_disk(const struct consensus *q);
 /* Return the total size of the proposals that are not yet applied. */
 size_t consensus_pending_bytes(const struct consensus *q);

@@ -26,9 +26,10 @@ bool contact_is_answer_due(struct consensus *q)
     return true;
 }
 
-/* R18: libraft sends entries only once per heartbeat to a follower that has not responded since the
- * previous timeout, which may have been a millisecond ago. Give followers one election timeout. It
- * is counted back from the due time, because a paused process could not receive responses. */
+/* Rule R18: libraft throttles a follower that has not responded since the previous timer event,
+ * even if that event was only a millisecond ago. Give followers a whole election timeout to
+ * respond. The period is counted back from the timer's due time, because this process could not
+ * receive responses if it was paused. */
 void contact_widen_window(struct consensus *q, uint64_t due_ns)
 {
     uint64_t due_ms = due_ns / NS_PER_MS;

@@ -17,7 +17,8 @@ void consensus_end_delegation(struct consensus *q)
 {
     q->delegate = NULL;
     read_index_restart(&q->reads);
-    /* Writes wait for the first election, so it must start early whatever the options say. */
+    /* Client writes are blocked until the first election is complete. Allow an early election
+     * (election.h), regardless of the configured options. */
     q->opt.no_pre_vote = q->opt.patient = false;
     raft_set_pre_vote(&q->raft, true);
 }

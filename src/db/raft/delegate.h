@@ -13,7 +13,7 @@ struct delegate_view {
     uint64_t leader;
     uint64_t committed;
     uint64_t last_index;
-    uint64_t term_start; /* on the leader, the index of its first entry */
+    uint64_t term_start; /* on the leader, the index of the first entry of its term */
     uint64_t transferee;
 };
 

@@ -20,7 +20,8 @@ void driver_fail(struct consensus *q, const char *what, int raft_code)
     q->opt.on_fatal(q->opt.arg, sentence);
 }
 
-/* Drop entries that a leader replaces, and tell their proposers. */
+/* Remove the cached entries from index `from` on, which a new leader has overwritten, and call
+ * on_drop for those that were proposed on this member. */
 static void truncate_cache(struct consensus *q, uint64_t from)
 {
     must(from > q->applied);
@@ -49,8 +50,9 @@ static void put_mark(struct consensus *q, struct buf *barrier)
     buf_append_u64(barrier, rng_u64(q->env->rng) | 1);
 }
 
-/*~ 5. Take over new entries, into the entry cache and into the log. For an entry that was proposed
- * here, batch points at its proposal, whose body moves without a copy; other entries are copied. */
+/*~ 5. Append libraft's new entries to the entry cache and to the WAL. If an entry was proposed on
+ * this member, its `batch` field points to the proposal, whose body is moved without a copy. The
+ * bodies of other entries are copied. */
 static void keep_entries(struct consensus *q, const struct raft_update *u, bool submission)
 {
     bool marked = false;
@@ -73,23 +75,24 @@ static void keep_entries(struct consensus *q, const struct raft_update *u, bool 
         marked = marked || e->type == RAFT_BARRIER;
         driver_append(q, (enum wal_entry_kind)e->type, e->term, &body, ctx);
     }
-    if (!submission) /* the core's own barrier, or what receive.c made */
+    if (!submission) /* allocated by libraft for a barrier, or by append_piece in receive.c */
         raft_free(u->entries.batch[0].batch);
     if (marked && q->opt.on_mark)
         q->opt.on_mark(q->opt.arg);
 }
 
-/* R1: a new term or vote goes into the log before the entries that come with it, and no vote
- * leaves before it is on disk (progress_queue). The loop waits for nothing. */
+/* Rule R1: write a new term or vote to the WAL before the entries that arrive with it. This call
+ * does not block: progress_queue holds back votes until the write is durable. */
 static void keep_hard_state(struct consensus *q)
 {
     wal_set_hard_state(
         q->wal, (struct wal_hard_state){.term = q->raft.current_term, .vote = q->raft.voted_for});
 }
 
-/* A new leader's first entry tells it what is committed (raft thesis 6.4), and allows it to change
- * the configuration (R9). The core makes one only if it knows of entries that may be uncommitted.
- * A sole voter needs none. */
+/* Handle a change of the Raft role. A new leader needs an entry of its own term (a barrier) to
+ * learn the commit index (Raft thesis, 6.4) and to change the configuration (rule R9). libraft
+ * appends a barrier only if it has entries that may be uncommitted; otherwise driver_step appends
+ * one. A sole voter needs no barrier. */
 static void note_state(struct consensus *q)
 {
     if (q->raft.state != RAFT_LEADER) {
@@ -101,27 +104,31 @@ static void note_state(struct consensus *q)
     q->lacks_barrier = !driver_sole_voter(q) && !(e && e->term == q->raft.current_term);
     q->leader_since = last + q->lacks_barrier;
     q->elected_ms = q->raft.now;
-    q->muted = !wal_hard_is_durable(q->wal); /* a sole voter has not waited for any vote */
+    /* A sole voter can become leader before its term is durable. */
+    q->muted = !wal_hard_is_durable(q->wal);
 }
 
 static void send(struct consensus *q, struct raft_message *m)
 {
     struct raft_append_entries_result *r = &m->append_entries_result;
     struct raft_request_vote_result *v = &m->request_vote_result;
-    /* R15: before an election the core refuses as if in the asker's term. Then who has the longer
-     * log, in an older term, never hears of ours, and both ask for ever. */
+    /* Rule R15: libraft rejects a pre-vote with the candidate's term, so substitute this member's
+     * term. Otherwise a candidate with a longer log but an older term would never learn the newer
+     * term, and both members would request pre-votes forever. */
     if (m->type == RAFT_REQUEST_VOTE_RESULT && v->pre_vote && !v->vote_granted &&
         v->term < raft_current_term(&q->raft))
         v->term = raft_current_term(&q->raft);
     if (m->type == RAFT_APPEND_ENTRIES_RESULT && q->answer == ANSWER_NONE)
         return;
-    /* R7: the core leaves part of this answer unset, and it could be taken for a success. */
+    /* Rule R7: libraft leaves fields of its response to a stale leader uninitialized, so the
+     * response could look like a success. Mark it as a rejection. */
     if (m->type == RAFT_APPEND_ENTRIES_RESULT && q->answer == ANSWER_STALE) {
         r->rejected = UINT64_MAX;
         r->last_log_index = 0;
     }
-    /* R1: after a crash that undoes the new term, an earlier leader could still replace entries
-     * here. So no commit may depend on this acknowledgement. */
+    /* Rule R1: acknowledge only committed entries until the new term is durable. If a crash lost
+     * the term, an earlier leader could still overwrite this member's entries, so no commit may
+     * depend on them yet. */
     if (m->type == RAFT_APPEND_ENTRIES_RESULT && r->rejected == 0 && !wal_hard_is_durable(q->wal))
         r->last_log_index = min_u64(r->last_log_index, q->raft.commit_index);
     progress_queue(q, m);
@@ -135,7 +142,7 @@ static void carry_out(struct consensus *q, const struct raft_update *u, bool sub
         election_voted(q);
     if (u->flags & RAFT_UPDATE_ENTRIES)
         keep_entries(q, u, submission);
-    must(!(u->flags & RAFT_UPDATE_SNAPSHOT)); /* receive.c does not tell the core of any */
+    must(!(u->flags & RAFT_UPDATE_SNAPSHOT)); /* receive.c never lets libraft install one */
     if (u->flags & RAFT_UPDATE_MESSAGES)
         for (unsigned i = 0; i < u->messages.n; i++)
             send(q, &u->messages.batch[i]);
@@ -157,7 +164,7 @@ static void step(struct consensus *q, struct raft_event *event)
     event->time = env_now_ns(q->env) / NS_PER_MS;
     event->capacity = UINT16_MAX;
     int rv = raft_step(&q->raft, event, &update);
-    /* R11: any other code means a broken core, or no memory. */
+    /* Rule R11: any other error means that libraft is broken or out of memory. */
     if (rv != 0 && rv != RAFT_NOTLEADER && rv != RAFT_CANTCHANGE && rv != RAFT_NOSPACE &&
         rv != RAFT_BADID && rv != RAFT_NOTFOUND) {
         driver_fail(q, "the Raft library rejected an event", rv);
@@ -201,7 +208,7 @@ void driver_submit(struct consensus *q, enum wal_entry_kind kind, struct buf *bo
     event.submit.entries = &entry;
     event.submit.n = 1;
     driver_step(q, &event);
-    q->proposal_bytes -= p.body.n; /* refused: else it is in the cache, and p is empty */
+    q->proposal_bytes -= p.body.n; /* p.body is empty unless libraft rejected the entry */
     buf_fini(&p.body);
 }
 

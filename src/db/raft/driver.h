@@ -89,7 +89,7 @@ struct consensus {
     struct timer timeout;
     struct timer slow_sync;  /* fires when the WAL write in progress begins to count as slow */
     uint64_t elected_ms;     /* when this member last became leader */
-    uint64_t next_answer_ns; /* the earliest time for the next response of contact.h */
+    uint64_t next_answer_ns; /* contact.c sends no response before this time */
     struct election election;
     struct traffic traffic;
 };

@@ -33,7 +33,8 @@ static unsigned *randomized_timeout(struct raft *r)
                                      : &r->candidate_state.randomized_election_timeout;
 }
 
-/* libraft has no event for this, so its election timer is made to expire and is then put back. */
+/* Send pre-vote requests now. libraft has no event for that, so force its election timer to expire,
+ * and then restore the timer. */
 static void request_pre_votes(struct consensus *q)
 {
     struct raft *r = &q->raft;
@@ -49,8 +50,8 @@ static void request_pre_votes(struct consensus *q)
     timer_start(q->env->timers, &q->timeout, raft_timeout(r) * NS_PER_MS);
 }
 
-/* The requests are repeated because the other voters may not yet have noticed the leader's end, and
- * because libraft does not become a candidate while it is writing entries. */
+/* Repeat the pre-vote requests. The other voters may not have noticed yet that the leader is gone,
+ * and libraft does not become a candidate while it is writing entries. */
 static void on_request(struct timer *t)
 {
     struct consensus *q = CONTAINER_OF(t, struct consensus, election.request);
@@ -65,7 +66,8 @@ static void on_request(struct timer *t)
         request_pre_votes(q);
 }
 
-/* Without pre-vote, a candidate would increase its term and depose a leader that works. */
+/* Early elections require pre-vote. Without it, a candidate would increase its term and depose a
+ * healthy leader. */
 static void begin_early_election(struct consensus *q)
 {
     struct election *e = &q->election;
@@ -78,14 +80,16 @@ static void begin_early_election(struct consensus *q)
     }
     uint64_t until_ns = ms_from_now(q, timeout_ms / 2);
     e->until_ns = until_ns < e->pause_ns ? until_ns : e->pause_ns;
-    /* Not from within this call: a new connection must first carry the member's lineage. */
+    /* Send the requests from a timer, because the first message on a new connection must be this
+     * member's history report (db/member/lineage.h). */
     env_after(q->env, &e->request, 0);
 }
 
 /* ---- When an election is needed ---- */
 
-/* libraft rejects every vote request while it knows a leader, until its own randomized timeout. An
- * election would therefore have to wait for the slowest voter of a quorum. */
+/* Forget the current leader and start an early election. While libraft knows a leader, it rejects
+ * every vote request until its own randomized timeout expires, so an election would have to wait
+ * for the slowest voter of a quorum. */
 static void replace_leader(struct consensus *q)
 {
     uint64_t leader = q->raft.follower_state.current_leader.id;
@@ -105,7 +109,8 @@ static void on_silence(struct timer *t)
         return;
     if (now < due_ns)
         timer_start(q->env->timers, t, due_ns);
-    else if (now > t->due_ns + heartbeat_ns) /* this process was paused, so it could not listen */
+    /* this process was paused and may have missed heartbeats */
+    else if (now > t->due_ns + heartbeat_ns)
         env_after(q->env, t, 2 * heartbeat_ns);
     else
         replace_leader(q);
@@ -173,7 +178,7 @@ bool election_admits_request(struct consensus *q, const struct raft_request_vote
         return true;
     }
     int order = compare_log(q, v);
-    if (order < 0) /* libraft rejects it */
+    if (order < 0) /* libraft rejects a candidate with an older log */
         return true;
     bool competes =
         timer_active(&e->request) && is_in_pre_vote(q) && env_now_ns(q->env) >= e->yield_until_ns;

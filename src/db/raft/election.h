@@ -31,9 +31,9 @@ struct consensus;
 struct election {
     struct timer silence;    /* checks how long the leader has been silent */
     struct timer request;    /* active during an early election; sends the next pre-vote requests */
-    uint64_t until_ns;       /* the end of the early election */
+    uint64_t until_ns;       /* when the early election ends */
     uint64_t pause_ns;       /* early elections pause at this time */
-    uint64_t resume_ns;      /* the end of that pause */
+    uint64_t resume_ns;      /* early elections resume at this time */
     uint64_t yield_until_ns; /* another candidate goes first until this time */
     /* A real election is under way. A new connection starts no early election until this time. */
     uint64_t voting_until_ns;

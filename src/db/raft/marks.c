@@ -24,8 +24,9 @@ void consensus_each_mark(const struct consensus *q, uint64_t from,
 
 bool consensus_term_matches(const struct consensus *q, uint64_t index, uint64_t term)
 {
-    uint64_t oldest = wal_first_index(q->wal) - 1; /* whose term is still known */
-    /* While the core takes entries, its commit index may be ahead of the log. */
+    uint64_t oldest = wal_first_index(q->wal) - 1; /* the oldest index whose term is known */
+    /* While libraft is processing new entries, its commit index may be beyond the end of the
+     * WAL. */
     if (index == 0 || index > raft_commit_index(&q->raft) || index >= wal_next_index(q->wal))
         return true;
     return index >= oldest ? term == wal_term(q->wal, index) : term <= wal_term(q->wal, oldest);

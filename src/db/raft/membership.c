@@ -16,12 +16,13 @@ static bool is_alone(const struct consensus *q, struct slice encoded)
     return alone;
 }
 
-/* While this member is the only voter, everything on its disk is committed. After a start with a
- * later configuration, which needs others, the core cannot know that. But all entries before the
- * first configuration with other voters were written under the old one, so they are committed. (No
- * future leader can lack them either: it needs this member's vote, so its log must be at least as
- * long.) Otherwise serializable reads would, after a restart, miss writes that were acknowledged
- * and are not in storage yet. */
+/* Find the latest configuration, and the last entry that is known to be committed.
+ *
+ * While this member is the only voter, every entry on its disk is committed. If the log later adds
+ * voters, libraft cannot know that after a restart. So treat all entries before that configuration
+ * change as committed. A future leader cannot lack them: it needs this member's vote, so its log
+ * must be at least as long. Without this step, serializable reads after a restart would miss
+ * acknowledged writes that are not yet in the database. */
 void membership_read(const struct consensus *q, const struct consensus_snapshot *snap,
                      struct membership *out)
 {
@@ -51,7 +52,7 @@ enum rc membership_force(struct consensus *q, struct wal_hard_state *hard)
     struct buf body = {0};
     raft_configuration_init(&conf);
     int rv = raft_configuration_add(&conf, q->opt.member_id, q->opt.address, RAFT_VOTER);
-    must(rv == 0); /* only memory can be missing */
+    must(rv == 0); /* fails only when out of memory */
     configuration_encode(&conf, &body);
     raft_configuration_close(&conf);
     *hard = (struct wal_hard_state){.term = hard->term + 1};
@@ -60,7 +61,7 @@ enum rc membership_force(struct consensus *q, struct wal_hard_state *hard)
     return wal_sync(q->wal);
 }
 
-/* ---- Following ---- */
+/* ---- Updating the configuration to match the member list ---- */
 
 static int role_of(const struct consensus_member *m)
 {
@@ -91,8 +92,9 @@ static bool is_only_voter(const struct raft_configuration *c, raft_id id)
     return true;
 }
 
-/* If several servers are to leave, those without a connection go first, and this leader goes last.
- * Otherwise the remaining voters could need the vote of a server that is gone for good. */
+/* Return the next server to remove, or 0. Disconnected servers are removed first, and this leader
+ * is removed last. Otherwise the remaining voters could need the vote of a server that is
+ * permanently gone. */
 static raft_id first_to_leave(const struct consensus *q)
 {
     const struct raft_configuration *c = &q->raft.configuration;
@@ -109,9 +111,9 @@ static raft_id first_to_leave(const struct consensus *q)
     return first;
 }
 
-/* A server by which configuration and members differ, or 0. Who is to vote, and has the log, comes
- * first, and who is to leave comes before those that are new. But the last voter stays until there
- * is another: without any, nobody could lead again. */
+/* Return the next server for which the Raft configuration differs from the member list, or 0. Role
+ * changes come first, then removals, then additions. The last voter is not removed until there is
+ * another voter, because no leader could be elected without one. */
 static raft_id first_difference(const struct consensus *q)
 {
     const struct raft_configuration *c = &q->raft.configuration;
@@ -131,10 +133,11 @@ static raft_id first_difference(const struct consensus *q)
 static void add_server(struct raft_configuration *c, raft_id id, const char *address, int role)
 {
     int rv = raft_configuration_add(c, id, address, role);
-    must(rv == 0); /* neither is there yet; only memory can be missing */
+    must(rv == 0); /* the ID and address are new, so only an allocation can fail */
 }
 
-/* The address is just the ID: a member's URLs may change, and are found in the state. */
+/* Use the member ID as libraft's address. The real peer URLs can change, and are kept in the state
+ * machine. */
 static void add_member(struct raft_configuration *c, const struct consensus_member *m)
 {
     char address[24];
@@ -142,7 +145,8 @@ static void add_member(struct raft_configuration *c, const struct consensus_memb
     add_server(c, m->id, address, role_of(m));
 }
 
-/* The configuration with this server as the members have it: gone, added, or with another role. */
+/* Encode the current configuration with one change: server `id` is removed, added or given another
+ * role, to match the member list. */
 static void change(const struct consensus *q, raft_id id, struct buf *out)
 {
     const struct raft_configuration *c = &q->raft.configuration;
@@ -162,9 +166,9 @@ static void change(const struct consensus *q, raft_id id, struct buf *out)
     raft_configuration_close(&next);
 }
 
-/* R9: change one server at a time, not while another change is in progress, and only after
- * committing an entry of our own term: otherwise the change could overlap with one of a previous
- * leader. If this member is the only voter, there is no such leader. */
+/* Rule R9: change one server at a time, and only after an entry of the leader's own term is
+ * committed. Otherwise the change could overlap with a change by a previous leader. A sole voter
+ * need not wait, because no other leader can have a change in progress. */
 static bool may_change(const struct consensus *q)
 {
     return consensus_is_leader(q) && q->raft.configuration_uncommitted_index == 0 &&
@@ -172,8 +176,9 @@ static bool may_change(const struct consensus *q)
            (driver_sole_voter(q) || q->applied_term == raft_current_term(&q->raft));
 }
 
-/* Who is removed, and in no configuration up to there, ends for good. So no configuration behind
- * that entry may bring it in: its vote would be needed, and never come. */
+/* Return true if an unapplied entry may remove a member. A removed member that was never in the
+ * Raft configuration exits permanently. A configuration after the removal entry must therefore not
+ * add that member, or the cluster would wait forever for its vote. */
 static bool removal_is_under_way(const struct consensus *q)
 {
     for (uint64_t i = q->applied + 1; q->opt.removes && i < entry_cache_next(&q->entry_cache);

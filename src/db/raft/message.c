@@ -7,7 +7,7 @@
 
 #include <stdlib.h>
 
-#define TERM_MAX (UINT64_MAX / 2) /* after the last term there would be none */
+#define TERM_MAX (UINT64_MAX / 2) /* leaves room to increment a term without overflow */
 
 enum vote_flag { VOTE_DISRUPT = 1, VOTE_PRE = 2, VOTE_GRANTED = 4 };
 
@@ -109,7 +109,8 @@ static uint64_t take_term(struct rd *r)
     return term;
 }
 
-/* A borrowed body: the core reads configurations only. */
+/* Cast away const without copying the body. libraft does not modify entry bodies, and reads only
+ * those of configuration entries. */
 static struct raft_buffer body_of(struct slice body)
 {
     union {
@@ -125,7 +126,7 @@ static bool decode_entries(struct rd *r, struct raft_append_entries *a)
         return true;
     if (r->failed || a->n_entries > r->in.n / MESSAGE_ENTRY_BYTES)
         return false;
-    uint64_t least = a->prev_log_term; /* terms only rise */
+    uint64_t least = a->prev_log_term; /* the terms of entries never decrease */
     a->entries = mem_calloc(a->n_entries, sizeof(*a->entries));
     for (unsigned i = 0; i < a->n_entries; i++) {
         struct raft_entry *e = &a->entries[i];

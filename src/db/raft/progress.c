@@ -5,7 +5,7 @@
 
 #include <stdlib.h>
 
-#define PLAIN_KEEP_BYTES (64u << 10) /* a larger buffer is freed after a burst */
+#define PLAIN_KEEP_BYTES (64u << 10) /* a larger send buffer is freed when it becomes empty */
 
 static struct progress *find_progress(const struct consensus *q, uint64_t id)
 {
@@ -41,7 +41,7 @@ static void forget(struct progress *l)
     l->heartbeat_due = false;
 }
 
-/* Nobody is connected any more. */
+/* Remove and free the progress of a peer that is no longer connected. */
 static void discard(struct progress *l)
 {
     struct consensus *q = l->consensus;
@@ -55,7 +55,7 @@ static void discard(struct progress *l)
     free(l);
 }
 
-/* ---- In ---- */
+/* ---- Queuing messages ---- */
 
 static void queue_append(struct progress *l, const struct raft_append_entries *a)
 {
@@ -78,7 +78,8 @@ static void queue_append(struct progress *l, const struct raft_append_entries *a
                                                 .after = after};
 }
 
-/* What was sent counts for the term in which it was sent: later nobody confirms it. */
+/* Record the last entry that was sent to the peer. A new term resets the send window, because
+ * entries sent in an earlier term will never be acknowledged. */
 static void note_sent(struct progress *l, uint64_t term, uint64_t index, uint64_t index_term)
 {
     if (l->term != term) {
@@ -100,7 +101,8 @@ void progress_queue(struct consensus *q, const struct raft_message *m)
         return;
     }
     if (m->type == RAFT_APPEND_ENTRIES && a->n_entries > 0) {
-        /* Repeated entries are the core's heartbeat, which must not wait for the window. */
+        /* libraft resends queued entries in place of a heartbeat. The heartbeat must be sent even
+         * if the send window is full. */
         if (l->append_n > 0 && (a->prev_log_index <= l->appends[0].prev ||
                                 a->prev_log_index <= l->appends[l->append_n - 1].prev))
             l->heartbeat_due = true;
@@ -111,20 +113,23 @@ void progress_queue(struct consensus *q, const struct raft_message *m)
         wake(l);
         return;
     }
-    if (m->type == RAFT_APPEND_ENTRIES && l->append_n > 0) { /* it would wait behind entries */
+    /* Do not queue a heartbeat after entries that may have to wait. */
+    if (m->type == RAFT_APPEND_ENTRIES && l->append_n > 0) {
         l->heartbeat_due = true;
         wake(l);
         return;
     }
     if (m->type == RAFT_APPEND_ENTRIES) {
-        /* Entries in flight are not repeated. If their confirmation is lost, only a heartbeat that
-         * names the last of them gets another, so `sent` must not fall behind them. */
+        /* Entries in flight are not resent. If their acknowledgement is lost, the peer repeats it
+         * only for a heartbeat that names the last of those entries. So `sent` must not move
+         * back. */
         if (l->term != a->term || a->prev_log_index >= l->sent_index)
             note_sent(l, a->term, a->prev_log_index, a->prev_log_term);
         l->sent_commit = a->leader_commit;
     }
     bool is_vote = m->type == RAFT_REQUEST_VOTE || m->type == RAFT_REQUEST_VOTE_RESULT;
-    struct buf *queue = is_vote && !wal_hard_is_durable(q->wal) ? &l->votes : &l->plain; /* R1 */
+    /* rule R1 */
+    struct buf *queue = is_vote && !wal_hard_is_durable(q->wal) ? &l->votes : &l->plain;
     size_t begun = frame_begin(queue);
     message_encode(m, queue);
     frame_end(queue, begun);
@@ -151,7 +156,7 @@ void progress_send_pair(struct consensus *q, uint64_t to, enum message_kind kind
     buf_fini(&message);
 }
 
-/* ---- How much is on its way ---- */
+/* ---- The send window ---- */
 
 static void count_sent(struct progress *l, uint64_t last, size_t bytes)
 {
@@ -166,15 +171,16 @@ void progress_confirmed(struct consensus *q, uint64_t from,
     struct progress *l = find_progress(q, from);
     if (!l)
         return;
-    /* The core probes with all entries since its last trim. A follower that needs a snapshot would
-     * reject them all, and they would take the link away from the snapshot. */
+    /* libraft probes a follower with all entries since the last trim. Drop them if the follower
+     * needs a snapshot: it would reject them all, and they would take bandwidth from the
+     * snapshot. */
     if (r->rejected > 0 && r->last_log_index < q->raft.trail.offset)
         l->append_n = 0;
     bool waits = l->append_n > 0;
     l->unanswered = false;
     if (r->rejected == 0)
         traffic_confirmed(&q->traffic, from, r->last_log_index, env_now_ns(q->env));
-    if (r->rejected > 0) { /* what follows is sent again */
+    if (r->rejected > 0) { /* the unacknowledged entries will be resent */
         l->older = l->newer = (struct inflight){0};
         l->sent_index = 0;
     } else if (r->last_log_index >= l->older.last) {
@@ -185,7 +191,7 @@ void progress_confirmed(struct consensus *q, uint64_t from,
         wake(l);
 }
 
-/* ---- Entries ---- */
+/* ---- Reading entries ---- */
 
 static void log_read_run(struct job *job)
 {
@@ -215,7 +221,7 @@ static void begin_log_read(struct progress *l, uint64_t first)
     worker_submit(l->consensus->env->workers, QUEUE_POOL, &f->job);
 }
 
-/* Find an entry in memory, or among those that were read. */
+/* Find an entry in the entry cache, or in the result of the last WAL read. */
 static bool get_entry(const struct progress *l, uint64_t index, struct wal_entry *out)
 {
     const struct consensus *q = l->consensus;
@@ -228,11 +234,11 @@ static bool get_entry(const struct progress *l, uint64_t index, struct wal_entry
     if (f->busy || f->rc != RC_OK || index < f->first || index - f->first >= f->read.n)
         return false;
     *out = f->read.entries[index - f->first];
-    /* Else it was trimmed since, or replaced. */
+    /* The entry may have been trimmed or overwritten since it was read. */
     return index >= wal_first_index(q->wal) && out->term == wal_term(q->wal, index);
 }
 
-/* ---- Out ---- */
+/* ---- Emitting messages ---- */
 
 static void put_append(struct progress *l, enum message_kind kind, const struct append *a,
                        uint64_t n, struct buf *out)
@@ -248,7 +254,7 @@ static void put_append(struct progress *l, enum message_kind kind, const struct 
     l->sent_commit = m.append_entries.leader_commit;
 }
 
-/* A message without entries, at the point that it has reached. */
+/* Emit an AppendEntries message without entries, positioned after the last entry sent. */
 static void put_empty(struct progress *l, enum message_kind kind, struct buf *out)
 {
     const struct append at = {.term = l->term, .prev = l->sent, .prev_term = l->sent_term};
@@ -263,7 +269,7 @@ static void drop_first(struct progress *l)
     memmove(l->appends, l->appends + 1, l->append_n * sizeof(*l->appends));
 }
 
-/* Write out as many of its entries as fit into a message. */
+/* Emit as many of the queued entries in `a` as fit into one message. */
 static void put_entries(struct progress *l, struct append *a, struct buf *out)
 {
     struct wal_entry e;
@@ -289,8 +295,8 @@ static void put_entries(struct progress *l, struct append *a, struct buf *out)
                  env_now_ns(l->consensus->env));
 }
 
-/* The core sends all again that is not confirmed by the next heartbeat. Here nothing gets lost on
- * its way. */
+/* Remove from `a` the entries that were already sent. At each heartbeat, libraft resends all
+ * unacknowledged entries. That is unnecessary, because the stream does not lose messages. */
 static void skip_sent(const struct progress *l, struct append *a)
 {
     const struct wal *wal = l->consensus->wal;
@@ -300,13 +306,14 @@ static void skip_sent(const struct progress *l, struct append *a)
     /* Entries that were trimmed from the WAL are still sent from memory. */
     const struct cached_entry *last = entry_cache_at(&l->consensus->entry_cache, a->prev + n);
     if (!last && a->prev + n < wal_first_index(wal))
-        return; /* its term is not known any more */
+        return; /* the term of that entry is no longer known */
     a->n -= n;
     a->prev += n;
     a->prev_term = last ? last->term : wal_term(wal, a->prev);
 }
 
-/* False: it must wait. */
+/* Process the first queued AppendEntries message. Returns false if it must wait for the send window
+ * or for a WAL read. */
 static bool emit_append(struct progress *l, struct buf *out)
 {
     struct append *a = &l->appends[0];
@@ -319,7 +326,7 @@ static bool emit_append(struct progress *l, struct buf *out)
     skip_sent(l, a);
     if (a->n == 0) {
         drop_first(l);
-        put_empty(l, MESSAGE_APPEND, out); /* it was a heartbeat, too */
+        put_empty(l, MESSAGE_APPEND, out); /* the message still serves as a heartbeat */
         return true;
     }
     bool full = l->unanswered || l->older.bytes + l->newer.bytes >= PROGRESS_WINDOW_BYTES;
@@ -331,7 +338,7 @@ static bool emit_append(struct progress *l, struct buf *out)
     }
     if (!full && !l->log_read.busy && l->log_read.first == a->prev + 1 && l->log_read.rc != RC_OK) {
         l->log_read.first = 0;
-        drop_first(l); /* trimmed meanwhile: the follower will say what it lacks */
+        drop_first(l); /* the entries were trimmed; the follower will report what it lacks */
         return true;
     }
     if (!full && !l->log_read.busy)
@@ -342,8 +349,8 @@ static bool emit_append(struct progress *l, struct buf *out)
     return false;
 }
 
-/* What was said after entries that must wait goes before them: others wait for it, and the
- * follower's sign of life. */
+/* Move all other queued messages ahead of the queued entries, so that they are not delayed when the
+ * entries must wait. Returns true if there are such messages. */
 static bool send_plain_first(struct progress *l)
 {
     for (size_t i = 0; i < l->append_n; i++)
@@ -356,7 +363,8 @@ static bool emit_batch(struct progress *l, struct buf *out)
 {
     if (!emit_append(l, out))
         return send_plain_first(l);
-    /* Other messages go between the batches, but TimeoutNow is ignored before the last entry. */
+    /* Send other messages between batches of entries, except to the target of a leadership
+     * transfer: it would ignore a TimeoutNow message that arrived before the last entry. */
     if (l->append_n > 0 && consensus_transferee(l->consensus) != l->id)
         (void)send_plain_first(l);
     return true;
@@ -385,11 +393,12 @@ void consensus_emit(struct consensus *q, uint64_t to, struct buf *out, size_t ma
 {
     struct progress *l = find_progress(q, to);
     size_t end = out->n + max;
-    if (!l || !l->up || q->failed || q->muted) /* R1 */
+    if (!l || !l->up || q->failed || q->muted) /* rule R1 */
         return;
     while (out->n < end && emit_next(l, out, end - out->n))
         continue;
-    /* Else followers would learn of a commit with the next entries only, or a heartbeat. */
+    /* Send a new commit index at once. Otherwise the follower would learn it only from the next
+     * entries or heartbeat. */
     if (is_empty(l) && consensus_is_leader(q) && l->term == consensus_term(q) && l->sent > 0 &&
         l->sent_commit < raft_commit_index(&q->raft))
         put_empty(l, MESSAGE_COMMITTED, out);
@@ -425,7 +434,7 @@ void progress_connected(struct consensus *q, uint64_t to, bool up)
     forget(l);
     l->up = up;
     l->unanswered = up && consensus_is_leader(q);
-    if (!up && !l->log_read.busy) /* else fetch_done does it */
+    if (!up && !l->log_read.busy) /* if a read is running, log_read_done discards l */
         discard(l);
 }
 

@@ -13,8 +13,8 @@
 #include "db/raft/driver.h"
 #include "db/raft/message.h"
 
-/* A message ends with the entry that reaches this size (rule R10), so that other messages need not
- * wait long on a slow link. */
+/* An AppendEntries message takes no more entries once it has reached this size (rule R10), so that
+ * other messages need not wait long on a slow link. */
 #define PROGRESS_APPEND_BYTES (64u << 10)
 #define PROGRESS_READ_BYTES                                                                        \
     (1u << 20) /* bytes of old entries that are read from the WAL at once                          \
@@ -64,8 +64,8 @@ struct progress {
     uint64_t sent_index;  /* entries up to this index are in flight or delivered */
     uint64_t sent_commit; /* the commit index last sent to the peer */
     bool heartbeat_due;   /* send a heartbeat even though no entries can be sent now */
-    /* The peer has returned and has not said yet where its log ends. It gets only heartbeats,
-     * because entries that it rejects would waste a slow link. */
+    /* The peer has reconnected, but has not yet reported where its log ends. Until then it receives
+     * only heartbeats, because entries that it rejects would waste bandwidth on a slow link. */
     bool unanswered;
     struct log_read log_read;
 };

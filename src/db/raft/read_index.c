@@ -51,8 +51,8 @@ static void finish_all(struct list *waiters, enum rc rc)
     }
 }
 
-/* Those for whom enough is applied; they are in the order of what they need. Who is told may read
- * again within, and needs more then. */
+/* Complete the reads whose index is applied. The list is sorted by index. A `ready` callback may
+ * start another read. */
 static void finish_applied(struct read_index *ri, uint64_t applied)
 {
     while (!list_empty(&ri->applying)) {
@@ -70,7 +70,8 @@ static bool needs_round(const struct read_index *ri)
     return !list_empty(&ri->queued) && rounds_in_progress(ri) < most;
 }
 
-/* The number is increased first, so that answers still in flight belong to an older question. */
+/* Start a round for the queued reads. The round gets a new number, so that responses to earlier
+ * rounds that are still in flight do not count for it. */
 static void begin_round(struct read_index *ri, uint64_t leader, uint64_t index)
 {
     if (rounds_in_progress(ri) == 0)
@@ -86,7 +87,8 @@ static void begin_round(struct read_index *ri, uint64_t leader, uint64_t index)
     }
 }
 
-/* Finish the rounds up to `number`. Their reads wait for `index`, unless they need a later one. */
+/* Finish the rounds up to `number`. Each of their reads then waits until `index`, or its own read
+ * index if that is higher, is applied. */
 static void confirm(struct read_index *ri, uint64_t number, uint64_t index)
 {
     ri->finished = number;
@@ -133,7 +135,8 @@ void read_index_step(struct read_index *ri, uint64_t term, uint64_t committed, u
                      struct read_voters voters)
 {
     must(applied <= committed);
-    /* Leader again, but in another term: the old answers prove nothing. */
+    /* The rounds in progress began under another leader or in another term, so their responses are
+     * no longer valid. */
     if (rounds_in_progress(ri) > 0 && (ri->leader != 0 || ri->term != term))
         read_index_restart(ri);
     count_acks(ri, voters);

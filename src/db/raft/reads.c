@@ -7,10 +7,10 @@
 
 #define ASK_AGAIN_MS 500u
 
-/* The index up to which writes may have been acknowledged. A member without others acknowledges an
- * entry only after applying it; a learner might have applied it before. So reads need not wait for
- * an entry that is still being applied, once everything is applied that earlier leaders may have
- * acknowledged. */
+/* Return the highest index whose write may have been acknowledged to a client. Normally that is the
+ * commit index, because another member, even a learner, may have applied the entry already. A
+ * single-member cluster acknowledges a write only after applying it. Once it has applied the
+ * entries of earlier leaders, its reads need not wait for an entry that is still being applied. */
 static uint64_t acknowledged(const struct consensus *q)
 {
     const struct raft *r = &q->raft;
@@ -31,7 +31,8 @@ static void step_rounds(struct consensus *q)
         read_index_follow(&q->reads, leader, q->applied);
         return;
     }
-    /* A new leader does not know what is committed until its own first entry is (thesis 6.4). */
+    /* A new leader does not know the commit index until the first entry of its own term is
+     * committed (Raft thesis, 6.4). */
     if (raft_commit_index(&q->raft) < q->leader_since)
         return;
     uint64_t ids[READ_INDEX_VOTERS_MAX];
@@ -70,10 +71,11 @@ void consensus_read(struct consensus *q, struct read_waiter *w)
 
 void consensus_read_cancel(struct read_waiter *w)
 {
-    list_remove(&w->link); /* whichever of the lists it is in */
+    list_remove(&w->link); /* works for any of the lists in struct read_index */
 }
 
-/* Send a question about reads, which is repeated until it is answered. */
+/* Send a ReadIndex request or read heartbeat, and start the timer that repeats it until it is
+ * answered. */
 static void send_read_request(struct consensus *q, uint64_t to, enum message_kind kind,
                               struct message_pair pair)
 {
@@ -109,7 +111,8 @@ static void ask_leader(void *arg, uint64_t leader, uint64_t number)
 
 void reads_init(struct consensus *q)
 {
-    uint64_t number = rng_u64(q->env->rng) >> 1; /* an answer to an earlier run must not count */
+    /* Start at a random round number, so that responses from before a restart do not count. */
+    uint64_t number = rng_u64(q->env->rng) >> 1;
     read_index_init(&q->reads, q->opt.member_id, number, q, ask_voters);
     q->reads.ask_leader = ask_leader;
     q->ask_again.fire = ask_again;
@@ -123,7 +126,7 @@ void reads_fini(struct consensus *q)
     read_index_fail(&q->reads);
 }
 
-/* Another member's question, from which index on it may answer reads. */
+/* A ReadIndex request from a follower, which the leader handles like one of its own reads. */
 struct remote_read {
     struct read_waiter waiter;
     struct consensus *consensus;

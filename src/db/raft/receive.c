@@ -34,9 +34,10 @@ static enum rc check_entries(const struct consensus *q, const struct raft_messag
     return RC_OK;
 }
 
-/* R5: the leader of our term, or of a later one, has every committed entry, unless some member has
- * lost data. The core cannot check entries that are skipped, and would end the process for others.
- */
+/* Rule R5: return true if the message agrees with the entries committed on this member. A leader of
+ * the current or a later term has every committed entry, unless a member has lost data. libraft
+ * cannot check the entries that skip_committed removes, and would terminate the process on any
+ * other mismatch. */
 static bool agrees_with_committed(const struct consensus *q, const struct raft_append_entries *a)
 {
     uint64_t committed = raft_commit_index(&q->raft);
@@ -46,8 +47,8 @@ static bool agrees_with_committed(const struct consensus *q, const struct raft_a
     return agrees;
 }
 
-/* R5: the core would append committed entries again if it has forgotten them. They are the same
- * here, so the message may as well begin behind them. */
+/* Rule R5: remove committed entries from the message, because libraft would append them again if it
+ * has already trimmed them. This member's log has the same entries, so nothing is lost. */
 static void skip_committed(const struct consensus *q, struct raft_append_entries *a)
 {
     uint64_t committed = raft_commit_index(&q->raft);
@@ -55,15 +56,15 @@ static void skip_committed(const struct consensus *q, struct raft_append_entries
         return;
     uint64_t known = committed - a->prev_log_index;
     unsigned skip = known < a->n_entries ? (unsigned)known : a->n_entries;
-    if (skip > 0) /* else there may be none */
+    if (skip > 0) /* a->entries may be NULL */
         a->entries += skip;
     a->n_entries -= skip;
     a->prev_log_index = committed;
     a->prev_log_term = wal_term(q->wal, committed);
 }
 
-/* The same entries may come again, with new ones. The core hands over the new ones only, and loses
- * what the first one's batch points at. */
+/* Remove entries that are already in the log from the message. libraft returns only the new entries
+ * in its update, so the `batch` allocation of a known first entry would leak. */
 static void skip_known(const struct consensus *q, struct raft_append_entries *a)
 {
     while (a->n_entries > 0 && a->prev_log_index + 1 < wal_next_index(q->wal) &&
@@ -75,9 +76,10 @@ static void skip_known(const struct consensus *q, struct raft_append_entries *a)
     }
 }
 
-/* R14: a leader changes the configuration only when the last change is committed (R9). The core
- * does not conclude that: it would go back behind both if the later one is given up before the
- * earlier one is applied here. */
+/* Rule R14: when a new configuration change arrives, mark the previous one as committed. A leader
+ * starts a change only after the previous one is committed (rule R9), but libraft does not use that
+ * fact. It would undo both changes if the newer one were rolled back before this member has applied
+ * the older one. */
 static void keep_last_change(struct consensus *q, const struct raft_append_entries *a)
 {
     uint64_t last = q->raft.configuration_uncommitted_index;
@@ -87,7 +89,8 @@ static void keep_last_change(struct consensus *q, const struct raft_append_entri
         driver_commit_change(q, last);
 }
 
-/* The core frees what the first entry's batch points at, or gives it to keep_entries. */
+/* Pass one AppendEntries message to libraft. The first entry needs a `batch` allocation, which
+ * either libraft or keep_entries frees. */
 static void append_piece(struct consensus *q, struct raft_message *m, enum answer answer)
 {
     struct raft_append_entries *a = &m->append_entries;
@@ -99,8 +102,8 @@ static void append_piece(struct consensus *q, struct raft_message *m, enum answe
     driver_receive(q, m, answer);
 }
 
-/* R6: a change of the configuration is to be the first entry of its message: the core notes it
- * under the first one's index. */
+/* Rule R6: split the message so that each configuration change is the first entry of its part.
+ * libraft records a change under the index of the message's first entry. */
 static void append(struct consensus *q, struct raft_message *m, enum answer answer)
 {
     struct raft_append_entries rest = m->append_entries;
@@ -121,8 +124,9 @@ static void append(struct consensus *q, struct raft_message *m, enum answer answ
     } while (rest.n_entries > 0 && !q->failed);
 }
 
-/* The core never asks whether it leads itself in a leader's term: it would take its own state for a
- * follower's. Two lead in one term only if somebody has lost a vote that he had given. */
+/* Reject a message from another leader in this leader's own term. libraft does not check for this
+ * case, and would misread its leader state as follower state. One term can have two leaders only if
+ * a member has lost its stored vote. */
 static enum rc check_leader(const struct consensus *q, const struct raft_message *m, uint64_t term,
                             struct err *err)
 {
@@ -165,9 +169,11 @@ static enum rc receive_append(struct consensus *q, struct raft_message *m, bool 
 
 /* ---- Votes ---- */
 
-/* R13: whoever our log calls the only voter has all that is committed, though its own log may be
- * shorter: if this member led, and was removed by an entry that has not left it, neither could ever
- * lead again. The core's removed members do not try, as those of the thesis do (4.2.2). */
+/* Rule R13: if this member's log lists the candidate as the only voter, treat the candidate's log
+ * as up to date. That candidate has every committed entry, even if its log is shorter. The case
+ * arises when this member was the leader and never replicated the entry that removed it. Without
+ * its vote, no leader could be elected, because libraft's removed servers do not campaign (unlike
+ * in the Raft thesis, 4.2.2). */
 static void forgive_short_log(const struct consensus *q, struct raft_request_vote *v)
 {
     uint64_t last = wal_next_index(q->wal) - 1;
@@ -177,9 +183,9 @@ static void forgive_short_log(const struct consensus *q, struct raft_request_vot
     v->last_log_term = wal_term(q->wal, last);
 }
 
-/* R13: a member votes whatever its own log says of it (raft thesis 4.1). It may lack the entry that
- * has made a voter of it, and then whoever has that entry may need its vote. The core would refuse;
- * so it is told meanwhile that we do vote. */
+/* Rule R13: a member votes even if its own log says that it is not a voter (Raft thesis, 4.1). It
+ * may lack the entry that promoted it, while a candidate that has the entry needs its vote. libraft
+ * would refuse, so it temporarily gets a configuration in which this member is a voter. */
 static void vote(struct consensus *q, struct raft_message *m)
 {
     struct raft_configuration own = q->raft.configuration;
@@ -195,17 +201,17 @@ static void vote(struct consensus *q, struct raft_message *m)
     raft_configuration_init(&q->raft.configuration);
     int rv =
         raft_configuration_add(&q->raft.configuration, q->opt.member_id, NO_ADDRESS, RAFT_VOTER);
-    must(rv == 0); /* only memory can be missing */
+    must(rv == 0); /* fails only when out of memory */
     driver_receive(q, m, ANSWER_GIVEN);
     raft_configuration_close(&q->raft.configuration);
     q->raft.configuration = own;
 }
 
-/* ---- Answers ---- */
+/* ---- AppendEntries responses ---- */
 
-/* The core takes a follower for one that still gets the state until it has our newest snapshot, and
- * that may have moved on. So ask whether we agree at its last entry: then the core goes on there.
- */
+/* libraft assumes that a follower is still installing a snapshot until it has the leader's newest
+ * snapshot index, which may have advanced during the transfer. So probe the follower at its last
+ * entry. If the logs match there, libraft resumes replication from that entry. */
 static void meet_follower(struct consensus *q, uint64_t id,
                           const struct raft_append_entries_result *r)
 {
@@ -221,8 +227,9 @@ static void meet_follower(struct consensus *q, uint64_t id,
     progress_queue(q, &m);
 }
 
-/* R16: streams are ordered (R4), so a follower's log never ends before what it has confirmed in
- * this term, unless it has lost data. The core would ignore that for ever, or fail an assertion. */
+/* Rule R16: return true if the follower's log ends before an entry that it acknowledged in this
+ * term. Streams are ordered (rule R4), so the follower must have lost data. libraft would ignore
+ * such a response forever, or fail an assertion. */
 static bool has_shrunk(const struct consensus *q, uint64_t from,
                        const struct raft_append_entries_result *r)
 {
@@ -239,22 +246,22 @@ static void receive_answer(struct consensus *q, uint64_t from,
     meet_follower(q, from, r);
 }
 
-/* ---- The lead ---- */
+/* ---- Leadership transfer ---- */
 
-/* A candidate names its last entry that is on disk, and is refused by who has later ones, on disk
- * or not. So it waits for its own disk. Should the leader have changed meanwhile, the core ignores
- * the message. */
+/* A candidate's vote request names its last durable entry, and any voter with later entries rejects
+ * the request. So the election waits until the whole log is durable. If the leader has changed in
+ * the meantime, libraft ignores the TimeoutNow message. */
 void driver_take_lead(struct consensus *q)
 {
     struct raft_message m = q->invitation;
     if (m.server_id == 0 || q->raft.last_stored + 1 < entry_cache_next(&q->entry_cache))
         return;
     q->invitation.server_id = 0;
-    if (!driver_sole_voter(q)) /* R8: on_timeout makes it lead, in a term of its own */
+    if (!driver_sole_voter(q)) /* rule R8: on_timeout makes a sole voter leader in a new term */
         driver_receive(q, &m, ANSWER_GIVEN);
 }
 
-/* ---- Each message ---- */
+/* ---- Dispatching messages ---- */
 
 static enum rc receive_core(struct consensus *q, struct raft_message *m, bool answered,
                             struct err *err)
@@ -265,7 +272,7 @@ static enum rc receive_core(struct consensus *q, struct raft_message *m, bool an
         return receive_append(q, m, answered, err);
     case RAFT_INSTALL_SNAPSHOT:
         if (m->install_snapshot.term < raft_current_term(&q->raft))
-            return RC_OK; /* R7 */
+            return RC_OK; /* rule R7 */
         rc = check_leader(q, m, m->install_snapshot.term, err);
         if (rc != RC_OK)
             return rc;
@@ -273,17 +280,19 @@ static enum rc receive_core(struct consensus *q, struct raft_message *m, bool an
                                     m->install_snapshot.last_term))
             return report_conflict(q, m->server_id, CONSENSUS_LOG_DIFFERS);
         if (m->install_snapshot.last_index <= raft_commit_index(&q->raft)) {
-            /* The core is to say that it has that, and so it has: all that is committed. */
+            /* No snapshot is needed. Make libraft respond that this member has all entries up to
+             * its commit index. */
             m->install_snapshot.last_index = raft_commit_index(&q->raft);
             m->install_snapshot.last_term = wal_term(q->wal, m->install_snapshot.last_index);
             break;
         }
-        /* The core would neither vote nor lead until it is here. So it is fetched first, and the
-         * core begins anew with it. */
+        /* Do not pass the offer to libraft, which would neither vote nor campaign until the
+         * snapshot has arrived. The member downloads the snapshot first, and then restarts
+         * consensus from it. */
         if (q->opt.on_snapshot)
             q->opt.on_snapshot(q->opt.arg, m->server_id, m->install_snapshot.last_index);
         return RC_OK;
-    case RAFT_REQUEST_VOTE_RESULT: /* R12: else the core reads another state's memory */
+    case RAFT_REQUEST_VOTE_RESULT: /* rule R12: only a candidate may process vote results */
         if (raft_state(&q->raft) != RAFT_CANDIDATE)
             return RC_OK;
         if (!election_admits_result(q, &m->request_vote_result))

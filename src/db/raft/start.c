@@ -7,7 +7,7 @@
 
 #include <stdlib.h>
 
-/* Entries before the stored state that the core knows of after a start. */
+/* Maximum number of already applied entries that are passed to libraft at startup. */
 #define CONSENSUS_START_ENTRIES 5000u
 
 void consensus_load(struct consensus *q, const struct wal_entry *e)
@@ -22,10 +22,9 @@ void consensus_load(struct consensus *q, const struct wal_entry *e)
     entry_cache_push(&q->entry_cache, e->term, e->kind, &body, NULL);
 }
 
-/* A new cluster begins with its configuration as entry 1 of term 1, durable before anything else,
- * because the core requires the first entry at its start, and the same one on all members. On
- * restored state the term is 2, so that nobody takes the log for a complete history (lacks_past).
- */
+/* Write the first entries of a new cluster's log, and sync them. Entry 1 is the configuration:
+ * libraft needs it to start, and it must be identical on all members. Its term is 1, or 2 if the
+ * database was restored from a snapshot; lacks_past uses the term to tell the two cases apart. */
 static enum rc bootstrap(struct consensus *q, bool restored, struct wal_hard_state *hard)
 {
     const struct consensus_server self = {q->opt.member_id, q->opt.address};
@@ -36,7 +35,7 @@ static enum rc bootstrap(struct consensus *q, bool restored, struct wal_hard_sta
     raft_configuration_init(&conf);
     for (size_t i = 0; i < b->server_n; i++) {
         int rv = raft_configuration_add(&conf, b->servers[i].id, b->servers[i].address, RAFT_VOTER);
-        must(rv == 0); /* only memory can be missing */
+        must(rv == 0); /* fails only when out of memory */
     }
     configuration_encode(&conf, &body);
     raft_configuration_close(&conf);
@@ -49,14 +48,16 @@ static enum rc bootstrap(struct consensus *q, bool restored, struct wal_hard_sta
     return wal_sync(q->wal);
 }
 
-/* Does the log go on from restored state, which is in storage alone? */
+/* Return true if the log was started on a restored database, whose data is not in the log. */
 static bool lacks_past(const struct consensus *q)
 {
     return wal_first_index(q->wal) == 1 && wal_next_index(q->wal) > 1 && wal_term(q->wal, 1) != 1;
 }
 
-/* Who joins needs that state, too, and not just the log from entry 1 on. So the core begins with a
- * snapshot and does not hear of entry 1. It can offer none that ends there: hence entry 2. */
+/* On a restored database, make sure that the log has an entry 2. A joining member needs the
+ * restored data, so the leader must send it a snapshot instead of the log. libraft is therefore
+ * started with a snapshot and without entry 1. It cannot offer a snapshot that ends at entry 1, so
+ * a second entry is needed. */
 static enum rc add_second(struct consensus *q, uint64_t term)
 {
     struct buf nothing = {0};
@@ -66,8 +67,8 @@ static enum rc add_second(struct consensus *q, uint64_t term)
     return wal_sync(q->wal);
 }
 
-/* Only the current term rises. The first two entries keep term 2, so that they are the same on
- * members that an earlier release has restored. */
+/* Raise the current term to at least `term`. The first two entries keep term 2, so that they match
+ * those of members that were restored by an earlier release. */
 static enum rc raise_term(struct consensus *q, uint64_t term, struct wal_hard_state *hard)
 {
     if (term <= hard->term)
@@ -77,7 +78,8 @@ static enum rc raise_term(struct consensus *q, uint64_t term, struct wal_hard_st
     return wal_sync(q->wal);
 }
 
-/* Every member has the first two entries. */
+/* On a restored database, treat the first two entries as committed, because every member has
+ * them. */
 static void commit_bootstrap_entries(const struct consensus *q,
                                      struct consensus_snapshot *committed)
 {
@@ -91,8 +93,9 @@ static void commit_bootstrap_entries(const struct consensus *q,
     committed->term = wal_term(q->wal, 2);
 }
 
-/* What the core learns of the log: also of older entries than ours in memory, so that a follower
- * that is only a little behind needs no snapshot. Of these it needs the terms. */
+/* Build the list of entries for libraft's start. It includes entries that are already applied, so
+ * that a follower that lags only a little needs no snapshot. For those entries, libraft needs only
+ * the terms. */
 static struct raft_entry *list_entries(const struct consensus *q, uint64_t first, size_t n)
 {
     struct raft_entry *entries = mem_calloc(n, sizeof(*entries));
@@ -127,7 +130,7 @@ static void start_core(struct consensus *q, struct wal_hard_state hard,
     struct raft_entry *entries = list_entries(q, first, n);
     if (snap->index > 0) {
         enum rc rc = configuration_decode(snap->conf, &metadata.configuration);
-        must(rc == RC_OK); /* check_log has seen it */
+        must(rc == RC_OK); /* check_log has already decoded it */
     }
     struct raft_event event = {.type = RAFT_START};
     event.start.term = hard.term;
@@ -139,7 +142,8 @@ static void start_core(struct consensus *q, struct wal_hard_state hard,
     q->phase = CONSENSUS_STARTING;
     driver_step(q, &event);
     free(entries);
-    if (!q->opt.patient && q->raft.state == RAFT_FOLLOWER) { /* nobody has been heard of anyway */
+    /* No leader has been heard yet, so shorten the first election timeout. */
+    if (!q->opt.patient && q->raft.state == RAFT_FOLLOWER) {
         q->raft.election_timer_start -= q->raft.election_timeout / 2;
         timer_start(q->env->timers, &q->timeout, raft_timeout(&q->raft) * NS_PER_MS);
     }
@@ -160,7 +164,8 @@ static enum rc check_log(const struct wal *wal, const struct wal_recovered *foun
                        "entries are missing; put the matching database back (moat/db under "
                        "--data-dir), or restore a snapshot into an empty data directory",
                        (unsigned long long)found->first_index, (unsigned long long)snap->index);
-    /* A lost batch may also have replaced older entries, which then reappear. */
+    /* Compare the terms too: if a lost WAL batch had overwritten older entries, those entries
+     * reappear, and the WAL only seems long enough. */
     if (!found->created && (found->next_index <= snap->index ||
                             (snap->index > 0 && wal_term(wal, snap->index) < snap->term)))
         return err_set(
@@ -181,9 +186,9 @@ static enum rc check_log(const struct wal *wal, const struct wal_recovered *foun
     return RC_OK;
 }
 
-/* Restored state gets a log of its own, which it records before anybody is served (consensus.h). If
- * there is another log with requests, it belongs to the data before the restore. Applying it would
- * undo the restore. */
+/* Reject a restored database next to an old WAL. A restored database starts a new log, and records
+ * an applied index before it serves clients (consensus.h). So a WAL that already contains commands
+ * belongs to the data from before the restore, and applying it would undo the restore. */
 static enum rc check_restored(const struct consensus *q, const struct wal_recovered *found,
                               const struct consensus_snapshot *snap, struct err *err)
 {
@@ -198,7 +203,8 @@ static enum rc check_restored(const struct consensus *q, const struct wal_recove
                    "the WAL away, and the server will create a new one");
 }
 
-/* A log can rebuild lost state, but not a snapshot from which the state was restored. */
+/* Reject a WAL that continues from a restored database if that database is missing. The log can
+ * rebuild its own changes, but not the restored data. */
 static enum rc check_beginning(const struct consensus *q, const struct consensus_snapshot *snap,
                                struct err *err)
 {
@@ -210,8 +216,9 @@ static enum rc check_beginning(const struct consensus *q, const struct consensus
         "back (moat/db under --data-dir), or restore a snapshot into an empty data directory");
 }
 
-/* The core must never see a configuration that it cannot decode: a failed start frees the entries'
- * memory (start_core), which is ours. And an applied entry can no longer be refused. */
+/* Check all loaded entries before libraft starts. If libraft cannot decode a configuration, it
+ * frees the entries' memory, which start_core and the entry cache own. Also, an entry can no longer
+ * be rejected once it is being applied. */
 static enum rc check_entries(const struct consensus *q, struct err *err)
 {
     struct err why = {0};
@@ -231,9 +238,10 @@ static void forget_cached(struct consensus *q)
     q->waiting_bytes = 0;
 }
 
-/* The leader's snapshot is here. A log that has its last entry goes on from there, with what comes
- * after it. A log that ends earlier or differs there is reset. A log that begins later holds
- * acknowledged entries, so it is left for check_log to refuse. */
+/* Adapt the WAL to a snapshot that was installed from the leader. If the WAL contains the
+ * snapshot's last entry, it is kept. If it ends earlier or has another term there, it is reset. If
+ * it begins later, it holds acknowledged entries, so it is left unchanged and check_log rejects
+ * it. */
 static enum rc take_installed(struct consensus *q, struct wal_recovered *found,
                               const struct consensus_snapshot *snap, struct err *err)
 {
@@ -243,7 +251,7 @@ static enum rc take_installed(struct consensus *q, struct wal_recovered *found,
     if (snap->index < found->next_index && wal_term(q->wal, snap->index) == snap->term)
         return RC_OK;
     uint64_t term = max_u64(snap->term, snap->term_min);
-    if (found->hard.term < term) { /* during a repair, the member hears of no new term */
+    if (found->hard.term < term) { /* the member misses new terms while it repairs its database */
         found->hard = (struct wal_hard_state){.term = term};
         wal_set_hard_state(q->wal, found->hard);
         rc = wal_sync(q->wal);
@@ -282,7 +290,7 @@ enum rc consensus_start(struct consensus *q, struct wal *wal, const struct wal_r
     struct membership m;
     q->applied = snap->index;
     q->applied_term = snap->term;
-    if (snap->restored) /* its log begins now, also where another one had only begun */
+    if (snap->restored) /* discard the bootstrap entries of an earlier, unfinished start */
         forget_cached(q);
     if (q->entry_cache.first == 0)
         entry_cache_init(&q->entry_cache, snap->index + 1);
@@ -297,9 +305,9 @@ enum rc consensus_start(struct consensus *q, struct wal *wal, const struct wal_r
         rc = membership_force(q, &hard);
         membership_read(q, snap, &m);
     }
-    /* R8: a sole voter becomes leader without asking anyone, and the core does that in the old
-     * term, in which it may have voted for another member. So the term is increased first,
-     * durably. */
+    /* Rule R8: libraft makes a sole voter the leader without an election and without a new term.
+     * The member may have voted for another candidate in the old term, so increment and sync the
+     * term first. */
     if (rc == RC_OK && m.alone) {
         hard.term++;
         hard.vote = 0;

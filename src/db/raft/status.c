@@ -127,7 +127,7 @@ uint64_t consensus_leader(const struct consensus *q)
 {
     if (q->delegate)
         return q->delegate->view(q->delegate).leader;
-    if (q->raft.state == RAFT_FOLLOWER) /* the core still names the one before an election */
+    if (q->raft.state == RAFT_FOLLOWER) /* in a new term, libraft still reports the old leader */
         return q->led_term == q->raft.current_term ? q->raft.follower_state.current_leader.id : 0;
     return consensus_is_leader(q) ? q->opt.member_id : 0;
 }

@@ -2,7 +2,8 @@
 
 #include "db/raft/driver.h"
 
-#define ROOT_STEPS 96 /* of Heron's method: enough from 2^128 down */
+#define ROOT_STEPS 96 /* iterations of Heron's square root method; enough for values up to 2^128   \
+                       */
 
 const struct traffic *consensus_traffic(const struct consensus *q)
 {
@@ -51,7 +52,7 @@ void traffic_sent(struct traffic *t, uint64_t to, uint64_t index, size_t bytes, 
     struct traffic_follower *f = addressee(t, to, now_ns);
     count(&t->sent, bytes, now_ns);
     f->sent++;
-    if (f->timed_index == 0 || index <= f->timed_index) { /* or it is sent again */
+    if (f->timed_index == 0 || index <= f->timed_index) { /* or the timed entry is being resent */
         f->timed_index = index;
         f->timed_ns = now_ns;
     }
@@ -101,7 +102,8 @@ struct traffic_follower traffic_follower(const struct traffic *t, uint64_t id)
     return at < TRAFFIC_FOLLOWERS_MAX ? t->followers[at] : (struct traffic_follower){.id = id};
 }
 
-/* Without sqrt: for it alone the server would load libm. */
+/* Compute the square root with Heron's method, so that the server need not load libm just for
+ * sqrt. */
 double traffic_deviation_ns(const struct traffic_follower *f)
 {
     if (f->samples == 0 || f->squares <= 0)
