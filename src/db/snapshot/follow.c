@@ -11,7 +11,7 @@ struct follow {
     struct storage *storage;
     struct kv *kv;
     struct kv_flush batch;
-    struct buf meta; /* the values of the batch's marks */
+    struct buf meta; /* holds the values of the batch's TABLE_META rows */
 };
 
 static enum rc commit(struct follow *f, struct err *err)
@@ -26,7 +26,8 @@ static enum rc commit(struct follow *f, struct err *err)
     return RC_OK;
 }
 
-/* While this row exists, no server starts on the data. */
+/* Add or delete the row META_FOLLOWING. While that row exists, a server refuses to start on the
+ * database. */
 static void add_mark(struct follow *f, enum storage_change change)
 {
     kv_flush_add(&f->batch, (struct storage_op){.table = TABLE_META,
@@ -92,7 +93,8 @@ static enum rc gap(const struct follow *f, const struct pb_event *e, struct err 
                    (long long)e->kv->mod_revision, (long long)kv_revision(f->kv));
 }
 
-/* Apply one change in a transaction; the resulting pair must equal the other server's. */
+/* Apply one watch event in the open transaction. The resulting key-value pair must equal the pair
+ * in the event. */
 static enum rc change(struct follow *f, const struct pb_event *e, struct err *err)
 {
     struct slice ours;
@@ -114,7 +116,7 @@ static enum rc change(struct follow *f, const struct pb_event *e, struct err *er
                    (long long)e->kv->mod_revision);
 }
 
-/* How many events have the revision of the first. */
+/* Return the number of leading events that have the same revision as the first event. */
 static size_t same_revision(const struct pb_event *events, size_t n)
 {
     size_t i = 1;

@@ -21,18 +21,18 @@ struct import {
     struct import_result result;
     struct err *err;
     enum rc rc;
-    const char *bucket; /* being read, for the sentence */
-    struct arena arena; /* of the batch */
+    const char *bucket; /* the bucket being read, for error messages */
+    struct arena arena; /* memory for the current batch */
     struct storage_op ops[IMPORT_BATCH_OPS];
     size_t n;
-    size_t bytes;   /* of the batch */
-    uint64_t total; /* of all */
+    size_t bytes;   /* size of the current batch */
+    uint64_t total; /* bytes imported so far */
     int64_t swept;
     uint64_t term;
     bool has_limits;
     bool compacts; /* only the key rows in `live` are imported */
     struct map live;
-    struct v2_loader v2; /* judges those rows as a start would */
+    struct v2_loader v2; /* validates the v2 rows as a server start would */
 };
 
 static bool commit(struct import *im)
@@ -104,7 +104,7 @@ static bool import_key(void *arg, struct slice key, struct slice encoded)
     return add(im, TABLE_KEY, key, slice_of(stored, encoded.n + STORED_CRC_LEN));
 }
 
-/* ---- The small buckets: copied, once they were seen to be what they must be ---- */
+/* ---- The small buckets, whose rows are validated and then copied ---- */
 
 static bool import_lease(void *arg, struct slice key, struct slice value)
 {
@@ -115,11 +115,13 @@ static bool import_lease(void *arg, struct slice key, struct slice value)
         lease.remaining_ttl < 0 || lease.remaining_ttl > lease.ttl)
         return damaged(im, "a row is not a valid lease");
     im->result.leases++;
-    /* The index of another log would hide which leases the new one has granted since. */
+    /* Clear the index of the granting entry. It refers to the old Raft log, and cannot be compared
+     * with indexes of the new log. */
     AUTO(buf_fini) struct buf row = {0};
     lease.granted = 0;
-    /* Without limits the feature level is not raised. A member that runs an older release would
-     * drop the owner, and would later disagree with the other members about it. */
+    /* Keep the lease's owner only if the snapshot has limits, which raise the feature level.
+     * Otherwise a member with an older release could drop the owner, and disagree with the other
+     * members. */
     if (!im->has_limits)
         lease.owner = (struct slice){0};
     wire_encode(&wire_lease, &lease, &row);
@@ -156,9 +158,10 @@ static bool import_user(void *arg, struct slice key, struct slice value)
     return import_named(im, TABLE_AUTH_USER, key, value, user.name);
 }
 
-/* etcd 3.4 stores a permission with an empty key, but orders that key after all others, so the
- * permission allows nothing. moat orders it first, and would allow every key below range_end. The
- * check itself cannot change, because members of all releases must authorize entries alike. */
+/* Remove the role's permissions that have an empty key. etcd 3.4 stores such a permission, but
+ * sorts the empty key last, so the permission allows nothing. moat sorts it first, and would allow
+ * every key below range_end. moat's permission check cannot change, because members of all releases
+ * must authorize entries in the same way. */
 static struct slice without_empty_keys(struct import *im, struct pb_role role, struct slice value)
 {
     AUTO(buf_fini) struct buf row = {0};
@@ -195,7 +198,7 @@ static bool import_auth(void *arg, struct slice key, struct slice value)
         return true;
     uint8_t *number = keep(im, 8);
     uint64_t revision = enabled ? 0 : load_u64_big(value.p);
-    /* As etcd's start makes it. */
+    /* etcd also raises an auth revision of 0 to 1 when it starts. */
     if (!enabled && revision == 0)
         revision = 1;
     store_u64(number, enabled ? value.p[0] == 1 : revision);
@@ -216,7 +219,7 @@ static bool import_meta(void *arg, struct slice key, struct slice value)
         im->term = value.n == 8 ? load_u64_big(value.p) : 0;
         return im->term <= INT64_MAX / 2 || damaged(im, "the Raft term is invalid");
     }
-    /* Of its log and its version. */
+    /* Skip the other rows, which describe etcd's log position and version. */
     if (!swept && !slice_eq(key, SLICE_LIT(META_COMPACTED)))
         return true;
     if (revision_key_parse(value, &rev, &tombstone) != RC_OK)
@@ -236,8 +239,9 @@ static bool import_v2(void *arg, struct slice key, struct slice value)
     return add(im, TABLE_V2, key, value);
 }
 
-/* The feature level comes with the limits, so that an older release refuses the database instead of
- * ignoring them. No entry has raised the level, so it has no mark. */
+/* Import the limits document, and set feature level 4, so that an older release refuses the
+ * database instead of ignoring the limits. The level_mark is zero, because no log entry raised the
+ * level. */
 static bool import_limits(void *arg, struct slice key, struct slice value)
 {
     struct import *im = arg;
@@ -253,7 +257,7 @@ static bool import_limits(void *arg, struct slice key, struct slice value)
            add(im, TABLE_META, key, value);
 }
 
-/* The key space first: bbolt's order does not matter here. */
+/* The buckets in the order of import, which need not be bbolt's order. */
 static const struct {
     const char *name;
     bool (*row)(void *arg, struct slice key, struct slice value);
@@ -261,7 +265,7 @@ static const struct {
 } buckets[] = {
     {"key", import_key, true},
     {"meta", import_meta, true},
-    {SNAPSHOT_LIMITS, import_limits, false}, /* before the leases */
+    {SNAPSHOT_LIMITS, import_limits, false}, /* must precede the leases */
     {"lease", import_lease, false},
     {"alarm", import_alarm, false},
     {"auth", import_auth, false},
@@ -285,7 +289,8 @@ static enum rc import_bucket(struct import *im, size_t which)
         return err_set(im->err, RC_FOREIGN,
                        "the file is not an etcd snapshot: it has no bucket \"%s\"", im->bucket);
     const struct import_keys *keys = &im->opt->keys;
-    /* This pass stops at a damaged row, which the next pass reports. */
+    /* Find the rows that survive the compaction. This scan stops silently at a damaged row; the
+     * import below reports the damage. */
     if (rc == RC_OK && im->compacts && buckets[which].row == import_key)
         rc = bbolt_rows(im->file, &bucket, live_rows_add, &im->live);
     if (rc == RC_OK && keys->each && buckets[which].row == import_key)
@@ -305,7 +310,7 @@ static bool import_marks(struct import *im)
     struct import_result *r = &im->result;
     if (r->revision < 1)
         r->revision = 1;
-    /* Everything was deleted and compacted. */
+    /* The newest revisions were deletions, and a compaction removed their rows. */
     if (r->revision < r->compacted)
         r->revision = r->compacted;
     if (im->opt->bump_revision > 0) {
@@ -331,7 +336,7 @@ static bool import_marks(struct import *im)
            add(im, TABLE_META, SLICE_LIT(META_APPLIED), slice_of(p, 24)) && commit(im);
 }
 
-/* Check that a server could start on it. */
+/* Check that a server could start on the imported database, by loading its keys. */
 static enum rc try_restore(const struct import *im, struct env *env, struct err *err)
 {
     struct kv_marks marks = {im->result.revision, im->result.compacted, im->swept};
@@ -352,7 +357,8 @@ enum rc snapshot_import(const struct bbolt *file, const struct import_options *o
     im->err = err;
     im->result.compacted = im->swept = -1;
     im->v2.store = v2_store_new(env->rng);
-    /* The history could exceed the quota before the server has deleted it. */
+    /* --bump-revision compacts the history, so do not import the history. It could exceed the quota
+     * before the server has deleted it. */
     im->compacts = opt->bump_revision > 0 && !opt->keys.each;
     if (im->compacts)
         map_init(&im->live, env->rng);

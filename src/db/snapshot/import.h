@@ -24,7 +24,7 @@ struct import_keys {
     void (*each)(const void *source, bool (*fn)(void *arg, struct slice key, struct slice value),
                  void *arg);
     const void *source;
-    uint64_t bytes; /* their approximate size, for the progress */
+    uint64_t bytes; /* approximate size of the rows, for progress reports */
 };
 
 struct import_options {
@@ -33,11 +33,11 @@ struct import_options {
      * left out. 0 changes nothing. */
     uint64_t bump_revision;
     struct import_keys keys; /* if keys.each is set, these replace the file's keys */
-    /* Ignore the limits and the v2 store, which etcd keeps unused after restoring moat's snapshot.
-     */
+    /* Skip moat's own buckets (the limits and the v2 store). etcd keeps them, unused, after it has
+     * restored a snapshot from moat. */
     bool omits_moat;
     bool unlocks;     /* omit the alarms, and turn authentication off */
-    bool skips_check; /* the caller loads the key space next */
+    bool skips_check; /* skip the final check, because the caller loads the keys anyway */
     void *arg;
     void (*progress)(void *arg, uint64_t done, uint64_t bytes); /* may be NULL */
 };

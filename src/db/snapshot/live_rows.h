@@ -15,10 +15,10 @@ struct live_row {
 /* Add the next row to `live`, an initialized struct map. The row must stay at its address. This is
  * a callback for bbolt_rows, and returns false if the value is not a KeyValue. */
 bool live_rows_add(void *live, struct slice revision, struct slice value);
-/* Return the row that remains of the key, or NULL. */
+/* Return the last row of the key, or NULL if the key does not exist. */
 const struct live_row *live_rows_find(const struct map *live, struct slice key);
-/* Return true if the row with this value is the one that remains of the key. */
+/* Return true if `value` is the last row of the key. Addresses are compared, not contents. */
 bool live_rows_has(const struct map *live, struct slice key, struct slice value);
-void live_rows_fini(struct map *live); /* accepts {0} */
+void live_rows_fini(struct map *live); /* also safe on a zero-initialized map */
 
 #endif

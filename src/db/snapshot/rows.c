@@ -15,7 +15,7 @@
 struct walk {
     const struct snapshot_source *src;
     const struct snapshot_sink *sink;
-    enum rc rc; /* what a row met */
+    enum rc rc; /* the first error; it stops the walk */
     struct row_scan keys;
 };
 
@@ -51,7 +51,8 @@ static void scan(struct walk *w, enum table table,
     w->rc = w->rc == RC_OK ? rc : w->rc;
 }
 
-/* An unreadable row must not pass for an absent one, which could disable authentication. */
+/* Read a row of TABLE_META. A read error fails the walk: treating it as a missing row could disable
+ * authentication in the snapshot. */
 static enum rc meta(struct walk *w, const char *key, struct slice *value)
 {
     enum rc rc = w->src->storage->ops->view_get(w->src->view, TABLE_META, slice_str(key), value);
@@ -60,7 +61,7 @@ static enum rc meta(struct walk *w, const char *key, struct slice *value)
     return rc;
 }
 
-/* ---- Users and roles, by name: a long name's row has another key ---- */
+/* ---- Users and roles: etcd's key is the name, but moat's is a number ---- */
 
 struct named {
     struct slice name;
@@ -69,10 +70,10 @@ struct named {
 
 struct naming {
     struct walk *w;
-    struct buf list; /* struct named; slices are the view's */
+    struct buf list; /* array of struct named, whose slices point into the view */
 };
 
-/* Both messages begin with the name, field 1. */
+/* Collect a user or role. Both protobuf messages begin with the name (field 1). */
 static bool note_named(void *arg, struct slice key, struct slice stored)
 {
     struct naming *n = arg;
@@ -114,7 +115,7 @@ static void copy_named(struct walk *w, enum table table)
     buf_fini(&n.list);
 }
 
-/* ---- Buckets that are made ---- */
+/* ---- Generated buckets ---- */
 
 static uint64_t number(struct walk *w, const char *key, uint64_t absent)
 {
@@ -132,12 +133,12 @@ static void put_auth(struct walk *w)
 {
     uint8_t revision[8];
     uint8_t enabled = number(w, META_AUTH_ENABLED, 0) == 1;
-    store_u64_big(revision, number(w, META_AUTH_REVISION, 1)); /* etcd's new store has 1 */
+    store_u64_big(revision, number(w, META_AUTH_REVISION, 1)); /* etcd's initial value is 1 */
     put(w, SLICE_LIT("authEnabled"), slice_of(&enabled, 1));
     put(w, SLICE_LIT("authRevision"), slice_of(revision, sizeof(revision)));
 }
 
-/* ---- Members: those that are stored, and this one ---- */
+/* ---- Members ---- */
 
 struct listing {
     struct walk *w;
@@ -149,7 +150,7 @@ struct listing {
 static bool note_member(void *arg, struct slice key, struct slice stored)
 {
     struct listing *l = arg;
-    if (key.n != sizeof(uint64_t)) /* a former one */
+    if (key.n != sizeof(uint64_t)) /* a removed member has a longer key */
         return true;
     if (l->n == MEMBERS_MAX)
         l->w->rc = RC_LIMIT;
@@ -160,7 +161,8 @@ static bool note_member(void *arg, struct slice key, struct slice stored)
     return l->w->rc == RC_OK;
 }
 
-/* Sorted by ID, as they are stored. */
+/* List the stored members, sorted by ID. Unless etcd_minor is set, also add this member if it is
+ * missing, and set its name and client URLs. */
 static void list_members(struct walk *w, struct listing *l)
 {
     const struct snapshot_member *own = &w->src->member;
@@ -173,7 +175,8 @@ static void list_members(struct walk *w, struct listing *l)
         return;
     while (at < l->n && l->v[at].id < own->id)
         at++;
-    if (at == l->n || l->v[at].id != own->id) { /* not noted yet: as it was started */
+    /* Not stored yet, so use the configured peer URLs. */
+    if (at == l->n || l->v[at].id != own->id) {
         memmove(&l->v[at + 1], &l->v[at], (l->n - at) * sizeof(*l->v));
         l->n++;
         l->v[at] = (struct pb_member){
@@ -186,7 +189,7 @@ static void list_members(struct walk *w, struct listing *l)
     l->v[at].client_urls_n = own->client_url_count;
 }
 
-/* Keys are IDs in hex, without leading zeros. */
+/* Compare member IDs in the order of etcd's keys, which are hex strings without leading zeros. */
 static int compare_ids(uint64_t a, uint64_t b)
 {
     char x[17];
@@ -218,7 +221,7 @@ static void put_members(struct walk *w)
     arena_fini(&l.arena);
 }
 
-/* raft's ConfState: learners are left out when there are none. */
+/* Append etcd's raft ConfState as JSON. The field "learners" is omitted if there are none. */
 static void append_conf_state(struct walk *w, struct buf *out)
 {
     struct listing l;
@@ -238,7 +241,8 @@ static void append_conf_state(struct walk *w, struct buf *out)
     arena_fini(&l.arena);
 }
 
-/* etcd stores a compaction as the key of its revision; without one the row is missing. */
+/* etcd stores a compaction revision in the format of a revision key. The row is absent if there has
+ * been no compaction. */
 static void put_compaction(struct walk *w, const char *key)
 {
     uint8_t bytes[REVISION_TOMBSTONE_LEN];
@@ -253,13 +257,14 @@ static void put_compaction(struct walk *w, const char *key)
     put(w, slice_str(key), slice_of(bytes, REVISION_KEY_LEN));
 }
 
-/* etcd infers the version of a database from its rows, and refuses a newer one. */
+/* Return true if the output may include rows that etcd 3.<minor> introduced. etcd infers the
+ * version of a database from its rows, and refuses a database that is newer than itself. */
 static bool has_rows_of(const struct walk *w, unsigned minor)
 {
     return w->src->etcd_minor == 0 || w->src->etcd_minor >= minor;
 }
 
-/* Sorted, as everywhere. */
+/* Generate the bucket "meta". The rows must be in key order. */
 static void put_meta(struct walk *w)
 {
     struct slice applied;
@@ -288,7 +293,7 @@ static bool note_former(void *arg, struct slice key, struct slice stored)
     struct rd r = {.in = key};
     uint64_t id = rd_u64_big(&r);
     (void)stored;
-    if (r.in.n > 0) /* behind the ID of a former member */
+    if (r.in.n > 0) /* only a removed member's key has bytes after the ID */
         buf_append(arg, &id, sizeof(id));
     return true;
 }
@@ -316,8 +321,8 @@ static void put_former_members(struct walk *w)
     buf_fini(&ids);
 }
 
-/* An ordinary snapshot has no cluster version. The server that starts on the snapshot sets it
- * again, and an older etcd does not refuse it as a downgrade. */
+/* An ordinary snapshot omits the cluster version, so that an older etcd does not reject the
+ * snapshot as a downgrade. The server that starts on the snapshot sets the version again. */
 static void put_cluster(struct walk *w)
 {
     if (w->src->etcd_minor)
@@ -344,7 +349,7 @@ enum rc snapshot_row_scan(const struct snapshot_source *src, struct row_scan *ou
     struct walk w = {.src = src};
     *out = (struct row_scan){.storage = src->storage};
     out->compacted = (int64_t)number(&w, META_COMPACTED, 0);
-    out->imported_max = (int64_t)number(&w, META_REVISION, 1); /* a new store's */
+    out->imported_max = (int64_t)number(&w, META_REVISION, 1); /* a new store has revision 1 */
     if (w.rc == RC_CORRUPT || out->imported_max < 1)
         return storage_report_damage(src->storage, "a revision in table meta is damaged");
     return w.rc;
@@ -388,7 +393,8 @@ static bool note_row(void *any, struct slice key, struct slice value)
     return false;
 }
 
-/* Without limits the bucket is left out: the file and its hash are etcd's. */
+/* If there are no limits, omit the bucket, so that the file and its hash are the same as in
+ * etcd. */
 static void put_limits(struct walk *w)
 {
     struct slice row;
@@ -399,7 +405,8 @@ static void put_limits(struct walk *w)
     w->sink->end(w->sink->arg);
 }
 
-/* The last bucket by name. Without v2 data it is left out: the file and its hash are etcd's. */
+/* This bucket's name sorts last. If there is no v2 data, omit the bucket, so that the file and its
+ * hash are the same as in etcd. */
 static void put_v2(struct walk *w)
 {
     bool any = false;

@@ -8,10 +8,10 @@
 struct looking {
     const struct bbolt *file;
     struct snapshot_status s;
-    struct index *index; /* of the keys, to count those alive */
+    struct index *index; /* used to count the keys that are not deleted */
     struct revision last;
     enum rc rc;
-    bool keys; /* the bucket at hand is that of keys */
+    bool keys; /* the current bucket is "key" */
 };
 
 static bool parse(struct slice key, struct slice value, struct revision *rev, bool *tombstone,
@@ -72,7 +72,7 @@ static bool find_row(void *arg, struct slice key, struct slice value)
     return f->value.p == NULL;
 }
 
-/* A value of etcd's bucket of marks; empty when it is not there. */
+/* Return a value from etcd's bucket "meta", or an empty slice if the key is missing. */
 static struct slice meta_of(const struct bbolt *file, const char *key)
 {
     struct finding f = {.key = key};

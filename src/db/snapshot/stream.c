@@ -7,18 +7,21 @@
 
 #include <stdlib.h>
 
-/* What goes into the file, in order: rows are copied, but for keys. */
+/* The file is described by a sequence of parts. All rows are copied into memory, except those of
+ * the bucket "key": PART_KEYS stands for them, and they are read from the database later. */
 enum part { PART_BUCKET, PART_ROW, PART_KEYS, PART_END };
 
 struct part_head {
     enum part part;
-    uint32_t key_n; /* of a row, or the bucket's name */
+    uint32_t key_n; /* length of the row's key, or of the bucket's name */
     uint32_t value_n;
 };
 
 struct snapshot_stream {
-    struct snapshot_source src; /* its view is open within a step only */
-    struct buf parts;           /* each a struct part_head and its bytes; empty: not copied yet */
+    struct snapshot_source src; /* src.view is open only during a step */
+    /* Each part is a struct part_head, followed by its key and value. Empty before the first
+     * step. */
+    struct buf parts;
 
     int64_t revision;
     uint64_t index;
@@ -27,14 +30,15 @@ struct snapshot_stream {
 
     struct buf *out;
 
-    /* Where this pass is. */
+    /* The position of the current pass. The first pass computes the file's size; the second writes
+     * it. */
     struct bbolt_writer *writer;
-    size_t at; /* of parts */
+    size_t at; /* offset in `parts` */
     struct row_scan keys;
     struct bbolt_shape shape;
     bool counted;
 
-    /* Of the step. */
+    /* The state of the current step. */
     size_t rows;
     bool full;
     enum rc rc;
@@ -86,7 +90,7 @@ struct slice snapshot_stream_digest(const struct snapshot_stream *s)
     return slice_of(s->digest, sizeof(s->digest));
 }
 
-/* ---- The copy ---- */
+/* ---- The in-memory copy of the small buckets ---- */
 
 struct part_view {
     enum part part;
@@ -111,7 +115,8 @@ static void digest_field(struct digest *d, struct slice field)
     digest_add(d, field);
 }
 
-/* The leader's checkpoints rewrite the remaining TTL although nobody has changed the lease. */
+/* Remove the remaining TTL from a lease row before it is hashed. The leader's lease checkpoints
+ * change that field even if no client has changed the lease. */
 static struct slice without_remaining_ttl(struct slice row, struct buf *scratch)
 {
     AUTO(arena_fini) struct arena arena = {0};
@@ -186,7 +191,7 @@ static enum rc copy(struct snapshot_stream *s)
     return rc;
 }
 
-/* ---- A pass ---- */
+/* ---- The counting pass and the writing pass ---- */
 
 static void put(struct snapshot_stream *s, struct slice key, struct slice value)
 {
@@ -195,7 +200,8 @@ static void put(struct snapshot_stream *s, struct slice key, struct slice value)
     s->full = s->counted ? s->out->n >= SNAPSHOT_PIECE_BYTES : s->rows >= SNAPSHOT_COUNT_ROWS;
 }
 
-/* A row is verified when it is written; counting needs only its revision and its length. */
+/* Only the writing pass verifies a row. The counting pass needs only its revision and its
+ * length. */
 static bool put_key(void *arg, struct slice key, struct slice stored)
 {
     struct snapshot_stream *s = arg;
@@ -212,7 +218,7 @@ static bool put_key(void *arg, struct slice key, struct slice stored)
     return !s->full;
 }
 
-/* Returns whether it is complete. */
+/* Continue with the rows of the bucket "key". Returns false if the step is full before the end. */
 static bool put_keys(struct snapshot_stream *s)
 {
     uint8_t from[REVISION_TOMBSTONE_LEN];
@@ -244,7 +250,7 @@ static void put_parts(struct snapshot_stream *s)
         s->rc = bbolt_writer_rc(s->writer);
 }
 
-/* The pass over the rows is complete, for counting or for writing. */
+/* End the current pass. After the counting pass, start the writing pass. */
 static void finish(struct snapshot_stream *s)
 {
     s->rc = bbolt_writer_finish(s->writer, &s->shape);
