@@ -39,7 +39,7 @@ enum rc bundler_open(struct cfssl *c, struct bundler *out)
     *out = (struct bundler){0};
     if (roots) {
         rc = read_pool(c, roots, "root", &out->roots);
-    } else { /* a system without trusted CAs is no error: no path will be found */
+    } else { /* missing system CAs are not an error here; the path search fails later */
         const char *file = system_ca_file();
         struct cfssl quiet = *c;
         if (file)
@@ -70,7 +70,7 @@ static enum rc read_certs(struct cfssl *c, struct slice pem, struct pki_chain *o
                : cfssl_fail(c, CFSSL_CERT_DECODE, "Failed to decode certificate");
 }
 
-/* ---- Paths ---- */
+/* ---- Certification paths ---- */
 
 static bool is_in_order(const struct pki_chain *certs)
 {
@@ -89,7 +89,8 @@ static void reverse(struct pki_chain *certs)
     }
 }
 
-/* A file may also list the chain from the root down. False: it is no chain in either order. */
+/* Reverse the chain if the file lists it root first. Returns false if the certificates do not form
+ * a chain in either order. */
 static bool put_leaf_first(struct pki_chain *certs)
 {
     if (is_in_order(certs))

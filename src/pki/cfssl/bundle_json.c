@@ -13,7 +13,7 @@
 /* Bits of "status"."code". */
 enum { STATUS_EXPIRING = 1, STATUS_NOT_UBIQUITOUS = 2 };
 
-/* Scripts match these texts, so they are cfssl's. */
+/* These warnings use cfssl's exact wording, because scripts match them. */
 static const char sha2_warning[] =
     "The bundle contains certificates signed with advanced hash functions such as SHA2, which are "
     "problematic for certain operating systems, e.g. Windows XP SP2.";
@@ -23,7 +23,7 @@ static const char ecdsa_warning[] =
 static const char metadata_warning[] =
     "Unable to measure bundle ubiquity: No platform metadata present.";
 
-/* The items of one kind as an array, or null if there are none. */
+/* Write the items of one kind as a JSON array, or null if there are none. */
 static void add_list(struct json_writer *w, const char *name, const struct pki_list *list,
                      unsigned kind)
 {
@@ -170,7 +170,8 @@ void bundle_json(const struct bundle *b, int64_t now_s, struct buf *out)
     bool ocsp = pki_list_find(&b->leaf->urls, PKI_URL_OCSP);
     struct pki_path served = b->path;
     struct pki_list issuer = {0};
-    /* Clients have the root. It stays only if a server needs it to staple OCSP responses. */
+    /* Omit the root CA, which clients already have. Keep it only if the server needs it to staple
+     * OCSP responses. */
     if (b->rooted && served.n > 1 && !(ocsp && !b->leaf->ca && served.n == 2))
         served.n--;
     pki_cert_issuer(leaf, &issuer);
@@ -190,7 +191,8 @@ void bundle_json(const struct bundle *b, int64_t now_s, struct buf *out)
     JSON_PUT(&after_key, "signature", STR(cfssl_algorithm(leaf)));
     add_status(&after_key, b, &served, now_s);
     add_name(&after_key, "subject", &b->leaf->subject);
-    /* The buffer must not move after the key is in it: that would leave a copy in freed memory. */
+    /* Reserve space before adding the private key, because a later reallocation would leave a copy
+     * of the key in freed memory. */
     secret_buf_reserve(out, rest.n + (b->key ? 2 * (size_t)pki_key_bits(b->key) + 1024 : 0));
     add_key(&w, b);
     buf_append_slice(out, buf_slice(&rest));

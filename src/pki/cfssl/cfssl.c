@@ -5,7 +5,7 @@
 #include <stdio.h>
 #include <time.h>
 
-/* ---- Small commands ---- */
+/* ---- print-defaults and version ---- */
 
 static const char example_config[] = "{\n"
                                      "    \"signing\": {\n"
@@ -75,7 +75,7 @@ static enum rc version(struct cfssl *c)
     return RC_OK;
 }
 
-/* ---- The table ---- */
+/* ---- Commands and flags ---- */
 
 struct row {
     struct command is;
@@ -149,7 +149,7 @@ static const struct row rows[] = {
     {"version", NULL, "print the version", .run = version},
 };
 
-/* Commands of cfssl's that are not here, and what to do. */
+/* cfssl commands that moat does not implement, each with a suggested alternative. */
 static const char *const left_out[][2] = {
     {"crl", "moat has no certificate database; use gencrl with a file of serial numbers"},
     {"ocspdump", "use `openssl ocsp` to create and read OCSP responses"},
@@ -160,7 +160,7 @@ static const char *const left_out[][2] = {
     {"scan", "use `openssl s_client` or testssl.sh to inspect a server"},
 };
 
-/* Flags of cfssl that are accepted only when empty, and why. */
+/* cfssl flags that moat rejects unless their value is empty, each with the reason. */
 static const char *const unsupported[][2] = {
     {"db-config", "moat cfssl has no certificate database; `moat pki` records what it issues"},
     {"int-dir", "moat does not download or store intermediate CAs; pass them with -int-bundle"},
@@ -206,7 +206,8 @@ int cfssl_main(const char *name, int argc, char **argv)
             return cli_fail(1, "%s has no command %s: %s", name, argv[0], left_out[i][1]);
     if (!cli_open(&cli, argc, argv, &status))
         return cli_close(&cli, status);
-    const struct row *row = (const void *)cli.command; /* begins the row */
+    /* the command is the first field of its row */
+    const struct row *row = (const void *)cli.command;
     struct cfssl c = {.cli = &cli, .flags = &cli.flags, .now_s = time(NULL)};
     int64_t level = flag_int(c.flags, "loglevel");
     c.level = level < 0 ? CFSSL_DEBUG : level > CFSSL_ERROR ? CFSSL_ERROR + 1 : (unsigned)level;

@@ -10,9 +10,9 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-/* ---- Reading ---- */
+/* ---- Parsing ---- */
 
-/* The length of the comment that begins at s; 0: there is none. */
+/* Return the length of the comment at the start of s, or 0 if there is none. */
 static size_t comment_len(struct slice s)
 {
     if (s.n > 1 && s.p[0] == '/' && s.p[1] == '*') {
@@ -24,11 +24,11 @@ static size_t comment_len(struct slice s)
     return slice_before(s, '\n').n;
 }
 
-/* Write blanks over comments, over a comma before a closing bracket, and over the byte-order mark:
- * everything else stays where it is. */
+/* Replace comments, trailing commas and the byte-order mark with spaces. All other bytes keep their
+ * positions, so that errors have the correct line and column. */
 static void blank_out(struct buf *b)
 {
-    size_t comma = 0; /* where one is that nothing has followed, plus 1 */
+    size_t comma = 0; /* 1 + the offset of a comma that may be trailing; 0 if there is none */
     if (slice_has_prefix(buf_slice(b), SLICE_LIT(JSON_MARK)))
         memset(b->p, ' ', strlen(JSON_MARK));
     for (size_t i = 0; i < b->n; i++) {
@@ -126,7 +126,9 @@ enum rc doc_parse(struct cfssl *c, enum cfssl_code code, const char *before, str
 {
     blank_out(&t->bytes);
     struct reader r = {.t = t, .lex.all = buf_slice(&t->bytes)};
-    buf_reserve(&r.scratch, t->bytes.n); /* no text is longer: growing would leave copies behind */
+    /* Reserve the maximum size now, because growing the buffer would leave copies of secrets in
+     * freed memory. */
+    buf_reserve(&r.scratch, t->bytes.n);
     t->root = read_node(&r, 0);
     json_peek(&r.lex);
     if (r.lex.at < r.lex.all.n)
@@ -147,13 +149,13 @@ enum rc doc_read(struct cfssl *c, const char *path, enum cfssl_code code, const 
 
 void doc_fini(struct doc *t)
 {
-    secret_buf_fini(&t->bytes); /* cfssl's own output has keys in it */
+    secret_buf_fini(&t->bytes); /* the input may contain private keys */
     arena_wipe(&t->arena);
     arena_fini(&t->arena);
     *t = (struct doc){0};
 }
 
-/* ---- Telling ---- */
+/* ---- Hints and warnings ---- */
 
 static char *format_with_position(const struct doc *t, const struct node *n, const char *fmt,
                                   va_list args) PRINTF(3, 0);
@@ -186,7 +188,7 @@ void doc_warn(const struct cfssl *c, const struct doc *t, const struct node *n, 
     cfssl_log(c, CFSSL_WARNING, "%s", text);
 }
 
-/* ---- Asking ---- */
+/* ---- Reading fields ---- */
 
 struct node *doc_member(const struct node *object, const char *name)
 {
@@ -240,7 +242,7 @@ enum rc doc_unsigned(struct cfssl *c, const struct doc *t, const struct node *ob
     struct err err = {0};
     if (!n)
         return RC_OK;
-    if (n->kind != NODE_STRING) { /* "2048" has one meaning only */
+    if (n->kind != NODE_STRING) { /* also accept a quoted number, such as "2048" */
         enum rc rc = doc_expect(c, t, n, name, NODE_NUMBER);
         if (rc != RC_OK)
             return rc;

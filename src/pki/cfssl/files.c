@@ -22,7 +22,8 @@ static const struct output {
     {{"ocspResponse"}, "-response.der", ATOMIC_FILE_PUBLIC, true},
 };
 
-/* The part that holds the texts: all, or the result in a server's answer. */
+/* Find the JSON object that holds the PEM texts: the whole input with -bare, otherwise the "result"
+ * field of a server response. */
 static enum rc find_result(struct cfssl *c, const struct doc *t, const struct node **out)
 {
     bool success = false;

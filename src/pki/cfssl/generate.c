@@ -6,10 +6,10 @@
 #include <stdio.h>
 #include <unistd.h>
 
-/* What a command makes. */
+/* The output of a command: a key, a certificate signing request (CSR) and a certificate. */
 struct made {
     struct pki_key *key;
-    struct buf key_pem; /* what is printed as the key */
+    struct buf key_pem; /* the value printed as "key" */
     struct buf csr;
     struct buf cert;
 };
@@ -22,8 +22,8 @@ static void add_part(struct json_writer *w, const char *name, struct slice text)
     JSON_PUT(w, name, BYTES(text));
 }
 
-/* Unless the command has failed, print {"cert":…,"csr":…,"key":…}, as far as there is each. Frees
- * it all, and returns rc. */
+/* If rc is RC_OK, print a JSON object with the fields "cert", "csr" and "key", omitting empty ones.
+ * Always frees the contents of m and returns rc. */
 static enum rc finish(const struct cfssl *c, struct made *m, enum rc rc)
 {
     struct buf out = {0};
@@ -68,7 +68,7 @@ static enum rc refuse_more_arguments(struct cfssl *c, size_t max, const char *te
     return cfssl_fail(c, CFSSL_PLAIN, "%s, please check with usage", text);
 }
 
-/* Read the file that the only argument names. */
+/* Read the request file named by the command's only argument. */
 static enum rc read_request(struct cfssl *c, struct request *out)
 {
     const char *path = NULL;
@@ -78,8 +78,8 @@ static enum rc read_request(struct cfssl *c, struct request *out)
     return rc == RC_OK ? request_read(c, path, out) : rc;
 }
 
-/* Write the CSR, and replace r->t with what it says. "OID" and "extensions" can set a common name
- * or hosts, and the policy must check these like any others. */
+/* Encode the CSR, then parse it back into r->t. The request's "OID" and "extensions" fields can
+ * also set a common name or hosts, and the policy must check those too. */
 static enum rc make_csr(struct cfssl *c, struct request *r, struct made *m)
 {
     struct pki_template parsed = {0};
@@ -109,7 +109,7 @@ static enum rc make_key(struct cfssl *c, struct request *r, struct made *m)
 
 /* ---- gencert, genkey, selfsign ---- */
 
-/* -initca: with -ca-key, an existing key gets a certificate. */
+/* Implement -initca. With -ca-key, use that existing key instead of generating one. */
 static enum rc init_ca(struct cfssl *c, struct request *r)
 {
     const char *path = cfssl_flag(c, "ca-key");
@@ -268,7 +268,7 @@ enum rc cfssl_selfsign(struct cfssl *c)
     return finish(c, &m, rc);
 }
 
-/* ---- gencsr, sign: for a key that is there already ---- */
+/* ---- gencsr, sign: commands that use an existing key ---- */
 
 static enum rc request_of_cert(struct cfssl *c, const char *path, struct request *out)
 {

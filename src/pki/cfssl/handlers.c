@@ -11,7 +11,7 @@
 
 #define PREFIX "/api/v1/cfssl/"
 
-/* A certificate, and the request that it answers. */
+/* A cached certificate, with the SHA-256 digest of the request that it was signed for. */
 struct kept {
     uint8_t request[DIGEST_SHA256_LEN];
     int64_t renew_s;
@@ -21,7 +21,9 @@ struct kept {
 struct handlers {
     const struct cfssl *c;
     const struct signer *signer;
-    struct secret (*keys)[2]; /* each profile's, and the one before it; empty: nobody may ask */
+    /* For each profile, auth_key and prev_auth_key. If auth_key is empty, clients cannot use the
+     * profile. */
+    struct secret (*keys)[2];
     struct kept *kept;
     size_t kept_n;
     size_t oldest;
@@ -29,7 +31,7 @@ struct handlers {
     bool bundles; /* -ca-bundle and -int-bundle were given */
 };
 
-/* A request while it is answered. */
+/* The response that is being built for a request. */
 struct answer {
     struct buf *out;
     bool wants_bundle;
@@ -82,7 +84,7 @@ void handlers_free(struct handlers *d)
     free(d);
 }
 
-/* ---- What was signed before ---- */
+/* ---- Cache of signed certificates ---- */
 
 static struct kept *find_cached(const struct handlers *d, const uint8_t *request)
 {
@@ -92,7 +94,7 @@ static struct kept *find_cached(const struct handlers *d, const uint8_t *request
     return NULL;
 }
 
-/* k: what was kept for this request before, or NULL. */
+/* Store a certificate in the cache. k is the existing cache entry for this request, or NULL. */
 static void cache_certificate(struct handlers *d, struct kept *k, const uint8_t *request,
                               struct slice cert, int64_t renew_s)
 {
@@ -112,7 +114,8 @@ static void cache_certificate(struct handlers *d, struct kept *k, const uint8_t 
 
 /* ---- authsign ---- */
 
-/* Sign for what the JSON object asks. */
+/* Sign the certificate request in the JSON object t, applying the object's "hostname", "hosts" and
+ * "subject" overrides. */
 static enum rc sign_asked(struct handlers *d, struct cfssl *c, const struct doc *t,
                           const char *profile, struct buf *cert)
 {
@@ -156,7 +159,8 @@ static bool is_authenticated(const struct secret keys[2], struct slice token, st
     return proved;
 }
 
-/* The request's bytes are proved by the token, and only then looked at any further. */
+/* Verify the token, an HMAC of the request, and then sign. Only the request's "profile" field,
+ * which selects the HMAC key, is used before the token is verified. */
 static enum rc sign_authenticated(struct handlers *d, struct cfssl *c, struct slice token,
                                   struct slice request, struct buf *cert, bool *wants_bundle)
 {
@@ -239,7 +243,7 @@ static enum rc health(struct handlers *d, struct cfssl *c, const struct doc *t, 
     return RC_OK;
 }
 
-/* ---- All requests ---- */
+/* ---- Routing requests ---- */
 
 static void write_error(const struct cfssl *c, unsigned status, struct buf *out)
 {

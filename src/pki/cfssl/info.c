@@ -15,11 +15,12 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#define CRL_S (7 * 86400L) /* a list's life, if none is given */
+#define CRL_S (7 * 86400L) /* default validity period of a CRL */
 
 /* ---- certinfo ---- */
 
-/* The items of the kinds as an array. Without any: null if `always`, else nothing. */
+/* Write the items whose kind is in the bit set `kinds` as a JSON array. If there are none, write
+ * null if `always` is set, and otherwise omit the field. */
 static void list(struct json_writer *w, const char *name, const struct pki_list *from,
                  uint32_t kinds, bool always)
 {
@@ -38,7 +39,7 @@ static void list(struct json_writer *w, const char *name, const struct pki_list 
         JSON_PUT_RAW(w, name, "null");
 }
 
-/* A subject or an issuer; what it has several times stands by commas. */
+/* Write a subject or issuer name. The values of a repeated attribute are joined with commas. */
 static void print_name(struct json_writer *w, const char *which, const struct pki_list *from)
 {
     static const struct {
@@ -56,7 +57,7 @@ static void print_name(struct json_writer *w, const char *which, const struct pk
             if (from->v[k].kind != fields[i].kind)
                 continue;
             if (fields[i].kind == PKI_COMMON_NAME || fields[i].kind == PKI_SERIAL_NUMBER)
-                buf_clear(&all); /* the last one counts */
+                buf_clear(&all); /* keep only the last value */
             buf_printf(&all, "%s%s", all.n ? "," : "", from->v[k].text);
         }
         if (all.n > 0)
@@ -87,7 +88,7 @@ static void print_key_id(struct json_writer *w, const char *name, struct slice i
     buf_fini(&text);
 }
 
-/* OpenSSL's name of an algorithm as cfssl has it. */
+/* Translate OpenSSL's name of the signature algorithm to cfssl's name. */
 const char *cfssl_algorithm(const struct pki_cert *cert)
 {
     static const char *const names[][2] = {
@@ -142,7 +143,8 @@ static enum rc print_cert(struct cfssl *c, const char *path, struct json_writer 
     return rc;
 }
 
-/* Of what cfssl says of a request, what people look for, under the same names. */
+/* Print the subject and the alternative names of a CSR under cfssl's field names. cfssl's other
+ * fields are omitted. */
 static enum rc print_csr(struct cfssl *c, const char *path, struct json_writer *w)
 {
     static const struct {
@@ -224,7 +226,7 @@ enum rc cfssl_info(struct cfssl *c)
 
 /* ---- gencrl ---- */
 
-/* The next line of a text, without blanks around it. */
+/* Remove the first line from *rest, and return it without surrounding white space. */
 static struct slice take_line(struct slice *rest)
 {
     return text_trim(slice_take_until(rest, '\n'));
@@ -232,7 +234,8 @@ static struct slice take_line(struct slice *rest)
 
 enum digits { DIGITS_OTHER, DIGITS_DECIMAL, DIGITS_HEX };
 
-/* What a word without a prefix or colons consists of. */
+/* Classify a word as decimal digits only, as hexadecimal digits with at least one letter, or as
+ * neither. A word with a prefix or colons is DIGITS_OTHER. */
 static enum digits digits_of(struct slice word)
 {
     enum digits kind = DIGITS_DECIMAL;
@@ -245,7 +248,8 @@ static enum digits digits_of(struct slice word)
     return word.n < 64 ? kind : DIGITS_OTHER;
 }
 
-/* The lengths of the hexadecimal numbers without a prefix, as bits. */
+/* Return a bit set in which bit N is set if the text has a line of N hexadecimal digits that
+ * includes a letter and has no prefix. */
 static uint64_t hex_lengths(struct slice text)
 {
     uint64_t lengths = 0;
@@ -256,7 +260,8 @@ static uint64_t hex_lengths(struct slice text)
     return lengths;
 }
 
-/* NULL, or what is wrong. A wrong guess at the base would leave a certificate unrevoked. */
+/* Parse a serial number. Returns NULL on success, or an error text. A number that could be decimal
+ * or hexadecimal is rejected, because a wrong guess would leave a certificate unrevoked. */
 static const char *read_serial(struct slice word, uint64_t hex, struct pki_serial *out)
 {
     enum digits kind = digits_of(word);
@@ -272,7 +277,7 @@ static const char *read_serial(struct slice word, uint64_t hex, struct pki_seria
            "prints it, or as `openssl x509 -noout -serial` prints it";
 }
 
-/* Serial numbers, one a line. */
+/* Read a file with one serial number per line. */
 static enum rc read_revoked(struct cfssl *c, const char *path, struct pki_revoked **out, size_t *n)
 {
     AUTO(buf_fini) struct buf text = {0};

@@ -19,7 +19,7 @@ static const struct {
     {"signing", PKI_DIGITAL_SIGNATURE},
     {"digital signature", PKI_DIGITAL_SIGNATURE},
     {"content commitment", PKI_CONTENT_COMMITMENT},
-    {"content committment", PKI_CONTENT_COMMITMENT}, /* so in cfssl 1.2 */
+    {"content committment", PKI_CONTENT_COMMITMENT}, /* cfssl 1.2's spelling */
     {"key encipherment", PKI_KEY_ENCIPHERMENT},
     {"key agreement", PKI_KEY_AGREEMENT},
     {"data encipherment", PKI_DATA_ENCIPHERMENT},
@@ -42,7 +42,7 @@ static const struct {
     {"netscape sgc", PKI_NETSCAPE_SGC},
 };
 
-/* What of cfssl's would change what is signed, and is not done here. */
+/* Unsupported cfssl settings. They are rejected because they would change what cfssl signs. */
 static const char *const refused[] = {
     "ct_log_servers",
     "CSRWhitelist",
@@ -50,13 +50,14 @@ static const char *const refused[] = {
     "lint_error_level",
 };
 
-/* What of cfssl's is for its server alone, or for what was refused. */
+/* Settings that are accepted here without a warning. They apply only to cfssl's server, or only
+ * together with a setting in `refused`. */
 static const char *const ignored[] = {
     "auth_key",   "prev_auth_key", "allowed_extensions",
     "cert_store", "ignored_lints", "ignored_lint_sources",
 };
 
-/* Not null, false, 0, "", [] or {}, which ask for nothing. */
+/* Return true if the value is present and is not null, false, 0, "", [] or {}. */
 static bool is_nonempty(const struct node *n)
 {
     return n && (n->first || n->truth || (n->text && *n->text && strcmp(n->text, "0") != 0));
@@ -99,7 +100,7 @@ static enum rc read_usages(struct cfssl *c, const struct doc *t, const struct no
     return rc;
 }
 
-/* RFC 3339, as Go's time.Time has it: 2026-01-02T15:04:05Z. */
+/* Parse an RFC 3339 time in the form that Go's time.Time uses: 2026-01-02T15:04:05Z. */
 static enum rc read_time(struct cfssl *c, const struct doc *t, const struct node *object,
                          const char *name, int64_t *out_s)
 {
@@ -390,7 +391,7 @@ struct pki_life policy_life(const struct policy *p, const struct profile *profil
     return life;
 }
 
-/* Hexadecimal digits, as `openssl rand -hex 16` prints them. */
+/* Decode an auth key from hexadecimal digits, such as the output of `openssl rand -hex 16`. */
 static enum rc read_hex(struct cfssl *c, const struct doc *t, const struct node *key,
                         struct slice text, struct secret *out)
 {

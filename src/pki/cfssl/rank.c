@@ -75,7 +75,8 @@ static int64_t mean(const struct pki_path *path, cert_score *score)
     return path->n > 0 ? sum / (int64_t)path->n : 0;
 }
 
-/* Nobody checks the signature of the trusted certificate. */
+/* Return true if all signatures use SHA-2. The last certificate is skipped, because verifiers do
+ * not check the signature of a trusted root. */
 static bool is_all_sha2(const struct pki_path *path)
 {
     for (size_t i = 0; i + 1 < path->n; i++)
@@ -84,7 +85,8 @@ static bool is_all_sha2(const struct pki_path *path)
     return true;
 }
 
-/* Whether the validity period is within the CA/Browser Forum's limit, as cfssl knows it. */
+/* Return true if the validity period is within the CA/Browser Forum's limit. The limits are the
+ * ones that cfssl uses. */
 static bool has_allowed_life(const struct pki_cert *cert)
 {
     struct pki_template t = {0};
@@ -102,7 +104,8 @@ static bool has_allowed_life(const struct pki_cert *cert)
     return months <= (from_s >= APRIL_2015_S ? 39 : from_s >= JULY_2012_S ? 60 : 120);
 }
 
-/* Compare the certificates in pairs, from the root down. */
+/* Compare the validity periods of the two paths, certificate by certificate from the root down. A
+ * positive result means that a is better. */
 static int64_t compare_lives(const struct pki_path *a, const struct pki_path *b)
 {
     int64_t order = 0;

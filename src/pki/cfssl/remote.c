@@ -10,7 +10,7 @@
 
 #include <stdlib.h>
 
-/* ---- Asking ---- */
+/* ---- Sending requests ---- */
 
 static enum rc ask_at(struct cfssl *c, const struct fetch_endpoint *at,
                       const struct fetch_get_options *page, struct buf *out)
@@ -26,7 +26,7 @@ static enum rc ask_at(struct cfssl *c, const struct fetch_endpoint *at,
                                     err.text[0] ? err.text : rc_text(rc));
 }
 
-/* The text of an answer's body. */
+/* POST the JSON to the remote server, and append the response body to out. */
 static enum rc post(struct cfssl *c, const struct remote *r, const char *path, struct slice json,
                     struct buf *out)
 {
@@ -55,7 +55,8 @@ static enum rc post(struct cfssl *c, const struct remote *r, const char *path, s
     return rc;
 }
 
-/* Post a request, and find the result in the answer, which t keeps. */
+/* Send a request to one server, parse the response into t, and point *result at its "result"
+ * field. */
 static enum rc call_one(struct cfssl *c, const struct remote *r, const char *path,
                         struct slice json, struct doc *t, const struct node **result)
 {
@@ -104,9 +105,9 @@ static enum rc call_servers(struct cfssl *c, const struct remote *r, const char 
     }
 }
 
-/* ---- What is asked ---- */
+/* ---- The sign and info requests ---- */
 
-/* As cfssl's own requests have it: {"CN":…,"names":[{"O":…},…]}. */
+/* Write the subject in cfssl's request format: {"CN":...,"names":[{"O":...},...]}. */
 static void add_subject(struct json_writer *w, const struct pki_list *subject)
 {
     static const char *const names[PKI_ATTRIBUTES] = {
@@ -148,7 +149,8 @@ static void write_request(const struct cfssl *c, const struct remote *r,
     json_finish(&w);
 }
 
-/* Wrap a request together with what proves it. */
+/* Replace the request with an object that contains the request and its HMAC token, as the authsign
+ * endpoint expects. */
 static void authenticate_request(const struct remote *r, struct buf *request)
 {
     uint8_t token[DIGEST_SHA256_LEN];

@@ -9,7 +9,8 @@
 #include <stdio.h>
 #include <time.h>
 
-/* What strangers have sent may be in a text: it is no line of ours, and no order to a terminal. */
+/* Escape control characters. The text may contain untrusted input, which must not forge log lines
+ * or send commands to the terminal. */
 static char *escape_text(const char *text)
 {
     return text_shown(slice_str(text));

@@ -14,7 +14,7 @@
 #define RSA_BITS   2048
 #define ECDSA_BITS 256
 
-/* ---- Parts ---- */
+/* ---- Fields of a JSON request ---- */
 
 enum rc request_duration(struct cfssl *c, const struct doc *t, const struct node *object,
                          const char *name, enum cfssl_code code, int64_t *out_s)
@@ -36,7 +36,7 @@ enum rc request_duration(struct cfssl *c, const struct doc *t, const struct node
     return RC_OK;
 }
 
-/* "OID" and "E" of an entry of "names". */
+/* Read the "OID" and "E" (email address) fields of one entry in "names". */
 static enum rc read_other_attributes(struct cfssl *c, const struct doc *t, const struct node *name,
                                      struct pki_list *out)
 {
@@ -137,7 +137,8 @@ enum rc request_override(struct cfssl *c, const struct doc *t, const struct node
 #define USELESS                                                                                    \
     "clients cannot match the host \"%s\" in the certificate: write only a host name or address"
 
-/* Clients look for neither URLs nor ports. */
+/* Return true if no TLS client could match this host: it is an HTTP URL, has a port, or contains
+ * characters that are invalid in a DNS name. */
 static bool is_useless(const struct pki_item *host)
 {
     static const char plain[] =
@@ -149,8 +150,9 @@ static bool is_useless(const struct pki_item *host)
                                    : false;
 }
 
-/* cfssl makes a URI of whatever Go's url.ParseRequestURI accepts: a path, a star, or any text
- * after a scheme, so also of "localhost:2379". */
+/* Add a host, classified as cfssl does. cfssl treats as a URI everything that Go's
+ * url.ParseRequestURI accepts: a path, "*", or any text after a scheme, including
+ * "localhost:2379". */
 static void add_host(struct pki_list *names, struct slice host)
 {
     pki_list_add_host(names, host);
@@ -198,7 +200,7 @@ enum rc request_hosts(struct cfssl *c, const struct doc *t, const struct node *o
     for (const struct node *n = hosts ? hosts->first : NULL; n && rc == RC_OK; n = n->next) {
         rc = doc_expect(c, t, n, "hosts", NODE_STRING);
         struct slice host = rc == RC_OK ? text_trim(slice_str(n->text)) : (struct slice){0};
-        if (host.n == 0) /* templates leave "" behind */
+        if (host.n == 0) /* generated request files often contain empty hosts */
             continue;
         add_host(out, host);
         if (is_useless(&out->v[out->n - 1]))
@@ -298,7 +300,7 @@ static enum rc read_extensions(struct cfssl *c, struct request *r)
     const struct node *all = doc_member(r->file.root, "extensions");
     bool delegation = false;
     enum rc rc = doc_bool(c, &r->file, r->file.root, "delegation_enabled", &delegation);
-    if (rc == RC_OK && delegation) /* its value is ASN.1's NULL */
+    if (rc == RC_OK && delegation) /* the extension's value is ASN.1 NULL, in base64 */
         pki_list_add_by_oid(&r->t.extensions, PKI_NOT_CRITICAL, REQUEST_OID_DELEGATION,
                             SLICE_LIT("BQA="));
     if (rc == RC_OK)
@@ -308,7 +310,7 @@ static enum rc read_extensions(struct cfssl *c, struct request *r)
     return rc;
 }
 
-/* ---- The whole ---- */
+/* ---- Reading and changing a request ---- */
 
 enum rc request_read(struct cfssl *c, const char *path, struct request *out)
 {
@@ -365,9 +367,9 @@ void request_set_name(struct request *r, const char *name)
     pki_list_fini(&old);
 }
 
-/* ---- Requests in PEM ---- */
+/* ---- Certificate signing requests in PEM form ---- */
 
-/* The position of the last attribute of a kind. */
+/* Return the index of the last attribute of this kind, or SIZE_MAX if there is none. */
 static size_t last_of(const struct pki_list *subject, unsigned kind)
 {
     size_t last = SIZE_MAX;
@@ -389,7 +391,7 @@ enum rc request_parse(struct slice pem, struct pki_template *t, struct pki_key *
     for (size_t i = 0; i < t->subject.n; i++) {
         const struct pki_item *item = &t->subject.v[i];
         bool single = item->kind == PKI_COMMON_NAME || item->kind == PKI_SERIAL_NUMBER;
-        if (item->kind == PKI_EMAIL_ADDRESS) /* to Go it is one of the other attributes */
+        if (item->kind == PKI_EMAIL_ADDRESS) /* Go has no subject field for an email address */
             pki_list_add_by_oid(&kept, PKI_OTHER_ATTRIBUTE, PKI_OID_EMAIL_ADDRESS,
                                 slice_str(item->text));
         else if (!single || i == name || i == serial)

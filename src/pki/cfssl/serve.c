@@ -11,7 +11,7 @@
 #include <signal.h>
 #include <stdlib.h>
 
-#define LOOK_MS 1000u /* between checks of the TLS files and of open connections */
+#define LOOK_MS 1000u /* interval between checks of the TLS files and of open connections */
 
 struct serve {
     struct http_handler handler;
@@ -26,7 +26,7 @@ struct serve {
     struct http_conns conns;
 };
 
-/* A connection whose handshake is under way. */
+/* A client connection whose TLS handshake is in progress. */
 struct client_conn {
     struct serve *serve;
     struct slice address;
@@ -37,8 +37,8 @@ struct call {
     struct buf method;
     struct buf path;
     struct buf body;
-    size_t held;      /* bytes of it that are counted in the budget */
-    unsigned refused; /* the HTTP status of it; 0: it is not */
+    size_t held;      /* bytes of `body` that are charged to the memory budget */
+    unsigned refused; /* HTTP status with which the request is rejected, or 0 */
 };
 
 /* ---- Requests ---- */
@@ -53,7 +53,8 @@ static void *on_request(struct http_handler *h, struct http_stream *s, const str
     return call;
 }
 
-/* Count what the body takes now; HTTP refuses new requests when that is too much. */
+/* Charge the body buffer's current size to the memory budget. The HTTP layer rejects new requests
+ * while the budget is exceeded. */
 static void count(struct serve *s, struct call *call)
 {
     s->budget.used += call->body.cap;
@@ -159,7 +160,8 @@ static void reload_if_changed(struct serve *s)
     (void)tls_close_untrusted(s->tls);
 }
 
-/* Files change and certificates expire also while nobody connects. */
+/* Check periodically, because TLS files can change and certificates can expire while no new client
+ * connects. */
 static void on_reload_timer(struct timer *t)
 {
     struct serve *s = CONTAINER_OF(t, struct serve, reload_timer);
@@ -185,7 +187,7 @@ static struct layer *on_accept(void *arg, struct io_conn *conn, struct slice add
 
 static void on_signal(void *arg, int signum)
 {
-    if (signum != SIGHUP) /* files are read again by themselves */
+    if (signum != SIGHUP) /* ignore SIGHUP: TLS files are reloaded automatically */
         daemon_stop(&((struct serve *)arg)->daemon);
 }
 

@@ -147,7 +147,8 @@ static int64_t minute_of(int64_t now_s)
     return (now_s + 30) / 60 * 60;
 }
 
-/* What a CA's certificate names of the hosts asked for: its addresses, as cfssl has it. */
+/* Return the requested hosts that go into a CA certificate. As in cfssl, only IP addresses are
+ * kept. */
 static struct pki_list names_of_ca(const struct pki_list *asked)
 {
     struct pki_list names = {0};
@@ -188,7 +189,8 @@ static enum rc check_ca(struct cfssl *c, const struct signer *s, const struct pr
     return RC_OK;
 }
 
-/* The first text of these kinds that is not in the list. */
+/* Return the first name in `in` that has one of the given kinds and does not match the whitelist,
+ * or NULL. */
 static const char *find_unlisted(const struct whitelist *names, const struct pki_list *in,
                                  uint32_t kinds)
 {
@@ -198,7 +200,8 @@ static const char *find_unlisted(const struct whitelist *names, const struct pki
     return NULL;
 }
 
-/* Each name that tells somebody apart must be in the profile's whitelist; addresses need not. */
+/* The common name, DNS names, email addresses and URIs must match the profile's name_whitelist. IP
+ * addresses are not checked. */
 static enum rc check_names(struct cfssl *c, const struct profile *p, const struct pki_template *t)
 {
     if (!p->names)
@@ -213,7 +216,8 @@ static enum rc check_names(struct cfssl *c, const struct profile *p, const struc
     return cfssl_fail(c, CFSSL_NOT_LISTED, "Request does not match policy whitelist");
 }
 
-/* Say why nobody will trust a certificate that was signed all the same, now or some day. */
+/* Warn if the new certificate expires after its CA or has a weak RSA key. The certificate is issued
+ * in spite of the warning. */
 static void warn_of_use(const struct cfssl *c, const struct pki_cert *ca, const struct pki_key *key,
                         int64_t to_s)
 {
@@ -240,7 +244,8 @@ static void fill_urls(const struct cfssl *c, const struct profile *own, const st
             add_kind(out, &own->urls, kind);
 }
 
-/* The request's extensions that go into the certificate. Whether it is a CA is never copied. */
+/* Return the request's extensions that go into the certificate. basicConstraints is never copied,
+ * so that a request cannot make itself a CA. */
 static struct pki_list copy_extensions(const struct pki_template *asked, bool all)
 {
     struct pki_list copied = {0};
@@ -313,7 +318,7 @@ void signer_info(const struct cfssl *c, const struct signer *s, const char *prof
     const struct node *life = doc_member(p->json, "expiry");
     struct buf pem = {0};
     pki_cert_write(s->cert, &pem);
-    pem.n--; /* its last line end */
+    pem.n--; /* remove the trailing newline */
     struct json_writer w = json_begin(out, JSON_GO);
     JSON_PUT(&w, "certificate", BYTES(buf_slice(&pem)));
     json_begin_array(&w, "usages");

@@ -11,7 +11,8 @@ struct whitelist {
     regex_t compiled;
 };
 
-/* Append an escape. False: the C library has none that means the same. */
+/* Translate the Go escape sequence that ends in c to POSIX syntax. Returns false if regcomp has no
+ * equivalent. */
 static bool escape(char c, struct buf *out)
 {
     if (c == 'd')
@@ -19,7 +20,7 @@ static bool escape(char c, struct buf *out)
     else if (c == 'A' || c == 'z')
         buf_append_str(out, c == 'A' ? "^" : "$");
     else if (c && strchr("<>`'", c))
-        buf_append_u8(out, (uint8_t)c); /* \< is the beginning of a word to it */
+        buf_append_u8(out, (uint8_t)c); /* unescaped, because regcomp treats \< as a word anchor */
     else if (ispunct((unsigned char)c) || (c && strchr("wWsS", c)))
         buf_printf(out, "\\%c", c);
     else
@@ -27,8 +28,8 @@ static bool escape(char c, struct buf *out)
     return true;
 }
 
-/* Take one character in brackets. Returns 0 at the end of the text and for an unsupported escape.
- */
+/* Consume one character of a bracket expression. Returns 0 at the end of the text or for an
+ * unsupported escape. */
 static unsigned take_character(const char **text)
 {
     bool escaped = **text == '\\';
@@ -69,15 +70,16 @@ static size_t copy_brackets(const char *text, struct buf *out)
 {
     const char *rest = text + 1 + (text[1] == '^');
     buf_append(out, text, (size_t)(rest - text));
-    do /* a "]" in the first position is a character */
+    do /* a "]" in the first position is a literal character */
         rest = copy_bracket_item(rest, out);
     while (rest && *rest != ']');
     buf_append_u8(out, ']');
     return rest ? (size_t)(rest + 1 - text) : 0;
 }
 
-/* Append a repetition, and return its length; 0: the two would read it differently. A question mark
- * behind it, which makes others of it to POSIX, asks for the shortest match: any will do. */
+/* Translate a repetition operator and return its length, or 0 if Go and POSIX would interpret it
+ * differently. Go's non-greedy suffix "?" is dropped: POSIX would read it as a second repetition,
+ * and the length of the match does not matter here. */
 static size_t copy_repetition(const char *text, struct buf *out)
 {
     size_t n = *text == '{' ? strspn(text + 1, "0123456789,") + 2 : 1;
@@ -88,7 +90,7 @@ static size_t copy_repetition(const char *text, struct buf *out)
     return text[n] && strchr("*+?{", text[n]) ? 0 : n;
 }
 
-/* POSIX's form of it, with a zero behind. */
+/* Translate a Go regular expression to a NUL-terminated POSIX extended regular expression. */
 static enum rc translate(const char *text, struct buf *out, struct err *err)
 {
     while (*text) {
@@ -103,7 +105,7 @@ static enum rc translate(const char *text, struct buf *out, struct err *err)
             buf_append_u8(out, (uint8_t)*text);
             n = 1;
         } else if (text[2] == ':') {
-            buf_append_u8(out, '('); /* nobody asks what was in it */
+            buf_append_u8(out, '('); /* "(?:" becomes "(", since captures are unused */
             n = 3;
         }
         if (n == 0)
@@ -145,7 +147,7 @@ void whitelist_free(struct whitelist *w)
     free(w);
 }
 
-/* To Go, a dot is no line feed. */
+/* Reject names that contain a newline, because "." matches a newline in POSIX but not in Go. */
 bool whitelist_has(const struct whitelist *w, const char *name)
 {
     return !strchr(name, '\n') && regexec(&w->compiled, name, 0, NULL, 0) == 0;
