@@ -11,19 +11,19 @@
 #include <stdio.h>
 
 #define DAY_S         86400
-#define STRENGTH_BITS 112 /* RSA of 2048 bits, SHA-224: OpenSSL's security level 2 */
+#define STRENGTH_BITS 112 /* OpenSSL's security level 2: 2048-bit RSA, SHA-224 */
 
 #define WORD(to, ...) snprintf((to), sizeof(to), __VA_ARGS__)
 
-/* For diag_rule.about. */
+/* Bits for diag_rule.about, which select the certificates that a rule applies to. */
 enum cert_part { PART_SERVER = 1, PART_CLIENT = 2, PART_ISSUER = 4, PART_NAMED = 8, PART_CA = 16 };
 #define PART_LEAF (PART_SERVER | PART_CLIENT)
-#define PART_OWN  (PART_LEAF | PART_CA) /* the first one, to which the others lead */
+#define PART_OWN  (PART_LEAF | PART_CA) /* the first certificate of the chain */
 #define PART_ANY  (PART_OWN | PART_ISSUER)
 
-/* The way from a certificate to one that is trusted, as far as it was found. */
+/* A certification path from a certificate towards a trusted CA. The path may be incomplete. */
 struct path {
-    int error; /* X509_V_OK: it leads there */
+    int error; /* X509_V_OK if the path reaches a trusted CA and is valid */
     STACK_OF(X509) *certs;
 };
 
@@ -40,7 +40,8 @@ struct finder {
     struct path *best;
 };
 
-/* The usages of the certificate itself, dates and strength have rules of their own. */
+/* Validate a path and return an X509_V_* code. The leaf's key usages, the validity dates and the
+ * key strength are not checked here, because separate rules check them. */
 static int path_error(const struct finder *f, STACK_OF(X509) *path)
 {
     uint32_t usage = XKU_ANYEKU | (f->server ? XKU_SSL_SERVER | XKU_SGC : XKU_SSL_CLIENT);
@@ -65,7 +66,8 @@ static bool has_current_issuers(const STACK_OF(X509) *path, int64_t now_s)
     return true;
 }
 
-/* Keep the path that a server would accept, or else the first that comes closest. */
+/* Keep the best path so far. Prefer a path that a server would accept, then one whose only fault is
+ * an issuer's dates, then the first path found. */
 static bool try_path(void *arg, STACK_OF(X509) *path)
 {
     const struct finder *f = arg;
@@ -76,12 +78,13 @@ static bool try_path(void *arg, STACK_OF(X509) *path)
     if (accepted || !f->best->certs || (error == X509_V_OK && f->best->error != X509_V_OK)) {
         sk_X509_pop_free(f->best->certs, X509_free);
         *f->best = (struct path){error, X509_chain_up_ref(path)};
-        must(f->best->certs); /* only memory can be missing */
+        must(f->best->certs); /* fails only if memory runs out */
     }
     return accepted;
 }
 
-/* No path leads to a trusted CA. OpenSSL says how far the chain goes. */
+/* Called when no path leads to a trusted CA. Use OpenSSL's verifier to find out how far the chain
+ * goes, and why it ends there. */
 static void find_gap(const struct doctor_chain *s, X509_STORE *to, struct path *out)
 {
     X509 *leaf = sk_X509_value(s->chain, 0);
@@ -92,14 +95,16 @@ static void find_gap(const struct doctor_chain *s, X509_STORE *to, struct path *
     out->error = X509_STORE_CTX_get_error(ctx);
     out->certs = X509_STORE_CTX_get1_chain(ctx);
     X509_STORE_CTX_free(ctx);
-    if (out->error == X509_V_OK) /* a path that is longer than a server accepts */
+    /* OpenSSL found a path, but the path is longer than a server accepts. */
+    if (out->error == X509_V_OK)
         out->error = X509_V_ERR_CERT_CHAIN_TOO_LONG;
-    /* OpenSSL takes a certificate that has its CA's subject for a self-signed one. */
+    /* OpenSSL mistakes a certificate that has the same subject as its CA for a self-signed one. */
     if (out->error == X509_V_ERR_DEPTH_ZERO_SELF_SIGNED_CERT && X509_self_signed(leaf, 1) != 1)
         out->error = X509_V_ERR_UNABLE_TO_GET_ISSUER_CERT_LOCALLY;
 }
 
-/* server: the issuers must be allowed to issue for servers, otherwise for clients. */
+/* Find a path to a CA in `to`. The issuers must permit server authentication if `server` is set,
+ * and client authentication otherwise. */
 static void find_path(const struct doctor_chain *s, X509_STORE *to, bool server, struct path *out)
 {
     struct finder f = {to, server, s->now_s, out};
@@ -115,14 +120,14 @@ static void set_subject_name(const struct cert_subject *s, struct rule_values *w
     cert_text_name(X509_get_subject_name(s->x), w->who, sizeof(w->who));
 }
 
-/* ---- its order ---- */
+/* ---- Order of the chain ---- */
 
 static bool issued(X509 *issuer, X509 *x)
 {
     return X509_check_issued(issuer, x) == X509_V_OK;
 }
 
-/* An issuer stands before what it has issued. */
+/* Return true if an issuer comes before a certificate that it has issued. */
 static bool is_out_of_order(const void *subject, struct rule_values *w)
 {
     const struct cert_subject *s = subject;
@@ -139,7 +144,7 @@ static bool is_out_of_order(const void *subject, struct rule_values *w)
     return false;
 }
 
-/* ---- dates ---- */
+/* ---- Validity dates ---- */
 
 static bool is_expired(const void *subject, struct rule_values *w)
 {
@@ -159,7 +164,8 @@ static bool is_of_future(const void *subject, struct rule_values *w)
     return cert_text_seconds_until(begin, s->shown->now_s) > 0;
 }
 
-/* Certificates that live for weeks are renewed in their last third: that is no reason to worry. */
+/* Warn only in the last quarter of the validity period. Short-lived certificates are normally
+ * renewed in their last third, and must not cause a warning before then. */
 static bool ends_soon(const void *subject, struct rule_values *w)
 {
     const struct cert_subject *s = subject;
@@ -171,7 +177,7 @@ static bool ends_soon(const void *subject, struct rule_values *w)
     return left >= 0 && left < (int64_t)CERT_SOON_DAYS * DAY_S && left < life / 4;
 }
 
-/* ---- strength ---- */
+/* ---- Strength of keys and signatures ---- */
 
 static bool has_weak_key(const void *subject, struct rule_values *w)
 {
@@ -183,7 +189,8 @@ static bool has_weak_key(const void *subject, struct rule_values *w)
     return pkey && EVP_PKEY_get_security_bits(pkey) < STRENGTH_BITS;
 }
 
-/* What a root says of itself proves nothing, so its digest does not matter. */
+/* Self-signed certificates are exempt, because trust in a root does not depend on its own
+ * signature. */
 static bool has_weak_digest(const void *subject, struct rule_values *w)
 {
     const struct cert_subject *s = subject;
@@ -197,7 +204,7 @@ static bool has_weak_digest(const void *subject, struct rule_values *w)
     return bits < STRENGTH_BITS;
 }
 
-/* ---- names ---- */
+/* ---- Host names ---- */
 
 static bool has_verdict(const void *subject, enum name_verdict verdict, struct rule_values *w)
 {
@@ -229,7 +236,7 @@ static bool has_other_names(const void *subject, struct rule_values *w)
     return has_verdict(subject, NAME_OTHER, w);
 }
 
-/* ---- usages: a certificate without any is for all ---- */
+/* ---- Key usages: a certificate without the extension permits all usages ---- */
 
 static bool lacks_usage(const struct cert_subject *s, uint32_t usage, struct rule_values *w)
 {
@@ -271,9 +278,10 @@ static bool may_not_sign(const void *subject, struct rule_values *w)
     return !(X509_get_key_usage(s->x) & KU_DIGITAL_SIGNATURE);
 }
 
-/* ---- the way to a CA ---- */
+/* ---- Path to a trusted CA ---- */
 
-/* A CA of the name that x has as its issuer's, if none of that name has signed it. */
+/* Return a CA that has the name of x's issuer but did not sign x. Returns NULL if there is none, or
+ * if another CA of that name did sign x. */
 static const X509 *same_name_ca(X509 *x, const STACK_OF(X509) *among)
 {
     const X509 *found = NULL;
@@ -345,7 +353,8 @@ static bool has_gap(const void *subject, struct rule_values *w)
     return true;
 }
 
-/* A directory of `moat pki` has both files, and ca.pem lacks the CA for members. */
+/* Detect that ca.pem was given where servers.pem is needed. A `moat pki` directory has both files,
+ * and only servers.pem includes the CA for members. */
 static bool needs_servers_file(const void *subject, struct rule_values *w)
 {
     const struct cert_subject *s = subject;
@@ -374,7 +383,7 @@ static bool is_refused(const void *subject, struct rule_values *w)
     return s->path->error != X509_V_OK;
 }
 
-/* ---- revocation ---- */
+/* ---- Revocation ---- */
 
 bool crl_covers(X509_CRL *crl, X509 *x, const STACK_OF(X509) *known)
 {
@@ -406,7 +415,7 @@ static bool is_revoked(const void *subject, struct rule_values *w)
     return false;
 }
 
-/* ---- the table ---- */
+/* ---- The table of rules ---- */
 
 static const struct diag_rule cert_rules[] = {
     {"chain-order", is_out_of_order,
@@ -524,7 +533,8 @@ bool doctor_check_chain(const struct doctor_chain *s, struct rule_report *out)
                     : s->nameless ? PART_SERVER
                                   : PART_SERVER | PART_NAMED;
     bool good = apply_cert_rules(&subject, part, out);
-    /* Without a way to a CA its issuers are those that came with it. */
+    /* Check the issuers on the path. If there is no path, check the issuers that were supplied with
+     * the certificate. */
     const STACK_OF(X509) *certs = path.certs ? path.certs : s->chain;
     for (int i = 1; i < sk_X509_num(certs); i++) {
         subject.x = sk_X509_value(certs, i);

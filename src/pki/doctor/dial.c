@@ -11,7 +11,7 @@
 
 struct probe_dial {
     struct probe_options opt;
-    struct io_dial *dial; /* NULL once it has connected or failed */
+    struct io_dial *dial; /* NULL once the connection attempt has ended */
     struct layer *layer;  /* valid while the state is PROBE_CONNECTED */
     uint64_t deadline_ns;
 };

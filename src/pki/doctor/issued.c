@@ -9,14 +9,15 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-/* It is limited to a member's hosts, so a key that issues is no risk there (core/x509/member.h). */
+/* Return true for a member's issuer (core/x509/member.h). It is a CA certificate, but that is no
+ * risk because name constraints limit it to the member's hosts. */
 static bool is_member_s(const struct pki_template *t)
 {
     return t->ca && t->permitted.n > 0 && t->usages & TO(PKI_SERVER_AUTH);
 }
 
-/* Check a certificate by the rules of `moat doctor tls`, and by those of its issuer. The other
- * files may be NULL, or elsewhere. */
+/* Check a certificate with the rules of `moat doctor tls` and with the CA's lint rules. `others`
+ * holds the paths of the key, the CA file and the CRL. Each may be NULL or name a missing file. */
 static void lint(const struct doctor_lint *l, const char *cert_path, const char *const others[3],
                  struct rule_report *out)
 {
@@ -52,15 +53,15 @@ static void lint(const struct doctor_lint *l, const char *cert_path, const char 
     pki_cert_free(read);
 }
 
-/* The doctor's rules do not know who issued a certificate. For one of this directory, replace
- * their general advice with the command that fixes the finding. */
+/* For a certificate that this CA directory issued, replace the rule's general advice with the `moat
+ * pki` command that fixes the finding. */
 static void suggest_command(const struct doctor_lint *l, const struct issued *i,
                             struct rule_finding *f)
 {
     static const struct {
         const char *rule;
         const char *first; /* what to do before the command */
-        const char *flags; /* of renew; NULL: the command is crl */
+        const char *flags; /* flags for `moat pki renew`; NULL selects `moat pki crl` */
     } fixes[] = {
         {"cert-expired", "", ""},
         {"cert-soon", "", ""},
@@ -93,7 +94,8 @@ static void suggest_command(const struct doctor_lint *l, const struct issued *i,
     f->fix = (char *)fix.p;
 }
 
-/* The record of the certificate in a file, if this directory issued it and can renew it. */
+/* Return the CA's entry for the certificate in a file, or NULL unless this CA directory issued the
+ * certificate and can renew it. */
 static const struct issued *find_own(const struct doctor_lint *l, const char *path)
 {
     AUTO(buf_fini) struct buf pem = {0};
@@ -122,7 +124,8 @@ void doctor_lint_file(const struct doctor_lint *l, const char *path, struct rule
         suggest_command(l, own, &out->v[i]);
 }
 
-/* Files that were moved to their own machine must be checked there. */
+/* Check the files in issued/NAME/. If they were moved to the machine that uses them, they are
+ * skipped and must be checked on that machine. */
 static void lint_issued(const struct doctor_lint *l, const struct issued *i,
                         struct rule_report *out)
 {

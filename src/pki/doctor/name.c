@@ -6,7 +6,8 @@
 #include <openssl/x509v3.h>
 #include <stdio.h>
 
-/* The pattern's end is the host's, too, or all of it. */
+/* Return true if the host ends with the text after the pattern's "*", or equals the pattern's
+ * parent domain. For example, *.example.org nearly matches a.b.example.org and example.org. */
 static bool wildcard_nearly_matches(struct slice pattern, struct slice host)
 {
     const uint8_t *star = memchr(pattern.p, '*', pattern.n);
@@ -18,7 +19,8 @@ static bool wildcard_nearly_matches(struct slice pattern, struct slice host)
     return rest.n > 0 && host.n > rest.n && slice_eq_fold(slice_skip(host, host.n - rest.n), rest);
 }
 
-/* What one of its names means for a host that none of them fits. */
+/* Classify why one subjectAltName entry does not match the host. Called only if no entry matches,
+ * or if host is NULL. */
 static enum name_verdict classify_mismatch(const GENERAL_NAME *name, const char *host)
 {
     char text[256];
@@ -40,7 +42,7 @@ enum name_verdict name_check(X509 *x, const char *host)
     enum name_verdict verdict = NAME_ABSENT;
     if (host) {
         size_t n = strlen(host);
-        n -= n > 1 && host[n - 1] == '.'; /* which is not part of a certificate's name */
+        n -= n > 1 && host[n - 1] == '.'; /* names in certificates have no trailing dot */
         snprintf(text, sizeof(text), "%.*s", (int)n, *host ? host : "localhost");
         if (!*host)
             snprintf(text, sizeof(text), "localhost");

@@ -9,8 +9,8 @@
 #include <stdlib.h>
 
 #define HTTP_ASK    "GET /health HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\r\n"
-#define HTTP_STATUS 12 /* bytes up to the end of its code: "HTTP/1.1 200" */
-/* RFC 9113 3.4: the preface, and settings without any. */
+#define HTTP_STATUS 12 /* length of "HTTP/1.1 200" */
+/* The HTTP/2 client preface, followed by an empty SETTINGS frame (RFC 9113 3.4). */
 #define HTTP2_HELLO "PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n\0\0\0\4\0\0\0\0\0"
 
 struct probe_layer {
@@ -19,9 +19,9 @@ struct probe_layer {
     struct probe *out;
     struct probe discarded; /* replaces *out after probe_layer_abandon */
     SSL_CTX *ctx;
-    SSL *ssl; /* on buffers in memory; NULL: plaintext */
+    SSL *ssl; /* uses memory BIOs; NULL for a plaintext probe */
     struct buf heard;
-    bool spoken; /* our first bytes were made */
+    bool spoken; /* the probe has generated its first message */
 };
 
 static struct probe_layer *probe_layer_of(struct layer *l)
@@ -34,7 +34,7 @@ static void finish(struct probe_layer *p)
     p->layer.below->finish(p->layer.below);
 }
 
-/* ---- what OpenSSL tells on the way ---- */
+/* ---- OpenSSL callbacks ---- */
 
 static int note_chain(X509_STORE_CTX *ctx, void *arg)
 {
@@ -52,7 +52,7 @@ static int send_client_cert(SSL *ssl, void *arg)
         p->out->authorities = SSL_dup_CA_list(names);
     if (!p->opt.chain || !p->opt.key)
         return 1;
-    SSL_set_security_level(ssl, 0); /* let the server decide whether it is too weak */
+    SSL_set_security_level(ssl, 0); /* let the server decide whether our key is too weak */
     if (SSL_use_certificate(ssl, sk_X509_value(p->opt.chain, 0)) != 1 ||
         SSL_use_PrivateKey(ssl, p->opt.key) != 1)
         return 0;
@@ -68,7 +68,8 @@ static void note_alert(const SSL *ssl, int where, int code)
         p->out->alert = code & 0xff;
 }
 
-/* TLS 1.3 has no word for "taken"; a ticket comes after the server has checked us. */
+/* TLS 1.3 has no message that confirms a client certificate. A session ticket serves as
+ * confirmation, because the server sends it only after checking the client. */
 static int note_ticket(SSL *ssl, SSL_SESSION *session)
 {
     struct probe_layer *p = SSL_get_app_data(ssl);
@@ -77,7 +78,7 @@ static int note_ticket(SSL *ssl, SSL_SESSION *session)
     return 0;
 }
 
-/* ---- talking ---- */
+/* ---- Handshake and first request ---- */
 
 static void note_failure(struct probe_layer *p)
 {
@@ -99,7 +100,8 @@ static void record_handshake(struct probe_layer *p)
     out->cipher = SSL_get_cipher_name(p->ssl);
     SSL_get0_alpn_selected(p->ssl, &alpn, &n);
     snprintf(out->alpn, sizeof(out->alpn), "%.*s", (int)n, n ? (const char *)alpn : "");
-    /* Before, the server has checked us before its last word. */
+    /* Before TLS 1.3, a completed handshake means that the server has accepted the client
+     * certificate. With TLS 1.3, send a request to find out. */
     out->accepted = !out->cert_requested || SSL_version(p->ssl) != TLS1_3_VERSION;
     struct slice ask = strcmp(out->alpn, "h2") == 0 ? http2 : http;
     if (!out->accepted)
@@ -133,7 +135,7 @@ static void advance_tls(struct probe_layer *p)
     ERR_clear_error();
 }
 
-/* ---- the layer ---- */
+/* ---- Layer callbacks ---- */
 
 static void feed_plain(struct probe_layer *p, struct slice in)
 {
@@ -171,7 +173,7 @@ static enum rc layer_emit(struct layer *l, struct buf *out, size_t max)
 {
     struct probe_layer *p = probe_layer_of(l);
     char *bytes;
-    (void)max; /* it is a handshake at most */
+    (void)max; /* the output is small: a handshake and one request */
     if (!p->spoken && p->ssl)
         advance_tls(p);
     else if (!p->spoken)
@@ -205,12 +207,12 @@ static void layer_close(struct layer *l, enum rc why)
     free(p);
 }
 
-/* ---- beginning ---- */
+/* ---- Creating and freeing a probe ---- */
 
 static void set_up(struct probe_layer *p)
 {
     static const unsigned char protocols[] = "\2h2\10http/1.1";
-    char host[256]; /* the longest name has 253 bytes */
+    char host[256]; /* a DNS name has at most 253 bytes */
     bool loose = p->opt.mode == PROBE_LOOSE;
     snprintf(host, sizeof(host), "%s", p->opt.host ? p->opt.host : "");
     p->ctx = SSL_CTX_new(TLS_client_method());
@@ -229,8 +231,8 @@ static void set_up(struct probe_layer *p)
     BIO *in = BIO_new(BIO_s_mem());
     BIO *out = BIO_new(BIO_s_mem());
     must(p->ssl && in && out);
-    BIO_set_mem_eof_return(in, -1); /* more comes */
-    SSL_set_bio(p->ssl, in, out);   /* which owns them now */
+    BIO_set_mem_eof_return(in, -1); /* an empty buffer means "retry", not EOF */
+    SSL_set_bio(p->ssl, in, out);   /* the SSL object now owns both BIOs */
     SSL_set_app_data(p->ssl, p);
     SSL_set_info_callback(p->ssl, note_alert);
     SSL_set_connect_state(p->ssl);

@@ -50,7 +50,7 @@ void doctor_print_json(const struct rule_report *r, struct buf *out)
     json_finish_line(&w);
 }
 
-/* Returns the number of findings of that severity. */
+/* Print either the warnings or the errors, and return their number. */
 static size_t print_severity(const struct rule_report *r, bool warning, struct buf *out)
 {
     size_t n = 0;

@@ -7,9 +7,9 @@
 #include <stdlib.h>
 
 #define DAY_S      86400
-#define YOUNG_DAYS 30 /* so old a CA is not replaced by mistake */
+#define YOUNG_DAYS 30 /* rotating a CA that is newer than this requires --again */
 
-/* ---- What servers say ---- */
+/* ---- Checking whether the servers are ready ---- */
 
 static const struct server_state trust_states[] = {
     [TRUST_YES] = {"trusts it", "trusts the new CA"},
@@ -30,8 +30,9 @@ static const struct server_state unconfirmed = {
     "is not heard of: name its client and peer URLs",
     "is not confirmed as ready: include its client and peer URLs in --endpoints"};
 
-/* Does this URL ask for certificates of the other role? Then it cannot tell whom its server trusts
- * in this one, only what it shows. */
+/* Return true if this URL verifies client certificates with a CA of the other role (members or
+ * clients). Such a URL does not reveal whether the server trusts the rotated CA; only the
+ * certificate that it presents can be checked. */
 static bool serves_other_role(const struct ca_dir *a, const struct rotation_check *w,
                               const struct probe *seen)
 {
@@ -44,10 +45,11 @@ static bool serves_other_role(const struct ca_dir *a, const struct rotation_chec
         if (a->cas[i].role == CA_ROLE_MEMBERS &&
             trust_in(seen, slice_str(a->cas[i].pem)) == TRUST_YES)
             return true;
-    return w->role == CA_ROLE_MEMBERS; /* clients' CAs may be anybody's */
+    return w->role == CA_ROLE_MEMBERS; /* a client URL may trust any third-party CA */
 }
 
-/* Is this server ready for the next step? */
+/* Return true if the server is ready for the next rotation step. `apart` means that the URL serves
+ * the other CA role. */
 static bool is_server_ready(const struct rotation_check *w, const struct probe *seen, bool apart,
                             const struct server_state **state)
 {
@@ -59,7 +61,8 @@ static bool is_server_ready(const struct rotation_check *w, const struct probe *
     return !old && (apart || trust == TRUST_YES || trust == TRUST_NO_CLIENT_AUTH);
 }
 
-/* With a loop of its own, at whose end nothing is written to `seen` any more. */
+/* Probe one URL. The probe has its own event loop, so no callback can write to `seen` after this
+ * function returns. */
 static enum rc probe_url(const char *url, enum probe_mode mode, struct probe *seen, struct err *err)
 {
     struct fetch_endpoint to = {0};
@@ -103,8 +106,9 @@ static void add_server(struct rotation_check *w, struct rotation_server s)
     w->servers[w->servers_n++] = s;
 }
 
-/* The directory knows all members: name those that have not been heard. Until the next CA signs,
- * those that speak without TLS where it is to be trusted cannot be. */
+/* Report the members that have a valid issuer in the CA directory but that no probe has confirmed
+ * as ready. Before the new CA starts to sign, a member that serves plaintext cannot be confirmed,
+ * so each plaintext URL may stand for one such member. */
 static void report_missing_members(const struct ca_dir *a, struct rotation_check *w, size_t urls)
 {
     size_t members = 0;
@@ -117,7 +121,8 @@ static void report_missing_members(const struct ca_dir *a, struct rotation_check
         if (!pki_list_contains(&w->ready, is->name))
             pki_list_add(&w->missing, 0, slice_str(is->name));
     }
-    /* Peer URLs often are plain. They excuse nobody until two URLs are named for each member. */
+    /* Peer URLs are often plaintext. When the clients' CA is rotated, plaintext URLs therefore
+     * count only if at least two URLs per member were given. */
     bool all_named = w->role == CA_ROLE_MEMBERS || urls >= 2 * members;
     bool excused = w->r.next && all_named && w->missing.n <= w->plain;
     for (size_t i = 0; i < w->missing.n && !excused; i++)
@@ -140,7 +145,7 @@ enum rc rotation_check_servers(const struct ca_dir *a, struct rotation_check *w,
     return rc;
 }
 
-/* ---- Steps ---- */
+/* ---- Running a rotation step ---- */
 
 static bool was_rotated_recently(const struct ca_dir *a, const struct rotation_check *w)
 {

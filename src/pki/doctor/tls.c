@@ -12,10 +12,10 @@
 
 struct link_subject {
     const struct doctor_case *c;
-    bool own_good; /* nothing is wrong with our certificate, as far as we can tell */
+    bool own_good; /* no problem was found in the local certificate and key */
 };
 
-/* ---- which way to probe ---- */
+/* ---- Choosing the next probe ---- */
 
 static bool is_http(const struct probe *plain)
 {
@@ -40,7 +40,7 @@ enum probe_mode doctor_next_probe(const struct doctor_link *link)
     return tls->reply != PROBE_REPLY_NONE ? PROBE_LOOSE : PROBE_PLAIN;
 }
 
-/* ---- the connection ---- */
+/* ---- Rules for the connection ---- */
 
 static const struct probe *tls_of(const void *subject)
 {
@@ -73,7 +73,7 @@ static bool is_unreachable(const void *subject, struct rule_values *w)
     return first->state == PROBE_UNREACHABLE;
 }
 
-/* got is the scheme for plaintext, want that for TLS. */
+/* Set {got} to the plaintext URL scheme and {want} to the TLS scheme. */
 static void set_schemes(const void *subject, struct rule_values *w)
 {
     const struct link_subject *s = subject;
@@ -123,7 +123,7 @@ static bool has_weak_cipher(const void *subject, struct rule_values *w)
     return loose->handshake_done;
 }
 
-/* It asked for a certificate and did not go on with us afterwards. */
+/* Return true if the server requested a client certificate and then rejected the connection. */
 static bool has_refused(const struct probe *tls)
 {
     return tls->cert_requested && !tls->accepted && tls->state != PROBE_TIMED_OUT;
@@ -147,7 +147,8 @@ static bool wants_certificate(const void *subject, struct rule_values *w)
     return !s->c->cert && !s->c->key && has_refused(tls_of(subject));
 }
 
-/* Our certificate's issuers are none of those that the server names. */
+/* Return true if the server rejected the client certificate, and none of the certificate's issuers
+ * is in the server's list of acceptable CAs. */
 static bool wants_other_issuer(const void *subject, struct rule_values *w)
 {
     const struct link_subject *s = subject;
@@ -252,7 +253,7 @@ static const struct diag_rule link_rules[] = {
      .warning = true},
 };
 
-/* ---- what concerns several files ---- */
+/* ---- Rules that involve several files ---- */
 
 static bool is_half(const void *subject, struct rule_values *w)
 {
@@ -263,7 +264,7 @@ static bool is_half(const void *subject, struct rule_values *w)
     return !c->cert != !c->key;
 }
 
-/* Does one of the lists apply to a certificate of this chain? */
+/* Return true if one of the CRLs applies to a certificate in the chain. */
 static bool is_covered(const struct doctor_case *c, const STACK_OF(X509) *chain)
 {
     for (int i = 0; i < sk_X509_CRL_num(c->crl->crls); i++)
@@ -305,7 +306,7 @@ static const struct diag_rule list_rules[] = {
      "use the revocation list issued by {want}", 1},
 };
 
-/* ---- all together ---- */
+/* ---- Running all checks ---- */
 
 static bool check_file(int64_t now_s, const struct pem_file *f, const struct pem_file *other,
                        struct rule_report *out)
@@ -322,7 +323,8 @@ static X509_STORE *store_of(const struct pem_file *cacert)
     return store;
 }
 
-/* One certificate for the host is enough; the others are for other names. */
+/* Return true if any of the certificates matches the host. One match is enough, because the other
+ * certificates may be for other names. */
 static bool has_host(const struct doctor_case *c)
 {
     for (const struct doctor_case *pair = c; pair; pair = pair->next)
@@ -332,7 +334,7 @@ static bool has_host(const struct doctor_case *c)
     return false;
 }
 
-/* Our certificate and its key. False: something is wrong with them. */
+/* Check a local certificate and its key. Returns false if there is a problem. */
 static bool check_own_pair(const struct doctor_case *pair, struct doctor_chain *shown,
                            struct rule_report *out)
 {
@@ -350,7 +352,7 @@ static bool check_own_pair(const struct doctor_case *pair, struct doctor_chain *
     return good && (key || !pair->key);
 }
 
-/* Of several a server wants each with its key. */
+/* When a server has several certificates, each certificate needs its own key. */
 static void check_pair_complete(const struct doctor_case *pair, struct rule_report *out)
 {
     const struct pem_file *any = pair->cert ? pair->cert : pair->key;
@@ -364,7 +366,8 @@ void doctor_examine_tls(const struct doctor_case *c, struct rule_report *out)
     (void)check_file(c->now_s, c->crl, NULL, out);
     X509_STORE *trusted = cacert ? store_of(c->cacert) : NULL;
     struct link_subject subject = {.c = c, .own_good = true};
-    /* The server may trust others than we do. */
+    /* When a server is probed, do not verify the client certificate against --cacert, because the
+     * server may trust different CAs. */
     struct doctor_chain shown = {.now_s = c->now_s,
                                  .server = c->server,
                                  .ca = c->ca,
