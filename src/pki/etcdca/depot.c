@@ -23,7 +23,8 @@ char *depot_path(const char *dir, const char *host, enum depot_file file)
 {
     static const char *const endings[] = {"crt", "csr", "key"};
     char *path = path_of(dir, host, endings[file]);
-    char *old = file == DEPOT_KEY ? path_of(dir, host, "priv.key") : NULL; /* of early versions */
+    /* early versions of etcd-ca used the suffix priv.key */
+    char *old = file == DEPOT_KEY ? path_of(dir, host, "priv.key") : NULL;
     bool is_old = old && access(path, F_OK) != 0 && access(old, F_OK) == 0;
     free(is_old ? path : old);
     return is_old ? old : path;
@@ -47,7 +48,8 @@ static enum rc add_part(struct atomic_file_set *files, const char *dir, const ch
     if (rc == RC_OK)
         rc = atomic_file_set_add(files, path, part->bytes,
                                  secret ? ATOMIC_FILE_SECRET : ATOMIC_FILE_PUBLIC, err);
-    /* As the original has them: a host's key may be for a server's group. */
+    /* Use the same modes as the original etcd-ca. A host's key is group-readable, so that a
+     * server's group can use it. */
     mode_t mode = !secret ? 0444 : host ? 0440 : 0400;
     if (rc == RC_OK && chmod(files->v[files->n - 1].part, mode) != 0)
         rc = err_set(err, rc_of_errno(errno), "%s cannot be made read-only", path);
@@ -60,7 +62,7 @@ enum rc depot_write(const char *dir, const char *host, const struct depot_part *
     struct atomic_file_set files = {0};
     AUTO(fd_close_at) int lock = -1;
     enum rc rc = atomic_file_make_dir(dir, err);
-    if (rc == RC_OK) /* other writers wait, so a file that is absent now stays absent */
+    if (rc == RC_OK) /* the lock stops other writers from creating the same files */
         rc = lock_take_dir(dir, LOCK_TURN_MS, &lock, err);
     for (size_t i = 0; i < n && rc == RC_OK; i++)
         rc = add_part(&files, dir, host, &parts[i], err);

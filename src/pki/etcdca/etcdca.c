@@ -16,16 +16,16 @@
 #include <time.h>
 #include <unistd.h>
 
-#define BACKDATE_S 600 /* for clocks that are late */
+#define BACKDATE_S 600 /* certificates are backdated to allow for slow clocks */
 #define DAY_S      86400
-#define SOON_DAYS  90 /* before the end status warns */
+#define SOON_DAYS  90 /* `status` warns this many days before a certificate expires */
 #define YEARS_MAX  100
 
 struct etcdca {
-    const char *name; /* what the program was called by */
+    const char *name; /* the name under which the program was invoked */
     const struct flag_values *flags;
     const char *dir;
-    const char *host; /* NULL: the CA */
+    const char *host; /* the host that the command applies to; NULL for the CA */
     int64_t now_s;
     struct err err;
 };
@@ -35,7 +35,7 @@ static const char *name_of(const char *host)
     return host ? host : "ca";
 }
 
-/* ---- What is there ---- */
+/* ---- Reading files from the depot ---- */
 
 static enum rc read_file(struct etcdca *e, const char *host, enum depot_file file, struct buf *out)
 {
@@ -49,7 +49,7 @@ static enum rc read_file(struct etcdca *e, const char *host, enum depot_file fil
     return rc == RC_OK ? RC_OK : err_set(&e->err, rc, "%s", why.text);
 }
 
-/* Say in which file something is wrong. */
+/* Set the error, prefixed with the path of the file that caused it. */
 static enum rc fail_with_path(struct etcdca *e, const char *host, enum depot_file file,
                               const struct err *why)
 {
@@ -77,7 +77,8 @@ static enum rc read_request(struct etcdca *e, struct pki_template *out, struct p
     return fail_with_path(e, e->host, DEPOT_REQUEST, &why);
 }
 
-/* Who has not given a passphrase is asked, if the key needs one. */
+/* Read a private key. If the key is encrypted and --passphrase was not given, prompt for the
+ * passphrase. */
 static enum rc read_key(struct etcdca *e, const char *host, struct pki_key **out)
 {
     AUTO(secret_buf_fini) struct buf pem = {0};
@@ -100,7 +101,7 @@ static enum rc read_key(struct etcdca *e, const char *host, struct pki_key **out
     return rc == RC_OK ? RC_OK : fail_with_path(e, host, DEPOT_KEY, &why);
 }
 
-/* ---- What is made ---- */
+/* ---- init, new-cert, sign ---- */
 
 static enum rc refuse_second(struct etcdca *e, enum depot_file file, const char *what)
 {
@@ -234,7 +235,8 @@ static enum rc new_cert(struct etcdca *e)
     return rc;
 }
 
-/* What outlives the CA's certificate would be trusted by nobody in the end. */
+/* Limit the validity period to the CA's, because a certificate is not trusted after its CA has
+ * expired. */
 static enum rc end_with_ca(struct etcdca *e, const struct pki_cert *ca, struct pki_life *life)
 {
     struct pki_template t = {0};
@@ -271,7 +273,7 @@ static enum rc sign(struct etcdca *e)
         rc = read_request(e, &asked, &key);
     if (rc == RC_OK)
         rc = read_key(e, NULL, &ca_key);
-    t.subject = asked.subject; /* what else it asks for does not count */
+    t.subject = asked.subject; /* use only the request's subject and hosts */
     t.names = asked.names;
     if (rc == RC_OK)
         rc = pki_cert_issue(&t, key, &(struct pki_issuer){ca, ca_key}, &cert, &e->err);
@@ -290,7 +292,7 @@ static enum rc sign(struct etcdca *e)
     return rc;
 }
 
-/* ---- What is shown ---- */
+/* ---- chain, export, status ---- */
 
 static enum rc chain(struct etcdca *e)
 {
@@ -360,7 +362,8 @@ static enum rc print_status(struct etcdca *e, const char *host)
     return rc;
 }
 
-/* One damaged file hides none of the others. */
+/* Print the status of all certificates. If a host's file is damaged, report it and continue with
+ * the other hosts. */
 static enum rc status(struct etcdca *e)
 {
     struct pki_list hosts = {0};
@@ -381,7 +384,7 @@ static enum rc status(struct etcdca *e)
     return rc;
 }
 
-/* ---- The table ---- */
+/* ---- Commands and flags ---- */
 
 struct row {
     struct command is;
@@ -389,7 +392,7 @@ struct row {
     enum { NO_HOST, ONE_HOST, MAYBE_A_HOST } takes;
 };
 
-/* Flags of several commands. */
+/* Flags that several commands share. */
 #define PASSPHRASE                                                                                 \
     "passphrase", FLAG_STRING, NULL,                                                               \
         "key passphrase, or \"\" for none; other users may see it (default: prompt)"
@@ -474,7 +477,8 @@ int etcdca_main(const char *name, int argc, char **argv)
                        .flags = &cli.flags,
                        .dir = flag_string(&cli.flags, "depot-path"),
                        .now_s = time(NULL)};
-    enum rc rc = run(&e, (const void *)cli.command, &cli.args); /* which begins the row */
+    /* the command is its row's first field */
+    enum rc rc = run(&e, (const void *)cli.command, &cli.args);
     if (rc != RC_OK) {
         fflush(stdout);
         fprintf(stderr, "%s\n", e.err.text[0] ? e.err.text : rc_text(rc));

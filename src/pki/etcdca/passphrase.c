@@ -6,7 +6,7 @@
 #include <stdio.h>
 #include <unistd.h>
 
-#define PASSPHRASE_MAX 1024 /* bytes, the zero included */
+#define PASSPHRASE_MAX 1024 /* bytes, including the terminating NUL */
 
 enum rc passphrase_from_text(struct slice text, struct buf *out, struct err *err)
 {
@@ -20,7 +20,8 @@ enum rc passphrase_from_text(struct slice text, struct buf *out, struct err *err
     return RC_OK;
 }
 
-/* Nothing behind the line is read: it may be the answer to the next question. */
+/* Read one byte at a time, so that no input after the line is consumed. The next line may be the
+ * answer to the next prompt. */
 static enum rc read_line(char *text, size_t max, size_t *n)
 {
     for (*n = 0; *n < max; ++*n) {

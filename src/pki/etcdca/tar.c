@@ -7,22 +7,22 @@
 
 #define BLOCK 512 /* bytes */
 
-struct header { /* numbers are octal digits */
+struct header { /* ustar header; numbers are written as octal digits */
     char name[TAR_NAME_MAX + 1];
     char mode[8];
     char owner[8];
     char group[8];
     char size[12];
     char changed[12];
-    char sum[8]; /* of all bytes, these taken for spaces */
+    char sum[8]; /* sum of all header bytes, with this field counted as spaces */
     char type;
     char link[100];
     char magic[8];
-    char rest[247]; /* names of owner and group, devices, a longer name */
+    char rest[247]; /* unused: owner and group names, device numbers, name prefix */
 };
 _Static_assert(sizeof(struct header) == BLOCK, "a header is one block");
 
-/* All of the field but its last byte, a zero. */
+/* Fill the field with zero-padded octal digits and a terminating NUL. */
 static void put_octal(uint64_t value, char *field, size_t n)
 {
     field[--n] = '\0';
