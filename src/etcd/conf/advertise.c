@@ -8,8 +8,8 @@
 #define PEER_FLAG   "initial-advertise-peer-urls"
 #define CLIENT_FLAG "advertise-client-urls"
 
-/* etcd also replaces a default that the operator has written out. moat does that only in etcd's
- * place, because `moat server` has always used such a URL as given. */
+/* etcd also replaces a URL that the operator has explicitly set to the default value. moat does so
+ * only when started under the name etcd; `moat server` uses such a URL as given. */
 static bool is_default(const struct conf_values *values, const char *flag,
                        const struct conf_urls *urls)
 {
@@ -36,7 +36,8 @@ static bool replace(struct conf_values *values, const char *flag, const struct c
     return true;
 }
 
-/* etcd does not start if --initial-cluster expects the default URL after all. moat keeps it. */
+/* Return true if --initial-cluster lists the advertised peer URL. moat then keeps the default URL,
+ * whereas etcd replaces the URL and fails to start. */
 static bool is_listed(const struct conf *conf)
 {
     struct conf_member *members = NULL;

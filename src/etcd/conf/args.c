@@ -8,12 +8,12 @@
 #include <stdlib.h>
 #include <strings.h>
 
-#define OWN_PREFIX "MOAT_" /* as long as CONF_ENV_PREFIX */
+#define OWN_PREFIX "MOAT_" /* must have the same length as CONF_ENV_PREFIX */
 
-/* One argument, split: -name, --name, --name=value. */
+/* A parsed argument of the form -name, --name or --name=value. */
 struct arg {
     struct slice name;
-    const char *value; /* NULL: none behind "=" */
+    const char *value; /* the text after "=", or NULL if there is no "=" */
 };
 
 static enum rc arg_split(const char *text, struct arg *out, struct err *err)
@@ -55,7 +55,8 @@ static enum rc set_flag(const struct conf_flag *flag, struct slice name, const c
     return RC_OK;
 }
 
-/* Words that are not flags are refused; etcd has two further programs under these names. */
+/* Reject an argument that is not a flag. "gateway" and "grpc-proxy" get their own message, because
+ * they are subcommands of etcd. */
 static enum rc refuse_word(const char *word, struct err *err)
 {
     if (text_behind_long_dash(slice_str(word)).p)
@@ -69,8 +70,8 @@ static enum rc refuse_word(const char *word, struct err *err)
     return err_set(err, RC_INVALID, "'%s' is not a valid flag", word);
 }
 
-/* A flag that names the data's place must not have another flag as its value: an unset shell
- * variable was probably left out, and the data would go to a directory named --name=x. */
+/* If the flag sets the data's location, reject a value that is itself a flag. The likely cause is
+ * an unset shell variable, and the data would go to a directory named "--name=x". */
 static enum rc check_follower(const struct conf_flag *flag, const char *next, struct err *err)
 {
     struct arg arg = {0};
@@ -122,11 +123,11 @@ enum rc conf_read_args(int argc, char *const *argv, struct conf_values *values, 
     return i < argc ? refuse_word(argv[i], err) : RC_OK;
 }
 
-/* One KEY=VALUE of the environment that begins with ETCD_. */
+/* An environment variable whose name begins with ETCD_. */
 struct variable {
     struct slice key;
     const char *value;
-    const struct conf_flag *flag; /* NULL: none of ours */
+    const struct conf_flag *flag; /* NULL if the variable matches no flag */
 };
 
 static bool variable_parse(const char *entry, struct variable *out)
@@ -140,8 +141,8 @@ static bool variable_parse(const char *entry, struct variable *out)
     return true;
 }
 
-/* A conflict comes before anything else that may be wrong with the environment. Even an empty
- * variable conflicts. */
+/* Reject a variable, even an empty one, whose flag is also on the command line. This error is
+ * reported before any other error in the environment. */
 static enum rc check_conflicts(char *const *envp, struct conf_values *values, struct err *err)
 {
     struct variable var;
@@ -157,8 +158,8 @@ static enum rc check_conflicts(char *const *envp, struct conf_values *values, st
     return RC_OK;
 }
 
-/* With two edits, variables of other programs would match: ETCD_BASE_DIR and ETCD_CONF_FILE belong
- * to scripts of containers. */
+/* Maximum edit distance at which a variable counts as misspelled. A distance of 2 would match
+ * unrelated variables of container scripts, such as ETCD_BASE_DIR and ETCD_CONF_FILE. */
 #define NEAR_EDITS 1
 
 static void note_misspelled_variable(struct slice key, const struct conf_flag *near,
@@ -171,7 +172,8 @@ static void note_misspelled_variable(struct slice key, const struct conf_flag *n
                                            (const char *)key.p, meant));
 }
 
-/* etcd prints the value too; but what is not ours may be a password. */
+/* Warn about an unknown variable. Unlike etcd, moat does not log the value, which may be a
+ * password. */
 static void note_unknown(const struct variable *var, struct conf_values *values)
 {
     const struct conf_flag *near = conf_flag_near(var->key, NEAR_EDITS);
@@ -181,8 +183,9 @@ static void note_unknown(const struct variable *var, struct conf_values *values)
         note_misspelled_variable(var->key, near, values);
 }
 
-/* etcd ignores etcd_data_dir, MOAT_DATA_DIR, and ETCD_DATA_DIR after the byte-order mark of an env
- * file. Refuse them if they seem to name the data's place. */
+/* Check a variable that does not begin with exactly "ETCD_". etcd ignores names such as
+ * etcd_data_dir, MOAT_DATA_DIR, or ETCD_DATA_DIR preceded by a byte-order mark. moat records such a
+ * name as misspelled if it seems to set the data's location. */
 static void check_foreign_variable(const char *entry, struct conf_values *values)
 {
     const char *equals = strchr(entry, '=');
@@ -230,7 +233,9 @@ static enum rc set_variable(const struct variable *var, struct conf_values *valu
     return RC_OK;
 }
 
-/* An import into another directory than the server's must not use the server's WAL directory. */
+/* Return true if an import must ignore the flag's variable, because the flag is on the command
+ * line. ETCD_WAL_DIR is also ignored if --data-dir differs from ETCD_DATA_DIR, so that an import
+ * into another directory does not use the server's WAL directory. */
 static bool is_overridden(const struct conf_flag *flag, char *const *envp,
                           struct conf_values *values)
 {

@@ -93,7 +93,9 @@ enum rc conf_auth_token_parse(const char *text, struct conf_notes *notes, struct
                       text);
         return RC_OK;
     }
-    if (n == 0) /* a default would silently make unused passwords valid */
+    /* In etcd, an empty value disables password logins. Using the default instead would silently
+     * make unused passwords valid. */
+    if (n == 0)
         return err_set(err, RC_INVALID,
                        "--auth-token is empty, which disables password logins in etcd, but the "
                        "value must begin with simple or jwt: remove the setting, after replacing "

@@ -31,7 +31,8 @@ struct members {
     size_t n;
 };
 
-/* A new one if there is none of this name; NULL: there is no room for it. */
+/* Return the member with this name, adding the member if necessary. Returns NULL if the list is
+ * full. */
 static struct conf_member *find_member(struct members *all, struct slice name)
 {
     size_t at = 0;
@@ -49,7 +50,7 @@ static struct conf_member *find_member(struct members *all, struct slice name)
     return &all->v[at];
 }
 
-/* NAME=URL, added to the URLs that the name has. */
+/* Parse NAME=URL, and add the URL to the peer URLs of the member NAME. */
 static enum rc add_member(struct members *all, struct slice pair, struct err *err)
 {
     struct slice url = pair;
@@ -112,7 +113,7 @@ enum rc conf_set_cluster(struct conf *conf, const char *text, struct err *err)
 
 /* ---- Flags ---- */
 
-/* names ends with NULL. */
+/* Warn about each flag in the NULL-terminated list `names` that has a non-default value. */
 static void note_unused(struct conf_values *values, const char *const *names, const char *without)
 {
     for (; *names; names++) {
@@ -171,7 +172,7 @@ static enum rc check_members_file(const struct conf *conf, struct err *err)
                     : RC_OK;
 }
 
-/* One way of finding the other members, not two. */
+/* Check that at most one method of finding the other members is configured. */
 enum rc conf_check_discovery(struct conf_values *values, const struct conf *conf, struct err *err)
 {
     const struct conf_discovery *d = &conf->discovery;
@@ -192,8 +193,8 @@ enum rc conf_check_discovery(struct conf_values *values, const struct conf *conf
     return *conf->members_file ? check_members_file(conf, err) : RC_OK;
 }
 
-/* The member's own URLs are always those of --initial-advertise-peer-urls. etcd leaves them out
- * unless --name is set, too, and then refuses to start. */
+/* If --initial-cluster is empty, derive it from --name and --initial-advertise-peer-urls. etcd uses
+ * the advertised URLs here only if --name is also set, and otherwise refuses to start. */
 static void derive_cluster(struct conf *conf)
 {
     struct buf text = {0};
@@ -211,7 +212,8 @@ void conf_resolve_cluster(struct conf_values *values, struct conf *conf)
 {
     const struct conf_value *token = conf_values_given(values, "initial-cluster-token");
     struct err why = {0};
-    /* Clusters were made with such tokens, and are known by them. */
+    /* Only warn about suspicious characters in the token. Existing clusters may have been created
+     * with such a token, and their IDs are derived from it. */
     if (token && text_check(slice_str(token->text), &why) != RC_OK)
         conf_note(&values->notes, LOG_WARN, "%s is used unchanged, but %s", token->where, why.text);
     derive_cluster(conf);

@@ -13,8 +13,8 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-/* A configuration file replaces all flags and variables. Warn if one of those named the data's
- * place. */
+/* A configuration file replaces all flags and variables. If a flag or variable sets the data
+ * directory, return an allocated message that says the file overrides it. Otherwise return NULL. */
 static char *find_unclear(const char *path, const struct conf_values *values, char *const *envp)
 {
     const struct conf_value *given = conf_values_given(values, "data-dir");
@@ -25,11 +25,12 @@ static char *find_unclear(const char *path, const struct conf_values *values, ch
     return NULL;
 }
 
-/* etcd: a file replaces all else, and a note says so. */
+/* Read the configuration file. As in etcd, the file replaces all flags and variables, and a log
+ * message says so. */
 static enum rc read_file_alone(const char *path, char *const *envp, struct conf_values *values,
                                struct err *err)
 {
-    /* This flag still applies, so that etcd's file can be used unchanged. */
+    /* --switch-from-etcd still applies, so that etcd's file can be used unchanged. */
     const struct conf_value *kept = conf_values_given(values, "switch-from-etcd");
     for (size_t i = 0; i < conf_flag_count; i++) {
         const struct conf_value *value = &values->v[i];
@@ -58,7 +59,8 @@ static enum rc read_file_alone(const char *path, char *const *envp, struct conf_
     return rc;
 }
 
-/* Append the line of the file to an error about --FLAG. */
+/* If the error message names a --FLAG that was set in the configuration file, append the file name
+ * and line number. */
 static void add_file_line(const struct conf_values *values, struct err *err)
 {
     const char *name = err ? strstr(err->text, "--") : NULL;
@@ -229,7 +231,8 @@ static bool has_url(const struct conf_urls *urls, const struct conf_url *url)
     return false;
 }
 
-/* Append the URLs that are missing in the other list, each after prefix. */
+/* Append each URL of `these` that is not in `those`, preceded by prefix. If `those` is NULL, append
+ * all URLs. */
 static void list_missing(struct buf *out, const struct conf_urls *these,
                          const struct conf_urls *those, const char *prefix)
 {
@@ -239,7 +242,8 @@ static void list_missing(struct buf *out, const struct conf_urls *these,
     }
 }
 
-/* etcd: advertiseMatchesCluster, without looking host names up. */
+/* Check that the advertised peer URLs match the member's URLs in --initial-cluster, like etcd's
+ * advertiseMatchesCluster but without resolving host names. */
 static enum rc check_same_urls(const struct conf *conf, const struct conf_urls *cluster,
                                struct err *err)
 {
@@ -269,7 +273,8 @@ static enum rc check_same_urls(const struct conf *conf, const struct conf_urls *
     return rc;
 }
 
-/* Two members at one address would also have one ID, if that is all that they have. */
+/* Reject a peer URL that two members share. Members with identical URLs would also get the same
+ * ID. */
 static enum rc check_apart(const struct conf *conf, struct err *err)
 {
     for (size_t i = 0; i < conf->member_count; i++)

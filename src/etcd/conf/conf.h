@@ -173,7 +173,9 @@ struct conf {
     struct conf_urls listen_metrics_urls; /* may be empty */
     struct conf_urls advertise_client_urls;
     struct conf_urls initial_advertise_peer_urls;
-    bool peer_url_from_route; /* nobody chose that URL; see etcd/conf/advertise.h */
+    /* the advertised peer URL is the default route's address, not a configured one; see
+     * etcd/conf/advertise.h */
+    bool peer_url_from_route;
 
     char *initial_cluster; /* NAME=URL,NAME=URL, as given or derived */
     char *initial_cluster_token;
@@ -187,7 +189,7 @@ struct conf {
     int64_t max_learners;
     struct conf_strings seeds;
     char *members_file;
-    char *ssh_url; /* if empty, other members are connected to directly */
+    char *ssh_url; /* if empty, connect to other members directly */
     char *ssh_hostkey;
     char *ssh_id;
     char *ssh_command;
@@ -195,7 +197,7 @@ struct conf {
     bool strict_reconfig_check;
     bool force_new_cluster;
     bool switch_from_etcd; /* start on etcd's data directory; the default under the name etcd */
-    bool hold_takeover;    /* see etcd/conf/hold.h */
+    bool hold_takeover;    /* postpone the takeover from etcd; see etcd/conf/hold.h */
 
     int64_t quota_backend_bytes; /* never 0; CONF_QUOTA_NONE means no limit */
     uint64_t max_request_bytes;  /* at most CONF_REQUEST_BYTES_MAX */
@@ -218,7 +220,8 @@ struct conf {
     bool socket_reuse_port;
     bool initial_corrupt_check;
     int64_t corrupt_check_ns; /* 0 or less disables the periodic check */
-    int64_t scrub_ns;         /* 0 or less disables the scrub */
+    /* interval between verifications of the database and WAL; 0 or less disables them */
+    int64_t scrub_ns;
     bool compact_hash_check;
     int64_t compact_hash_check_ns;
     uint64_t snapshot_catchup_entries;

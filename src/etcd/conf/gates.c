@@ -7,8 +7,8 @@
 static const struct gate {
     const char *name;
     bool initial;
-    bool beta;       /* else alpha */
-    const char *why; /* it changes nothing; NULL: it works */
+    bool beta;       /* true for a beta gate, false for an alpha gate */
+    const char *why; /* why the gate has no effect in moat; NULL if the gate works */
     const char *does;
 } gates[CONF_GATE_COUNT] = {
     [CONF_GATE_COMPACT_HASH_CHECK] = {"CompactHashCheck", false, false, NULL,

@@ -59,7 +59,7 @@ static const char *placeholder(const struct conf_flag *flag)
     return flag->choices ? flag->choices : flag->unit == VALUE_BYTES ? "SIZE" : words[flag->type];
 }
 
-/* What the flag means, and the words to choose from. */
+/* Append the flag's description, followed by its allowed values, if any. */
 static void append_meaning(const struct conf_flag *flag, struct buf *out)
 {
     buf_append_str(out, flag->help);
@@ -74,7 +74,7 @@ static void append_meaning(const struct conf_flag *flag, struct buf *out)
         buf_append_u8(out, ')');
 }
 
-/* Append text, which ends here, in lines of at most WRAP_COLUMNS, each after indent spaces. */
+/* Append the text of `whole`, indented and wrapped at WRAP_COLUMNS. Frees `whole`. */
 static void wrap(struct buf *out, struct buf *whole, int indent)
 {
     buf_append_u8(whole, '\0');
@@ -230,7 +230,7 @@ void conf_reference(struct buf *out)
                    conf_aliases[i].versions, conf_aliases[i].now);
 }
 
-/* scdoc gives *, _ and \ a meaning. */
+/* Append text, escaping the characters that are special in scdoc: *, _ and backslash. */
 static void append_scdoc(struct buf *out, const char *text)
 {
     for (; *text; text++) {

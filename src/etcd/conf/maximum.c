@@ -7,7 +7,8 @@
 /* The database maps twice its quota, and two databases are open while a snapshot is installed.
  * Together they must fit into the 128 TiB of a process's address space. */
 #define QUOTA_BYTES_MAX (UINT64_C(16) << 40)
-#define TOKEN_TTL_S_MAX (UINT64_C(10) * 365 * 86400) /* in nanoseconds it is below 2^63 */
+/* Ten years, which fits in an int64_t when converted to nanoseconds. */
+#define TOKEN_TTL_S_MAX (UINT64_C(10) * 365 * 86400)
 
 uint64_t conf_at_most(struct conf_notes *notes, const char *name, uint64_t value, uint64_t maximum)
 {

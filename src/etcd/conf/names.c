@@ -7,8 +7,8 @@
 #include <ctype.h>
 #include <strings.h>
 
-#define NAME_BYTES_MAX 64 /* longer ones are no flag's misspelling */
-#define PART_BYTES_MIN 3  /* of a name that is a part of another */
+#define NAME_BYTES_MAX 64 /* longer names are not checked for misspellings */
+#define PART_BYTES_MIN 3  /* minimum length of a name for a prefix match (is_part) */
 
 const struct conf_alias conf_aliases[] = {
     {"ca-file", "trusted-ca-file", "up to 3.3"},
@@ -42,7 +42,8 @@ const struct conf_alias conf_aliases[] = {
 };
 const size_t conf_alias_count = ARRAY_LEN(conf_aliases);
 
-/* etcdmain/config.go: taken so that command lines of 2.x still start. */
+/* Flags of etcd 2.x that are accepted and ignored, so that old command lines still work (etcd's
+ * etcdmain/config.go). */
 static const char *const obsolete[] = {
     "cluster-active-size",
     "cluster-remove-delay",
@@ -180,15 +181,17 @@ static struct slice flag_style(struct slice name, char out[NAME_BYTES_MAX])
     return s;
 }
 
-/* The distance of a name from a known one; SIZE_MAX: not similar. */
+/* Return the edit distance between `name` and `known`, or SIZE_MAX if they are not similar. */
 static size_t distance(struct slice name, const char *known)
 {
     size_t edits = edit_distance(name, known, EDIT_ALLOW_SWAPS);
-    /* Half of a short name is not a misspelling of it. */
+    /* A name does not count as a misspelling if half of its characters or more must change. */
     return edits * 2 < name.n ? edits : SIZE_MAX;
 }
 
-/* "data" and "data-directory" for data-dir; but ETCD_CONFIG is other programs'. */
+/* Return true if `name` abbreviates or extends the name of a flag that locates the data, such as
+ * "data" or "data-directory" for data-dir. config-file is excluded, because other programs use the
+ * variable ETCD_CONFIG. */
 static bool is_part(struct slice name, const struct conf_flag *flag)
 {
     struct slice known = slice_str(flag->name);

@@ -21,10 +21,11 @@
 #include <strings.h>
 #include <unistd.h>
 
-#define WATCH_PROGRESS_DEFAULT  600000000000 /* ns */
-#define WATCH_PROGRESS_MIN      100000000    /* ns: etcd's */
-#define SNAPSHOT_COUNT_DEFAULT  10000
-#define ELECTION_HEARTBEATS_MIN 5          /* etcd: an election timeout outlasts this many */
+#define WATCH_PROGRESS_DEFAULT 600000000000 /* 10 minutes, in nanoseconds */
+#define WATCH_PROGRESS_MIN     100000000    /* 100 ms, in nanoseconds; as in etcd */
+#define SNAPSHOT_COUNT_DEFAULT 10000
+/* Minimum election timeout, in heartbeat intervals; as in etcd. */
+#define ELECTION_HEARTBEATS_MIN 5
 #define ELECTION_MS_MAX         50000      /* etcd: maxElectionMs */
 #define REQUEST_BYTES_WARN      (10 << 20) /* etcd: recommendedMaxRequestBytes */
 #define BCRYPT_COST_MIN         4
@@ -32,11 +33,12 @@
 #define BCRYPT_COST_DEFAULT     10
 #define TOKEN_TTL_S_DEFAULT     300
 #define HOUR_NS                 (3600LL * 1000000000LL)
-/* A larger number was probably not meant as hours. */
+/* Warn about a retention above this many hours: the user probably meant revisions. */
 #define RETENTION_HOURS_WARN   (10LL * 365 * 24)
 #define REQUEST_BYTES_SENSIBLE 1024
 
-/* Values that some etcd releases accept. Templates produce the empty ones. */
+/* Replace values that only some etcd releases accept with their standard spelling. Empty values
+ * typically come from configuration templates. */
 static void accept_etcds_spellings(struct conf_values *values)
 {
     static const struct {
@@ -57,7 +59,7 @@ static void accept_etcds_spellings(struct conf_values *values)
     }
 }
 
-/* Choices that etcd judges after all flags were read. */
+/* Validate the CONF_CHOICE flags that etcd validates only after it has read all flags. */
 static enum rc check_choices(const struct conf_values *values, struct err *err)
 {
     for (size_t i = 0; i < conf_flag_count; i++) {
@@ -90,7 +92,8 @@ static void store_all(const struct conf_values *values, struct conf *out)
 
 #define FILE_URL "file://"
 
-/* A file, or one of the words that etcd has for something else. */
+/* Validate and normalize one entry of --log-outputs, which is a file path or a keyword such as
+ * "stderr". */
 static enum rc resolve_output(char **text, bool alone, struct err *err)
 {
     static const char *const words[] = {LOGGER_JOURNAL, "default", "stderr", "stdout"};
@@ -100,7 +103,8 @@ static enum rc resolve_output(char **text, bool alone, struct err *err)
         i++;
     if (i == 1 && !alone)
         return err_set(err, RC_INVALID, "multi logoutput for \"default\" is not supported yet");
-    if (strncmp(*text, FILE_URL "/", strlen(FILE_URL "/")) == 0) /* etcd's log library accepts it */
+    /* etcd also accepts file:// URLs */
+    if (strncmp(*text, FILE_URL "/", strlen(FILE_URL "/")) == 0)
         memmove(*text, *text + strlen(FILE_URL), strlen(*text) - strlen(FILE_URL) + 1);
     if (i < ARRAY_LEN(words)) {
         free(*text);
@@ -133,7 +137,7 @@ static enum rc resolve_log(struct conf_values *values, struct conf *out, struct 
     return RC_OK;
 }
 
-/* One file, and nothing else that could not be rotated in its place. */
+/* Parse the log rotation settings. Rotation requires exactly one file in --log-outputs. */
 static enum rc resolve_rotation(struct conf_values *values, struct conf *conf, struct err *err)
 {
     const struct conf_value *given = conf_values_given(values, "log-rotation-config-json");
@@ -204,7 +208,8 @@ static bool has_own_certificate(const struct conf_tls *tls)
     return *tls->cert || *tls->key;
 }
 
-/* The names are those of `moat pki` (pki/ca/ca.h). */
+/* Fill in the unset TLS settings from the --pki directory. The file names are those that `moat pki`
+ * writes (pki/ca/ca.h). */
 static void take_pki(const char *dir, const char *ca, const char *crl, struct conf_tls *tls)
 {
     tls->automatic = tls->automatic || !has_own_certificate(tls);
@@ -218,8 +223,9 @@ static void take_pki(const char *dir, const char *ca, const char *crl, struct co
     }
 }
 
-/* Where no certificate is given, it comes from --pki, with all that belongs to it. --cert-file
- * replaces only the certificate, unless other flags say how to verify clients. */
+/* Apply --pki. If no certificate is configured, --pki provides the certificate, the CA and the CRL.
+ * With --cert-file, --pki still provides the CA and the CRL for verifying clients, unless other
+ * flags say how to verify clients. */
 static void resolve_pki(struct conf_values *values, struct conf *conf)
 {
     struct conf_tls *clients = &conf->client_tls;
@@ -243,7 +249,8 @@ static void resolve_pki(struct conf_values *values, struct conf *conf)
                   "--pki has no effect when both --cert-file and --peer-cert-file are set");
 }
 
-/* With --auto-tls alone, what nobody has named is served so, too. */
+/* If the client certificate is automatic and no client URL is configured, make the default client
+ * URLs use https. */
 static void prefer_tls(const struct conf_values *values, struct conf *conf)
 {
     struct conf_urls *const urls[] = {&conf->listen_client_urls, &conf->advertise_client_urls};
@@ -263,7 +270,8 @@ static bool has_text(const struct conf_values *values, const char *name)
     return *conf_values_text(values, name) != '\0';
 }
 
-/* What a member would show others: a certificate and its key, or neither. */
+/* Check that the certificate and the key for outgoing connections are either both set or both
+ * unset. */
 static enum rc check_outgoing(const struct conf_values *values, struct err *err)
 {
     static const char *const pairs[][2] = {{"client-cert-file", "client-key-file"},
@@ -307,7 +315,9 @@ enum rc conf_check_priority(int64_t priority, struct err *err)
     return RC_OK;
 }
 
-/* On the command line etcd requires both; in a file it silently keeps the default, so we log it. */
+/* On the command line, etcd requires --advertise-client-urls with --listen-client-urls. In a
+ * configuration file, etcd silently advertises the default URL instead; moat does the same, but
+ * logs a warning. */
 static enum rc check_advertise(struct conf_values *values, const struct conf *conf, struct err *err)
 {
     const struct conf_value *listen = conf_values_given(values, "listen-client-urls");
@@ -381,7 +391,8 @@ static void resolve_limits(struct conf_values *values, struct conf *conf)
     }
 }
 
-/* etcd takes its defaults for what makes no sense here. */
+/* Resolve the authentication settings. As in etcd, an invalid bcrypt cost or a token TTL of 0 is
+ * replaced by the default. */
 static enum rc resolve_auth(struct conf_values *values, struct conf *conf, struct err *err)
 {
     if (conf->bcrypt_cost < BCRYPT_COST_MIN || conf->bcrypt_cost > BCRYPT_COST_MAX) {
@@ -402,7 +413,8 @@ static enum rc resolve_auth(struct conf_values *values, struct conf *conf, struc
     return rc;
 }
 
-/* A bare number: revisions, or hours. Decimal, as etcd has it: 010 is ten. */
+/* Parse a retention without a unit, which counts revisions or hours. As in etcd, the number is
+ * decimal: 010 means ten. */
 static enum rc retention_number(struct slice text, int64_t *out)
 {
     while (text.n > 1 && text.p[0] == '0' && text.p[1] >= '0' && text.p[1] <= '9')
@@ -410,7 +422,8 @@ static enum rc retention_number(struct slice text, int64_t *out)
     return value_int(text, VALUE_ONES, out, NULL);
 }
 
-/* etcd takes a duration for revisions, too, and then keeps 3.6 trillion of them for "1h". */
+/* Parse --auto-compaction-retention. In revision mode, etcd also accepts a duration, and keeps 3.6
+ * trillion revisions for "1h". moat rejects that combination, except in a switch from etcd. */
 static enum rc resolve_compaction(struct conf_values *values, struct conf *conf, struct err *err)
 {
     struct slice text = slice_str(conf->auto_compaction_retention);
@@ -431,7 +444,7 @@ static enum rc resolve_compaction(struct conf_values *values, struct conf *conf,
                        "duration such as 1h30m (--auto-compaction-retention)",
                        conf->auto_compaction_retention);
     bool mismatched = !number && !periodic && value > 0;
-    if (mismatched && conf->switch_from_etcd) /* etcd has run with these settings */
+    if (mismatched && conf->switch_from_etcd) /* etcd already ran with these settings */
         conf_note(&values->notes, LOG_WARN,
                   "--auto-compaction-retention=%s keeps %lld revisions, as in etcd; for a "
                   "duration, set --auto-compaction-mode=periodic",
@@ -466,9 +479,9 @@ static enum rc check_states(struct conf_values *values, const struct conf *conf,
     return RC_OK;
 }
 
-/* Without a data directory the default is NAME.etcd. But an unset variable in a script, or a file
- * truncated by a full disk, has the same effect, and must not start an empty store beside the real
- * one. */
+/* If no data directory is set, use NAME.etcd. However, an unset variable in a script or a file
+ * truncated by a full disk also leaves the setting empty. In such a case, fail unless NAME.etcd
+ * exists, so that the server does not start with an empty database instead of the real one. */
 static enum rc derive_data_dir(struct conf_values *values, struct conf *conf, struct err *err)
 {
     static const char *const places[] = {"data-dir", "config-file", "name"};

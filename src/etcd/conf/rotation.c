@@ -7,14 +7,14 @@
 
 #include <strings.h>
 
-#define MEGABYTES_DEFAULT 100 /* what 0 stands for */
+#define MEGABYTES_DEFAULT 100 /* used if maxsize is 0 */
 #define MEGABYTES_MAX     (1 << 20)
 
 #define FLAG "--log-rotation-config-json: "
 
 struct member {
     const char *name;
-    int64_t *number; /* … or a */
+    int64_t *number; /* destination of a numeric setting; if NULL, `flag` is the destination */
     bool *flag;
 };
 
@@ -87,7 +87,7 @@ static enum rc read_document(const struct yml_node *root, struct conf_rotation *
     return RC_OK;
 }
 
-/* JSON is YAML: what a flow mapping of plain scalars is, libyaml reads. */
+/* JSON is a subset of YAML, so the YAML reader parses the text. */
 enum rc conf_rotation_parse(const char *text, struct conf_rotation *out, struct conf_notes *notes,
                             struct err *err)
 {

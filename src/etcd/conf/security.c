@@ -4,10 +4,10 @@
 
 #include <string.h>
 
-/* The flags of one kind of URLs. */
+/* The TLS settings of either the client URLs or the peer URLs. */
 struct kind {
     const struct conf_tls *tls;
-    const char *cert; /* the name of its flag */
+    const char *cert; /* name of the flag that sets the certificate file */
 };
 
 static bool is_empty(const struct conf_tls *tls)
@@ -15,7 +15,7 @@ static bool is_empty(const struct conf_tls *tls)
     return *tls->cert == '\0' && *tls->key == '\0';
 }
 
-/* Is there no certificate to show, nor will there be? */
+/* Return true if no certificate is configured and none will be generated. */
 static bool is_bare(const struct conf_tls *tls)
 {
     return is_empty(tls) && !tls->automatic;
@@ -119,7 +119,8 @@ static enum rc check_kind(const struct conf *conf, const struct kind *kind,
     return rc;
 }
 
-/* Given by hand, it is not to do nothing without a word. */
+/* An explicit --peer-identity=tofu or san has no effect without peer certificates, so require them
+ * on every peer listener. */
 static enum rc check_identity(const struct conf *conf, struct err *err)
 {
     const struct conf_tls *tls = &conf->peer_tls;
@@ -162,7 +163,7 @@ enum rc conf_check_security(const struct conf *conf, struct conf_notes *notes, s
         rc = conf_check_auto_tls(client.tls, "client", conf->self_signed_years, notes, err);
     if (rc == RC_OK)
         rc = conf_check_auto_tls(peer.tls, "peer", conf->self_signed_years, notes, err);
-    if (rc == RC_OK && conf->proxy.mode == CONF_PROXY_OFF) /* no peer calls a proxy */
+    if (rc == RC_OK && conf->proxy.mode == CONF_PROXY_OFF) /* a proxy has no peer listeners */
         rc = check_kind(conf, &peer, &conf->listen_peer_urls, err);
     if (rc == RC_OK)
         rc = check_identity(conf, err);

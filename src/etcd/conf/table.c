@@ -10,7 +10,7 @@
 #define CLIENT_TLS "client-transport-security."
 #define PEER_TLS   "peer-transport-security."
 
-/* Why a flag does not work yet, or changes nothing. Ends a sentence after a colon. */
+/* Reasons why a flag is unsupported or has no effect. Messages print each reason after a colon. */
 static const char always_checkpointed[] = "the remaining TTL of a lease is always stored";
 static const char no_tracing[] = "moat does not send traces";
 static const char own_pings[] =

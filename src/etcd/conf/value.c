@@ -65,7 +65,7 @@ char *conf_value_trim(const struct conf_flag *flag, const char *text)
     return mem_printf("%.*s", (int)s.n, (const char *)s.p);
 }
 
-/* "" leaves the default in place, as etcd's URL flags do. */
+/* Validate a list of URLs. As in etcd, an empty value is valid and selects the default. */
 static enum rc check_urls(const char *text, struct err *err)
 {
     struct conf_urls urls = {0};
@@ -77,7 +77,8 @@ static enum rc check_urls(const char *text, struct err *err)
     return rc;
 }
 
-/* Texts that a shell should have replaced, or that a template writes instead of a missing value. */
+/* Reject a path that contains an unexpanded ~ or shell variable, or a template's placeholder for a
+ * missing value. */
 static enum rc check_expanded(const char *path, struct err *err)
 {
     static const char *const missing[] = {"<no value>", "<nil>", "null", "undefined"};
@@ -94,7 +95,8 @@ static enum rc check_expanded(const char *path, struct err *err)
     return RC_OK;
 }
 
-/* Remains of the value's line, such as a comment: env files have no comments after a value. */
+/* Reject a value that includes other parts of its line: a leading "=", or a trailing comment.
+ * Environment files do not support comments after a value. */
 static enum rc check_remains(const char *text, struct err *err)
 {
     if (*text == '=')
@@ -118,8 +120,9 @@ enum rc conf_path_check(const char *path, struct err *err)
     return rc == RC_OK ? check_expanded(path, err) : rc;
 }
 
-/* Invisible characters in a path or a name would start an empty store beside the real one. They are
- * accepted if such a file exists, because an older version has created it. */
+/* Reject a path or member name with invisible or stray characters, because the server would start
+ * with an empty database in the wrong directory. If that directory exists, the error message tells
+ * the user to rename it. */
 static enum rc check_data_location(const struct conf_flag *flag, const char *text, struct err *err)
 {
     struct err why = {0};
@@ -176,7 +179,8 @@ enum rc conf_value_check(const struct conf_flag *flag, const char *text, struct 
     return RC_INVALID;
 }
 
-/* Store the text, so that comparing the bytes shows whether two texts mean the same. */
+/* Convert the text of a numeric, boolean or choice flag to a number, so that two spellings of a
+ * value can be compared. Returns false for other types and for invalid text. */
 static bool number_of(const struct conf_flag *flag, const char *text, uint64_t *out)
 {
     struct slice s = slice_str(text);

@@ -18,15 +18,15 @@
 #include <string.h>
 
 #define NESTING_MAX  8 /* etcd's deepest key has four levels; the rest is for merged mappings */
-#define NS_MEANT_MIN 1000000 /* a bare number below was hardly meant to count nanoseconds */
+#define NS_MEANT_MIN 1000000 /* warn if a duration without a unit (nanoseconds) is below this */
 
 struct reader {
     const char *path;
     struct conf_values *values;
-    size_t keys;                                 /* visited */
-    const struct yml_node *mapping;              /* being read */
-    const struct yml_node *from[CONF_FLAGS_MAX]; /* the mapping that set a row's value */
-    bool known;                                  /* a key was */
+    size_t keys;                                 /* number of keys visited so far */
+    const struct yml_node *mapping;              /* the mapping that is being read */
+    const struct yml_node *from[CONF_FLAGS_MAX]; /* for each flag, the mapping that set its value */
+    bool known;                                  /* at least one key was recognized */
     struct err *err;
 };
 
@@ -45,7 +45,7 @@ static bool is_null(const struct yml_node *node)
     return node->plain && is_one_of(node->text, nulls);
 }
 
-/* Append one scalar's text. A text with a zero byte in it is no value of ours. */
+/* Append the text of a scalar. Reject other nodes, and text that contains a NUL byte. */
 static enum rc append_scalar(struct reader *r, const char *path, const struct yml_node *node,
                              struct buf *out)
 {
@@ -60,7 +60,7 @@ static enum rc append_scalar(struct reader *r, const char *path, const struct ym
     return RC_OK;
 }
 
-/* Items by commas, and pairs as NAME=VALUE, as flags have them. */
+/* Append a list or mapping in flag syntax: comma-separated items or NAME=VALUE pairs. */
 static enum rc append_items(struct reader *r, const char *path, const struct yml_node *node,
                             struct buf *out)
 {
@@ -78,7 +78,8 @@ static enum rc append_items(struct reader *r, const char *path, const struct yml
     return rc;
 }
 
-/* Whether the flag takes values by commas, or pairs, and the node has them in YAML's own way. */
+/* Return true if the node is a YAML list and the flag accepts a list, or if the node is a mapping
+ * and the flag accepts NAME=VALUE pairs. */
 static bool has_items(const struct conf_flag *flag, const struct yml_node *node)
 {
     bool pairs = flag->type == CONF_GATES || flag->type == CONF_MEMBERS;
@@ -94,7 +95,7 @@ static enum rc node_text(struct reader *r, const struct conf_flag *flag, const c
     if (has_items(flag, node))
         return append_items(r, path, node, out);
     enum rc rc = append_scalar(r, path, node, out);
-    /* A bare number is nanoseconds, as Go's JSON has it. */
+    /* A number without a unit means nanoseconds, as in Go's JSON decoding. */
     if (rc == RC_OK && flag->type == CONF_DURATION &&
         value_uint(buf_slice(out), VALUE_ONES, INT64_MAX, &ns, NULL) == RC_OK) {
         if (ns > 0 && ns < NS_MEANT_MIN)
@@ -108,8 +109,8 @@ static enum rc node_text(struct reader *r, const struct conf_flag *flag, const c
     return rc;
 }
 
-/* YAML joins indented lines to the value above them, and so a path to the next key that lacks its
- * colon. */
+/* Reject an unquoted multi-line value for a flag that locates the data. If the next line is
+ * indented and lacks its colon, YAML appends that line to the value. */
 static enum rc check_lines(struct reader *r, const struct conf_flag *flag, const char *path,
                            const struct yml_node *node)
 {
@@ -151,7 +152,8 @@ static enum rc set_value(struct reader *r, const struct conf_flag *flag, const c
 static enum rc read_mapping(struct reader *r, const char *prefix, const struct yml_node *node,
                             unsigned depth);
 
-/* The known flag that an unknown path may mean: misspelled, or in the wrong section. */
+/* Return the flag that an unknown key probably means, if the key is misspelled or in the wrong
+ * section. Otherwise return NULL. */
 static const struct conf_flag *near_path(const char *path)
 {
     const char *dot = strrchr(path, '.');
@@ -175,7 +177,8 @@ static void note_unknown(struct reader *r, const char *path, const struct yml_no
                                                key->at.line, path, meant));
 }
 
-/* The whole configuration may be one level too deep, below an unknown key. */
+/* Look for path settings below an unknown key, and record them as misspelled. The whole
+ * configuration may be nested one level too deep by mistake. */
 static void look_below(struct reader *r, const char *path, const struct yml_node *node)
 {
     if (node->kind != YML_MAPPING)
@@ -204,8 +207,9 @@ static enum rc check_key(struct reader *r, const struct yml_node *key)
     return RC_OK;
 }
 
-/* null keeps the default. But for the data's place it may come from a template without a value, and
- * ~ was meant as the home directory. */
+/* A null value normally keeps the default. A null path is treated as empty instead, because it may
+ * come from a template with a missing value. The null "~" is validated as a path, because the user
+ * probably meant the home directory. */
 static enum rc read_null(struct reader *r, const struct conf_flag *flag, const char *path,
                          const struct yml_node *node)
 {
@@ -241,7 +245,8 @@ static enum rc read_pair(struct reader *r, const char *prefix, const struct yml_
                        "%s:%u: the takeover cannot be held in this file: remove the key %s, and "
                        "set the environment variable " CONF_HOLD_VARIABLE "=true",
                        r->path, key->at.line, path);
-    /* etcd fills these structs directly, and enforces a revocation list or names in them. */
+    /* etcd reads these keys directly into its TLS structs, and enforces any CRL or allowed names in
+     * them. Ignoring the keys would silently drop those restrictions. */
     if ((strcasecmp(path, "ClientTLSInfo") == 0 || strcasecmp(path, "PeerTLSInfo") == 0) &&
         value->n > 0 && (r->values->as_etcd || conf_values_given(r->values, "switch-from-etcd")))
         return err_set(r->err, RC_UNSUPPORTED,
@@ -264,13 +269,14 @@ static bool is_merge(const struct yml_node *key)
     return key->plain && slice_eq(key->text, SLICE_LIT("<<"));
 }
 
-/* YAML merge key: the keys of another mapping, or of several, below our own. */
+/* Read the value of a YAML merge key (<<): a mapping, or a list of mappings. The keys of the
+ * enclosing mapping override the merged keys. */
 static enum rc read_merged(struct reader *r, const char *prefix, const struct yml_node *node,
                            unsigned depth)
 {
     if (node->kind != YML_SEQUENCE)
         return read_mapping(r, prefix, node, depth + 1);
-    /* The first of several wins, so it is read last. */
+    /* In a list, the first mapping has the highest precedence, so read the list backwards. */
     for (size_t i = node->n; i > 0; i--) {
         enum rc rc = read_mapping(r, prefix, node->values[i - 1], depth + 1);
         if (rc != RC_OK)
@@ -307,7 +313,7 @@ static enum rc read_mapping(struct reader *r, const char *prefix, const struct y
     return RC_OK;
 }
 
-/* The text of a line, counted from 1. */
+/* Return the text of a line. Line numbers start at 1. */
 static struct slice line_at(struct slice bytes, size_t line)
 {
     const uint8_t *end;
@@ -319,8 +325,8 @@ static struct slice line_at(struct slice bytes, size_t line)
     return bytes;
 }
 
-/* Find a line without "key: ", which libyaml joins with the next line, where it reports the
- * error. */
+/* Return true if the line has text but no "key: ". libyaml joins such a line with the next line,
+ * and reports the error on that next line. */
 static bool lacks_key(struct slice line)
 {
     line = text_trim(line);
@@ -328,7 +334,8 @@ static bool lacks_key(struct slice line)
            !memmem(line.p, line.n, ": ", 2);
 }
 
-/* Find the wrong line, which may be above the one that libyaml reports, and the reason. */
+/* Return the reason for a syntax error, and set *line to the faulty line, which may be above the
+ * line that libyaml reports. */
 static const char *find_blame(struct slice bytes, const struct yml_error *e, size_t *line)
 {
     *line = e->at.line;
@@ -345,7 +352,7 @@ static const char *find_blame(struct slice bytes, const struct yml_error *e, siz
     return e->problem;
 }
 
-/* What libyaml says, with what is wrong in the line where nobody sees it. */
+/* Report libyaml's syntax error, and mention any invisible character in the faulty line. */
 static enum rc refuse_syntax(const char *path, struct slice bytes, const struct yml_error *e,
                              struct err *err)
 {
@@ -368,8 +375,8 @@ static enum rc refuse_syntax(const char *path, struct slice bytes, const struct 
     return err_set(err, RC_INVALID, "%s:%zu: %s", path, line, problem);
 }
 
-/* etcd reads only the first document. Warn about others, whose settings would be ignored
- * silently. */
+/* Reject a second YAML document. etcd reads only the first document, and would silently ignore the
+ * settings in the others. */
 static enum rc check_end(struct reader *r, struct slice bytes, struct yml_reader *yaml)
 {
     const struct yml_node *root = NULL;
