@@ -15,7 +15,7 @@ static enum rc ask_registry(struct search *s, struct buf *out, struct err *err)
     return rc;
 }
 
-/* Append the members as --initial-cluster has them, and a zero. */
+/* Run discovery, and append the members in the format of --initial-cluster, followed by a NUL. */
 static enum rc search(struct search *s, struct buf *out, struct err *err)
 {
     static const struct records_source dns = {srv_query, getaddrinfo};
@@ -23,13 +23,14 @@ static enum rc search(struct search *s, struct buf *out, struct err *err)
     if (rc == RC_OK)
         rc = *s->conf->discovery.domain ? records_find(s, &dns, out, err)
                                         : ask_registry(s, out, err);
-    if (rc == RC_OK) /* a signal that came with the last answer */
+    if (rc == RC_OK) /* check for a signal that arrived together with the last response */
         rc = search_sleep(s, 0);
     search_close(s);
     return rc;
 }
 
-/* The others know the member by its record's URL, and its ID is made of that. */
+/* Replace the advertised peer URLs with the URL of the member's SRV record. The other members know
+ * this member by that URL, and derive its ID from it. */
 static enum rc take_own_urls(struct conf *conf, struct err *err)
 {
     for (size_t i = 0; i < conf->member_count; i++) {
@@ -65,7 +66,7 @@ enum rc discovery_find(const struct conf *conf, struct log *log, struct conf_url
     enum rc rc = search(&s, &text, err);
     if (rc == RC_OK)
         rc = conf_members_parse(slice_of(text.p, text.n - 1), &members, &n, err);
-    /* Any member tells who the others are, so URLs beyond the limit are not missed. */
+    /* URLs beyond the limit can be dropped, because any one member can supply the member list. */
     for (size_t i = 0; i < n && conf_urls_merge(&urls, &members[i].peer_urls) == RC_OK; i++)
         ;
     conf_members_free(members, n);

@@ -19,7 +19,9 @@ bool peer_route_is_published(const struct conf *conf)
     return *conf->pki == '/' && !has_ssh_flags(conf) && access(hosts, F_OK) == 0;
 }
 
-/* The quorum must not depend on ssh_config, which is written for the machine's other accounts. */
+/* Connect to peers over SSH, with the host keys and the private key in the --pki directory.
+ * ssh_config is ignored: that file is written for the machine's other accounts, and the quorum must
+ * not depend on it. */
 static enum rc use_published(struct io_loop *loop, const struct conf *conf, struct err *err)
 {
     AUTO(mem_free_at) char *hosts = mem_printf("%s/" ROUTE_HOSTS_FILE, conf->pki);

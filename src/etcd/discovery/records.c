@@ -8,19 +8,20 @@
 #include <stdlib.h>
 #include <strings.h>
 
-/* A peer URL, of a record or of the member's own, and what its host turns out to be. */
+/* A peer URL, from an SRV record or from this member's configuration, and the addresses of its
+ * host. */
 struct peer_host {
     struct conf_url url;
-    struct lookup *lookup; /* NULL: it is over */
+    struct lookup *lookup; /* the pending address lookup, or NULL */
     struct addrinfo *addresses;
     bool self;
 };
 
 struct kind {
     const char *scheme;
-    char *service; /* "etcd-server-ssl-blue" */
+    char *service; /* SRV service name, such as "etcd-server-ssl-blue" */
     struct records *all;
-    struct lookup *lookup; /* NULL: it is over */
+    struct lookup *lookup; /* the pending SRV lookup, or NULL */
     struct err err;
     size_t n;
     bool validated;
@@ -32,7 +33,7 @@ struct records {
     struct kind plain;
     struct peer_host found[CONF_MEMBERS_MAX];
     size_t found_n;
-    struct peer_host own[CONF_URLS_MAX]; /* their URLs are conf's */
+    struct peer_host own[CONF_URLS_MAX]; /* this member's URLs, borrowed from the configuration */
     size_t own_n;
 };
 
@@ -43,13 +44,14 @@ static bool is_same_name(const struct conf_url *a, const struct conf_url *b)
            (b->host[n] == '\0' || strcmp(b->host + n, ".") == 0);
 }
 
-/* ---- Asking ---- */
+/* ---- DNS queries ---- */
 
 static void add_record(struct kind *k, const struct srv *srv)
 {
     struct records *r = k->all;
     struct conf_url url;
-    /* A record's host ends with a dot; etcd's URLs, and so its IDs, are without. */
+    /* Remove the trailing dot from the record's host. etcd does the same, and member IDs are
+     * derived from the URL. */
     AUTO(mem_free_at)
     char *text =
         mem_printf("%s://%.*s:%u", k->scheme, (int)strlen(srv->host) - 1, srv->host, srv->port);
@@ -127,9 +129,10 @@ static enum rc await_answers(const struct records *r)
     return RC_OK;
 }
 
-/* ---- Judging the records ---- */
+/* ---- Validating the records ---- */
 
-/* Peers are to prove who they are. A forged record of a plaintext one would get around that. */
+/* Return true if peers must authenticate with certificates. Records for plaintext peers must then
+ * be rejected, because a forged record would bypass the authentication. */
 static bool wants_proof(const struct search *s)
 {
     const struct conf_urls *own = &s->conf->initial_advertise_peer_urls;
@@ -176,7 +179,7 @@ static enum rc check_answers(const struct records *r, struct err *err)
     return RC_OK;
 }
 
-/* ---- Finding the member itself ---- */
+/* ---- Finding this member's record ---- */
 
 static void address_text(const struct addrinfo *a, char out[IO_PEER_TEXT_MAX])
 {
@@ -251,7 +254,7 @@ static enum rc find_self(struct records *r, resolve_fn *fn, struct err *err)
                    conf->initial_advertise_peer_urls.v[0].text);
 }
 
-/* ---- All of it ---- */
+/* ---- Building the member list ---- */
 
 static void write_members(const struct records *r, struct buf *out)
 {

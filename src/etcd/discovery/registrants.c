@@ -11,7 +11,7 @@
 static enum rc read_size(struct slice text, size_t *out, struct err *err)
 {
     char quoted[TEXT_QUOTED_MAX];
-    struct slice digits = text_trim_blanks(text); /* echo adds a line end */
+    struct slice digits = text_trim_blanks(text); /* a size written with echo ends in a newline */
     uint64_t size = 0;
     if (value_digits(digits, 10, CONF_MEMBERS_MAX, &size) != RC_OK || size == 0)
         return err_set(err, RC_INVALID,
@@ -30,7 +30,7 @@ static int by_order(const void *a, const void *b)
                                 : slice_cmp(x->id, y->id);
 }
 
-/* An entry must name one member. *out is to be freed. */
+/* Parse an entry, which must name exactly one member. The caller frees *out. */
 static enum rc read_entry(const struct registrant *e, struct conf_member **out, struct err *err)
 {
     char quoted[2][TEXT_QUOTED_MAX];
@@ -66,7 +66,8 @@ static enum rc check_apart(const struct conf_member *a, const struct conf_member
     return RC_OK;
 }
 
-/* Anybody who knows the token can register, and a plaintext peer shows no certificate. */
+/* Reject an entry without an https URL. Anybody who knows the token can register, and a peer
+ * without TLS presents no certificate. */
 static enum rc check_tls(const struct registrant *e, const struct conf_member *m, struct err *err)
 {
     char quoted[2][TEXT_QUOTED_MAX];
@@ -80,7 +81,7 @@ static enum rc check_tls(const struct registrant *e, const struct conf_member *m
                    text_quote(e->id, quoted[0]), text_quote(e->value, quoted[1]));
 }
 
-/* The first n entries, and one more if that is not NULL, can be members of one cluster. */
+/* Check that the first n entries, plus `more` if it is not NULL, can form one cluster. */
 static enum rc check_entries(const struct registrants *r, size_t n, const struct registrant *more,
                              struct err *err)
 {
@@ -99,8 +100,9 @@ static enum rc check_entries(const struct registrants *r, size_t n, const struct
     return rc;
 }
 
-/* RC_NOT_FOUND: it has no place, and there is room. An entry that is exactly the member's is from
- * an earlier start of its own, which has ended before there were data. */
+/* Look for this member's entry. Returns RC_NOT_FOUND if there is no entry and the cluster is not
+ * full. An identical entry is accepted: it may come from an earlier start that stopped before the
+ * member had written any data. */
 static enum rc find_self(const struct registrants *r, const struct registrants_view *view,
                          const struct registrant *self, struct err *err)
 {
@@ -136,7 +138,8 @@ enum rc registrants_decide(struct registrants *r, const struct registrant *self,
     view.found = r->n < view.size ? r->n : view.size;
     rc = self ? find_self(r, &view, self, err) : RC_OK;
     bool enters = rc == RC_NOT_FOUND;
-    /* Before it registers: a member with a wrong name must not spoil the token for all. */
+    /* Check the member's own entry before it registers, so that a wrong name cannot make the token
+     * unusable for all members. */
     if (rc == RC_OK || enters)
         rc = check_entries(r, view.found, enters ? self : NULL, err);
     view.verdict = enters                   ? REGISTRANTS_REGISTER

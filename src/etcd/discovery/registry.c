@@ -9,10 +9,10 @@
 struct meeting {
     struct registry *registry;
     struct log *log;
-    const struct registrant *self; /* NULL: a proxy */
-    bool entered;                  /* it has tried to, since this start */
-    size_t logged;                 /* so many entries are in the log */
-    bool waiting;                  /* and so is that we wait */
+    const struct registrant *self; /* this member's entry, or NULL for a proxy */
+    bool entered;                  /* this process has tried to register */
+    size_t logged;                 /* number of entries that have been logged */
+    bool waiting;                  /* the "waiting for more" message has been logged */
     struct backoff backoff;
 };
 
@@ -36,7 +36,8 @@ static enum rc enter(struct meeting *m, struct err *err)
     bool again = m->entered;
     m->entered = true;
     enum rc rc = m->registry->ops->enter(m->registry, m->self, err);
-    /* A service that forgets each entry is not written to without a pause. */
+    /* Pause after a repeated registration, to avoid a busy loop if the service keeps losing the
+     * entry. */
     uint64_t ms = backoff_peek(&m->backoff, REGISTRY_RETRY_MS, REGISTRY_RETRY_MS_MAX);
     return rc == RC_OK && again ? search_sleep(m->registry->search, ms) : rc;
 }
@@ -55,8 +56,9 @@ static enum rc await_others(struct meeting *m, uint64_t index, const struct regi
     return rc == RC_OK ? search_sleep(r->search, REGISTRY_READ_INTERVAL_MS) : rc;
 }
 
-/* A member that has lost its data finds its old entry, too. The others then know that it has run,
- * and refuse it (server/run/join.h); but one that was alone has nobody to ask. */
+/* Write the complete member list to out. A member that has lost its data also finds its old entry.
+ * In a larger cluster, the other members then reject that member (server/run/join.h). A
+ * single-member cluster has no other members, so that case is checked here. */
 static enum rc conclude(const struct meeting *m, const struct registrants *registrants, size_t size,
                         struct buf *out, struct err *err)
 {
@@ -71,7 +73,8 @@ static enum rc conclude(const struct meeting *m, const struct registrants *regis
     return RC_END;
 }
 
-/* RC_END: out has the cluster. */
+/* Read the entries, and then register, wait or finish. Returns RC_END when out holds the member
+ * list. */
 static enum rc take_turn(struct meeting *m, struct buf *out, struct err *err)
 {
     struct registrants registrants = {0};

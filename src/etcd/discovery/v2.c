@@ -49,7 +49,7 @@ static enum rc call(struct v2 *v, struct client_v2_op op, struct arena *arena,
                     struct client_v2_event *out)
 {
     op.prefix = (const char *)v->url.path.p;
-    op.quorum = true; /* a member that lags behind does not have our entry yet */
+    op.quorum = true; /* a lagging server may not have this member's entry yet */
     op.deadline_ns = search_deadline(v->is.search);
     return client_v2_keys(v->client, &op, arena, out, &v->failure);
 }
@@ -118,7 +118,8 @@ static enum rc await_change(struct registry *r, uint64_t index, uint64_t deadlin
     client_v2_watch_free(watch);
     if (rc == RC_OK || rc == RC_AGAIN || rc == RC_CANCELED)
         return rc == RC_AGAIN ? RC_OK : rc;
-    /* Whatever ends a wait, such as a history that has moved on: the next reading tells more. */
+    /* Retry after any watch error, such as expired history. The next read reveals whether the error
+     * is permanent. */
     return err_set(err, RC_AGAIN, "waiting for other nodes: %s",
                    *v->failure.last.text ? v->failure.last.text : (const char *)v->failure.text.p);
 }
@@ -165,7 +166,7 @@ struct registry *registry_v2_new(struct search *s, struct err *err)
     struct service_url proxy = {0};
     v->is = (struct registry){.ops = &ops, .search = s, .once = true};
     if (read_flags(v, &proxy, err) == RC_OK)
-        v->tls = search_tls(s, "http/1.1", err); /* also for http, which may redirect */
+        v->tls = search_tls(s, "http/1.1", err); /* an http URL may redirect to https */
     if (!v->tls) {
         free_v2(&v->is);
         return NULL;

@@ -7,18 +7,18 @@
 
 #include <stdlib.h>
 
-#define ENTRIES_MAX 1000 /* of the oldest, at one reading */
+#define ENTRIES_MAX 1000 /* each read fetches at most this many entries, oldest first */
 
 struct v3 {
     struct registry is;
     struct buf address;
     struct buf size_key;
-    struct buf members; /* their prefix, … */
-    struct buf end;     /* … and the end of its range */
+    struct buf members; /* key prefix of the member entries */
+    struct buf end;     /* range end for the `members` prefix */
     struct client *client;
     bool logged_in;
     struct client_status status;
-    struct err trouble; /* why no endpoint was reached, which says more than a deadline */
+    struct err trouble; /* the last connection error, which is more useful than a timeout */
 };
 
 static struct v3 *v3_of(struct registry *r)
@@ -90,7 +90,7 @@ static enum rc read_registrants(struct registry *r, struct registrants *out, str
     out->v = arena_alloc(&out->arena, all.kvs_n * sizeof(*out->v));
     for (size_t i = 0; i < all.kvs_n; i++) {
         const struct pb_key_value *kv = &all.kvs[i];
-        /* etcd's members pass over what has no name, and all must count alike. */
+        /* Skip entries without a name, as etcd does. All members must count the same entries. */
         if (kv->key.n > v->members.n && slice_has_byte(kv->value, '='))
             out->v[out->n++] = (struct registrant){slice_skip(kv->key, v->members.n), kv->value,
                                                    (uint64_t)kv->create_revision};
@@ -157,7 +157,7 @@ static void free_v3(struct registry *r)
     free(v);
 }
 
-/* Cleaned, as by Go's path.Join. */
+/* Append the key /_etcd/registry/TOKEN/NAME, normalized as by Go's path.Join. */
 static void append_key(const char *token, const char *name, struct buf *out)
 {
     AUTO(mem_free_at) char *path = mem_printf("/_etcd/registry/%s/%s", token, name);
