@@ -5,17 +5,17 @@
 #include "db/lmdb/impl.h"
 #include "db/lmdb/pack.h"
 
-/* LMDB's overhead for each pair: a header, and an entry in the page's table */
+/* LMDB's overhead per key-value pair: a node header and an entry in the page's offset table */
 #define NODE_BYTES   10
-#define PAGES_SPARE  24 /* free lists, header, roots */
-#define SPLIT_FACTOR 2  /* a split leaves pages half full */
+#define PAGES_SPARE  24 /* allowance for free lists, the header and root pages */
+#define SPLIT_FACTOR 2  /* a page split leaves pages half full */
 
 struct run {
     /* A cursor that is kept during consecutive appends to one table: it stays on the last page, so
      * an append needs no search. Any other operation closes it. */
     MDB_cursor *cursor;
     enum table table;
-    struct btree trees[TABLE_COUNT]; /* as of the last commit, but with the new digests */
+    struct btree trees[TABLE_COUNT]; /* the tables as of the last commit, with updated digests */
 };
 
 static void run_end(struct run *run)
@@ -25,7 +25,8 @@ static void run_end(struct run *run)
     run->cursor = NULL;
 }
 
-/* LMDB gives the place in its page, and the row is written there. */
+/* Return the size of the stored value, including its checksum. LMDB reserves this space in a page
+ * (MDB_RESERVE), and `fill` writes the value there. */
 static size_t stored_len(const struct storage_op *op)
 {
     return op->value.n + (op->table == TABLE_KEY ? 0 : ROW_CRC_LEN);
@@ -58,8 +59,9 @@ static void fill(struct btree *t, const struct storage_op *op, const MDB_val *v)
     t->digest += digest_of(t, op->key, v);
 }
 
-/* LMDB refuses to append a key that is not the greatest. That is allowed only if the same pair
- * exists already, when a batch is repeated. */
+/* Handle an append that LMDB refused because the key is not the greatest. This is valid only if the
+ * same key and value already exist, which happens when a batch is repeated. Otherwise return
+ * RC_CORRUPT. */
 static enum rc same_as_there(struct store *s, MDB_txn *txn, const struct storage_op *op)
 {
     MDB_val k = val_of(op->key);
@@ -121,7 +123,8 @@ static enum rc apply(struct store *s, MDB_txn *txn, struct run *run, const struc
     return rc;
 }
 
-/* The oldest format that may contain the result of this operation; 0: any. */
+/* Return the oldest file format that can store the result of this operation, or 0 if any format
+ * can. */
 static uint32_t format_needed(const struct storage_op *op)
 {
     if (op->table == TABLE_META && op->change != STORAGE_DELETE &&
@@ -147,7 +150,8 @@ static bool add_to_digest(void *arg, struct slice key, struct slice value)
     return true;
 }
 
-/* Reading table `key` would stall writes, so its digest covers only later revisions. */
+/* Compute the first digest of a table. Reading all of table `key` would stall writes, so its digest
+ * covers only future revisions. */
 static enum rc start_digest(struct btree *t)
 {
     struct btree_cursor c;
@@ -198,9 +202,10 @@ bool batch_rewrites(const struct storage_op *ops, size_t n)
     return false;
 }
 
-/* An upper bound that assumes that no free page can be reused. Large values get pages of their own.
- * Small pairs share pages that may be half full. Each key that is not appended may copy a leaf and
- * the branch above it, but never more pages than the table has. */
+/* Return an upper bound of the bytes that the batch needs, assuming that no free page can be
+ * reused. Large values get their own pages. Small key-value pairs share pages that may be half
+ * full. Each operation other than an append may copy a leaf and its parent branch, but never more
+ * pages than the table has. */
 uint64_t batch_need(const struct store *s, const struct storage_op *ops, size_t n)
 {
     uint64_t page = s->page_bytes;

@@ -7,8 +7,9 @@
 
 #include <inttypes.h>
 
-#define VALUE_SLOT DEPTH_MAX /* of the page_reader; the lower slots have the cursor's pages */
-#define SIBLINGS   2u        /* on each side, because a merged page may be merged again */
+/* page_reader slot for large values; lower slots hold the cursor's pages */
+#define VALUE_SLOT DEPTH_MAX
+#define SIBLINGS   2u /* sibling pages to check on each side; a merged page may be merged again */
 
 enum rc btree_damage(const struct btree *t, uint64_t page, const char *fault)
 {
@@ -30,7 +31,7 @@ static enum rc read_pages(const struct btree *t, unsigned slot, uint64_t first, 
     return RC_OK;
 }
 
-/* Return true if key i of page a is below key j of page b. */
+/* Return true if key i of page a is less than key j of page b. */
 static bool is_below(const struct btree *t, const struct btree_level *a, unsigned i,
                      const struct btree_level *b, unsigned j)
 {
@@ -57,7 +58,8 @@ static enum rc check_page(const struct btree_cursor *c, const struct btree_level
     return RC_OK;
 }
 
-/* Open the page that the level above refers to. */
+/* Open the page at `level` of the cursor's path: the root, or the current child of the parent
+ * page. */
 static enum rc open_page(struct btree_cursor *c, unsigned level)
 {
     const struct btree *t = c->tree;
@@ -75,8 +77,8 @@ static enum rc open_page(struct btree_cursor *c, unsigned level)
     return c->checks ? check_page(c, l, leaf) : RC_OK;
 }
 
-/* In a leaf, find the first key that is not below `from`. In a branch, find the last key that is
- * not above `from`; the first node of a branch has no key. */
+/* Binary search in one page. In a leaf, find the first key >= `from`. In a branch, find the last
+ * key <= `from`; the first node of a branch has no key. */
 static enum rc search(const struct btree *t, struct btree_level *l, bool leaf, struct slice from)
 {
     unsigned lo = leaf ? 0 : 1;
@@ -96,7 +98,7 @@ static enum rc search(const struct btree *t, struct btree_level *l, bool leaf, s
     return RC_OK;
 }
 
-/* ---- Moving ---- */
+/* ---- Moving the cursor ---- */
 
 static enum rc descend(struct btree_cursor *c, const struct btree *t, unsigned depth, bool checks,
                        struct slice from)
@@ -113,7 +115,8 @@ static enum rc descend(struct btree_cursor *c, const struct btree *t, unsigned d
     return rc;
 }
 
-/* Open the pages from `level` down, along their first or last nodes. */
+/* Descend from `level` to the cursor's depth, always following the first node, or the last node if
+ * `last` is set. */
 static enum rc descend_edge(struct btree_cursor *c, unsigned level, bool last)
 {
     enum rc rc = RC_OK;
@@ -125,7 +128,8 @@ static enum rc descend_edge(struct btree_cursor *c, unsigned level, bool last)
     return rc;
 }
 
-/* A damaged key in the previous row or in a branch can make a search skip rows. */
+/* Validate the row before the cursor. A damaged key in that row or in a branch page could have made
+ * the search skip rows. */
 static enum rc check_previous(const struct btree_cursor *from)
 {
     struct btree_cursor c = *from;
@@ -178,7 +182,7 @@ enum rc btree_next(struct btree_cursor *c)
 
 static enum rc report_row(const struct btree *t, uint64_t page, struct slice key)
 {
-    /* A binary key would make the message invalid UTF-8. */
+    /* Leave a binary key out of the message, because it could be invalid UTF-8. */
     for (size_t i = 0; i < key.n; i++)
         if (key.p[i] >= 0x80)
             return btree_damage(t, page, "a row is damaged (checksum mismatch)");
@@ -222,13 +226,15 @@ enum rc btree_run_pages(const struct btree *t, const struct page_row *row, uint6
     return RC_OK;
 }
 
-/* A damaged key can equal its neighbor's. */
+/* Return true if the current row has this key and the next row has a greater key. A damaged key
+ * could be equal to the next key. */
 static bool is_only_match(const struct btree *t, const struct btree_level *l, struct slice key)
 {
     return is_at(l, key) && (l->at + 1 == l->n || is_below(t, l, l->at, l, l->at + 1));
 }
 
-/* A row that is found has a checksum, so only a failed search must validate whole pages. */
+/* A row that is found is verified by its checksum, so whole pages are validated only if the first
+ * search fails. */
 enum rc btree_find(const struct btree *t, struct slice key, struct page_row *out)
 {
     struct btree_cursor c;
@@ -277,10 +283,10 @@ enum rc btree_scan(const struct btree *t, struct slice from,
     return all ? btree_check_totals(t, rows, digest) : RC_OK;
 }
 
-/* ---- Checks beyond one page ---- */
+/* ---- Checks that span several pages ---- */
 
-/* The value of a revision never changes, so table `key` needs no value to be read. Squaring keeps
- * the differences between CRCs, which are linear, from cancelling each other in the sum. */
+/* For table `key`, only the key is hashed, because the value of a revision never changes. CRCs are
+ * linear, so each CRC is squared to keep differences from cancelling each other in the sum. */
 uint64_t btree_digest(const struct btree *t, struct slice key, struct slice value)
 {
     uint64_t crc = 0;

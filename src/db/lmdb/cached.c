@@ -1,5 +1,5 @@
-/* The event loop's reads of table `key` that never wait for the disk (storage_ops.get_cached and
- * scan_cached). */
+/* Non-blocking reads of table `key` for the event loop (storage_ops.get_cached and scan_cached).
+ * They never wait for the disk. */
 #include "core/base/cc.h"
 #include "db/lmdb/impl.h"
 #include "db/lmdb/pack.h"

@@ -12,7 +12,8 @@
 #define FREE_LIST_BYTES (256u << 10)
 #define RETIRE_PAGES    16u /* one call of map_retire is enough for this many adjacent pages */
 
-/* Replace *out, which is the same or an earlier commit. */
+/* Load the state of commit `txn` into *out. On entry, *out must hold the same or an earlier
+ * commit. */
 static enum rc load(struct store *s, uint64_t txn, struct commit *out)
 {
     struct stat st;
@@ -39,8 +40,8 @@ enum rc commit_report_change(struct store *s)
                                               "differs from what the last commit wrote");
 }
 
-/* The next commit begins only after this function has seen the last one, so the header page cannot
- * be overwritten while it is read. */
+/* The next commit begins only after this function has loaded the last commit, so LMDB cannot
+ * overwrite the header page while it is being read. */
 enum rc commit_hold(struct store *s, MDB_txn **txn, struct commit *out)
 {
     store_lock(&s->last_lock);
@@ -58,15 +59,17 @@ enum rc commit_hold(struct store *s, MDB_txn **txn, struct commit *out)
     return rc;
 }
 
-/* LMDB frees as many overflow pages as their header says. A value that was replaced within its
- * transaction may have more pages than it needs; only the tree's total can confirm that. */
+/* Validate the number of overflow pages of a row, because LMDB frees as many pages as their header
+ * says. A value that was replaced within its transaction may have more pages than it needs. In that
+ * case, compare the sum over all rows with the tree's recorded total. */
 static enum rc check_run(const struct btree *t, const struct page_row *row)
 {
     struct btree_cursor c;
     struct page_row other;
     uint64_t n;
     uint64_t total = 0;
-    size_t hidden = t->kind == TREE_PLAIN ? 0 : sizeof(uint64_t); /* a checksum or a count */
+    /* Bytes that are stored but are not part of row->value: a checksum or a count. */
+    size_t hidden = t->kind == TREE_PLAIN ? 0 : sizeof(uint64_t);
     enum rc rc = btree_run_pages(t, row, &n);
     if (rc != RC_OK || n * t->page_bytes < PAGE_HEAD + row->value.n + hidden + t->page_bytes)
         return rc;
@@ -98,10 +101,11 @@ enum rc commit_sum_free_list(const struct commit *last, uint32_t *crc)
     return rc == RC_END ? RC_OK : rc;
 }
 
-/* The last pages that were visited, because consecutive operations mostly share them. */
+/* The most recently visited pages. Consecutive operations mostly use the same pages, so repeated
+ * work can be skipped. */
 struct visited {
-    uint64_t leaf;         /* its siblings are checked */
-    uint64_t retired_leaf; /* in units of RETIRE_PAGES, as is retired_value */
+    uint64_t leaf;         /* the last leaf whose siblings were checked */
+    uint64_t retired_leaf; /* This field and the next are page numbers divided by RETIRE_PAGES. */
     uint64_t retired_value;
 };
 

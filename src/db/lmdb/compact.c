@@ -19,7 +19,7 @@ static enum rc sync_path(const char *path)
     return rc;
 }
 
-/* Sync the new file before it gets the old one's name, and the directory afterwards. */
+/* Rename `part` to `path` durably: sync the file before the rename, and the directory after it. */
 static enum rc replace_file(const char *part, const char *path)
 {
     char *dir = mem_strdup(path);
@@ -62,7 +62,8 @@ enum rc store_compact(const char *path, struct err *err)
     if (rc != RC_OK)
         return rc;
     struct store *s = CONTAINER_OF(storage, struct store, storage);
-    (void)reserve_release(&s->reserve); /* the copy takes room, and nothing is committed */
+    /* Free the reserved disk space for the copy. No commit will need it. */
+    (void)reserve_release(&s->reserve);
     rc = write_copy(s, path);
     if (rc == RC_NO_SPACE) {
         while (holes_punch(s))

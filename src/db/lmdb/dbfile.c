@@ -8,17 +8,18 @@
 
 #define LMDB_MAGIC   0xBEEFC0DEu
 #define LMDB_VERSION 1u
-#define BBOLT_MAGIC  0xED0CDAEDu /* bbolt's meta page has it at the same offset */
+#define BBOLT_MAGIC  0xED0CDAEDu /* at the same offset as LMDB's magic number */
 
 #define MAGIC_AT     16
 #define VERSION_AT   20
-#define FREE_AT      40 /* this record begins with the page size */
+#define FREE_AT      40 /* offset of the free tree's record, which begins with the page size */
 #define TABLES_AT    88
 #define LAST_PAGE_AT 136
 
 #define PAGE_BYTES_MIN 512u
 #define PAGES_SEARCHED 1024u
-#define PAGES_MAX      (1ull << 47) /* no file has more, and products would overflow */
+/* more than any real file has; prevents overflow of byte offsets */
+#define PAGES_MAX (1ull << 47)
 
 static bool has_u32(int fd, uint64_t at, uint32_t value)
 {
@@ -65,7 +66,8 @@ static const char *header_fault(const uint8_t *page, const struct dbfile_header 
     if (h->page_bytes < PAGE_BYTES_MIN || h->page_bytes > DBFILE_PAGE_BYTES_MAX ||
         (h->page_bytes & (h->page_bytes - 1)))
         return "its page size is invalid";
-    /* Transactions alternate between the two; in a new file both have 0. */
+    /* Transactions alternate between the two header pages. In a new file, both have transaction
+     * 0. */
     if (h->txn == 0 ? h->tables.depth > 0 && i == 1 : h->txn % HEADER_PAGES != i)
         return "its transaction number does not match its position (even in header page 0, odd in "
                "page 1)";
@@ -105,8 +107,8 @@ static enum rc check_foreign(const char *path, const uint8_t *head, struct err *
                    path, head[16], head[17], head[18], head[19]);
 }
 
-/* Without its header pages, a database is recognized by zeros in their place, or by a later page
- * that begins with its own number. */
+/* Return true if the file looks like a database that has lost its header pages: it starts with
+ * zeros, or a later page begins with its own page number. */
 static bool has_lost_headers(int fd)
 {
     bool found = (has_u32(fd, 0, 0) && has_u32(fd, MAGIC_AT, 0)) ||

@@ -24,8 +24,9 @@ bool dbfile_is_ours(int fd);
 /* Return the offset of header page 1, which is the page size, or 0 if that page is not found. */
 uint32_t dbfile_find_second_header(int fd);
 
-/* For a file that has lost both header pages: return the page size with which the most of its first
- * `pages` pages begin with their own number, or 0 if no page does. */
+/* Guess the page size of a file that has lost both header pages. Each page begins with its own page
+ * number, so return the size for which the most of the first `pages` pages do so. Returns 0 if no
+ * page matches. */
 uint32_t dbfile_guess_page_bytes(int fd, uint64_t pages);
 
 /* Parse header page i. *out is set even if damage is reported. */

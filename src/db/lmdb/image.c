@@ -17,7 +17,7 @@ struct image {
     struct storage_check *check;
     uint64_t pages;
     uint8_t *headers;
-    uint8_t *free; /* a bit for each free page */
+    uint8_t *free; /* bitmap of free pages */
 };
 
 static enum rc read_file(struct store *s, uint8_t *out, size_t n, uint64_t at)
@@ -29,7 +29,8 @@ static enum rc read_file(struct store *s, uint8_t *out, size_t n, uint64_t at)
     return storage_damage(&s->storage) ? RC_CORRUPT : rc;
 }
 
-/* A view does not protect its header page, so no commit may run meanwhile. */
+/* Open a view, and read its header page. Commits are locked out meanwhile, because a view does not
+ * protect its header page from being overwritten. */
 static enum rc hold_commit(struct image *image)
 {
     struct store *s = image->store;
@@ -43,7 +44,8 @@ static enum rc hold_commit(struct image *image)
     return rc;
 }
 
-/* Both name the trees of this commit: those of the one before it are among the free pages. */
+/* Build the image's two header pages. Both refer to the trees of the view's commit, because the
+ * pages of the previous commit count as free and are not copied. */
 static void make_headers(struct image *image)
 {
     size_t page_bytes = image->store->page_bytes;
@@ -104,7 +106,7 @@ static enum page_kind kind_at(const struct image *image, uint64_t at)
     return page_is_marked(image->free, page) ? PAGE_FREE : PAGE_USED;
 }
 
-/* How many of these bytes are of the same kind as the first. */
+/* Return how many of the n bytes at offset `at` are in consecutive pages of the same page_kind. */
 static size_t run_at(const struct image *image, uint64_t at, size_t n)
 {
     size_t page_bytes = image->store->page_bytes;

@@ -26,7 +26,7 @@
 
 struct log;
 
-/* A commit, and the map through which it is read. */
+/* The tables of one commit, and the memory map through which they are read. */
 struct commit {
     struct tables tables;
     struct btree file;
@@ -40,7 +40,9 @@ struct store {
     struct log *log;
     struct faults *faults;
     _Atomic(char *) path;
-    char *former_path; /* before store_renamed; a check on another thread may still use it */
+    /* The path before store_renamed. It is kept because a check on another thread may still use
+     * it. */
+    char *former_path;
     bool read_ahead_deferred;
     bool bulk_load;
     bool read_only;
@@ -58,13 +60,15 @@ struct store {
     MDB_txn *view;
     enum rc view_rc; /* RC_OK if `view` is usable */
     struct value_cache cache;
-    struct btree keys; /* table `key` as `view` shows it */
+    struct btree keys; /* table `key` as seen by `view` */
     struct residency residency;
-    struct commit view_commit; /* what `view` shows */
+    struct commit view_commit; /* the commit that `view` reads */
     void (*on_row)(void *arg);
     void *on_row_arg;
 
-    MDB_txn *count_txn; /* Reads the page counts after a commit, and is reset at other times. */
+    /* A read transaction that is used to read the page counts after a commit. It is reset at other
+     * times. */
+    MDB_txn *count_txn;
     struct reserve reserve;
     uint64_t end;        /* file size according to LMDB: the end of its last page */
     uint64_t free_bytes; /* size of the free pages that still occupy disk blocks */
@@ -74,14 +78,15 @@ struct store {
         uint64_t at;    /* the page at which hole punching continues */
     } holes;
 
-    mtx_t commit_lock;      /* held during a commit, and to change the next two fields */
-    struct commit base;     /* what the next commit changes */
+    mtx_t commit_lock;      /* held during a commit, and to change `base` and `free_list_crc` */
+    struct commit base;     /* the commit on which the next commit builds */
     uint32_t free_list_crc; /* from commit_sum_free_list */
     mtx_t last_lock;
-    struct commit last; /* what new views show; protected by last_lock */
+    struct commit last; /* the commit that new views read; protected by last_lock */
 
     _Atomic(bool) dead; /* a write has failed, so no further writes are allowed */
-    /* The LMDB environment cannot commit until it is reopened, which store_refresh does. */
+    /* LMDB has made the environment unusable after a failed header write. Commits fail until
+     * store_refresh reopens the environment. */
     _Atomic(bool) ended;
     /* Protects env and map. Worker threads hold it to use them, and the event loop holds it to
      * change them. */
@@ -135,7 +140,7 @@ static inline void store_unlock(mtx_t *lock)
     must(mtx_unlock(lock) == thrd_success);
 }
 
-/* Return true if long readers must end, so that commits can reuse pages. */
+/* Return true if long-running readers must close their views, so that commits can reuse pages. */
 static inline bool store_lacks_room(const struct store *s)
 {
     return atomic_load(&s->room_tight) || atomic_load(&s->ended);
@@ -150,12 +155,12 @@ static inline struct btree commit_tree(const struct commit *c, unsigned tree)
 MUST_USE enum rc commit_hold(struct store *s, MDB_txn **txn, struct commit *out);
 /* Validate the pages that LMDB reads for every commit. Fails if any damage is known. */
 MUST_USE enum rc commit_check(struct store *s);
-/* After commit_check, validate the pages that LMDB reads for these operations, and call map_retire
- * for those that it will free. */
+/* Validate the pages that LMDB reads for these operations, and call map_retire for the pages that
+ * LMDB will free. Call commit_check first. */
 MUST_USE enum rc commit_check_ops(struct store *s, const struct storage_op *ops, size_t n);
 /* Validate the part of the free list that the next commit uses, and compute its checksum. */
 MUST_USE enum rc commit_sum_free_list(const struct commit *last, uint32_t *crc);
-/* Report that the file no longer has the commit that the store remembers. */
+/* Report as damage that the file no longer matches the last commit that the store wrote. */
 enum rc commit_report_change(struct store *s);
 
 /* Apply ops in an open transaction (batch.c). batch_need estimates how many bytes that may add to

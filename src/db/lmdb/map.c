@@ -9,7 +9,7 @@
 #include <unistd.h>
 
 #define LMDB_MAGIC 0xBEEFC0DEu
-#define LINE_ROOM  4608 /* of /proc/self/maps: PATH_MAX and what stands before it */
+#define LINE_ROOM  4608 /* longest line of /proc/self/maps: PATH_MAX plus the other fields */
 #define TRIM_BYTES (4u << 20)
 
 uint8_t *map_base(void *row, uint32_t page_bytes)
@@ -24,12 +24,12 @@ uint8_t *map_base(void *row, uint32_t page_bytes)
     return base;
 }
 
-/* ---- SIGBUS. All of it async-signal-safe (signal-safety(7)) ---- */
+/* ---- SIGBUS handler: all code here must be async-signal-safe ---- */
 
 static void print_text(const char *text)
 {
     ssize_t done = write(STDERR_FILENO, text, strlen(text));
-    (void)done; /* there is nobody left to tell */
+    (void)done; /* a failed write to stderr cannot be reported */
 }
 
 static const char *parse_hex(const char *p, uintptr_t *out)
@@ -40,7 +40,8 @@ static const char *parse_hex(const char *p, uintptr_t *out)
     return p;
 }
 
-/* The path in a line "begin-end mode offset device inode path", if at lies there. */
+/* Parse a line of /proc/self/maps ("begin-end mode offset device inode path"). Return the path if
+ * the address `at` is in the line's range, or else NULL. */
 static const char *path_at(const char *line, uintptr_t at)
 {
     uintptr_t begin;
@@ -79,7 +80,8 @@ static void report_file_at(uintptr_t at)
 static void on_sigbus(int number, siginfo_t *info, void *context)
 {
     (void)context;
-    /* Not a page of a file: the signal comes again, and dumps core. */
+    /* The fault is not in a mapped file. Restore the default action, so that the signal is raised
+     * again and dumps core. */
     if (info->si_code != BUS_ADRERR) {
         (void)signal(number, SIG_DFL);
         return;
@@ -100,7 +102,7 @@ void map_catch_sigbus(void)
     must(sigaction(SIGBUS, &sa, NULL) == 0);
 }
 
-/* ---- What is in memory ---- */
+/* ---- Resident pages ---- */
 
 uint64_t map_present(const struct map *m, uint64_t first, unsigned pages)
 {
@@ -123,9 +125,9 @@ void map_retire(const struct map *m, uint64_t at)
 
 void map_trim(const struct map *m, uint64_t n)
 {
-    /* For a shared mapping this only drops our page table entries; the data stay in the page cache.
-     * A failure does no harm. It is done in parts, because other threads that change the address
-     * space wait meanwhile. */
+    /* For a shared mapping, MADV_DONTNEED drops only this process's page table entries; the data
+     * stays in the page cache. A failure is harmless. Work in small steps, because each call blocks
+     * other threads that change the address space. */
     n = n < m->n ? n : m->n;
     for (uint64_t at = 0; at < n; at += TRIM_BYTES)
         (void)madvise(m->base + at, n - at < TRIM_BYTES ? n - at : TRIM_BYTES, MADV_DONTNEED);

@@ -22,11 +22,13 @@ uint8_t *map_base(void *row, uint32_t page_bytes);
 void map_catch_sigbus(void);
 
 #define MAP_GROUP_PAGES 64u
-/* Ask the kernel about at most MAP_GROUP_PAGES pages of the machine's size. Returns one bit for
- * each page, which is set if the page is in memory or if the kernel does not answer. */
+/* Ask the kernel which of `pages` pages, starting at page `first`, are in memory. These are the
+ * machine's pages, and at most MAP_GROUP_PAGES. Returns one bit for each page, which is set if the
+ * page is in memory or if the query fails. */
 uint64_t map_present(const struct map *m, uint64_t first, unsigned pages);
-/* Tell the kernel that the mapped page at this offset is about to become free. That splits the
- * large folio around it. Reusing the page would otherwise mark up to 2 MiB as dirty and written. */
+/* Advise the kernel that the mapped page at this offset is about to become free, so that the kernel
+ * splits the large folio that contains it. Otherwise, reusing the page would mark up to 2 MiB as
+ * dirty and written. */
 void map_retire(const struct map *m, uint64_t at);
 /* Remove the first n bytes of the mapping from the process's resident set. */
 void map_trim(const struct map *m, uint64_t n);

@@ -20,19 +20,22 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#define FILE_MODE   0600
-#define AHEAD_BYTES (512u << 10) /* asked for at once: of more the kernel would drop some */
-#define AHEAD_PAGES 16u          /* read in a row take as long as one by itself */
+#define FILE_MODE 0600
+/* size of one read-ahead request; the kernel truncates larger ones */
+#define AHEAD_BYTES (512u << 10)
+#define AHEAD_PAGES 16u /* reading this many pages sequentially costs as much as one random read   \
+                         */
 
 static enum rc fail(struct store *s, int code, struct err *err, const char *doing)
 {
     return err_set(err, store_rc(code), "%s: cannot %s: %s", s->path, doing, mdb_strerror(code));
 }
 
-/* --- the file --- */
+/* ---- Opening the file ---- */
 
-/* Open the file and lock it. LMDB's own lock allows several processes, but only one may use the
- * state. Readers share the lock, and go on without one if the file system has no locks. */
+/* Open the file and lock it. LMDB's own lock allows several processes, but only one server may use
+ * the database. Read-only users take a shared lock, and continue without one if the file system
+ * does not support locks. */
 static enum rc open_locked(struct store *s, const char *path, int flags, struct err *err)
 {
     s->fd = open(path, (s->read_only ? O_RDONLY : O_RDWR) | O_CLOEXEC | flags, FILE_MODE);
@@ -56,9 +59,9 @@ static enum rc open_locked(struct store *s, const char *path, int flags, struct 
     return RC_OK;
 }
 
-/* Release the reserve that an earlier run has left after the file's end; open_room allocates it
- * again. So on a full disk there is room for what is created in between. Also, XFS only counts such
- * blocks when they are new. */
+/* Open and verify the file. Then release the disk space that an earlier run reserved beyond the end
+ * of the file; open_room reserves it again. On a full disk, this leaves space for the files that
+ * are created in between. Also, XFS counts such blocks only when they are newly allocated. */
 static enum rc open_file(struct store *s, const struct store_options *opt, struct err *err)
 {
     struct stat st;
@@ -67,7 +70,8 @@ static enum rc open_file(struct store *s, const struct store_options *opt, struc
         return rc;
     if (fstat(s->fd, &st) || !S_ISREG(st.st_mode))
         return err_set(err, RC_INVALID, "%s is not a regular file", s->path);
-    /* A bad sector would raise SIGBUS at every start. A plain read reports it as damage. */
+    /* The SIGBUS handler leaves a marker file. If it exists, verify the whole database with plain
+     * reads, which report a bad sector as damage instead of raising SIGBUS again. */
     AUTO(mem_free_at) char *suspect = mem_printf("%s" MAP_SUSPECT_SUFFIX, s->path);
     bool is_suspect = access(suspect, F_OK) == 0;
     rc = verify_file(s->fd, s->path, opt->verifies_all || is_suspect, err);
@@ -85,7 +89,7 @@ static enum rc sync_dir(struct store *s, struct err *err)
     const char *slash = strrchr(s->path, '/');
     char *dir = slash ? mem_printf("%.*s/", (int)(slash - s->path), s->path) : mem_strdup(".");
     int fd = open(dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    /* EINVAL: this file system has no sync of directories, and needs none or cannot be helped. */
+    /* Ignore EINVAL, which means that the file system cannot sync directories. */
     int code = fd < 0 || (fsync(fd) && errno != EINVAL) ? errno : 0;
     if (fd >= 0)
         close(fd);
@@ -93,7 +97,7 @@ static enum rc sync_dir(struct store *s, struct err *err)
     return code ? fail(s, code, err, "sync the database directory") : RC_OK;
 }
 
-/* --- the map --- */
+/* ---- Mapping the file ---- */
 
 void store_close_env(struct store *s)
 {
@@ -115,31 +119,32 @@ static int try_map(struct store *s, const char *path, uint64_t bytes)
         return code;
     code = mdb_env_set_mapsize(s->env, bytes);
     if (!code)
-        code = mdb_env_set_maxdbs(s->env, TABLE_COUNT + 1); /* and TABLE_OWN */
-    /* And the tally. */
+        code = mdb_env_set_maxdbs(s->env, TABLE_COUNT + 1); /* + 1 for TABLE_OWN */
+    /* One extra reader slot is for count_txn. */
     if (!code)
         code = mdb_env_set_maxreaders(s->env, STORE_VIEWS_MAX + 1);
     unsigned sync = s->bulk_load ? MDB_NOSYNC : MDB_NOMETASYNC;
     unsigned flags = MDB_NOSUBDIR | MDB_NOTLS | MDB_NORDAHEAD;
-    /* The file's lock keeps writers out, so a reader needs no reader table. */
+    /* The file lock excludes writers, so a read-only store does not need LMDB's reader table. */
     if (!code && s->read_only)
         code = mdb_env_open(s->env, path, flags | MDB_RDONLY | MDB_NOLOCK, FILE_MODE);
     else if (!code)
         code = readers_open(s->env, path, flags | sync, &s->guard);
-    /* After a failed open it is good for nothing else. */
+    /* LMDB requires that an environment be closed after a failed open. */
     if (code)
         store_close_env(s);
     return code;
 }
 
-/* EAGAIN: all that is mapped gets locked, and that is more than the limit of locked memory. */
+/* Return true if the system refused the size of the mapping. EAGAIN means that the process locks
+ * all its mappings in memory and would exceed its limit of locked memory. */
 static bool is_refused(int code)
 {
     return code == ENOMEM || code == EAGAIN;
 }
 
-/* Set the size once: LMDB 0.9.24 would otherwise move the map beneath an open reader, and report
- * success. */
+/* Map the file, halving the size while the system refuses it. The size is never changed later: LMDB
+ * 0.9.24 would move the map under an open reader and report success. */
 static enum rc open_map(struct store *s, const char *path, const struct store_options *opt,
                         struct err *err)
 {
@@ -171,7 +176,7 @@ static enum rc open_map(struct store *s, const char *path, const struct store_op
     return code ? fail(s, code, err, "open the database with LMDB") : RC_OK;
 }
 
-/* --- tables and identity --- */
+/* ---- Tables and owner IDs ---- */
 
 static int put_row(MDB_txn *txn, MDB_dbi table, const char *key, struct slice stored)
 {
@@ -233,8 +238,8 @@ static enum rc put_owner(struct store *s, MDB_txn *txn, const struct store_optio
     return code ? fail(s, code, err, "write the member ID and cluster ID to the database") : RC_OK;
 }
 
-/* The stored IDs decide who owns the data, whatever the flags say. Data without an owner go to the
- * first server that opens them. */
+/* Read the cluster ID and member ID of the file's owner. The stored IDs take precedence over the
+ * flags. A file without an owner is assigned to the first server that opens it. */
 static enum rc find_owner(struct store *s, MDB_txn *txn, const struct store_options *opt,
                           struct err *err)
 {
@@ -257,15 +262,16 @@ static int open_each_table(struct store *s, MDB_txn *txn, unsigned flags)
     return code;
 }
 
-/* verify_file has established that any missing table may be created. */
+/* Open the tables, and create any that are missing. verify_file has already checked that this is
+ * safe. */
 static enum rc tables_in(struct store *s, MDB_txn *txn, const struct store_options *opt,
                          struct err *err)
 {
-    bool is_new = mdb_txn_id(txn) == 1; /* or its creation was interrupted */
+    bool is_new = mdb_txn_id(txn) == 1; /* also true after an interrupted creation */
     int code = open_each_table(s, txn, MDB_CREATE);
     if (!code && is_new)
         code = put_format(txn, s->identity, STORE_FORMAT);
-    if (code) /* MDB_INCOMPATIBLE: the table's name is there, but its record is damaged */
+    if (code) /* MDB_INCOMPATIBLE means that the table's name exists, but its record is damaged. */
         return fail(s, code == MDB_INCOMPATIBLE ? MDB_CORRUPTED : code, err,
                     "open the database tables");
     return is_new ? put_owner(s, txn, opt, err) : find_owner(s, txn, opt, err);
@@ -288,7 +294,8 @@ static enum rc open_tables(struct store *s, const struct store_options *opt, str
     return code ? fail(s, code, err, "commit the database tables") : RC_OK;
 }
 
-/* Only commits need the handles of the other tables, which a file of an older release may lack. */
+/* In read-only mode, open only TABLE_OWN. Only commits need handles for the other tables, and a
+ * file from an older release may lack some of them. */
 static enum rc open_own_table(struct store *s, struct err *err)
 {
     MDB_txn *txn;
@@ -298,11 +305,11 @@ static enum rc open_own_table(struct store *s, struct err *err)
     code = mdb_dbi_open(txn, TABLE_OWN, 0, &s->identity);
     enum rc rc = code ? fail(s, MDB_CORRUPTED, err, "open the database tables")
                       : find_owner(s, txn, &(struct store_options){0}, err);
-    code = mdb_txn_commit(txn); /* this keeps the handle open */
+    code = mdb_txn_commit(txn); /* unlike an abort, a commit keeps the table handle open */
     return code ? fail(s, code, err, "open the database tables") : rc;
 }
 
-/* --- a new file --- */
+/* ---- Creating a new file ---- */
 
 static bool is_made(const char *path)
 {
@@ -311,15 +318,16 @@ static bool is_made(const char *path)
 }
 
 /* Create the store under a temporary name, then rename it. A power loss could otherwise leave
- * LMDB's header pages half written, which a later start could not distinguish from damage. Remains
- * of an earlier attempt are overwritten. s keeps the file open and locked. */
+ * LMDB's header pages half written, which a later start could not distinguish from damage. A
+ * temporary file from an earlier attempt is overwritten. The file stays open and locked in
+ * s->fd. */
 static enum rc make_as(struct store *s, const char *path, const struct store_options *opt,
                        struct err *err)
 {
     enum rc rc = open_locked(s, path, O_CREAT, err);
     if (rc != RC_OK)
         return rc;
-    if (is_made(s->path)) { /* by another process, until we got the lock */
+    if (is_made(s->path)) { /* another process created the database before this one got the lock */
         close(s->fd);
         s->fd = -1;
         return RC_OK;
@@ -343,13 +351,13 @@ static enum rc make_file(struct store *s, const struct store_options *opt, struc
     char *path = mem_printf("%s.new", s->path);
     char *readers = mem_printf("%s-lock", path);
     enum rc rc = make_as(s, path, opt, err);
-    (void)unlink(readers); /* LMDB's, of no use to anybody now */
+    (void)unlink(readers); /* LMDB's lock file for the temporary name */
     free(readers);
     free(path);
     return rc;
 }
 
-/* --- views --- */
+/* ---- Read transactions ---- */
 
 static enum rc open_views(struct store *s, struct err *err)
 {
@@ -368,7 +376,7 @@ static enum rc open_views(struct store *s, struct err *err)
         code = mdb_get(s->view, s->identity, &k, &v);
     if (code)
         return fail(s, code, err, "read the database");
-    s->page_bytes = root.ms_psize; /* of the machine that made the file */
+    s->page_bytes = root.ms_psize; /* the page size of the machine that created the file */
     s->map = (struct map){map_base(v.mv_data, s->page_bytes), info.me_mapsize};
     s->last = (struct commit){0};
     mdb_txn_reset(s->view);
@@ -392,17 +400,18 @@ static enum rc open_room(struct store *s, const struct store_options *opt, struc
     while (s->reserve.ahead >> (s->reserve.shift + 1) >= least)
         s->reserve.shift++;
     enum rc rc = reserve_ensure(&s->reserve, s->end, s->free_bytes, s->page_bytes);
-    store_note_room(s); /* a full disk can still be read */
+    store_note_room(s); /* a full disk is not an error: reads still work */
     if (rc == RC_OK)
         return RC_OK;
     return err_set(err, rc, "%s: cannot reserve disk space for the database: %s", s->path,
                    rc_text(rc));
 }
 
-/* The scan that follows reads each page of the keys' tree, and the first page of each large value.
- * As the map has no read-ahead, which is right for later reads, it would wait for the disk at each
- * of them, in random order. So the file is read before, sequentially, as far as memory allows; but
- * not if large values make up most of it, since little of them is needed. */
+/* Read the file sequentially into the page cache, using up to half of the machine's memory. The
+ * scan at startup reads each page of table `key` and the first page of each large value. Read-ahead
+ * is disabled for the map, which suits later reads, so the scan would otherwise wait for one random
+ * disk read per page. Do nothing if large values make up most of the file, because the scan needs
+ * little of them. */
 static void read_ahead(struct store *s)
 {
     const struct tree_record *keys = &s->keys.record;
@@ -447,7 +456,7 @@ enum rc store_reopen(struct store *s, struct err *err)
     s->map = (struct map){0};
     s->view = s->count_txn = NULL;
     s->view_rc = RC_IO;
-    value_cache_fini(&s->cache); /* it points into the old map */
+    value_cache_fini(&s->cache); /* the cache points into the old map */
     int code = try_map(s, s->path, bytes);
     if (!code)
         code = open_handles(s);
@@ -463,7 +472,7 @@ void store_renamed(struct storage *storage, const char *path)
     AUTO(mem_free_at) char *from = mem_printf("%s-lock", s->path);
     AUTO(mem_free_at) char *to = mem_printf("%s-lock", path);
     must(!s->former_path);
-    (void)rename(from, to); /* it only keeps LMDB's tools out */
+    (void)rename(from, to); /* a failure is harmless: this file only keeps LMDB's tools out */
     s->former_path = atomic_exchange(&s->path, mem_strdup(path));
 }
 

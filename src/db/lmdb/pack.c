@@ -7,7 +7,7 @@
 #include <inttypes.h>
 #include <string.h>
 
-#define SEAL "pack" /* takes the place of the table's name in the checksums */
+#define SEAL "pack" /* used instead of a table name in the checksums */
 /* A reference begins with a zero byte, which cannot begin a KeyValue. */
 #define REF_PACK_AT   1
 #define REF_OFFSET_AT (REF_PACK_AT + PACK_KEY_LEN)

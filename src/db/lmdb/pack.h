@@ -10,13 +10,14 @@
 #include "db/lmdb/btree.h"
 #include "db/mvcc/stored_row.h"
 
-/* A pack's key is the key of its first member, this byte, and the CRC32C of all members' keys. The
- * CRC keeps an outdated reference from leading to the pack that replaced its own. */
+/* A pack's key consists of the key of its first value, this byte, and the CRC32C of the keys of all
+ * its values. Because of the CRC, an outdated reference cannot resolve to a newer pack that
+ * replaced the original one. */
 #define PACK_KEY_SUFFIX '+'
 #define PACK_KEY_LEN    (REVISION_KEY_LEN + 1 + 4)
 #define PACK_REF_LEN    35
 
-/* Where a revision's value is. */
+/* The location of a revision's value within a pack. */
 struct pack_ref {
     struct slice pack; /* the pack's key */
     uint32_t at;
@@ -29,14 +30,15 @@ static inline bool pack_is_key(struct slice key)
 }
 
 void pack_ref_store(struct slice key, const struct pack_ref *ref, uint8_t out[PACK_REF_LEN]);
-/* Returns false unless the row is an intact reference. A damaged reference therefore counts as a
- * value, whose reader finds that the checksum is wrong. */
+/* Parse a reference to a pack. Returns false unless the row is an intact reference. A damaged
+ * reference is therefore treated as an ordinary value, and fails that value's checksum later. */
 bool pack_ref_parse(struct slice key, struct slice stored, struct pack_ref *out);
-/* Get a member's value. Returns false if the pack is too short. */
+/* Get the value that `ref` refers to from the pack. Returns false if the pack is too short. */
 bool pack_value(struct slice pack, const struct pack_ref *ref, struct slice *value);
 
-/* A pack begins with a header that lists its members, so that they can be moved. `keys` is their
- * concatenated keys. pack_header_parse returns false if the header is damaged. */
+/* A pack begins with a header that lists the keys of its values, so that the values can be moved to
+ * another pack. `keys` holds these keys concatenated. pack_header_parse returns false if the header
+ * is damaged. */
 void pack_key_store(struct slice keys, uint8_t out[PACK_KEY_LEN]);
 size_t pack_header_len(size_t members);
 void pack_header_store(struct slice key, struct slice keys, uint8_t *out);
@@ -50,14 +52,14 @@ struct pack_reader {
     const struct btree *tree;
     uint8_t key[PACK_KEY_LEN];
     struct page_row pack;
-    uint64_t page; /* where the last value begins; 0 if that value was not packed */
+    uint64_t page; /* page on which the last resolved value begins; 0 if it was not packed */
 };
 
 /* If *value is a reference, replace it with the value that it refers to. */
 MUST_USE enum rc pack_resolve(struct pack_reader *r, struct slice key, struct slice *value);
 
-/* Like btree_get and btree_scan, for table `key`: references are resolved, and packs are skipped.
- */
+/* Like btree_get and btree_scan, but for table `key`: resolve references, and skip the pack
+ * rows. */
 MUST_USE enum rc pack_get(const struct btree *t, struct slice key, struct slice *value);
 MUST_USE enum rc pack_scan(const struct btree *t, struct slice from,
                            bool (*fn)(void *arg, struct slice key, struct slice value), void *arg);

@@ -7,7 +7,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define ROW_OVERHEAD  (NODE_HEAD + 2 + REVISION_KEY_LEN) /* in a leaf, with its offset */
+/* Bytes that a row needs in a leaf besides its value, including its 2-byte offset. */
+#define ROW_OVERHEAD  (NODE_HEAD + 2 + REVISION_KEY_LEN)
 #define MEMBERS_MAX   ((size_t)3 * PACK_PAGES_MAX)
 #define SLOTS_PER_KEY 32u
 
@@ -37,22 +38,24 @@ struct candidate {
     bool superseded; /* the batch has a later revision of the same key */
 };
 
-/* The next compaction deletes the superseded values. In packs of their own, they cause no moves.
- * This is only a hint, so a key that collides with another one just replaces it in the table. */
+/* Mark the values for which the batch has a later revision of the same key. The next compaction
+ * deletes them, so packing them separately avoids moving other values. The mark is only a hint, so
+ * hash collisions are ignored. */
 static void mark_superseded(struct candidate *v, size_t n)
 {
     size_t slots = SLOTS_PER_KEY * n + 1;
     AUTO(mem_free_at) uint32_t *later = mem_calloc(slots, sizeof(*later));
     for (size_t i = n; i-- > 0;) {
-        struct rd r = {.in = slice_skip(v[i].op->value, 1)}; /* a KeyValue begins with its key */
+        struct rd r = {.in = slice_skip(v[i].op->value, 1)}; /* skip the tag of KeyValue.key */
         uint32_t hash = crc32c(1, rd_bytes(&r, rd_varint(&r)));
         v[i].superseded = later[hash % slots] == hash;
         later[hash % slots] = hash;
     }
 }
 
-/* Find the members of a pack that begins with v[0], and return their number. The pack ends when
- * it wastes little, or else where it saves the most. Returns 0 if no pack saves anything. */
+/* Choose the members of a pack that begins with v[0], and return their number. Stop as soon as the
+ * pack wastes little space; otherwise choose the number that saves the most. Returns 0 if packing
+ * saves nothing. */
 static size_t choose_members(size_t page, const struct candidate *v, size_t n,
                              struct storage_op *members[MEMBERS_MAX])
 {
@@ -117,7 +120,7 @@ static struct storage_op make_pack(struct arena *arena, struct storage_op **memb
                                .parts = parts};
 }
 
-/* Add a list of operations to the plan, and pack the values of those with this kind of change. */
+/* Add the operations in `list` to the plan, and pack the values of those whose change is `kind`. */
 static void add_packed(struct pack_plan *p, size_t page, struct buf *list, enum storage_change kind)
 {
     struct storage_op *ops = (void *)list->p;
@@ -134,7 +137,7 @@ static void add_packed(struct pack_plan *p, size_t page, struct buf *list, enum 
         struct storage_op *members[MEMBERS_MAX];
         size_t count = 0;
         if (next->op == &ops[i]) {
-            /* A value that is in an earlier pack has become a reference. */
+            /* Check again: a value that an earlier pack included is now a small reference. */
             count = is_candidate(page, next->op) ? choose_members(page, next, left, members) : 0;
             next++;
             left--;
@@ -152,7 +155,7 @@ static void add_packed(struct pack_plan *p, size_t page, struct buf *list, enum 
 
 /* ---- Deleting members ---- */
 
-/* A member that the batch deletes or replaces. */
+/* A packed value that the batch deletes or replaces. */
 struct removal {
     struct slice pack;
     struct slice key;
@@ -183,8 +186,8 @@ static enum rc find_removals(const struct btree *t, const struct storage_op *ops
     return RC_OK;
 }
 
-/* Add a put to `moves` for each member of a pack that remains after the sorted removals. The values
- * keep their checksums, so moving a damaged one does not hide the damage. */
+/* Add a put to `moves` for each member of the pack that is not in `removals`, which must be sorted.
+ * The values keep their checksums, so moving a damaged value does not hide the damage. */
 static enum rc find_remaining(const struct btree *t, struct slice pack_key,
                               const struct removal *removals, size_t n, struct buf *moves)
 {
@@ -207,7 +210,7 @@ static enum rc find_remaining(const struct btree *t, struct slice pack_key,
     return RC_OK;
 }
 
-/* Delete the packs that lose members, and move their other members. */
+/* Delete each pack from which a member is removed, and move its remaining members to new packs. */
 static enum rc plan_removals(struct pack_plan *p, const struct btree *t, struct buf *list,
                              bool may_move)
 {

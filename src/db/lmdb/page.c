@@ -17,7 +17,8 @@ struct tree_record record_parse(const uint8_t bytes[RECORD_BYTES])
 
 bool record_is_valid(const struct tree_record *r, enum tree_kind kind, uint64_t last_page)
 {
-    /* The record of the free list also has the flags with which the file was created. */
+    /* LMDB also stores the file's creation flags in the free list's record, so ignore
+     * MDB_NOSUBDIR. */
     if (kind == TREE_FREE ? (r->flags & ~(unsigned)MDB_NOSUBDIR) != MDB_INTEGERKEY : r->flags != 0)
         return false;
     if (r->branch_pages > last_page || r->leaf_pages > last_page || r->run_pages > last_page)
@@ -36,7 +37,8 @@ unsigned page_nodes(struct slice page, uint64_t number, enum page_flag flag)
     return (lower - PAGE_HEAD) / 2;
 }
 
-/* LMDB leaves no gap between nodes, so their sizes reveal a node that is missing or resized. */
+/* LMDB leaves no gaps between nodes, so adding up the node sizes detects a missing or resized
+ * node. */
 const char *page_fault(struct slice page, unsigned n, enum tree_kind kind)
 {
     bool leaf = load_u16(page.p + PAGE_FLAGS_AT) == PAGE_LEAF;
@@ -85,7 +87,7 @@ bool page_row(struct slice page, size_t at, struct page_row *row)
     return big ? row->run >= HEADER_PAGES : row->value.n <= room;
 }
 
-/* A count, then that many page numbers in descending order. */
+/* A row of the free list holds a count, followed by that many page numbers in descending order. */
 bool page_free_list(struct slice stored, uint64_t last_page, struct slice *numbers)
 {
     uint64_t count = stored.n >= 8 ? load_u64(stored.p) : 0;

@@ -6,10 +6,11 @@
 #include "core/base/wr.h"
 
 #define HEADER_PAGES 2u
-#define PAGE_HEAD    16 /* bytes: number, pad, flags, lower and upper (or the length of a run) */
-#define NODE_HEAD    8  /* bytes: value size (or child page number), flags, key size */
+/* page header bytes: number, pad, flags, lower and upper (or overflow page count) */
+#define PAGE_HEAD    16
+#define NODE_HEAD    8 /* node header bytes: value size (or child page number), flags, key size */
 #define RECORD_BYTES 48
-#define DEPTH_MAX    32 /* LMDB's cursor stack */
+#define DEPTH_MAX    32 /* maximum tree depth: the size of LMDB's cursor stack */
 
 #define PAGE_FLAGS_AT   10
 #define PAGE_LOWER_AT   12
@@ -19,19 +20,19 @@
 
 enum page_flag { PAGE_BRANCH = 1, PAGE_LEAF = 2, PAGE_RUN = 4, PAGE_META = 8 };
 enum node_flag {
-    /* The data is on pages of its own, and the node has the first one's number. */
+    /* The value is on overflow pages, and the node holds the number of the first one. */
     NODE_BIG = 1,
-    NODE_TABLE = 2 /* the data is a tree's record */
+    NODE_TABLE = 2 /* the value is a tree_record */
 };
 
 enum tree_kind {
-    TREE_PLAIN,  /* the reader verifies the values */
+    TREE_PLAIN,  /* the caller verifies the values */
     TREE_SEALED, /* each value ends with the checksum of row.h */
     TREE_TABLES, /* LMDB's list of named tables */
     TREE_FREE    /* LMDB's free list */
 };
 
-/* What LMDB records about a tree. */
+/* LMDB's stored record of a tree (MDB_db). */
 struct tree_record {
     uint32_t flags;
     uint32_t depth; /* 0 if the tree is empty */
@@ -58,7 +59,8 @@ static inline unsigned load_u16(const uint8_t *p)
 /* Return the number of nodes, or 0 if the page's header does not have this number and flag. */
 unsigned page_nodes(struct slice page, uint64_t number, enum page_flag flag);
 
-/* Check the layout and the key order of a page with n nodes. Returns the fault, or NULL. */
+/* Check the layout and the key order of a page with n nodes. Returns a description of the damage,
+ * or NULL if the page is valid. */
 const char *page_fault(struct slice page, unsigned n, enum tree_kind kind);
 
 static inline size_t page_offset(struct slice page, unsigned node)
@@ -93,7 +95,7 @@ struct page_row {
 /* Get the row at this offset of a leaf page. Returns false if the row is outside the page. */
 bool page_row(struct slice page, size_t at, struct page_row *row);
 
-/* The keys of the free list are integers. */
+/* Compare two keys. Keys of the free list are compared as integers, all others as bytes. */
 static inline int page_key_cmp(enum tree_kind kind, struct slice a, struct slice b)
 {
     if (kind != TREE_FREE || a.n != sizeof(uint64_t) || b.n != sizeof(uint64_t))
@@ -104,7 +106,7 @@ static inline int page_key_cmp(enum tree_kind kind, struct slice a, struct slice
 /* Get the page numbers in a row of the free list. Returns false if the row is malformed. */
 bool page_free_list(struct slice stored, uint64_t last_page, struct slice *numbers);
 
-/* Bitmaps of pages. */
+/* Set or test the bit of a page in a bitmap. */
 static inline void page_mark(uint8_t *marks, uint64_t page)
 {
     marks[page / 8] |= (uint8_t)(1u << page % 8);

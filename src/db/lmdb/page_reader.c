@@ -28,9 +28,11 @@ static enum rc fill(struct page_reader *r, struct page_window *w, uint64_t at, s
     w->at = at - at % BLOCK_BYTES;
     w->data.n = 0;
     ssize_t got = pread(r->fd, p, n, (off_t)w->at);
-    if (got < 0 && errno == EINVAL) /* the file system needs another alignment for O_DIRECT */
+    /* turn O_DIRECT off: the file system needs a different alignment */
+    if (got < 0 && errno == EINVAL)
         (void)fcntl(r->fd, F_SETFL, 0);
-    if (got < 0) /* the bad sector may be in a page that is not needed */
+    /* Retry with one block, because the bad sector may be in a page that is not needed. */
+    if (got < 0)
         got = pread(r->fd, p, BLOCK_BYTES, (off_t)w->at);
     if (got < 0 && errno != EIO && errno != EBADMSG && errno != EUCLEAN)
         return rc_of_errno(errno);
@@ -43,7 +45,8 @@ static enum rc fill(struct page_reader *r, struct page_window *w, uint64_t at, s
     return RC_OK;
 }
 
-/* Find a window that would include `at` if it were `times` as long and had `more` bytes. */
+/* Find a window that would contain offset `at` if its length were multiplied by `times` and
+ * extended by `more` bytes. */
 static struct page_window *find(struct page_reader *r, uint64_t at, size_t times, size_t more)
 {
     for (struct page_window *w = r->windows; w < r->windows + ARRAY_LEN(r->windows); w++)

@@ -1,6 +1,6 @@
-/* page_reader - reads pages of the database file without the memory map, so that a bad sector is an
- * error instead of SIGBUS. Requests grow while the reads are roughly sequential. The pages that are
- * read must not change meanwhile. */
+/* page_reader - reads pages of the database file without the memory map, so that a bad sector
+ * causes an error instead of SIGBUS. The read size grows while access is roughly sequential. The
+ * pages must not change while the reader is in use. */
 #ifndef MOAT_DB_LMDB_PAGE_READER_H
 #define MOAT_DB_LMDB_PAGE_READER_H
 
@@ -8,14 +8,14 @@
 #include "db/mvcc/storage.h"
 
 #define PAGE_READER_WINDOWS      12
-#define PAGE_READER_CURSOR_SLOTS (DEPTH_MAX + 1) /* a path of pages, and a value */
+#define PAGE_READER_CURSOR_SLOTS (DEPTH_MAX + 1) /* one per tree level, plus one for a value */
 
 /* Set fd and storage, and leave the other fields zero. */
 struct page_reader {
-    int fd;                  /* may have O_DIRECT */
+    int fd;                  /* may be opened with O_DIRECT */
     struct storage *storage; /* receives reports of damage */
-    uint64_t bytes;          /* read from the file so far */
-    /* The results of recent requests, the most recently used first. */
+    uint64_t bytes;          /* bytes read from the file so far */
+    /* A cache of recent reads, most recently used first. */
     struct page_window {
         struct buf memory;
         struct slice data;

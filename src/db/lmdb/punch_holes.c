@@ -8,9 +8,10 @@
 #include <fcntl.h>
 #include <stdlib.h>
 
-#define HOLES_MAX 1024u /* made at once: some milliseconds */
+#define HOLES_MAX 1024u /* holes punched per call, which takes a few milliseconds */
 
-/* LMDB lists its readers as text: "process thread transaction", or "-" for none. */
+/* Callback for mdb_reader_list: lower *kept to the reader's transaction ID + 1. A line has the form
+ * "process thread transaction", where the transaction is "-" for an idle reader. */
 static int note_reader(const char *line, void *arg)
 {
     uint64_t *kept = arg;
@@ -41,19 +42,22 @@ enum rc holes_mark(const struct commit *c, uint64_t kept, uint8_t *marks)
     return rc == RC_END ? RC_OK : rc;
 }
 
-/* A page that a transaction has freed belongs to the trees of earlier transactions. Its blocks can
- * be freed when no reader and no header page uses one of those. LMDB itself also waits for readers
- * of the transaction that freed the page. But the loop's view is such a reader until the next
- * commit, which may be long in coming when little is written. */
+/* Mark the free pages whose disk blocks can be released. A page that a transaction freed still
+ * belongs to the trees of earlier transactions, so no reader and no header page may refer to those
+ * transactions. LMDB itself also waits for readers of the transaction that freed the page. This
+ * function does not, because the event loop's view is such a reader until the next commit, which
+ * may not come soon on an idle server. */
 static enum rc mark_free(struct store *s, uint8_t *marks)
 {
-    uint64_t kept = s->base.tables.header.txn; /* what this one and later ones freed */
+    /* Keep the pages that were freed by this transaction or a later one. */
+    uint64_t kept = s->base.tables.header.txn;
     if (mdb_reader_list(s->env, note_reader, &kept) < 0)
         return RC_IO;
     return holes_mark(&s->base, kept, marks);
 }
 
-/* Continue from the page where the last call ended; RC_END: all were visited. */
+/* Punch holes, starting at the page where the last call stopped. Returns RC_END when all pages have
+ * been visited. */
 static enum rc punch(struct store *s, uint64_t pages)
 {
     const uint8_t *marks = s->holes.marks;
@@ -77,8 +81,8 @@ static enum rc punch(struct store *s, uint64_t pages)
     return at < pages ? RC_OK : RC_END;
 }
 
-/* Newer readers see the last commit or a later one, so the marks stay valid until the next
- * commit. */
+/* Rebuild the bitmap of free pages if there has been a commit. New readers see the last commit or a
+ * later one, so the bitmap stays valid until the next commit. */
 static enum rc renew_marks(struct store *s, uint64_t pages)
 {
     struct holes *h = &s->holes;

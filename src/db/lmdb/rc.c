@@ -20,7 +20,7 @@ enum rc store_rc(int code)
         return RC_FOREIGN;
     case MDB_CORRUPTED:
     case MDB_PAGE_NOTFOUND:
-    case MDB_CURSOR_FULL: /* a tree deeper than any can be */
+    case MDB_CURSOR_FULL: /* the tree is impossibly deep */
     case MDB_PAGE_FULL:
         return RC_CORRUPT;
     case MDB_PANIC: /* an earlier write of a header page failed */
@@ -30,7 +30,7 @@ enum rc store_rc(int code)
     case MDB_TLS_FULL:
     case MDB_TXN_FULL:
     case MDB_MAP_RESIZED:
-    case ENOMEM: /* of address space: memory that we ask for ourselves does not fail */
+    case ENOMEM: /* out of address space; moat's own allocations abort instead of failing */
         return RC_LIMIT;
     case MDB_BAD_RSLOT:
     case MDB_BAD_TXN:

@@ -6,7 +6,7 @@
 /* Linux shortens a longer request to the device's read-ahead size, which is 128 KiB by default. */
 #define REQUEST_BYTES (128u << 10)
 
-/* Adjacent pages that have not been requested yet. */
+/* A range of adjacent pages that is being collected for one read-ahead request. */
 struct extent {
     const struct btree *tree;
     int fd;
@@ -29,7 +29,8 @@ static void add(struct extent *e, struct slice s)
     uint64_t at = (uint64_t)(s.p - e->tree->map.base);
     uint64_t begin = at / page * page;
     uint64_t end = (at + s.n + page - 1) / page * page;
-    /* The leaves lie between the runs of large values, so a gap of one page is read, too. */
+    /* Read across a gap of one page, because leaf pages lie between the overflow pages of large
+     * values. */
     if (begin < e->begin || begin > e->end + page) {
         request(e);
         e->begin = begin;
@@ -37,7 +38,8 @@ static void add(struct extent *e, struct slice s)
     e->end = end > e->end ? end : e->end;
 }
 
-/* Request the leaves from the one that holds `from`. Returns their number. */
+/* Request read-ahead for `ahead` bytes of leaf pages, starting with the leaf that holds `from`.
+ * Returns the number of leaves. */
 static size_t request_leaves(struct extent *e, struct slice from, size_t ahead)
 {
     struct btree_cursor c;
@@ -59,7 +61,7 @@ size_t read_ahead_scan(const struct btree *t, int fd, struct slice from, size_t 
     struct extent e = {.tree = t, .fd = fd};
     struct btree_cursor c;
     struct page_row row;
-    /* Only the first half of the leaves is awaited. The rest arrives during the scan. */
+    /* Wait only for the first half of the leaves. The rest arrive during the scan. */
     size_t leaves = request_leaves(&e, from, ahead) / 2;
     size_t rows = 0;
     size_t bytes = 0;

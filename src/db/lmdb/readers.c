@@ -11,9 +11,12 @@
 #include <unistd.h>
 
 #define FILE_MODE 0600
-#define MEMORY_FD 1000 /* or as high as possible: no program starts with that descriptor open */
+/* Descriptor number for the in-memory reader table, or the highest one allowed. Other programs do
+ * not start with such a high descriptor open. */
+#define MEMORY_FD 1000
 
-/* A program that uses a table holds a lock on its first byte. */
+/* Lock the first byte of the reader table file, as LMDB does in every program that uses the table.
+ * Returns 0 or an errno value. */
 static int use(int fd, short type)
 {
     struct flock first = {.l_type = type, .l_whence = SEEK_SET, .l_len = 1};
@@ -27,12 +30,14 @@ static int table_open(const char *table)
     return open(table, O_RDWR | O_CREAT | O_NOFOLLOW | O_CLOEXEC, FILE_MODE);
 }
 
-/* Keep the table file empty: LMDB treats that as an error. When we have closed it, the next program
- * creates it again. */
+/* Open and lock the reader table file, and keep it empty. LMDB treats an empty, locked table as an
+ * error, so other programs cannot open the database. After this process closes the file, the next
+ * program initializes it again. */
 static int guard_open(const char *table, int *guard)
 {
     int fd = table_open(table);
-    if (fd < 0 && unlink(table) == 0) /* another user's, or the link of a start that was killed */
+    /* The file may belong to another user, or be a symlink left by a killed start. */
+    if (fd < 0 && unlink(table) == 0)
         fd = table_open(table);
     if (fd < 0)
         return errno;
@@ -46,8 +51,9 @@ static int guard_open(const char *table, int *guard)
     return code;
 }
 
-/* Create a file in memory, and the path by which this process finds it. For other processes the
- * path must lead nowhere: they would take whatever is there for the table, and write to it. */
+/* Create an in-memory file, and write its /proc/self path to `name`. In other processes, this path
+ * must not resolve to any file, because LMDB would use that file as its reader table and write to
+ * it. */
 static int memory_open(char *name, size_t n)
 {
     long last = sysconf(_SC_OPEN_MAX) - 1;
@@ -69,9 +75,9 @@ int readers_open(MDB_env *env, const char *path, unsigned flags, int *guard)
         return code;
     if (rename(table, aside))
         return errno;
-    /* LMDB always uses the same path for its table, so for a moment that path is a link to the file
-     * in memory. If that is impossible (no /proc, no symbolic links, another program was quicker)
-     * the table is an ordinary file. */
+    /* LMDB's path for the reader table is fixed, so briefly make that path a symlink to the
+     * in-memory file. If this fails (no /proc, no symlinks, or another program created the path
+     * first), LMDB uses an ordinary file. */
     int fd = memory_open(memory, sizeof(memory));
     bool linked = fd >= 0 && access(memory, R_OK | W_OK) == 0 && symlink(memory, table) == 0;
     code = mdb_env_open(env, path, flags, FILE_MODE);

@@ -21,13 +21,14 @@
 
 struct search {
     struct commit commit;
-    uint8_t *free; /* a bit for each free page; NULL if they are unknown */
+    uint8_t *free; /* bitmap of free pages; NULL if the free list is unreadable */
     enum table table;
     struct buf rows;
     struct buf packs;
 };
 
-/* Unreadable blocks become zeros. In a map of the original, they would raise SIGBUS. */
+/* Copy the file to `scratch`, and map the copy. Unreadable blocks become zeros; in a mapping of the
+ * original file, they would raise SIGBUS. */
 static enum rc map_copy(int from, const char *scratch, struct remains *r)
 {
     uint8_t block[BLOCK_BYTES];
@@ -36,7 +37,7 @@ static enum rc map_copy(int from, const char *scratch, struct remains *r)
     if (fd < 0)
         return rc_of_errno(errno);
     enum rc rc = unlink(scratch) || fstat(from, &st) ? rc_of_errno(errno) : RC_OK;
-    /* The additional zeros complete a truncated page or header. */
+    /* Append zeros, so that a truncated page or header can be read in full. */
     uint64_t size = (uint64_t)st.st_size + (uint64_t)HEADER_PAGES * DBFILE_PAGE_BYTES_MAX;
     for (uint64_t at = 0; at < size && rc == RC_OK; at += sizeof(block)) {
         memset(block, 0, sizeof(block));
@@ -53,7 +54,8 @@ static enum rc map_copy(int from, const char *scratch, struct remains *r)
     return rc;
 }
 
-/* Use the newer header page, even a damaged one, if it leads to the tables or to the free list. */
+/* Choose the commit to read. Prefer the newer header page, even a damaged one, if the list of
+ * tables or the free list can be read through it. */
 static void find_commit(struct search *s, struct remains *r, uint32_t page_bytes)
 {
     struct commit *c = &s->commit;
@@ -65,7 +67,7 @@ static void find_commit(struct search *s, struct remains *r, uint32_t page_bytes
     r->outdated |= h[newer].txn - h[!newer].txn > 1;
     for (unsigned i = 0; i < HEADER_PAGES; i++) {
         struct dbfile_header *header = &h[i ^ newer];
-        bool sane = header->last_page < r->copy_bytes; /* this limits the bitmap */
+        bool sane = header->last_page < r->copy_bytes; /* limits the size of the bitmap */
         header->page_bytes = page_bytes;
         bool has_tables = record_is_valid(&header->tables, TREE_TABLES, header->last_page) &&
                           tables_load(&c->file, header, &c->tables) == RC_OK &&
@@ -114,7 +116,8 @@ static size_t add_node(struct search *s, struct slice page, size_t at)
     return bytes + bytes % 2;
 }
 
-/* Add the nodes that the page lists, from offset `from` on. Returns true if they leave no gap. */
+/* Add the nodes in the page's offset table that start at or after `from`. Returns true if the nodes
+ * fill the end of the page without a gap. */
 static bool add_listed(struct search *s, struct slice page, size_t from)
 {
     size_t lower = min_u64(load_u16(page.p + PAGE_LOWER_AT), page.n);
@@ -128,13 +131,16 @@ static bool add_listed(struct search *s, struct slice page, size_t from)
     return first + bytes == page.n;
 }
 
-/* A leaf lists its nodes, and they also follow each other. One of the two ways may be damaged. */
+/* Find a leaf's rows in two ways, because either may be damaged: through the offset table, and by
+ * walking the nodes, which are contiguous. */
 static void search_leaf(struct search *s, struct slice page)
 {
     size_t upper = load_u16(page.p + PAGE_UPPER_AT);
     size_t before = s->rows.n;
     size_t packs_before = s->packs.n;
-    if (!add_listed(s, page, 0)) { /* the list may lead to deleted rows in the unused space */
+    /* A damaged offset table may point to deleted rows in the unused space, so retry without that
+     * space. */
+    if (!add_listed(s, page, 0)) {
         s->rows.n = before;
         s->packs.n = packs_before;
         add_listed(s, page, upper);
@@ -158,7 +164,8 @@ static void search_pages(struct search *s)
         int wrong_bits = __builtin_popcountll(load_u64(page.p) ^ i);
         if (s->free && page_is_marked(s->free, i))
             continue;
-        if (s->free && flags == PAGE_RUN && wrong_bits == 0) /* a value can resemble a page */
+        /* Skip overflow pages, because a value could look like a leaf page. */
+        if (s->free && flags == PAGE_RUN && wrong_bits == 0)
             i += max_u64(load_u32(page.p + PAGE_LOWER_AT), 1) - 1;
         else if (wrong_bits + __builtin_popcount(flags ^ PAGE_LEAF) <= 1)
             search_leaf(s, page);
@@ -173,7 +180,8 @@ static int compare_rows(const void *a, const void *b)
     return order ? order : x->damaged - y->damaged;
 }
 
-/* Sort rows, and keep the best one of each key. Returns their number. */
+/* Sort the rows, and keep one row per key, preferring an intact one. Returns the number of rows
+ * kept. */
 static size_t sort_rows(struct buf *list)
 {
     struct remaining_row *rows = (void *)list->p;
@@ -188,8 +196,8 @@ static size_t sort_rows(struct buf *list)
     return kept;
 }
 
-/* Find packs by their headers, so that one damaged node does not lose all members of its pack. The
- * sizes are unknown, but each member has a checksum. */
+/* Find packs by their headers, so that one damaged node does not cause the loss of all values in
+ * its pack. The size of such a pack is unknown, but each value has its own checksum. */
 static void search_packs(const struct search *s, struct arena *arena, struct buf *packs)
 {
     const struct btree *file = &s->commit.file;
@@ -201,7 +209,8 @@ static void search_packs(const struct search *s, struct arena *arena, struct buf
         if (page_is_marked(s->free, i) || load_u64(page.p) != i ||
             load_u16(page.p + PAGE_FLAGS_AT) != PAGE_RUN)
             continue;
-        i += max_u64(load_u32(page.p + PAGE_LOWER_AT), 1) - 1; /* a value can resemble a page */
+        /* Skip the overflow pages, because a value could look like a page. */
+        i += max_u64(load_u32(page.p + PAGE_LOWER_AT), 1) - 1;
         if (!pack_recognize(pack.value, key))
             continue;
         pack.key = arena_copy(arena, slice_of(key, sizeof(key)));
@@ -209,7 +218,8 @@ static void search_packs(const struct search *s, struct arena *arena, struct buf
     }
 }
 
-/* Get a member's value from a sorted list of packs. Returns false if it is missing or damaged. */
+/* Get a packed value from a sorted list of packs. Returns false if the value is missing or
+ * damaged. */
 static bool find_member(const struct buf *packs, const struct pack_ref *ref,
                         struct remaining_row *row)
 {
@@ -227,7 +237,7 @@ static void check_revisions(struct search *s, struct remaining_table *t)
 {
     AUTO(arena_fini) struct arena arena = {0};
     AUTO(buf_fini) struct buf recognized = {0};
-    if (s->free) /* otherwise outdated packs would be found too */
+    if (s->free) /* without the free list, the search would also find outdated packs */
         search_packs(s, &arena, &recognized);
     size_t packs = max_u64(sort_rows(&s->packs), sort_rows(&recognized));
     t->expected -= min_u64(t->expected, packs);
@@ -259,7 +269,8 @@ static void find_rows(struct search *s, struct remaining_table *t)
         buf_clear(&s->rows);
         buf_clear(&s->packs);
     }
-    /* Free pages of the other tables could bring back a removed user or permission. */
+    /* Without the free list, search only for table `key`. For other tables, rows on free pages
+     * could restore a removed user or permission. */
     if (t->damaged && (s->free || s->table == TABLE_KEY))
         search_pages(s);
     if (s->table == TABLE_KEY)
@@ -301,7 +312,9 @@ static enum rc read_open_file(int fd, const char *path, const char *scratch, str
         return err_set(err, rc, "%s is not a moat database, so --salvage cannot read it", path);
     if (rc == RC_VERSION)
         return err_set(err, rc, "%s", why.text);
-    bool unexplained = rc != RC_OK; /* damage can lead to intact pages of an earlier commit */
+    /* Damage that no table accounts for may mean that intact pages of an earlier commit were
+     * read. */
+    bool unexplained = rc != RC_OK;
     rc = map_copy(fd, scratch, r);
     if (rc != RC_OK)
         return err_set(err, rc, "cannot copy %s to %s: %s", path, scratch, rc_text(rc));

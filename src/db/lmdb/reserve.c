@@ -42,25 +42,27 @@ enum rc reserve_ensure(struct reserve *r, uint64_t used, uint64_t free, uint64_t
     must(r->max > 0 && r->ahead > 0);
     if (r->end < used)
         r->end = used;
-    /* Deleting all keys can take as much space again as they have. The next commit may be as large
-     * as this one, and must fit too. */
+    /* Make the reserve at least twice the live data plus `need`. Deleting all keys can need as much
+     * space as the keys occupy, and the next commit may be as large as this one. */
     unsigned shift = r->shift;
     while (shift > 0 && r->ahead >> shift < 2 * (used - min_u64(used, free + r->holes) + need))
         shift--;
     uint64_t ahead = r->ahead >> shift;
     uint64_t wanted = min_u64(used + need + ahead, r->max);
-    /* Allocate a little more than needed, so that not every commit has to. */
+    /* Allocate a little more than needed, so that most commits need no allocation. */
     uint64_t to = r->end < wanted ? min_u64(wanted + ahead / 16, r->max) : 0;
     enum rc rc = fault_hit(r->faults, "store.room") ? RC_NO_SPACE
                  : r->off                           ? RC_OK
                                                     : reserve_grow(r, to);
     if (rc != RC_OK && rc != RC_NO_SPACE)
         return rc;
-    /* Free pages help, too, but not always: a large value needs adjacent ones. */
+    /* `hand` is the space reserved beyond the file's end. Free pages also count towards `low`, but
+     * cannot replace the reserve, because a large value needs adjacent pages. */
     uint64_t hand = r->end - used;
     r->tight = rc == RC_NO_SPACE && r->end < wanted;
-    /* A compaction keeps the tombstones of the last delete. They must not keep a small database
-     * full, because only a further write lets them be removed. */
+    /* Use a lower threshold for a small database. A compaction keeps the tombstones of the last
+     * delete, and they can be removed only after another write, so they must not keep the database
+     * in the full state. */
     uint64_t least = shift > 0 ? ahead - ahead / 4 : ahead;
     r->low = r->tight && (hand < ahead / 4 || hand + free < need + least);
     if (!r->tight)
@@ -80,7 +82,7 @@ uint64_t reserve_left(const struct reserve *r, uint64_t used)
     uint64_t hand = r->end > used ? r->end - used : 0;
     if (r->tight)
         return min_u64(hand, left);
-    /* Some file systems do not say how much they have. */
+    /* Some file systems do not report their size. */
     if (fstatvfs(r->fd, &disk) || disk.f_blocks == 0)
         return left;
     return min_u64(hand + (uint64_t)disk.f_bfree * disk.f_frsize, left);

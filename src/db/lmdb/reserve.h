@@ -23,7 +23,7 @@ struct reserve {
     uint64_t end;   /* disk blocks are allocated up to this offset */
     uint64_t max;   /* maximum size of the file */
     uint64_t ahead; /* bytes to reserve in addition to what the next commit needs */
-    unsigned shift; /* only ahead >> shift is reserved; this counts down as the file grows */
+    unsigned shift; /* only ahead >> shift bytes are reserved; shift decreases as the file grows */
     uint64_t holes; /* bytes of free pages that were returned to the file system */
     struct faults *faults;
 };
@@ -33,7 +33,8 @@ struct reserve {
  * allocated and set r->tight, and possibly r->low. */
 MUST_USE enum rc reserve_ensure(struct reserve *r, uint64_t used, uint64_t free, uint64_t need);
 
-/* After reserve_ensure, return true if `need` more bytes leave 1/divisor of the reserve. */
+/* Return true if at least 1/divisor of the reserve remains after `need` more bytes are written.
+ * Call reserve_ensure first. */
 bool reserve_covers(const struct reserve *r, uint64_t used, uint64_t need, unsigned divisor);
 /* Return how many bytes the file can grow beyond `used`. This is the reserve plus the free disk
  * space, or only the reserve if the last allocation failed. */

@@ -6,7 +6,7 @@
 #include <sys/resource.h>
 #include <unistd.h>
 
-#define GROUPS 65536u /* 1 MB once all are in use, for 16 GiB of the file */
+#define GROUPS 65536u /* the groups take at most 1 MB, and cover 16 GiB of the file */
 
 struct page_group {
     uint64_t present; /* one bit for each of MAP_GROUP_PAGES pages */
@@ -37,7 +37,8 @@ void residency_expire(struct residency *r, uint64_t now_ns)
     r->checked_ns = now_ns;
 }
 
-/* A missing page is never remembered, because a worker thread is about to read it. */
+/* Return true if the page is in memory. A negative result is never cached, because a worker thread
+ * is about to read the page. */
 static bool has_page(struct residency *r, const struct map *m, uint64_t page, uint64_t last)
 {
     uint64_t number = page / MAP_GROUP_PAGES;
@@ -48,7 +49,8 @@ static bool has_page(struct residency *r, const struct map *m, uint64_t page, ui
     r->queries++;
     if (g->number != number || g->epoch != r->epoch)
         *g = (struct page_group){.number = (uint32_t)number, .epoch = r->epoch};
-    /* While answers expire quickly, asking about the neighboring pages is not worth its cost. */
+    /* After a recent miss, cached results expire quickly, so query only the needed pages instead of
+     * the whole group. */
     bool narrow = r->missed || r->missed_before;
     uint64_t first = narrow ? page : number * MAP_GROUP_PAGES;
     uint64_t end = (number + 1) * MAP_GROUP_PAGES;

@@ -22,12 +22,12 @@ struct residency {
     uint64_t checked_ns; /* when residency_expire last looked for signs of eviction */
     long major_faults;
     bool missed;        /* a page was found missing in this epoch */
-    bool missed_before; /* the same for the previous epoch */
+    bool missed_before; /* a page was found missing in the previous epoch */
     uint64_t queries;   /* number of times that the kernel was asked */
 };
 
 void residency_fini(struct residency *r);
-/* Forget answers that are too old. Call this before a series of tests. */
+/* Discard cached results that are too old. Call this before a series of residency_has calls. */
 void residency_expire(struct residency *r, uint64_t now_ns);
 /* Return true if all of s, a part of the map, can be read without waiting for the disk. */
 bool residency_has(struct residency *r, const struct map *m, struct slice s);

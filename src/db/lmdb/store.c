@@ -14,16 +14,15 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-/* A worker's view. */
 static struct store *store_of(struct storage *s)
 {
     return CONTAINER_OF(s, struct store, storage);
 }
 
-/* --- commit, on one thread at a time --- */
+/* ---- Committing (one thread at a time) ---- */
 
-/* Nothing is retried after a failed write: the pages may be gone from the cache without ever
- * reaching the disk. */
+/* Mark the store as failed on any error except RC_NO_SPACE. A failed write cannot be retried,
+ * because the kernel may have dropped the pages from its cache without writing them. */
 static enum rc final(struct store *s, enum rc rc)
 {
     if (rc != RC_OK && rc != RC_NO_SPACE)
@@ -31,8 +30,9 @@ static enum rc final(struct store *s, enum rc rc)
     return rc;
 }
 
-/* LMDB returns EIO both for a short write, which is how a full disk shows, and for a failed sync.
- * In the first case errno is 0. */
+/* Commit the transaction, and return LMDB's result code. LMDB returns EIO both for a failed sync
+ * and for a short write, which means that the disk is full. After a short write errno is 0, so that
+ * case is converted to ENOSPC. */
 static int txn_commit_code(struct store *s, MDB_txn *txn)
 {
     int code = fault_hit(s->faults, "store.commit")    ? EIO
@@ -50,15 +50,16 @@ static int txn_commit_code(struct store *s, MDB_txn *txn)
 static enum rc txn_commit(struct store *s, MDB_txn *txn)
 {
     enum rc rc = store_rc(txn_commit_code(s, txn));
-    /* A write that found no room has changed nothing. A sync that found none may have lost the
-     * previous commit, too. Linux reports a failed sync once for each open file; so a sync of our
-     * own descriptor, after LMDB's, shows which of the two it was. */
+    /* A write that failed for lack of space changed nothing, but a sync that failed for lack of
+     * space may also have lost the previous commit. Linux reports a failed sync once for each open
+     * file, so a sync of the store's own descriptor shows which of the two happened. */
     if (rc == RC_NO_SPACE && (fault_hit(s->faults, "store.resync") || fdatasync(s->fd)))
         return RC_IO;
     return rc;
 }
 
-/* Was there no room for a header page? Then LMDB refuses all further transactions. */
+/* Set s->ended if the disk had no space for a header page. LMDB then refuses all further
+ * transactions. */
 static void note_ended(struct store *s)
 {
     int code = mdb_txn_renew(s->count_txn);
@@ -67,12 +68,13 @@ static void note_ended(struct store *s)
     atomic_store(&s->ended, code == MDB_PANIC);
 }
 
-/* The batch as one transaction. *unwritten: the disk had no block for one of its pages. */
+/* Commit the batch as one transaction. Sets *unwritten if the disk had no space for one of its
+ * pages. */
 static enum rc commit_batch(struct store *s, const struct storage_op *ops, size_t n,
                             bool *unwritten)
 {
     MDB_txn *txn;
-    /* Until it is opened anew. */
+    /* LMDB cannot commit until the environment is reopened. */
     if (atomic_load(&s->ended))
         return RC_NO_SPACE;
     enum rc rc = commit_check_ops(s, ops, n);
@@ -95,15 +97,17 @@ static enum rc commit_batch(struct store *s, const struct storage_op *ops, size_
     return rc;
 }
 
-/* A pack needs adjacent pages, so it may take from the reserve although other pages are free. Moves
- * may take more than new values, because moves free space after the reserve has become low. */
+/* Return true if there is enough disk space to write packs. A pack needs adjacent pages, so it may
+ * use the reserve even though other pages are free. Moving packed values may use more of the
+ * reserve than packing new values, because moves free space when the reserve is low. */
 static bool has_room_to_pack(const struct store *s, bool moves, uint64_t need)
 {
     return (!moves && s->free_bytes < need) ||
            reserve_covers(&s->reserve, s->end, need, moves ? 8 : 2);
 }
 
-/* With may_pack, return RC_AGAIN if the batch should be tried without packing. */
+/* Plan and commit a batch. If may_pack is set, RC_AGAIN means that the caller should retry without
+ * packing. */
 static enum rc plan_and_commit(struct store *s, const struct storage_op *ops, size_t n,
                                bool may_pack, bool *released)
 {
@@ -148,10 +152,11 @@ static enum rc store_commit(struct storage *base, const struct storage_op *ops, 
         rc = plan_and_commit(s, ops, n, false, &released);
     if (rc == RC_OK)
         rc = store_count(s);
-    /* Take back what the commit has left of the reserve, or deletes would find no room. */
+    /* Reserve the released disk space again, so that later deletes have space. */
     if (rc == RC_OK && released)
         rc = reserve_ensure(&s->reserve, s->end, s->free_bytes, s->page_bytes);
-    /* The disk writes this batch while the next one is prepared. The sync reports any failure. */
+    /* Start writeback now, so that the disk works while the next batch is prepared. The final sync
+     * reports any failure. */
     if (rc == RC_OK && s->bulk_load)
         (void)sync_file_range(s->fd, 0, 0, SYNC_FILE_RANGE_WRITE);
     store_note_room(s);
@@ -168,10 +173,12 @@ static enum rc store_sync(struct storage *base)
         return RC_IO;
     if (fault_hit(s->faults, "store.sync"))
         return final(s, RC_IO);
-    return final(s, mdb_env_sync(s->env, 1) ? RC_IO : RC_OK); /* whatever was missing */
+    /* Any failure of a sync is permanent, even for lack of space. */
+    return final(s, mdb_env_sync(s->env, 1) ? RC_IO : RC_OK);
 }
 
-/* Freed blocks may be needed for the reserve. */
+/* Punch holes for free pages, and then refill the reserve from the released blocks. Returns true if
+ * more pages remain. */
 static bool store_shrink(struct storage *base)
 {
     struct store *s = store_of(base);
@@ -187,7 +194,7 @@ static bool store_shrink(struct storage *base)
     return final(s, rc) == RC_OK && more;
 }
 
-/* --- counting --- */
+/* ---- Space accounting ---- */
 
 enum rc store_count(struct store *s)
 {
@@ -237,7 +244,7 @@ static void store_stats(struct storage *base, struct storage_stats *out)
     };
 }
 
-/* --- reading --- */
+/* ---- Reading ---- */
 
 static enum rc get_in(const struct commit *c, enum table t, struct slice key, struct slice *value)
 {
@@ -256,14 +263,15 @@ enum rc store_renew_view(struct store *s)
     s->keys = commit_tree(&s->view_commit, TABLE_KEY);
     rc = btree_last(&c, &s->keys);
     s->keys.residency = &s->residency;
-    /* A commit still running counts as done, and is counted again once it is. */
+    /* rewrite_txn may name a commit that is still running. The cache is then invalidated now, and
+     * again when that commit becomes visible. */
     value_cache_renew(&s->cache, atomic_load(&s->rewrite_txn) > previous,
                       rc == RC_OK ? c.path[c.depth - 1].page : (struct slice){0});
     return rc == RC_END ? RC_OK : rc;
 }
 
-/* When a header page could not be written, LMDB makes the environment unusable, even if only space
- * was short. Nothing was lost, so it is reopened as soon as nobody reads through the old one. */
+/* Reopen the LMDB environment if no worker has a view open. LMDB makes the environment unusable
+ * when it cannot write a header page, even if the disk was only full and no data was lost. */
 static void revive(struct store *s)
 {
     store_lock(&s->lock);
@@ -278,8 +286,9 @@ static void revive(struct store *s)
     store_unlock(&s->lock);
 }
 
-/* LMDB releases a reader's pages with a plain store. Unlike x86, ARM may perform that store before
- * the preceding reads, which could then see the pages of a later commit. */
+/* Call this before ending a read transaction. LMDB releases a reader's pages with a store
+ * instruction that has no barrier. Unlike x86, ARM may perform that store before the preceding
+ * reads, which could then see the pages of a later commit. */
 static void finish_reads(void)
 {
     atomic_thread_fence(memory_order_release);
@@ -290,7 +299,8 @@ static void store_refresh(struct storage *base)
     struct store *s = store_of(base);
     if (atomic_load(&s->ended))
         revive(s);
-    /* The view stays good, and shows the last commit; or there is none any more. */
+    /* If the environment was not reopened yet, the current view is still valid and shows the last
+     * commit. If reopening failed, there is no view. */
     if (atomic_load(&s->ended) || !s->view)
         return;
     finish_reads();
@@ -343,7 +353,7 @@ static struct storage_view *store_view_open(struct storage *base)
     struct storage_view *v = mem_alloc(sizeof(*v));
     *v = (struct storage_view){.store = s, .ahead_bytes = READ_AHEAD_BYTES};
     store_lock(&s->lock);
-    bool open = s->env && /* NULL: it could not be opened again */
+    bool open = s->env && /* env is NULL after a failed reopen */
                 !fault_hit(s->faults, "store.view") && commit_hold(s, &v->txn, &v->commit) == RC_OK;
     s->views++;
     store_unlock(&s->lock);
@@ -362,7 +372,7 @@ static enum rc store_view_get(struct storage_view *v, enum table t, struct slice
 struct scan_ahead {
     const struct storage_view *view;
     struct btree tree;
-    size_t rows; /* until the next read-ahead */
+    size_t rows; /* rows until the next read-ahead */
     bool (*fn)(void *arg, struct slice key, struct slice value);
     void *arg;
 };
@@ -424,7 +434,7 @@ void store_owner(const struct storage *storage, uint64_t *cluster_id, uint64_t *
     *member_id = s->member_id;
 }
 
-/* --- memory --- */
+/* ---- Memory use ---- */
 
 void store_on_row(struct storage *storage, void (*fn)(void *arg), void *arg)
 {
@@ -445,12 +455,13 @@ void store_catch_sigbus(void)
     map_catch_sigbus();
 }
 
-/* --- the end; also of an open that failed midway --- */
+/* ---- Closing (also after a failed open) ---- */
 
 static void store_close(struct storage *base)
 {
     struct store *s = store_of(base);
-    /* The last commit; if it fails, its log is still there. */
+    /* Sync the last commit. If the sync fails, the commit's entries are still in the write-ahead
+     * log. */
     if (s->map.base && !atomic_load(&s->dead))
         (void)mdb_env_sync(s->env, 1);
     if (s->view)
@@ -459,7 +470,7 @@ static void store_close(struct storage *base)
         mdb_txn_abort(s->count_txn);
     if (s->env)
         store_close_env(s);
-    /* And with it the lock. */
+    /* Closing the descriptor also releases the file lock. */
     if (s->fd >= 0)
         close(s->fd);
     value_cache_fini(&s->cache);

@@ -27,9 +27,9 @@ struct log;
 /* Disk space reserved beyond the end of the file. When the disk is full, this leaves space for the
  * entries that are already committed, for the NOSPACE alarm and for a compaction. */
 #define STORE_ROOM_BYTES       (64u << 20)
-#define STORE_ROOM_FIRST_BYTES (16u << 20) /* the same for a small database */
+#define STORE_ROOM_FIRST_BYTES (16u << 20) /* the smaller reserve for a small database */
 #define STORE_ROOM_REQUESTS                                                                        \
-    8u /* the reserve of a small database holds this many of the largest requests */
+    8u /* a small database reserves space for this many maximum-size requests */
 
 /* Maximum number of open views (LMDB read transactions), including the event loop's view. */
 #define STORE_VIEWS_MAX 510
@@ -50,13 +50,14 @@ struct store_options {
     /* The member ID to record in the database file, under the same conditions as cluster_id.
      * Offline tools pass 0 to record no member. */
     uint64_t member_id;
-    /* The caller discards the file unless a storage_sync follows the last commit. A commit then
-     * does not wait for the disk, and a power loss before that sync can damage the whole file. */
+    /* If set, commits do not wait for the disk, and a power loss before storage_sync can damage the
+     * whole file. The caller must discard the file unless storage_sync follows the last commit. */
     bool bulk_load;
-    /* Leave it to storage_read_ahead to read the file, because the caller may not scan it. */
+    /* Do not read the file ahead when opening it, because the caller may not scan it.
+     * storage_read_ahead can do so later. */
     bool defers_read_ahead;
-    /* Change and create no file, so that the file system may be read-only. Several processes can
-     * read at once. Commits and syncs return RC_IO. */
+    /* Do not create or change any file, so this works on a read-only file system. Several processes
+     * can read at once. Commits and syncs return RC_IO. */
     bool read_only;
     bool verifies_all;     /* verify all of table `key` too, which reads the whole file */
     bool adopts;           /* record these IDs even if the file belonged to another member */
@@ -78,15 +79,15 @@ MUST_USE enum rc store_open(const struct store_options *opt, struct storage **ou
  * yet. */
 void store_owner(const struct storage *storage, uint64_t *cluster_id, uint64_t *member_id);
 
-/* Report that the open file has been renamed, at most once. Moves "<path>-lock" too. */
+/* Notify the store that its open file has been renamed to `path`, and rename the "-lock" file to
+ * match. Call this at most once. */
 void store_renamed(struct storage *storage, const char *path);
 
-/* store_trim_resident requires a storage from store_open. */
-
-/* Remove the file's pages from this process's resident set (VmRSS). They stay in the page cache, so
- * the next access maps 16 of them again without disk I/O. Every page that was read counts towards
- * VmRSS, so call this after the scan at startup and then every few seconds. It may be called from
- * any thread at any time, and takes 7 to 25 µs per resident MiB. */
+/* Remove the file's pages from this process's resident set (VmRSS). `storage` must come from
+ * store_open. The pages stay in the page cache, so the next access maps 16 of them again without
+ * disk I/O. Every page that was read counts towards VmRSS, so call this after the scan at startup
+ * and then every few seconds. It may be called from any thread at any time, and takes 7 to 25
+ * microseconds per resident MiB. */
 void store_trim_resident(struct storage *storage);
 
 /* Defragment the file by rewriting it without its free pages. Returns RC_LOCKED if the file is

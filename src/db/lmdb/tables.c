@@ -109,8 +109,9 @@ static enum rc refuse_format(uint32_t format, const char *path, struct err *err)
                    path, format, STORE_FORMAT);
 }
 
-/* The format has no checksum, but the feature level implies it. A file of another version must not
- * be repaired, so an unsupported format counts as damage only if a single bit is wrong. */
+/* Validate the format version. It has no checksum, so compare it with the version that the feature
+ * level implies. A file of another version must not be repaired, so an unsupported version counts
+ * as damage only if it differs from the implied one in a single bit. */
 static enum rc check_format(const struct tables *t, const struct btree *file, const char *path,
                             struct err *err)
 {
@@ -118,7 +119,8 @@ static enum rc check_format(const struct tables *t, const struct btree *file, co
     uint32_t implied = t->records[TABLE_V2].rows > 0 ? STORE_FORMAT_V2 : STORE_FORMAT;
     meta.has_digest = false;
     enum rc rc = btree_scan(&meta, (struct slice){0}, note_level, &implied);
-    /* An import with packs has their format at any level, and therefore has digests. */
+    /* An import that wrote packs has the format of packs, which includes digests, at any feature
+     * level. */
     if (implied < STORE_FORMAT_DIGESTS && (t->digests.of[TABLE_KEY] || t->digests.of[TABLE_META]))
         implied = STORE_FORMAT_DIGESTS;
     bool supported = t->format >= STORE_FORMAT && t->format <= STORE_FORMAT_NEWEST;
@@ -138,7 +140,8 @@ enum rc tables_check(const struct tables *t, const struct btree *file, const cha
 {
     if (t->header.txn == 0) /* the creation of the file was interrupted */
         return RC_OK;
-    /* A page of another table, written in place of the list, names no table at all. */
+    /* Distinguish another program's file from damage: if the list of tables was overwritten by a
+     * page of another table, it names no table at all. */
     if (!has_table(t, OWN_TREE) && !has_table(t, TABLE_AUTH_ROLE) &&
         (t->unknown[0] || t->header.tables.rows < TABLE_COUNT))
         return err_set(err, RC_FOREIGN,

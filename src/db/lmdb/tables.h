@@ -8,7 +8,7 @@
 /* The table that records the IDs of the cluster and member that the database file belongs to. The
  * table is outside the storage interface, so that no applied log entry can change the IDs. */
 #define TABLE_OWN   "file"
-#define KEY_FORMAT  "format" /* alone without a checksum: to be read in every format */
+#define KEY_FORMAT  "format" /* the only row without a checksum, so every version can read it */
 #define KEY_CLUSTER "cluster_id"
 #define KEY_MEMBER  "member_id"
 #define KEY_DIGESTS "digests"
@@ -16,7 +16,7 @@
 #define STORE_FORMAT_DIGESTS 5u /* the first format with the row KEY_DIGESTS */
 #define STORE_FORMAT_PACKS   5u /* the first format with packs (pack.h) */
 
-/* The trees of a file are numbered as in enum table, followed by these. */
+/* Numbers of the trees that follow those of enum table. */
 enum { OWN_TREE = TABLE_COUNT, TABLES_TREE, FREE_TREE, TREE_COUNT };
 
 /* The name of each tree. */
@@ -26,13 +26,13 @@ extern const char *const store_tables[TREE_COUNT];
  * version. */
 extern const uint32_t store_table_formats[TABLE_COUNT];
 
-/* The row KEY_DIGESTS (see btree_digest). */
+/* The value of the row KEY_DIGESTS (see btree_digest). */
 struct digests {
     uint64_t from;
     uint64_t of[TABLE_COUNT];
 };
 
-/* One commit. The struct has no padding, so memcmp can compare it. */
+/* The tables of one commit. The struct has no padding, so memcmp can compare it. */
 struct tables {
     struct dbfile_header header;
     struct tree_record records[TREE_COUNT]; /* zeroed if the table is missing */
@@ -42,16 +42,17 @@ struct tables {
     char unknown[64];     /* the name of an unknown table that has rows */
 };
 
-/* Describe tree i. `file` says how to read pages: it has the fields before `page_bytes`, and
- * `pages`. */
+/* Return the btree for tree i. `file` is a template that says how to read pages: `pages` and all
+ * fields before `page_bytes` must be set. */
 struct btree tables_tree(const struct tables *t, const struct btree *file, unsigned i);
 
 /* Read the commit that has this header. */
 MUST_USE enum rc tables_load(const struct btree *file, const struct dbfile_header *header,
                              struct tables *out);
 
-/* Refuse a file of another program (RC_FOREIGN) or version (RC_VERSION) with a message in err, and
- * report missing tables and a damaged TABLE_OWN. */
+/* Check that this version can use the tables. A file of another program (RC_FOREIGN) or version
+ * (RC_VERSION) is refused with a message in err. Missing tables and a damaged TABLE_OWN are
+ * reported as damage. */
 MUST_USE enum rc tables_check(const struct tables *t, const struct btree *file, const char *path,
                               struct err *err);
 

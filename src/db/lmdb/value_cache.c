@@ -5,7 +5,7 @@
 
 #include <stdlib.h>
 
-#define SETS 32768u /* 2 MB once all are in use */
+#define SETS 32768u /* the full cache takes 2 MB */
 #define WAYS 2
 
 _Static_assert(sizeof(struct cached_value) * WAYS == 64, "a set is a line of the cache");
@@ -16,7 +16,8 @@ void value_cache_fini(struct value_cache *p)
     *p = (struct value_cache){0};
 }
 
-/* The revision that a key of the right length names; false: one that is never kept. */
+/* Parse a key of VALUE_CACHE_KEY_LEN bytes. Returns false if the sub revision exceeds 32 bits; such
+ * a value is never cached. */
 static bool parse(struct slice key, uint64_t *main, uint32_t *sub)
 {
     uint64_t wide = load_u64_big(key.p + VALUE_CACHE_KEY_LEN - sizeof(wide));
@@ -25,7 +26,8 @@ static bool parse(struct slice key, uint64_t *main, uint32_t *sub)
     return wide <= UINT32_MAX;
 }
 
-/* Adjacent revisions share cache lines: what was written together is usually read together. */
+/* Return the set of slots for a revision. Adjacent revisions use adjacent sets, because values that
+ * were written together are usually read together. */
 static struct cached_value *set_of(const struct value_cache *p, uint64_t main, uint32_t sub)
 {
     return &p->of[(main + sub) % SETS * WAYS];

@@ -12,28 +12,28 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#define SMALL_TABLE_PAGES 1024u /* reading these does not delay a start */
+#define SMALL_TABLE_PAGES 1024u /* a table `key` up to this size is always verified at startup */
 
 struct storage_check {
-    struct store *store;       /* NULL if the file is not open */
-    struct storage_view *view; /* only if the check owns it */
+    struct store *store;       /* NULL when verifying a file that is not open as a store */
+    struct storage_view *view; /* set only if the check owns the view */
     bool all;
     struct page_reader reader;
     struct btree file;
     uint64_t file_bytes;
     struct tables tables;
-    uint8_t *marks; /* the pages that are known to be used or free */
+    uint8_t *marks; /* bitmap of the pages seen so far, used or free */
     uint64_t free_pages;
 
     unsigned trees_left; /* counts down, so that table `key` is the last */
     bool in_tree;
     struct btree tree;
     struct btree_cursor cursor;
-    struct btree pack_tree; /* the same tree, for searches that leave the cursor's pages alone */
+    struct btree pack_tree; /* a copy of `tree` with separate reader slots, for looking up packs */
     struct pack_reader packs;
     struct tree_record found;
     uint64_t digest;
-    uint64_t freed_by; /* the last key of the free list */
+    uint64_t freed_by; /* the last key seen in the free list: a transaction ID */
 };
 
 static enum rc claim(struct storage_check *c, uint64_t first, uint64_t n)
@@ -46,7 +46,8 @@ static enum rc claim(struct storage_check *c, uint64_t first, uint64_t n)
     return RC_OK;
 }
 
-/* Claim the overflow pages of the current row, and the pages whose first row it is. */
+/* Mark as used the overflow pages of the current row, and each leaf or branch page that starts with
+ * this row. */
 static enum rc claim_pages(struct storage_check *c, const struct page_row *row)
 {
     const struct btree_cursor *k = &c->cursor;
@@ -115,7 +116,8 @@ static enum rc check_free_totals(struct storage_check *c)
     for (uint64_t page = c->file_bytes / h->page_bytes; page <= h->last_page; page++)
         if (!page_is_marked(c->marks, page))
             return report_truncation(c);
-    /* Each commit frees the previous list of tables. */
+    /* Each commit frees the previous list of tables, so the free list must end with this commit's
+     * ID. */
     if (c->found.rows > 0 && c->freed_by != h->txn)
         return btree_damage(&c->tree, h->free.root, "the page belongs to another commit");
     if (tables_used_pages(&c->tables) + c->free_pages != c->file.pages)
@@ -165,7 +167,8 @@ static enum rc begin(struct storage_check *c, const struct dbfile_header *header
     c->file = (struct btree){
         .storage = c->reader.storage, .reader = &c->reader, .pages = header->last_page + 1};
     c->tables.header = *header;
-    /* Even a missing page takes space in the free list. This check limits the bitmap. */
+    /* Even a page beyond the end of the file takes space in the free list, so a valid file has more
+     * bytes than pages. This check limits the size of the bitmap. */
     if (header->last_page > c->file_bytes)
         return report_truncation(c);
     c->marks = mem_zalloc((size_t)(c->file.pages / 8 + 1));
@@ -194,7 +197,7 @@ enum rc verify_file(int fd, const char *path, bool all, struct err *err)
     return rc == RC_OK ? rc : err_set(err, rc, "cannot read %s: %s", path, rc_text(rc));
 }
 
-/* ---- An open store ---- */
+/* ---- Verifying an open store ---- */
 
 /* A view does not protect the header pages, so no commit may run while they are read. */
 static enum rc check_headers(struct storage_check *c)
@@ -242,8 +245,8 @@ enum rc verify_open(struct storage *storage, struct storage_check **out)
     struct storage_view *view = store_ops.view_open(storage);
     if (!view)
         return storage_damage(storage) ? RC_CORRUPT : RC_LIMIT;
-    /* O_DIRECT shows what is on the disk, and leaves the page cache alone. The store's path may
-     * already name a received snapshot. */
+    /* Open the file again with O_DIRECT, to read from the disk without using the page cache. Open
+     * it through the descriptor, because the store's path may already name a received snapshot. */
     AUTO(mem_free_at) char *path = mem_printf("/proc/self/fd/%d", view->store->fd);
     int fd = open(path, O_RDONLY | O_DIRECT | O_CLOEXEC);
     enum rc rc = open_check(view, fd >= 0 ? fd : view->store->fd, out);
