@@ -5,14 +5,14 @@
 #include <stdlib.h>
 
 struct cache_entry {
-    struct keyed name; /* caller and request */
+    struct keyed name; /* cache key: the caller's identity and the request */
     struct list link;
-    struct cache_ticket *ticket; /* NULL: the answer is there */
+    struct cache_ticket *ticket; /* NULL once the response has been stored */
     uint64_t asked_ns;
     struct buf answer;
     size_t key_n;
     size_t end_n;
-    uint8_t range[]; /* key, range_end */
+    uint8_t range[]; /* the request's key, followed by its range_end */
 };
 
 static size_t size_of(const struct cache_entry *e)
@@ -102,7 +102,8 @@ void cache_fill(struct cache *c, struct cache_ticket *ticket, struct slice answe
     trim(c);
 }
 
-/* Does the range begin before another one ends? */
+/* Return true if the key `begin` comes before the end of the etcd range given by key and
+ * range_end. */
 static bool begins_before_end(struct slice begin, struct slice key, struct slice range_end)
 {
     if (range_end.n == 0)

@@ -10,7 +10,8 @@ static void make_methods(struct grpcproxy *p)
 {
     static const struct rpc_stream_ops *const relays[] = {
         [CALL_UNARY] = NULL, [CALL_WAIT] = &relay_wait_ops, [CALL_STREAM] = &relay_stream_ops};
-    /* There is no general relay for a stream of requests. */
+    /* Each bidirectional streaming method needs its own handler, because the generic relay forwards
+     * only one request. */
     static const struct rpc_stream_ops *const bidi[METHOD_COUNT] = {
         [METHOD_WATCH] = &grpcproxy_watch_ops,
         [METHOD_LEASE_KEEP_ALIVE] = &grpcproxy_keep_alive_ops};

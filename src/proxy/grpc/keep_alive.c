@@ -14,41 +14,44 @@
 
 #include <stdlib.h>
 
-#define KEEP_ALIVE_LANES     8u    /* of one caller */
-#define KEEP_ALIVE_OPEN_MAX  1024u /* requests of one client's stream without an answer */
-#define KEEP_ALIVE_GATHER_MS 500u  /* at most, and a twentieth of the TTL */
+#define KEEP_ALIVE_LANES    8u    /* maximum number of streams to the cluster per caller */
+#define KEEP_ALIVE_OPEN_MAX 1024u /* maximum number of unanswered requests on one client stream */
+/* Maximum delay for collecting requests into one renewal. The delay is also limited to 1/20 of the
+ * lease's TTL. */
+#define KEEP_ALIVE_GATHER_MS 500u
 
 struct keepalive_upstream {
-    struct keyed name; /* caller and number */
+    struct keyed name; /* map key: the caller's identity and the stream's index */
     struct grpcproxy *proxy;
     struct upstream_stream stream;
     struct map renewals;
-    struct list sent; /* in order */
+    struct list sent; /* unanswered renewals, oldest first */
     struct timer linger;
 };
 
-/* A lease that is being renewed, or just was. */
+/* A lease that is being renewed or was renewed very recently. */
 struct renewal {
-    struct keyed name; /* its ID */
+    struct keyed name; /* map key: the lease ID */
     struct keepalive_upstream *upstream;
     int64_t id;
     struct list sent;
     struct list served;  /* requests that the renewal in flight answers */
     struct list waiting; /* requests that wait for the next renewal */
-    uint64_t sole;       /* the only client that requested the last renewal; 0 if several did */
+    /* the number of the only client stream that requested the last renewal; 0 if several did */
+    uint64_t sole;
     struct timer gather;
     size_t charged;
 };
 
-/* A client's stream. */
+/* A client's LeaseKeepAlive stream. */
 struct keepalive_stream {
     struct grpcproxy *proxy;
     struct rpc_call *call;
-    uint64_t number; /* from 1 */
+    uint64_t number; /* unique, starting at 1 */
     struct list requests;
     size_t open;
     size_t charged;
-    bool ended; /* the client sends no more */
+    bool ended; /* the client has half-closed the stream */
 };
 
 struct renew_request {
@@ -57,7 +60,7 @@ struct renew_request {
     struct list link;
 };
 
-/* ---- Clients ---- */
+/* ---- Client streams ---- */
 
 static void renew_request_free(struct keepalive_stream *k, struct renew_request *w)
 {
@@ -75,7 +78,8 @@ static void keepalive_stream_free(struct keepalive_stream *k)
     free(k);
 }
 
-/* It may be freed, or take further requests. */
+/* Update the stream after its number of unanswered requests has changed: end it, pause it or resume
+ * it. This call may free k, or may process further requests from the client. */
 static void keepalive_stream_resume(struct keepalive_stream *k)
 {
     struct rpc_call *call = k->call;
@@ -142,7 +146,8 @@ static void on_gathered(struct timer *t)
         renew(r);
 }
 
-/* A lease's only client does not wait for others. */
+/* Send the next renewal without delay if the collection period is over, or if the request comes
+ * from the lease's only client. */
 static void renew_if_alone(struct renewal *r)
 {
     if (!list_empty(&r->sent) || list_empty(&r->waiting))
@@ -159,7 +164,8 @@ static void on_renewed(struct renewal *r, const struct pb_lease_keep_alive_respo
     if (answer->ttl > 0 && answer->ttl < 20 * KEEP_ALIVE_GATHER_MS / 1000)
         gather_ms = (uint64_t)answer->ttl * 1000 / 20;
     uint64_t served = 0;
-    /* r stays among the sent meanwhile, so requests that are taken now wait for the next one. */
+    /* r stays in the `sent` list during this loop, so requests that are read during the loop wait
+     * for the next renewal. */
     for (struct list *item; (item = list_pop(&r->served)); served++) {
         struct renew_request *w = CONTAINER_OF(item, struct renew_request, link);
         struct keepalive_stream *k = w->client;
@@ -183,7 +189,7 @@ static void fail_first(struct keepalive_upstream *l, const struct client_status 
     renewal_free(r);
 }
 
-/* ---- Upstreams ---- */
+/* ---- Streams to the cluster ---- */
 
 static struct keepalive_upstream *keepalive_upstream_of(struct upstream_stream *stream)
 {
@@ -212,7 +218,8 @@ static enum rc take_answer(struct keepalive_upstream *l, struct buf *message)
         return rc;
     if (wire_decode(&wire_lease_keep_alive_response, buf_slice(message), &arena, &answer) != RC_OK)
         return RC_MALFORMED;
-    /* By its ID, since the endpoint may be a proxy, too. */
+    /* Match the response by lease ID and not by order, because the endpoint may be another proxy,
+     * which reorders responses. */
     struct keyed *found = keyed_find(&l->renewals, slice_of(&answer.id, sizeof(answer.id)));
     struct renewal *r = found ? CONTAINER_OF(found, struct renewal, name) : NULL;
     l->stream.failures = 0;
@@ -310,7 +317,7 @@ void keepalive_upstreams_fini(struct grpcproxy *p)
     map_fini(&p->keepalive_upstreams);
 }
 
-/* ---- Requests ---- */
+/* ---- Client requests ---- */
 
 static struct renewal *renewal_for(struct keepalive_upstream *l, int64_t id)
 {

@@ -6,7 +6,7 @@
 struct space {
     struct slice prefix;
     struct arena arena;
-    bool keyless; /* some operation has no key */
+    bool keyless; /* an operation in the request has an empty key */
 };
 
 /* ---- Keys ---- */
@@ -134,7 +134,7 @@ static void in_usage(struct space *s, void *message)
     enter_name(s, &((struct pb_usage_request *)message)->prefix);
 }
 
-/* ---- Answers ---- */
+/* ---- Responses ---- */
 
 static void out_range(struct space *s, void *message)
 {
@@ -256,7 +256,8 @@ static enum rc rewrite(struct slice prefix, const struct wire_message *type, rew
 enum rc namespace_request(struct slice prefix, enum wire_method_id m, struct slice in,
                           struct buf *out)
 {
-    /* Otherwise the method's keys would leave the namespace unnoticed. */
+    /* Every method that needs rewriting must have an entry in `rewrites`. Otherwise, its keys would
+     * silently escape the namespace. */
     must(wire_methods[m].namespace_rule != NAMESPACE_REWRITE || rewrites[m].request ||
          rewrites[m].response);
     return rewrite(prefix, wire_methods[m].request, rewrites[m].request, in, out);

@@ -18,18 +18,19 @@
 struct resolver {
     struct grpcproxy *proxy;
     char host[HOST_NAME_MAX + 1];
-    struct upstream_call entry; /* our own: its grant, put, renewal or revoke */
+    /* the call that grants, stores, renews or revokes this proxy's registration */
+    struct upstream_call entry;
     struct timer entry_due;
-    int64_t lease; /* 0: none */
+    int64_t lease; /* lease of the registration; 0 if there is none */
     bool registered;
     struct err logged; /* the last failure that was logged */
     struct upstream_call sync;
     struct timer sync_due;
-    struct buf endpoints; /* as last found */
+    struct buf endpoints; /* the endpoints from the last member list, comma-separated */
     struct list listings;
 };
 
-/* A MemberList that waits for the registered proxies. */
+/* A client's MemberList call that waits while the registered proxies are read from the cluster. */
 struct listing {
     struct upstream_call upstream_call;
     struct list link;
@@ -47,7 +48,7 @@ static void warn(struct resolver *r, const char *event, const struct client_stat
     r->logged = why;
 }
 
-/* ---- Our own entry ---- */
+/* ---- Registering this proxy ---- */
 
 static void on_entry(struct upstream_call *a, const struct client_status *status);
 
@@ -132,7 +133,7 @@ bool resolver_left(const struct resolver *r)
 
 /* ---- MemberList ---- */
 
-/* The string of this name in a JSON object; empty: there is none. */
+/* Return the string value of a field in a JSON object, or an empty slice if there is none. */
 static struct slice string_in(struct slice json, const char *name, struct arena *arena)
 {
     AUTO(buf_fini) struct buf scratch = {0};
@@ -148,7 +149,7 @@ static struct slice string_in(struct slice json, const char *name, struct arena 
     return (struct slice){0};
 }
 
-/* Without any other, this proxy alone. */
+/* Answer MemberList with the registered proxies. If none was found, list only this proxy. */
 static void answer(struct resolver *r, struct rpc_call *call, const struct pb_range_response *found)
 {
     struct arena *arena = &call->arena;
@@ -197,7 +198,8 @@ void resolver_serve(void *arg, struct rpc_call *call, struct slice message)
         return;
     }
     AUTO(mem_free_at) char *from = mem_printf("%s/", p->opt.resolver_prefix);
-    AUTO(mem_free_at) char *to = mem_printf("%s0", p->opt.resolver_prefix); /* '/' + 1 */
+    /* '0' follows '/' in ASCII */
+    AUTO(mem_free_at) char *to = mem_printf("%s0", p->opt.resolver_prefix);
     struct pb_range_request range = {.key = slice_str(from),
                                      .range_end = slice_str(to),
                                      .limit = RESOLVER_PROXIES_MAX,
@@ -210,9 +212,10 @@ void resolver_serve(void *arg, struct rpc_call *call, struct slice message)
     upstream_call_own(&l->upstream_call, &p->up, METHOD_RANGE, &range);
 }
 
-/* ---- The cluster's endpoints ---- */
+/* ---- Refreshing the cluster's endpoints ---- */
 
-/* A proxy that speaks TLS is never led to an endpoint without. */
+/* Replace the endpoints with the client URLs of the voting members. If the current endpoint uses
+ * TLS, only https URLs are accepted. */
 static void follow(struct resolver *r, const struct pb_member_list_response *list)
 {
     struct slice urls[UPSTREAM_ENDPOINTS_MAX];
@@ -227,7 +230,8 @@ static void follow(struct resolver *r, const struct pb_member_list_response *lis
                 continue;
             buf_append_str(&text, n > 0 ? "," : "");
             buf_append_slice(&text, m->client_urls[k]);
-            /* --endpoints may give the member another name than the one that it advertises. */
+            /* Also recognize the current member by its ID, because --endpoints may use a different
+             * name than the member advertises. */
             if (slice_is(m->client_urls[k], upstream_endpoint(&r->proxy->up)->text) ||
                 (current == SIZE_MAX && list->header && list->header->member_id == m->id))
                 current = n;
@@ -261,7 +265,7 @@ static void on_sync_due(struct timer *t)
                       &(struct pb_member_list_request){.linearizable = true});
 }
 
-/* ---- The whole ---- */
+/* ---- Creating and freeing the resolver ---- */
 
 struct resolver *resolver_new(struct grpcproxy *p)
 {

@@ -10,13 +10,13 @@
 
 #include <stdlib.h>
 
-/* A request that waits for the cluster. */
+/* An HTTP request that waits for a response from the cluster. */
 struct pending_request {
     struct grpcproxy *proxy;
     struct rpc_http_request *req;
     struct timer limit;
-    struct list link;               /* among those for health, … */
-    struct fetch_request *exchange; /* … or for metrics */
+    struct list link;               /* for a health request: node in grpcproxy.health_requests */
+    struct fetch_request *exchange; /* for a metrics request: the fetch from the cluster */
 };
 
 static struct pending_request *pending_request_new(struct grpcproxy *p,
@@ -53,7 +53,7 @@ static void on_closed(void *arg, struct rpc_http_request *req)
     pending_request_free(req->user);
 }
 
-/* ---- Health: does a linearizable read get an answer, if only that we may not read? ---- */
+/* ---- Health: a linearizable read must succeed, or fail only for lack of permission ---- */
 
 static void report_health(struct pending_request *e, const struct client_status *status)
 {
@@ -87,7 +87,7 @@ static void on_health_late(struct timer *t)
     report_health(CONTAINER_OF(t, struct pending_request, limit), &status);
 }
 
-/* One read serves all who ask meanwhile, and is not canceled when they go. */
+/* Concurrent health requests share one read. That read is not canceled when the requests end. */
 static void serve_health(void *arg, struct rpc_http_request *req)
 {
     struct grpcproxy *p = arg;
@@ -96,7 +96,8 @@ static void serve_health(void *arg, struct rpc_http_request *req)
     struct pb_range_request range = {.key = SLICE_LIT("a"), .count_only = true};
     list_add_tail(&p->health_requests, &e->link);
     if (p->health.stream.call && client_call_turn(p->health.stream.call) != p->up.turn)
-        upstream_stream_close(&p->health.stream); /* it waits for a member that was left */
+        /* The read was sent to an endpoint that the proxy no longer uses. */
+        upstream_stream_close(&p->health.stream);
     if (p->health.stream.active)
         return;
     namespace_enter(p->opt.prefix, &arena, &range.key, NULL);
@@ -104,7 +105,7 @@ static void serve_health(void *arg, struct rpc_http_request *req)
     upstream_call_own(&p->health, &p->up, METHOD_RANGE, &range);
 }
 
-/* ---- The cluster's metrics: those of the endpoint in use ---- */
+/* ---- The cluster's metrics, fetched from the current endpoint ---- */
 
 static void fail_scrape(struct pending_request *e, const char *why)
 {
@@ -155,7 +156,7 @@ static void serve_metrics(void *arg, struct rpc_http_request *req)
                                                                     .arg = e});
 }
 
-/* ---- Our own ---- */
+/* ---- The proxy's own metrics ---- */
 
 static void serve_own_metrics(void *arg, struct rpc_http_request *req)
 {

@@ -86,7 +86,8 @@ static enum rc read_name(struct grpc_proxy_daemon *d, const char *file, struct e
     return rc == RC_OK ? RC_OK : err_set(err, rc, "--cert %s: %s", file, why.text);
 }
 
-/* Without --cacert it takes a while to read the system's CAs. */
+/* Return true if a connection to the cluster may use TLS. TLS is set up only if needed, because
+ * loading the system's CAs (without --cacert) is slow. */
 static bool needs_tls(const struct grpcproxy_options *opt)
 {
     bool needed = opt->cluster.secure || opt->sync_ns > 0;
@@ -178,7 +179,7 @@ static bool is_idle(void *arg)
     return (!d->conns.open.next || list_empty(&d->conns.open)) && grpcproxy_has_left(d->proxy);
 }
 
-/* Calls that are under way have a moment for their answers. */
+/* Stop the proxy. Calls in progress get up to IO_DRAIN_MS to finish. */
 static enum rc stop(void *arg, enum rc rc)
 {
     struct grpc_proxy_daemon *d = arg;

@@ -12,7 +12,8 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-/* Ranges of one write that are looked for in the cache; beyond them all of it goes. */
+/* If a transaction has more writes than this, the whole cache is cleared instead of each key
+ * range. */
 #define INVALIDATED_MAX 128u
 
 struct relay {
@@ -22,7 +23,7 @@ struct relay {
     struct rpc_call *call;
     enum wire_method_id method;
     bool rewrites;
-    struct slice request; /* as the cluster gets it */
+    struct slice request; /* the request as sent to the cluster, after any rewriting */
     struct buf rewritten;
     struct cache_ticket ticket;
     int64_t revision_min;
@@ -53,9 +54,10 @@ static void reject_call(struct relay *r, enum etcd_error e, const char *explain)
     rpc_fail_etcd(call, e, explain);
 }
 
-/* ---- What a write changes ---- */
+/* ---- Cache invalidation ---- */
 
-/* Count the writes of both branches, and remove their keys from c, unless that is NULL. */
+/* Count the writes in both branches of a transaction. If c is not NULL, also invalidate their keys
+ * in that cache. */
 /* NOLINTNEXTLINE(misc-no-recursion): no deeper than WIRE_DEPTH_MAX */
 static size_t visit_writes(const struct pb_txn_request *t, struct cache *c)
 {
@@ -72,7 +74,8 @@ static size_t visit_writes(const struct pb_txn_request *t, struct cache *c)
     return n;
 }
 
-/* Also after an error: a write that has timed out may have happened. */
+/* Invalidate the cache entries that the call may have changed. This is also done after an error,
+ * because a write that timed out may still have been applied. */
 static void invalidate(struct relay *r)
 {
     struct cache *c = &r->proxy->cache;
@@ -96,7 +99,7 @@ static void invalidate(struct relay *r)
         cache_clear(c);
 }
 
-/* ---- Reads that never go back ---- */
+/* ---- Ordered reads: never return an older revision than an earlier read ---- */
 
 static int64_t revision_of(struct slice answer)
 {
@@ -122,7 +125,7 @@ static bool is_fresh(struct upstream_call *a)
            visit_writes(&txn, NULL) > 0;
 }
 
-/* ---- Answers ---- */
+/* ---- Responses ---- */
 
 static bool make_body(const struct relay *r, struct slice answer, struct buf *body)
 {
@@ -149,12 +152,13 @@ static void reply(struct relay *r, struct slice answer)
 
 static void charge(struct relay *r, size_t answer_bytes)
 {
-    /* The connection has a copy of the request until it is sent. */
+    /* Count the request too, because the connection holds a copy until it is sent. */
     grpcproxy_charge(r->proxy, &r->charged,
                      sizeof(*r) + r->rewritten.cap + r->request.n + answer_bytes);
 }
 
-/* One answer may be larger than the budget, if there is little else. */
+/* Return true if there is memory to buffer the response. A single response may exceed the budget if
+ * everything else uses at most half of the budget. */
 static bool affords(struct upstream_call *a, size_t bytes)
 {
     struct relay *r = relay_of(a);
@@ -222,7 +226,8 @@ static void on_lease_keys(struct upstream_call *a, const struct client_status *s
                     "the lease has keys outside the proxy's --namespace");
 }
 
-/* Leases belong to no namespace, and a revoke deletes keys: first see which. */
+/* Before forwarding LeaseRevoke, look up the lease's keys to check that all are inside the
+ * namespace. Leases have no namespace, and revoking a lease deletes its keys. */
 static void vet_revoke(struct relay *r)
 {
     struct pb_lease_revoke_request revoke;
@@ -241,7 +246,8 @@ static void vet_revoke(struct relay *r)
     upstream_call_begin(&r->upstream_call);
 }
 
-/* Each of these returns false if it has ended the call. */
+/* Apply --namespace to the request. Returns false if the call has been ended, as do check_size,
+ * look_in_cache and check_loop. */
 static bool enter_namespace(struct relay *r)
 {
     struct rpc_call *call = r->call;
@@ -298,7 +304,9 @@ static bool look_in_cache(struct relay *r)
     return false;
 }
 
-/* A proxy's preflight check collects the IDs of those that it passes (proxy/grpc/upstream.h). */
+/* Detect a loop of proxies. A preflight health check (proxy/grpc/upstream.h) collects the ID of
+ * each proxy that forwards it. Reject the check if it already has this proxy's ID; otherwise append
+ * the ID. */
 static bool check_loop(struct relay *r)
 {
     struct rpc_call *call = r->call;

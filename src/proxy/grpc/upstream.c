@@ -11,10 +11,11 @@
 
 struct side_conn {
     struct list link;
-    struct client_conn *conn; /* NULL: it is given up, and is freed with its last stream */
+    /* NULL after side_drop; the struct is then freed with its last stream */
+    struct client_conn *conn;
     struct preflight preflight;
     size_t streams;
-    uint64_t calm_ns; /* then none of its cancels counts any more */
+    uint64_t calm_ns; /* the time at which the count of recently canceled streams reaches zero */
 };
 
 static void schedule_turn(void *arg)
@@ -43,9 +44,9 @@ static enum rc no_answer(const struct upstream *up, struct err *err)
     return err_set(err, RC_CLOSED, "%s: no answer", upstream_endpoint(up)->text);
 }
 
-/* ---- Sides ---- */
+/* ---- Side connections, which carry long-lived streams ---- */
 
-/* Its streams go on. */
+/* Stop using a side connection for new streams. Its open streams continue. */
 static void side_drop(struct side_conn *s)
 {
     preflight_end(&s->preflight);
@@ -82,7 +83,8 @@ static void side_dial(struct upstream *up)
     env_after(up->env, &up->side_limit, UPSTREAM_PREFLIGHT_MS * (uint64_t)NS_PER_MS);
 }
 
-/* NULL: none has room; then *full is their number. */
+/* Return a side connection that can carry another stream. If there is none, return NULL and set
+ * *full to the number of side connections. */
 static struct side_conn *side_with_room(struct upstream *up, size_t *full)
 {
     uint64_t now_ns = env_now_ns(up->env);
@@ -101,7 +103,7 @@ static struct side_conn *side_with_room(struct upstream *up, size_t *full)
     return NULL;
 }
 
-/* Before the stream's call is freed. */
+/* Detach a stream from its side connection. Call this before freeing l->call. */
 static void side_leave(struct upstream_stream *l)
 {
     struct side_conn *s = l->side;
@@ -126,7 +128,7 @@ static void on_side_retry(struct timer *t)
     schedule_turn(CONTAINER_OF(t, struct upstream, side_retry));
 }
 
-/* ---- The endpoint ---- */
+/* ---- The current endpoint ---- */
 
 static void go_down(struct upstream *up)
 {
@@ -152,8 +154,9 @@ static void on_heard(void *arg)
     liveness_heard(arg);
 }
 
-/* Pings this frequent would violate the member's --grpc-keepalive-min-time. A sole endpoint is
- * checked, too: if a load balancer closed the idle main connection, every watch would restart. */
+/* Check that the member still responds. This uses a health check, because HTTP/2 pings at this rate
+ * would violate the member's --grpc-keepalive-min-time. Even a single endpoint is checked: if a
+ * load balancer closed the idle main connection, every watch would restart. */
 static bool check_member(struct liveness *l)
 {
     struct upstream *up = CONTAINER_OF(l, struct upstream, liveness);
@@ -171,7 +174,8 @@ static bool check_member(struct liveness *l)
     return true;
 }
 
-/* The member's calls end only when an endpoint is ready, because the whole network may be down. */
+/* Switch to the next endpoint. Calls on the silent member are aborted only once an endpoint is
+ * ready again, because the whole network may be down. */
 static void on_silent(struct liveness *l)
 {
     struct upstream *up = CONTAINER_OF(l, struct upstream, liveness);
@@ -238,7 +242,8 @@ static void poll_preflight(struct upstream *up)
     env_after(up->env, &up->limit, UPSTREAM_BACKOFF_MS * (uint64_t)NS_PER_MS);
 }
 
-/* A side is checked, too: behind one address there may be several members. */
+/* A new side connection also gets a preflight check, because one address may lead to several
+ * members. */
 static void poll_next_side(struct upstream *up)
 {
     struct side_conn *s = up->next_side;
@@ -317,7 +322,8 @@ static void give_up(struct upstream_stream *l)
                 up->trouble.rc != RC_OK ? up->trouble.text : "no answer");
 }
 
-/* Returns when the next one's time is over. */
+/* Fail the streams that have waited too long for a connection. Returns the deadline of the oldest
+ * remaining stream. */
 static uint64_t expire(struct upstream *up, struct list *streams)
 {
     while (!list_empty(streams)) {
@@ -413,7 +419,8 @@ static void leave_endpoint(const struct upstream_stream *l)
         next_endpoint(up);
 }
 
-/* Each endpoint gets a try, and the first a second one: its connection may just have been old. */
+/* Reopen the stream, unless all attempts are used. There is one attempt per endpoint plus one,
+ * because the first failure may only mean that the connection was stale. */
 static bool try_again(struct upstream_stream *l)
 {
     if (l->failures >= l->up->connector.count)
@@ -428,9 +435,10 @@ bool upstream_stream_retry(struct upstream_stream *l, bool repeatable)
     const struct client_status *s = client_call_status(l->call);
     bool learner = client_status_is(s, ETCD_NOT_SUPPORTED_FOR_LEARNER);
     bool unseen = learner || client_call_is_unprocessed(l->call);
-    /* An etcd that stops cancels its streams. */
+    /* etcd ends its streams with GRPC_CANCELED when it shuts down. */
     bool lost = s->code == GRPC_UNAVAILABLE || s->code == GRPC_CANCELED;
-    /* A healthy member returns these errors, too. Leaving it would restart every watch. */
+    /* A healthy member also returns these errors. Do not switch endpoints for them, because that
+     * would restart every watch. */
     bool healthy = client_status_is(s, ETCD_LEADER_CHANGED) || client_status_is(s, ETCD_UNHEALTHY);
     if (learner || (s->code == GRPC_UNAVAILABLE && !healthy))
         leave_endpoint(l);
@@ -443,7 +451,7 @@ bool upstream_stream_next(struct upstream_stream *l)
     return try_again(l);
 }
 
-/* side: NULL for the first connection. */
+/* Start the stream's call on a side connection, or on the main connection if side is NULL. */
 static void send_stream(struct upstream_stream *l, struct side_conn *side)
 {
     struct upstream *up = l->up;
@@ -463,8 +471,8 @@ static void send_stream(struct upstream_stream *l, struct side_conn *side)
         headers[n++] =
             (struct client_header){ON_BEHALF_HEADER, name.n ? buf_slice(&name) : SLICE_LIT("")};
     else if (!l->who.own && *up->opt.cert)
-        /* With this header etcd and moat take no user from our certificate, whichever of its names
-         * they look at, and whatever it has become by a renewal. */
+        /* This header stops etcd and moat from authenticating the call as the user in the proxy's
+         * certificate, whatever names that certificate has now or after a renewal. */
         headers[n++] = (struct client_header){"grpcgateway-accept", SLICE_LIT("*/*")};
     l->call = client_call_new(side ? side->conn : up->connector.conn, l->method->path, headers, n);
     l->side = side;
@@ -495,7 +503,7 @@ static void send_lasting(struct upstream *up)
         env_after(up->env, &up->side_retry, UPSTREAM_BACKOFF_MS * (uint64_t)NS_PER_MS);
 }
 
-/* ---- The whole ---- */
+/* ---- Event loop and setup ---- */
 
 void upstream_turn(struct upstream *up)
 {

@@ -18,7 +18,8 @@ static void failed(struct upstream_stream *l, const struct client_status *status
     upstream_call_of(l)->done(upstream_call_of(l), status);
 }
 
-/* Fill status with the call's outcome. False: there is none yet, as it is made again. */
+/* Store the call's outcome in status. Returns false if the call is being retried and so has no
+ * outcome yet. */
 static bool conclude(struct upstream_call *a, struct client_status *status)
 {
     struct upstream_stream *l = &a->stream;
@@ -92,7 +93,8 @@ bool upstream_call_read(const struct upstream_call *a, struct arena *arena, void
 void upstream_call_fini(struct upstream_call *a)
 {
     upstream_stream_close(&a->stream);
-    if (a->stream.method && a->stream.method->secret) /* a login's answer has the token */
+    /* an Authenticate response contains a token */
+    if (a->stream.method && a->stream.method->secret)
         secret_buf_fini(&a->answer);
     buf_fini(&a->answer);
     buf_fini(&a->own);

@@ -8,7 +8,7 @@
 #include <stdlib.h>
 
 #define NO_WATCH (-1)
-#define HEAD_MAX 64 /* bytes of an encoded header and a watch_id */
+#define HEAD_MAX 64 /* maximum size of an encoded response header plus watch_id */
 
 static uint64_t hash_id(const struct watch_stream *a, int64_t id)
 {
@@ -50,7 +50,7 @@ void watch_stream_fail(struct watch_stream *a, const struct client_status *statu
     grpcproxy_fail(call, status);
 }
 
-/* ---- What is sent ---- */
+/* ---- Responses to the client ---- */
 
 static void send_refusal(struct watch_stream *a, struct pb_response_header *header,
                          struct slice reason)
@@ -67,7 +67,8 @@ int64_t subscriber_needs(const struct subscriber *s)
     return s->progress_sent >= s->next ? s->progress_sent + 1 : s->next;
 }
 
-/* A client may resume after the header's revision, so it must not be ahead of the events sent. */
+/* Return the header for a cancel response. A client may resume after the header's revision, so that
+ * revision must not be ahead of the events that the client has received. */
 static struct pb_response_header cancel_header(const struct subscriber *s,
                                                struct pb_response_header header)
 {
@@ -118,7 +119,8 @@ void subscriber_canceled(struct subscriber *s, const struct pb_watch_response *r
                                                         .cancel_reason = r->cancel_reason});
 }
 
-/* Above RPC_QUEUED_LOW, so that `drained` will be called. */
+/* Return true if the client reads too slowly to be sent more events. This requires more than
+ * RPC_QUEUED_LOW queued bytes, which guarantees that on_drained is called later. */
 static bool is_slow(const struct watch_stream *a)
 {
     const struct http_budget *budget = a->upstream->proxy->opt.budget;
@@ -127,7 +129,8 @@ static bool is_slow(const struct watch_stream *a)
            (queued > SUBSCRIBER_QUEUE_MAX || budget->used > budget->max / 2);
 }
 
-/* Send the events from the first on, in fragments below limit bytes; each has at least one. */
+/* Encode and send the events from index `first` on, for this subscriber only. The events are split
+ * into fragments of less than `limit` bytes, but each fragment has at least one event. */
 static void send_own(struct subscriber *s, const struct pb_watch_response *r, size_t first,
                      size_t limit)
 {
@@ -156,7 +159,7 @@ void subscriber_events(struct subscriber *s, const struct batch *b)
     if (first == r->events_n)
         return;
     if (is_slow(a)) {
-        s->next = r->events[first].kv->mod_revision; /* there was nothing for it before */
+        s->next = r->events[first].kv->mod_revision; /* resume at the first unsent event */
         s->progress_sent = INT64_MIN;
         broadcast_unsubscribe(s);
         list_add_tail(&a->parked, &s->link);
@@ -174,7 +177,9 @@ void subscriber_events(struct subscriber *s, const struct batch *b)
     rpc_send_shared(a->call, slice_of(head, (size_t)(end - head)), b->events);
 }
 
-/* Progress never goes back, as it might at a member that lags, and never precedes the start. */
+/* Return true if progress at this revision may be reported to the subscriber. The reported revision
+ * must never decrease, as it could after a switch to a lagging member, and must not precede the
+ * watch's start revision. */
 static bool has_reached(const struct subscriber *s, int64_t revision)
 {
     return revision + 1 >= s->next && revision >= s->progress_sent && revision >= s->start;
@@ -190,8 +195,8 @@ void subscriber_progress(struct subscriber *s, const struct pb_watch_response *r
                        &(struct pb_watch_response){.header = r->header, .watch_id = s->id});
 }
 
-/* As a server, it does not answer if there is no watch, or one that waits for its client or for its
- * first revision. */
+/* Like a server, send no notification if the stream has no watch, or if one of its watches is
+ * paused for a slow client or starts at a future revision. */
 bool watch_stream_progress(struct watch_stream *a, struct pb_response_header *header)
 {
     size_t alive = 0;
@@ -216,7 +221,8 @@ bool watch_stream_progress(struct watch_stream *a, struct pb_response_header *he
 
 /* ---- Requests ---- */
 
-/* Equal watches get equal bytes. */
+/* Encode the fields that determine a watch's events in a canonical form, so that equivalent watches
+ * have identical encodings. */
 static void describe(struct watch_stream *a, const struct pb_watch_create_request *r,
                      struct buf *out)
 {
@@ -237,20 +243,21 @@ static void describe(struct watch_stream *a, const struct pb_watch_create_reques
     wire_encode(&wire_watch_create_request, &what, out);
 }
 
-/* The next request waits for the answer to this one: a client knows it by its order. */
+/* Create a watch. The client's next request is not read until this one is answered, because clients
+ * match create responses to requests by their order. */
 static void create(struct watch_stream *a, const struct pb_watch_create_request *r)
 {
     struct grpcproxy *p = a->upstream->proxy;
     struct buf what = {0};
-    /* As etcd 3.7 does. 3.4 takes -1, for no certain revision: no broadcast could go on from there.
-     */
+    /* Reject a negative start revision, as etcd 3.7 does. etcd 3.4 accepts -1, but that is no
+     * definite revision from which a broadcast could resume. */
     if (r->start_revision < 0) {
         send_refusal(a, &a->upstream->header, slice_str(etcd_error_text(ETCD_COMPACTED)));
         return;
     }
     describe(a, r, &what);
-    /* The cluster would end the stream for too large a request, and with it all other watches.
-     */
+    /* Reject an oversized request here. The cluster would respond by ending the shared stream,
+     * including all other watches on it. */
     bool large = what.n > p->opt.send_max;
     if (large || a->by_id.n >= SUBSCRIBERS_MAX || grpcproxy_is_full(p)) {
         enum etcd_error e = large ? ETCD_REQUEST_TOO_LARGE : ETCD_REQUEST_TOO_MANY_REQUESTS;

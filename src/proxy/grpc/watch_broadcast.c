@@ -9,10 +9,10 @@
 #define NO_WATCH (-1) /* the watch_id of a response about the whole stream */
 
 enum broadcast_state {
-    BROADCAST_UNSENT,  /* the upstream is not open */
-    BROADCAST_PENDING, /* its create is not answered */
-    BROADCAST_BEHIND,  /* it has begun in the past */
-    BROADCAST_CURRENT, /* the only such for its keys */
+    BROADCAST_UNSENT,  /* no watch exists on the cluster */
+    BROADCAST_PENDING, /* the create request has not been answered yet */
+    BROADCAST_BEHIND,  /* created, but may still be receiving past events */
+    BROADCAST_CURRENT, /* caught up; identical watches have only one such broadcast */
 };
 
 struct watch_broadcast {
@@ -24,9 +24,9 @@ struct watch_broadcast {
     struct list subscribers;
     struct map_node by_id;
     int64_t id;
-    int64_t start; /* asked for; 0: the next revision */
-    int64_t next;  /* it will bring all events from this revision on */
-    int64_t until; /* the revision at its creation */
+    int64_t start; /* the requested start revision; 0 means the next revision */
+    int64_t next;  /* the cluster will send all events from this revision on */
+    int64_t until; /* the cluster's revision when the watch was created */
     struct timer quiet;
     size_t charged;
 };
@@ -55,9 +55,10 @@ static void send_request(struct watch_upstream *l, const struct pb_watch_request
         client_send(l->stream.call, METHOD_WATCH, r);
 }
 
-/* ---- A broadcast's life ---- */
+/* ---- Creating, merging and freeing broadcasts ---- */
 
-/* End its watch at the cluster. Not while its create may still be answered. */
+/* Cancel the broadcast's watch on the cluster. Do not call this while a response to the broadcast's
+ * create request can still arrive. */
 static void retire(struct watch_broadcast *f)
 {
     struct watch_upstream *l = f->upstream;
@@ -94,7 +95,8 @@ static void request(struct watch_broadcast *f, int64_t start)
     arena_fini(&arena);
 }
 
-/* Free it, if nobody needs it and nothing is to come for it. */
+/* Free the broadcast if it has no subscribers, expects no create response and is not being served.
+ * Returns true if it was freed. */
 static bool drop_if_unused(struct watch_broadcast *f)
 {
     if (!list_empty(&f->subscribers) || f->state == BROADCAST_PENDING || f->upstream->serving == f)
@@ -108,7 +110,8 @@ static bool drop_if_unused(struct watch_broadcast *f)
     return true;
 }
 
-/* Of two current broadcasts the one that begins earlier serves all. f may be freed. */
+/* Mark f as caught up. If an identical broadcast has also caught up, merge the two and keep the one
+ * with the lower `next` revision. This may free f. */
 static void make_current(struct watch_broadcast *f)
 {
     struct watch_upstream *l = f->upstream;
@@ -174,17 +177,18 @@ bool broadcast_is_current(const struct watch_broadcast *f)
     return f->state == BROADCAST_CURRENT;
 }
 
-/* ---- What the cluster says of a broadcast, which is upstream->serving meanwhile ---- */
+/* ---- Responses for one broadcast; upstream->serving protects it from being freed ---- */
 
-/* False: the broadcast is gone. */
+/* Finish handling a response for f. Returns false if f was unused and has been freed. */
 static bool stop_serving(struct watch_broadcast *f)
 {
     f->upstream->serving = NULL;
     return !drop_if_unused(f);
 }
 
-/* A token may have ended since the client's watch began. The client logs in again when its stream
- * breaks, as it does when it loses a member. */
+/* Handle a rejected create request. If the auth token has expired since a client's watch began,
+ * fail that client's stream. The client then authenticates again, as it does after losing a
+ * member. */
 static void on_refused(struct watch_broadcast *f, const struct pb_watch_response *r)
 {
     struct client_status status = {0};
@@ -227,7 +231,8 @@ static void on_created(struct watch_broadcast *f, const struct pb_watch_response
         make_current(f);
 }
 
-/* A compaction takes nothing from those who are ahead of the broadcast. */
+/* Handle a watch that the cluster has canceled. After a compaction, subscribers that need only
+ * revisions that still exist are kept, and the watch is recreated for them. */
 static void on_canceled(struct watch_broadcast *f, const struct pb_watch_response *r)
 {
     list_each (item, &f->subscribers)
@@ -281,11 +286,10 @@ static void on_progress(struct watch_broadcast *f, const struct pb_watch_respons
         make_current(f);
 }
 
-/* ---- Progress of the whole upstream ---- */
+/* ---- Progress requests for the whole stream ---- */
 
-/* A server does not answer while some watch of the upstream is behind, which may be another
- * client's.
- */
+/* Send a progress request, and repeat it periodically. A server does not answer while any watch on
+ * the stream is catching up, and that watch may belong to another client. */
 static void request_progress(struct watch_upstream *l)
 {
     struct pb_watch_progress_request none = {0};
@@ -324,7 +328,7 @@ static void on_upstream_progress(struct watch_upstream *l, const struct pb_watch
         request_progress(l);
 }
 
-/* ---- The upstream ---- */
+/* ---- The watch stream to the cluster ---- */
 
 static struct watch_upstream *watch_upstream_of(struct upstream_stream *stream)
 {
@@ -360,12 +364,13 @@ static void dispatch(struct watch_upstream *l, struct pb_watch_response *r)
     } else {
         on_progress(f, r);
     }
-    /* Only now: the clients' next requests may change any broadcast. */
+    /* Resume reading client requests only now, because a request may change or free any
+     * broadcast. */
     for (struct list *item; (item = list_pop(&l->released));)
         rpc_unhold(CONTAINER_OF(item, struct watch_stream, released)->call);
 }
 
-/* The call is gone, and its watches with it. */
+/* Reset all broadcasts after the stream to the cluster has ended, which also ended its watches. */
 static void forget_watches(struct watch_upstream *l)
 {
     list_each (item, &l->broadcasts) {
@@ -426,7 +431,8 @@ static void on_changed(struct upstream_stream *stream)
         on_failed(stream, &status);
 }
 
-/* The member that was left may be cut off from the others, and tell nothing any more. */
+/* Move the watches to the new endpoint. The old member may be partitioned from the cluster and
+ * would then deliver no more events. */
 static void on_endpoint_changed(struct upstream_stream *stream)
 {
     upstream_stream_close(stream);
