@@ -44,14 +44,17 @@ static void on_fail(void *arg, enum rc rc, const char *why)
 {
     struct tcp_check *k = arg;
     k->dial = NULL;
-    /* A local limit proves nothing, and a draining load balancer still serves its connections. */
+    /* Do not treat these errors as silence. Running out of file descriptors says nothing about the
+     * endpoint, and a draining load balancer refuses new connections but still serves the existing
+     * ones. */
     if (rc == RC_NO_FDS || strcmp(why, strerrordesc_np(ECONNREFUSED)) == 0)
         k->answered(k->arg);
 }
 
 void tcp_check_begin(struct tcp_check *k, struct io_loop *loop, const struct io_conn *c)
 {
-    const struct io_sockaddr at = io_conn_remote(c); /* a name could fail to resolve */
+    /* use the IP address, as a DNS lookup could fail */
+    const struct io_sockaddr at = io_conn_remote(c);
     char host[IO_HOST_MAX];
     char port[8];
     if (k->dial || k->conn || at.any.sa_family == AF_UNSPEC)

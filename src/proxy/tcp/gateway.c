@@ -17,28 +17,28 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-enum { CLIENT, SERVER }; /* the ends of a splice */
+enum { CLIENT, SERVER }; /* the two ends of a splice */
 
-/* An endpoint, and what is known of it. */
+/* An endpoint and its health state. */
 struct remote {
     struct tcp_gateway *gateway;
     const struct tcp_gateway_endpoint *at;
     uint64_t bit;
     char port[8];
     char address[IO_HOST_MAX + 16];
-    struct timer timer;    /* until it is tried again; in a handshake, until that is given up */
-    bool asked;            /* it is being tried, by no client */
-    struct io_conn *conn;  /* of the handshake */
-    struct err distrusted; /* it has answered, and not proved itself */
-    char probe[64];        /* a request that nobody else makes */
-    uint32_t unanswered;   /* connections to it, since it has last begun an answer */
-    uint64_t probe_ns;     /* not before then */
-    struct list conns;     /* the clients' open connections to it */
+    struct timer timer;    /* delay before the next retry, or timeout of the TLS handshake */
+    bool asked;            /* the gateway's own test connection is in progress */
+    struct io_conn *conn;  /* the test connection, during its TLS handshake */
+    struct err distrusted; /* why the endpoint failed TLS verification, if it did */
+    char probe[64];        /* HTTP request with a random token, for loop detection */
+    uint32_t unanswered;   /* connections made since the endpoint last responded */
+    uint64_t probe_ns;     /* earliest time for the next loop probe */
+    struct list conns;     /* the open client connections to this endpoint */
     struct liveness liveness;
     struct tcp_check half_close;
-    struct tcp_check check; /* sends a request, if half_close gets no answer */
+    struct tcp_check check; /* sends an HTTP request if the half_close check gets no answer */
     bool awaited;           /* a client has sent data since the last answered check */
-    bool silent;            /* it was deactivated for silence, and must answer a check */
+    bool silent;            /* the endpoint was deactivated for silence and must answer a check */
 };
 
 struct tcp_gateway {
@@ -48,20 +48,24 @@ struct tcp_gateway {
     struct io_pipe pipe;
     struct balance balance;
     struct remote remotes[BALANCE_MAX];
-    uint64_t proven; /* sets of them */
+    /* Bit set of the endpoints that passed TLS verification or need none. The next three fields are
+     * also bit sets, with one bit per entry of `remotes`. */
+    uint64_t proven;
     uint64_t active;
-    uint64_t probed;  /* their probe counts: they have not answered since it was made */
-    uint64_t looping; /* they lead back here, and get no client even as the last */
+    uint64_t probed; /* endpoints with a valid loop probe; a response invalidates the probe */
+    /* endpoints that lead back to this gateway; never used, even as a last resort */
+    uint64_t looping;
     struct log_window dropped;
     bool closing;
 };
 
-/* Stands before an end of a splice, and shows its first bytes. */
+/* A layer between a connection and one end of a splice. It passes all data through, and reports the
+ * first bytes to a callback. */
 struct tap {
     struct layer layer;
     struct layer *end;
     struct gateway_conn *conn;
-    void (*first)(struct gateway_conn *p, struct slice bytes); /* NULL: they have come */
+    void (*first)(struct gateway_conn *p, struct slice bytes); /* NULL after it was called */
 };
 
 /* A client's connection. */
@@ -69,8 +73,8 @@ struct gateway_conn {
     struct tcp_gateway *gateway;
     struct tap taps[2];
     struct splice *splice;
-    struct io_conn *client; /* for as long as its end of the splice is open */
-    struct remote *remote;  /* the one that is tried */
+    struct io_conn *client; /* valid while the client's end of the splice is open */
+    struct remote *remote;  /* the endpoint that is in use or being tried */
     uint64_t tried;
     struct io_conn *server; /* valid while in_remote is linked */
     struct list in_remote;
@@ -78,7 +82,7 @@ struct gateway_conn {
 
 /* ---- Sockets ---- */
 
-/* An address of this machine is one that can be bound. */
+/* Return true if the address belongs to this machine, which is tested by binding a socket to it. */
 static bool is_local(const struct io_sockaddr *at)
 {
     struct io_sockaddr any_port = *at;
@@ -98,8 +102,9 @@ bool tcp_gateway_is_own(const struct io_address *listen, const struct io_sockadd
     if (io_address_is_any(listen))
         return is_local(at);
     io_sockaddr_host(at, to.host);
-    if (io_address_is_any(&to)) /* which the kernel connects to loopback */
-        strcpy(to.host, strchr(to.host, ':') ? "::1" : "127.0.0.1"); /* NOLINT: it has the room */
+    if (io_address_is_any(&to)) /* the kernel connects a wildcard address to loopback */
+        /* NOLINT: to.host is big enough */
+        strcpy(to.host, strchr(to.host, ':') ? "::1" : "127.0.0.1");
     return io_address_covers(listen, &to);
 }
 
@@ -109,10 +114,11 @@ static void dial(const struct remote *r, struct io_dial_options opt)
     opt.port = r->port;
     opt.timeout_ms = GATEWAY_DIAL_MS;
     opt.stall_ms = IO_STALL_NEVER;
-    (void)io_dial(r->gateway->opt.loop, &opt); /* the loop ends it, if nothing else does */
+    (void)io_dial(r->gateway->opt.loop, &opt); /* the event loop owns the attempt */
 }
 
-/* A name may come to mean the gateway after its start (CVE-2020-15114). */
+/* Check the resolved address on every connect, because after startup a host name may begin to
+ * resolve to the gateway itself (CVE-2020-15114). */
 static bool remote_allows(void *arg, const struct io_sockaddr *at)
 {
     const struct remote *r = arg;
@@ -152,7 +158,7 @@ static void deactivate(struct remote *r, const char *why)
         env_after(g->env, &r->timer, g->opt.retry_ns);
 }
 
-/* why NULL: it is well. */
+/* Finish a test connection. `why` is the error, or NULL if the endpoint is healthy. */
 static void end_asking(struct remote *r, const char *why)
 {
     struct tcp_gateway *g = r->gateway;
@@ -179,7 +185,7 @@ static void on_unproved(void *arg, const struct tls_failure *failure)
     struct remote *r = arg;
     if (failure->fault != TLS_FAULT_GONE) {
         err_set(&r->distrusted, RC_PERMISSION, "%s: %s", r->address, failure->why);
-        r->gateway->proven &= ~r->bit; /* another server may have its address now */
+        r->gateway->proven &= ~r->bit; /* a different server may now have this address */
     }
     end_asking(r, failure->why);
 }
@@ -229,8 +235,8 @@ static void on_timer(struct timer *t)
 
 /* ---- Silent endpoints ---- */
 
-/* etcd logs each check of a TLS port as a failed handshake, so TCP keepalive is used instead while
- * all clients are idle. */
+/* Check an endpoint that has been quiet. While all clients are idle, use TCP keepalive instead of a
+ * new connection, because etcd logs each check of a TLS port as a failed handshake. */
 static bool check_remote(struct liveness *l)
 {
     struct remote *r = CONTAINER_OF(l, struct remote, liveness);
@@ -259,7 +265,8 @@ static void on_check_answered(void *arg)
         activate(r);
 }
 
-/* Only the clients know which of their requests may be repeated, so they must reconnect. */
+/* Deactivate a silent endpoint and close its connections. The clients must reconnect, because only
+ * they know which requests are safe to repeat. */
 static void on_silent(struct liveness *l)
 {
     struct remote *r = CONTAINER_OF(l, struct remote, liveness);
@@ -271,7 +278,7 @@ static void on_silent(struct liveness *l)
         io_conn_abort(CONTAINER_OF(item, struct gateway_conn, in_remote)->server);
 }
 
-/* ---- Taps ---- */
+/* ---- Taps: layers that observe the forwarded data ---- */
 
 static struct layer *end_of(const struct layer *l)
 {
@@ -324,9 +331,9 @@ static struct layer *tap(struct gateway_conn *p, unsigned end, struct io_conn *c
     return &p->taps[end].layer;
 }
 
-/* ---- Loops ---- */
+/* ---- Loop detection ---- */
 
-/* It says the probe, and hangs up. */
+/* Send the loop probe on the new connection, then close the connection. */
 static struct layer *on_probing(void *arg, struct io_conn *c, struct slice peer)
 {
     const struct remote *r = arg;
@@ -346,7 +353,8 @@ static void on_unprobed(void *arg, enum rc rc, const char *why)
     r->probe_ns = 0;
 }
 
-/* Who knows it can deactivate the endpoint, so it is a secret, and is not used again. */
+/* Generate a loop probe with a new random token. The token must be unpredictable, because any
+ * client that sends the probe to the gateway deactivates the endpoint. */
 static void make_probe(struct remote *r)
 {
     uint64_t number = 0;
@@ -432,12 +440,13 @@ static void on_fail(void *arg, enum rc rc, const char *why)
         drop(p);
         return;
     }
-    if (rc != RC_NO_FDS) /* which is not the endpoint's fault */
+    if (rc != RC_NO_FDS) /* running out of file descriptors is not the endpoint's fault */
         deactivate(p->remote, dial_why(rc, why));
     try_next(p);
 }
 
-/* False: no endpoint is left. */
+/* Pick an endpoint that this connection has not tried, preferring active ones. Returns false if
+ * none is left. */
 static bool choose(struct gateway_conn *p)
 {
     struct tcp_gateway *g = p->gateway;
@@ -453,7 +462,8 @@ static bool choose(struct gateway_conn *p)
         return false;
     log_warn(g->env->log, "gateway.no_endpoint", "closed", U64(count), "why",
              STR("no endpoint accepts connections"));
-    for (size_t i = 0; i < g->balance.n; i++) /* the next client may have more luck */
+    /* Retry the unverified endpoints at once, so that one may be ready for the next client. */
+    for (size_t i = 0; i < g->balance.n; i++)
         if (!(g->proven & g->remotes[i].bit) && !g->remotes[i].asked)
             env_after(g->env, &g->remotes[i].timer, 0);
     return false;
@@ -499,7 +509,7 @@ static struct layer *on_accept(void *arg, struct io_conn *c, struct slice peer)
     return tap(p, CLIENT, c, on_request);
 }
 
-/* ---- From outside ---- */
+/* ---- Opening and closing the gateway ---- */
 
 static void add_remote(struct tcp_gateway *g, const struct tcp_gateway_endpoint *at)
 {
@@ -515,7 +525,7 @@ static void add_remote(struct tcp_gateway *g, const struct tcp_gateway_endpoint 
              at->port);
     g->balance.v[i].priority = at->priority;
     g->balance.v[i].weight = at->weight;
-    g->balance.last = i; /* so the first one begins */
+    g->balance.last = i; /* so that round-robin starts at the first endpoint */
     if (at->unproven) {
         on_timer(&r->timer);
     } else {
@@ -530,7 +540,7 @@ enum rc tcp_gateway_open(const struct tcp_gateway_options *opt, struct tcp_gatew
     struct tcp_gateway *g = mem_zalloc(sizeof(*g));
     g->opt = *opt;
     g->env = io_loop_env(opt->loop);
-    /* How long a client may leave bytes unread is for the endpoint to say. */
+    /* The gateway sets no timeout for a client that does not read. The endpoint applies its own. */
     const struct io_listener_options listen = {
         .address = opt->address,
         .limits = {IO_CONNECTIONS_MAX, IO_PER_ADDRESS_MAX, 0},

@@ -11,7 +11,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#define LAST_RESORT  (UINT16_MAX + 1u) /* a priority behind that of any record */
+#define LAST_RESORT  (UINT16_MAX + 1u) /* a priority that ranks after every SRV record */
 #define RETRY_MS_MIN 10u
 
 struct gateway_daemon {
@@ -21,17 +21,17 @@ struct gateway_daemon {
     struct tcp_gateway_endpoint endpoints[BALANCE_MAX];
     size_t count;
     bool too_many;
-    bool secure;     /* the records that are asked for are those with TLS */
-    size_t ignored;  /* others */
-    bool answered;   /* the lookup is over, … */
-    struct err none; /* … and has found nothing */
+    bool secure;     /* the current lookup is for the SRV records with TLS */
+    size_t ignored;  /* number of SRV records ignored because they lack TLS */
+    bool answered;   /* the current lookup has finished */
+    struct err none; /* the lookup's error, if it found no records */
     struct tls *tls;
     struct tcp_gateway *gateway;
 };
 
 /* ---- Addresses ---- */
 
-/* HOST:PORT, with a scheme or without. */
+/* Parse HOST:PORT, with an optional URL scheme. */
 static bool split(const char *text, char host[IO_HOST_MAX], uint16_t *port)
 {
     AUTO(fetch_endpoint_fini) struct fetch_endpoint at;
@@ -79,7 +79,8 @@ static enum rc find_address(struct gateway_daemon *s, struct err *err)
     return RC_OK;
 }
 
-/* CVE-2020-15114: each connection would make another one, until no descriptor is left. */
+/* Reject an endpoint that resolves to the gateway's own address. Each connection would open another
+ * one until the file descriptors run out (CVE-2020-15114). */
 static enum rc check_endpoint(const struct gateway_daemon *s, const struct tcp_gateway_endpoint *e,
                               struct err *err)
 {
