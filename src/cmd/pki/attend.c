@@ -1,5 +1,5 @@
-/* attend - `moat pki attend`, which runs the CA's attendant (setup/invite/attendant.h) as a
- * service. */
+/* attend - `moat pki attend`, which runs the CA's attendant as a service. The attendant answers
+ * join requests and renews certificates (setup/invite/attendant.h). */
 #include "cmd/pki/pki.h"
 #include "core/os/process.h"
 #include "daemon/life/daemon.h"
@@ -9,7 +9,7 @@
 #include <sys/prctl.h>
 #include <unistd.h>
 
-#define EXIT_SUPERSEDED 3 /* moat-ca.service is not restarted after it */
+#define EXIT_SUPERSEDED 3 /* systemd does not restart moat-ca.service after this status */
 
 struct service {
     struct pki pki;
@@ -32,7 +32,7 @@ static void on_event(void *arg, const struct attendant_event *e)
         log_info(log, "ca.recovered", "what", STR(e->text));
 }
 
-/* Signals are blocked before there are threads, which inherit the mask. */
+/* Block the stop signals before any thread starts, so that all threads inherit the signal mask. */
 static enum rc prepare(void *arg, struct err *err)
 {
     struct service *s = arg;
@@ -42,7 +42,8 @@ static enum rc prepare(void *arg, struct err *err)
     return RC_OK;
 }
 
-/* The service is ready even if the cluster is not, because the cluster may start later. */
+/* Start the attendant. The service reports readiness even if the cluster is down, because the
+ * cluster may start later. */
 static enum rc start(void *arg, struct err *err)
 {
     struct service *s = arg;

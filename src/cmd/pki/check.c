@@ -45,7 +45,7 @@ int moat_pki_verify(struct cli *cli)
     enum rc rc = pki_open(&p, CHAIN_LOG_READ);
     if (rc == RC_OK)
         ca_verify(&p.a, &faults);
-    fd_close_at(&lock); /* printing may block */
+    fd_close_at(&lock); /* release the lock before printing, which may block */
     if (rc == RC_OK) {
         if (noted && !ca_had_hash(&p.a, noted)) {
             AUTO(mem_free_at)

@@ -1,5 +1,5 @@
-/* cluster - what the `moat pki` commands do for a CA that `moat init` created: they find it without
- * --dir, and publish its revocation lists and certificates in the cluster. */
+/* cluster - support for a CA that `moat init` created. The `moat pki` commands find such a CA
+ * without --dir, and publish its revocation lists and certificates in the cluster. */
 #include "cmd/pki/pki.h"
 #include "core/base/mem.h"
 #include "core/text/shell_quote.h"

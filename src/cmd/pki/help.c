@@ -13,7 +13,8 @@ const struct flag invite_flags[] = {
     {"for", FLAG_DURATION, NULL, "with --ssh: end the SSH access this long from now"},
     {"host", FLAG_STRING, NULL, "the only address or DNS name that the new member may use"},
     {"hub", FLAG_STRING, NULL, "with --ssh: your own hub's configuration file or state directory"},
-    {"inviter", FLAG_STRING}, /* the attendant runs the command for this machine, which waits */
+    /* hidden; the ID of the remote machine for which the attendant runs this command */
+    {"inviter", FLAG_STRING},
     {"key", FLAG_STRING, NULL, "with --ssh: enrol this .pub file, and print an ssh command"},
     {"list", FLAG_BOOL, NULL, "list the invitations, and who has used them"},
     {"may", FLAG_STRINGS, NULL,

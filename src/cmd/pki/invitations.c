@@ -5,7 +5,8 @@
 
 #include <stdio.h>
 
-/* The stored state changes only while an attendant runs. */
+/* Return the invitation's current state. The stored state may be stale, because only a running
+ * attendant updates it. */
 static const char *state_of(const struct invitation *i, int64_t now_s)
 {
     if (i->cancelled && i->state < INVITATION_HELD)

@@ -1,4 +1,4 @@
-/* invite - `moat invite`, which creates a token and attends until it has been used. */
+/* invite - `moat invite`, which creates a join token and waits until the token has been used. */
 #include "cmd/pki/invitations.h"
 #include "core/base/mem.h"
 #include "core/base/text.h"
@@ -23,7 +23,7 @@ struct invite {
     struct attendant_options options;
     struct attendant *attendant;
     const char *id; /* the invitation whose progress is shown; NULL until its token is printed */
-    const char *printed; /* the output of the command on the CA's machine */
+    const char *printed; /* output already printed by the command that ran on the CA's machine */
     int stop_fd;
 };
 
@@ -64,7 +64,8 @@ static const char *find_misuse(const struct flag_values *f)
     return NULL;
 }
 
-/* An unset shell variable must not make an invitation broader than intended. */
+/* Return the name of a flag that was given with an empty value, or NULL. Otherwise an unset shell
+ * variable could make an invitation broader than intended. */
 static const char *find_empty(const struct flag_values *f)
 {
     static const char *const texts[] = {"user",   "host",    "replace", "cancel",
@@ -131,7 +132,7 @@ static struct invitation_terms read_terms(struct invite *v)
 
 /* ---- Output ---- */
 
-/* With -w json, standard output has only the invitation. */
+/* With -w json, progress goes to standard error, so that standard output contains only the JSON. */
 static FILE *progress_stream(const struct invite *v)
 {
     return v->pki.json ? stderr : stdout;
@@ -148,8 +149,8 @@ static void on_event(void *arg, const struct attendant_event *e)
     fflush(stdout);
 }
 
-/* If `moat init` was given --ssh-url, a new member needs it too. init has left it in the client
- * directory. */
+/* Append the SSH flags that `moat init` was given, because a new member needs them too. `moat init`
+ * stored them in the client directory. */
 static void append_ssh_flags(const struct invite *v, struct buf *out)
 {
     AUTO(profile_fini) struct profile p = {0};
@@ -228,7 +229,8 @@ static void print_how_to_continue(const struct invite *v, const char *situation)
             situation, v->attendant ? " --dir " : "", v->attendant ? dir : "");
 }
 
-/* People write a prefix with a final slash, but only an asterisk makes a pattern a prefix. */
+/* Warn about patterns that end with a slash. Users often mean a prefix, but only a trailing
+ * asterisk makes a pattern a prefix. */
 static void warn_about_slashes(const char *flag, struct texts patterns)
 {
     for (size_t i = 0; i < patterns.n; i++) {
@@ -253,7 +255,8 @@ static void print_members(const struct invite *v, size_t voters, size_t learners
             "%zu voters tolerate no more failures than %zu. To add another member, run: moat "
             "invite --member\n",
             voters, voters - 1);
-    /* After a quorum recovery, only --replace revokes the next lost member's certificates. */
+    /* After a quorum recovery, more members may be lost. Their certificates are revoked only if
+     * each is replaced with --replace. */
     if (flag_changed(&v->pki.cli->flags, "replace"))
         fprintf(progress_stream(v),
                 "If another member was lost too, run this instead, which revokes its "
@@ -274,7 +277,8 @@ static enum rc open_attendant(struct invite *v)
     return rc == RC_OK ? attendant_new(&v->options, &v->attendant, &v->pki.err) : rc;
 }
 
-/* The wait outlasts a restart of the attendant or of the cluster. */
+/* Poll the remote attendant until the invitation is finished. Timeouts are retried, so the wait
+ * survives a restart of the attendant or the cluster. */
 static enum rc await_remotely(struct invite *v, size_t *voters, size_t *learners)
 {
     struct request r = {REQUEST_PROGRESS, .subject = v->id};
@@ -335,7 +339,8 @@ static enum rc invite_at_hub(struct invite *v, struct inviter *hub, struct invit
     return err_set(&v->pki.err, rc, "%s", hub->s->err.text);
 }
 
-/* In a cluster over SSH, every token has the route, and no hub is involved. */
+/* Reject the hub flags if clients reach the cluster through the members' own sshd. Every token then
+ * contains the SSH route, and no hub is used. */
 static enum rc check_route(struct invite *v, bool has_route)
 {
     const struct flag_values *f = &v->pki.cli->flags;
@@ -373,7 +378,8 @@ static enum rc create(struct invite *v)
     return rc;
 }
 
-/* People also paste the token itself, or the name that `moat pki list` shows. */
+/* Return the invitation ID from --cancel. Also accepts the token itself, or the name that `moat pki
+ * list` shows. */
 static const char *read_id(struct invite *v)
 {
     AUTO(token_fini) struct token token = {0};
@@ -383,7 +389,7 @@ static const char *read_id(struct invite *v)
     if (token_parse(slice_str(is_wrapped ? outer.cluster : id), &token, NULL) == RC_OK)
         return arena_string(&v->arena, slice_str(token.id));
     if (strstr(id, TOKEN_PREFIX) || token_version(slice_str(id)))
-        return TOKEN_PREFIX "..."; /* a damaged token is still a secret */
+        return TOKEN_PREFIX "..."; /* never echo a damaged token, which is still secret */
     for (char *c = id; *c; c++)
         *c = (char)tolower((unsigned char)*c);
     size_t n = strlen(ACCOUNTS_INVITATION_PREFIX);
@@ -426,11 +432,12 @@ static enum rc forward(struct invite *v)
     struct flag_values *f = &v->pki.cli->flags;
     AUTO(token_fini) struct token token = {0};
     const char *output = "";
-    if (flag_changed(f, "cancel")) /* a request is not encrypted, so it must not have a token */
+    if (flag_changed(f, "cancel")) /* send the ID, never a token: requests are not encrypted */
         (void)!flag_value_set(flag_find(f, SLICE_LIT("cancel")), read_id(v), NULL);
     AUTO(profile_fini) struct profile own = {0};
     if (profile_read(&own, NULL, NULL) == RC_OK && route_read(own.dir, &v->arena).active)
-        flag_find(f, SLICE_LIT("ssh"))->changed = false; /* the token has the route anyway */
+        /* the token always contains the SSH route */
+        flag_find(f, SLICE_LIT("ssh"))->changed = false;
     enum rc rc = pki_forward(&v->pki, REQUEST_INVITE, &output);
     if (rc != RC_OK || v->pki.exit_status || flag_bool(f, "no-wait") || flag_bool(f, "list"))
         return rc;

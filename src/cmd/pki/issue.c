@@ -7,7 +7,8 @@
 
 #include <stdio.h>
 
-#define PUBLISH_ROUNDS_MAX 20u /* concurrent commands compete for the cluster's record */
+/* attempts to publish while other commands update the CA's record in the cluster */
+#define PUBLISH_ROUNDS_MAX 20u
 
 /* ---- issue ---- */
 
@@ -50,8 +51,9 @@ static int refuse_without_profile(struct pki *p)
                            (int)names.n, (const char *)names.p);
 }
 
-/* Other copies of the directory can revoke only the certificates that the cluster knows. A failure
- * is only a warning, because the certificate may be needed to bring the cluster back. */
+/* Publish the new certificate in the cluster, because other copies of the CA directory can revoke
+ * only published certificates. A failure is only a warning, because the certificate may be needed
+ * to restart the cluster. */
 static void publish_issued(struct pki *p)
 {
     struct err why = {0};
@@ -66,7 +68,7 @@ static void publish_issued(struct pki *p)
                 "moat: warning: until an attendant or `moat pki crl` has published the "
                 "certificate, no other copy of the CA can revoke it: %s\n",
                 why.text);
-    p->of_cluster = false; /* pki_end has nothing left to publish */
+    p->of_cluster = false; /* keep pki_end from publishing again */
 }
 
 int moat_pki_issue(struct cli *cli)
@@ -124,7 +126,8 @@ static void on_renewal(void *arg, const char *name, const struct err *failure)
     pki_issued_json(p, is, &r->out);
 }
 
-/* What is new is to be copied to where it is used; without a word there is nothing to do. */
+/* Print the renewed certificates and the updated revocation lists, which the operator must deploy.
+ * The text format prints nothing if nothing changed. */
 static void print_renewed(const struct pki *p, struct buf *out)
 {
     bool any = false;
@@ -183,7 +186,7 @@ int moat_pki_renew(struct cli *cli)
         warn_of_adopted(&p);
     }
     buf_fini(&r.out);
-    if (rc != RC_OK && p.publish && p.of_cluster) { /* the other names' renewals will be used */
+    if (rc != RC_OK && p.publish && p.of_cluster) { /* publish the renewals that succeeded */
         (void)!pki_publish_and_report(&p);
         p.of_cluster = false;
     }

@@ -15,11 +15,11 @@
 #include <string.h>
 #include <unistd.h>
 
-#define LIFE_MIN_S     3600          /* of a CA, as of what it issues */
-#define CA_SOON_S      (90L * 86400) /* before its end a CA is called to mind */
-#define PASSPHRASE_MAX 1024          /* bytes; OpenSSL reads no longer ones */
+#define LIFE_MIN_S     3600 /* minimum validity of a CA, the same as for its certificates */
+#define CA_SOON_S      (90L * 86400) /* warn if a CA expires within this time */
+#define PASSPHRASE_MAX 1024          /* bytes; OpenSSL's limit */
 
-/* ---- Shared ---- */
+/* ---- Helpers for all pki commands ---- */
 
 static int refuse_arguments(const struct cli *cli, size_t args_max)
 {
@@ -33,7 +33,8 @@ static int refuse_arguments(const struct cli *cli, size_t args_max)
                            cli->args.v[args_max], hint);
 }
 
-/* `moat invite` has --ca-dir, because --dir means the member's directory in `moat init`. */
+/* Choose the CA directory. `moat invite` calls its flag --ca-dir, because in `moat init` --dir
+ * means the member's directory. */
 static void choose_directory(struct pki *p)
 {
     struct flag_values *flags = &p->cli->flags;
@@ -131,7 +132,7 @@ static enum rc unlock(struct pki *p)
         rc = ca_unlock(&p->a, NULL, &why);
         if (rc != RC_PERMISSION)
             return rc == RC_OK ? RC_OK : err_set(&p->err, rc, "%s", why.text);
-        ca_close(&p->a); /* others need not wait while somebody is asked */
+        ca_close(&p->a); /* release the CA's lock while prompting for the passphrase */
     }
     rc = p->passphrase.n > 0 ? RC_OK : pki_passphrase(p, PKI_CA_KEY, false, &p->passphrase);
     if (rc == RC_OK)
@@ -139,7 +140,7 @@ static enum rc unlock(struct pki *p)
     return rc == RC_OK ? ca_unlock(&p->a, (const char *)p->passphrase.p, &p->err) : rc;
 }
 
-/* All that the CAs of a role have made. */
+/* Return the total number of revocation lists that the CAs with this role have generated. */
 static uint64_t count_lists(const struct pki *p, enum ca_role role)
 {
     uint64_t n = 0;
@@ -186,7 +187,8 @@ void pki_time(struct json_writer *w, const char *name, int64_t at_s)
 
 /* ---- Passphrases ---- */
 
-/* The first line of a file, or what was typed. */
+/* Validate the first line of `line` as a passphrase, and append it to `out` with a terminating
+ * NUL. */
 static enum rc take_line(struct pki *p, struct slice line, struct buf *out)
 {
     line = slice_before(line, '\n');
@@ -241,7 +243,7 @@ enum rc pki_passphrase(struct pki *p, const char *of, bool fresh, struct buf *ou
 
 /* ---- init ---- */
 
-/* A file of the directory, and what it is for, in columns. */
+/* Append a line with a file's path and its purpose, in aligned columns. */
 static void append_file_hint(const struct pki *p, struct buf *out, const char *file,
                              const char *what)
 {

@@ -1,10 +1,11 @@
-/* remote - has the CA's attendant run a command, on a machine without the CA. */
+/* remote - on a machine without the CA, sends a command to the CA's attendant, which runs it. */
 #include "cmd/pki/pki.h"
 
 #include <stdio.h>
 #include <unistd.h>
 
-/* On a cluster's member or client, a new CA from `moat pki init` would be of no use. */
+/* The CA is elsewhere if this machine has joined a cluster but has no CA directory. `moat pki init`
+ * would not help here, because the cluster does not trust a new CA. */
 bool pki_ca_is_elsewhere(const struct pki *p)
 {
     AUTO(profile_fini) struct profile client = {0};

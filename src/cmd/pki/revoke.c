@@ -12,14 +12,15 @@
 #include <stdio.h>
 #include <unistd.h>
 
-/* A cluster has the CA's record only after `moat pki seal`. */
+/* Return whether the cluster stores a copy of the CA's record, which is true only after `moat pki
+ * seal`. */
 static bool shares_record(const struct pki *p)
 {
     AUTO(mem_free_at) char *path = mem_printf("%s/" TRUST_FILE, p->dir);
     return p->of_cluster && access(path, F_OK) == 0;
 }
 
-/* The lists that are new. */
+/* Print the result of the revocation, and the revocation lists that this command generated. */
 static void print_lists(const struct pki *p, const struct dismissal *d, const char *what)
 {
     struct buf out = {0};
@@ -111,7 +112,7 @@ static enum rc revoke_in_cluster(struct pki *p, struct dismissal *d)
     ca_close(&p->a);
     enum rc rc = dismiss(&opt, d, &p->err);
     int output = pki_pause(p);
-    for (size_t k = 0; k < d->with_ssh.n; k++) /* a failure must not stop the publication */
+    for (size_t k = 0; k < d->with_ssh.n; k++) /* a failure here must not prevent publishing */
         p->exit_status |= client_revoke(&opt, d->with_ssh.v[k]);
     pki_resume(p, output);
     return rc == RC_OK ? pki_open(p, CHAIN_LOG_READ) : rc;
@@ -141,7 +142,7 @@ static void print_revoked(const struct pki *p, const struct dismissal *d, const 
                 d->serial);
     for (size_t i = 0; i < p->a.cas_n; i++)
         listed = listed && !p->a.cas[i].crl_outdated;
-    if (listed || p->of_cluster) /* whatever else went wrong */
+    if (listed || p->of_cluster) /* print the new lists even if another step failed */
         print_lists(p, d, what);
     pki_warn_of_valid(p, known ? known->name : what);
 }
@@ -177,7 +178,7 @@ int moat_pki_revoke(struct cli *cli)
         fprintf(stderr, "moat: %s\n", d.incomplete.text);
     else if (d.incomplete.rc != RC_OK)
         rc = err_set(&p.err, d.incomplete.rc, "%s. Then run this command again", d.incomplete.text);
-    p.of_cluster = p.of_cluster && rc != RC_TIMEOUT; /* publishing would wait a second time */
+    p.of_cluster = p.of_cluster && rc != RC_TIMEOUT; /* publishing would time out again */
     return pki_end(&p, rc);
 }
 

@@ -24,7 +24,8 @@ static void print_state(const struct pki *p, const struct rotation_server *s, st
                BOOL(s->ready));
 }
 
-/* Without the recovery key, no trust bundle can be signed, so the CA files are copied by hand. */
+/* Print the next manual steps for a cluster that `moat init` created. The CA files must be copied
+ * by hand, because a trust bundle cannot be signed without the recovery key. */
 static void print_next_for_cluster(const struct pki *p, const struct rotation_check *w,
                                    struct buf *out)
 {
@@ -64,7 +65,7 @@ static void print_next_for_cluster(const struct pki *p, const struct rotation_ch
                    ++n);
 }
 
-/* What is to be done now, by whom. */
+/* Print what the operator must do next. */
 static void print_next(const struct pki *p, const struct rotation_check *w, struct buf *out)
 {
     const struct rotation *r = &w->r;
@@ -154,7 +155,7 @@ int moat_pki_rotate(struct cli *cli)
               stderr);
     if (rc == RC_OK) {
         rotation_status(&p.a, w.role, &w.r);
-        if (look_only || w.r.next || w.r.old) /* the first step concerns none of them */
+        if (look_only || w.r.next || w.r.old) /* the first step does not involve the servers */
             rc = rotation_check_servers(&p.a, &w, &p.err);
     }
     if (rc == RC_OK && !look_only)
@@ -162,7 +163,8 @@ int moat_pki_rotate(struct cli *cli)
     else if (rc == RC_OK && w.behind > 0)
         rc = err_set(&p.err, RC_INVALID,
                      "%zu servers are not ready for the next step of the CA rotation", w.behind);
-    /* Also after a step that was refused: the one before may have been cut off. */
+    /* Call ca_finish even if this step was refused, because the previous step may have been
+     * interrupted. */
     if (!look_only && unlocked) {
         enum rc finished = ca_finish(&p.a, rc == RC_OK ? &p.err : NULL);
         rc = rc == RC_OK ? finished : rc;

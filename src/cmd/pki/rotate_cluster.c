@@ -60,7 +60,8 @@ static enum rc look(struct pki *p, struct view *v)
 
 /* ---- Output ---- */
 
-/* A NULL heading stands for the group's own. */
+/* Print the clients that have the given fate. If `heading` is NULL, use the default heading from
+ * `groups`. */
 static void print_group(const struct rotation_clients *list, enum rotation_fate fate,
                         const char *heading, FILE *to)
 {
@@ -188,7 +189,7 @@ static void on_event(void *arg, const struct attendant_event *e)
     fflush(stdout);
 }
 
-/* ---- Beginning and continuing ---- */
+/* ---- Starting or continuing a rotation ---- */
 
 static enum rc check_key(struct pki *p, struct view *v, const struct recovery_key *key)
 {

@@ -1,4 +1,5 @@
-/* seal - `moat pki seal` (setup/invite/upgrade.h). */
+/* seal - `moat pki seal`, which stores a copy of the CA in the cluster, encrypted for the recovery
+ * key (setup/invite/upgrade.h). */
 #include "cmd/pki/pki.h"
 #include "core/base/mem.h"
 #include "core/cli/prompt.h"

@@ -10,15 +10,16 @@
 #include <stdio.h>
 #include <string.h>
 
-#define SOON_DAYS           30 /* the list counts the last days before a certificate expires */
+#define SOON_DAYS           30 /* `pki list` shows the days left if fewer than this remain */
 #define CERTIFICATE_COLUMNS 4
 #define DAY_S               86400
 
-/* ---- A certificate in words ---- */
+/* ---- Describing a certificate ---- */
 
 const char *pki_state(const struct pki *p, const struct issued *i)
 {
-    /* Each of a user's machines has its own current certificate. */
+    /* A user has one current certificate per machine, so the newest certificate of a machine's key
+     * does not count as replaced. */
     bool replaced = i->replaced && !(i->key && i->key->newest == i->order && !i->key->is_issuer &&
                                      strcmp(i->key->name, MACHINE_ATTENDANT) != 0);
     return i->revoked_s             ? "revoked"
@@ -61,7 +62,8 @@ void pki_issued_json(const struct pki *p, const struct issued *i, struct buf *ou
 
 /* ---- list ---- */
 
-/* Return the certificate that says most about a machine's access, or NULL. */
+/* Return the certificate that represents a machine: normally its client certificate, or its issuer
+ * certificate if the client certificate is missing or revoked. May return NULL. */
 static const struct issued *machine_certificate(const struct machine *m)
 {
     return m->client && (!m->client->revoked_s || !m->issuer) ? m->client : m->issuer;
@@ -105,7 +107,8 @@ void pki_machines_json(const struct pki *p, struct machines list, const char *na
     json_end(w);
 }
 
-/* The issuers of a CA that `moat init` did not create are listed as certificates. */
+/* List the enrolled machines. A CA that `moat init` did not create has none; its issuers are listed
+ * as ordinary certificates. */
 static struct machines list_machines(const struct pki *p, struct arena *arena)
 {
     return ca_find(&p->a, MACHINE_ATTENDANT) ? machines_list(&p->a, arena) : (struct machines){0};
@@ -136,13 +139,15 @@ static void add_row(struct text_table *b, int64_t until_s, const char *state, co
         buf_printf(from, ", invited by %s", m->inviter);
 }
 
-/* The certificates in tokens are shown by `moat invite --list`. */
+/* Return whether `pki list` shows the certificate by default. Certificates in join tokens are
+ * omitted; `moat invite --list` shows them. */
 static bool is_listed(const struct issued *i)
 {
     return i->name && !i->replaced && strcmp(i->profile, RULES_INVITATION) != 0;
 }
 
-/* A certificate that lives for a day is renewed daily, so its days are not counted. */
+/* Add a table row for each certificate. The days left are not shown for short-lived certificates,
+ * which are always close to expiry. */
 static void add_rows(const struct pki *p, const struct issued_list *list, struct machines machines,
                      bool all, struct text_table *box, struct buf *warnings)
 {
@@ -318,7 +323,7 @@ static void print_ssh_ca(const struct pki *p, enum ssh_cert_kind kind)
     cli_print(&out, stdout);
 }
 
-/* A certificate for SSH, or one of the CAs for that. False: there is neither. */
+/* Print the SSH certificate or SSH CA with this name. Returns false if there is none. */
 static bool print_ssh(const struct pki *p, const char *name)
 {
     const struct issued *is = issued_find(&p->a.ssh, name);

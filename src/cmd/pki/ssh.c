@@ -127,7 +127,8 @@ int moat_pki_ssh_init(struct cli *cli)
 
 /* ---- host, user ---- */
 
-/* As ssh-keygen has it, beside the key: id_ed25519-cert.pub. To be freed. */
+/* Return the certificate's path: --out, or by default next to the key, as with ssh-keygen
+ * (id_ed25519-cert.pub). The caller frees the result. */
 static char *output_path(const struct cli *cli)
 {
     const char *to = flag_given(&cli->flags, "out");
@@ -179,7 +180,8 @@ static enum rc sign(struct pki *p, struct ssh_request *r)
     return rc == RC_OK ? ca_ssh_issue(&p->a, r, &p->err) : rc;
 }
 
-/* With this CA's key alone: the others may be elsewhere. */
+/* Sign the request. Unlock only the key of this SSH CA, because the other CAs' keys may be stored
+ * elsewhere. */
 static enum rc unlock_and_sign(struct pki *p, struct ssh_request *r)
 {
     enum rc rc = RC_OK;
@@ -189,7 +191,7 @@ static enum rc unlock_and_sign(struct pki *p, struct ssh_request *r)
         rc = sign(p, r);
     if (rc != RC_PERMISSION || p->a.record.fd < 0 || p->passphrase.n > 0)
         return rc;
-    ca_close(&p->a); /* others need not wait while somebody is asked */
+    ca_close(&p->a); /* release the CA's lock while prompting for the passphrase */
     p->err = (struct err){0};
     rc = pki_passphrase(p, PKI_CA_KEY, false, &p->passphrase);
     return rc == RC_OK ? sign(p, r) : rc;
@@ -230,7 +232,8 @@ int moat_pki_ssh_host(struct cli *cli)
 
 int moat_pki_ssh_user(struct cli *cli)
 {
-    /* OpenSSH's PROTOCOL.certkeys; what ssh-keygen allows, too, unless told otherwise. */
+    /* Each flag, and the extension that it removes (OpenSSH's PROTOCOL.certkeys). Like ssh-keygen,
+     * grant all of these extensions by default. */
     static const char *const all[][2] = {{"no-x11-forwarding", "permit-X11-forwarding"},
                                          {"no-agent-forwarding", "permit-agent-forwarding"},
                                          {"no-port-forwarding", "permit-port-forwarding"},
@@ -268,7 +271,8 @@ int moat_pki_ssh_revoke(struct cli *cli)
         return status;
     enum rc rc = pki_open(&p, CHAIN_LOG_WRITE);
     if (rc == RC_OK && authority_exists(p.dir)) {
-        /* An older copy takes over the certificates in the cluster's record. */
+        /* Publishing also imports the certificates in the cluster's record, which an older copy of
+         * the CA directory may lack. */
         compared = pki_publish(&p, &(struct err){0}) == RC_OK;
         rc = pki_open(&p, CHAIN_LOG_WRITE);
     }
