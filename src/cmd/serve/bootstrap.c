@@ -1,4 +1,5 @@
-/* bootstrap - `moat bootstrap`, which lets the servers of a members file create their cluster. */
+/* bootstrap - `moat bootstrap`, which tells the servers listed in a members file to create their
+ * cluster. */
 #include "cmd/common/cmd.h"
 #include "server/run/bootstrap_request.h"
 
@@ -24,7 +25,7 @@ int moat_bootstrap(struct cli *cli)
     uint64_t cluster;
     if (cli->args.n > 0)
         return cli_usage_error(cli, "accepts 0 arg(s), received %zu", cli->args.n);
-    (void)signal(SIGINT, _exit); /* as a container's PID 1, the process would ignore both */
+    (void)signal(SIGINT, _exit); /* PID 1 in a container ignores signals that have no handler */
     (void)signal(SIGTERM, _exit);
     if (bootstrap_request_run(&request, &cluster, &err) != RC_OK) {
         fprintf(stderr, "moat: %s\n", err.text);

@@ -10,7 +10,7 @@ int moat_gateway_start(struct cli *cli)
     const struct flag_value *endpoints = flag_strings(&cli->flags, "endpoints");
     const char *domain = flag_string(&cli->flags, "discovery-srv");
     struct err err = {0};
-    /* Beside a domain, the default is nobody's wish. */
+    /* With --discovery-srv, ignore the default value of --endpoints. */
     const struct gateway_flags flags = {.listen = flag_string(&cli->flags, "listen-addr"),
                                         .endpoints = endpoints->list,
                                         .endpoint_count =
@@ -21,7 +21,7 @@ int moat_gateway_start(struct cli *cli)
                                         .insecure = flag_bool(&cli->flags, "insecure-discovery"),
                                         .health_checks = flag_bool(&cli->flags, "health-checks"),
                                         .retry_ns = flag_duration(&cli->flags, "retry-delay")};
-    if (*flags.ca && (!*domain || flags.insecure)) /* CVE-2020-15136 */
+    if (*flags.ca && (!*domain || flags.insecure)) /* see CVE-2020-15136 */
         fprintf(stderr, "moat: warning: --trusted-ca-file has no effect here: it only verifies "
                         "endpoints found by --discovery-srv without --insecure-discovery; the "
                         "gateway does not terminate TLS\n");

@@ -14,7 +14,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 
-#define TTL_S_MAX 9000000000 /* of a lease */
+#define TTL_S_MAX 9000000000 /* maximum TTL of a lease */
 
 const char grpc_proxy_about[] =
     "Proxies the etcd v3 API of a moat or etcd cluster. Identical watches and lease keep-alives\n"
@@ -138,7 +138,7 @@ static enum rc check_flags(const struct flag_values *flags, struct err *err)
 
 /* ---- The listeners ---- */
 
-/* What the listeners' options point to. */
+/* Storage for the values that the listeners' options point to. */
 struct listen_flags {
     struct conf_url url;
     struct conf_url metrics_url;
@@ -161,7 +161,7 @@ static enum rc parse_url(const char *flag, const char *text, struct conf_url *ou
     return rc == RC_OK ? RC_OK : err_set(err, rc, "--%s: %s", flag, why.text);
 }
 
-/* Check a value by the rule of the server's flag of the same name. */
+/* Validate a value with the rules of the server flag of the same name. */
 static enum rc check_value(const char *flag, const char *text, struct err *err)
 {
     struct err why = {0};
@@ -230,19 +230,20 @@ static enum rc read_tls(const struct flag_values *flags, struct arena *arena,
                                  .crl = trimmed(flags, "client-crl-file", arena),
                                  .automatic = flag_bool(flags, "auto-tls")};
     read_suites(flags, &l->suites);
-    setup->clients = (struct tls_config_options){
-        .enabled = conf_url_is_tls(&l->url), /* required for a metrics URL with TLS, too */
-        .tls = {.cacert = tls.ca,
-                .cert = tls.cert,
-                .key = tls.key,
-                .clients.crl = tls.crl,
-                .min = conf_options_tls_version(min),
-                .max = conf_options_tls_version(max),
-                .ciphers = (const char *const *)l->suites.v,
-                .cipher_count = l->suites.n},
-        .auto_tls = {dir, "proxy", &setup->listen_urls, years},
-        .proxy = true,
-        .listen_urls = {&setup->listen_urls}};
+    setup->clients =
+        (struct tls_config_options){/* a metrics URL with TLS also requires a TLS listener */
+                                    .enabled = conf_url_is_tls(&l->url),
+                                    .tls = {.cacert = tls.ca,
+                                            .cert = tls.cert,
+                                            .key = tls.key,
+                                            .clients.crl = tls.crl,
+                                            .min = conf_options_tls_version(min),
+                                            .max = conf_options_tls_version(max),
+                                            .ciphers = (const char *const *)l->suites.v,
+                                            .cipher_count = l->suites.n},
+                                    .auto_tls = {dir, "proxy", &setup->listen_urls, years},
+                                    .proxy = true,
+                                    .listen_urls = {&setup->listen_urls}};
     enum rc rc = conf_check_tls_versions(min, max, l->suites.n, err);
     if (rc == RC_OK)
         rc = conf_check_auto_tls(&tls, "client", years, &setup->notes, err);
@@ -301,7 +302,8 @@ static enum rc find_endpoints(const struct flag_values *flags, struct arena *are
                : err_set(err, RC_INVALID, "--endpoints is empty: give at least one member address");
 }
 
-/* The default would send the clients of a proxy that listens elsewhere to nobody. */
+/* Return the address to advertise. The default is derived from --listen-addr, because the flag's
+ * fixed default is wrong for a proxy that listens on another address. */
 static const char *advertised(const struct flag_values *flags, const struct conf_url *at,
                               struct arena *arena)
 {
@@ -370,7 +372,8 @@ int moat_grpc_proxy(struct cli *cli)
         setup.proxy.cluster.endpoints = endpoints.v;
         setup.proxy.cluster.endpoints_n = endpoints.n;
         setup.proxy.advertised = advertised(flags, &listen.url, &arena);
-        /* Under the name etcd, accept world-readable keys: Kubernetes mounts them that way. */
+        /* If invoked as etcd, accept world-readable key files, because Kubernetes mounts them that
+         * way. */
         setup.clients.strict =
             strcmp(cli->name, "etcd") != 0 && !flag_bool(flags, "allow-loose-key-permissions");
         rc = grpc_proxy_run(&setup, &err);

@@ -25,7 +25,8 @@ static int fail(enum rc rc, const struct err *err)
     return conf_exit_status(rc);
 }
 
-/* mgmt has one command for servers and clients, and tells them apart by this flag. */
+/* Return whether --no-server is given. The automation tool mgmt runs one command for both servers
+ * and clients, and marks clients with this flag. */
 static bool is_client_only(const struct cli *cli)
 {
     for (size_t i = 0; i < cli->args.n; i++)
@@ -34,7 +35,8 @@ static bool is_client_only(const struct cli *cli)
     return false;
 }
 
-/* As in etcd, a data directory that was used before decides what is run. */
+/* Run a member or a proxy. As in etcd, an existing data directory determines the role, regardless
+ * of --proxy. */
 static enum rc run(struct conf *conf, const char *called, bool only_proxy, struct err *err)
 {
     enum proxy_dir dir = PROXY_DIR_NEW;
@@ -62,9 +64,10 @@ static enum rc run(struct conf *conf, const char *called, bool only_proxy, struc
     if (rc != RC_OK)
         return rc;
     rc = server_run(conf, called, err);
-    if (dir != PROXY_DIR_NEW || conf->proxy.mode == CONF_PROXY_OFF) /* see discovery_join */
+    /* discovery_join sets the proxy mode if the cluster is full */
+    if (dir != PROXY_DIR_NEW || conf->proxy.mode == CONF_PROXY_OFF)
         return rc;
-    conf_notes_fini(&conf->notes); /* the server has logged them */
+    conf_notes_fini(&conf->notes); /* the server has already logged these notes */
     conf_note(&conf->notes, LOG_WARN, "discovery cluster is full, falling back to proxy");
     *err = (struct err){0};
     return proxy_run(conf, called, err);
@@ -72,7 +75,8 @@ static enum rc run(struct conf *conf, const char *called, bool only_proxy, struc
 
 static int serve(struct cli *cli, bool proxy)
 {
-    /* Under the name etcd it prints no messages for people. */
+    /* `called` is NULL if the program was invoked as etcd, which suppresses moat's human-readable
+     * messages. */
     const char *called = cli->program ? program_invocation_name : NULL;
     struct conf conf = {0};
     struct err err = {0};
@@ -100,9 +104,10 @@ static int serve(struct cli *cli, bool proxy)
     if (rc != RC_OK) {
         const char *sentence = err.text[0] ? err.text : rc_text(rc);
         const struct logger_options log = conf_options_log(&conf);
-        /* Bitnami's script deletes the data after a fatal line, but etcd's data is still needed. */
+        /* If the directory holds etcd's data, log at error level. Bitnami's script deletes the data
+         * directory after a fatal log line. */
         bool etcds = switch_dir_kind(conf.data_dir, conf.wal_dir) != SWITCH_DIR_NONE;
-        alarm(FAILURE_WAIT_S); /* ends the process even if a log output is blocked */
+        alarm(FAILURE_WAIT_S); /* terminate even if writing to the log blocks */
         logger_failure(&log, etcds ? LOG_ERROR : LOG_FATAL, sentence);
         fprintf(stderr, "moat: %s\n", sentence);
     }
@@ -110,7 +115,8 @@ static int serve(struct cli *cli, bool proxy)
     return rc != RC_OK;
 }
 
-/* etcd has two commands of its own, which are moat's, too. */
+/* Return whether the first argument is `gateway` or `grpc-proxy`, the two subcommands of the etcd
+ * binary. */
 static bool names_command(const struct cli *cli)
 {
     const char *word = cli->args.n > 0 ? cli->args.v[0] : "";
