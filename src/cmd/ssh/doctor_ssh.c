@@ -17,8 +17,8 @@ enum kind { SERVER, KEYS, HOSTS, CLIENT, KINDS };
 
 static const struct {
     const char *flag;
-    const char *mark;  /* in the names of such files */
-    const char *usual; /* from the home */
+    const char *mark;  /* substring that identifies such a file by its name */
+    const char *usual; /* default path, absolute or relative to the home directory */
 } kinds[KINDS] = {
     [SERVER] = {"sshd-config", "sshd", SSHCONF_SERVER_FILE},
     [KEYS] = {"authorized-keys", "authorized", ".ssh/authorized_keys"},
@@ -28,10 +28,10 @@ static const struct {
 
 struct examination {
     const char *paths[KINDS];
-    char **command; /* behind "ssh"; NULL: none */
+    char **command; /* the arguments after "ssh"; NULL if no ssh command was given */
     bool for_hub;
     struct permit_account account;
-    bool account_is_given; /* by --user, and it exists here */
+    bool account_is_given; /* --user names an account that exists on this machine */
     struct sshconf_server *server;
     struct sshconf_files files;
     struct sshconf_notes notes;
@@ -97,7 +97,8 @@ static bool has_several(struct sshconf_lines lines)
     return n == 2;
 }
 
-/* Elsewhere the file is a copy, whose modes say nothing. */
+/* Return whether the authorized_keys file is in the account's ~/.ssh. A file elsewhere is a copy,
+ * so its permissions are irrelevant. */
 static bool keys_are_in_place(const struct examination *e)
 {
     AUTO(mem_free_at) char *real = e->paths[KEYS] ? realpath(e->paths[KEYS], NULL) : NULL;
@@ -105,7 +106,8 @@ static bool keys_are_in_place(const struct examination *e)
     return real && slice_has_prefix(slice_str(real), slice_str(folder));
 }
 
-/* The hub's own verdict on the file as a whole, if the configuration names it for the account. */
+/* Report the hub's findings about the authorized_keys file as a whole. There are such findings only
+ * if the configuration uses this file for the account. */
 static void report_file(struct examination *e, const struct permit_keys *keys)
 {
     AUTO(mem_free_at) char *given = realpath(e->paths[KEYS], NULL);
@@ -117,7 +119,7 @@ static void report_file(struct examination *e, const struct permit_keys *keys)
     }
 }
 
-/* Ask the code that decides logins about each line. */
+/* Test each line of authorized_keys with the hub's own login code. */
 static void try_logins(struct examination *e, struct sshconf_lines lines)
 {
     AUTO(sshconf_files_fini) struct sshconf_files files = {0};
@@ -171,7 +173,7 @@ static void examine_keys(struct examination *e)
     }
 }
 
-/* Our readers pass over it, but OpenSSH's do not. */
+/* Report a UTF-8 byte-order mark. moat's parsers skip the mark, but OpenSSH's do not. */
 static void find_byte_order_mark(struct examination *e, const char *path)
 {
     AUTO(buf_fini) struct buf text = {0};
@@ -233,7 +235,8 @@ static enum rc take_arguments(struct examination *e, const struct cli *cli, stru
     return RC_OK;
 }
 
-/* It need not exist here: the files may be another machine's. */
+/* Look up the account. The account need not exist on this machine, because the files may come from
+ * another machine. */
 static void find_account(struct examination *e, const char *name)
 {
     struct stat st;

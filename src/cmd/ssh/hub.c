@@ -10,7 +10,8 @@
 #include <getopt.h>
 #include <stdio.h>
 
-/* sshd's switches are not those of the table: -h names a key, and a comma parts no values. */
+/* sshd's options are parsed with getopt, not with the command table, because -h names a host key
+ * and commas do not separate values. */
 #define SWITCHES ":46C:DE:TVc:def:g:h:o:p:qt"
 enum { POLICY = 256, STRICT, STATE_DIR, CONTROL, METRICS, HELP };
 static const struct option words[] = {
@@ -26,7 +27,7 @@ static const struct option words[] = {
 
 struct line {
     struct hub_options opt;
-    struct buf settings, ports, host_keys; /* of pointers */
+    struct buf settings, ports, host_keys; /* arrays of string pointers */
     const char *connection;
     bool test, print, help, version;
 };
@@ -58,7 +59,7 @@ static void apply_switch(struct line *l, int letter, const char *value)
         bool *flag;
         const char **text;
         struct buf *list;
-        const char *setting; /* that it stands for */
+        const char *setting; /* the equivalent sshd_config setting */
     } rows[] = {
         {'4', .setting = "AddressFamily inet"},
         {'6', .setting = "AddressFamily inet6"},
@@ -103,7 +104,7 @@ static void apply_switch(struct line *l, int letter, const char *value)
     }
 }
 
-/* Returns an exit status, or 0. */
+/* Parse the command line into `l`. Returns 0, or an exit status after printing the error. */
 static int parse(const struct cli *cli, struct line *l)
 {
     AUTO(mem_free_at) char **argv = mem_calloc(cli->args.n + 2, sizeof(*argv));
@@ -112,7 +113,7 @@ static int parse(const struct cli *cli, struct line *l)
     argv[0] = (char[]){"hub"};
     memcpy(argv + 1, cli->args.v, cli->args.n * sizeof(*argv));
     optind = 0;
-    /* NOLINTNEXTLINE(concurrency-mt-unsafe): there is no thread yet */
+    /* NOLINTNEXTLINE(concurrency-mt-unsafe): no other thread has started yet */
     for (int letter; (letter = getopt_long(argc, argv, SWITCHES, words, NULL)) != -1;) {
         if (letter == ':' && optopt != 'h')
             return cli_usage_error(cli, "%s needs a value", argv[optind - 1]);
@@ -190,7 +191,8 @@ static int admin_request(const struct cli *cli, const char *verb, const char *na
     if (hub_admin_request(opt.control, verb, name, &answer, &err) != RC_OK)
         return cli_fail(1, "%s", err.text);
     struct slice rest = buf_slice(&answer);
-    if (strcmp(verb, "release") == 0 && slice_take_until(&rest, '\n').n > 0) { /* warnings follow */
+    /* lines after the first are warnings */
+    if (strcmp(verb, "release") == 0 && slice_take_until(&rest, '\n').n > 0) {
         fwrite(rest.p, 1, rest.n, stderr);
         answer.n -= rest.n;
     }

@@ -8,12 +8,13 @@
 
 #include <stdio.h>
 
-/* --since and --key, which an event must both match. */
+/* The filters --since and --key. An event must match both. */
 struct selection {
     int64_t since_ms;
-    const char *key;         /* NULL selects all keys */
-    bool is_comment;         /* false for a fingerprint, which a key's comment could imitate */
-    struct buf fingerprints; /* the keys that --key names, each followed by a zero byte */
+    const char *key; /* NULL selects all keys */
+    /* --key is a key comment; false for a fingerprint, so that a comment cannot imitate one */
+    bool is_comment;
+    struct buf fingerprints; /* NUL-terminated fingerprints of the keys that match --key */
 };
 
 static void selection_fini(struct selection *s)
@@ -33,7 +34,8 @@ static bool is_selected(void *arg, const struct audit_summary *event)
 {
     struct selection *s = arg;
     int64_t at_ms = 0;
-    /* Only some events have the comment. It identifies a key that has since been removed. */
+    /* Only some events include the key's comment. Remember their fingerprints, so that --key also
+     * finds keys that are no longer in authorized_keys. */
     bool is_named = s->is_comment && slice_is(event->comment, s->key);
     if (is_named && event->key.n > 0 && !has_fingerprint(s, event->key)) {
         buf_append_slice(&s->fingerprints, event->key);

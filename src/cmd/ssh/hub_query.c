@@ -12,12 +12,12 @@
 
 #include <stdio.h>
 
-#define NAMES_SHOWN 3 /* of the accounts that share a line of explain */
+#define NAMES_SHOWN 3 /* maximum account names on one line of `hub explain` */
 
-enum { YES, NO, TROUBLE }; /* exit statuses, as grep's */
+enum { YES, NO, TROUBLE }; /* exit statuses, like those of grep */
 
-/* The table parts values at commas, also in "Ciphers=a,b": what is no setting by itself goes back.
- */
+/* Collect the -o settings. The flag parser splits values at commas, even in "Ciphers=a,b", so
+ * rejoin each part that is not a setting with the previous part. */
 static void take_settings(const struct flag_value *given, struct hub_options *opt)
 {
     const char **settings = arena_alloc(&opt->arena, (given->list_n + 1) * sizeof(*settings));
@@ -43,7 +43,7 @@ static enum rc load(const struct cli *cli, struct slice certificate, struct hub_
     return hub_inquiry_load(q, expected, certificate, from);
 }
 
-/* ---- check ---- */
+/* ---- hub check ---- */
 
 static void print_notes(const struct sshconf_notes *notes, size_t counts[SSHCONF_SEVERITIES])
 {
@@ -93,9 +93,10 @@ int moat_hub_check(struct cli *cli)
     return counts[SSHCONF_DEAD] > 0 ? NO : YES;
 }
 
-/* ---- explain ---- */
+/* ---- hub explain ---- */
 
-/* Return the fingerprint of the key in `word`, in the file WORD.pub or WORD, or else the word. */
+/* Read a public key from the file WORD.pub, the file WORD, or `word` itself, and return its
+ * fingerprint. If no key is found, return `word`. */
 static const char *read_key(const char *word, struct buf *blob, char out[SSH_FINGERPRINT_MAX])
 {
     struct ssh_key key;
@@ -134,7 +135,8 @@ bool hub_find_keys(const struct cli *cli, const char *word, struct buf *out)
     return true;
 }
 
-/* word NULL: the question is about a certificate. A line for its plain key does not answer that. */
+/* Return whether the key matches the command line. `word` is NULL if the query is about a
+ * certificate; a line for the certificate's plain key then does not match. */
 static bool matches_query(const struct cli *cli, const struct permit_survey_key *k,
                           const char *word)
 {
@@ -156,7 +158,7 @@ static void add_answer(const struct permit_survey_key *k, const struct permit_ve
                             "not to the CA key itself.\n");
 }
 
-/* A refusal without the account's name. */
+/* Return the reason why the key is refused, without the account name. */
 static const char *cause_of(const struct permit_survey_key *k)
 {
     static const char mark[] = " not allowed because ";
@@ -164,8 +166,9 @@ static const char *cause_of(const struct permit_survey_key *k)
     return at ? at + strlen(mark) : k->refusal;
 }
 
-/* The keys cannot log in, and are set to NULL. A key file that all accounts share would give an
- * answer for each system account, so accounts with the same cause get one line together. */
+/* Append the answers for keys that cannot log in. Accounts that are refused for the same reason
+ * share one line, because a key file common to all accounts would otherwise give one answer per
+ * system account. Entries of `keys` that were grouped are set to NULL. */
 static void add_shut_out(const struct permit_survey *s, const struct permit_survey_key **keys,
                          size_t n, struct buf *out)
 {
@@ -176,7 +179,8 @@ static void add_shut_out(const struct permit_survey *s, const struct permit_surv
         size_t alike = 0;
         if (!k)
             continue;
-        /* The output begins with a verdict, even if no account lets the key in. */
+        /* Do not group if the output is still empty, so that it always begins with a full
+         * verdict. */
         for (size_t j = i; out->n > 0 && j < n; j++) {
             if (!keys[j] || !sshconf_at_eq(keys[j]->refused_at, k->refused_at) ||
                 strcmp(cause_of(keys[j]), cause_of(k)) != 0)
@@ -202,7 +206,7 @@ int moat_hub_explain(struct cli *cli)
     AUTO(buf_fini) struct buf blob = {0};
     AUTO(buf_fini) struct buf allowed = {0};
     AUTO(buf_fini) struct buf refused = {0};
-    AUTO(buf_fini) struct buf shut_out = {0}; /* of pointers to keys */
+    AUTO(buf_fini) struct buf shut_out = {0}; /* pointers to the keys that cannot log in */
     struct permit_question target = {0};
     char fingerprint[SSH_FINGERPRINT_MAX];
     if (cli->args.n != 2)
@@ -240,9 +244,9 @@ int moat_hub_explain(struct cli *cli)
     return allowed.n > 0 ? YES : NO;
 }
 
-/* ---- who-can, graph ---- */
+/* ---- hub who-can and hub graph ---- */
 
-/* A key that is missing from the result may be in a line that could not be read. */
+/* Warn about invalid configuration lines, because the keys in them are missing from the result. */
 static void warn_of_lines(const struct permit_survey *s)
 {
     char where[SSHCONF_WHERE_MAX];
@@ -251,7 +255,8 @@ static void warn_of_lines(const struct permit_survey *s)
             fprintf(stderr, "%s: warning: %s\n", sshconf_where(n->at, where), n->text);
 }
 
-/* One line, even if the key gets there from several accounts. */
+/* Append one line for the key if it may reach the target. The line lists all accounts through which
+ * the key has access. */
 static void add_line(const struct permit_survey *s, const struct permit_survey_key *key,
                      const struct permit_question *t, struct buf *out)
 {

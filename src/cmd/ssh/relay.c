@@ -8,7 +8,8 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-/* A port alone is localhost's, and any other word without a colon is a path. */
+/* Parse an address. A bare number is a port on localhost, and any other text without a colon is a
+ * Unix socket path. */
 static enum rc read_address(const char *text, struct address *out, struct err *err)
 {
     const char *before = text[strspn(text, "0123456789")] ? "unix:" : "localhost:";
@@ -16,7 +17,7 @@ static enum rc read_address(const char *text, struct address *out, struct err *e
     return address_parse(whole, out, err);
 }
 
-/* Why these options do not go together; NULL: they do. */
+/* Return an error message if the options conflict, or NULL. */
 static const char *option_conflict(const struct relay_options *opt, bool each)
 {
     if (!opt->listen && !opt->connect)
@@ -47,7 +48,7 @@ int moat_relay(struct cli *cli)
     if (args->dash > (listen || connect ? 0 : 2))
         return cli_usage_error(cli, "unexpected argument \"%s\"; to run a command, put it after --",
                                args->v[args->dash - 1]);
-    AUTO(mem_free_at) char *pair = NULL; /* HOST PORT, as nc takes them */
+    AUTO(mem_free_at) char *pair = NULL; /* joins the arguments HOST PORT, which nc also accepts */
     if (args->dash == 2)
         pair = mem_printf(strchr(args->v[0], ':') ? "[%s]:%s" : "%s:%s", args->v[0], args->v[1]);
     if (args->dash > 0)

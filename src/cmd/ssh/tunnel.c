@@ -1,5 +1,5 @@
-/* tunnel - converts the command line of `moat tunnel`, or of moat under the name ssh, into the
- * options of a tunnel. */
+/* tunnel - converts the command line of `moat tunnel`, or of moat invoked as ssh, into the options
+ * of a tunnel. */
 #include "ssh/client/tunnel.h"
 #include "core/text/host_pattern.h"
 #include "setup/tunnel/join.h"
@@ -19,13 +19,13 @@
 #include <unistd.h>
 
 struct call {
-    const char *name; /* what it was called by */
+    const char *name; /* the name that the program was invoked as */
     bool as_ssh;
     struct arena arena;
     struct sshconf_switches switches;
     struct flag_values flags;
     struct tunnel_options opt;
-    int parent;            /* -f: a pipe to the process that waits until we are ready */
+    int parent;            /* with -f, the pipe that tells the parent that the tunnel is ready */
     const char *seed_host; /* replaces %h in --ssh-url; NULL if there is none */
 };
 
@@ -85,7 +85,8 @@ static int usage_error(const struct call *c, const char *why)
                c->name);
 }
 
-/* With %h in --ssh-url, the seeds' host is the SSH host, which reaches them as localhost. */
+/* If --ssh-url contains %h, use the seed's host as the SSH host. The forward's target then becomes
+ * localhost on that host. */
 static enum rc take_seed_host(struct call *c, struct address *seed, struct err *err)
 {
     if (seed->is_path || !host_pattern_in_url(flag_string(&c->flags, "ssh-url")))
@@ -101,7 +102,8 @@ static enum rc take_seed_host(struct call *c, struct address *seed, struct err *
     return RC_OK;
 }
 
-/* Seeds are local forwards: each from its own port, or from behind the last one's. */
+/* Add a local forward for each --seeds URL. Without --listen, the local port is the seed's port, or
+ * the previous local port plus one if that is higher. */
 static enum rc add_seeds(struct call *c, struct err *err)
 {
     const struct flag_value *seeds = flag_strings(&c->flags, "seeds");
@@ -168,7 +170,8 @@ static enum rc set_command(const struct call *c, struct sshconf_host *host, stru
     return RC_OK;
 }
 
-/* Here HOST:PORT names a port, unless the configuration makes it an alias for another name. */
+/* Resolve an --also destination. HOST:PORT specifies a port, unless ssh_config defines it as an
+ * alias for another host name. */
 static enum rc resolve_also(struct call *c, const char *destination, struct sshconf_host **out,
                             struct err *err)
 {
@@ -200,7 +203,8 @@ static enum rc resolve_hosts(struct call *c, struct err *err)
 static enum rc take_permissions(struct call *c, struct err *err)
 {
     const struct flag_value *given = flag_strings(&c->flags, "permit-remote-open");
-    if (given->changed && given->list_n == 0) /* an empty variable in a script must not open all */
+    /* an empty shell variable must not permit all targets */
+    if (given->changed && given->list_n == 0)
         sshconf_texts_add(&c->opt.permitted, &c->arena, "none");
     for (size_t i = 0; i < given->list_n; i++) {
         struct err why = {0};
@@ -225,7 +229,7 @@ static enum rc take_options(struct call *c, struct err *err)
             "-W forwards a single connection and cannot be used with --reconnect or --also");
     if (opt->n_hosts > 1 && !opt->reconnect)
         return err_set(err, RC_INVALID, "--also cannot be used with --reconnect=false");
-    /* Such a caller counts on hearing at once that the host cannot be reached. */
+    /* In these modes the caller expects an immediate failure if the host is unreachable. */
     bool is_awaited = (c->as_ssh || host->background || host->exit_on_forward_failure) &&
                       opt->n_hosts == 1 && !flag_changed(&c->flags, "reconnect");
     opt->first_attempts = host->attempts ? host->attempts : is_awaited || !opt->reconnect;
@@ -241,7 +245,8 @@ static enum rc take_options(struct call *c, struct err *err)
 
 /* ---- Running ---- */
 
-/* Has a host on the way from `first` up to `end` this warning? */
+/* Return whether any host in the jump chain from `first` up to, but not including, `end` has this
+ * warning. */
 static bool has_warning(const struct sshconf_host *first, const struct sshconf_host *end,
                         const char *warning)
 {
@@ -293,7 +298,9 @@ static bool redirect(int fd, const char *path, int flags)
     return file >= 0 && dup2(file, fd) >= 0 && close(file) == 0;
 }
 
-/* Whoever reads our output to its end would wait for the tunnel's: only a command keeps it. */
+/* Called when the tunnel is ready. With -f, detach from the terminal and notify the parent. Close
+ * the output unless a remote command needs it, because a caller that reads until EOF would
+ * otherwise block until the tunnel exits. */
 static void on_ready(void *arg)
 {
     const struct call *c = arg;
@@ -313,8 +320,8 @@ static void on_ready(void *arg)
     close(c->parent);
 }
 
-/* Threads do not survive a fork, so it comes first. The child keeps the terminal, for its
- * questions, until it is ready. */
+/* Fork before starting the tunnel, because threads do not survive a fork. The child keeps the
+ * terminal for its prompts until the tunnel is ready. */
 static int run_in_background(struct call *c)
 {
     int ends[2];
@@ -354,7 +361,7 @@ static int run(struct call *c)
     return c->opt.hosts[0]->background ? run_in_background(c) : tunnel_run(&c->opt);
 }
 
-/* ---- Questions ---- */
+/* ---- Help, status and other subcommands ---- */
 
 static int show_help(void)
 {
