@@ -21,7 +21,7 @@ void base64_encode(struct slice in, struct buf *out)
     *p = '=';
 }
 
-/* 0 … 63, or 64 for what is no letter. */
+/* Return the value (0 to 63) of a base64 character, or 64 if the character is invalid. */
 static uint8_t value_of(uint8_t c, bool url)
 {
     if (c >= 'A' && c <= 'Z')
@@ -35,7 +35,8 @@ static uint8_t value_of(uint8_t c, bool url)
     return c == (url ? '_' : '/') ? 63 : 64;
 }
 
-/* Check the last group: v has its `count` letters, and the padding follows. */
+/* Decode the final, partial group and check its padding. `v` holds the bits of `count` characters,
+ * and `pads` is the number of '=' characters. */
 static enum rc decode_rest(uint32_t v, unsigned count, unsigned pads, bool padded, struct buf *out)
 {
     if (count == 1 || (padded && (count + pads) % 4 != 0) || (!padded && pads > 0) ||

@@ -5,16 +5,16 @@
 
 #include <stdlib.h>
 
-#define LOOK_AT 64u /* flows with about the most bytes */
+#define LOOK_AT 64u /* maximum number of flows that fair_excess examines */
 
 struct fair_flow {
     uint64_t origin;
     struct list in_bucket;
     struct list active;
     struct list in_class;
-    struct list items; /* oldest first; there is one */
+    struct list items; /* oldest first; never empty */
     size_t bytes;
-    size_t credit; /* what it may take in this turn */
+    size_t credit; /* bytes that the flow may still send in this round */
 };
 
 void fair_init(struct fair *f)
@@ -27,7 +27,7 @@ void fair_init(struct fair *f)
         list_init(&f->classes[i]);
 }
 
-/* A flow has other bytes now. */
+/* Set the flow's size, and move the flow to the matching size class. */
 static void resize(struct fair *f, struct fair_flow *flow, size_t bytes)
 {
     list_remove(&flow->in_class);
@@ -35,7 +35,7 @@ static void resize(struct fair *f, struct fair_flow *flow, size_t bytes)
     list_add_tail(&f->classes[63 - __builtin_clzll(bytes | 1)], &flow->in_class);
 }
 
-/* Fibonacci hashing: origins are addresses, which differ in their middle bits. */
+/* Use Fibonacci hashing, because origins are pointers, which differ mostly in their middle bits. */
 static struct list *bucket_of(struct fair *f, uint64_t origin)
 {
     _Static_assert(FAIR_BUCKETS == 64, "the six highest bits choose");
@@ -78,7 +78,7 @@ struct fair_item *fair_first(struct fair *f)
         struct fair_item *item = CONTAINER_OF(flow->items.next, struct fair_item, link);
         if (flow->credit >= item->size)
             return item;
-        flow->credit += FAIR_QUANTUM; /* so its turn comes once it has gathered enough */
+        flow->credit += FAIR_QUANTUM; /* credit accumulates until it covers the flow's first item */
         list_remove(&flow->active);
         list_add_tail(&f->active, &flow->active);
     }

@@ -24,9 +24,9 @@ struct fair_item { /* embedded in each queued object */
 };
 
 struct fair {                          /* allocates no memory while it is empty */
-    struct list buckets[FAIR_BUCKETS]; /* the queue of each origin (its flow), hashed by origin */
-    struct list active;                /* the queue of each origin, in round-robin order */
-    /* the queue of each origin, grouped by the log2 of its size in bytes */
+    struct list buckets[FAIR_BUCKETS]; /* hash table of the per-origin queues */
+    struct list active;                /* the per-origin queues, in round-robin order */
+    /* the per-origin queues, grouped by the log2 of their size in bytes */
     struct list classes[FAIR_CLASSES];
     size_t bytes; /* total size of the queued items */
 };

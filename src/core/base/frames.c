@@ -16,7 +16,7 @@ static void forget_part(struct frames *f)
     buf_clear(&f->part);
 }
 
-/* Move bytes into the part until it has n. */
+/* Move bytes from *in to f->part until f->part has n bytes. Returns false if *in runs out first. */
 static bool fill(struct frames *f, struct slice *in, size_t n)
 {
     size_t lacks = f->part.n < n ? n - f->part.n : 0;
@@ -26,7 +26,7 @@ static bool fill(struct frames *f, struct slice *in, size_t n)
     return take == lacks;
 }
 
-/* The message began in an earlier piece. */
+/* Assemble a message that spans several pieces of input in f->part. */
 static enum rc finish_part(struct frames *f, struct slice *in, struct slice *message)
 {
     if (!fill(f, in, FRAME_HEAD_BYTES))
@@ -42,7 +42,7 @@ static enum rc finish_part(struct frames *f, struct slice *in, struct slice *mes
 
 enum rc frames_next(struct frames *f, struct slice *in, struct slice *message)
 {
-    /* The last message was whole, and has been read. */
+    /* Discard f->part if it holds the complete message that the previous call returned. */
     if (f->part.n >= FRAME_HEAD_BYTES && f->part.n - FRAME_HEAD_BYTES == load_u32(f->part.p))
         forget_part(f);
     if (f->part.n > 0 || in->n < FRAME_HEAD_BYTES)

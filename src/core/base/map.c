@@ -48,7 +48,7 @@ static inline void sip_word(uint64_t v[4], uint64_t word)
 
 uint64_t map_hash(const struct map *m, struct slice key)
 {
-    /* "somepseudorandomlygeneratedbytes" */
+    /* SipHash's initialization constants, which spell "somepseudorandomlygeneratedbytes". */
     uint64_t v[4] = {m->key[0] ^ 0x736f6d6570736575u, m->key[1] ^ 0x646f72616e646f6du,
                      m->key[0] ^ 0x6c7967656e657261u, m->key[1] ^ 0x7465646279746573u};
     uint64_t last = (uint64_t)key.n << 56;

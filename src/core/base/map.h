@@ -34,8 +34,8 @@ struct map_node *map_find_next(const struct map_node *node);
 
 void map_add(struct map *m, struct map_node *node, uint64_t hash);
 void map_remove(struct map *m, struct map_node *node);
-/* Prefetch into the CPU cache the hash bucket of a node that will be removed soon, or the first
- * node of that bucket. */
+/* Prefetch hints for a node that will be removed soon. map_expect prefetches the node's hash
+ * bucket, and map_expect_first prefetches the first node in that bucket. */
 void map_expect(const struct map *m, const struct map_node *node);
 void map_expect_first(const struct map *m, const struct map_node *node);
 

@@ -51,7 +51,7 @@ uint64_t metric_count(const struct metric_histogram *h)
     return n;
 }
 
-/* ---- Text ---- */
+/* ---- Prometheus text format ---- */
 
 void metric_family(struct buf *out, const char *name, enum metric_type type, const char *help)
 {
@@ -60,7 +60,7 @@ void metric_family(struct buf *out, const char *name, enum metric_type type, con
     buf_printf(out, "# HELP %s %s\n# TYPE %s %s\n", name, help, name, types[type]);
 }
 
-/* Everything before the value. */
+/* Append the name and labels that precede a sample's value. */
 static void head(struct buf *out, const char *name, const char *labels)
 {
     buf_append_str(out, name);
@@ -84,7 +84,7 @@ void metric_sample_signed(struct buf *out, const char *name, const char *labels,
     buf_printf(out, "%" PRId64 "\n", value);
 }
 
-/* The shortest text that reads as the same number. */
+/* Append the shortest decimal text that parses back to the same value. */
 static void append_real(struct buf *out, double value)
 {
     char text[32];

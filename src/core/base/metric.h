@@ -50,7 +50,7 @@ void metric_observe(struct metric_histogram *h, double value);
 void metric_observe_ns(struct metric_histogram *h, uint64_t ns);
 uint64_t metric_count(const struct metric_histogram *h);
 
-/* ---- Text ---- */
+/* ---- Prometheus text format ---- */
 
 /* Append the HELP and TYPE lines that begin a metric family. */
 void metric_family(struct buf *out, const char *name, enum metric_type type, const char *help);

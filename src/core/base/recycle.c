@@ -9,12 +9,13 @@
 
 #define SIZE_BASE     8u /* the blocks of stack i hold SIZE_BASE + i * RECYCLE_SIZE_STEP bytes */
 #define CACHE_LINE    64u
-#define STACK_CAP_MIN 16u /* blocks */
+#define STACK_CAP_MIN 16u /* initial capacity of a stack, in blocks */
 
 _Static_assert(RECYCLE_BLOCK_MAX % RECYCLE_SIZE_STEP == SIZE_BASE, "the size of the last stack");
 _Static_assert(SIZE_BASE >= sizeof(uintptr_t), "every cached block has room for its mark");
 
-/* Part of the allocator's state, so it is not passed as a parameter. */
+/* The calling thread's cache. Like any allocator state, it is global instead of being passed as a
+ * parameter. */
 static _Thread_local struct recycle_cache *current;
 
 static size_t size_of_stack(size_t i)
@@ -22,8 +23,8 @@ static size_t size_of_stack(size_t i)
     return SIZE_BASE + i * RECYCLE_SIZE_STEP;
 }
 
-/* A cached block begins with this mark. It makes the check for a double free cheap: only a block
- * that has the mark is searched for. */
+/* Return the mark that is stored at the start of each cached block. The mark makes double-free
+ * detection cheap: the stack is searched only if a freed block already has the mark. */
 static uintptr_t mark_of(const struct recycle_stack *s)
 {
     return ~(uintptr_t)s;
@@ -77,7 +78,7 @@ void *recycle_alloc(size_t n)
     void *p = s->blocks[--s->n];
     c->bytes -= size_of_stack(i);
     memset(p, 0, sizeof(uintptr_t));
-    if (s->n > 0) /* the next request will write to this block */
+    if (s->n > 0) /* prefetch the block that the next allocation will return */
         for (size_t at = 0; at < size_of_stack(i); at += CACHE_LINE)
             __builtin_prefetch((const uint8_t *)s->blocks[s->n - 1] + at, 1);
     return p;

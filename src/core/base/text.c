@@ -4,8 +4,8 @@
 
 #include <stdio.h>
 
-/* Invisible characters, as ranges of UTF-8 (its bytes sort like its characters). The joiners U+200C
- * and U+200D are left out, because some scripts need them within words. */
+/* Invisible characters, as ranges of UTF-8 sequences (UTF-8 sorts in code point order). The joiners
+ * U+200C and U+200D are omitted, because some writing systems need them within words. */
 static const struct hidden {
     const char *first;
     const char *last;
@@ -56,7 +56,7 @@ static size_t quote_at(struct slice s)
     return 0;
 }
 
-/* The last character: as many bytes back as UTF-8 continues. */
+/* Return the bytes of the last UTF-8 character of s. */
 static struct slice last_of(struct slice s)
 {
     size_t n = s.n > 0;
@@ -85,8 +85,8 @@ struct slice text_trim(struct slice s)
     return text_trim_blanks(slice_of(s.p + before, s.n - before - behind));
 }
 
-/* The length of the dash at the front: an ASCII dash has one byte; an en dash, em dash or minus
- * sign has three. */
+/* Return the length in bytes of the dash at the start of s: 1 for an ASCII hyphen, 3 for an en
+ * dash, em dash or minus sign, and 0 if there is no dash. */
 static size_t dash_at(struct slice s)
 {
     static const char *const longer[] = {"\xe2\x80\x93", "\xe2\x80\x94", "\xe2\x88\x92"};
@@ -131,14 +131,15 @@ enum rc text_check(struct slice s, struct err *err)
                   : RC_OK;
 }
 
-/* The number of a character of two or three bytes. */
+/* Decode the code point of a two- or three-byte UTF-8 sequence. */
 static unsigned code_of(const uint8_t *p, size_t n)
 {
     return n == 2 ? (p[0] & 0x1fu) << 6 | (p[1] & 0x3fu)
                   : (p[0] & 0x0fu) << 12 | (p[1] & 0x3fu) << 6 | (p[2] & 0x3fu);
 }
 
-/* Write the first character of s, which is taken off, to out; returns the bytes written. */
+/* Consume the first character of *s and write it to `out`, escaped if it is invisible. Returns the
+ * number of bytes written. */
 static size_t show_first(struct slice *s, char out[TEXT_SHOWN_MAX])
 {
     const struct hidden *h = s->p[0] == ' ' ? NULL : hidden_at(*s);

@@ -1,7 +1,7 @@
 #include "core/base/token_bucket.h"
 
 #define SECOND_NS 1e9
-/* A longer wait is reported as this, so that callers can add it to a time. */
+/* Upper limit for a reported wait, so that callers can add it to a timestamp without overflow. */
 #define WAIT_NS_MAX 1e18
 
 static double smaller(double a, double b)

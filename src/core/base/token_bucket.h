@@ -1,7 +1,8 @@
-/* token_bucket - limits a rate, with a burst of one second's allowance.
+/* token_bucket - a rate limiter whose burst size is one second's worth of tokens.
  *
- * An amount larger than the burst is allowed when the bucket is full, and leaves a debt. In any
- * period of t seconds, at most rate × t plus the larger of the burst and one amount is taken. */
+ * A request larger than the burst size is allowed when the bucket is full, and makes the token
+ * count negative (a debt). In any t seconds, at most rate * t + max(burst size, largest request)
+ * tokens are taken. */
 #ifndef MOAT_CORE_BASE_TOKEN_BUCKET_H
 #define MOAT_CORE_BASE_TOKEN_BUCKET_H
 
@@ -24,7 +25,8 @@ void token_bucket_refill(struct token_bucket *b, uint64_t now_ns);
 uint64_t token_bucket_wait_ns(const struct token_bucket *b, uint64_t amount);
 /* Take tokens, even if that leaves a debt. A negative amount returns tokens. */
 void token_bucket_take(struct token_bucket *b, double amount);
-/* Take tokens, but only so many that one token is available again within wait_ns. */
+/* Take up to `amount` tokens, but limit the debt so that one token is available again within
+ * wait_ns. */
 void token_bucket_drain(struct token_bucket *b, uint64_t amount, uint64_t wait_ns);
 
 #endif

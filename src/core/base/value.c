@@ -6,7 +6,7 @@
 #include <stdlib.h>
 #include <strings.h>
 
-#define PART_DIGITS_MAX 19 /* behind a point; ten to them is below 2^64 */
+#define PART_DIGITS_MAX 19 /* maximum digits after the decimal point; 10^19 < 2^64 */
 
 static bool is_digit(struct slice s)
 {
@@ -18,9 +18,9 @@ static bool is_char(struct slice s, char lower)
     return s.n > 0 && (s.p[0] | 0x20) == lower;
 }
 
-/* ---- Literals of Go ---- */
+/* ---- Go integer literals ---- */
 
-/* The base that a literal's prefix gives; the prefix is taken off. */
+/* Consume a base prefix (0x, 0b, 0o or 0) and return the base, which is 10 without a prefix. */
 static unsigned literal_base(struct slice *s)
 {
     static const char letters[] = "xbo";
@@ -32,13 +32,13 @@ static unsigned literal_base(struct slice *s)
     return letter ? bases[letter - letters] : 8;
 }
 
-/* Go's strconv.ParseUint. With base 0, the prefix determines the base. */
+/* Parse like Go's strconv.ParseUint. With base 0, the prefix determines the base. */
 static enum rc parse_uint(struct slice text, unsigned base, bool underscores, uint64_t max,
                           uint64_t *out)
 {
     struct slice s = text;
     base = base ? base : literal_base(&s);
-    bool digit_before = s.n < text.n; /* an underscore stands between digits, or after a prefix */
+    bool digit_before = s.n < text.n; /* an underscore may follow only a digit or a prefix */
     bool any = false;
     bool over = false;
     uint64_t v = 0;
@@ -71,13 +71,14 @@ enum rc value_digits(struct slice text, unsigned base, uint64_t max, uint64_t *o
 
 struct decimal {
     uint64_t whole;
-    uint64_t part;  /* the digits behind the point, as many as fit */
-    uint64_t scale; /* ten to their number */
-    size_t digits;  /* in all */
-    size_t behind;  /* the point */
+    uint64_t part;  /* the fractional digits, at most PART_DIGITS_MAX */
+    uint64_t scale; /* the fraction is part / scale */
+    size_t digits;  /* total number of digits */
+    size_t behind;  /* number of digits after the decimal point */
 };
 
-/* Take a decimal off the front. RC_LIMIT: its whole part is too large. */
+/* Parse and consume a decimal number at the start of *s. Returns RC_LIMIT if the integer part is
+ * too large. */
 static enum rc take_decimal(struct slice *s, struct decimal *out)
 {
     struct decimal d = {.scale = 1};
@@ -99,7 +100,7 @@ static enum rc take_decimal(struct slice *s, struct decimal *out)
     return d.digits == 0 ? RC_MALFORMED : rc;
 }
 
-/* Multiply the decimal d by the unit; a fraction of the smallest unit is dropped. */
+/* Multiply the decimal d by `unit`, and round the result down to an integer. */
 static enum rc times(const struct decimal *d, uint64_t unit, uint64_t *out)
 {
     uint64_t whole = 0;
@@ -117,7 +118,8 @@ static enum rc times(const struct decimal *d, uint64_t unit, uint64_t *out)
     return RC_OK;
 }
 
-/* Take "e+09" off the front, if it is there: ten to that number, 0 where it does not fit. */
+/* Consume an exponent such as "e+09" and return that power of ten. Returns 1 if there is no
+ * exponent, and 0 on overflow. */
 static uint64_t take_exponent(struct slice *s)
 {
     struct slice digits = slice_skip(*s, is_char(*s, 'e'));
@@ -136,7 +138,8 @@ static uint64_t take_exponent(struct slice *s)
     return unit;
 }
 
-/* Parse an integer with a point or an exponent. "1.000" is refused, as it may mean a thousand. */
+/* Parse an integer written with a decimal point or an exponent. "1.000" is rejected, because the
+ * point may be a thousands separator. */
 static enum rc whole_decimal(struct slice s, uint64_t *out)
 {
     struct decimal d;
@@ -154,7 +157,7 @@ static enum rc whole_decimal(struct slice s, uint64_t *out)
 
 /* ---- Sizes ---- */
 
-/* The bytes of a unit: K, KB, Ki or KiB, and so on; 0: it is none. */
+/* Return the number of bytes in a unit such as K, KB, Ki or KiB, or 0 if the unit is unknown. */
 static uint64_t size_unit(struct slice s)
 {
     static const char letters[] = "kmgt";
@@ -195,7 +198,7 @@ uint64_t value_unit_ns(struct slice name)
         {"s", 1000000000},
         {"m", 60000000000},
         {"h", 3600000000000},
-        {"d", 86400000000000}, /* which Go has not */
+        {"d", 86400000000000}, /* an extension; Go has no unit for days */
     };
     for (size_t i = 0; i < ARRAY_LEN(units); i++)
         if (slice_is(name, units[i].name))
@@ -216,7 +219,7 @@ static uint64_t take_duration_unit(struct slice *s)
     return value_unit_ns(name);
 }
 
-/* Without its sign. */
+/* Parse an unsigned duration, such as "1h30m", into nanoseconds. */
 static enum rc duration(struct slice s, uint64_t *out)
 {
     uint64_t total = 0;
@@ -242,7 +245,7 @@ static enum rc duration(struct slice s, uint64_t *out)
     return limit;
 }
 
-/* ---- What is asked for ---- */
+/* ---- Public parsers ---- */
 
 static enum rc reject_value(enum rc rc, enum value_unit unit, struct err *err)
 {
@@ -258,7 +261,7 @@ static enum rc reject_value(enum rc rc, enum value_unit unit, struct err *err)
     return err_set(err, rc, "%s", wanted[unit]);
 }
 
-/* The number without its sign, in the unit's ones. */
+/* Parse an unsigned value, and convert it to `unit` (bytes, milliseconds, and so on). */
 static enum rc magnitude(struct slice s, enum value_unit unit, uint64_t *out)
 {
     uint64_t ns = 0;
@@ -277,7 +280,7 @@ static enum rc magnitude(struct slice s, enum value_unit unit, uint64_t *out)
     return rc;
 }
 
-/* Take a sign off; is it a minus? */
+/* Consume a leading sign, if any. Returns true for a minus sign. */
 static bool take_sign(struct slice *s)
 {
     bool negative = s->n > 0 && s->p[0] == '-';
@@ -317,7 +320,8 @@ enum rc value_int(struct slice text, enum value_unit unit, int64_t *out, struct 
     return RC_OK;
 }
 
-/* The days in a text such as "1y" or "6 months", for a hint; 0: it is no such text. */
+/* Return the number of days in a text such as "1y" or "6 months", or 0 for any other text. Used
+ * only for hints in error messages. */
 static uint64_t calendar_days(struct slice s)
 {
     static const struct {
