@@ -46,7 +46,7 @@ int cli_fail(int status, const char *fmt, ...)
     return status;
 }
 
-/* Say what is wrong, and what may help. */
+/* Print the error and the help text. Returns the exit status. */
 static int report_usage_error(const struct cli *cli, const char *why, struct buf *help)
 {
     const char *before = cli->program->etcds ? "Error: " : "moat: ";
@@ -109,7 +109,8 @@ static void show_help(const struct cli *cli, const struct command *about)
     cli_print(&text, stdout);
 }
 
-/* Is any word after c a mistake? etcdctl prints the help instead, and exits with status 0. */
+/* Return whether `c` requires a subcommand, so that any other word is an error. etcdctl instead
+ * prints the help and exits with status 0. */
 static bool wants_subcommand(const struct cli *cli, const struct command *c)
 {
     return command_is_parent(cli->program, c) && !cli_is_etcdctl(cli->name);
@@ -144,7 +145,7 @@ static bool is_among(const char *const *choices, const char *word)
     return *choices;
 }
 
-/* What the table says of options and arguments beyond their form. */
+/* Check that the required flags are set, and that the argument is one of the command's choices. */
 static enum rc check(const struct cli *cli, struct err *err)
 {
     const struct command *c = cli->command;
@@ -183,7 +184,8 @@ bool cli_open(struct cli *cli, int argc, char *const *argv, int *status)
         return true;
     }
     bool incomplete = wants_subcommand(cli, cli->command);
-    /* Before the options are parsed: they belong to the command that was meant. */
+    /* Report an unknown subcommand before parsing the options, because they belong to the
+     * subcommand that the user intended. */
     if (incomplete && (word = command_first_word(cli->program, cli->command, argc, cli->words))) {
         *status = cli_unknown_command(cli, word);
         return false;
@@ -193,7 +195,7 @@ bool cli_open(struct cli *cli, int argc, char *const *argv, int *status)
     cli->flags.one_dash = cli->program->one_dash;
     cli->flags.pass_on = cli->command && cli->command->reads == READS_KNOWN;
     enum rc rc = flag_values_parse(&cli->flags, argc, cli->words, &cli->args, &err);
-    if (rc == RC_OK && incomplete && cli->args.n > 0) { /* an empty word, or one after -- */
+    if (rc == RC_OK && incomplete && cli->args.n > 0) { /* the argument is empty, or follows "--" */
         *status = *cli->args.v[0] ? cli_usage_error(cli, "the command must come before --")
                                   : cli_unknown_command(cli, "");
         return false;
@@ -223,7 +225,7 @@ int cli_close(struct cli *cli, int status)
         perror("moat: standard output");
     else
         fputs("moat: standard output: a write failed, so the output is incomplete\n", stderr);
-    clearerr(stdout); /* a program that has run this one need not say so again */
+    clearerr(stdout); /* so that an outer cli_close does not report the error again */
     return status == 0 ? 1 : status;
 }
 

@@ -43,7 +43,7 @@ bool cli_is_etcdctl(const char *name);
 /* Run `PROGRAM help [command]`. */
 int cli_help(struct cli *cli);
 
-/* Print "Error: …" and return status. */
+/* Print "Error: ..." and return status. */
 int cli_fail(int status, const char *fmt, ...) PRINTF(2, 3);
 
 /* Write a line to standard error in a single write. Control characters are escaped, so that text

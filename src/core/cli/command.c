@@ -70,8 +70,8 @@ static const struct command *below(const struct program *p, const struct command
     return matches == 1 ? found : NULL;
 }
 
-/* Does the option at `word` take the next word as its value? An unknown option may belong to the
- * command that follows, and is taken to do so (spf13/cobra's stripFlags). */
+/* Return whether the option `word` consumes the next word as its value. An unknown option may
+ * belong to a subcommand, and is assumed to have a value, as in spf13/cobra's stripFlags. */
 static bool takes_next(struct flag_values *known, const char *word)
 {
     const struct flag_value *v = NULL;
@@ -86,7 +86,8 @@ static bool takes_next(struct flag_values *known, const char *word)
     return !v || v->flag->type != FLAG_BOOL;
 }
 
-/* The index of the first word that is no option; argc if there is none. */
+/* Return the index of the first word that is neither an option nor an option's value, or argc if
+ * there is none. */
 static int first_word(const struct program *p, const struct command *at, int argc, char **argv)
 {
     struct flag_values known = {0};

@@ -1,7 +1,7 @@
 /* command - the table of a program's commands, with their names, options and help texts.
  *
- * The table has one row per command. Each row begins with a struct command, which the program
- * follows with a handler of its own type. */
+ * The table has one row per command. Each program defines its own row type, which begins with a
+ * struct command and adds the command's handler. */
 #ifndef MOAT_CORE_CLI_COMMAND_H
 #define MOAT_CORE_CLI_COMMAND_H
 
@@ -17,7 +17,7 @@ enum command_reads {
 struct cli;
 
 struct command {
-    const char *path;  /* "endpoint status" */
+    const char *path;  /* the full name, such as "endpoint status" */
     const char *args;  /* the arguments in the usage line, such as "<key> [range_end]", or NULL */
     const char *brief; /* one line for the list of commands */
     unsigned group;    /* index into program.groups */
@@ -29,7 +29,8 @@ struct command {
     /* Set if the command exists only in moat, not in the etcd program that moat replaces. Such a
      * command cannot be abbreviated, and is not suggested when moat runs as etcdctl. */
     bool own;
-    /* The command has subcommands, but also runs without one. They do not inherit its options. */
+    /* The command has subcommands, but also runs without one. Its subcommands do not inherit its
+     * options. */
     bool runs_alone;
     /* Optional: also report a usage error in another format. The options may not be parsed yet. */
     void (*on_usage_error)(const struct cli *cli, const char *why);
@@ -68,7 +69,7 @@ struct program {
 /* Return the command after c, or the first command if c is NULL. Returns NULL at the end. */
 const struct command *command_next(const struct program *p, const struct command *c);
 
-const struct command *command_at(const struct program *p, const char *path); /* or NULL */
+const struct command *command_at(const struct program *p, const char *path); /* NULL if not found */
 
 /* Return the last word of a command's path. */
 const char *command_name(const struct command *c);

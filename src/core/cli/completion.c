@@ -9,7 +9,7 @@ const char *const completion_shells[] = {"bash", "zsh", "fish", "powershell", NU
 
 struct completion_node {
     char *path;
-    struct buf words; /* each with a tab, its help, and a line feed */
+    struct buf words; /* one line per word: the word, a tab, and its help text */
 };
 
 void completion_path(struct completion *s, const char *root, const char *path)
@@ -28,7 +28,7 @@ void completion_path(struct completion *s, const char *root, const char *path)
     s->v[s->n++] = (struct completion_node){whole, {0}};
 }
 
-/* Take the next line: a word and its help. */
+/* Consume the next line, and split it into the word and its help text. */
 static bool next_word(struct slice *lines, struct slice *word, struct slice *help)
 {
     const uint8_t *tab = lines->n ? memchr(lines->p, '\t', lines->n) : NULL;
@@ -62,7 +62,7 @@ void completion_flag(struct completion *s, const char *name, const char *help)
 
 void completion_program(struct completion *s, const char *root, const struct program *p)
 {
-    const struct command *at = NULL; /* the program itself */
+    const struct command *at = NULL; /* NULL stands for the program itself */
     do {
         struct flag_values known = {0};
         if (at && at->reads == READS_NOTHING)
@@ -90,7 +90,8 @@ void completion_fini(struct completion *s)
     *s = (struct completion){0};
 }
 
-/* A part of a script: text in quotes of that shell, which has its own way to write a quote. */
+/* Append the text in single quotes. `apostrophe` is the shell's escape sequence for a single
+ * quote. */
 static void quote(struct slice text, const char *apostrophe, struct buf *out)
 {
     buf_append_u8(out, '\'');
@@ -103,7 +104,7 @@ static void quote(struct slice text, const char *apostrophe, struct buf *out)
     buf_append_u8(out, '\'');
 }
 
-/* The words of a path alone: before each but the first, and behind each but the last, these. */
+/* Append the node's words without their help texts, separated by `after` followed by `before`. */
 static void words(const struct completion_node *node, const char *before, const char *after,
                   struct buf *out)
 {
@@ -117,7 +118,8 @@ static void words(const struct completion_node *node, const char *before, const 
     }
 }
 
-/* For bash, and for zsh by its bashcompinit, where $path is taken. */
+/* Write the script for bash, which zsh also runs through bashcompinit. The script avoids the
+ * variable name $path, which is special in zsh. */
 static void bourne(const struct completion *s, const struct completion_name *names, size_t names_n,
                    struct buf *out)
 {
@@ -226,7 +228,7 @@ bool completion_script(const struct completion *s, const char *shell,
         powershell(s, names, names_n, out);
     else
         return false;
-    if (zsh) /* found in $fpath, it has been called to complete already */
+    if (zsh) /* when autoloaded from $fpath, the script must also perform the first completion */
         buf_append_str(out, "[[ $funcstack[1] == _* ]] && _bash_complete -o default -F _moat\n");
     return true;
 }

@@ -16,8 +16,8 @@ void environment_name(const struct program *p, const char *option, struct buf *o
         buf_append_u8(out, (uint8_t)(*option == '-' ? '_' : toupper(*option)));
 }
 
-/* Variables in lower case count as mistakes, too: a request for some endpoint must not go to the
- * default one. */
+/* Return whether the variable name matches the option, ignoring case. Otherwise a variable typed in
+ * lower case would be ignored, and a request could go to the default endpoint by mistake. */
 static bool is_named(struct slice variable, const char *option)
 {
     size_t i = 0;
@@ -38,7 +38,7 @@ const char *environment_value(const struct program *p, const char *option)
     return NULL;
 }
 
-/* The option whose variable this is, or NULL. */
+/* Return the option that the environment variable sets, or NULL. */
 static const struct flag *flag_of_variable(const struct program *p, struct slice key)
 {
     struct slice name = slice_skip(key, strlen(p->variables));
@@ -57,7 +57,8 @@ static bool is_read_elsewhere(const struct program *p, struct slice key)
     return false;
 }
 
-/* A value that is none changes nothing, as with etcdctl; but it is said. */
+/* Set an option from its environment variable. An invalid value is ignored, as in etcdctl, but
+ * produces a warning. */
 static enum rc apply(struct flag_value *v, struct slice key, const char *value,
                      struct buf *warnings, struct err *err)
 {
@@ -70,7 +71,7 @@ static enum rc apply(struct flag_value *v, struct slice key, const char *value,
     if (!*value)
         return RC_OK;
     enum rc rc = flag_value_set(v, value, &why);
-    v->changed = false; /* the option itself was not given */
+    v->changed = false; /* the option was not given on the command line */
     if (rc != RC_OK)
         buf_printf(warnings, "warning: ignoring environment variable %.*s: %s\n", (int)key.n,
                    (const char *)key.p, why.text);

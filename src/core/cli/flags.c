@@ -42,7 +42,8 @@ static void list_add(struct flag_value *v, struct slice item)
     v->list[v->list_n++] = mem_printf("%.*s", (int)item.n, (const char *)item.p);
 }
 
-/* Values by commas. The first time they take the initial value's place, then they are added. */
+/* Add comma-separated values to a list. The first use of the option replaces the default, and later
+ * uses append. */
 static void list_set(struct flag_value *v, const char *text)
 {
     if (!v->changed)
@@ -58,7 +59,8 @@ static void list_set(struct flag_value *v, const char *text)
     }
 }
 
-/* Accept a value that Go's parsers refuse, if it has only one meaning. */
+/* Parse a value with moat's more lenient rules, which accept unambiguous text that Go's parsers
+ * reject. */
 static enum rc read_widely(struct flag_value *v, struct slice text, struct err *err)
 {
     switch (v->flag->type) {
@@ -77,7 +79,7 @@ static enum rc read_widely(struct flag_value *v, struct slice text, struct err *
     return RC_INVALID;
 }
 
-/* The error is in the words of Go's parsers, as etcdctl has it. */
+/* Errors use the wording of Go's parsers, as in etcdctl. */
 enum rc flag_value_set(struct flag_value *v, const char *text, struct err *err)
 {
     struct err why = {0};
@@ -122,7 +124,7 @@ const char *flag_value_text(const struct flag_value *v, struct arena *arena)
         buf_printf(&text, "%llu", (unsigned long long)v->unsigned_number);
     if (v->flag->type == FLAG_DURATION)
         buf_printf(&text, "%lldns", (long long)v->number);
-    for (size_t i = 0; i < v->list_n; i++) /* without its comma, an empty last item would be lost */
+    for (size_t i = 0; i < v->list_n; i++) /* an empty last item needs a trailing comma */
         buf_printf(&text, "%s%s", v->list[i], i + 1 < v->list_n || !*v->list[i] ? "," : "");
     return arena_string(arena, buf_slice(&text));
 }
@@ -143,19 +145,19 @@ void flag_values_add(struct flag_values *values, const struct flag *flags, size_
 void flag_values_fini(struct flag_values *values)
 {
     for (size_t i = 0; i < values->n; i++) {
-        secret_buf_fini(&values->v[i].text); /* it may be a password */
+        secret_buf_fini(&values->v[i].text); /* the value may be a password */
         list_clear(&values->v[i]);
     }
     values->n = 0;
 }
 
-/* Parsing */
+/* ---- Parsing ---- */
 
 struct parser {
     struct flag_values *values;
     char **argv;
     int argc;
-    int at; /* the next word */
+    int at; /* index of the next word in argv */
     struct err *err;
 };
 
@@ -191,7 +193,7 @@ static enum rc parse_long(struct parser *p, char *word)
     size_t n = strcspn(name, "=");
     struct flag_value *v = flag_find(p->values, slice_of(name, n));
     if (!v && n == 1 && p->values->one_dash)
-        v = flag_find_letter(p->values, *name); /* -h */
+        v = flag_find_letter(p->values, *name); /* a single letter, such as -h */
     if (!v)
         return err_set(p->err, RC_NOT_FOUND, "unknown flag: %s%.*s", dashes(p->values), (int)n,
                        name);
@@ -228,7 +230,8 @@ static enum rc parse_letters(struct parser *p, char *word)
     return RC_OK;
 }
 
-/* Refuse a long dash: `del a –prefix` would delete a range that nobody means. */
+/* Reject an option typed with a typographic dash. Otherwise `del a --prefix` with an en dash would
+ * treat the option as range_end, and delete an unintended range. */
 static enum rc check_word(const struct parser *p, const char *word)
 {
     struct slice name = slice_before(text_behind_long_dash(slice_str(word)), '=');
@@ -281,7 +284,7 @@ void flag_args_fini(struct flag_args *args)
     *args = (struct flag_args){0};
 }
 
-/* Reading */
+/* ---- Getting values ---- */
 
 static const struct flag_value *get(const struct flag_values *values, const char *name,
                                     enum flag_type type)
@@ -292,7 +295,7 @@ static const struct flag_value *get(const struct flag_values *values, const char
             return &values->v[i];
         }
     }
-    must(false); /* the command has this option */
+    must(false); /* the command has no option with this name */
     return NULL;
 }
 
@@ -346,7 +349,7 @@ const char *flag_given(const struct flag_values *values, const char *name)
     return flag_changed(values, name) ? flag_string(values, name) : NULL;
 }
 
-/* Usage */
+/* ---- Usage text ---- */
 
 static const char *type_name(enum flag_type type)
 {

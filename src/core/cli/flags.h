@@ -65,7 +65,7 @@ MUST_USE enum rc flag_value_set(struct flag_value *v, const char *text, struct e
 /* Return the value as text that flag_value_set accepts. The option must not be an integer. */
 const char *flag_value_text(const struct flag_value *v, struct arena *arena);
 
-struct flag_value *flag_find(struct flag_values *values, struct slice name); /* or NULL */
+struct flag_value *flag_find(struct flag_values *values, struct slice name); /* NULL if not found */
 struct flag_value *flag_find_letter(struct flag_values *values, char letter);
 
 /* Return the value of an option. The command must have an option with this name. */

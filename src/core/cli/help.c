@@ -8,9 +8,9 @@
 #include <strings.h>
 
 #define NAME_WIDTH_MIN 11
-#define COMMANDS_MAX   128 /* of one program */
-#define WORD_MAX       32  /* longer words resemble no command */
-#define NEAR_MAX       2   /* edits between a mistyped word and the command that is suggested */
+#define COMMANDS_MAX   128 /* per program */
+#define WORD_MAX       32  /* longer command names are never suggested */
+#define NEAR_MAX       2   /* maximum edit distance for suggesting a command */
 
 static int by_path(const void *a, const void *b)
 {
@@ -32,7 +32,7 @@ static void command_lines(const struct command *const *list, size_t n, int group
     }
 }
 
-/* The direct subcommands of parent, by name. */
+/* Append the list of the direct subcommands of `parent`, sorted by name. */
 static void subcommands(const struct program *p, const struct command *parent, struct buf *out)
 {
     const struct command *list[COMMANDS_MAX];
@@ -126,13 +126,14 @@ void help_suggest(const struct program *p, const char *word, struct buf *out)
     }
 }
 
-/* How unlikely it is that the word was meant to be c; above NEAR_MAX it was not. */
+/* Return how different `word` is from the command `c`. A command is suggested only if the result is
+ * at most NEAR_MAX. */
 static size_t suggestion_distance(const struct command *c, const struct command *parent,
                                   const char *word)
 {
     const char *name = command_name(c);
     size_t n = parent ? strlen(parent->path) : 0;
-    if (!command_is_below(c, parent)) { /* a word may be missing: `revoke` for `pki revoke` */
+    if (!command_is_below(c, parent)) { /* the parent may be missing: `revoke` for `pki revoke` */
         bool within = !parent || (strncmp(c->path, parent->path, n) == 0 && c->path[n] == ' ');
         return within && strcmp(name, word) == 0 ? 0 : SIZE_MAX;
     }

@@ -6,7 +6,7 @@
 #include <unistd.h>
 
 #define END         (-1)
-#define REPLACEMENT 0xfffdu /* for half a character */
+#define REPLACEMENT 0xfffdu /* U+FFFD, which replaces an unpaired surrogate */
 
 static int next_byte(struct input *in, bool shared)
 {
@@ -21,8 +21,8 @@ static int next_byte(struct input *in, bool shared)
     return in->at < in->n ? in->bytes[in->at++] : END;
 }
 
-/* Pass over a byte-order mark, which is no part of any text. Returns how many bytes at the front of
- * ahead are none. */
+/* Detect the encoding and skip a byte-order mark. If there is no mark, store the bytes already read
+ * in `ahead` and return their number. */
 static size_t detect(struct input *in, bool shared, uint8_t ahead[3])
 {
     static const struct {
@@ -52,7 +52,7 @@ static size_t detect(struct input *in, bool shared, uint8_t ahead[3])
     return n;
 }
 
-/* A unit of UTF-16, or a byte of UTF-8. */
+/* Return the next code unit: 16 bits for UTF-16, or one byte for UTF-8. */
 static int next_unit(struct input *in, bool shared)
 {
     int a = next_byte(in, shared);
@@ -64,7 +64,7 @@ static int next_unit(struct input *in, bool shared)
     return in->form == INPUT_UTF16_LE ? b << 8 | a : a << 8 | b;
 }
 
-/* RFC 2781 2.2. */
+/* Append a code unit as UTF-8. Surrogate pairs are decoded as in RFC 2781, section 2.2. */
 static void append_unit(struct input *in, bool shared, int unit, struct buf *out)
 {
     uint32_t c = (uint32_t)unit;

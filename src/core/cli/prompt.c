@@ -11,7 +11,7 @@
 #include <termios.h>
 #include <unistd.h>
 
-/* Signals wait until the terminal's echo is on again. */
+/* Prompt and read one line. Signals are blocked until the terminal's echo is restored. */
 static ssize_t read_answer(int fd, const struct termios *shown, const char *prompt, bool secret,
                            char *text, size_t max)
 {
@@ -27,7 +27,7 @@ static ssize_t read_answer(int fd, const struct termios *shown, const char *prom
     if (secret)
         hidden.c_lflag &= ~(tcflag_t)ECHO;
     tcsetattr(fd, TCSAFLUSH, &hidden);
-    dprintf(fd, "%s", prompt); /* only now: a quick answer would be shown, and thrown away */
+    dprintf(fd, "%s", prompt); /* prompt last: earlier input would be echoed and discarded */
     struct pollfd ready[] = {{.fd = fd, .events = POLLIN}, {.fd = signals, .events = POLLIN}};
     ssize_t got =
         poll(ready, ARRAY_LEN(ready), -1) > 0 && !ready[1].revents ? read(fd, text, max) : -1;

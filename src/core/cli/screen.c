@@ -4,13 +4,13 @@
 #include <sys/ioctl.h>
 #include <unistd.h>
 
-/* ECMA-48 and xterm's private modes: the second screen (1049), the cursor (25), long lines go on in
- * the next (7). */
+/* Escape sequences from ECMA-48, and xterm's private modes: alternate screen (1049), cursor
+ * visibility (25) and line wrapping (7). */
 #define BEGIN     "\033[?1049h\033[?25l\033[?7l"
 #define END       "\033[?7h\033[?25h\033[?1049l"
 #define HOME      "\033[H"
-#define LINE_ENDS "\033[K" /* and what is to the right goes */
-#define ENDS      "\033[J" /* and what is below goes */
+#define LINE_ENDS "\033[K" /* erase to the end of the line */
+#define ENDS      "\033[J" /* erase to the end of the screen */
 
 void screen_frame(struct slice text, unsigned rows, struct buf *out)
 {
@@ -30,7 +30,7 @@ static void write_out(struct slice s)
     fflush(stdout);
 }
 
-/* Signals' keys stay what they are. */
+/* Read single key presses without echo. Keys that send signals, such as Ctrl-C, still work. */
 static void take_keys(struct screen *s)
 {
     s->keys = tcgetattr(STDIN_FILENO, &s->before) == 0;

@@ -29,7 +29,7 @@ struct buf *table_cell(struct text_table *b)
     return &b->cells[b->cells_n++];
 }
 
-/* Columns on a terminal: one for each rune. */
+/* Return the display width, counting one column per UTF-8 character. */
 static size_t width_of(struct slice s)
 {
     size_t n = 0;
@@ -54,7 +54,7 @@ static void spaces(size_t n, struct buf *out)
         buf_append_u8(out, ' ');
 }
 
-/* A name in capitals, its underscores as spaces. */
+/* Append the name in upper case, with underscores replaced by spaces. */
 static void capitals(const char *name, struct buf *out)
 {
     for (; *name; name++)
@@ -106,7 +106,7 @@ void table_draw(const struct text_table *b, struct buf *out)
     line(widths, b->columns, bottom, out);
 }
 
-/* With the lines and blanks around it. */
+/* Return the width of a table, including its borders and padding. */
 static size_t total_width(const size_t *widths, size_t n)
 {
     size_t total = 1;
@@ -125,7 +125,8 @@ static size_t row_width(const struct text_table *b, size_t row)
     return widest;
 }
 
-/* n rows side by side, behind their names; widths[0] is of those. */
+/* Draw n rows transposed: each row becomes a column, to the right of a column of headings.
+ * widths[0] is the width of the headings. */
 static void draw_turned(const struct text_table *b, size_t first, const size_t *widths, size_t n,
                         struct buf *out)
 {
@@ -176,11 +177,11 @@ size_t table_terminal_width(void)
     return known && size.ws_col > 0 ? size.ws_col : SIZE_MAX;
 }
 
-/* The first column, and those from `from` up to `to`. */
+/* Draw the first column, followed by the columns in the range [from, to). */
 static void draw_columns(const struct text_table *b, const size_t *widths, size_t from, size_t to,
                          struct buf *out)
 {
-    for (size_t row = 0; row <= b->cells_n / b->columns; row++) { /* row 0 is the head */
+    for (size_t row = 0; row <= b->cells_n / b->columns; row++) { /* row 0 is the heading */
         for (size_t c = 0; c < to; c = c == 0 ? from : c + 1) {
             struct slice cell =
                 row > 0 ? buf_slice(&b->cells[(row - 1) * b->columns + c]) : slice_str(b->head[c]);

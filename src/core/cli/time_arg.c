@@ -63,7 +63,7 @@ static bool take_time_of_day(struct slice *s, int64_t *out_ms)
     return true;
 }
 
-/* The zone must be the whole rest of the text. */
+/* Parse a time zone into its offset from UTC. No other text may follow the zone. */
 static bool parse_zone(struct slice s, int64_t *ahead_ms)
 {
     int hours = 0;
