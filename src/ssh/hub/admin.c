@@ -54,7 +54,8 @@ static enum rc dial(const char *control, int *out, struct err *err)
                    control, strerrordesc_np(errnum));
 }
 
-/* Ask, and read the first line of the answer, but nothing behind it. */
+/* Connect to the control socket, send a request, and read the status line of the response. The rest
+ * of the response stays unread in *fd. */
 static enum rc begin(const char *control, const char *verb, const char *name, int *fd,
                      struct err *err)
 {
@@ -140,7 +141,8 @@ enum rc hub_admin_endpoints(const char *control, struct arena *arena, struct per
     return RC_OK;
 }
 
-/* The values of one kind, from fields that end with an empty one. */
+/* Collect the values of all fields whose first character is `kind`. `fields` is a sequence of
+ * NUL-terminated strings that ends with an empty string. */
 static const char *const *values_of(const char *fields, char kind, struct arena *arena, size_t *n)
 {
     const char **values = NULL;

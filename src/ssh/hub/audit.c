@@ -14,13 +14,13 @@
 #include <sys/statvfs.h>
 #include <unistd.h>
 
-/* An event has at most five texts, in which a byte may take six. */
+/* An event has at most five long strings, and JSON escaping can expand one byte to six. */
 _Static_assert(5 * 6 * AUDIT_TEXT_MAX + 1024 <= AUDIT_LINE_MAX, "a line holds every event");
 
 static const struct kind {
     const char *name;
     bool has_totals;
-    uint64_t every_ms; /* its ration, once the burst is spent; 0: it has none */
+    uint64_t every_ms; /* rate limit: ms between events after AUDIT_BURST events; 0: unlimited */
 } kinds[] = {
     [AUDIT_LOGIN] = {"login"},
     [AUDIT_LOGOUT] = {"logout", true},
@@ -42,10 +42,10 @@ struct audit {
     struct env *env;
     char *path;
     int fd;
-    char hash[CHAIN_LOG_HASH_LEN + 1];            /* of the last line */
-    struct buf rest;                              /* of that line: the disk has not taken it yet */
-    struct log_bucket buckets[AUDIT_BUCKETS + 1]; /* the last one is for denied logins */
-    uint64_t omitted, lost, torn_bytes;           /* since that line */
+    char hash[CHAIN_LOG_HASH_LEN + 1];            /* hash of the last line */
+    struct buf rest;                              /* unwritten remainder of the last line */
+    struct log_bucket buckets[AUDIT_BUCKETS + 1]; /* rate limiters; the last is for denied logins */
+    uint64_t omitted, lost, torn_bytes;           /* counters to report in the next line */
     bool failing;
 };
 
@@ -55,7 +55,8 @@ static enum rc unusable(const struct audit *a, struct err *err)
                    strerrordesc_np(errno));
 }
 
-/* Only the end is read: damage further up must not keep the hub from starting. */
+/* Lock the log, remove an incomplete last line, and load the last hash. Only the end of the file is
+ * read, so that damage in earlier lines cannot prevent the hub from starting. */
 static enum rc resume(struct audit *a, struct err *err)
 {
     enum rc rc = lock_take(a->fd, a->path, LOCK_EXCLUSIVE, LOCK_NO_WAIT, err);
@@ -103,7 +104,7 @@ enum rc audit_open(struct env *env, const char *path, struct audit **out, struct
 static size_t bucket_of(const struct audit_event *e)
 {
     size_t sum = 0;
-    for (const char *c = e->key; c && *c; c++) /* a fingerprint is a hash already */
+    for (const char *c = e->key; c && *c; c++) /* a simple sum suffices: the key is a hash */
         sum += (uint8_t)*c;
     return e->kind == AUDIT_LOGIN_DENIED ? AUDIT_BUCKETS : sum % AUDIT_BUCKETS;
 }
@@ -179,7 +180,8 @@ static void describe(const struct audit *a, const struct kind *kind, const struc
 static void append(struct audit *a, const struct kind *kind, const struct audit_event *e)
 {
     AUTO(buf_fini) struct buf json = {0};
-    bool is_first = lseek(a->fd, 0, SEEK_END) == 0; /* also after logrotate's copytruncate */
+    /* the file is new, or logrotate has truncated it */
+    bool is_first = lseek(a->fd, 0, SEEK_END) == 0;
     if (is_first && a->rest.n > 0) {
         buf_clear(&a->rest);
         a->lost++;
@@ -196,7 +198,9 @@ static void append(struct audit *a, const struct kind *kind, const struct audit_
     }
     json_finish(&w);
     chain_log_format_line(a->hash, buf_slice(&json), &a->rest);
-    if (flush(a) || lseek(a->fd, 0, SEEK_END) > 0) /* else this line will be given up, above */
+    /* Keep the counters if nothing reached the empty file, because the next call then discards this
+     * line. */
+    if (flush(a) || lseek(a->fd, 0, SEEK_END) > 0)
         a->omitted = a->lost = a->torn_bytes = 0;
 }
 

@@ -9,7 +9,8 @@
 
 #define FOLLOW_MS 200 /* interval between checks for new lines */
 
-/* Clients have written parts of it: they must neither steer the terminal nor forge a field. */
+/* Print a value with escaping and quoting. Clients control parts of the text, and must not be able
+ * to inject terminal control sequences or forge a field. */
 static void print_value(FILE *out, struct slice value)
 {
     char shown[AUDIT_TEXT_MAX * TEXT_SHOWN_MAX];
@@ -35,7 +36,7 @@ static void print_event(FILE *out, struct slice json)
         struct slice name = json_name(&l, &scratch);
         if (i > 0)
             putc(' ', out);
-        if (i > 1) { /* the time and the event speak for themselves */
+        if (i > 1) { /* the first two fields (time and event) are printed without names */
             print_value(out, name);
             putc('=', out);
         }
@@ -78,14 +79,15 @@ static void take_line(struct audit_reading *r, struct slice line)
                 "%s:%zu: the hash chain is broken at line %zu: the line was changed or added, or "
                 "earlier lines were removed\n",
                 r->path, r->lines, r->lines);
-        if (line.n >= CHAIN_LOG_HASH_LEN) /* so that what follows is checked by itself */
+        if (line.n >= CHAIN_LOG_HASH_LEN) /* resume the chain from this line's hash */
             memcpy(r->hash, line.p, CHAIN_LOG_HASH_LEN);
     }
     if (r->shown && is_selected(r, json))
         print_event(r->shown, json);
 }
 
-/* No torn write leaves a whole line with another byte in the place of its end. */
+/* Return true if the unterminated last line is a complete, valid line with another byte in place of
+ * its newline. A torn write cannot cause that, so the line counts as damaged. */
 static bool has_wrong_end(struct audit_reading r, struct slice line)
 {
     return line.n > 0 &&
@@ -95,7 +97,7 @@ static bool has_wrong_end(struct audit_reading r, struct slice line)
 bool audit_read(struct audit_reading *r, FILE *file)
 {
     AUTO(buf_fini) struct buf line = {0};
-    off_t incomplete = 0; /* unlike line.n, this has no limit */
+    off_t incomplete = 0; /* length of the current line; line.n stops at AUDIT_LINE_MAX */
     for (int c; (c = getc(file)) != EOF;) {
         incomplete++;
         if (c == '\n') {
@@ -126,7 +128,7 @@ static void begin_chain(struct audit_reading *r)
     r->hash[0] = '\0';
 }
 
-/* Print new events, also across log rotation, until nothing reads r->shown any more. Returns
+/* Print new events, also across log rotation, until the reader of r->shown goes away. Returns
  * false, with errno set, if the log cannot be read. */
 static bool follow(struct audit_reading *r, FILE **file)
 {

@@ -7,7 +7,8 @@
 #include <stdio.h>
 #include <unistd.h>
 
-/* Text, a zero, the status. */
+/* In the parent: read the child's report and exit. The report is text for stderr, a NUL byte, and
+ * the exit status. */
 static NORETURN void await_report(int fd)
 {
     uint8_t c;

@@ -8,7 +8,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#define ROUND_TRIPS     4u /* for the answer to a probe */
+#define ROUND_TRIPS     4u /* round-trip times to wait for the reply to a probe */
 #define PATIENCE_NS_MAX (8ull * NS_PER_S)
 
 void client_conn_unref(struct client_conn *cc)
@@ -45,7 +45,8 @@ void client_conn_disconnect(struct client_conn *cc, enum ssh_reason reason, cons
     ssh_session_end(cc->session, reason, text);
 }
 
-/* A link with a long queue cannot answer within HUB_PROBE_MS. */
+/* Start the probe timeout. It grows with the round-trip time, because a link with a long queue
+ * cannot deliver the reply within HUB_PROBE_MS. */
 static void await_answer(struct client_conn *cc)
 {
     const uint64_t least_ns = (uint64_t)HUB_PROBE_MS * NS_PER_MS;
@@ -69,7 +70,9 @@ static void on_silence(struct timer *t)
 
 static void on_probed(void *arg, enum rc rc, struct slice body)
 {
-    (void)arg; /* any byte counts, since the answer may wait behind much data */
+    /* Nothing to do: any received byte counts as a sign of life, because the reply may be queued
+     * after a lot of data. */
+    (void)arg;
     (void)rc;
     (void)body;
 }

@@ -14,10 +14,11 @@ struct control {
     char request[REQUEST_MAX];
     size_t n;
     struct buf answer;
-    struct layer *stream; /* after "connect" all goes there */
+    struct layer *stream; /* after a "connect" request, the layer that handles all data */
 };
 
-/* [ACCOUNT/]PORT, [ACCOUNT/]HOST:PORT, [ACCOUNT/]unix:PATH, or PATH */
+/* Find a tunnel endpoint by name: [ACCOUNT/]PORT, [ACCOUNT/]HOST:PORT, [ACCOUNT/]unix:PATH, or
+ * PATH. */
 static struct endpoint *find_endpoint(struct hub *hub, const char *text, struct err *err)
 {
     size_t n = strcspn(text, "/:");
@@ -152,7 +153,7 @@ static void serve(struct control *c)
     }
 }
 
-/* ---- The layer ---- */
+/* ---- Protocol layer callbacks ---- */
 
 static struct control *control_of(struct layer *l)
 {
@@ -169,7 +170,7 @@ static enum rc layer_feed(struct layer *l, struct slice in)
         }
         serve(c);
         if (!c->stream)
-            return RC_CLOSED; /* once the answer is out */
+            return RC_CLOSED; /* close after the response has been sent */
     }
     return in.n > 0 ? c->stream->ops->feed(c->stream, in) : RC_OK;
 }

@@ -32,7 +32,7 @@ static struct buf reference_to(struct slice blob)
     return reference;
 }
 
-/* By its blob, or by a reference. */
+/* Find a stored certificate. `wanted` is either its blob or its reference. */
 static struct credential *find_credential(const struct tenant *t, struct slice wanted)
 {
     bool by_reference = is_reference(wanted);

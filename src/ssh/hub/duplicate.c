@@ -1,5 +1,6 @@
-/* Notices an enrolled key that two machines use, as after a device's disk was copied. A device that
- * has only changed its network also has two sessions, but the older one no longer answers. */
+/* Detects that two machines use the same enrolled key, for example after a device's disk was
+ * cloned. A device that has moved to another network also has two sessions, but its older session
+ * no longer answers probes. */
 #include "core/base/mem.h"
 #include "core/base/text.h"
 #include "ssh/hub/inner.h"
@@ -7,7 +8,7 @@
 
 #include <stdlib.h>
 
-#define REMEMBERED_S 600 /* after the second machine's last attempt */
+#define REMEMBERED_S 600 /* how long a duplicate is reported after it was last seen */
 
 void duplicate_note(const struct client_conn *holder, const struct address *other)
 {
@@ -31,7 +32,8 @@ void duplicate_check(const struct client_conn *cc)
         return;
     list_each (item, &cc->hub->clients) {
         struct client_conn *old = CONTAINER_OF(item, struct client_conn, link);
-        /* listen.c notices a conflict over an endpoint. One machine may use both IPv4 and IPv6. */
+        /* Skip sessions that serve an endpoint, because listen.c detects those conflicts. Also skip
+         * sessions of the other address family: one machine may use both IPv4 and IPv6. */
         if (old->tenant != cc->tenant || !old->ready || old->ending || old->is_probed ||
             !list_empty(&old->claims) || strcmp(old->from.name, cc->from.name) == 0 ||
             !strchr(old->from.name, ':') != !strchr(cc->from.name, ':'))

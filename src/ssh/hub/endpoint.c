@@ -14,7 +14,7 @@ static uint64_t hash_of(const struct hub *hub, const struct address *name)
     return map_hash(&hub->by_name, slice_str(address_format(name, text)));
 }
 
-/* ---- The file ---- */
+/* ---- The names file ---- */
 
 struct writing {
     const struct credential *credential;
@@ -29,7 +29,8 @@ static void write_in_full(void *arg, const struct name *name, bool taken)
     names_format(&full, taken, w->out);
 }
 
-/* The first line in the file that needs a certificate has all of it. Later lines refer to it. */
+/* Append an endpoint's line for the names file. The first line that uses a certificate contains the
+ * whole certificate; later lines contain only a reference. */
 static void write_line(const struct hub *hub, struct credential *c, struct slice line,
                        struct buf *out)
 {
@@ -70,8 +71,9 @@ static enum rc store_all(struct hub *hub)
     return names_replace(hub->names, buf_slice(&lines), hub->by_name.n);
 }
 
-/* A full disk stops no tunnel. A later change tries to write all names again; that holds up the
- * loop, so it is done once a second at most. */
+/* Append a line to the names file. A write error, such as a full disk, does not stop any tunnel: a
+ * later change tries to rewrite the whole file. A rewrite blocks the event loop, so it happens at
+ * most once per second. */
 static void store(struct hub *hub, struct credential *c, struct slice line)
 {
     AUTO(buf_fini) struct buf text = {0};
@@ -91,7 +93,8 @@ static void store(struct hub *hub, struct credential *c, struct slice line)
                   hub->opt->state_dir, rc_text(rc));
 }
 
-/* What follows from its claims. */
+/* Recompute the state that depends on the endpoint's claims: the allowed keys, and membership in
+ * the owner's `spare` list. */
 static void refresh(struct endpoint *e)
 {
     e->is.allowed = NULL;
@@ -103,7 +106,8 @@ static void refresh(struct endpoint *e)
         list_add_tail(&e->owner->spare, &e->in_spare);
 }
 
-/* A revoked certificate gets no login from which the status could take its ID. */
+/* Set the owner's comment to the stored certificate's key ID. The status output normally gets the
+ * ID from a login, but a revoked certificate cannot log in. */
 static void restore_id(struct endpoint *e)
 {
     char id[PERMIT_COMMENT_MAX];

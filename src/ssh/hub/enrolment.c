@@ -1,5 +1,5 @@
-/* The main process's part in enrolment: it passes clients' requests to the privileged helper, and
- * writes the audit log. It cannot change the records itself. */
+/* The main process's part of enrolment: it passes clients' requests to the privileged helper, and
+ * writes the audit log. The main process cannot change the enrolment records itself. */
 #include "ssh/hub/inner.h"
 
 #include "core/base/fnv.h"
@@ -20,7 +20,8 @@ static void reply(struct client_conn *cc, enum enrol_reply code, const char *tex
     ssh_request_answer(cc->session, true, buf_slice(&body));
 }
 
-/* The call is never canceled, so a client cannot avoid the audit log by disconnecting. */
+/* Called when the privileged helper has executed an enrolment request. The call is never canceled,
+ * so a client cannot avoid the audit log by disconnecting. */
 static void on_executed(void *arg, int fd, const struct err *err)
 {
     static const enum audit_kind kinds[] = {AUDIT_ENROL, AUDIT_INVITE, AUDIT_ENROL};
@@ -51,7 +52,8 @@ static void on_executed(void *arg, int fd, const struct err *err)
     client_conn_unref(cc);
 }
 
-/* The limit belongs to the key, so that reconnecting does not reset it. */
+/* Rate-limit enrolment requests per key, not per connection, so that reconnecting does not reset
+ * the limit. */
 static bool is_within_rate(const struct client_conn *cc)
 {
     uint64_t now_ns = env_now_ns(cc->hub->env);
@@ -87,7 +89,9 @@ void enrolment_request(struct client_conn *cc, struct slice body)
     }
 }
 
-/* Following the file would end the sessions too, but later, and would keep the last endpoint. */
+/* Disconnect a revoked key's sessions and release its tunnel endpoints immediately. Polling the
+ * enrolment file would also end the sessions, but later, and would not release the last
+ * endpoint. */
 static void end_access(struct hub *hub, const char *account, const char *key)
 {
     struct tenant *t = tenant_hold(hub, account, key);

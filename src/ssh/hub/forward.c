@@ -1,6 +1,7 @@
-/* One forwarded connection through the hub. It runs from a client's channel or an accepted socket
- * to either a dialed address or a client that serves an endpoint. The hub connects the far side
- * before it confirms the near side's channel. */
+/* One forwarded connection through the hub. Its near side is the initiator: a client's channel or
+ * an accepted socket. Its far side is the target: a socket that the hub dials, or a client that
+ * serves a tunnel endpoint. The hub connects the far side before it confirms the near side's
+ * channel. */
 #include "core/base/ip.h"
 #include "core/base/mem.h"
 #include "core/base/must.h"
@@ -12,17 +13,20 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-/* Also where an endpoint is not for this key, or its owner is away. */
+/* This error is also used if the key may not use a tunnel endpoint, or if the endpoint's owner is
+ * not connected. */
 #define NOTHING_LISTENS "Connection refused"
 
-enum { NEAR, FAR }; /* sides, and the splice's ends */
+enum { NEAR, FAR }; /* initiator and target: indexes of `sides` and of the splice's ends */
 
 struct side {
     struct list link;
     struct forward *forward;
-    struct client_conn *client_conn; /* NULL: it is a socket */
-    struct ssh_channel *channel;     /* once it is open: while its end of the splice has a stream */
-    uint64_t fed;                    /* as far as it is counted */
+    struct client_conn *client_conn; /* NULL if this side is a socket */
+    /* The SSH channel. Once it is open, the pointer is valid only while this side's end of the
+     * splice is attached. */
+    struct ssh_channel *channel;
+    uint64_t fed; /* bytes received from this side, as of the last count() */
 };
 
 struct forward {
@@ -31,26 +35,26 @@ struct forward {
     struct address addr, origin;
     struct address target; /* the address before it was normalized, or the listener's address */
     char *rule;
-    char *if_absent; /* as permit_opening's; may be NULL */
+    char *if_absent; /* copy of permit_opening.if_absent, or NULL */
     bool for_admin;
     struct endpoint *endpoint;
-    struct tenant *payer; /* of its socket */
+    struct tenant *payer; /* the key whose `sockets` count includes this forward */
     struct io_dial *dial;
     struct monitor_call *call;
-    struct ssh_mark asked;     /* of the request to the endpoint's owner */
-    unsigned waits;            /* times that HUB_CONNECT_MS has passed */
-    struct timer open_timeout; /* with the client that was asked */
-    size_t tries;              /* that are left, among the clients of a pool */
+    struct ssh_mark asked;     /* stream position of the open request to the endpoint's owner */
+    unsigned waits;            /* how often HUB_CONNECT_MS has elapsed */
+    struct timer open_timeout; /* limits the wait for the far client's reply */
+    size_t tries;              /* number of pool clients not yet tried */
     struct splice *splice;
     bool joined;
-    const char *cut; /* why; NULL: it was not */
-    size_t held;     /* its part of its holder's */
+    const char *cut; /* why the hub closed the connection, or NULL */
+    size_t held;     /* bytes that this forward adds to its holder's tenant.held */
     uint64_t since_ns, active_ns;
 };
 
 static void ask_next(struct forward *f, const char *why);
 
-/* ---- Life ---- */
+/* ---- Creation and destruction ---- */
 
 static void side_take(struct forward *f, unsigned which, struct client_conn *cc,
                       struct ssh_channel *c)
@@ -95,7 +99,8 @@ static void stop_trying(struct forward *f)
     timer_stop(f->hub->env->timers, &f->open_timeout);
 }
 
-/* On a slow link the request, or the owner's answer, waits behind other streams' data. */
+/* Return true if the open timeout should be extended because the far client's link is slow but
+ * still moving. The request or its reply may be queued after other channels' data. */
 static bool is_delayed(struct forward *f)
 {
     const struct ssh_session *s = f->sides[FAR].client_conn->session;
@@ -138,7 +143,7 @@ static void forward_free(struct forward *f)
     free(f);
 }
 
-/* ---- The stream ---- */
+/* ---- Established connections ---- */
 
 static void count(struct forward *f)
 {
@@ -156,7 +161,8 @@ static void count(struct forward *f)
             f->sides[i].client_conn->active_ns = f->active_ns;
 }
 
-/* Who answers for it. A stream that came by a socket is that of the client that serves it. */
+/* Return the client that this forward is charged to: the near client, or the far client if the near
+ * side is a socket. */
 static struct client_conn *holder(const struct forward *f)
 {
     return f->sides[f->sides[NEAR].client_conn ? NEAR : FAR].client_conn;
@@ -174,13 +180,15 @@ static void cut(struct forward *f, const char *why)
     f->cut = why;
     hold(f, 0);
     splice_cut(f->splice);
-    /* A socket whose reader has stalled would keep its descriptor and its unsent bytes for ever. */
+    /* Abort the sockets. Otherwise a socket with a stalled reader would keep its descriptor and its
+     * unsent data forever. */
     for (unsigned i = NEAR; i <= FAR; i++)
         if (!f->sides[i].client_conn && splice_end(f->splice, i)->below)
             io_conn_abort(io_conn_of(splice_end(f->splice, i)->below));
 }
 
-/* Windows bound each stream, but a key may have thousands. */
+/* Close this forward if its key has too much buffered data in total. SSH windows limit each
+ * channel, but a key may have thousands of channels. */
 static void limit_memory(struct forward *f)
 {
     const struct tenant *t = holder(f)->tenant;
@@ -229,7 +237,7 @@ static void on_done(void *arg, const struct splice *s, enum rc why)
     forward_free(f);
 }
 
-/* Either may be NULL. */
+/* Create the splice, with the bandwidth limits of both keys. `near` and `far` may be NULL. */
 static void make_splice(struct forward *f, struct tenant *near, struct tenant *far)
 {
     f->splice = splice_new(&(struct splice_options){
@@ -247,7 +255,8 @@ static void set_failure(struct endpoint *e, const char *why)
     e->failed_s = why ? hub_now_s(e->hub) : 0;
 }
 
-/* The far end is there. Returns its layer. */
+/* The far side has connected: accept the near side's channel and start relaying. Returns the far
+ * side's layer. */
 static struct layer *join(struct forward *f)
 {
     struct side *near = &f->sides[NEAR];
@@ -301,7 +310,7 @@ static void fail(struct forward *f, enum ssh_refusal refusal, const char *why)
     far->ops->close(far, RC_CLOSED);
 }
 
-/* ---- To an endpoint ---- */
+/* ---- Connecting to a tunnel endpoint ---- */
 
 static struct layer *on_opened(void *arg, struct ssh_channel *c)
 {
@@ -318,7 +327,8 @@ static void on_refused(void *arg, enum ssh_refusal refusal, const char *text)
     ask_next(f, refusal == SSH_REFUSAL_LOST ? NOTHING_LISTENS : why);
 }
 
-/* Would a listener that was asked for like this get the stream? */
+/* Return true if a real listener on the claim's listen address would accept a connection to
+ * `address`. */
 static bool listens_at(const struct claim *c, const char *address)
 {
     struct address asked = c->asked;
@@ -328,7 +338,8 @@ static bool listens_at(const struct claim *c, const char *address)
     return strcmp(asked.name, address) == 0;
 }
 
-/* A session may forward one port on several addresses, each to another target. */
+/* Return true if this claim should receive the connection. The address matters because a session
+ * may forward one port on several addresses, each to a different target. */
 static bool serves(const struct claim *c, const struct forward *f)
 {
     const char *address = f->target.name;
@@ -346,7 +357,8 @@ static bool serves(const struct claim *c, const struct forward *f)
     return true;
 }
 
-/* Takes the next claim to ask out of the endpoint's list; NULL: there is none. */
+/* Remove the next suitable claim from the endpoint's list and return it. Return NULL if there is
+ * none or no tries are left. */
 static struct list *take_claim(const struct forward *f)
 {
     if (!f->endpoint || f->tries == 0)
@@ -360,7 +372,9 @@ static struct list *take_claim(const struct forward *f)
     return NULL;
 }
 
-/* The clients of a pool take turns; one that refuses, or is slow to answer, is passed over. */
+/* Ask the next client that serves the endpoint to open a channel, or fail with `why` if none is
+ * left. The clients of a pool are used round-robin; a client that refuses or answers slowly is
+ * skipped. */
 static void ask_next(struct forward *f, const char *why)
 {
     static const struct ssh_opener opener = {on_opened, on_refused};
@@ -403,9 +417,10 @@ static void ask_endpoint(struct forward *f)
     ask_next(f, why ? why : NOTHING_LISTENS);
 }
 
-/* ---- To a real port or socket ---- */
+/* ---- Connecting to a real port or socket ---- */
 
-/* Only this machine's addresses can be bound. In doubt it is one. */
+/* Return true if the address belongs to this machine, which is tested by binding to it. If the test
+ * is inconclusive, assume that it does. */
 static bool is_this_machine(struct io_sockaddr at)
 {
     int fd = socket(at.any.sa_family, SOCK_STREAM | SOCK_CLOEXEC, 0);
@@ -439,7 +454,7 @@ static struct layer *on_connect(void *arg, struct io_conn *c, struct slice peer)
 static void on_dial_failed(void *arg, enum rc rc, const char *why)
 {
     struct forward *f = arg;
-    bool unknown = rc == RC_TIMEOUT || rc == RC_NO_FDS; /* a real service may well be there */
+    bool unknown = rc == RC_TIMEOUT || rc == RC_NO_FDS; /* a real service may still be listening */
     f->dial = NULL;
     if (rc == RC_PERMISSION || (address_host_is_localhost(f->addr.name) && !unknown))
         ask_endpoint(f);
@@ -487,7 +502,7 @@ static void on_socket(void *arg, int fd, const struct err *err)
     }
 }
 
-/* ---- From outside ---- */
+/* ---- Entry points ---- */
 
 void forward_open(struct client_conn *cc, struct ssh_channel *c, const struct ssh_open *open)
 {
@@ -506,7 +521,7 @@ void forward_open(struct client_conn *cc, struct ssh_channel *c, const struct ss
     f->addr = o.addr;
     f->target = o.target;
     f->if_absent = o.if_absent[0] ? mem_strdup(o.if_absent) : NULL;
-    f->origin = cc->from; /* what the client claims is not passed on as if the hub had seen it */
+    f->origin = cc->from; /* use the real peer address, not the origin that the client claims */
     side_take(f, NEAR, cc, c);
     charge_socket(f, cc->tenant);
     if (room != RC_OK)
@@ -568,7 +583,8 @@ void forwards_tick_left(struct hub *hub)
     }
 }
 
-/* Streams that are open end by themselves, when the other side has had the rest. */
+/* Handle the forwards of a closing session. Pending forwards are refused. Established ones move to
+ * hub.left_sides, and close by themselves once the other side has received the remaining data. */
 void forwards_leave(struct client_conn *cc)
 {
     for (struct list *item; (item = list_pop(&cc->sides));) {

@@ -19,7 +19,7 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-#define RESTORE_MS   10000 /* for the monitor to read the accounts that own names */
+#define RESTORE_MS   10000 /* startup timeout for loading the accounts that own tunnel endpoints */
 #define SCRAPERS_MAX 64
 
 struct process {
@@ -27,13 +27,13 @@ struct process {
     struct hub hub;
     struct monitor_options monitor;
     struct privileges privileges;
-    struct permit_account starter; /* the user who has started it */
+    struct permit_account starter; /* the user who started the hub */
     struct io_listener *control, *metrics;
     struct exporter *exporter;
     int control_dir, state;
     struct timer tick;
-    size_t lookups; /* that have no answer yet */
-    int report_fd;  /* where the start's messages and exit status go */
+    size_t lookups; /* number of pending account lookups */
+    int report_fd;  /* receives startup errors and the exit status */
     bool serving;
     int status;
     struct err err;
@@ -77,7 +77,8 @@ static struct slice host_key(const void *signer, size_t number)
     return signer_key(signer, number);
 }
 
-/* The signer reads its keys once, so only the hub can tell whether a new setting fits them. */
+/* Apply HostKeyAlgorithms if it matches a loaded host key. The check must run here, because the
+ * signer loads the host keys only once, at startup. */
 static enum rc take_host_key_algorithms(struct hub *hub, struct err *err)
 {
     enum rc rc = sshconf_check_host_keys(hub->config.server, host_key, hub->signer, err);
@@ -159,7 +160,7 @@ static void on_lockout(void *arg, struct slice line)
     HUB_ERROR(&p->hub.log, "%.*s", (int)line.n, (const char *)line.p);
 }
 
-/* ---- While it runs ---- */
+/* ---- Signals and periodic checks ---- */
 
 static void on_lost(void *arg)
 {
@@ -187,7 +188,8 @@ static void on_tick(struct timer *t)
     uint64_t until_ns = env_now_ns(hub->env) + HUB_SLICE_US * 1000ull;
     if (!hub->next_ticked)
         hub->next_ticked = hub->clients.next;
-    /* In slices, because a tick visits every stream, and a key may have very many. */
+    /* Check the clients in time slices: each check visits all of a client's channels, and there may
+     * be very many. */
     while (hub->next_ticked != &hub->clients) {
         struct client_conn *cc = CONTAINER_OF(hub->next_ticked, struct client_conn, link);
         hub->next_ticked = cc->link.next;
@@ -203,7 +205,7 @@ static void on_tick(struct timer *t)
     env_after(hub->env, t, (uint64_t)HUB_TICK_MS * NS_PER_MS);
 }
 
-/* ---- The start ---- */
+/* ---- Startup ---- */
 
 static enum rc open_signer(const struct sshconf_server *s, const struct privileges *as,
                            struct buf *warnings, struct signer **out, struct err *err)
@@ -213,7 +215,8 @@ static enum rc open_signer(const struct sshconf_server *s, const struct privileg
     return signer_open(&keys, warnings, out, err);
 }
 
-/* Log each bad line of the configuration but the last, which replaces err. */
+/* Log every error in the configuration except the last. The last error is left in `err` for the
+ * caller to log. */
 static void log_faults(struct hub *hub, struct err *err)
 {
     AUTO(sshconf_notes_fini) struct sshconf_notes faults = {0};
@@ -280,7 +283,7 @@ static enum rc open_listeners(struct process *p, struct err *err)
     signer_attach(hub->signer, hub->loop, on_lost, p);
     (void)!permit_account_find(NULL, &p->starter, NULL);
     apply_config(p);
-    signal(SIGHUP, SIG_DFL); /* it reloads under nohup, too */
+    signal(SIGHUP, SIG_DFL); /* undo nohup's SIG_IGN, so that SIGHUP still reloads */
     enum rc rc = daemon_catch_signals(&p->daemon, err);
     return rc == RC_OK ? hub_listeners_bind(hub, err) : rc;
 }
@@ -353,7 +356,8 @@ static bool is_restored(void *arg)
     return p->lookups == 0 && work_is_done(&p->hub);
 }
 
-/* Each account's endpoints are authorized and published before any client can connect. */
+/* Restore the saved tunnel endpoints, then start listening. The endpoints are authorized and
+ * published before any client can connect. */
 static enum rc restore(struct process *p, struct err *err)
 {
     struct hub *hub = &p->hub;
@@ -369,7 +373,7 @@ static enum rc restore(struct process *p, struct err *err)
     return hub_listeners_start(hub, err);
 }
 
-/* ---- The stop ---- */
+/* ---- Shutdown ---- */
 
 static void close_all(struct process *p)
 {
@@ -387,12 +391,12 @@ static void close_all(struct process *p)
                                "the hub is shutting down");
     io_loop_drain(hub->loop, IO_DRAIN_MS);
     io_loop_close_conns(hub->loop);
-    while (!work_is_done(hub)) /* a thread may still use an account */
+    while (!work_is_done(hub)) /* a worker thread may still use an account */
         io_loop_run_until(hub->loop, RESTORE_MS, work_is_done, hub);
-    if (hub->enrolling) /* the loop does not run again, so no answer will come */
+    if (hub->enrolling) /* the event loop has stopped, so on_executed will never run */
         client_conn_unref(hub->enrolling);
     names_close(hub->names);
-    hub->names = NULL; /* so they stay in the file */
+    hub->names = NULL; /* keeps endpoint_remove from deleting the saved names */
     list_each (item, &hub->endpoints) {
         unpublish(CONTAINER_OF(item, struct endpoint, link));
         endpoint_remove(CONTAINER_OF(item, struct endpoint, link));
@@ -424,7 +428,7 @@ static enum rc stop(void *arg, enum rc rc)
     return rc;
 }
 
-/* Free the rest, and return the exit status. */
+/* Free the remaining resources, and return the exit status. */
 static int finish(struct process *p)
 {
     struct hub *hub = &p->hub;
@@ -443,7 +447,7 @@ static int finish(struct process *p)
     return p->status;
 }
 
-/* ---- The daemon ---- */
+/* ---- Daemon callbacks ---- */
 
 /* Go into the background and fork the privileged helpers, which must not inherit the event loop. */
 static enum rc prepare(void *arg, struct err *err)
@@ -454,7 +458,8 @@ static enum rc prepare(void *arg, struct err *err)
     enum rc rc = opt->foreground ? RC_OK : background_begin(opt->log_to_stderr, &p->report_fd, err);
     if (hub_log_open(&p->hub.log, opt, p->report_fd, err) != RC_OK)
         rc = err->rc;
-    /* The helper's sandbox needs the directory. open_state reports why it cannot be created. */
+    /* Create the state directory now, because the privileged helper's sandbox needs it. Errors are
+     * reported later by open_state. */
     if (!opt->args.file || strcmp(opt->args.file, "none") == 0 || access(opt->args.file, F_OK) == 0)
         (void)!hub_options_make_state(opt, NULL);
     if (rc == RC_OK)
@@ -554,7 +559,7 @@ int hub_test(const struct hub_options *opt, bool print, const char *connection)
     if (print)
         (void)print_config(p.hub.config.server, connection, &p.err);
     else if (p.hub.config.server->notes.n[SSHCONF_DEAD] > 0)
-        p.status = HUB_EXIT_FAILED; /* the configuration's notes have said why */
+        p.status = HUB_EXIT_FAILED; /* the errors have already been logged */
     return finish(&p);
 }
 

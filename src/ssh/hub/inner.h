@@ -38,8 +38,8 @@
  * this size */
 #define HUB_LOGIN_FREE (64u << 10)
 
-#define HUB_ENROLMENTS_PER_S  4u   /* enrolment requests of one key */
-#define HUB_ENROLMENT_BUCKETS 251u /* rate limiters, to which the keys are hashed */
+#define HUB_ENROLMENTS_PER_S  4u   /* enrolment requests per second and key */
+#define HUB_ENROLMENT_BUCKETS 251u /* number of rate limiters; keys are hashed to them */
 
 struct hub_counts {
     uint64_t sessions, claims, channels;                                 /* current values */
@@ -67,7 +67,7 @@ struct hub {
     /* event loop time budget shared by all sessions that have not logged in */
     struct ssh_share unauthenticated;
     struct list listeners;
-    struct list unbound;   /* struct unbound */
+    struct list unbound;   /* struct unbound: listen addresses that could not be bound */
     struct list clients;   /* client connections whose sessions have not closed */
     struct list endpoints; /* oldest first */
     /* ends of forwarded connections that still hold data to deliver after their session closed */
@@ -163,8 +163,8 @@ struct tenant {
     struct account *account;
     size_t refs;
     char key[SSH_FINGERPRINT_MAX];
-    char *comment;   /* permit_login.comment of the key's latest authorization; NULL before that */
-    char *duplicate; /* the line of duplicates_list as of duplicate_s, or NULL */
+    char *comment;   /* permit_login.comment from the key's latest authorization, or NULL */
+    char *duplicate; /* this key's line for duplicates_list, or NULL; set at time duplicate_s */
     uint64_t duplicate_s;
     struct permit_limits limits;
     uint32_t sessions, channels, names, sockets, withdrawn;
@@ -282,12 +282,13 @@ struct client_conn {
     /* number of queued or running jobs that recheck this client's authorization */
     unsigned reviews;
 
-    uint64_t rival; /* the number of a later session of this key from another address, or 0 */
-    bool is_probed; /* this client has not answered since that session began */
+    uint64_t rival; /* `number` of a newer session with the same key from another address, or 0 */
+    bool is_probed; /* a duplicate_check probe is still unanswered */
 
     struct list claims, sides, programs, withdrawn;
-    struct pending_listen *pending_listen; /* the remote forward request that has no reply yet */
-    const struct permit_allowed *allowed;  /* the keys that the session's allow= command named */
+    /* the remote forward request that is awaiting its reply */
+    struct pending_listen *pending_listen;
+    const struct permit_allowed *allowed; /* the keys listed in the session's allow= command */
     uint64_t since_ns;
     uint64_t used_ns;   /* when the connection last had a channel */
     uint64_t active_ns; /* when a channel last carried data */
@@ -328,7 +329,8 @@ bool client_conn_is_idle(const struct client_conn *cc, const char *type, uint64_
 void duplicate_note(const struct client_conn *holder, const struct address *other);
 /* After a login, find out whether another machine is connected with the same enrolled key. */
 void duplicate_check(const struct client_conn *cc);
-/* Append a line for each such key: its name, a tab, and both addresses. */
+/* Append a line for each enrolled key that two machines use: the key's name, a tab, and both
+ * addresses. */
 void duplicates_list(const struct hub *hub, struct buf *out);
 
 /* ---- endpoint.c ---- */
@@ -347,19 +349,21 @@ struct endpoint {
     struct credential *credential;
     struct buf line; /* the tunnel endpoint's line in the names file (a formatted struct name) */
     char *file;      /* the allocated string that is.at.file points to */
-    /* While no session serves the endpoint: when the owner's right to it expires, or 0 if the owner
-     * is refused anyway, according to this version of the account's files. */
+    /* Used while no session serves the endpoint. until_s is when the owner's authorization expires,
+     * or 0 if the owner is already refused. `version` is the account.version for which until_s was
+     * computed. */
     uint64_t until_s, version;
     bool picked;
     /* the sessions that serve this tunnel endpoint; the first gets the next connection */
     struct list claims;
     struct publication *publication;
-    char *publish_failure; /* why it is not published as configured, or NULL */
+    char *publish_failure; /* why the endpoint is not published as configured, or NULL */
     struct timer republish;
-    char *failure; /* why the latest connection failed, at failed_s; NULL if it succeeded */
+    char *failure; /* error of the latest connection (at failed_s); NULL if it succeeded */
     uint64_t failed_s;
-    uint64_t unserved_s; /* when a session last stopped serving it; 0 if before the hub's start */
-    uint32_t withdrawn;  /* number of withdrawn forwards that served it */
+    /* when a session last stopped serving the endpoint; 0 if not since startup */
+    uint64_t unserved_s;
+    uint32_t withdrawn;           /* number of struct withdrawn that refer to this endpoint */
     uint64_t bytes_in, bytes_out; /* bytes from and to the tunnel endpoint's owner */
 };
 
@@ -442,7 +446,7 @@ void publish_trim(struct endpoint *e);
  * the hub retries it for as long as the session lasts. */
 struct withdrawn {
     struct list in_client;
-    struct endpoint *from; /* may have been removed since */
+    struct endpoint *from; /* the tunnel endpoint; it may have been removed in the meantime */
     char *why;
 };
 
@@ -465,7 +469,7 @@ void rights_list(struct client_conn *cc, struct slice body);
 /* ---- enrolment.c ---- */
 
 void enrolment_request(struct client_conn *cc, struct slice body);
-/* Record and apply a change that an administrator's command has made to the records. */
+/* Audit and apply a change that an administrator's command has made to the enrolment records. */
 void enrolment_changed(struct hub *hub, char *line);
 
 /* ---- program.c ---- */

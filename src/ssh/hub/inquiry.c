@@ -2,13 +2,14 @@
 
 #include <stdio.h>
 
-/* What the command line leaves out is taken from the hub, if it runs. */
+/* If a hub is running, ask it for the settings that the command line does not give. */
 static void ask_hub(struct hub_inquiry *q, bool hub_is_expected)
 {
     struct sshconf_server_args *args = &q->opt.args;
     struct err err = {0};
     enum rc rc = hub_admin_settings(q->opt.control, &q->opt.arena, &q->running, &err);
-    q->hub_runs = rc == RC_OK || rc == RC_INVALID; /* an older hub does not know the request */
+    /* RC_INVALID: the hub is too old for this request */
+    q->hub_runs = rc == RC_OK || rc == RC_INVALID;
     if (!q->hub_runs)
         (void)hub_options_use_enrolled(&q->opt);
     if (rc == RC_INVALID && !q->opt.policy)
@@ -29,7 +30,8 @@ static void ask_hub(struct hub_inquiry *q, bool hub_is_expected)
     struct sshconf_server_args merged = q->running.args;
     const char **all =
         arena_alloc(&q->opt.arena, (args->n_options + merged.n_options + 1) * sizeof(*all));
-    for (size_t i = 0; i < args->n_options + merged.n_options; i++) /* the first value counts */
+    /* command line first: the first value wins */
+    for (size_t i = 0; i < args->n_options + merged.n_options; i++)
         all[i] = i < args->n_options ? args->options[i] : merged.options[i - args->n_options];
     merged.options = all;
     merged.n_options += args->n_options;

@@ -42,7 +42,8 @@ static enum rc read_public_key(const char *path, struct buf *blob, struct err *e
     return RC_OK;
 }
 
-/* Keep a file that has this key, with its comment. Replace one that belongs to a removed key. */
+/* Write the .pub file. An existing file with the same key is kept, to preserve its comment. A file
+ * with another key is stale, and is replaced. */
 static enum rc write_public_key(const char *path, struct slice blob, const char *comment,
                                 struct buf *line, struct err *err)
 {
@@ -55,10 +56,11 @@ static enum rc write_public_key(const char *path, struct slice blob, const char 
     buf_fini(line);
     ssh_line_write(blob, comment, line);
     buf_append_u8(line, '\n');
-    /* Root must not follow a link in a service's directory. The next run repairs a partial file. */
+    /* Unlink and create with O_EXCL, so that root never follows a symlink in a service's directory.
+     * The write is not atomic, but the next run repairs a partial file. */
     (void)unlink(path);
     int fd = open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, PUBLIC_MODE);
-    bool written = fd >= 0 && fchmod(fd, PUBLIC_MODE) == 0 && /* whatever the service's umask is */
+    bool written = fd >= 0 && fchmod(fd, PUBLIC_MODE) == 0 && /* override the umask */
                    fd_write_all(fd, buf_slice(line)) == RC_OK;
     int errnum = errno;
     if (fd >= 0)

@@ -12,21 +12,21 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#define PICK_FIRST    49152 /* RFC 6335 6: the dynamic ports */
+#define PICK_FIRST    49152 /* start of the dynamic port range (RFC 6335 section 6) */
 #define PICKS_MAX     64
-#define WAITS_MAX     3u  /* further times HUB_PROBE_MS for the holder of a name to answer */
-#define ENDED_AT_ONCE 16u /* claims of a session that closes; a job does the rest */
+#define WAITS_MAX     3u  /* extra periods of HUB_PROBE_MS to wait for a probed session */
+#define ENDED_AT_ONCE 16u /* claims ended directly when a session closes; a job ends the rest */
 #define RETRY_NS      (2ull * NS_PER_MS)
 
 struct pending_listen {
     unsigned waits;
     struct client_conn *client_conn;
     struct address asked;
-    unsigned picks;             /* ports that the hub has tried for it */
-    struct endpoint *endpoint;  /* that is being published */
-    struct client_conn *holder; /* who is being probed */
+    unsigned picks;             /* number of ports tried for a request with port 0 */
+    struct endpoint *endpoint;  /* the endpoint that is being published */
+    struct client_conn *holder; /* the conflicting session that is being probed */
     struct timer timer;
-    struct withdrawn withdrawn; /* {0} if the client waits for an answer */
+    struct withdrawn withdrawn; /* zero unless the hub is retrying a withdrawn forward */
 };
 
 static void discard(struct endpoint *e)
@@ -35,9 +35,10 @@ static void discard(struct endpoint *e)
     endpoint_remove(e);
 }
 
-/* ---- A request ---- */
+/* ---- Handling a listen request ---- */
 
-/* An endpoint that was never served is nobody's. */
+/* Drop the request's reference to its endpoint. An endpoint that no session has ever served is
+ * removed, so that it does not reserve the name. */
 static void release_endpoint(struct pending_listen *w)
 {
     struct endpoint *e = w->endpoint;
@@ -80,7 +81,8 @@ static void notify(const struct pending_listen *w, const char *notice, const cha
     ssh_session_notify(w->client_conn->session, text);
 }
 
-/* The delay is random, because one mistake can withdraw thousands of forwards. */
+/* Schedule a retry of a withdrawn forward. The delay is random to spread the load, because one
+ * configuration mistake can withdraw thousands of forwards. */
 static void retry_withdrawn(struct pending_listen *w, const char *why, uint64_t within_ms)
 {
     struct env *env = w->client_conn->hub->env;
@@ -92,7 +94,8 @@ static void retry_withdrawn(struct pending_listen *w, const char *why, uint64_t 
     env_after(env, &w->timer, rng_between(env->rng, within_ms / 2, within_ms) * NS_PER_MS);
 }
 
-/* The answer has no room for a reason, so that goes ahead of it. */
+/* Refuse the request. SSH's failure reply cannot carry a reason, so the reason is sent first in a
+ * separate message. */
 static void refuse_listen(struct pending_listen *w, const char *text, uint64_t retry_ms)
 {
     char headline[PERMIT_TEXT_MAX];
@@ -131,7 +134,8 @@ static void grant(struct pending_listen *w, const struct permit_listening *l)
     uint8_t port[4];
     struct client_conn *cc = w->client_conn;
     address_format(&l->name, name);
-    list_each (item, &w->endpoint->claims) /* of a pool: this may be one of them, come back */
+    /* Probe the pool's other sessions: this client may have reconnected and left a dead one. */
+    list_each (item, &w->endpoint->claims)
         if (CONTAINER_OF(item, struct claim, in_endpoint)->client_conn != cc)
             client_conn_probe(CONTAINER_OF(item, struct claim, in_endpoint)->client_conn);
     publish_report(w->endpoint, NULL);
@@ -175,7 +179,8 @@ static void probe(struct pending_listen *w, struct client_conn *holder)
     env_after(holder->hub->env, &w->timer, (uint64_t)HUB_PROBE_MS * NS_PER_MS);
 }
 
-/* A port that the key was given before, so that names do not pile up; else one that nobody has. */
+/* Choose a port for a request with port 0. Prefer a port that this key was given earlier, so that
+ * unused endpoints do not accumulate. Otherwise choose a random unused port. */
 static void pick(struct pending_listen *w)
 {
     struct hub *hub = w->client_conn->hub;
@@ -192,8 +197,8 @@ static void pick(struct pending_listen *w)
     w->asked.port = name.port;
 }
 
-/* Finds a conflict. A client may have a published port once for each address, and a virtual
- * name twice: for 127.0.0.1 and for ::1. */
+/* Return the claim that conflicts with this request, or NULL. One session may claim a published
+ * port once per address, and a virtual endpoint twice: for 127.0.0.1 and for ::1. */
 static const struct claim *rival_of(const struct endpoint *e, const struct pending_listen *w,
                                     const struct permit_listening *l)
 {
@@ -225,14 +230,16 @@ static enum rc prepare(struct pending_listen *w, struct endpoint *e,
         release_endpoint(w);
         e = w->endpoint = e ? e : endpoint_new(cc->tenant, &l->name);
         e->refs++;
-        /* People remove a socket's file before they connect again, since sshd needs that. */
+        /* Bind a Unix socket again, because its file may be gone: sshd requires users to remove the
+         * file before they reconnect, so they often do. */
         if (l->name.is_path && list_empty(&e->claims))
             unpublish(e);
     }
     return publish(e, l, &cc->login.rules, client_conn_addresses(cc), err);
 }
 
-/* False: it needs another port. */
+/* Process the request for the port in w->asked. Return false if the caller must pick another port
+ * and try again. */
 static bool try_listen_at_port(struct pending_listen *w)
 {
     struct client_conn *cc = w->client_conn;
@@ -253,7 +260,8 @@ static bool try_listen_at_port(struct pending_listen *w)
         refuse_listen(w, l.verdict.text, HUB_RETRY_MS);
         return true;
     }
-    /* To OpenSSH nobody owns a name: the kernel says whether it is free. */
+    /* In strict OpenSSH mode, endpoints have no owners; bind(2) alone decides whether the address
+     * is free. */
     struct endpoint *e = cc->hub->permit.strict ? w->endpoint : endpoint_of(l.held);
     const struct claim *rival = e ? rival_of(e, w, &l) : NULL;
     enum rc rc = rival ? RC_EXISTS : prepare(w, e, &l, &err);
@@ -286,14 +294,14 @@ static void on_timer(struct timer *t)
     struct pending_listen *w = CONTAINER_OF(t, struct pending_listen, timer);
     if (!w->holder)
         try_listen(w);
-    else if (timer_active(&w->holder->probe_timer) &&
-             w->waits++ < WAITS_MAX) /* it has a slow link */
+    else if (timer_active(&w->holder->probe_timer) && w->waits++ < WAITS_MAX) /* slow link */
         env_after(w->holder->hub->env, t, (uint64_t)HUB_PROBE_MS * NS_PER_MS);
     else if (!w->holder->ending)
         refuse_as_held(w, w->holder);
 }
 
-/* Returns the endpoint that the forward had served, with a reference; NULL if there is none. */
+/* Stop retrying the withdrawn forward for this address. Return a reference to the endpoint that it
+ * had served, or NULL if there is no such forward. */
 static struct endpoint *forget_withdrawn(struct client_conn *cc, const struct address *asked)
 {
     list_each (item, &cc->withdrawn) {
@@ -317,9 +325,10 @@ void listen_request(struct client_conn *cc, const struct address *asked)
     try_listen(cc->pending_listen);
 }
 
-/* ---- The end ---- */
+/* ---- Ending remote forwards ---- */
 
-/* Two different addresses are two forwards, although they share an endpoint. */
+/* Return true if `asked` may refer to this claim. Two different IP addresses are separate forwards,
+ * even though they share an endpoint. */
 static bool may_mean(const struct claim *c, const struct address *asked)
 {
     struct address a = c->asked;
@@ -331,7 +340,8 @@ static bool may_mean(const struct claim *c, const struct address *asked)
     return c->binds[0][0] ? claim_binds(c, b.name) : !ip_is_address(a.name);
 }
 
-/* Spelled as it was asked for; else in any other way. */
+/* Find the session's claim for a cancel request. Prefer a claim whose address is spelled exactly
+ * the same; otherwise accept an equivalent spelling. */
 static struct claim *claim_at(const struct client_conn *cc, const struct address *asked)
 {
     struct claim *found = NULL;
@@ -369,7 +379,7 @@ void listen_cancel(struct client_conn *cc, const struct address *asked)
     endpoint_drop(former);
 }
 
-/* A session's last claims, which are recorded one by one. */
+/* A job that audits and frees the remaining claims of a closed session, one claim per step. */
 struct leaving {
     struct hub_job job;
     struct client_conn *client_conn;
@@ -444,7 +454,7 @@ void listen_release(struct endpoint *e, const char *why)
     discard(e);
 }
 
-/* ---- When the files have changed ---- */
+/* ---- Rechecking after a configuration change ---- */
 
 static void on_republish(struct timer *t)
 {
@@ -453,7 +463,8 @@ static void on_republish(struct timer *t)
         (void)listen_review(e);
 }
 
-/* False: it may not listen there now. The name is still its own. */
+/* Authorize the endpoint again and update its real port or socket. Return false if the key may no
+ * longer listen there; the key then still owns the endpoint's name. */
 static bool review(struct endpoint *e, const struct permit_login *login,
                    struct sshconf_connection from, const struct address *asked,
                    struct permit_listening *l)
@@ -493,14 +504,15 @@ static void review_absent(void *arg, const struct name *name, bool taken)
     }
 }
 
-/* As if the owner came back from where it was. */
+/* Check a disconnected owner as if it had reconnected from its last address. */
 void listen_review_absent(struct endpoint *e, const struct permit_login *login)
 {
     tenant_set_comment(e->owner, login);
     (void)names_parse_line(buf_slice(&e->line), review_absent, &(struct absent){e, login});
 }
 
-/* All claims get their new addresses before any is bound, since the old ones may be in the way. */
+/* Update the bind addresses of all claims before binding any of them, because the old addresses may
+ * conflict with the new ones. */
 static void review_addresses(struct endpoint *e)
 {
     struct permit_listening l;
@@ -515,7 +527,8 @@ bool listen_review(struct endpoint *e)
 {
     char headline[PERMIT_TEXT_MAX];
     struct permit_listening l;
-    if (e->line.n == 0 || e->hub->permit.strict) /* sshd's listeners last as their sessions do */
+    /* as in sshd, a forward lasts as long as its session */
+    if (e->line.n == 0 || e->hub->permit.strict)
         return false;
     timer_stop(e->hub->env->timers, &e->republish);
     review_addresses(e);

@@ -16,7 +16,7 @@ struct hub_listener {
     struct hub *hub;
     struct io_address address;
     struct io_listener *listener;
-    struct buf only; /* the hosts that it serves, each followed by a zero; empty: all */
+    struct buf only; /* NUL-terminated local addresses to accept; empty means all */
     bool begun;
 };
 
@@ -32,7 +32,7 @@ static struct hub_listener *listener_find(const struct list *listeners, const st
 {
     list_each (item, listeners) {
         struct hub_listener *d = CONTAINER_OF(item, struct hub_listener, link);
-        /* NOLINTNEXTLINE(clang-analyzer-core.Undefined*): it takes the head for a listener */
+        /* NOLINTNEXTLINE(clang-analyzer-core.Undefined*): false positive on the list head */
         if (d->address.port == a->port && strcmp(d->address.host, a->host) == 0)
             return d;
     }
@@ -109,8 +109,7 @@ static bool covers(const struct io_address *all, const struct io_address *a)
     return all->port == a->port && strcmp(all->host, strchr(a->host, ':') ? "::" : "0.0.0.0") == 0;
 }
 
-/* Move to `to` those of the listeners that cannot be open together with a socket at this address.
- */
+/* Move the listeners whose addresses conflict with `a` to the list `to`. */
 static void take_overlapping(struct list *listeners, const struct io_address *a, struct list *to)
 {
     list_each (item, listeners) {
@@ -128,7 +127,8 @@ static void close_all(struct list *listeners)
         listener_close(CONTAINER_OF(item, struct hub_listener, link));
 }
 
-/* Let an open socket on all addresses serve this one. False: there is none. */
+/* Serve this address through an existing wildcard socket on the same port. Return false if there is
+ * no such socket. */
 static bool serve_by_wider(struct hub *hub, const struct io_address *a, struct list *wanted)
 {
     struct io_address all = {.port = a->port};
@@ -141,7 +141,7 @@ static bool serve_by_wider(struct hub *hub, const struct io_address *a, struct l
     } else if (!(d = listener_find(wanted, &all))) {
         return false;
     } else if (d->only.n == 0) {
-        return true; /* a ListenAddress of its own wants all addresses */
+        return true; /* the wildcard address is itself configured */
     }
     buf_append(&d->only, a->host, strlen(a->host) + 1);
     HUB_INFO(&hub->log,
@@ -176,7 +176,8 @@ static void want_address(struct hub *hub, const struct io_address *a, struct lis
     if (rc == RC_OK || serve_by_wider(hub, a, wanted))
         return;
     complain(hub, a, &err);
-    take_overlapping(&hub->listeners, a, wanted); /* they serve a part of what is wanted */
+    /* keep the old listeners, which cover part of `a` */
+    take_overlapping(&hub->listeners, a, wanted);
 }
 
 static void want_all(struct hub *hub, const struct sshconf_listen *l, struct list *wanted)
@@ -184,7 +185,7 @@ static void want_all(struct hub *hub, const struct sshconf_listen *l, struct lis
     char where[SSHCONF_WHERE_MAX];
     struct addrinfo hints = {.ai_family = hub_family(hub), .ai_socktype = SOCK_STREAM};
     struct addrinfo *all;
-    int error = getaddrinfo(l->host, "0", &hints, &all); /* glibc reads "*" only with a port */
+    int error = getaddrinfo(l->host, "0", &hints, &all); /* glibc accepts "*" only with a port */
     if (error) {
         HUB_ERROR(&hub->log, "%s: bad addr or host: %s (%s)", sshconf_where(l->at, where), l->host,
                   gai_strerror(error));
@@ -233,7 +234,9 @@ enum rc hub_listeners_start(struct hub *hub, struct err *err)
         }
     }
     list_each (item,
-               &hub->listeners) { /* whoever waits for the first of these lines finds all open */
+               /* Log in a second pass, so that all sockets are listening when the first line
+                * appears. */
+               &hub->listeners) {
         struct hub_listener *d = CONTAINER_OF(item, struct hub_listener, link);
         if (!d->begun)
             HUB_INFO(&hub->log, "Server listening on %s port %u.", d->address.host,
@@ -243,7 +246,8 @@ enum rc hub_listeners_start(struct hub *hub, struct err *err)
     return have_any(&hub->listeners, err);
 }
 
-/* Host names are not retried, because a slow lookup would stall every session. */
+/* Retry the addresses that could not be bound. Host names are not retried, because a slow DNS
+ * lookup would stall every session. */
 void hub_listeners_retry(struct hub *hub)
 {
     bool opened = false;

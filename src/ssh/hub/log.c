@@ -55,7 +55,7 @@ void hub_log_close(struct hub_log *l)
         close(l->fd);
 }
 
-/* Unlike syslog(3), this never waits. */
+/* Send a line to syslog. Unlike syslog(3), this function never blocks. */
 static void to_syslog(const struct hub_log *l, bool is_error, const char *line)
 {
     static const struct io_sockaddr to = {.un = {AF_UNIX, SYSLOG_PATH}};
@@ -81,7 +81,7 @@ void hub_log(struct hub_log *l, unsigned level, const char *fmt, ...)
         to_syslog(l, is_error, line);
     size_t n = strlen(line);
     line[n++] = '\n';
-    if (!l->to_syslog) /* a full disk must not stop the hub */
+    if (!l->to_syslog) /* ignore write errors: a full disk must not stop the hub */
         (void)!fd_write_all(l->fd, slice_of(line, n));
     if (is_error && l->starter >= 0)
         (void)!fd_write_all(l->starter, slice_of(line, n));

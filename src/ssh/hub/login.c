@@ -10,7 +10,8 @@
 
 #define BANNER_MAX (64u << 10)
 
-/* As far as they are known before a login. */
+/* Return the sshd_config settings for this connection, using only the facts that are known before
+ * login. */
 static struct sshconf_rules rules_for(const struct client_conn *cc, struct arena *arena)
 {
     struct sshconf_rules rules;
@@ -24,12 +25,12 @@ static struct sshconf_rules rules_for(const struct client_conn *cc, struct arena
     return rules;
 }
 
-/* A job for a client, which it keeps alive. */
+/* A job that checks a client's login. It holds a reference to the client_conn. */
 struct check {
     struct hub_job job;
     struct client_conn *client_conn;
-    void (*conclude)(struct check *c); /* also if the client has gone meanwhile */
-    bool to_authorize;                 /* its key, before that */
+    void (*conclude)(struct check *c); /* final step; runs even if the client has disconnected */
+    bool to_authorize;                 /* authorize the client's key before `conclude` */
     struct permit_attempt attempt;
     enum rc rc;
     struct permit_login login;
@@ -68,7 +69,8 @@ static struct hub_job *check_new(struct client_conn *cc, bool to_authorize,
     return &c->job;
 }
 
-/* Each session keeps its own copy of the key's lines. RC_LIMIT. */
+/* Return RC_LIMIT if this login would exceed the key's memory limit. Each session keeps its own
+ * copy of the key's authorized_keys lines. */
 static enum rc has_memory_for(const struct client_conn *cc, const struct permit_login *login,
                               struct err *err)
 {
@@ -84,7 +86,7 @@ static enum rc has_memory_for(const struct client_conn *cc, const struct permit_
                    (unsigned)(more >> 10));
 }
 
-/* Takes the login over. */
+/* Move *login into the connection, and apply its rekey and keepalive settings. */
 static void apply(struct client_conn *cc, struct permit_login *login)
 {
     const struct sshconf_rules *r = &cc->login.rules;
@@ -99,7 +101,7 @@ static void apply(struct client_conn *cc, struct permit_login *login)
                            r->client_alive_count_max.value);
 }
 
-/* ---- Getting in ---- */
+/* ---- Logging in ---- */
 
 static void on_delay(struct timer *t)
 {
@@ -164,7 +166,9 @@ static void conclude_try(struct check *c)
         ssh_server_admit(cc->session, true);
         return;
     }
-    list_each (item, &cc->hub->clients) { /* dead ones make room for its next try */
+    /* Probe the key's other sessions, so that dead ones are closed before the client tries
+     * again. */
+    list_each (item, &cc->hub->clients) {
         struct client_conn *other = CONTAINER_OF(item, struct client_conn, link);
         if (other->ready && other->tenant == cc->tenant && cc->tenant->limits.sessions > 0)
             client_conn_probe(other);
@@ -207,7 +211,8 @@ static void greet(struct check *c)
     ssh_server_continue(cc->session, rules.max_auth_tries.value);
 }
 
-/* The monitor has already sent the account, but its files may still wait to be parsed. */
+/* The monitor has sent the account's files, but they may not be parsed yet. Queue the greeting as a
+ * job, so that it runs after the parsing. */
 static void on_looked_up(void *arg, int fd, const struct err *err)
 {
     struct client_conn *cc = arg;
@@ -246,7 +251,8 @@ static void log_reason(struct client_conn *cc, const char *fingerprint, const ch
                  cc->from.name, cc->from.port, fingerprint, why);
 }
 
-/* Clients try all their keys, so these reasons are logged only if no later try has succeeded. */
+/* Log why the login failed. Clients try all their keys in turn, so these reasons are logged only
+ * when the connection closes without a successful attempt. */
 static void log_reasons(struct client_conn *cc, enum rc rc)
 {
     AUTO(arena_fini) struct arena arena = {0};
@@ -291,7 +297,7 @@ void login_failed(struct client_conn *cc, enum rc rc, const char *why)
         HUB_INFO(&hub->log, "%s", text);
 }
 
-/* ---- Staying ---- */
+/* ---- Rechecking logged-in sessions ---- */
 
 static void conclude_review(struct check *c)
 {
@@ -299,7 +305,7 @@ static void conclude_review(struct check *c)
     enum rc rc = c->rc;
     struct err err = {0};
     cc->reviews--;
-    cc->revoked = cc->revoked || rc != RC_OK; /* its streams may have outlived its session */
+    cc->revoked = cc->revoked || rc != RC_OK; /* its forwards may outlive the session */
     if (cc->ending)
         return;
     if (rc == RC_OK && has_memory_for(cc, &c->login, &err) == RC_OK) {
@@ -312,7 +318,8 @@ static void conclude_review(struct check *c)
         return;
     }
     client_conn_denied(cc, "A session's key is no longer authorized.", NULL, c->refusal.why.text);
-    /* The hub may see the changed records before `moat hub revoke` has notified it. */
+    /* Report a missing enrolled key as revoked: the hub may read the changed enrolment records
+     * before `moat hub revoke` notifies it. */
     const char *absent = cc->login.is_enrolled ? "it was revoked" : "it was removed";
     client_conn_disconnect(cc, SSH_REASON_NOT_ALLOWED, "this key is no longer authorized: %s",
                            hub_now_s(cc->hub) >= cc->login.until_s ? "it has expired"

@@ -22,19 +22,19 @@ enum { VERB, ACCOUNT, PLACE, OWNER, CA, HOST, PORT, ADDRESS, LOCAL, LOCAL_PORT, 
 struct names {
     struct io_loop *loop;
     int dir;
-    int fd; /* -1: the file is stale */
+    int fd; /* -1 if the file must be rewritten, e.g. after a write error */
     size_t lines;
-    struct sync *sync;             /* under way */
-    bool unsynced;                 /* a change came too late for that sync */
-    bool renamed;                  /* the next sync includes the directory */
-    struct compaction *compaction; /* under way */
+    struct sync *sync;             /* the fsync in progress, or NULL */
+    bool unsynced;                 /* the file changed after `sync` started */
+    bool renamed;                  /* the next sync must also sync the directory */
+    struct compaction *compaction; /* the compaction in progress, or NULL */
 };
 
 struct sync {
     struct lookup job;
     struct names *file;
     int fd;
-    int dir; /* -1: it is not to be synced */
+    int dir; /* directory to sync, or -1 */
     bool failed;
 };
 
@@ -42,9 +42,9 @@ struct compaction {
     struct lookup job;
     struct names *file;
     int fd;
-    struct buf lines; /* the thread's */
-    struct buf later; /* the loop's: appended to the old file meanwhile */
-    size_t n;         /* lines in both */
+    struct buf lines; /* contents of the new file; owned by the worker thread */
+    struct buf later; /* lines appended during the compaction; owned by the event loop */
+    size_t n;         /* total number of lines in `lines` and `later` */
     bool failed;
 };
 
@@ -99,7 +99,7 @@ enum rc names_parse(struct slice text, names_visit *visit, void *arg, struct err
         return err_set(err, RC_VERSION,
                        "the file was written by a newer version of moat; use that version");
     text = slice_skip(text, strlen(HEAD));
-    text.n = strnlen((const char *)text.p, text.n); /* zeros: a block that never got to the disk */
+    text.n = strnlen((const char *)text.p, text.n); /* stop at NULs: a block lost in a crash */
     const uint8_t *end;
     for (size_t number = 2; (end = memchr(text.p, '\n', text.n)); number++) {
         size_t n = (size_t)(end - text.p) + 1;
@@ -212,7 +212,8 @@ static void compaction_free(struct lookup *job)
     free(c);
 }
 
-/* Its thread may still write, so its file must lose its name. */
+/* Cancel the compaction. Its thread may still be writing, so unlink the temporary file to keep it
+ * from being reused. */
 static void compaction_cancel(struct names *f)
 {
     if (!f->compaction)

@@ -28,7 +28,8 @@ static char *parent_of(const char *path)
     return mem_printf("%.*s.", slash ? (int)(slash + 1 - path) : 0, path);
 }
 
-/* Only the directory is resolved: the file may be a link that is turned to each new version. */
+/* Make a path absolute. Only the directory is resolved, because the file may be a symlink that is
+ * repointed for each new version. */
 static char *absolute(const char *path)
 {
     AUTO(mem_free_at) char *parent = parent_of(path);
@@ -58,7 +59,7 @@ static char *default_state(const char *file)
 {
     AUTO(mem_free_at) char *config = absolute(file ? file : SSHCONF_SERVER_FILE);
     AUTO(mem_free_at) char *beside = mem_printf("%s.state", config);
-    const char *home = getenv("HOME"); /* NOLINT(concurrency-mt-unsafe): nobody sets any */
+    const char *home = getenv("HOME"); /* NOLINT(concurrency-mt-unsafe): no setenv calls */
     uint32_t hash = hash_of(0, config);
     if (!is_systems(config) && can_have(beside))
         return mem_strdup(beside);
@@ -101,7 +102,7 @@ bool hub_options_use_enrolled(struct hub_options *opt)
     const char *own = arena_printf(&opt->arena, "%s/" HUB_OWN_CONFIG, opt->state_dir);
     const char *pattern = arena_printf(&opt->arena, "%s/*", opt->args.enrolled);
     glob_t found = {0};
-    /* NOLINTNEXTLINE(concurrency-mt-unsafe): there is no thread */
+    /* NOLINTNEXTLINE(concurrency-mt-unsafe): no other thread is running yet */
     bool has_keys = glob(pattern, 0, NULL, &found) == 0;
     globfree(&found);
     if (!has_keys || opt->args.file)

@@ -29,7 +29,7 @@ struct source {
 struct penalties {
     struct map sources;
     struct family {
-        struct list sources; /* by the time of their last offence */
+        struct list sources; /* ordered by last offence, oldest first */
         uint32_t count;
     } families[2];
 };
@@ -43,7 +43,8 @@ struct penalties *penalties_new(struct rng *rng)
     return p;
 }
 
-/* From the oldest on: those that have run out, and all but `keep`. */
+/* Remove sources, oldest first, until at most `keep` remain and the oldest has an unexpired
+ * penalty. */
 static void forgive(struct penalties *p, struct family *f, uint32_t keep, uint64_t now_ns)
 {
     list_each (link, &f->sources) {
@@ -67,7 +68,8 @@ void penalties_free(struct penalties *p)
     free(p);
 }
 
-/* False: nothing is ever held against this address. */
+/* Compute the address's network block (PerSourceNetBlockSize). Return false if penalties are
+ * disabled or do not apply to this address. */
 static bool block_of(const struct sshconf_server *conf, const char *address, struct block *out)
 {
     const char *exempt = conf->per_source_penalty_exempt_list.value;

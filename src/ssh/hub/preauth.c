@@ -32,7 +32,9 @@ static const char *limit_passed(const struct preauth *l, const struct preauth_sl
     return l->n > l->limits.all ? "MaxStartups" : NULL;
 }
 
-/* Of those whose source has at least so many. True: some are too many, and were spared. */
+/* Evict stalled connections that are over a limit, considering only sources with at least `share`
+ * connections. Return true if a connection over a limit was kept because its deadline has not
+ * passed. */
 static bool sweep(struct preauth *l, uint32_t share)
 {
     uint64_t now_ns = env_now_ns(l->env);
@@ -52,7 +54,8 @@ static bool sweep(struct preauth *l, uint32_t share)
     return spared;
 }
 
-/* Sources with more than the average go first: a flood from elsewhere hurries nobody. */
+/* Evict from sources with more connections than the average first, so that a flood does not shorten
+ * the login time of clients from other sources. */
 static void on_timer(struct timer *t)
 {
     struct preauth *l = CONTAINER_OF(t, struct preauth, timer);

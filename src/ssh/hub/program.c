@@ -1,6 +1,6 @@
-/* Session channels (RFC 4254 6). The hub runs no commands: each channel gets one line of output and
- * an exit status. The exception is "allow=…", whose grant lasts as long as its channel stays
- * open. */
+/* Session channels (RFC 4254 section 6). The hub runs no commands: each channel gets one line of
+ * output and an exit status. The exception is the command "allow=...", whose grant lasts as long as
+ * its channel stays open. */
 #include "core/base/mem.h"
 #include "ssh/hub/inner.h"
 #include "ssh/proto/wire.h"
@@ -13,12 +13,13 @@
 struct session_channel {
     struct layer layer;
     struct list link;
-    struct client_conn *client_conn; /* whose session closes it before it ends */
+    /* no reference needed: the session closes its channels first */
+    struct client_conn *client_conn;
     struct ssh_channel *channel;
     struct buf output;
     bool started;
     uint32_t status;
-    struct timer exit; /* so that the status comes behind the answer to the request */
+    struct timer exit; /* defers exit-status until after the reply to the request */
     uint64_t since_ns;
     struct permit_allowed allowed;
 };
@@ -107,7 +108,7 @@ static bool on_request(void *arg, struct slice name, struct slice body)
     return false;
 }
 
-/* ---- The layer ---- */
+/* ---- Protocol layer callbacks ---- */
 
 static enum rc layer_feed(struct layer *l, struct slice in)
 {
@@ -145,7 +146,7 @@ static void layer_close(struct layer *l, enum rc why)
 
 static void layer_ended(struct layer *l)
 {
-    (void)l; /* ssh -n ends its input at once, and means to stay */
+    (void)l; /* ignore EOF: ssh -n sends it immediately but keeps the session open */
 }
 
 void program_open(struct client_conn *cc, struct ssh_channel *c)

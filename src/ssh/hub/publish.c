@@ -7,21 +7,21 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#define SOCKETS 2 /* that a listener costs, with its spare descriptor */
+#define SOCKETS 2 /* file descriptors per listener: the socket and one spare */
 
 struct binding {
     struct list link;
     struct endpoint *endpoint;
     struct io_listener *listener;
-    char address[]; /* "" for a socket */
+    char address[]; /* "" for a Unix socket */
 };
 
 struct publication {
     struct list bindings;
     size_t n_bindings;
-    uint32_t mask; /* of a socket */
+    uint32_t mask; /* StreamLocalBindMask of a Unix socket */
     struct monitor_call *call;
-    struct err failure; /* of that call */
+    struct err failure; /* the error from `call` */
 };
 
 static bool is_claimed(const struct binding *b)
@@ -67,7 +67,7 @@ static void binding_free(struct binding *b)
     free(b);
 }
 
-/* ---- Ports ---- */
+/* ---- TCP ports ---- */
 
 static enum rc bind_port(struct endpoint *e, const char *host, struct err *err)
 {
@@ -95,7 +95,7 @@ static enum rc bind_port(struct endpoint *e, const char *host, struct err *err)
     return rc;
 }
 
-/* Unbind the addresses that neither a claim nor the verdict has. l may be NULL. */
+/* Unbind the addresses that no claim uses and that are not in l->binds. `l` may be NULL. */
 static void trim(struct endpoint *e, const struct permit_listening *l)
 {
     list_each (item, &e->publication->bindings) {
@@ -119,14 +119,16 @@ static bool is_in_use(const struct endpoint *e, const char *host)
     return rc == RC_ADDR_IN_USE;
 }
 
-/* One family is enough, as for sshd. But not if a program has the other: the endpoint would get a
- * part of that program's visitors. */
+/* Bind the port on the addresses in `l`. As in sshd, success for one address family is enough. But
+ * outside strict mode, fail if another program uses the port in the other family, because the
+ * endpoint would receive some of that program's connections. */
 static enum rc bind_ports(struct endpoint *e, const struct permit_listening *l, struct err *err)
 {
     struct err why = {0};
     bool bound = false;
     trim(e, l);
-    /* Whichever address it binds, keys that open localhost would be led to it. */
+    /* Refuse a port that another program uses on loopback. Whichever address the endpoint binds,
+     * connections to localhost through the hub would be routed to the endpoint. */
     if (l->bind_count == 1 && e->publication->n_bindings == 0 && !e->hub->permit.strict &&
         (is_in_use(e, "127.0.0.1") || is_in_use(e, "::1")))
         return err_set(err, RC_ADDR_IN_USE,
@@ -136,7 +138,7 @@ static enum rc bind_ports(struct endpoint *e, const struct permit_listening *l, 
     for (size_t i = 0; i < l->bind_count; i++) {
         enum rc rc = bind_port(e, l->binds[i], &why);
         if (rc == RC_ADDR_IN_USE && !e->hub->permit.strict) {
-            if (e->publication->n_bindings > before) /* the other family's */
+            if (e->publication->n_bindings > before) /* undo the other family's bind */
                 binding_free(CONTAINER_OF(e->publication->bindings.prev, struct binding, link));
             return err_set(err, RC_ADDR_IN_USE,
                            "bind [%s]:%u: Address already in use; choose another port", l->binds[i],
@@ -147,7 +149,7 @@ static enum rc bind_ports(struct endpoint *e, const struct permit_listening *l, 
     return bound ? RC_OK : err_set(err, why.rc, "%s", why.text);
 }
 
-/* ---- Sockets ---- */
+/* ---- Unix sockets ---- */
 
 static void on_bound(void *arg, int fd, const struct err *err)
 {
@@ -164,7 +166,8 @@ static void on_bound(void *arg, int fd, const struct err *err)
     if (err->rc == RC_OK &&
         io_listener_adopt(e->hub->loop, &opt, fd, &b->listener, &p->failure) != RC_OK)
         monitor_unbind(e->hub->monitor, e->is.name.name);
-    if (p->failure.rc != RC_OK && e->line.n > 0) /* else a request waits to hear it */
+    /* for a new endpoint, the pending request reports the error */
+    if (p->failure.rc != RC_OK && e->line.n > 0)
         publish_report(e, p->failure.text);
 }
 
@@ -182,7 +185,7 @@ static enum rc bind_socket(struct endpoint *e, const struct sshconf_rules *rules
                    p->failure.text);
 }
 
-/* ---- Both ---- */
+/* ---- Entry points ---- */
 
 enum rc publish(struct endpoint *e, const struct permit_listening *listening,
                 const struct sshconf_rules *rules, struct sshconf_connection from, struct err *err)
@@ -202,7 +205,7 @@ enum rc publish(struct endpoint *e, const struct permit_listening *listening,
     enum rc rc = is_path ? bind_socket(e, rules, from, err) : bind_ports(e, listening, err);
     if (rc == RC_OK || rc == RC_AGAIN)
         return rc;
-    if (!is_path) /* the other forwards on this port go on */
+    if (!is_path) /* keep the addresses that other claims on this port use */
         trim(e, NULL);
     if (is_path || e->publication->n_bindings == 0)
         unpublish(e);

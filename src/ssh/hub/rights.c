@@ -34,7 +34,8 @@ static void check_listen(struct client_conn *cc, const struct address *asked)
                                    .published = l.published};
     for (size_t i = 0; i < l.bind_count; i++)
         a.exposed = a.exposed || !is_loopback(l.binds[i]);
-    /* This answer is about another key, so the log must show it as it shows a real attempt. */
+    /* The answer reveals that another key owns the endpoint, so log it like a real denied
+     * attempt. */
     if (a.taken)
         client_conn_denied(cc, permit_listen_log(asked, &cc->from, headline), asked,
                            l.verdict.text);
@@ -52,7 +53,7 @@ void rights_check(struct client_conn *cc, struct slice body)
         check_listen(cc, &f.addr);
     } else {
         permit_open(&cc->hub->permit, &cc->login, &f.addr, &o);
-        if (o.verdict.allowed) /* the text names the account that has the tunnel endpoint */
+        if (o.verdict.allowed) /* hide the text, which names the endpoint's account */
             o.verdict.text[0] = '\0';
         answer(cc, &o.verdict, (struct ssh_forward_answer){.dials = o.dials});
     }

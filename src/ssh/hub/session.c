@@ -10,9 +10,9 @@
 
 #include <poll.h>
 
-#define LINGER_NS (2ull * NS_PER_S) /* for a client to read why its session has ended */
+#define LINGER_NS (2ull * NS_PER_S) /* time for a client to read the disconnect reason */
 
-/* ---- The host's keys ---- */
+/* ---- Host keys ---- */
 
 static struct slice on_key(void *arg, size_t number)
 {
@@ -37,7 +37,7 @@ static void on_sign(void *arg, size_t number, const char *algorithm, struct slic
     cc->signing = signer_sign(cc->hub->signer, number, algorithm, hash, on_signed, cc);
 }
 
-/* OpenSSH's PROTOCOL 2.5 */
+/* Send the hub's host keys to the client, for UpdateHostKeys (OpenSSH PROTOCOL, section 2.5). */
 static void announce_keys(struct client_conn *cc)
 {
     AUTO(buf_fini) struct buf keys = {0};
@@ -56,7 +56,7 @@ static void on_proved(void *arg, struct slice signatures)
     ssh_request_answer(cc->session, signatures.n > 0, signatures);
 }
 
-/* ---- What the session asks ---- */
+/* ---- SSH session callbacks ---- */
 
 static void on_user(void *arg, const char *name)
 {
@@ -160,7 +160,8 @@ static void on_closed(void *arg, enum rc rc, const char *why)
     monitor_cancel(cc->call);
     timer_stop(cc->hub->env->timers, &cc->delay);
     timer_stop(cc->hub->env->timers, &cc->probe_timer);
-    /* In a flood, the descriptor is closed as soon as the reason has been sent. */
+    /* During a connection flood, do not linger: close the socket as soon as the disconnect reason
+     * has been sent. */
     bool is_flood = !cc->ready && cc->hub->preauth.n >= cc->hub->preauth.limits.hard_max / 2;
     env_after(cc->hub->env, &cc->linger, is_flood ? 0 : LINGER_NS);
     if (cc->tenant)
@@ -171,7 +172,7 @@ static void on_closed(void *arg, enum rc rc, const char *why)
         login_failed(cc, rc, why);
 }
 
-/* ---- The connection ---- */
+/* ---- The TCP connection ---- */
 
 static void on_lingered(struct timer *t)
 {
@@ -197,7 +198,8 @@ static enum rc layer_emit(struct layer *l, struct buf *out, size_t max)
     struct client_conn *cc = CONTAINER_OF(l, struct client_conn, layer);
     size_t before = out->n;
     enum rc rc = session_layer_of(l)->ops->emit(session_layer_of(l), out, max);
-    /* From the key exchange on, each reply is a step. The session limits their number. */
+    /* After the key exchange, each reply extends the client's eviction deadline. The session limits
+     * the number of replies before login. */
     if (!cc->ready && out->n > before && ssh_session_facts(cc->session)->id.n > 0)
         preauth_step(&cc->hub->preauth, &cc->slot);
     return rc;
@@ -281,7 +283,8 @@ void session_evicted(struct preauth_slot *slot, const char *limit)
 enum preauth_wait session_waits(struct preauth_slot *slot)
 {
     const struct client_conn *cc = CONTAINER_OF(slot, struct client_conn, slot);
-    /* A busy hub has not yet read all input, nor noticed which clients have given up. */
+    /* Poll the socket directly, because a busy hub may not yet have read pending input or noticed
+     * that the client has disconnected. */
     struct pollfd socket = {.fd = io_conn_fd(cc->conn), .events = POLLIN | POLLRDHUP};
     bool has_unread = poll(&socket, 1, 0) > 0;
     if (socket.revents & POLLRDHUP || !ssh_session_delays_login(cc->session, has_unread))

@@ -6,8 +6,8 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-/* Up to so many accounts are followed also while nobody uses them, so that their files are parsed,
- * and complained of, once for each change and not at each login. */
+/* Up to this many accounts stay loaded even while unused. Their files are then parsed, and their
+ * warnings logged, once per change instead of at every login. */
 #define ACCOUNTS_KEPT 128u
 
 struct account *account_find(const struct hub *hub, const char *name)

@@ -1,6 +1,7 @@
-/* Decides whether an endpoint passes to a second key of its account. That key must be entitled:
- * its line names the endpoint, or its certificate has the owner's CA and ID. The owner must be
- * unable to return, which update.c works out in advance because authorizing a key can be slow. */
+/* Decides whether a tunnel endpoint is transferred to another key of the same account. The new key
+ * must be entitled: its authorized_keys line names the endpoint, or its certificate has the same CA
+ * and key ID as the owner's. The old owner must no longer be authorized; update.c computes that in
+ * advance, because authorizing a key can be slow. */
 #include "core/base/mem.h"
 #include "ssh/hub/inner.h"
 #include "ssh/proto/cert.h"
@@ -22,7 +23,8 @@ bool transfer_approve(const struct client_conn *cc, const struct permit_listenin
     if (!e || !list_empty(&e->claims) || e->version != cc->account->version ||
         hub_now_s(cc->hub) < e->until_s)
         return false;
-    /* A line that a fleet shares entitles no device to the port of another that renews late. */
+    /* If the owner's certificate has merely expired, a shared authorized_keys line is not enough.
+     * Otherwise any device in a fleet could take the port of a device that renews late. */
     bool has_expired = e->until_s > 0;
     bool is_named = l->invites && !(has_expired && sshconf_at_eq(e->is.at, cc->login.at));
     if (!(is_named || is_same_device(e, cc)) ||

@@ -4,15 +4,17 @@
 #include "ssh/hub/inner.h"
 #include "ssh/proto/cert.h"
 
-/* How long the check of endpoints may delay newer files, which may remove a key. */
+/* Maximum time for rechecking endpoints while newer files are waiting. The newer files may remove a
+ * key, so they must not wait long. */
 #define ENDPOINTS_MS 1000u
 
 enum stage { TO_PARSE, TO_INSTALL, NOTES, SESSIONS, ENDPOINTS, FINISHED };
 
-/* The login that an absent owner would get. Its next endpoint mostly needs the same. */
+/* The authorization result for an endpoint's disconnected owner. It is cached, because consecutive
+ * endpoints usually have the same owner. */
 struct absence {
-    struct buf question; /* all that the answer depends on */
-    struct buf line;     /* of the endpoint */
+    struct buf question; /* cache key: all inputs of the authorization */
+    struct buf line;     /* the endpoint's line in the names file */
     struct buf blob;
     bool is_listed;
     enum rc rc;
@@ -24,16 +26,16 @@ struct update {
     struct account *account;
     enum stage stage;
     struct sshconf_server *server;
-    struct permit_account entry; /* {0}: the account is gone */
+    struct permit_account entry; /* zero if the account no longer exists */
     struct sshconf_files files;
-    struct permit_keys *keys; /* the new ones; once they are installed, the old ones */
+    struct permit_keys *keys; /* the new keys; after install(), the old keys */
     bool is_large;
-    struct list clients, endpoints; /* that are still to be checked */
-    uint64_t endpoints_ns;          /* when their check began */
-    struct endpoint *absent;        /* whose owner is being checked */
+    struct list clients, endpoints; /* entries not yet rechecked */
+    uint64_t endpoints_ns;          /* when the recheck of the endpoints began */
+    struct endpoint *absent;        /* the endpoint whose disconnected owner is being checked */
     struct absence absence;
     uint64_t now_s;
-    const struct sshconf_note *note; /* the next to be logged */
+    const struct sshconf_note *note; /* the next note to log */
 };
 
 static struct update *update_of(struct hub_job *job)
@@ -41,7 +43,7 @@ static struct update *update_of(struct hub_job *job)
     return CONTAINER_OF(job, struct update, job);
 }
 
-/* ---- The keys ---- */
+/* ---- Parsing and installing keys ---- */
 
 static void parse(struct hub_job *job)
 {
@@ -72,7 +74,7 @@ static void install(struct update *u)
     list_move_all(&u->endpoints, &a->endpoints);
 }
 
-/* False: all have been logged. */
+/* Log the next note from parsing the key files. Return false if none is left. */
 static bool log_note(struct update *u)
 {
     if (!u->note)
@@ -108,7 +110,8 @@ static void ask_about(void *arg, const struct name *name, bool taken)
                                      u->now_s};
     struct ssh_cert cert;
     (void)taken;
-    /* A device that is late with its renewal keeps its published port, too. */
+    /* Check an expired certificate as of its last valid second, so that a device that renews late
+     * keeps its published port. */
     if (ssh_cert_parse(attempt.key.blob, &cert, NULL) == RC_OK && u->now_s >= cert.until_s)
         attempt.now_s = cert.until_s - 1;
     permit_login_fini(&absence->login);
@@ -175,7 +178,8 @@ static void apply_absent(struct update *u)
     const struct permit_keys *keys = u->account->keys;
     e->until_s = absence->rc == RC_OK ? absence->login.until_s : 0;
     e->version = u->account->version;
-    /* A file without keys is probably being rewritten. */
+    /* Release the endpoint if its owner's key was removed. Keep it if the key file has no keys at
+     * all, because that file is probably being rewritten. */
     if (is_away && !absence->is_listed && !(keys && permit_keys_are_blank(keys, e->file)))
         listen_release(e, "the key that owned the tunnel endpoint is no longer authorized");
     else if (is_away && absence->rc == RC_OK)
@@ -191,7 +195,8 @@ static bool has_endpoints(const struct update *u)
            (!u->account->update || hub_ms_since(hub, u->endpoints_ns) < ENDPOINTS_MS);
 }
 
-/* Those that were left out come first the next time. */
+/* Return the unchecked endpoints to the front of the account's list, so that the next update checks
+ * them first. */
 static void end_endpoints(struct update *u)
 {
     list_move_all(&u->endpoints, &u->account->endpoints);
@@ -260,7 +265,8 @@ void update_account(struct hub *hub, const char *name, struct permit_account *en
         list_init(&u->endpoints);
         work_add_urgent(a, &u->job);
     }
-    /* Files that still wait to be parsed are replaced, so fast rewriting piles nothing up. */
+    /* Replace any files that are still waiting to be parsed, so that frequent changes do not build
+     * up a queue. */
     sshconf_server_free(u->server);
     permit_account_fini(&u->entry);
     sshconf_files_fini(&u->files);

@@ -31,7 +31,7 @@ static void on_returned(struct lookup *l)
 
 static void keep(struct lookup *l)
 {
-    (void)l; /* it is a part of its account */
+    (void)l; /* nothing to free: the lookup is embedded in the account */
 }
 
 static void take_step(struct account *a)
@@ -98,7 +98,8 @@ void work_add_urgent(struct account *a, struct hub_job *job)
         work_add(a, job);
         return;
     }
-    /* The first job may be one that work_add_before has put in front of the running one. */
+    /* Insert after the job in progress. That job may be second in the list, if work_add_before has
+     * put another job in front of it. */
     struct list *after = a->jobs.next;
     if (after->next != &a->jobs && job_of(after->next)->has_begun)
         after = after->next;
