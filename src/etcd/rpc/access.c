@@ -5,7 +5,8 @@
 
 #include "core/text/utf8.h"
 
-/* The host without its port, as Go's net.SplitHostPort; if that fails, everything, as in etcd. */
+/* Return the host without its port, like Go's net.SplitHostPort. If the split fails, return the
+ * whole authority, as etcd does. */
 static struct slice host_of(struct slice authority)
 {
     const uint8_t *colon = authority.n ? memrchr(authority.p, ':', authority.n) : NULL;
@@ -43,7 +44,7 @@ void access_explain_host(struct slice host, struct buf *out)
                         "- Add the hostname you want to use to the whitelist in settings.\n"
                         "  - e.g. etcd --host-whitelist \"");
     bool text = utf8_valid(host);
-    for (size_t i = 0; i < host.n; i++) { /* as Go quotes */
+    for (size_t i = 0; i < host.n; i++) { /* escape the host like Go's %q */
         uint8_t c = host.p[i];
         if (c == '"' || c == '\\')
             buf_printf(out, "\\%c", c);
@@ -79,8 +80,7 @@ bool access_origin_may_act(const struct rpc_access *a, const struct http_request
     struct slice origin = http_request_header(request, "origin");
     if (!origin.p || is_listed(a->origins, a->origin_count, origin))
         return true;
-    /* Is it a page of our own? Its Origin is scheme://host:port with the host and port of this
-     * request. */
+    /* Allow same-origin requests: the Origin header has the same host and port as the request. */
     struct slice scheme = url_take_scheme(&origin);
     return scheme.p && http_same_authority(origin, request->authority,
                                            slice_eq_fold(scheme, SLICE_LIT("https")));
@@ -101,8 +101,9 @@ struct slice access_user(const struct rpc_access *a, const struct http_peer *pee
                                                                         : peer->name;
 }
 
-/* A browser presents its certificate for any page that it shows, so a hostile page could act as the
- * user (cross-site request forgery). Pages can neither set nor remove these headers. */
+/* Return true if the request has a header that browsers add, and that web pages can neither set nor
+ * remove. A browser presents its client certificate on behalf of any page, so a hostile page could
+ * otherwise act as the user (cross-site request forgery). */
 static bool is_from_browser(const struct http_request *request)
 {
     static const char *const names[] = {"origin", "sec-fetch-site", "sec-fetch-mode",

@@ -85,14 +85,14 @@ static void free_if_done(struct rpc_call *call)
 
 static void make_progress(struct rpc_call *call);
 
-/* Between enter and leave, callbacks may do anything with the call: it is not freed before leave,
- * … */
+/* Protect the call from being freed until the matching leave, so that callbacks may do anything
+ * with the call. */
 static void enter(struct rpc_call *call)
 {
     call->in.busy++;
 }
 
-/* … which also does what has become possible meanwhile. */
+/* Undo enter. The outermost leave also runs pending work, and frees the call if it has finished. */
 static void leave(struct rpc_call *call)
 {
     if (call->in.busy == 1)
@@ -111,7 +111,7 @@ static void mark_answered(struct rpc_call *call, enum grpc_code code)
     call->in.client = RPC_CLIENT_ANSWERED;
 }
 
-/* ---- Answers ---- */
+/* ---- Responses ---- */
 
 /* Send the error, unless the call is answered or its client is gone. */
 static void send_error(struct rpc_call *call, enum grpc_code code, const char *text,
@@ -176,7 +176,7 @@ void rpc_reply(struct rpc_call *call, struct buf *body)
     } else {
         mark_answered(call, GRPC_OK);
         counts_send(call, body->n - RPC_FRAME_LEN);
-        if (body->cap - body->n > RPC_QUEUED_MAX) { /* the budget counts the capacity */
+        if (body->cap - body->n > RPC_QUEUED_MAX) { /* shrink: the budget counts capacity */
             body->p = mem_realloc(body->p, body->n);
             body->cap = body->n;
         }
@@ -186,7 +186,7 @@ void rpc_reply(struct rpc_call *call, struct buf *body)
     leave(call);
 }
 
-/* ---- A large one, made as its client takes it ---- */
+/* ---- Large responses, produced as the client reads them ---- */
 
 static void end_source(struct rpc_call *call)
 {
@@ -204,8 +204,9 @@ static void cut_short(struct rpc_call *call)
     end_source(call);
 }
 
-/* How many bytes of a large answer may wait: few for a client that takes nothing, more for one that
- * takes everything, and of all answers together about what stays in the CPU's caches. */
+/* Return how many bytes of a large response may be queued. The limit starts low and grows while the
+ * client keeps up. All large responses together are limited to about what fits in the CPU
+ * caches. */
 static size_t ahead(const struct rpc_call *call)
 {
     const struct rpc_server *s = call->server;
@@ -216,7 +217,8 @@ static size_t ahead(const struct rpc_call *call)
     return call->in.ahead < most ? call->in.ahead : most;
 }
 
-/* Send one part. False: there is nothing more, or nothing now. */
+/* Send the next part of a large response. Returns false if the response has ended or no data is
+ * available now. */
 static bool send_part(struct rpc_call *call)
 {
     struct call_inner *in = &call->in;
@@ -279,7 +281,7 @@ void rpc_source_break(struct rpc_source *src)
     leave(call);
 }
 
-/* ---- Answers of several messages ---- */
+/* ---- Streamed responses ---- */
 
 static void must_be_open(const struct rpc_call *call)
 {
@@ -337,17 +339,17 @@ void rpc_end(struct rpc_call *call)
     rpc_fail(call, GRPC_OK, "", NULL);
 }
 
-/* ---- Messages that come ---- */
+/* ---- Incoming messages ---- */
 
-/* Are further messages ignored? Yes if the call is over, or has the only message that it takes. */
+/* Return true if further messages must be ignored, because the call has ended or has already
+ * received its only request message. */
 static bool ignores_input(const struct rpc_call *call)
 {
     const struct call_inner *in = &call->in;
     return rpc_gone(call) || in->finished || ((in->served || in->deferred) && call_takes_one(call));
 }
 
-/* Messages wait while the method holds them, while an earlier one is deferred, or while the client
- * does not read its answers. */
+/* Return true if messages must wait: after rpc_hold, during a deferral, or for a slow reader. */
 static bool is_holding(const struct rpc_call *call)
 {
     return call->in.held || call->in.deferred || rpc_queued(call) > RPC_QUEUED_MAX;
@@ -364,7 +366,7 @@ static void deliver(struct rpc_call *call, struct buf *message)
     charge(call, in->unread + in->message.cap);
     counts_receive(call, n);
     if (opt->admit && !opt->admit(opt->arg, call, buf_slice(&in->message))) {
-        if (!call_takes_one(call)) /* its method knows the call since it was opened */
+        if (!call_takes_one(call)) /* the method saw the call open, so notify it */
             call->method->stream->closed(opt->arg, call);
         return;
     }
@@ -422,8 +424,8 @@ void rpc_retry_deferred(struct rpc_server *s)
     inbox_retry(s, deliver_deferred);
 }
 
-/* Do the next thing for a streaming method: drained, message or half_close. False: there is nothing
- * to do. */
+/* Run the next pending callback of a streaming method: drained, message or half_close. Returns
+ * false if none is pending. */
 static bool stream_step(struct rpc_call *call)
 {
     struct call_inner *in = &call->in;
@@ -498,7 +500,7 @@ void rpc_unhold(struct rpc_call *call)
     leave(call);
 }
 
-/* ---- Clients that take, and that go ---- */
+/* ---- Flow control and client disconnects ---- */
 
 static void call_taken(void *arg, size_t n)
 {
@@ -513,8 +515,8 @@ static void call_taken(void *arg, size_t n)
     leave(call);
 }
 
-/* The client is gone. A streaming method is told, which ends the call; a unary method still
- * finishes it. */
+/* Handle the loss of the client. A streaming method gets its `closed` callback, which ends the
+ * call. A unary method that has received the call must still finish it. */
 static void lose_client(struct rpc_call *call)
 {
     struct call_inner *in = &call->in;
@@ -565,8 +567,7 @@ void rpc_end_streams(struct rpc_server *s, enum etcd_error error,
     }
 }
 
-/* Unary calls are left out: they have a time limit of their own, or wait for something else than a
- * leader. */
+/* Unary calls are skipped, because they have their own timeout or do not wait for a leader. */
 void rpc_refuse_leaderless(struct rpc_server *s, enum grpc_code code, const char *text,
                            const char *explain)
 {
@@ -577,7 +578,7 @@ void rpc_refuse_leaderless(struct rpc_server *s, enum grpc_code code, const char
     }
 }
 
-/* ---- The way in ---- */
+/* ---- Opening a call ---- */
 
 static void *call_open(void *arg, const struct rpc_opening *o)
 {

@@ -4,7 +4,8 @@
 
 enum { UNKNOWN, OTHER, FIRST };
 
-/* "3.4": what etcd's clients send. Anything else would only fill the table. */
+/* Return true for a version of the form that etcd's clients send, such as "3.4". Other values get
+ * no entry, so that they cannot fill the table. */
 static bool is_fine(struct slice version)
 {
     bool fine = version.n <= CLIENT_VERSION_LEN_MAX && slice_has_prefix(version, SLICE_LIT("3."));
@@ -56,7 +57,7 @@ void client_versions_write(const struct client_versions *c, struct buf *out)
             struct buf labels = {0};
             metric_label(&labels, "client_api_version", name_of(c, i));
             buf_printf(&labels, ",type=\"%s\"", types[kind]);
-            if (c->v[i].calls[kind] > 0) /* as in etcd: only what has happened */
+            if (c->v[i].calls[kind] > 0) /* omit zero counters, as etcd does */
                 metric_sample(out, name, (const char *)labels.p, c->v[i].calls[kind]);
             buf_fini(&labels);
         }

@@ -75,7 +75,8 @@ void counts_handle(struct rpc_call *call, enum grpc_code code)
     uint64_t took_ns = env_now_ns(opt->env) - call->in.begun_ns;
     if (opt->method_seconds)
         metric_observe_ns(&m->seconds, took_ns);
-    /* A client could fill the log with requests that it never completes, or that the gate holds. */
+    /* Do not log incomplete requests, or requests that the gate holds, as slow. A client could use
+     * them to flood the log. */
     bool arrived = (call->in.served || call->in.deferred) && !call->gated.ticket;
     if (opt->slow && took_ns > opt->slow_ns && !call->method->stream && arrived)
         opt->slow(opt->arg, call, took_ns);
@@ -93,9 +94,10 @@ size_t rpc_server_calls_of(const struct rpc_server *s, struct slice path)
     return (size_t)open;
 }
 
-/* ---- Text ---- */
+/* ---- Prometheus text format ---- */
 
-/* grpc_method="Put",grpc_service="etcdserverpb.KV",grpc_type="unary" */
+/* Format a method's labels, such as
+ * grpc_method="Put",grpc_service="etcdserverpb.KV",grpc_type="unary". */
 static void labels_of(const struct rpc_method *m, char *out, size_t cap)
 {
     const char *path = m->spec->path;
@@ -129,7 +131,8 @@ static void write_handled(const struct rpc_server *s, struct buf *out)
         char labels[160];
         char all[224];
         labels_of(&s->opt.methods[i], labels, sizeof(labels));
-        for (unsigned code = 0; code < CODES; code++) { /* zeros too, so that rates begin at zero */
+        /* include zeros, so that rates start at 0 */
+        for (unsigned code = 0; code < CODES; code++) {
             snprintf(all, sizeof(all), "grpc_code=\"%s\",%s", grpc_code_name((enum grpc_code)code),
                      labels);
             metric_sample(out, name, all, s->counts->v[i].handled[code]);

@@ -4,7 +4,7 @@
 #include "core/text/utf8.h"
 #include "etcd/rpc/media_type.h"
 
-#define BOUNDARY_MAX 70u /* bytes: RFC 2046 5.1.1 */
+#define BOUNDARY_MAX 70u /* maximum length of a multipart boundary (RFC 2046 5.1.1) */
 
 static void note(struct form *f, const char *error, const char *explain)
 {
@@ -14,7 +14,8 @@ static void note(struct form *f, const char *error, const char *explain)
     f->explain = explain;
 }
 
-/* rest begins with the '%'. Go quotes up to three bytes of it. */
+/* Record the error for an invalid percent escape. `rest` starts at the '%'. Like Go, quote at most
+ * three bytes. */
 static void note_escape(struct form *f, struct slice rest, struct arena *arena)
 {
     if (f->error)
@@ -51,7 +52,8 @@ static bool unescape(struct form *f, struct slice in, struct arena *arena, struc
     return !invalid;
 }
 
-/* Make room for the pairs of a text in which `between` parts them. False: they are too many. */
+/* Grow f->v to hold the pairs in `text`, which are separated by `between`. Returns false if there
+ * are too many pairs. */
 static bool make_room(struct form *f, struct slice text, struct slice between, struct arena *arena)
 {
     size_t more = 1;
@@ -78,7 +80,7 @@ void form_parse(struct form *f, struct slice text, struct arena *arena)
     if (text.n == 0 || !make_room(f, text, SLICE_LIT("&"), arena))
         return;
     bool plain = !slice_has_byte(text, '%') && !slice_has_byte(text, '+') &&
-                 !slice_has_byte(text, ';'); /* as most are */
+                 !slice_has_byte(text, ';'); /* the common case: nothing to decode */
     while (text.n > 0) {
         struct slice pair = slice_take_until(&text, '&');
         struct slice value = pair;
@@ -87,7 +89,7 @@ void form_parse(struct form *f, struct slice text, struct arena *arena)
         if (pair.n > 0 && plain) {
             f->v[f->n++] = (struct form_pair){name, value};
         } else if (slice_has_byte(pair, ';')) {
-            if (first) /* Go names this rather than an escape of the same text */
+            if (first) /* as in Go, this error overrides an earlier escape error */
                 f->error = NULL;
             note(f, "invalid semicolon separator in query",
                  "encode a semicolon as %3B, for example with curl --data-urlencode");
@@ -100,7 +102,8 @@ void form_parse(struct form *f, struct slice text, struct arena *arena)
 
 /* ---- multipart/form-data ---- */
 
-/* Take what comes before the next `mark`, and the mark. False: there is none. */
+/* Set *before to the text up to the next `mark`, and advance *in past the mark. Returns false if
+ * there is no mark. */
 static bool take_until(struct slice *in, struct slice mark, struct slice *before)
 {
     const uint8_t *at = in->n ? memmem(in->p, in->n, mark.p, mark.n) : NULL;
@@ -111,7 +114,8 @@ static bool take_until(struct slice *in, struct slice mark, struct slice *before
     return true;
 }
 
-/* A part: the rest of the boundary's line, headers, an empty line, the value. */
+/* Parse one part, which consists of the rest of the boundary line, headers, an empty line and the
+ * value. */
 static bool read_part(struct slice part, struct form_pair *out)
 {
     const struct slice end = SLICE_LIT("\r\n");
@@ -133,7 +137,7 @@ static bool read_part(struct slice part, struct form_pair *out)
     return false;
 }
 
-/* RFC 2046 5.1.1 */
+/* Parse a multipart body (RFC 2046 5.1.1). */
 static void parse_parts(struct form *f, struct slice boundary, struct slice body,
                         struct arena *arena)
 {

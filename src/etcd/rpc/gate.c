@@ -3,9 +3,11 @@
 #include "etcd/rpc/inbox.h"
 #include "etcd/rpc/inner.h"
 
-#define CALL_COST 3072u /* bytes of an idle call, with its transport and its HTTP stream */
+/* Memory of an idle call in bytes, including its transport and its HTTP stream. */
+#define CALL_COST 3072u
 
-/* Otherwise each request of a flood would be logged as slow. */
+/* Exclude the time spent at the gate from a unary call's duration. Otherwise every request of a
+ * flood would be logged as slow. */
 static void discount_delay(struct rpc_call *call)
 {
     if (!call->method->stream)
@@ -43,7 +45,8 @@ void rpc_gate_each_stream(struct rpc_server *s, void (*fn)(void *arg, struct rpc
     }
 }
 
-/* A call closes when its last response is queued. The stream then keeps the last amount. */
+/* A call closes as soon as its last response is queued. The amount recorded last then stays charged
+ * to the HTTP stream. */
 void gate_account(const struct rpc_call *call)
 {
     const struct call_inner *in = &call->in;
@@ -64,7 +67,8 @@ bool gate_announce(const struct rpc_server *s, void *call, size_t bytes)
     return !s->opt.gate->holds_large(s->opt.gate, call, bytes);
 }
 
-/* Without a gate, the handle of a call need not be a struct rpc_call. */
+/* Without a gate, `call` may point to something other than a struct rpc_call
+ * (rpc_options.dispatch). */
 uint64_t gate_origin(const struct rpc_server *s, const void *call, struct http_stream *stream)
 {
     return s->opt.gate && call ? rpc_call_origin(call) : (uintptr_t)http_stream_conn(stream);

@@ -11,8 +11,8 @@
 #include "etcd/rpc/rpc.h"
 
 struct rpc_gate {
-    /* Called once for each message. Return true to hold the message until rpc_gate_release, or
-     * after calling rpc_gate_reject. */
+    /* Called once for each message. Return true to hold the message until rpc_gate_release. Also
+     * return true after calling rpc_gate_reject. */
     bool (*holds)(struct rpc_gate *g, struct rpc_call *call, struct slice message);
     /* Like `holds`, for the large message of a unary call that has begun to arrive. In JSON, bytes
      * is an estimate. `holds` is still called for the complete message, possibly before
@@ -32,7 +32,8 @@ void rpc_gate_reject(struct rpc_call *call, enum etcd_error error, const char *e
 void rpc_gate_set_origin(struct rpc_call *call, uint64_t origin);
 /* Call fn for each open call that a method with rpc_stream_ops serves. fn may end that call. */
 void rpc_gate_each_stream(struct rpc_server *s, void (*fn)(void *arg, struct rpc_call *call));
-/* Return about how many bytes of memory one byte of the call's responses takes. */
+/* Return the approximate memory used per byte of the call's protobuf responses. JSON is about twice
+ * as large. */
 static inline size_t rpc_gate_expansion(const struct rpc_call *call)
 {
     return call->json ? 2 : 1;

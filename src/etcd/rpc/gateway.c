@@ -11,9 +11,10 @@
 
 #define NO_TIMEOUT UINT64_MAX
 
-/* ---- Where to ---- */
+/* ---- Routing ---- */
 
-/* The path after the version, if it is one of the gateway's. */
+/* Return the path after a version prefix such as /v3/. The result's p is NULL if the gateway does
+ * not serve that prefix. */
 static struct slice path_behind_version(const struct rpc_server *s, struct slice path)
 {
     static const struct slice versions[] = {SLICE_INIT("/v3/"), SLICE_INIT("/v3beta/"),
@@ -62,9 +63,10 @@ static const struct rpc_method *method_at(const struct rpc_server *s, struct sli
     return found ? found->method : NULL;
 }
 
-/* ---- Who, and how long ---- */
+/* ---- Token, timeout and WebSocket handshake ---- */
 
-/* "Bearer, TOKEN", as grpc-websocket-proxy reads it. */
+/* Return the token from the WebSocket subprotocol header "Bearer, TOKEN", as grpc-websocket-proxy
+ * does. */
 static struct slice token_in_protocol(const struct http_request *request)
 {
     struct slice bearer = SLICE_LIT("Bearer,");
@@ -109,8 +111,8 @@ static bool refuse_headers(struct rpc_server *s, struct http_stream *stream,
     return false;
 }
 
-/* Accept the WebSocket even if its path is unknown: a browser shows no HTTP status, only
- * messages. */
+/* Perform the WebSocket handshake, and return true if it was rejected. An unknown path does not
+ * fail the handshake, because a browser shows a script only messages, not the HTTP status. */
 static bool refuse_socket(struct rpc_server *s, struct http_stream *stream,
                           const struct http_request *request)
 {
@@ -124,7 +126,7 @@ static bool refuse_socket(struct rpc_server *s, struct http_stream *stream,
     return status != 0;
 }
 
-/* ---- Large bodies come in turns (etcd/rpc/admission.h) ---- */
+/* ---- Admission of large request bodies (etcd/rpc/admission.h) ---- */
 
 static void on_admitted(void *arg)
 {
@@ -200,7 +202,7 @@ static bool charge(struct gateway *g)
     return budget->used <= (n > HTTP_WINDOW_FIRST ? http_budget_large_max(budget) : budget->max);
 }
 
-/* Open the call. False: it is over already. */
+/* Open the call unless it was opened before. Returns false if the call has already ended. */
 static bool open_call(struct gateway *g)
 {
     const struct rpc_options *opt = &g->server->opt;
@@ -224,12 +226,13 @@ static bool open_call(struct gateway *g)
                                                         .conn = conn,
                                                         .stream = g->exchange.stream,
                                                         .json = true});
-    if (g->answered) /* at once */
+    if (g->answered) /* the service answered during open */
         gateway_close_call(g, GRPC_OK);
     return g->call != NULL;
 }
 
-/* Announce a body that is larger than what clients may send unasked. */
+/* If the body exceeds the initial flow-control window, ask the gate and the admission queue for
+ * permission to receive the rest. */
 static void announce(struct gateway *g)
 {
     struct slice length = http_request_header(g->request, "content-length");
@@ -241,7 +244,7 @@ static void announce(struct gateway *g)
         bytes = max < HTTP_WINDOW_DEFAULT ? max : HTTP_WINDOW_DEFAULT; /* chunked, or too large */
     g->large = admission_item_new(on_admitted, g, (size_t)bytes);
     if (!g->method->stream && gate_wants_sizes(g->server)) {
-        /* Base64 needs four characters for three bytes. */
+        /* Estimate the decoded size: base64 uses four characters for three bytes. */
         if (!open_call(g) || !gate_announce(g->server, g->call, (size_t)bytes / 4 * 3))
             return;
     }
@@ -252,7 +255,7 @@ static void announce(struct gateway *g)
 
 static void hand_over(struct gateway *g, struct buf *message)
 {
-    /* It keeps its place until it is answered. */
+    /* An admitted unary request counts towards the admission limit until it is answered. */
     if (g->large && g->large->open && !g->method->stream)
         admission_arrived(g->large);
     else
@@ -270,7 +273,7 @@ static void deliver(struct gateway *g)
     char why[JSON_WHY_MAX];
     size_t max = g->server->opt.message_max;
     enum rc rc = json_decode(g->method->spec->request, buf_slice(&g->text), &message, why);
-    secret_buf_fini(&g->text); /* it may have had a password */
+    secret_buf_fini(&g->text); /* the text may contain a password */
     g->span = (struct json_span){0};
     if (rc != RC_OK) {
         reject(g, GRPC_INVALID_ARGUMENT, why);
@@ -332,9 +335,9 @@ static void on_end(struct exchange *x)
     if (g->ignoring)
         return;
     if (g->span.begun) {
-        deliver(g); /* incomplete: the decoder reports it */
+        deliver(g); /* the decoder reports the incomplete JSON value */
     } else if (g->method->serve && open_call(g)) {
-        hand_over(g, &none); /* no body is an empty message */
+        hand_over(g, &none); /* an empty body is an empty message */
         return;
     }
     if (!g->ignoring && open_call(g))

@@ -52,7 +52,7 @@ struct gateway {
     enum response_state response;
     bool answered; /* the service has ended the call */
     bool ended;    /* nothing is sent after the queued response data */
-    bool resets;   /* an error is sent as a reset */
+    bool resets;   /* report an error by resetting the stream */
     bool torn;     /* after the queued response data, abort the body instead of ending it */
 };
 
@@ -72,7 +72,7 @@ void gateway_close_call(struct gateway *g, enum grpc_code code);
 /* Reopen the stream's flow-control window, unless messages are waiting. A client therefore cannot
  * fill the server's memory by sending to a method that does not read. */
 void gateway_reopen_window(struct gateway *g);
-void gateway_proceed(void *transport); /* rpc_transport_ops.proceed */
+void gateway_proceed(void *transport); /* implements rpc_transport_ops.proceed */
 
 /* ---- gateway_out.c ---- */
 

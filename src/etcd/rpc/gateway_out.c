@@ -12,21 +12,21 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#define COPY_MAX (4u << 10) /* bytes that are cheaper copied than kept track of */
+#define COPY_MAX (4u << 10) /* a blob up to this size is copied, which is cheaper than sharing */
 
-/* A piece of the answer: text of its own, then a shared blob. */
+/* A queued piece of the response: text that the piece owns, followed by an optional shared blob. */
 struct piece {
     struct list link;
     struct buf text;
-    size_t at; /* sent */
+    size_t at; /* bytes of `text` already sent */
     struct blob *blob;
     size_t blob_at;
-    size_t bytes; /* size of the protobuf message it was made from, which the service counts */
+    size_t bytes; /* size of the original protobuf message, for the service's flow control */
 };
 
 /* ---- Status and headers ---- */
 
-/* grpc-gateway's table (v2, as in etcd 3.7). */
+/* Map a gRPC code to an HTTP status, like grpc-gateway v2 in etcd 3.7. */
 static unsigned status_of(enum grpc_code code)
 {
     static const unsigned short table[] = {
@@ -68,7 +68,8 @@ static void send_headers(const struct rpc_server *s, struct http_stream *stream,
 
 /* ---- Errors ---- */
 
-/* Clients of 3.4 read "error", those of 3.7 "message" and "code". */
+/* Append an error object. Clients of etcd 3.4 read "error"; clients of 3.7 read "message" and
+ * "code". */
 static void append_error(struct buf *out, enum grpc_code code, const char *text,
                          const char *explain)
 {
@@ -79,7 +80,8 @@ static void append_error(struct buf *out, enum grpc_code code, const char *text,
     json_finish(&w);
 }
 
-/* In a stream, clients of 3.4 read grpc_code and its kin, those of 3.7 code. */
+/* Append a stream's error line. Clients of etcd 3.4 read "grpc_code", "http_code" and
+ * "http_status"; clients of 3.7 read "code". */
 static void append_stream_error(struct buf *out, enum grpc_code code, const char *text,
                                 const char *explain)
 {
@@ -104,7 +106,7 @@ void gateway_refuse_request(const struct rpc_server *s, struct http_stream *stre
     buf_fini(&body);
 }
 
-/* ---- What waits ---- */
+/* ---- The queue of response data ---- */
 
 static void charge(struct gateway *g, size_t n)
 {
@@ -148,7 +150,8 @@ static void drop(struct gateway *g, struct piece *p)
     free(p);
 }
 
-/* Add a piece with this text, which is taken over; bytes: see struct piece. */
+/* Queue a piece, taking ownership of `text`. `bytes` is the size of the original protobuf
+ * message. */
 static struct piece *add(struct gateway *g, struct buf *text, size_t bytes)
 {
     struct piece *p = mem_zalloc(sizeof(*p));
@@ -183,7 +186,7 @@ static void take(struct gateway *g, struct piece *p, struct buf *out, size_t max
     drop(g, p);
 }
 
-/* Each pull takes from one piece only, which so becomes one chunk. */
+/* Each pull reads from only one piece, so that each piece becomes a separate HTTP/1 chunk. */
 static enum http_pull pull(struct http_source *source, struct buf *out, size_t max)
 {
     struct gateway *g = CONTAINER_OF(source, struct gateway, source);
@@ -226,7 +229,7 @@ void gateway_out_drop(struct gateway *g)
 
 /* ---- Sending ---- */
 
-/* Send the headers if that was not done, and wake the stream. */
+/* Send the headers if they have not been sent yet, and wake the stream. */
 static void begin(struct gateway *g, enum grpc_code code, const char *text, int64_t length)
 {
     if (g->response != RESPONSE_NOT_STARTED) {
@@ -239,7 +242,7 @@ static void begin(struct gateway *g, enum grpc_code code, const char *text, int6
     http_stream_source(g->exchange.stream, &g->source);
 }
 
-/* End the answer with an error, in the form for streams or for single answers. */
+/* End the response with an error. `stream` selects the error format of streaming methods. */
 static void send_error(struct gateway *g, bool stream, enum grpc_code code, const char *text,
                        const char *explain)
 {
@@ -261,7 +264,8 @@ void gateway_refuse(struct gateway *g, enum grpc_code code, const char *text)
     send_error(g, g->response != RESPONSE_NOT_STARTED, code, text, NULL);
 }
 
-/* The service has ended the call. If it is still being opened, the opener closes it. */
+/* Record that the service has ended the call, and close the call. If the call is still being
+ * opened, open_call closes it. */
 static void finish(struct gateway *g)
 {
     g->answered = true;
@@ -277,7 +281,7 @@ static void send_message(void *transport, struct buf *body, bool last)
     struct slice message = slice_skip(buf_slice(body), RPC_FRAME_LEN);
     if (last)
         finish(g);
-    if (g->ended) { /* refused meanwhile */
+    if (g->ended) { /* an error has already ended the response */
         buf_fini(body);
         return;
     }
@@ -285,7 +289,7 @@ static void send_message(void *transport, struct buf *body, bool last)
         buf_append_str(&text, "{\"result\":");
     enum rc rc = json_encode(g->method->spec->response, message, &text);
     buf_fini(body);
-    if (rc != RC_OK) { /* an answer may be nested one deeper than the request was */
+    if (rc != RC_OK) { /* a response can be nested one level deeper than its request */
         buf_fini(&text);
         g->ignoring = true;
         send_error(g, rpc_method_streams(g->method), GRPC_INTERNAL,
@@ -300,7 +304,8 @@ static void send_message(void *transport, struct buf *body, bool last)
     begin(g, GRPC_OK, "", length);
 }
 
-/* The rest of a message as JSON, behind its head: a comma, its fields, the end. */
+/* Return the JSON for the shared tail of a message: a comma, the fields and the closing braces. The
+ * result is cached in tail->json. */
 static struct blob *json_of(const struct gateway *g, struct blob *tail)
 {
     struct buf text = {0};
@@ -310,7 +315,7 @@ static struct blob *json_of(const struct gateway *g, struct blob *tail)
         return json;
     json_encoder_init(&e, g->method->spec->response, &text);
     buf_clear(&text);
-    e.count = 1; /* what the head has */
+    e.count = 1; /* the head has already written a field, so start with a comma */
     enum rc rc = json_encoder_feed(&e, blob_slice(tail), &text);
     must(rc == RC_OK && json_encoder_end(&e, &text) == RC_OK);
     json_encoder_fini(&e);
@@ -318,11 +323,11 @@ static struct blob *json_of(const struct gateway *g, struct blob *tail)
     struct blob *made = blob_new(&text);
     if (atomic_compare_exchange_strong(&tail->json, &json, made))
         return made;
-    blob_release(made); /* another thread was first */
+    blob_release(made); /* another thread has already cached the JSON */
     return json;
 }
 
-/* A shared message is converted to JSON once. */
+/* Send a message with a shared tail. The tail is converted to JSON only once for all clients. */
 static void send_shared(void *transport, struct slice head, struct blob *tail)
 {
     struct gateway *g = transport;
@@ -358,7 +363,7 @@ static void send_begin(void *transport, uint64_t len)
     g->response = RESPONSE_MID_MESSAGE;
 }
 
-/* If a part cannot be converted, the answer is cut short. */
+/* Convert and queue one part of a large response. If the conversion fails, abort the response. */
 static void send_part(void *transport, struct buf *part, bool last)
 {
     struct gateway *g = transport;
@@ -370,7 +375,7 @@ static void send_part(void *transport, struct buf *part, bool last)
         good = json_encoder_end(&g->encoder, &text) == RC_OK;
     if (text.n > 0)
         add(g, &text, bytes);
-    else if (g->call) /* it has no complete pair yet */
+    else if (g->call) /* the part did not complete a field, so there is no output */
         credit_add(&g->server->credits, &g->credit, bytes);
     g->response = last && good ? RESPONSE_STARTED : RESPONSE_MID_MESSAGE;
     g->ended = last && good;
@@ -381,8 +386,8 @@ static void send_part(void *transport, struct buf *part, bool last)
         finish(g);
 }
 
-/* Should the body be cut off after an error? Scripts that save a result in parts check curl's exit
- * status, not whether the last line is an error. */
+/* Return true if the HTTP body must be aborted after an error. Scripts that save a multi-part
+ * result check curl's exit status, and would not notice an error in the last line. */
 static bool is_torn(const struct gateway *g)
 {
     const struct rpc_stream_ops *stream = g->method->stream;
@@ -394,7 +399,7 @@ static void send_end(void *transport, enum grpc_code code, const char *text, con
     struct gateway *g = transport;
     g->torn = code != GRPC_OK && is_torn(g);
     finish(g);
-    /* After half of a message, only a reset can report the error. */
+    /* In the middle of a message, only a stream reset can report the error. */
     if (g->resets || g->response == RESPONSE_MID_MESSAGE) {
         g->ended = true;
         http_stream_reset(g->exchange.stream, HTTP_RESET_INTERNAL);

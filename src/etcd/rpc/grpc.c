@@ -12,7 +12,7 @@ static const struct http_header response_headers[] = {
 
 #define STATUS_HEADERS_MAX 3u
 
-/* Status, text and explanation as headers; their bytes are in text. */
+/* The headers grpc-status, grpc-message and moat-explain. `v` points into the other fields. */
 struct status_headers {
     struct http_header v[STATUS_HEADERS_MAX];
     size_t n;
@@ -49,7 +49,7 @@ void grpc_refuse(struct http_stream *stream, unsigned http_status, enum grpc_cod
     size_t n = ARRAY_LEN(response_headers);
     status_init(&h, code, text, explain);
     memcpy(all, response_headers, sizeof(response_headers));
-    if (code == GRPC_UNIMPLEMENTED) /* its compression may be the reason: name those that work */
+    if (code == GRPC_UNIMPLEMENTED) /* the cause may be an unsupported grpc-encoding */
         all[n++] =
             (struct http_header){SLICE_LIT("grpc-accept-encoding"), SLICE_LIT("identity,gzip")};
     memcpy(all + n, h.v, h.n * sizeof(*h.v));
@@ -58,7 +58,7 @@ void grpc_refuse(struct http_stream *stream, unsigned http_status, enum grpc_cod
     status_fini(&h);
 }
 
-/* ---- Several messages, or one in parts ---- */
+/* ---- Sending responses ---- */
 
 static void taken(struct outbox *o, size_t n)
 {
@@ -67,7 +67,7 @@ static void taken(struct outbox *o, size_t n)
         credit_add(&g->server->credits, &g->credit, n);
 }
 
-/* The first message sends the headers. */
+/* Send the response headers if they have not been sent yet. */
 static void begin(struct grpc *g)
 {
     struct http_stream *stream = g->exchange.stream;
@@ -79,7 +79,8 @@ static void begin(struct grpc *g)
     outbox_attach(&g->box, stream);
 }
 
-/* The answer is complete. If the call is still being opened, the opener closes it. */
+/* Mark the response as complete, and close the call. If the call is still being opened, open_call
+ * (request.c) closes it. */
 static void finish(struct grpc *g, enum grpc_code code)
 {
     g->answered = true;
@@ -146,7 +147,7 @@ static void send_part(void *transport, struct buf *part, bool last)
         end_with(g, GRPC_OK, "", NULL);
 }
 
-/* If half of a message is out, only a reset tells the client. */
+/* In the middle of a message, only a stream reset can report the end to the client. */
 static void send_end(void *transport, enum grpc_code code, const char *text, const char *explain)
 {
     struct grpc *g = transport;

@@ -49,7 +49,7 @@ void grpc_reject(struct grpc *g, enum grpc_code code, const char *text);
 /* Resume parsing the request, because the method can accept more messages. */
 void grpc_resume_input(struct grpc *g);
 
-void grpc_proceed(void *transport); /* rpc_transport_ops.proceed */
+void grpc_proceed(void *transport); /* implements rpc_transport_ops.proceed */
 
 /* The response functions of gRPC. Their `transport` argument is the struct grpc. */
 extern const struct rpc_transport_ops grpc_transport;

@@ -3,12 +3,12 @@
 #include "core/base/must.h"
 #include "core/base/wr.h"
 
-#define ZLIB_CONST /* what it only reads is const */
+#define ZLIB_CONST /* makes zlib declare its input pointers const */
 #include <zlib.h>
 
-#define GZIP       16 /* for zlib: its header and trailer around the data */
-#define LENGTH_LEN 4u /* RFC 1952 2.3.1: ISIZE, at the end */
-#define MEMORY     8  /* zlib's default */
+#define GZIP       16 /* added to zlib's windowBits to select the gzip format */
+#define LENGTH_LEN 4u /* size of the trailing ISIZE field (RFC 1952 2.3.1) */
+#define MEMORY     8  /* zlib's default memLevel */
 
 static z_stream stream_of(struct slice in)
 {
@@ -24,7 +24,7 @@ enum rc gzip_unpack(struct slice in, size_t max, struct buf *out)
         return RC_LIMIT;
     z_stream z = stream_of(in);
     must(inflateInit2(&z, GZIP + MAX_WBITS) == Z_OK);
-    z.next_out = buf_extend(out, n + 1); /* zlib wants room for nothing, too */
+    z.next_out = buf_extend(out, n + 1); /* zlib needs a buffer even if the output is empty */
     z.avail_out = (unsigned)n + 1;
     bool whole = inflate(&z, Z_FINISH) == Z_STREAM_END && z.total_out == n && z.avail_in == 0;
     (void)inflateEnd(&z);
@@ -46,7 +46,7 @@ void gzip_pack(struct slice in, struct buf *out)
     (void)deflateEnd(&z);
 }
 
-/* "0", "0.", "0.000": not at all. */
+/* Return true for a q-value of zero ("0", "0.", "0.000"), which means "not acceptable". */
 static bool is_zero(struct slice q)
 {
     bool zero = q.n > 0;

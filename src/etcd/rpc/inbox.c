@@ -7,9 +7,10 @@
 #include <stdlib.h>
 
 struct inbox_item {
-    struct list link; /* in its call's inbox */
+    struct list link; /* entry in the call's inbox */
     struct buf message;
-    struct list deferred; /* in the server's deferred messages; then the next two are set */
+    /* Entry in rpc_server.deferred. `call` and `since_ns` are set only for a deferred message. */
+    struct list deferred;
     struct rpc_call *call;
     uint64_t since_ns;
 };

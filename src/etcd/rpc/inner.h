@@ -27,8 +27,8 @@ struct exchange {
 
 struct exchange_ops {
     void (*data)(struct exchange *x,
-                 struct slice piece); /* Receives body data, which must be acknowledged with
-                                         http_stream_consumed. */
+                 /* Receives body data, which must be acknowledged with http_stream_consumed. */
+                 struct slice piece);
     void (*end)(struct exchange *x);
     void (*close)(struct exchange *x); /* frees the exchange */
 };
@@ -41,7 +41,7 @@ struct rpc_server {
     struct rpc_options opt;
     /* open calls of methods with rpc_stream_ops, which may run for a long time */
     struct list streams;
-    struct list deferred; /* messages that are waiting (rpc_options.defers) */
+    struct list deferred; /* messages that rpc_options.defers has postponed */
     struct credits credits;
     struct admission admission;
     struct counts *counts;
@@ -71,14 +71,15 @@ void call_deliver_held(struct rpc_call *call);
 
 /* ---- gate.c ---- */
 
-/* Update rpc_gated.account, which must be set. */
+/* Update *call->gated.account with the call's current memory use. The pointer must not be NULL. */
 void gate_account(const struct rpc_call *call);
 /* Return true if the gate wants to know about large messages before they arrive. */
 bool gate_wants_sizes(const struct rpc_server *s);
 /* Announce a large message of an open call. Returns true if the transport may proceed now. If not,
  * the gate has ended the call, or rpc_transport_ops.proceed is called later. */
 bool gate_announce(const struct rpc_server *s, void *call, size_t bytes);
-/* Return the origin of a call for fair queues. call may be NULL. */
+/* Return the number that identifies the call's client in the fair queues (see rpc_call_origin).
+ * call may be NULL. */
 uint64_t gate_origin(const struct rpc_server *s, const void *call, struct http_stream *stream);
 
 /* ---- request.c: gRPC ---- */

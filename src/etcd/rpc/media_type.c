@@ -30,7 +30,7 @@ static struct slice take_token(struct slice *in)
     return token;
 }
 
-/* A token, or a quoted string. p NULL: neither. */
+/* Consume a token or a quoted string. The result's p is NULL if there is neither. */
 static struct slice take_value(struct slice *in)
 {
     if (!take(in, '"')) {

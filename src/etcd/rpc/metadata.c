@@ -64,7 +64,8 @@ struct slice rpc_call_peer(const struct rpc_call *call)
                                              : call->in.peer;
 }
 
-/* The token lives as long as the call; the arena of a call with many messages does not. */
+/* The strings must live as long as the call. If the client streams messages, the arena is reset
+ * after each one, so a separate buffer is used. */
 void metadata_keep_names(struct rpc_call *call, const struct rpc_opening *o)
 {
     struct slice bearer = SLICE_LIT("Bearer ");
@@ -76,12 +77,15 @@ void metadata_keep_names(struct rpc_call *call, const struct rpc_opening *o)
             call->token = arena_copy(&call->arena, token);
         if (o->name.n > 0)
             call->name = arena_copy(&call->arena, o->name);
-        if (o->internal || o->method->spec->secret) /* a login may fail after its client has left */
+        /* Keep the peer's address, because a login may fail after its client has disconnected. */
+        if (o->internal || o->method->spec->secret)
             call->in.peer = arena_copy(&call->arena, o->peer);
         return;
     }
     struct buf *names = &call->in.names;
-    buf_reserve(names, token.n + o->peer.n + o->name.n + 1); /* an empty token is one, too */
+    /* The extra byte keeps names->p non-NULL, so that an empty token differs from a missing
+     * token. */
+    buf_reserve(names, token.n + o->peer.n + o->name.n + 1);
     buf_append_slice(names, token);
     buf_append_slice(names, o->peer);
     buf_append_slice(names, o->name);

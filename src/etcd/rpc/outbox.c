@@ -5,15 +5,15 @@
 
 #include <stdlib.h>
 
-#define COPY_MAX  (4u << 10)  /* bytes that are cheaper copied than kept track of */
-#define PIECE_MAX (16u << 10) /* bytes gathered in one piece */
-#define KEEP_MAX  512u        /* bytes of an empty piece kept for the next message */
+#define COPY_MAX  (4u << 10)  /* a blob up to this size is copied, which is cheaper than sharing */
+#define PIECE_MAX (16u << 10) /* small writes are merged into pieces of up to this size */
+#define KEEP_MAX  512u        /* an empty piece up to this capacity is kept for reuse */
 
-/* A piece: own bytes, then a shared blob. */
+/* A piece of queued output: bytes that the piece owns, followed by an optional shared blob. */
 struct piece {
     struct list link;
     struct buf own;
-    size_t at; /* bytes sent, counted through own and the blob */
+    size_t at; /* bytes sent so far, of `own` and then of the blob */
     struct blob *blob;
 };
 
@@ -33,7 +33,7 @@ static bool has_something(struct outbox *o)
     return p && !is_spent(p);
 }
 
-/* The piece to append to: the last one, or a new one. */
+/* Return the piece to append to: the last piece if it can be extended, or else a new one. */
 static struct piece *open_piece(struct outbox *o, bool room)
 {
     must(o->pieces.prev && o->pieces.next); /* outbox_init was called */
@@ -108,7 +108,7 @@ void outbox_attach(struct outbox *o, struct http_stream *stream)
     http_stream_source(stream, &o->source);
 }
 
-/* ---- Filling ---- */
+/* ---- Queueing data ---- */
 
 /* Wake the stream if the outbox was empty; otherwise it is still pulling. */
 static void wake_stream(struct outbox *o, bool had)
@@ -160,7 +160,7 @@ void outbox_end(struct outbox *o)
     wake_stream(o, had);
 }
 
-/* ---- Emptying ---- */
+/* ---- Sending queued data ---- */
 
 static void pull_own(struct outbox *o, struct piece *p, struct buf *out, size_t max)
 {
@@ -171,7 +171,7 @@ static void pull_own(struct outbox *o, struct piece *p, struct buf *out, size_t 
     uncharge(o, n);
 }
 
-/* The next bytes of the blob, at most max. */
+/* Return at most max of the blob's unsent bytes. */
 static struct slice next_of_blob(const struct piece *p, size_t max)
 {
     struct slice left = slice_skip(blob_slice(p->blob), p->at - p->own.n);
@@ -194,7 +194,7 @@ static void pull_blob(struct outbox *o, struct piece *p, struct buf *out, size_t
     blob_taken(o, p, next.n);
 }
 
-/* Free an empty piece, unless it is small and last: the next message will use it. */
+/* Free a fully sent piece. If it is the last piece and is small, keep it for the next message. */
 static void retire(struct outbox *o, struct piece *p)
 {
     bool last = p->link.next == &o->pieces;

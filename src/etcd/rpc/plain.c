@@ -15,15 +15,15 @@ struct plain {
     struct rpc_http_request request;
     struct rpc_server *server;
     const struct rpc_route *route;
-    struct arena arena; /* of path and form */
+    struct arena arena; /* holds the decoded path and form */
     struct buf body;
-    size_t charged; /* bytes of the body and of parts, counted in the budget */
+    size_t charged; /* bytes of `body` and `waiting` charged to the memory budget */
     struct http_source parts;
-    struct buf waiting; /* parts: … */
-    size_t taken;       /* … the client has so many bytes of them */
+    struct buf waiting; /* queued bytes of a response that is sent in parts */
+    size_t taken;       /* bytes of `waiting` already sent */
     struct credit credit;
     bool served;
-    bool answered; /* all of the answer is given, or refused */
+    bool answered; /* the response has been completed or aborted */
 };
 
 static struct plain *plain_of(struct rpc_http_request *req)
@@ -31,7 +31,7 @@ static struct plain *plain_of(struct rpc_http_request *req)
     return CONTAINER_OF(req, struct plain, request);
 }
 
-/* ---- The answer ---- */
+/* ---- The response ---- */
 
 static void charge(struct plain *p)
 {
@@ -82,10 +82,10 @@ static enum http_pull pull(struct http_source *src, struct buf *out, size_t max)
 
 static void release(struct http_source *src)
 {
-    (void)src; /* it lives as long as the stream */
+    (void)src; /* the source is part of struct plain, which on_close frees */
 }
 
-/* Clients take a chunk for an event. */
+/* Send the queued bytes as one HTTP/1 chunk, because clients treat each chunk as one event. */
 static size_t whole(const struct http_source *src)
 {
     const struct plain *p =
@@ -164,7 +164,7 @@ struct slice rpc_http_user(struct rpc_http_request *req)
     return scratch.p ? arena_copy(&p->arena, name) : name;
 }
 
-/* Is it one of "GET, PUT"? */
+/* Return true if `method` is in a list such as "GET, PUT". A NULL list allows every method. */
 static bool allows(const char *methods, struct slice method)
 {
     while (methods && *methods) {
@@ -222,7 +222,7 @@ static void on_close(struct exchange *x)
     if (p->served && !p->answered && p->route->closed)
         p->route->closed(p->server->opt.route_arg, &p->request);
     credit_drop(&p->server->credits, &p->credit);
-    secret_buf_fini(&p->body); /* a password may have come in it */
+    secret_buf_fini(&p->body); /* the body may contain a password */
     buf_fini(&p->waiting);
     charge(p);
     arena_fini(&p->arena);

@@ -16,7 +16,8 @@
 #define UNREAD_MAX    (64u << 10) /* bytes of messages that may wait for a method */
 /* Memory that a call costs, including that of HTTP and of the service. */
 #define GRPC_COST (sizeof(struct grpc) + sizeof(struct rpc_call) + 1024)
-#define SMALL_MAX (16u << 10) /* bytes that an open stream may hold when the budget is used up */
+/* A stream may buffer this many bytes even when the memory budget is exhausted. */
+#define SMALL_MAX (16u << 10)
 
 /* ---- Headers ---- */
 
@@ -29,13 +30,14 @@ static int compare_method(const void *key, const void *element)
 
 const struct rpc_method *rpc_method_at(const struct rpc_server *s, struct slice path)
 {
-    if (s->opt.method_count == 0) /* bsearch takes no NULL */
+    if (s->opt.method_count == 0) /* bsearch does not accept a NULL array */
         return NULL;
     return bsearch(&path, s->opt.methods, s->opt.method_count, sizeof(*s->opt.methods),
                    compare_method);
 }
 
-/* Explain an unknown "/service/method": malformed, or an unknown method, or an unknown service. */
+/* Write the error text for an unknown "/service/method" path: malformed name, unknown method or
+ * unknown service. */
 static void describe_unknown(const struct rpc_server *s, struct slice path, struct buf *text)
 {
     const uint8_t *slash = path.n > 1 ? memrchr(path.p + 1, '/', path.n - 1) : NULL;
@@ -88,7 +90,7 @@ static bool refuse_headers(struct http_stream *stream, const struct http_request
     return false;
 }
 
-/* etcd accepts the token under either name. */
+/* etcd accepts the token in either of two headers. */
 static struct slice token_of(const struct http_request *request)
 {
     struct slice token = http_request_header(request, "token");
@@ -109,9 +111,9 @@ static void charge(struct grpc *g)
     http_stream_buffered(g->exchange.stream, held);
 }
 
-/* Is there memory for the received bytes? A stream is not ended for a small message, because
- * reopening its watches would cost more. A whole message is counted by the service, which gets it
- * at once. */
+/* Return true if the memory budget allows the buffered request bytes. A stream is never ended for a
+ * small message, because recreating its watches would cost more. A complete message (`whole`) is
+ * not charged here, because the service receives and charges it immediately. */
 static bool afford(struct grpc *g, bool whole)
 {
     const struct http_budget *budget = g->server->opt.budget;
@@ -137,8 +139,9 @@ static void deadline_passed(struct timer *t)
     }
 }
 
-/* A client stops listening at its deadline, so an explanation must leave earlier. Go's clients are
- * not answered early: etcd's clientv3 would send the request again, even a write. */
+/* Start the deadline timer. A client stops listening at its deadline, so the timer fires slightly
+ * earlier to deliver an explanation. Go clients are not answered early, because etcd's clientv3
+ * would then retry the request, even a write. */
 static void start_deadline(struct grpc *g, const struct http_request *request, uint64_t timeout_ns)
 {
     const struct rpc_options *opt = &g->server->opt;
@@ -173,8 +176,9 @@ static void report_taken(struct credit *c, size_t n)
     g->server->opt.dispatch->taken(g->call, n);
 }
 
-/* The user that the client's certificate names. A proxy that turns JSON into gRPC, and says so, has
- * one, too, but calls for others, who must log in. */
+/* Return the user that the client's certificate names. The certificate of a JSON-to-gRPC proxy,
+ * identified by the grpcgateway-accept header, is ignored: the proxy calls on behalf of other
+ * clients, which must log in. */
 static struct slice name_of(const struct rpc_options *opt, const struct http_peer *peer,
                             const struct http_request *request, struct buf *scratch)
 {
@@ -203,7 +207,7 @@ static void open_call(struct grpc *g, const struct http_request *request)
                                                  .needs_leader = leader});
     buf_fini(&name);
     g->call = call;
-    if (g->answered) /* at once */
+    if (g->answered) /* the service answered during open */
         grpc_close_call(g, GRPC_OK);
 }
 
@@ -289,21 +293,23 @@ static bool head_is_fine(struct grpc *g)
     return false;
 }
 
-/* Are further bytes ignored? Yes if the call is over, or has the only message that it takes. */
+/* Return true if further bytes must be ignored, because the call has ended or has already received
+ * its only request message. */
 static bool ignores_input(const struct grpc *g)
 {
     return g->answered || (g->handed && g->method->serve);
 }
 
-/* Must the next message wait, because the method has not consumed earlier ones? */
+/* Return true if the next message must wait, because the method has not consumed earlier ones. */
 static bool is_holding(const struct grpc *g)
 {
     size_t next = g->head_done ? __builtin_bswap32(load_u32(g->head + 1)) : 0;
     return g->unread > 0 && g->unread + next > UNREAD_MAX;
 }
 
-/* The large message is complete. If it came without being admitted (padding lets a client send more
- * than a window), it leaves the queue. */
+/* Update the admission state after a large message has fully arrived. If the message was never
+ * admitted, remove it from the queue. That can happen because padding lets a client send more than
+ * one window. */
 static void finish_admission(struct grpc *g)
 {
     struct admission_item *large = g->large;
@@ -325,11 +331,11 @@ static void hand_over(struct grpc *g)
     g->head_n = 0;
     g->head_done = false;
     finish_admission(g);
-    charge(g); /* the service counts it from now on */
+    charge(g); /* from now on, the service accounts for the message */
     g->server->opt.dispatch->message(g->call, &message);
 }
 
-/* A message is complete: decompress it if necessary. False: it was refused. */
+/* Decompress the complete message if necessary. Returns false if the message was rejected. */
 static bool unpack(struct grpc *g)
 {
     size_t max = g->server->opt.message_max;
@@ -371,8 +377,8 @@ void grpc_proceed(void *transport)
         on_admitted(g);
 }
 
-/* Announce a message that does not fit the first window. Streaming methods are exempt: they take
- * small messages, over a long time. */
+/* Ask for permission to receive a message that exceeds the initial flow-control window. Streaming
+ * methods are exempt, because they receive small messages over a long time. */
 static void announce(struct grpc *g, size_t len)
 {
     if (len + RPC_FRAME_LEN <= HTTP_WINDOW_FIRST || g->method->stream)
@@ -382,8 +388,8 @@ static void announce(struct grpc *g, size_t len)
         grpc_proceed(g);
 }
 
-/* Consume bytes up to the end of the current message, and pass that on when it is complete; returns
- * the rest. */
+/* Consume bytes up to the end of the current message, and deliver the message if it is complete.
+ * Returns the remaining bytes. */
 static struct slice take_some(struct grpc *g, struct slice piece)
 {
     while (g->head_n < RPC_FRAME_LEN && piece.n > 0) {
@@ -434,7 +440,8 @@ static void consumed(struct grpc *g, size_t n)
         http_stream_consumed(g->exchange.stream, n);
 }
 
-/* The only message is missing or incomplete: refuse it in the words of grpc-go in etcd 3.7. */
+/* Reject a call whose only request message is missing or incomplete. The error texts are those of
+ * grpc-go in etcd 3.7. */
 static void reject_end(struct grpc *g)
 {
     bool streams = rpc_method_streams(g->method);
@@ -448,7 +455,7 @@ static void reject_end(struct grpc *g)
         grpc_reject(g, GRPC_UNKNOWN, "EOF");
 }
 
-/* Tell the method about the end, once every byte was consumed. */
+/* Report the end of the request to the method, once all bytes have been parsed. */
 static void take_end(struct grpc *g)
 {
     if (g->input != RPC_INPUT_ENDED || g->waiting.n > 0 || ignores_input(g))
@@ -462,13 +469,14 @@ static void take_end(struct grpc *g)
         g->server->opt.dispatch->end(g->call);
 }
 
-/*~ 2. A client's bytes arrive: io has read them (net/io/conn.c, on_readable), and http has decoded
- * HTTP/2 (net/http/h2.c). Once the message is complete, it is passed to its method at once. */
+/*~ 2. A client's bytes arrive here, after on_readable (net/io/conn.c) has read them and
+ * net/http/h2.c has decoded the HTTP/2 frames. As soon as a message is complete, it is passed to
+ * its method. */
 static void on_data(struct exchange *x, struct slice piece)
 {
     struct grpc *g = CONTAINER_OF(x, struct grpc, exchange);
     struct slice rest = g->waiting.n > 0 && !ignores_input(g) ? piece : take(g, piece);
-    /* What waits keeps the client's window closed. */
+    /* Unparsed bytes are not acknowledged, so they keep the client's flow-control window closed. */
     buf_append_slice(&g->waiting, rest);
     consumed(g, piece.n - rest.n);
     if (rest.n > 0 && !afford(g, false))

@@ -10,9 +10,10 @@
 #include <stdlib.h>
 
 #define HEADERS_MAX (ACCESS_HEADERS_MAX + RPC_HTTP_HEADERS_MAX + 4)
-#define ZIP_MIN     1400u /* bytes: what fits one packet gains nothing */
+#define ZIP_MIN     1400u /* do not compress a smaller body: it already fits in one packet */
 
-/* How many; at most HEADERS_MAX. They borrow. */
+/* Fill `out` with at most HEADERS_MAX response headers, and return their number. The headers point
+ * into the request and the reply. */
 static size_t headers_of(const struct rpc_server *s, const struct http_request *request,
                          const struct rpc_http_reply *reply, struct http_header *out)
 {
@@ -64,16 +65,16 @@ static void respond_text(const struct rpc_server *s, struct http_stream *stream,
     route_respond(s, stream, request, &reply);
 }
 
-/* ---- What no route has a say in ---- */
+/* ---- Redirects and rejections before routing ---- */
 
-/* Clean the path as Go's mux does: no empty, "." or ".." element. */
+/* Normalize the path like Go's ServeMux: remove empty and "." elements, and resolve "..". */
 static void clean_path(struct slice path, struct buf *out)
 {
     size_t n = path.n;
     for (size_t at = 0; at < n;) {
         const uint8_t *slash = at + 1 < n ? memchr(path.p + at + 1, '/', n - at - 1) : NULL;
         size_t end = slash ? (size_t)(slash - path.p) : n;
-        struct slice element = slice_of(path.p + at, end - at); /* with the slash before it */
+        struct slice element = slice_of(path.p + at, end - at); /* includes the leading slash */
         bool last = end == n;
         if (slice_eq(element, SLICE_LIT("/..")))
             while (out->n > 0 && out->p[--out->n] != '/')
@@ -86,7 +87,8 @@ static void clean_path(struct slice path, struct buf *out)
     }
 }
 
-/* Escape what a URL may not contain (RFC 3986 2): a browser takes "/\host" for "//host". */
+/* Escape the characters that a URL may not contain (RFC 3986 2). Otherwise a browser would treat
+ * "/\host" as "//host". */
 static void append_escaped(struct slice url, struct buf *out)
 {
     for (size_t i = 0; i < url.n; i++) {
@@ -98,7 +100,8 @@ static void append_escaped(struct slice url, struct buf *out)
     }
 }
 
-/* Answer as Go's http.Redirect does, to a path whose escapes are resolved. */
+/* Send a 301 redirect like Go's http.Redirect. `path` is percent-decoded, and is encoded again
+ * here. */
 static void move(const struct rpc_server *s, struct http_stream *stream,
                  const struct http_request *request, struct slice path, struct slice query)
 {
@@ -153,7 +156,7 @@ static bool redirect_classic(const struct rpc_server *s, struct http_stream *str
     return true;
 }
 
-/* Most paths are clean at a glance. */
+/* A quick check that avoids clean_path for most paths. */
 static bool may_be_unclean(struct slice path)
 {
     for (size_t i = 1; i < path.n; i++)
@@ -190,7 +193,8 @@ static bool redirect(const struct rpc_server *s, struct http_stream *stream,
     return moved;
 }
 
-/* A JSON call has no user but its token's, though the certificate names one: etcd refuses it. */
+/* Return true for a JSON call whose client certificate names a user while authentication is
+ * enabled. The gateway would ignore that name, so etcd rejects such a call. */
 static bool has_ignored_cert_name(const struct rpc_server *s, const struct http_peer *peer,
                                   const struct http_request *request)
 {
@@ -207,7 +211,7 @@ bool route_refuse(const struct rpc_server *s, struct http_stream *stream,
     const struct http_peer *peer = http_conn_peer(http_stream_conn(stream));
     struct slice foreign = {0};
     struct rpc_http_reply reply = {.status = 200};
-    if (!peer->tls) /* behind TLS nobody else's page can name us */
+    if (!peer->tls) /* TLS already prevents DNS rebinding */
         foreign = access_foreign_host(&s->opt.access, request);
     if (has_ignored_cert_name(s, peer, request)) {
         reply.status = 400;
@@ -241,7 +245,7 @@ bool route_unescape(struct slice path, struct buf *out)
         int c = percent_escape_value(slice_of(path.p + i, end - i));
         if (c < 0)
             return false;
-        if (c == '?') /* an escaped '?' begins no query, and no method's path has one */
+        if (c == '?') /* keep '?' escaped, so that it does not start a query */
             buf_append_str(out, "%3F");
         else
             buf_append_u8(out, (uint8_t)c);

@@ -78,14 +78,14 @@ struct rpc_call {
     /* For use by the server's gate (etcd/rpc/gate.h). */
     struct rpc_gated {
         struct http_conn *conn;     /* NULL if there is none; invalid once the client is gone */
-        struct http_stream *stream; /* likewise */
+        struct http_stream *stream; /* NULL if there is none; invalid once the client is gone */
         /* If set, the memory of the call and of its unread responses is added to *account. */
         uint64_t *account;
-        size_t reserved; /* response bytes that count before the response exists */
+        size_t reserved; /* response bytes charged in advance, before the response exists */
         bool internal;   /* the server makes the call to itself */
         uint64_t sent;   /* bytes of response messages so far */
-        void *owner;     /* initially NULL */
-        void *ticket;    /* initially NULL */
+        void *owner;     /* the gate's own data; initially NULL */
+        void *ticket;    /* the gate's data while it holds the call; initially NULL */
     } gated;
     struct call_inner { /* private to etcd/rpc */
         const struct rpc_transport_ops *ops;
@@ -292,7 +292,7 @@ void rpc_http_send(struct rpc_http_request *req, struct slice part);
 void rpc_http_end(struct rpc_http_request *req);
 void rpc_http_break(struct rpc_http_request *req); /* Abort the response, so that the client sees
                                                       that it is incomplete. */
-/* response bytes that the client has not read */
+/* Return the number of response bytes that the client has not read. */
 size_t rpc_http_queued(struct rpc_http_request *req);
 
 /* ---- The server ---- */

@@ -14,11 +14,11 @@ static bool serves(const struct protocols_handler *d, enum rpc_protocols what)
     return d == &d->server->handlers[RPC_PROTOCOLS_ALL] || d == &d->server->handlers[what];
 }
 
-/* A plain HTTP request: the exchange that answers it, and the request with its path unescaped
- * ("%76ersion"). Only plain HTTP has escapes; gRPC's paths are plain names. */
+/* A non-gRPC request. `meant` is the request with its path percent-decoded, so that "/%76ersion"
+ * means "/version". gRPC paths are never decoded. */
 struct http_exchange {
     struct exchange exchange;
-    struct exchange *inner; /* NULL: already answered; a body is ignored */
+    struct exchange *inner; /* NULL if the request is already answered; its body is ignored */
     struct http_request meant;
     struct buf path;
 };
@@ -57,7 +57,7 @@ static struct http_exchange *new_http(struct http_stream *stream,
     return h;
 }
 
-/* Unescape the path. False: it is malformed. */
+/* Percent-decode the path. Returns false if an escape is malformed. */
 static bool unescape(struct http_exchange *h)
 {
     if (!memchr(h->meant.path.p, '%', h->meant.path.n))
@@ -67,7 +67,7 @@ static bool unescape(struct http_exchange *h)
     return good;
 }
 
-/* request: as it came. */
+/* `request` is the request as received, with its path still percent-encoded. */
 static void serve_http(struct rpc_server *s, struct http_exchange *h,
                        const struct http_request *request, bool good)
 {
@@ -89,9 +89,9 @@ static bool takes_body(const struct rpc_server *s, const struct http_request *me
     return gateway_owns(s, meant) || (route && route->body_max > 0);
 }
 
-/* gRPC needs HTTP/2. There every request with gRPC's content type is a call. A POST with another
- * type is refused in grpc-go's words, unless it is for the gateway or a route that takes a body.
- * The rest is plain HTTP, in either version. */
+/* Dispatch a request. On HTTP/2, a request with gRPC's content type is a gRPC call. An HTTP/2 POST
+ * with another type is rejected with grpc-go's error text, unless it is for the gateway or for a
+ * route that accepts a body. All other requests are plain HTTP. */
 static void *on_request(struct http_handler *handler, struct http_stream *stream,
                         const struct http_request *request)
 {
@@ -165,7 +165,7 @@ struct rpc_server *rpc_server_new(const struct rpc_options *opt)
     s->counts = counts_new(opt);
     if (s->opt.message_max == 0)
         s->opt.message_max = RPC_MESSAGE_MAX_DEFAULT;
-    for (size_t i = 1; i < opt->method_count; i++) /* found by bisection */
+    for (size_t i = 1; i < opt->method_count; i++) /* binary search needs sorted paths */
         must(strcmp(opt->methods[i - 1].spec->path, opt->methods[i].spec->path) < 0);
     for (size_t i = 0; i < opt->method_count; i++)
         must(opt->methods[i].serve || opt->methods[i].stream->message);

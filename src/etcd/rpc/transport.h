@@ -66,7 +66,7 @@ struct rpc_opening {
     uint64_t origin; /* a number that uniquely identifies the connection */
     bool needs_leader;
     struct http_conn *conn;     /* only for the gate (etcd/rpc/gate.h); may be NULL */
-    struct http_stream *stream; /* likewise */
+    struct http_stream *stream; /* only for the gate; may be NULL */
     bool json;                  /* the transport is the JSON gateway */
     bool internal;              /* the server makes the call to itself */
 };
