@@ -23,12 +23,13 @@ static void name_servers(const struct __res_state *state, struct dns_answer *out
     }
 }
 
-/* The last answer that came is in the buffer, also when it was none to go by. */
+/* Return the reason why a query failed. The buffer holds the last response received, even if the
+ * resolver rejected that response. */
 static const char *why_none(struct dns_answer *a, int h_error, int errnum)
 {
     const HEADER *last = (const void *)a->bytes;
     if (h_error == NO_RECOVERY && !last->qr)
-        *a->servers = 0; /* nobody can be asked for such a name */
+        *a->servers = 0; /* the name is invalid, so no server was queried */
     if (h_error == HOST_NOT_FOUND || h_error == NO_DATA || !*a->servers)
         return DNS_NO_SUCH_HOST;
     if (last->qr)

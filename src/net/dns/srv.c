@@ -14,9 +14,9 @@ void srv_query(const char *name, struct dns_answer *out)
     dns_query(name, ns_t_srv, true, out);
 }
 
-/* ---- the answer ---- */
+/* ---- Parsing the answer ---- */
 
-/* A name that may stand in a URL, as Go's resolver judges it. */
+/* Return true if the name has only the characters that Go's resolver allows in a host name. */
 static bool is_host(const char *name)
 {
     return strspn(name, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-_.") ==
@@ -56,8 +56,8 @@ const char *srv_read(const struct dns_answer *a, struct srv **all, size_t *n)
         if (!is_host(srv->host))
             return "DNS response contained records which contain invalid names";
         if (!*srv->host)
-            continue; /* RFC 2782, Target: the service is decidedly not available */
-        memcpy(srv->host + strlen(srv->host), ".", 2); /* read_record has left room for it */
+            continue; /* RFC 2782: the target "." means that the service is not available */
+        memcpy(srv->host + strlen(srv->host), ".", 2); /* read_record left room for the dot */
         srv->validated = a->validated;
         ++*n;
     }
@@ -71,7 +71,8 @@ static int by_priority(const void *a, const void *b)
     return x->priority != y->priority ? x->priority - y->priority : x->weight - y->weight;
 }
 
-/* RFC 2782, Weight. Those of weight 0 stand first, so that they have a chance at all. */
+/* Weighted selection as in RFC 2782. Records of weight 0 are sorted first, because otherwise they
+ * could never be selected before the others. */
 void srv_order(struct srv *all, size_t n, struct rng *rng)
 {
     qsort(all, n, sizeof(*all), by_priority);
@@ -89,7 +90,7 @@ void srv_order(struct srv *all, size_t n, struct rng *rng)
     }
 }
 
-/* ---- the lookup ---- */
+/* ---- Asynchronous lookup ---- */
 
 struct srv_lookup {
     struct lookup is;

@@ -32,7 +32,7 @@ enum sshfp_finding sshfp_compare(const struct dns_answer *a, const struct sshfp_
         if (algorithm == key->algorithm && by[hash] != SSHFP_MATCH)
             by[hash] = slice_eq(r.in, ours[hash]) ? SSHFP_MATCH : SSHFP_MISMATCH;
     }
-    if (by[BY_SHA256] != SSHFP_NONE) /* RFC 6594 4.1: then SHA-1 has no say */
+    if (by[BY_SHA256] != SSHFP_NONE) /* RFC 6594 4.1: SHA-256 records override SHA-1 records */
         return by[BY_SHA256];
     return by[BY_SHA1] != SSHFP_NONE ? by[BY_SHA1] : otherwise;
 }

@@ -31,7 +31,7 @@ static void note(struct named *n, const char *what, int error)
     snprintf(n->why, sizeof(n->why), "lookup %s: %s%s", what, gai_strerror(error), nss_host_hint());
 }
 
-/* ---- The names of an address. The C library returns only the first. ---- */
+/* ---- Reverse lookup of all names (getnameinfo returns only the first) ---- */
 
 static void append_name(struct buf *out, const char *name)
 {
@@ -60,7 +60,7 @@ static void append_from_hosts(struct slice ip, struct buf *out)
     fclose(file);
 }
 
-/* RFC 1035 3.5, RFC 3596 2.5 */
+/* Append the names in the address's PTR records (RFC 1035 3.5, RFC 3596 2.5). */
 static void append_from_dns(struct slice ip, struct buf *out)
 {
     AUTO(buf_fini) struct buf question = {0};
@@ -116,14 +116,14 @@ int verify_host_reverse_lookup(const char *address, struct buf *out)
     return 0;
 }
 
-/* ---- The comparison ---- */
+/* ---- Matching names against the address ---- */
 
 static bool is_wildcard(const char *name)
 {
     return name[0] == '*' && name[1] == '.';
 }
 
-/* A wildcard reaches any depth. */
+/* Return true if `name` matches the host name `own`. A wildcard matches subdomains of any depth. */
 static bool covers(const char *name, struct slice own)
 {
     struct slice end = slice_str(name + 1);

@@ -9,8 +9,8 @@
 #include "net/io/resolve.h"
 
 struct verify_host_options {
-    const char *address;      /* "10.138.0.2" */
-    const char *const *names; /* "b.com", "*.example.org" */
+    const char *address;      /* such as "10.138.0.2" */
+    const char *const *names; /* such as "b.com" or "*.example.org" */
     size_t name_count;
     resolve_fn *resolve; /* getaddrinfo, or a test double */
     /* The reverse lookup: verify_host_reverse_lookup, or a test double. */
