@@ -15,7 +15,7 @@ struct fetch_pool {
     char *server_name; /* NULL means the endpoint's host */
     struct list idle;  /* the most recently used connection is last */
     size_t idle_count;
-    size_t owners; /* one for each connection, and one until fetch_pool_release */
+    size_t owners; /* reference count: one per connection, plus one until fetch_pool_release */
     bool released;
 };
 
@@ -28,7 +28,7 @@ struct fetch_pool_conn {
     struct fetch_pool_call *call; /* NULL while the connection is idle or closing */
     struct list in_idle;
     struct io_dial *dial;
-    struct io_conn *socket; /* NULL also if the loop's route carries the connection */
+    struct io_conn *socket; /* NULL until connected, or if the connection is tunneled */
     struct layer *handshake;
     struct layer *http;
     struct http_stream *stream;
@@ -103,7 +103,8 @@ static void conn_close(struct fetch_pool_conn *conn)
     if (conn->stream)
         http_stream_reset(conn->stream, HTTP_RESET_CANCEL);
     if (conn->stream && conn->socket &&
-        forwards(conn->pool)) /* the server may have stopped reading */
+        /* Abort instead of flushing, because the server may have stopped reading. */
+        forwards(conn->pool))
         io_conn_abort(conn->socket);
     else if (conn->http)
         http_conn_shutdown(conn->http);

@@ -14,11 +14,11 @@
  * struct and the pool may wait in the caller's list for the next request. */
 struct request {
     struct fetch_request state;
-    struct fetch_request_options opt; /* its texts are valid only during fetch_request_new */
+    struct fetch_request_options opt; /* its strings are valid only during fetch_request_new */
     struct fetch_pool *pool;
     struct fetch_pool_call call;
     struct http_header headers[5];
-    struct arena texts; /* what call and headers point to */
+    struct arena texts; /* holds the strings of `call` and `headers` */
     struct timer notify;
     struct io_loop *loop;
     struct fetch_endpoint at;
@@ -144,7 +144,8 @@ static void add_header(struct request *x, const char *name, struct slice value)
 static void build_call(struct request *x, const struct fetch_request_options *opt)
 {
     static const struct fetch_pool_call_ops ops = {on_response, on_data, on_over, on_sent};
-    bool absolute = x->proxy.text && !x->at.tls; /* RFC 9112 3.2.2 */
+    /* an HTTP proxy needs the full URL (RFC 9112 3.2.2) */
+    bool absolute = x->proxy.text && !x->at.tls;
     AUTO(mem_free_at) char *authority = authority_of(&x->at);
     AUTO(mem_free_at)
     char *url = absolute ? mem_printf("http://%s%.*s", authority, (int)opt->target.n,
@@ -233,7 +234,7 @@ void fetch_request_free(struct fetch_request *request)
     struct request *x = CONTAINER_OF(request, struct request, state);
     timer_stop(io_loop_env(x->loop)->timers, &x->notify);
     fetch_pool_cancel(&x->call);
-    arena_wipe(&x->texts); /* they include passwords */
+    arena_wipe(&x->texts); /* the strings may include passwords */
     arena_fini(&x->texts);
     buf_fini(&request->head);
     buf_fini(&request->body);
