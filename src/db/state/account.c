@@ -103,8 +103,8 @@ static bool ends_after(const struct key_range *r, struct slice key)
     return r->to.n == 0 || slice_cmp(r->to, key) > 0;
 }
 
-/* Find the accounts whose ranges overlap no other account's. Their writes then raise only their own
- * bound. A user's own ranges are disjoint. */
+/* Set `alone` for each account whose key ranges overlap no other account's ranges. The writes of
+ * such a user raise only that user's own bound. The ranges of a single user never overlap. */
 static void find_those_alone(struct state *s)
 {
     AUTO(buf_fini) struct buf claims = {0};
@@ -130,8 +130,9 @@ static void find_those_alone(struct state *s)
     }
 }
 
-/* Make the bound exact. find_those_alone visits every user, so it runs only after as many
- * weighings since the last change of a user, a role or the document. */
+/* Measure the user's exact usage and make it the new bound. find_those_alone visits every user, so
+ * to amortize its cost it runs only after one measurement per user has been made since the last
+ * change of a user, a role or the limits document. */
 static void reweigh(struct state *s, struct auth_record *u)
 {
     struct limits *l = &s->limits;
@@ -177,9 +178,9 @@ struct change {
     struct space added; /* upper bound of the growth of any set of keys */
     int64_t bytes;      /* net growth */
     int64_t keys;
-    /* Net growth without that of revision numbers. Rewriting a value with one of the same length
-     * must pass, although its revisions may need another byte. A lease ID does count, because a
-     * user could otherwise trade it for a longer value again and again. */
+    /* Net growth in bytes, ignoring the encoded size of revision numbers. Replacing a value with
+     * one of the same length must be allowed, even if the new revision needs another byte. The
+     * lease ID does count; otherwise a user could repeatedly trade its bytes for a longer value. */
     int64_t data_bytes;
 };
 
@@ -235,7 +236,8 @@ static struct change measure(struct state *s, const struct write *w)
     return c;
 }
 
-/* Each put costs its key, its value and more than the rest of its pair. */
+/* Return an upper bound of a write's growth. The quota cost of a put covers its key, its value, and
+ * an overhead that is larger than the rest of the encoded pair. */
 static struct space most_growth(size_t cost, bool single)
 {
     return (struct space){cost, single ? 1 : cost / STATE_QUOTA_OVERHEAD};
@@ -246,7 +248,8 @@ static bool exceeds(struct state *s, struct auth_record *u, const struct change 
 {
     struct account *a = &u->account;
     if (c->data_bytes <= 0 && c->keys <= 0) {
-        /* A user who only rewrites keys needs a tight bound too, or each write is measured. */
+        /* Refresh the bound now and then for a user who only overwrites keys. With a loose bound,
+         * each of that user's writes would need to be measured. */
         if (!a->weighed || ++a->rewrites % REWRITES_PER_WEIGHING == 0)
             reweigh(s, u);
         return false;

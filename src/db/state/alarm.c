@@ -41,7 +41,7 @@ static int compare(const struct pb_alarm_member *a, const struct pb_alarm_member
     return (a->alarm > b->alarm) - (a->alarm < b->alarm);
 }
 
-/* The position of m, or where it belongs. */
+/* Return the position of m in the sorted array, or the position at which to insert it. */
 static size_t place(const struct alarms *a, const struct pb_alarm_member *m)
 {
     size_t i = 0;
@@ -68,7 +68,7 @@ static void row_of(const struct pb_alarm_member *m, struct buf *out)
     wire_encode(&wire_alarm_member, m, out);
 }
 
-/* Returns whether the alarm stands. */
+/* Raise an alarm. Returns true if the alarm is active afterwards. */
 static bool activate(struct state *s, const struct pb_alarm_member *m)
 {
     size_t at = place(&s->alarms, m);
@@ -92,7 +92,7 @@ static void take_out(struct alarms *a, size_t at)
     memmove(&a->v[at], &a->v[at + 1], (a->n - at) * sizeof(*a->v));
 }
 
-/* Returns whether there was something to disarm. */
+/* Disarm an alarm. Returns true if the alarm was active. */
 static bool deactivate(struct state *s, const struct pb_alarm_member *m)
 {
     struct alarms *a = &s->alarms;
@@ -107,8 +107,9 @@ static bool deactivate(struct state *s, const struct pb_alarm_member *m)
     return true;
 }
 
-/* List the alarms of a type, or all; out has room for one more than are stored. While this member's
- * disk is full, NOSPACE is listed although it is not stored: it ends by itself. */
+/* List the alarms of one type, or all alarms for PB_ALARM_TYPE_NONE. `out` must have room for one
+ * more alarm than is stored: while this member's disk is full, the list includes a NOSPACE alarm
+ * that is not stored and that disappears when space is available again. */
 static size_t list(struct state *s, int32_t type, bool full, struct pb_alarm_member *out)
 {
     struct alarms *a = &s->alarms;

@@ -11,7 +11,7 @@
 
 #include <stdlib.h>
 
-#define ROOT SLICE_LIT("root") /* a user and a role */
+#define ROOT SLICE_LIT("root") /* the name of both the root user and the root role */
 
 struct auth *auth_new(struct pending *pending, struct simple_tokens *tokens)
 {
@@ -19,7 +19,7 @@ struct auth *auth_new(struct pending *pending, struct simple_tokens *tokens)
     a->pending = pending;
     a->users = (struct auth_table){.table = TABLE_AUTH_USER, .pending = pending};
     a->roles = (struct auth_table){.table = TABLE_AUTH_ROLE, .pending = pending};
-    a->revision = 1; /* as etcd's new store has */
+    a->revision = 1; /* etcd's initial value */
     a->changes = 1;
     a->tokens = tokens;
     return a;
@@ -141,7 +141,7 @@ enum etcd_error auth_password_of(const struct auth *a, struct slice user, struct
     return ETCD_OK;
 }
 
-/* ---- Lists of role names, sorted; copies are arrays in the entry's arena ---- */
+/* ---- Changing a user's sorted list of roles; the new list is allocated in the arena ---- */
 
 static size_t role_place(const struct pb_user *u, struct slice role)
 {
@@ -181,8 +181,8 @@ struct applying {
     struct state_reply *reply;
 };
 
-/* The response of each request after success. All begin with the header; further fields are set by
- * the request's function. */
+/* Encode the response to a successful request. This function fills in the header, and the caller
+ * sets the other fields. */
 static void respond(struct applying *p, const struct wire_message *m, void *message,
                     struct pb_response_header **header)
 {
@@ -194,7 +194,8 @@ static void respond(struct applying *p, const struct wire_message *m, void *mess
 
 static enum etcd_error respond_header(struct applying *p)
 {
-    struct pb_auth_enable_response out = {0}; /* as they all: field 1 is the header */
+    /* All header-only responses have the same encoding. */
+    struct pb_auth_enable_response out = {0};
     respond(p, &wire_auth_enable_response, &out, &out.header);
     return ETCD_OK;
 }
@@ -238,9 +239,9 @@ static enum etcd_error status(struct applying *p, const void *request)
     return ETCD_OK;
 }
 
-/* The password was checked before the entry was proposed. The proposer compares auth revisions to
- * see whether that check is still valid (server/v3/auth.c). From cluster level 4 on the entry has
- * only the token's digest, and the proposer adds the token to the response. */
+/* Apply a login. The password was checked before the entry was proposed, and the proposer compares
+ * auth revisions to see whether that check is still valid (server/v3/auth.c). From feature level 4
+ * on, the entry has only the token's digest, and the proposer adds the token to the response. */
 static enum etcd_error authenticate(struct applying *p, const void *request)
 {
     const struct pb_internal_authenticate_request *r = request;
@@ -251,10 +252,12 @@ static enum etcd_error authenticate(struct applying *p, const void *request)
     const struct auth_record *user = auth_table_find(&p->a->users, r->name);
     if (!user || has_no_password(&user->user))
         return ETCD_AUTH_FAILED;
-    if (p->a->tokens && r->simple_token.n > 0) { /* empty: the proposer issues JSON Web Tokens */
+    /* simple_token is empty if the proposer issues JWTs */
+    if (p->a->tokens && r->simple_token.n > 0) {
         struct simple_token made = {.index = state_applied(p->s), .user = r->name};
         bool has_letters = simple_token_digest(r->simple_token, made.digest);
-        /* Since 3.5.3, etcd's token names the preceding entry. For 3.5, accept both forms. */
+        /* Since etcd 3.5.3, a token contains the index of the preceding entry instead of its own.
+         * In an etcd 3.5 cluster, register the token under both indexes. */
         if (p->s->etcd_version == 5)
             simple_tokens_add(p->a->tokens, &made);
         if (p->s->etcd_version >= 5)
@@ -269,7 +272,8 @@ static enum etcd_error authenticate(struct applying *p, const void *request)
     return ETCD_OK;
 }
 
-/* Requests have the hash in base64. Nothing is left in out if it is none. */
+/* Decode the base64 password hash of a request. If the text is invalid, wipe `out` and return
+ * false. */
 static bool decode_hash(struct slice text, struct buf *out)
 {
     if (base64_decode(text, out) == RC_OK)
@@ -461,8 +465,9 @@ enum etcd_error auth_check_permission(const struct pb_permission *perm)
     return perm->key.n > 0 && ordered ? ETCD_OK : ETCD_INVALID_AUTH_MGMT;
 }
 
-/* etcd replaces a permission if it is the *first* one with that key; otherwise it adds one after
- * all with that key. */
+/* As in etcd, an existing permission is replaced only if it has the same range and is the first
+ * permission with that key. Otherwise the new permission is inserted after all those with that
+ * key. */
 static enum etcd_error role_grant_permission(struct applying *p, const void *request)
 {
     const struct pb_auth_role_grant_permission_request *r = request;
@@ -513,7 +518,7 @@ static enum etcd_error role_revoke_permission(struct applying *p, const void *re
     return respond_header(p);
 }
 
-/* ---- Which is which ---- */
+/* ---- Dispatch ---- */
 
 static const struct operation {
     enum raft_request_field field;

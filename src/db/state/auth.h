@@ -25,11 +25,12 @@ struct auth_who {
     uint64_t revision;
 };
 
-/* A caller as a member can describe it without its own state, which may be outdated. */
+/* A caller's credentials, in a form that a member can pass on without consulting its own auth
+ * store, which may be outdated. */
 struct auth_caller {
     /* From a JWT, or from a certificate with the revision AUTH_ANY_REVISION; otherwise {0}. */
     struct auth_who who;
-    uint64_t token_index; /* of a simple token; 0 if there is none */
+    uint64_t token_index; /* the log index in a simple token; 0 if there is no such token */
     uint8_t token_digest[SIMPLE_TOKEN_DIGEST_LEN];
 };
 

@@ -6,7 +6,7 @@
 #include "db/state/auth_inner.h"
 #include "wire/admin_roles.h"
 
-/* Up to this many keys are checked without trying their prefix first. */
+/* If a lease has more unchecked keys than this, first try a single check of their common prefix. */
 #define LEASE_KEYS_FEW 64u
 
 bool auth_is_enabled(const struct auth *a)
@@ -132,8 +132,8 @@ enum etcd_error auth_may_know_lease(struct auth *a, const struct auth_who *who,
     return ETCD_PERMISSION_DENIED;
 }
 
-/* How many of the lease's newest keys were not checked yet for this user and the current
- * permissions. */
+/* Return how many of the lease's newest keys have not yet been checked for this user with the
+ * current permissions. */
 static uint64_t count_unchecked_keys(const struct auth *a, const struct auth_record *u,
                                      enum auth_need need, const struct lease *l)
 {
@@ -142,7 +142,7 @@ static uint64_t count_unchecked_keys(const struct auth *a, const struct auth_rec
     return known ? l->bound - j->bound : l->bound;
 }
 
-/* Return true if one permission covers every key that begins like all of the lease's keys. */
+/* Return true if the user's permissions cover the whole common prefix of the lease's keys. */
 static bool may_touch_prefix(struct auth *a, const struct auth_who *who, enum auth_need need,
                              const struct lease *l)
 {
@@ -164,7 +164,7 @@ enum etcd_error auth_may_lease(struct auth *a, const struct auth_who *who, enum 
     if (left > LEASE_KEYS_FEW && may_touch_prefix(a, who, need, l))
         return ETCD_OK;
     const struct leased_key *k = lease_key_before(l, NULL);
-    do { /* at least one, because the auth revision may have changed */
+    do { /* Check at least one key, because the auth revision may have changed. */
         e = auth_may(a, who, need, leased_key_bytes(k), (struct slice){0}, why);
         k = lease_key_before(l, k);
     } while (e == ETCD_OK && k && left-- > 1);
@@ -227,7 +227,7 @@ static enum etcd_error authorize_delete(struct authorizing *j,
                                         const struct pb_delete_range_request *r, bool read_first)
 {
     enum etcd_error e = ETCD_OK;
-    if (r->prev_kv && read_first) /* within a transaction */
+    if (r->prev_kv && read_first) /* in a transaction, the read permission is checked first */
         e = may(j, AUTH_READ, r->key, r->range_end);
     if (e == ETCD_OK)
         e = may(j, AUTH_WRITE, r->key, r->range_end);
@@ -254,8 +254,8 @@ static enum etcd_error authorize_op(struct authorizing *j, const struct pb_reque
     }
 }
 
-/* Check both branches, whichever will be taken: otherwise a refusal would reveal the result of the
- * comparison. Decoding has limited the nesting. */
+/* Check both branches, because otherwise a denial would reveal the result of the comparison. The
+ * decoder has already limited the nesting depth. */
 static enum etcd_error authorize_txn(struct authorizing *j, const struct pb_txn_request *r)
 {
     enum etcd_error e = ETCD_OK;
@@ -315,7 +315,7 @@ static enum etcd_error authorize_message(struct authorizing *j, uint32_t field,
     if (i == ARRAY_LEN(messages))
         return ETCD_OK;
     enum rc rc = wire_decode(messages[i].message, request, arena, &m);
-    must(rc == RC_OK); /* it was decoded before it was proposed */
+    must(rc == RC_OK); /* the request was decoded before it was proposed */
     switch (field) {
     case RAFT_REQUEST_PUT:
         return authorize_put(j, &m.put);

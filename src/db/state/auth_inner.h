@@ -16,7 +16,7 @@ struct auth {
     struct auth_table roles;
     uint64_t revision;
     bool enabled;
-    bool tenants;     /* a copy of the switch in the limits document */
+    bool tenants;     /* a copy of the `tenants` setting in the limits document */
     uint64_t changes; /* changes to users and roles since startup; invalidates merged permissions */
 };
 
@@ -40,7 +40,7 @@ bool auth_apply(struct state *s, const struct raft_request *r, struct state_repl
 
 uint64_t auth_hash(const struct auth *a, uint64_t h);
 
-/* tokens.c */
+/* ---- tokens.c ---- */
 struct simple_tokens *tokens_new(struct state *s); /* returns NULL unless simple tokens are used */
 MUST_USE enum rc tokens_restore(struct state *s, struct err *err); /* call after auth_restore */
 /* Record that the stored tokens are valid at the current auth revision. */

@@ -16,14 +16,14 @@ static const struct wire_message *message_of(const struct auth_table *t)
 
 static void record_free(struct auth_record *r)
 {
-    secret_buf_fini(&r->bytes); /* with the password's hash */
+    secret_buf_fini(&r->bytes); /* may contain a password hash */
     arena_fini(&r->arena);
     range_set_fini(&r->read);
     range_set_fini(&r->write);
     free(r);
 }
 
-/* The message is taken over. */
+/* Create a record from an encoded message. Takes ownership of *encoded. */
 static enum rc record_new(const struct auth_table *t, uint64_t id, struct buf *encoded,
                           struct auth_record **out)
 {
@@ -43,13 +43,14 @@ static enum rc record_new(const struct auth_table *t, uint64_t id, struct buf *e
     return RC_OK;
 }
 
-/* Encoded, decoded, and the ranges that are made of it. */
+/* Estimate a record's memory use: the encoded message, the decoded message and the merged
+ * permission ranges. */
 static size_t cost_of(const struct auth_record *r)
 {
     return sizeof(*r) + 4 * r->bytes.n;
 }
 
-/* The position of a name, or where it belongs. */
+/* Return the position of a name in the sorted table, or the position at which to insert it. */
 static size_t place_of(const struct auth_table *t, struct slice name, bool *found)
 {
     size_t lo = 0;
@@ -117,7 +118,7 @@ void auth_table_put(struct auth_table *t, const void *message)
     bool found;
     wire_encode(message_of(t), message, &encoded);
     enum rc rc = record_new(t, 0, &encoded, &r);
-    must(rc == RC_OK); /* it came from a message */
+    must(rc == RC_OK); /* the bytes were just encoded from a valid message */
     size_t at = place_of(t, r->name, &found);
     if (found) {
         r->id = t->v[at]->id;

@@ -1,6 +1,6 @@
-/* Changes of keys are reported while they are made, because only then the executed branch and the
- * deleted keys are known. Other changes are described from their request, after it has succeeded.
- */
+/* Changes of keys are reported while they are made, because the executed branch and the deleted
+ * keys are known only then. Other changes are reported from the request's fields, after the request
+ * has succeeded. */
 #include "db/state/changes.h"
 
 #include "core/base/must.h"
@@ -11,8 +11,8 @@
 
 #include <inttypes.h>
 
-/* Longer bounds of a range delete are shortened. Unlike keys, bounds are never stored, so no quota
- * would keep a user from filling the audit log's disk with them. */
+/* Maximum length of the start or end of a deleted range in the audit log. Unlike keys, these bounds
+ * are never stored, so no quota would stop a user from filling the audit log's disk with them. */
 #define CHANGES_BOUND_MAX 1024u
 
 #define OP(name) .op = SLICE_LIT(name)
@@ -186,7 +186,8 @@ static void report_alarm(struct state *s, struct slice body, struct arena *a)
                                      .detail = slice_str(alarm)});
 }
 
-/* The line names who is audited from now on, so that a reader can tell when auditing stopped. */
+/* The report lists the users who are audited from now on, so that the audit log shows when the
+ * auditing of a user stopped. */
 static void report_limits(struct state *s)
 {
     const struct pb_limits_document *d = limits_document(s);
@@ -219,8 +220,8 @@ static void report_grant(struct state *s, struct slice body, struct arena *a)
     report_number(s, (struct state_change){OP("lease-grant"), .lease = (uint64_t)m.id}, m.ttl);
 }
 
-/* Return a number that differs after a request of this kind has changed something, or 0 for a kind
- * that changes something whenever it succeeds. */
+/* Return a number that changes if a request of this kind modifies the state. Returns 0 for the
+ * kinds of request that always modify the state when they succeed. */
 static uint64_t summarize_settings(const struct state *s, uint32_t field)
 {
     if (field >= RAFT_REQUEST_AUTH_ENABLE && field <= RAFT_REQUEST_AUTH_ROLE_REVOKE_PERMISSION)
@@ -310,7 +311,8 @@ void changes_put(struct state *s, struct slice key, size_t size, int64_t lease)
                                          .size = size, .has_size = true});
 }
 
-/* Return a bound of at most CHANGES_BOUND_MAX bytes that is after `end`, which is longer. */
+/* Shorten the range end `end` to at most CHANGES_BOUND_MAX bytes. The result sorts after `end`, so
+ * the reported range still covers all deleted keys. */
 static struct slice shorten_end(struct slice end, uint8_t out[CHANGES_BOUND_MAX])
 {
     size_t n = CHANGES_BOUND_MAX;

@@ -41,7 +41,7 @@ struct changes_start {
     uint64_t index; /* the last applied entry */
     int64_t revision;
     bool restored;  /* see state_restored */
-    bool installed; /* likewise */
+    bool installed; /* see state_restored */
     bool repaired;  /* the database replaces a damaged one that had the same history */
 };
 
@@ -49,23 +49,25 @@ struct changes_start {
 struct changes_observer {
     /* A failure aborts the start of the member. */
     enum rc (*start)(struct changes_observer *o, const struct changes_start *at, struct err *err);
-    /* A change of the entry that is being applied. `user` is empty if the entry has none. A large
-     * entry reports its changes over several event loop iterations, so batches may be sealed and
-     * persisted in between; they must not include these changes. */
+    /* Called for each change that the entry being applied makes. `user` is empty if the entry has
+     * none. A large entry reports its changes over several event loop iterations, so batches may be
+     * sealed and persisted in between; they must not include these changes. */
     void (*changed)(struct changes_observer *o, struct slice user, const struct state_change *c);
     /* An entry that reported changes is finished. If `valid` is false, the database failed in the
      * middle of the entry, and its changes must be discarded. */
     void (*applied)(struct changes_observer *o, uint64_t index, int64_t revision, bool valid);
-    /* A batch with all finished entries has been built. */
+    /* Called when a database batch has been built. The batch contains all finished entries. */
     void (*seal)(struct changes_observer *o);
     /* Called on QUEUE_STORE before the batch that ends with entry `index` is committed. Make the
      * changes durable, and fill in the row that is stored with the batch. To stop the member
      * without committing, set `failure` and return false. */
     bool (*persist)(struct changes_observer *o, uint64_t index, uint8_t row[CHANGES_ROW_BYTES]);
-    /* Called with true before an entry is applied that the WAL does not have yet, and with false
-     * when the WAL has caught up. In between, only released changes may be written. May be NULL. */
+    /* Called with true before an entry is applied that is not yet in the WAL, and with false when
+     * the WAL has caught up. In between, the observer may write only the changes that `release` has
+     * covered. May be NULL. */
     void (*hold)(struct changes_observer *o, bool held);
-    /* The sealed batch is in the WAL, and is about to be submitted to QUEUE_STORE. May be NULL. */
+    /* Called when the entries of the sealed batch are durable in the WAL, just before the batch is
+     * submitted to QUEUE_STORE. May be NULL. */
     void (*release)(struct changes_observer *o);
     struct err failure;
 };
@@ -90,7 +92,7 @@ struct changes {
     struct changes_observer *observer;
     bool audited;      /* the user of the entry that is being applied is audited */
     bool reported;     /* the entry has reported a change */
-    uint64_t settings; /* summary of the settings before the entry, to notice that none changed */
+    uint64_t settings; /* summarize_settings before the entry, to detect no-op requests */
     bool failed;       /* `persist` has failed; written on QUEUE_STORE */
     uint8_t row[CHANGES_ROW_BYTES];
 };

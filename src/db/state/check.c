@@ -45,11 +45,11 @@ static enum etcd_error check_op(const struct pb_request_op *op, unsigned ops_max
     case PB_OP_TXN:
         return check_ops(op->request_txn, ops_max);
     default:
-        return ETCD_KEY_NOT_FOUND; /* an empty operation: etcd says so */
+        return ETCD_KEY_NOT_FOUND; /* etcd's error for an empty operation */
     }
 }
 
-/* Nesting is bounded: decoding stops at WIRE_DEPTH_MAX. */
+/* The recursion is bounded, because the decoder limits the nesting to WIRE_DEPTH_MAX. */
 static enum etcd_error check_ops(const struct pb_txn_request *r, unsigned ops_max)
 {
     size_t ops = r->compare_n;
@@ -71,17 +71,18 @@ static enum etcd_error check_ops(const struct pb_txn_request *r, unsigned ops_ma
     return e;
 }
 
-/* ---- No key twice: puts of one level and of the transactions nested in it must differ from each
- * other and from what is deleted. A nested transaction's two branches exclude each other, so they
- * may put the same keys. What a nested transaction deletes counts against those after it only, and
- * against this level's own puts: etcd's rule, kept as it is. ---- */
+/* The duplicate key check, with etcd's rules. A branch of a transaction, including its nested
+ * transactions, must not put a key twice, or put a key that it also deletes. The two branches of a
+ * nested transaction exclude each other, so they may put the same key. A delete in a nested
+ * transaction conflicts only with the puts of later nested transactions and of the enclosing
+ * branch. */
 
 struct put_key {
     struct slice key;
-    size_t owner; /* equal for the two branches of one nested transaction */
+    size_t owner; /* the operation that puts the key; one for a whole nested transaction */
 };
 
-/* Deleted keys, sorted and disjoint. */
+/* A deleted key (`point`) or range of keys. Lists of spans are sorted and disjoint. */
 struct span {
     struct slice from;
     struct slice to;
@@ -149,7 +150,7 @@ static bool is_deleted(const struct touched *t, struct slice key)
 {
     size_t lo = 0;
     size_t hi = t->span_n;
-    while (lo < hi) { /* the last span that begins at or before key */
+    while (lo < hi) { /* find the last span that begins at or before key */
         size_t mid = lo + (hi - lo) / 2;
         if (slice_cmp(t->spans[mid].from, key) <= 0)
             lo = mid + 1;
@@ -159,14 +160,14 @@ static bool is_deleted(const struct touched *t, struct slice key)
     return lo > 0 && covers(&t->spans[lo - 1], key);
 }
 
-/* A range_end that is not above the key (as "\0", from-key) covers nothing here, as in etcd's
- * interval tree. */
+/* Return false if range_end is not greater than the key. As in etcd's interval tree, such a delete
+ * conflicts with no put, even if range_end is "\0" (all keys from the key on). */
 static bool covers_any(const struct pb_delete_range_request *d)
 {
     return d->range_end.n == 0 || slice_cmp(d->key, d->range_end) < 0;
 }
 
-/* Merge two sorted lists, from the end, in place. */
+/* Merge the sorted spans of `more` into those of t, in place, working from the end. */
 static void join_spans(struct arena *a, struct touched *t, const struct touched *more)
 {
     size_t n = t->span_n;
@@ -181,14 +182,15 @@ static void join_spans(struct arena *a, struct touched *t, const struct touched 
     t->span_n = merge_spans(t->spans, t->span_n + more->span_n);
 }
 
-/* Merge two sorted lists of puts: sorting them again at each of many levels would take a second. */
+/* Merge two sorted lists of puts. Sorting them again at each level of a deeply nested transaction
+ * could take a second. */
 static void join_puts(struct arena *a, struct touched *t, const struct touched *more)
 {
     size_t n = t->put_n;
     size_t m = more->put_n;
     if (m == 0)
         return;
-    if (n == 0) { /* taken over, so that a chain of transactions needs no copies */
+    if (n == 0) { /* reuse the array, so that deep nesting needs no copies */
         t->puts = more->puts;
         t->put_n = m;
         t->put_cap = more->put_cap;
@@ -231,7 +233,8 @@ static bool any_deleted(const struct touched *t, const struct touched *puts)
     return false;
 }
 
-/* Find keys that two operations put, and remove duplicates within one. */
+/* Fail if two different operations put the same key. Duplicates from the same operation (the two
+ * branches of a nested transaction) are removed. */
 static enum etcd_error unite_puts(struct touched *t)
 {
     size_t kept = 0;

@@ -35,7 +35,7 @@ struct checkpointer {
     uint64_t newer_bytes; /* size of the revisions since the last checkpoint began */
     uint64_t retry_ns;    /* no checkpoint begins before this time */
     uint64_t replace_ns;  /* a compaction causes no checkpoint before this time */
-    struct timer wake;    /* causes an event loop iteration at one of those times */
+    struct timer wake;    /* wakes the event loop at retry_ns or replace_ns */
     bool failing;         /* the last attempt failed, and that was logged */
 
     enum phase phase;
@@ -85,7 +85,8 @@ static enum rc write_block(struct checkpointer *c)
     return rc == RC_OK ? file_sync(c->file) : rc;
 }
 
-/* The directory is not synced: the database still accepts the previous checkpoint. */
+/* The directory is not synced after the rename. If a crash undoes the rename, the previous
+ * checkpoint is still valid for the database. */
 static void run(struct job *job)
 {
     struct checkpointer *c = CONTAINER_OF(job, struct checkpointer, job);
@@ -116,12 +117,14 @@ static void give_up(struct checkpointer *c, enum rc rc)
                  STR(rc_text(rc)), "effect", STR("no data is lost; the next start may be slower"));
     c->failing = true;
     c->retry_ns = env_now_ns(c->env) + (uint64_t)CHECKPOINT_RETRY_S * NS_PER_S;
-    c->newer_bytes += c->current.bytes * CHECKPOINT_GROWTH + c->opt.bytes; /* it is still due */
+    /* Make sure that a checkpoint stays due. */
+    c->newer_bytes += c->current.bytes * CHECKPOINT_GROWTH + c->opt.bytes;
     checkpoint_encoder_fini(&c->encoder);
     submit(c, PHASE_REMOVING);
 }
 
-/* The row also keeps the current ID, because a crash may come before the file is renamed. */
+/* Store the new checkpoint's ID with the next database batch. The row also keeps the ID of the
+ * current checkpoint, in case the member crashes before the new file is renamed. */
 static void record_id(struct checkpointer *c)
 {
     uint8_t ids[16];
@@ -206,7 +209,7 @@ static void begin(struct checkpointer *c)
 
 static void encode(struct checkpointer *c)
 {
-    if (c->tight) { /* the database needs the space more */
+    if (c->tight) { /* leave the remaining disk space to the database */
         give_up(c, RC_NO_SPACE);
         return;
     }
@@ -251,7 +254,7 @@ static const char *load(struct checkpointer *c, struct file *f, const struct kv_
 
 static void wake(struct timer *t)
 {
-    (void)t; /* checkpointer_turn follows in the same iteration */
+    (void)t; /* the timer only wakes the event loop, which then calls checkpointer_turn */
 }
 
 struct checkpointer *checkpointer_new(struct state *s, const struct checkpointer_options *opt)

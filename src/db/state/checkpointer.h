@@ -10,11 +10,14 @@
 
 #include "db/mvcc/kv.h"
 
-/* A smaller database gets no checkpoint, and fewer bytes of new revisions do not cause one. */
+/* No checkpoint is written for a database smaller than this size. New revisions must also reach
+ * this size before they cause another checkpoint. */
 #define CHECKPOINT_BYTES (64u << 20)
-/* New revisions cause a checkpoint when they are this many times as large as the last one. */
+/* A checkpoint is due when the new revisions are this many times as large as the last
+ * checkpoint. */
 #define CHECKPOINT_GROWTH 8u
-/* Checkpoints that replace one made useless by a compaction write at most this much on average. */
+/* A compaction can invalidate the checkpoint. The checkpoints that replace it are limited to this
+ * average write rate. */
 #define CHECKPOINT_BYTES_PER_S (1u << 20)
 #define CHECKPOINT_RETRY_S     60u /* pause after a failure */
 /* Each block is synced, because a larger amount of unwritten data would delay the WAL's syncs. */

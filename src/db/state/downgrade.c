@@ -12,7 +12,7 @@ const char *state_downgrade(const struct state *s)
     return s->downgrade;
 }
 
-/* One number of a version; no leading zero, as semver has it. */
+/* Parse one number of a version. As in semver, a leading zero is invalid. */
 static bool number(struct slice *in, unsigned *out)
 {
     size_t n = 0;
@@ -40,7 +40,8 @@ enum etcd_error downgrade_parse(struct slice text, unsigned *major, unsigned *mi
     bool ok = number(&text, &v[0]) && dot(&text) && number(&text, &v[1]);
     if (ok && text.n > 0)
         ok = dot(&text) && number(&text, &v[2]);
-    /* A pre-release or build behind it is semver's, and dropped as the patch number is. */
+    /* A semver pre-release ("-") or build ("+") suffix is accepted and ignored, like the patch
+     * number. */
     if (!ok || (text.n > 0 && text.p[0] != '-' && text.p[0] != '+'))
         return ETCD_WRONG_DOWNGRADE_VERSION_FORMAT;
     *major = v[0];
@@ -63,7 +64,7 @@ static void set_target(struct state *s, unsigned major, unsigned minor)
     snprintf(s->downgrade, sizeof(s->downgrade), "%u.%u.0", major, minor);
 }
 
-/* The answer names the version that the cluster had until now, as etcd's does. */
+/* As in etcd, the response contains the cluster version from before this request. */
 void apply_downgrade(struct state *s, const struct pb_downgrade_info_set_request *r,
                      struct state_reply *reply)
 {
@@ -94,7 +95,8 @@ enum rc downgrade_restore(struct state *s, struct err *err)
         return RC_OK;
     if (rc == RC_OK && downgrade_parse(v, &major, &minor) == ETCD_OK)
         set_target(s, major, minor);
-    if (rc == RC_OK && !slice_eq(v, slice_str(s->downgrade))) /* else as we write it */
+    /* not in the form that set_target writes */
+    if (rc == RC_OK && !slice_eq(v, slice_str(s->downgrade)))
         rc = RC_CORRUPT;
     return rc == RC_OK
                ? RC_OK

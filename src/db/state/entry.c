@@ -8,8 +8,8 @@
 
 static const struct kind {
     uint32_t field;
-    unsigned since;                     /* the cluster level that it needs */
-    const struct wire_message *message; /* NULL: not protobuf */
+    unsigned since;                     /* the feature level that the entry needs */
+    const struct wire_message *message; /* NULL if the body is not protobuf */
 } kinds[] = {
     {RAFT_REQUEST_PUT, 1, &wire_put_request},
     {RAFT_REQUEST_DELETE_RANGE, 1, &wire_delete_range_request},
@@ -31,8 +31,8 @@ static const struct kind {
     {RAFT_REQUEST_V2, 3, NULL},
     {RAFT_REQUEST_TOKEN_RENEW, LEVEL_4, NULL},
     {RAFT_REQUEST_LIMITS_SET, LEVEL_4, &wire_limits_set_request},
-    {RAFT_REQUEST_LEVEL_RAISE, LEVEL_BASE, NULL}, /* the level in its body is checked instead */
-    /* As in etcd, this kind changes nothing. Tests use it to check the gate. */
+    {RAFT_REQUEST_LEVEL_RAISE, LEVEL_BASE, NULL}, /* check_raise checks the level in the body */
+    /* As in etcd, this entry changes nothing. Tests use it to verify the feature level check. */
     {RAFT_REQUEST_DOWNGRADE_VERSION_TEST, LEVEL_NEWEST, NULL},
 };
 
@@ -67,7 +67,7 @@ static bool limits_are_whole(struct slice body)
     return limits_document_parse(body, &arena, &set) == RC_OK;
 }
 
-/* Checks beyond decoding. */
+/* Validate a decoded request further, for example that its required fields are present. */
 static bool is_whole(const struct raft_request *r, const void *message)
 {
     const struct pb_member_change_request *change = message;

@@ -20,7 +20,8 @@ struct etcd_flags {
     unsigned bcrypt_cost;
     int64_t lease_ttl_min;
     uint64_t max_learners;
-    /* These are not flags, but what the switch has learned since the member started. */
+    /* The remaining fields are not flags. They hold what the switch from etcd has learned about the
+     * peers since this member started. */
     unsigned releases;        /* the kinds of etcd release that peers have reported */
     unsigned logins;          /* how those releases treat a client without a login */
     unsigned reported_logins; /* the `logins` of the peers that run moat */

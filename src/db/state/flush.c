@@ -7,8 +7,9 @@
 #include "db/state/meta.h"
 #include "db/v2store/rows.h"
 
-/* Together with a batch, give some free pages back to the disk, as many as are quick to free. If
- * the batch had no room, that may provide it. */
+/* After a batch, release free pages to the file system for up to STATE_SHRINK_MS. If the batch
+ * failed for lack of space, this may make room for it. Returns true if more pages can be
+ * released. */
 static bool shrink(struct state *s)
 {
     uint64_t end = env_now_ns(s->env) + (uint64_t)STATE_SHRINK_MS * NS_PER_MS;
@@ -30,13 +31,14 @@ static void run(struct job *job)
     if (s->flush.rc == RC_OK && s->flush.syncing)
         s->flush.rc = storage_sync(s->opt.storage);
     if (s->flush.rc == RC_OK && s->flush.batch.cap / 4 > STATE_FLUSH_OPS)
-        kv_flush_fini(&s->flush.batch); /* so many are seldom */
+        kv_flush_fini(&s->flush.batch); /* do not keep an unusually large array */
     s->flush.ns = env_now_ns(s->env) - begun_ns;
     s->flush.shrink_more = shrink(s);
 }
 
-/* A start needs a WAL that reaches the database's last entry, so a batch must not get ahead of it.
- * Checkpoints of the index and trims of the WAL follow the batches, and therefore wait too. */
+/* Submit the batch once all its entries are durable in the WAL. The database must never be ahead of
+ * the WAL, or the member could not restart. Index checkpoints and WAL trims depend on committed
+ * batches, so they wait too. */
 static void release_if_logged(struct state *s)
 {
     s->flush.held = min_u64(s->flush.index, s->flush.early) > s->flush.logged;
@@ -55,9 +57,9 @@ static void submit(struct state *s)
     release_if_logged(s);
 }
 
-/*~ 11. Long after the answer: everything applied since the last batch goes to storage, in one
- * transaction that also records the position. Two batches later the log may forget the entry
- * (on_flushed). */
+/*~ 11. Long after the response was sent, everything applied since the last batch is written to the
+ * database, in one transaction that also records the applied index. After two batches, the entry
+ * may be trimmed from the WAL (on_flushed). */
 static void begin(struct state *s)
 {
     struct meta meta = {.applied_index = s->applied, .applied_term = s->applied_term};
@@ -81,17 +83,17 @@ static void begin(struct state *s)
     submit(s);
 }
 
-/* Does a compaction still free pages? */
+/* Return true if a compaction is still deleting old revisions, and thereby freeing pages. */
 static bool is_sweeping(const struct state *s)
 {
     return !kv_swept(s->kv, kv_compacted(s->kv)) && !kv_sweep_waits(s->kv) &&
            !kv_sweep_is_damaged(s->kv);
 }
 
-/* A batch is in storage: decide about free pages. Unasked, they are given back when there are many,
- * not counting those for which that failed last time. While the disk is full they are kept, because
- * writing into them needs no new space; but when the reserve is used up, it is filled up again from
- * them. */
+/* After a commit, decide whether to release free pages to the file system. Without a request, they
+ * are released when there are many, not counting those that the last attempt could not release.
+ * While disk space is short they are kept, because reusing them needs no new space. But when the
+ * database's reserved space is used up, free pages are released to restore the reserve. */
 static void plan_shrink(struct state *s, const struct storage_stats *stats)
 {
     uint64_t free_bytes = stats->file_bytes - stats->used_bytes;
@@ -113,7 +115,7 @@ static void plan_shrink(struct state *s, const struct storage_stats *stats)
     }
 }
 
-/* When the next batch is due even if nothing was applied; 0: never. */
+/* Return the delay until the next batch is due even if nothing more is applied, or 0 for never. */
 static uint64_t next_ms(const struct state *s)
 {
     if (s->flush.shrink == SHRINK_ON)
@@ -121,11 +123,12 @@ static uint64_t next_ms(const struct state *s)
     if (s->flush.dirty || s->flush.sync_wanted || s->flush.shrink == SHRINK_WANTED ||
         (s->flush.low && !s->flush.full))
         return STATE_FLUSH_MS;
-    return s->flush.full ? STATE_RETRY_MS : 0; /* is there room again? */
+    return s->flush.full ? STATE_RETRY_MS : 0; /* check for free space again */
 }
 
-/* Report when storage runs out of space, and when it has some again. Low space is reported only the
- * second time, as the log may free enough meanwhile. */
+/* Call on_storage when the database runs out of space, and when it has space again. Low space is
+ * reported only if two consecutive commits find it, because a WAL trim may free enough in
+ * between. */
 static void report_space(struct state *s, bool was_low)
 {
     bool full = s->flush.retry || (s->flush.low && (was_low || s->flush.full));
@@ -135,8 +138,9 @@ static void report_space(struct state *s, bool was_low)
     s->opt.on_storage(s->opt.arg, full ? RC_NO_SPACE : RC_OK);
 }
 
-/* The previous commit can no longer be undone, because this one's sync made its meta page durable.
- * Nor can this one, if it was synced completely (settle). */
+/* Handle a successful commit. The previous commit now survives a power loss, because this commit's
+ * sync has made its meta page durable. This commit does too if it was fully synced
+ * (flush.syncing). */
 static void committed(struct state *s)
 {
     struct storage_stats stats;
@@ -161,8 +165,9 @@ static void committed(struct state *s)
     s->opt.on_flushed(s->opt.arg, s->flush.safe);
 }
 
-/* A batch had no room, and free pages were given back to the disk. If the next batch fits,
- * everything goes on as usual; if it does not, there is nothing more to free. */
+/* Update the shrink state after a batch has failed for lack of space and the job has released free
+ * pages. If the retry fits, work continues as usual. If it does not, nothing more can be
+ * released. */
 static void shrink_after_no_space(struct state *s)
 {
     if (s->flush.shrink == SHRINK_IDLE || s->flush.shrink_more)
@@ -182,27 +187,28 @@ static void done(struct job *job)
         return;
     }
     if (s->flush.rc == RC_NO_SPACE) {
-        /* Nothing was written. The log keeps every entry, and the same batch is repeated until it
-         * fits. */
+        /* Nothing was written. The WAL still has every entry, and the same batch is retried until
+         * it fits. */
         s->flush.retry = true;
         shrink_after_no_space(s);
         env_after(s->env, &s->flush.timer, (uint64_t)STATE_RETRY_MS * NS_PER_MS);
         report_space(s, true);
-        s->opt.on_flushed(s->opt.arg, s->flush.safe); /* the log may be able to free space */
+        /* lets the WAL be trimmed, which may free space */
+        s->opt.on_flushed(s->opt.arg, s->flush.safe);
         return;
     }
     s->flush.broken = true;
     s->opt.on_storage(s->opt.arg, s->flush.rc);
 }
 
-/* The same batch. */
+/* Submit the failed batch again. */
 static void retry_batch(struct state *s)
 {
-    storage_refresh(s->opt.storage); /* it may have to open its file anew */
+    storage_refresh(s->opt.storage); /* the storage may have to reopen its file */
     submit(s);
 }
 
-/* Is everything safe from a power loss already, so that another batch would change nothing? */
+/* Return true if all changes already survive a power loss, so that no further batch is needed. */
 static bool is_synced(const struct state *s)
 {
     return !s->flush.dirty && !checkpointer_awaits_batch(s->checkpointer) &&
@@ -215,14 +221,16 @@ static void report_synced(struct state *s)
     s->opt.on_flushed(s->opt.arg, s->flush.safe);
 }
 
-/* A batch has all rows of a v2 removal and all tombstones of a lease, or none. */
+/* Return false while a v2 directory removal or the tombstones of a lease are only partly done. A
+ * batch must contain all of their rows or none. */
 static bool has_all_rows(const struct state *s)
 {
     return v2_is_tidy(s->v2) && !kv_is_deferring(s->kv);
 }
 
-/* Only changes of keys and leases may wait, because they are the frequent ones. A member that
- * restarts without a quorum serves what its database has, including members and permissions. */
+/* Return true if the next batch should wait for more changes. Only the frequent changes, such as
+ * those of keys and leases, may wait. A member that restarts without a quorum serves what its
+ * database has, so changes of members and permissions must be written promptly. */
 static bool should_delay(struct state *s)
 {
     const uint64_t delay_ns = (uint64_t)STATE_DELAY_MS * NS_PER_MS;
@@ -338,7 +346,7 @@ bool state_is_flushing(const struct state *s)
 void state_shrink(struct state *s)
 {
     s->flush.refill = false;
-    /* For what was freed since it began. */
+    /* If a shrink is running, repeat it afterwards for the pages that were freed since it began. */
     if (s->flush.shrink == SHRINK_ON)
         s->flush.shrink_again = true;
     else
@@ -375,7 +383,8 @@ bool state_turn(struct state *s)
     more = kv_hash_turn(s->kv) || more;
     bool applying = state_v2_turn(s) || kv_is_planned(s->kv) || deferring;
     bool encoding = !pending && checkpointer_turn(s->checkpointer, state_is_tight(s));
-    /* The job's end brings the next turn. Until then, a sweep collects the next batch's deletes. */
+    /* The end of the job wakes the event loop. Until then, a compaction keeps collecting deletes
+     * for the next batch. */
     if (s->flush.out || s->flush.retry || s->flush.broken)
         return applying || encoding || (s->flush.out && sweeping && !kv_flush_urgent(s->kv));
     if (checkpointer_awaits_batch(s->checkpointer))

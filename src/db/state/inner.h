@@ -55,7 +55,7 @@ struct state {
         struct job job;
         uint64_t ns;      /* duration of the last job */
         bool out;         /* the job is in progress */
-        bool held;        /* the job counts as in progress, but waits for the WAL */
+        bool held;        /* the job is ready, but waits until the WAL has its entries */
         bool retry;       /* the disk was full, so the same batch must be written again */
         bool refill;      /* release free pages only until the reserved disk space is restored */
         bool tight;       /* the database cannot get more space from the disk */
@@ -82,12 +82,14 @@ struct state {
         struct buf meta;     /* the values of the batch's meta operations */
         uint64_t applied_ns; /* approximate wall clock time when the last entry was applied */
         uint64_t latest_ns;  /* the next batch is not delayed beyond this time */
-        uint64_t paused_ns;  /* advances by STATE_DELAY_MS with each batch that a pause causes */
-        uint64_t index;      /* applied index when the batch began */
-        uint64_t kept;       /* applied index of the previous batch */
-        uint64_t safe;       /* entries up to this index survive a power loss */
-        uint64_t early;      /* the last entry that was applied before it was in the WAL */
-        uint64_t logged;     /* the WAL is durable up to this index */
+        /* Rate limit for the batches that start because writes have paused. Each such batch
+         * advances this time by STATE_DELAY_MS. */
+        uint64_t paused_ns;
+        uint64_t index;  /* applied index when the batch began */
+        uint64_t kept;   /* applied index of the previous batch */
+        uint64_t safe;   /* entries up to this index survive a power loss */
+        uint64_t early;  /* the last entry that was applied before it was in the WAL */
+        uint64_t logged; /* the WAL is durable up to this index */
     } flush;
     struct previous previous;
     struct ending ending;
@@ -123,7 +125,8 @@ MUST_USE enum rc txn_decide(struct state *s, const struct pb_txn_request *r, str
 /* Decode and apply a lease entry. */
 MUST_USE enum rc lease_dispatch(struct state *s, const struct raft_request *r,
                                 struct state_reply *reply);
-/* Clear the checkpoints from etcd, which may differ between members. */
+/* Clear the lease checkpoints that etcd wrote, because they may differ between members. Called at
+ * the takeover from etcd. */
 void lease_take_over(struct state *s);
 void lease_init(struct state *s);
 void lease_fini(struct state *s);

@@ -17,8 +17,8 @@ static bool is_large(const struct state *s, const struct lease *l)
     return l && s->opt.keys_at_once > 0 && l->key_n > s->opt.keys_at_once;
 }
 
-/* Users' limits need the totals of whole ranges for many writes, and those are slow while keys are
- * pending. */
+/* Nothing is deferred while per-user limits are active. They often need the total size of a key
+ * range, which is slow to compute while tombstones are pending. */
 bool deferred_begin(struct state *s, const struct lease *l)
 {
     if (!is_large(s, l) || kv_is_deferring(s->kv) || kv_is_planned(s->kv) || limits_are_active(s))
@@ -64,10 +64,10 @@ void deferred_finish(struct state *s)
 
 /* ---- Which requests wait ---- */
 
-/* The examination of one request. Both branches of a transaction count. */
+/* State for deciding whether one request must wait. Both branches of a transaction are examined. */
 struct examining {
     const struct state *s;
-    uint64_t keys; /* keys that the request's ranges may visit because of pending keys or deletes */
+    uint64_t keys; /* number of keys that the request may have to visit */
 };
 
 static bool exceeds_slice(struct examining *e, uint64_t keys)
@@ -141,7 +141,8 @@ static bool expiry_waits(const struct state *s, const struct pb_lease_expire_req
     return false;
 }
 
-/* An entry that cannot be decoded waits, and is then left to state_apply. */
+/* Return true if the entry must wait for the pending tombstones. An entry that cannot be decoded
+ * waits too, and state_apply handles it later. */
 static bool entry_waits(const struct state *s, const struct raft_request *r)
 {
     AUTO(arena_fini) struct arena a = {0};
@@ -169,7 +170,7 @@ static bool entry_waits(const struct state *s, const struct raft_request *r)
         return wire_decode(&wire_lease_expire_request, r->body, &a, &m.expire) != RC_OK ||
                expiry_waits(s, &m.expire);
     case RAFT_REQUEST_COMPACTION: /* would cancel the watchers that wait for the tombstones */
-    case RAFT_REQUEST_LIMITS_SET: /* this entry and the next may activate users' limits */
+    case RAFT_REQUEST_LIMITS_SET: /* These two entries can activate per-user limits. */
     case RAFT_REQUEST_AUTH_ENABLE:
         return true;
     default:

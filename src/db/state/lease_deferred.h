@@ -12,15 +12,16 @@
 #include "db/state/lease_order.h"
 #include "db/state/state.h"
 
-/* Return true if a read would have to examine more than keys_at_once keys to skip the pending ones.
- * Such a read is correct, but slow; repeat it when kv_is_deferring returns false. */
+/* Return true if a read would have to examine more than keys_at_once keys to skip the deleted keys
+ * that have no tombstone yet. Such a read is correct but slow, so the caller should delay it until
+ * kv_is_deferring returns false. */
 bool deferred_slows_range(const struct state *s, const struct pb_range_request *r);
 bool deferred_slows_txn(const struct state *s, const struct pb_txn_request *r);
 
 /* ---- Private to this folder ---- */
 
 struct deferred {
-    struct lease_order order; /* order.lease is NULL if no keys are pending */
+    struct lease_order order; /* order.lease is NULL if no tombstones are pending */
     size_t written;           /* number of keys that have a tombstone */
     bool entry_waits;         /* the next entry waits for the last tombstone */
 };

@@ -9,7 +9,7 @@
 
 #include <stdlib.h>
 
-#define MOVES_PER_KEY  16u /* moves of a merge that take about as long as visiting one key */
+#define MOVES_PER_KEY  16u /* merge moves that take about as long as visiting one key */
 #define PREFETCH_AHEAD 8u
 
 struct ordered_key {
@@ -38,7 +38,8 @@ static size_t common_len(struct slice a, struct slice b, size_t max)
     return n;
 }
 
-/* The lease lists its newest key first, so the array is filled from its end. */
+/* Add the next key to the array. The lease's keys are visited newest first, so the array is filled
+ * from its end. */
 static void collect(struct lease_order *o)
 {
     size_t i = o->n - 1 - o->at;

@@ -25,8 +25,8 @@ struct lease_order {
 
 void lease_order_init(struct lease_order *o, const struct lease *l);
 void lease_order_fini(struct lease_order *o);
-/* Continue for about as long as it takes to visit `keys` keys. Returns true if the keys are
- * sorted. */
+/* Continue the sort for about as long as it takes to visit `keys` keys. Returns true if the sort is
+ * complete. */
 bool lease_order_step(struct lease_order *o, size_t keys);
 /* Return the i-th of the sorted keys. This is fastest if i ascends. */
 struct slice lease_order_key(const struct lease_order *o, size_t i);

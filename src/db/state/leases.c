@@ -14,7 +14,7 @@ struct leased_key {
     uint8_t bytes[];
 };
 
-/* Exists while the user has a lease. */
+/* The user who granted one or more leases. Freed when the user's last lease is removed. */
 struct lease_owner {
     struct map_node node;
     size_t leases;
@@ -48,7 +48,8 @@ void leases_init(struct leases *ls, struct rng *rng)
 void leases_fini(struct leases *ls)
 {
     for (struct lease *l = leases_after(ls, NULL), *next; l; l = next) {
-        next = leases_after(ls, l); /* a walk that began anew would pass all empty buckets again */
+        /* Restarting from the first lease would rescan all empty buckets. */
+        next = leases_after(ls, l);
         leases_remove(ls, l);
     }
     while (leases_tidy(ls)) {
@@ -74,7 +75,7 @@ struct lease *leases_find(const struct leases *ls, int64_t id)
     return NULL;
 }
 
-/* The class of a number of keys: how many bits it has. */
+/* Return the size class of a key count, which is the count's length in bits. */
 static unsigned size_of(size_t keys)
 {
     return keys ? 64 - (unsigned)__builtin_clzll(keys) : 0;
@@ -228,7 +229,7 @@ static void bind(struct leases *ls, struct lease *l, struct slice key, uint64_t 
 
 void leases_bind(struct leases *ls, struct slice key, int64_t id)
 {
-    /* A fast exit: every put and delete comes here, and most stores have no leased keys. */
+    /* Fast path: every put and delete calls this function, and most stores have no leased keys. */
     if (id == 0 && ls->keys.n == 0)
         return;
     uint64_t hash = map_hash(&ls->keys, key);
@@ -263,7 +264,8 @@ static void expect(const struct leased_key *k)
     __builtin_prefetch(&k->lease->sized, 1);
 }
 
-/* Prefetch the neighbors of the key's lease, which are known once the lease is in the cache. */
+/* Prefetch the list neighbors of the key's lease. Their addresses are available once the lease is
+ * in the CPU cache. */
 static void expect_more(const struct leased_key *k)
 {
     __builtin_prefetch(k->lease->sized.prev, 1);
@@ -272,7 +274,7 @@ static void expect_more(const struct leased_key *k)
 
 void leases_take(struct leases *ls, struct leased_key *const *keys, size_t n)
 {
-    const size_t ahead = 8; /* so many waits for memory at once */
+    const size_t ahead = 8; /* prefetch distance, in keys */
     for (size_t i = 0; i < n; i++) {
         struct leased_key *k = keys[i];
         if (i + 3 * ahead < n)
@@ -349,7 +351,8 @@ size_t leases_key_count(const struct leases *ls)
     return ls->keys.n - ls->detached;
 }
 
-/* Keep the max biggest in order. */
+/* Insert l into `out`, which holds up to max leases, sorted by descending key count. Returns the
+ * new length. */
 static size_t insert(const struct lease **out, size_t n, size_t max, const struct lease *l)
 {
     if (n == max && (max == 0 || out[n - 1]->key_n >= l->key_n))
@@ -387,7 +390,7 @@ static uint64_t mix_bytes(uint64_t h, struct slice s)
     return h;
 }
 
-/* A sum, so that the order of leases and keys does not matter. */
+/* The result is a sum of hashes, so that the order of leases and keys does not matter. */
 uint64_t leases_hash(const struct leases *ls)
 {
     uint64_t sum = 0;

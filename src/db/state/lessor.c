@@ -10,19 +10,20 @@
 
 #define RETRY_NS ((uint64_t)LESSOR_RETRY_MS * NS_PER_MS)
 
-/* A proposed entry that restores a lease's whole time. */
+/* A proposed entry that clears a lease's checkpoint, which restores the full TTL. */
 struct clear {
     struct lessor_proposal proposal;
     struct list link;
     struct lessor *lessor;
     int64_t id;
-    uint64_t granted; /* of this grant: the ID may be another lease's by the time it is applied */
+    uint64_t granted; /* identifies the lease, in case its ID is reused in the meantime */
 };
 
 static void run(struct lessor *l);
 
-/* After the process or the machine was stopped, timers are due before keep-alives from that time
- * were read. So wait a moment before leases end. */
+/* After the process or the machine was paused, this timer fires before the keep-alive requests that
+ * arrived during the pause are read. So if the timer is late, wait LESSOR_GRACE_MS before expiring
+ * leases. */
 static void on_wake(struct timer *t)
 {
     struct lessor *l = CONTAINER_OF(t, struct lessor, wake);
@@ -76,7 +77,7 @@ static void arm(struct lessor *l)
         timer_start(l->env->timers, &l->wake, next);
 }
 
-/* Set the timer to the lease's end, or to its next checkpoint. */
+/* Set the lease's timer to its deadline or to its next checkpoint, whichever is earlier. */
 static void schedule(struct lessor *l, struct lease *lease)
 {
     uint64_t now = env_now_ns(l->env);
@@ -137,7 +138,8 @@ uint64_t lessor_left_ns(const struct lessor *l, const struct lease *lease)
 
 /* ---- Renewals ---- */
 
-/* A callback may renew again at once: that is a new renewal. */
+/* Complete the renewals that wait on the lease. They are moved to a local list first, because a
+ * callback may start a new renewal. */
 static void finish_renewals(struct lease *lease, enum rc rc, int64_t ttl)
 {
     struct list finished;
@@ -169,7 +171,8 @@ static void clear_done(struct lessor_proposal *p, bool applied)
     struct lease *lease = leases_find(l->leases, c->id);
     bool same = lease && lease->granted == c->granted;
     forget_clear(c);
-    /* Revoked meanwhile: those who waited were told then (etcd#20615). */
+    /* If the lease was revoked in the meantime, lessor_revoked has already completed its renewals
+     * (etcd#20615). */
     if (!same || !lease->term.clearing)
         return;
     lease->term.clearing = false;
@@ -232,11 +235,11 @@ void lessor_revoked(struct lessor *l, struct lease *lease)
     timer_stop(&l->terms, &lease->term.timer);
     arm(l);
     l->counts.expired += lease->term.expiring;
-    lease->term.over = true; /* who is told may ask for it once more, from within */
+    lease->term.over = true; /* a renewal callback may try to renew the lease again */
     finish_renewals(lease, RC_NOT_FOUND, 0);
 }
 
-/* ---- What is due: leases that end, or whose checkpoint is ---- */
+/* ---- Proposing expiries and checkpoints ---- */
 
 static void batch_add(struct lessor_batch *b, struct lease *lease)
 {
@@ -252,7 +255,7 @@ static size_t batch_count(const struct lessor_batch *b)
     return b->ids.n / sizeof(int64_t);
 }
 
-/* Does this lease, the next one due, belong to the batch? */
+/* Return true if the lease, which is the next one due, can be added to the batch. */
 static bool batch_takes(struct lessor_batch *b, const struct lease *lease, bool ends, size_t keys)
 {
     size_t n = batch_count(b);
@@ -272,7 +275,8 @@ static void gather(struct lessor *l, uint64_t now)
     for (struct timer *t = timers_take(&l->terms, now); t; t = timers_take(&l->terms, now)) {
         struct lease *lease = CONTAINER_OF(t, struct lease, term.timer);
         bool ends = lease->term.deadline_ns <= now;
-        if (lease->term.clearing) { /* a renewal is on its way: nothing older follows it */
+        /* A renewal is being committed, so do not propose an expiry or a checkpoint after it. */
+        if (lease->term.clearing) {
             timer_start(&l->terms, t, now + RETRY_NS);
             continue;
         }
@@ -312,7 +316,8 @@ static bool propose_checkpoint(struct lessor *l)
     for (size_t i = 0; i < request.checkpoints_n; i++) {
         const struct lease *lease = leases_find(l->leases, ids[i]);
         uint64_t left = (lessor_left_ns(l, lease) + NS_PER_S - 1) / NS_PER_S;
-        if (left > (uint64_t)lease->ttl) /* else extensions would add up over changes of leader */
+        /* Otherwise the extensions of successive leaders would add up. */
+        if (left > (uint64_t)lease->ttl)
             left = (uint64_t)lease->ttl;
         request.checkpoints[i] =
             (struct pb_lease_checkpoint){.id = ids[i], .remaining_ttl = (int64_t)left};
@@ -325,14 +330,15 @@ static bool propose_checkpoint(struct lessor *l)
     return taken;
 }
 
-/* The batch's entry was applied or dropped. Leases that it did not end are tried again later. */
+/* Called when the batch's entry was applied or dropped. Leases that are still due are retried
+ * later. */
 static void finish_batch(struct lessor *l, bool applied)
 {
     const int64_t *ids = (const int64_t *)(const void *)l->batch.ids.p;
     uint64_t again = env_now_ns(l->env) + RETRY_NS;
     for (size_t i = 0; i < batch_count(&l->batch); i++) {
         struct lease *lease = leases_find(l->leases, ids[i]);
-        /* Revoked, by the batch or by a client before it; perhaps granted anew. */
+        /* The batch or a client has revoked the lease, and its ID may have been reused. */
         if (!lease || lease->granted > l->batch.as_of)
             continue;
         lease->term.expiring = lease->term.checkpointing = false;

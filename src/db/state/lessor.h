@@ -56,7 +56,7 @@ struct lessor_ops {
 struct lease_time {
     int64_t id;
     uint64_t left_ns;
-    bool extended; /* see lease_deadline */
+    bool extended; /* see lease_deadline.extended */
 };
 
 struct lessor {
@@ -64,7 +64,9 @@ struct lessor {
     struct leases *leases;
     struct lessor_ops ops;
     bool leading;
-    bool in_etcd; /* in etcd's log, an entry expires one lease, and checkpoints are only cleared */
+    /* During a switch from etcd: each entry expires only one lease, and checkpoints are cleared but
+     * never written. */
+    bool in_etcd;
     struct timers terms;
     struct timer wake; /* in env's timers; fires with the earliest timer in `terms` */
     bool excused;      /* the grace period after a late timer is running */
@@ -80,7 +82,7 @@ struct lessor {
     } batch;            /* the one expiry or checkpoint proposal in progress */
     struct list clears; /* pending proposals that clear a checkpoint (struct clear) */
     struct {
-        uint64_t renewed; /* since startup */
+        uint64_t renewed; /* total since startup */
         uint64_t expired;
     } counts;
 };
@@ -109,7 +111,8 @@ void lessor_lead(struct lessor *l, const struct lessor_ops *ops);
  * than grace_ns left gets that much, but only once between two renewals. */
 void lessor_inherit(struct lessor *l, uint64_t as_of, struct lease_time time, uint64_t grace_ns);
 
-/* Finish ops->confirm, possibly from within that call. After a failure, it is called again. */
+/* Report the result of ops->confirm; may be called from within that callback. After a failure, the
+ * lessor calls ops->confirm again later. */
 void lessor_confirmed(struct lessor *l, bool succeeded);
 
 /* Stop tracking deadlines because this member is no longer the leader. Pending renewals fail with

@@ -120,7 +120,8 @@ static enum rc restore_current(struct state *s)
     return rd_done(&r) == RC_OK && s->level.current > LEVEL_BASE ? RC_OK : RC_CORRUPT;
 }
 
-/* A state that was fetched from the leader has the leader's row, which does not count here. */
+/* Ignore the row if it has another member's ID, as in a snapshot that was received from the
+ * leader. */
 static enum rc restore_founding(struct state *s)
 {
     struct rd r = {0};

@@ -21,8 +21,8 @@ struct state;
 struct level_raise {
     unsigned level;
     uint64_t mark; /* a nonzero random number chosen by the proposer */
-    /* Only in a takeover from etcd, whose members may have a role's permissions in different
-     * orders. moat 0.4.0 rejects an entry in which this is set. */
+    /* Sort the permissions of each role. Set only in a takeover from etcd, whose members may store
+     * them in different orders. moat 0.4.0 rejects an entry in which this is set. */
     bool sorts_roles;
 };
 

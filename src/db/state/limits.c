@@ -32,7 +32,7 @@ uint64_t limits_version(const struct state *s)
     return s->limits.version;
 }
 
-/* Enabling authentication is the only change that auth.changes does not count. */
+/* auth.enabled is included because enabling authentication does not increment auth.changes. */
 uint64_t limits_generation(const struct state *s)
 {
     return 2 * (s->limits.changes + s->auth->changes) + s->auth->enabled;
@@ -156,7 +156,7 @@ void limits_fini(struct state *s)
     arena_fini(&s->limits.arena);
 }
 
-/* Make a copy of the row the current document. */
+/* Copy and parse the row, and make it the current document. */
 static enum rc load(struct state *s, struct slice row)
 {
     struct limits *l = &s->limits;
@@ -186,8 +186,9 @@ enum rc limits_restore(struct state *s, struct err *err)
     return err_set(err, rc, "the stored limits are damaged (%s)", rc_text(rc));
 }
 
-/* The version is normally the entry's index, so that it is not reused after the document was
- * empty. A restored document may have a higher version than the new log's indexes. */
+/* The new version is normally the entry's index, so that no version is reused after the document
+ * was emptied. A restored document may have a higher version than the new log's indexes; its
+ * version is then incremented instead. */
 enum rc limits_dispatch(struct state *s, const struct raft_request *r, struct state_reply *reply)
 {
     struct pb_limits_set_request set;

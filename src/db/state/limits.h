@@ -1,8 +1,10 @@
-/* limits - the limits document: each user's limits and audit switch, and the switch `tenants`.
+/* limits - the limits document, which holds each user's limits and audit setting, and the setting
+ * `tenants`.
  *
  * The document is replicated state. A RAFT_REQUEST_LIMITS_SET entry replaces it as a whole, and
- * needs feature level 4. Limits and `tenants` have no effect while authentication is disabled.
- * The state machine enforces bytes, keys and leases; the server enforces the other kinds. */
+ * needs feature level 4. Limits and `tenants` have no effect while authentication is disabled. The
+ * state machine enforces the limits on bytes, keys and leases; the server enforces the other
+ * kinds. */
 #ifndef MOAT_DB_STATE_LIMITS_H
 #define MOAT_DB_STATE_LIMITS_H
 
@@ -69,7 +71,7 @@ struct limit_excess {
     struct slice user; /* borrowed; empty if no limit was exceeded */
     enum pb_limit_kind kind;
     uint64_t limit;
-    bool refused; /* false if the limit only reports */
+    bool refused; /* false if the request was allowed and only reported */
 };
 
 /* Report a request beyond a limit of any kind: log it at a limited rate, and call the

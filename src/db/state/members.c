@@ -8,15 +8,15 @@
 
 #include <stdlib.h>
 
-#define KEY_LEN 8u  /* an ID, … */
-#define REMOVED 'r' /* … and behind that of a removed member this */
+#define KEY_LEN 8u  /* a row's key is the big-endian member ID */
+#define REMOVED 'r' /* appended to the key of a removed member */
 
 const struct members *state_members(const struct state *s)
 {
     return &s->members;
 }
 
-/* Where the member is, or would be. */
+/* Return the position of the member in the sorted list, or the position at which to insert it. */
 static size_t place(const struct members *ms, uint64_t id)
 {
     size_t i = 0;
@@ -45,7 +45,7 @@ static void free_row(struct member_row *row)
     free(row);
 }
 
-/* Decode a row; NULL: it is malformed. */
+/* Decode a row. Returns NULL if it is malformed. */
 static struct member_row *make_row(struct slice encoded)
 {
     struct member_row *row = mem_zalloc(sizeof(*row));
@@ -70,7 +70,7 @@ static void insert_row(struct members *ms, struct member_row *row)
     ms->v[at] = row;
 }
 
-/* ---- Removed ones, to tell them so ---- */
+/* ---- Removed members, whose IDs are kept so that they can be told of their removal ---- */
 
 static void remember(struct members *ms, uint64_t id)
 {
@@ -113,7 +113,7 @@ static void clear_removed(struct state *s, uint64_t id)
     pending_delete(&s->pending, TABLE_MEMBER, removed_key(id, key));
 }
 
-/* ---- Put, drop ---- */
+/* ---- Storing and removing members ---- */
 
 static void put(struct state *s, const struct pb_member *m)
 {
@@ -153,7 +153,7 @@ static bool has_url(const struct pb_member *m, struct slice url)
     return false;
 }
 
-/* Does another member have one of its URLs? */
+/* Return true if another member has one of m's peer URLs. */
 static bool collides(const struct members *ms, const struct pb_member *m)
 {
     for (size_t i = 0; i < ms->n; i++)
@@ -194,7 +194,8 @@ static enum etcd_error validate_change(const struct members *ms, uint32_t field,
                                        const struct pb_member_change_request *r)
 {
     const struct pb_member *known = members_find(ms, r->member->id);
-    /* Its data may be gone, and its votes with them: it can only come back as another. */
+    /* A removed member may have lost its data and its Raft votes, so it can rejoin only with a new
+     * ID. */
     if (members_was_removed(ms, r->member->id))
         return ETCD_MEMBER_NOT_FOUND;
     if (field == RAFT_REQUEST_MEMBER_REMOVE) {
@@ -214,8 +215,8 @@ static enum etcd_error validate_change(const struct members *ms, uint32_t field,
     return adds ? validate_limits(ms, r) : ETCD_OK;
 }
 
-/* --force-new-cluster: in one entry, so that a crash leaves all members or this one. A learner gets
- * the vote, as nobody else is left to have one. */
+/* Remove all other members (--force-new-cluster). One entry does this, so that a crash cannot leave
+ * it half done. If this member is a learner, it is promoted, because no other voter remains. */
 static void drop_others(struct state *s, uint64_t self)
 {
     const struct pb_member *known = members_find(&s->members, self);
@@ -238,7 +239,7 @@ static enum rc begin(struct state *s, const struct raft_request *r)
     return rc;
 }
 
-/* A member tells its name and client URLs. */
+/* Apply the entry in which a member publishes its name and client URLs. */
 static enum rc describe(struct state *s, const struct raft_request *r)
 {
     struct pb_cluster_member_attr_set_request said;
@@ -288,7 +289,8 @@ enum rc member_dispatch(struct state *s, const struct raft_request *r, struct st
         return RC_MALFORMED;
     if (r->field == RAFT_REQUEST_MEMBER_ALONE)
         drop_others(s, change.self->id);
-    if (s->members.n == 0) /* or this member was removed, and goes on alone in spite of it */
+    /* This is the first membership change, or a removed member is forcing a new cluster. */
+    if (s->members.n == 0)
         put(s, change.self);
     if (r->field == RAFT_REQUEST_MEMBER_ALONE)
         return RC_OK;
@@ -298,7 +300,7 @@ enum rc member_dispatch(struct state *s, const struct raft_request *r, struct st
     return RC_OK;
 }
 
-/* ---- Start and end ---- */
+/* ---- Loading, freeing and exporting ---- */
 
 struct load {
     struct state *s;

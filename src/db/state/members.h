@@ -11,8 +11,8 @@
 
 #include "db/state/state.h"
 
-/* Maximum number of voters and learners together. Adding more fails with etcd's error for too many
- * learners. */
+/* Maximum number of voters and learners together. Adding more fails with etcd's error "too many
+ * learners" for a learner, or "too many requests" for a voter. */
 #define MEMBERS_MAX          64u
 #define MEMBER_URLS_MAX      64u         /* maximum peer URLs of one member */
 #define MEMBER_URL_BYTES_MAX (16u << 10) /* maximum total size of one member's peer URLs */

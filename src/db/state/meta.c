@@ -3,7 +3,8 @@
 #include "core/base/rd.h"
 #include "core/base/wr.h"
 
-/* Only people read it. Older versions did not write it. */
+/* This time is only shown to operators, and older releases did not store it. So a missing or
+ * invalid value is returned as 0. */
 static uint64_t load_applied_ns(struct storage *storage)
 {
     struct slice v;
@@ -28,7 +29,7 @@ static enum rc load_i64(struct storage *storage, const char *key, int64_t *out)
     return RC_OK;
 }
 
-/* Marks that no flush can have written: the data are damaged. */
+/* Return true if the revisions are inconsistent, which means that the database is damaged. */
 static bool contradict(const struct kv_marks *m)
 {
     return m->revision < 1 || m->compacted < -1 || m->compacted > m->revision || m->swept < -1 ||
@@ -94,7 +95,7 @@ void meta_store(const struct meta *m, struct kv_flush *flush, struct buf *space)
     buf_append_u64(space, (uint64_t)m->marks.swept);
     buf_append_slice(space, m->conf);
     buf_append_u64(space, m->applied_ns);
-    const uint8_t *p = space->p; /* nothing is appended any more: it stays where it is */
+    const uint8_t *p = space->p; /* stable, because nothing more is appended */
     add(flush, META_APPLIED, slice_of(p, 24));
     add(flush, META_REVISION, slice_of(p + 24, 8));
     add(flush, META_COMPACTED, slice_of(p + 32, 8));

@@ -6,7 +6,7 @@
 struct change {
     enum table table;
     enum storage_change kind;
-    size_t at; /* of the key in bytes; the value stands behind it */
+    size_t at; /* offset of the key in `bytes`; the value follows the key */
     size_t key_n;
     size_t value_n;
 };

@@ -2,8 +2,8 @@
  * next database batch.
  *
  * Changes are collected while entries are applied. The next batch takes all of them, so they are
- * written in the same transaction as the applied index. If a key changes several times, only the
- * last change is kept. One batch is written at a time; later changes wait for the next one. */
+ * written in the same transaction as the applied index. If a key changes several times, the last
+ * change wins. One batch is written at a time; later changes wait for the next one. */
 #ifndef MOAT_DB_STATE_PENDING_H
 #define MOAT_DB_STATE_PENDING_H
 
@@ -15,7 +15,7 @@ struct pending {
         struct buf bytes; /* the keys and values, concatenated */
         struct buf changes;
     } gathering, out;
-    bool urgent;        /* `gathering` changes more than leases, login tokens and the v2 store */
+    bool urgent;        /* `gathering` has a change outside leases, login tokens and the v2 store */
     size_t reserved_at; /* position of the first operation of `out` in its batch */
 };
 

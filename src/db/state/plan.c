@@ -5,7 +5,7 @@
 
 #include <stdlib.h>
 
-#define PLAN_PAIRS_MAX 1000000u /* comparisons of a put with a later delete */
+#define PLAN_PAIRS_MAX 1000000u /* maximum comparisons in deletes_own_put */
 
 static bool deletes_many(const struct state *s, uint64_t keys)
 {
@@ -27,7 +27,7 @@ static uint64_t txn_deletes(const struct state *s, struct path *path,
     return keys;
 }
 
-/* Pointers to all puts and deletes, in the order in which they will be carried out. */
+/* Append pointers to the transaction's puts and deletes to `out`, in execution order. */
 static void list_writes(struct path *path, const struct pb_txn_request *r, struct buf *out)
 {
     bool success;
@@ -49,8 +49,9 @@ static bool covers(const struct pb_delete_range_request *r, struct slice key)
     return c <= 0 && (kv_range_is_open(r->range_end) || slice_cmp(key, r->range_end) < 0);
 }
 
-/* Is a key put and then deleted? Some transactions may do that (db/state/check.h), but it cannot be
- * planned. The answer is also yes if checking takes too long. */
+/* Return true if the transaction puts a key and later deletes it. That can be valid
+ * (db/state/check.h), but such a delete cannot be planned. Also returns true if the check would
+ * take too long. */
 static bool deletes_own_put(const struct pb_request_op *const *writes, size_t n)
 {
     size_t pairs = 0;
@@ -82,8 +83,9 @@ bool plan_delete(struct state *s, const struct pb_delete_range_request *r, bool 
     return true;
 }
 
-/* The tombstones say which keys each delete removes, also if the ranges overlap. Reading stops when
- * the response is known to be too large. */
+/* Read the next previous pairs (prev_kv) of the planned deletes, and return true when finished. The
+ * planned tombstones show which keys each delete removes, even if the ranges overlap. Reading stops
+ * once the response is known to be too large. */
 static bool read_previous(struct state *s)
 {
     struct previous *p = &s->previous;

@@ -38,7 +38,7 @@ struct ending {
     struct buf author; /* the user of the entry */
 };
 
-/* Return the most keys that the delete has to look at. */
+/* Return an upper bound of the number of keys that the delete must examine. */
 static inline uint64_t plan_keys_of(const struct kv *kv, const struct pb_delete_range_request *r)
 {
     return kv_range_is_point(r->range_end) ? 1 : kv_revisions(kv, r->key, r->range_end);

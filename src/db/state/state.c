@@ -26,7 +26,7 @@ struct state *state_new(const struct state_options *opt)
     limits_init(s);
     s->v2 = v2_store_new(opt->env->rng);
     flush_init(s);
-    if (opt->verify) /* every start reads all values */
+    if (opt->verify) /* verification reads all values, so a checkpoint is useless */
         s->opt.checkpoints.path = NULL;
     s->checkpointer = checkpointer_new(s, &s->opt.checkpoints);
     return s;
@@ -99,25 +99,25 @@ enum rc state_restore(struct state *s, struct state_restored *out, struct err *e
                                                            SLICE_LIT(META_APPLIED), &mark) == RC_OK;
     out->installed =
         storage_get(s->opt.storage, TABLE_META, SLICE_LIT(META_INSTALLED), &mark) == RC_OK;
-    if (out->installed) /* by the next batch the log goes on from here */
+    if (out->installed) /* after the next batch, the WAL continues from this database */
         pending_delete(&s->pending, TABLE_META, SLICE_LIT(META_INSTALLED));
-    /* A checkpoint causes a commit, and the first commit declares that the log continues this
-     * database. That is certain only after an entry has been applied. */
+    /* Writing a checkpoint causes a commit, and the first commit records that the WAL continues
+     * from this database. That is certain only after an entry has been applied, so wait for one. */
     if (out->installed || meta.applied_index == 0)
         checkpointer_wait_for(s->checkpointer, meta.applied_index + 1);
     buf_append_slice(&out->conf, meta.conf);
     return RC_OK;
 }
 
-/* Is the entry allowed by the alarms? Otherwise it changes nothing. */
+/* Return true if no alarm forbids the entry. Otherwise set reply->error. */
 static bool permitted(const struct state *s, uint32_t field, size_t cost, struct state_reply *reply)
 {
     reply->error = alarm_refusal(s, field, cost);
     return reply->error == ETCD_OK;
 }
 
-/* Ignore an unknown request, as etcd does. A newer member must not propose one before all members
- * know it. */
+/* Apply the remaining kinds of request. An unknown request is ignored, as in etcd, so a newer
+ * member must not propose it until all members support it. */
 static enum rc apply_other(struct state *s, const struct raft_request *r, struct state_reply *reply)
 {
     if (r->field == RAFT_REQUEST_LIMITS_SET)
@@ -198,7 +198,7 @@ static void dispatch(struct state *s, const struct raft_request *r, struct state
         rc = apply_other(s, r, reply);
         break;
     }
-    must(rc == RC_OK); /* it was decoded before it was proposed */
+    must(rc == RC_OK); /* the request was decoded before it was proposed */
     arena_fini(&s->arena);
 }
 
@@ -206,8 +206,8 @@ bool state_apply(struct state *s, uint64_t index, uint64_t term, struct slice bo
                  struct state_reply *reply)
 {
     if (s->flush.broken && kv_is_planned(s->kv)) {
-        /* Storage failed while an entry was being applied. The member stops; until then nothing
-         * more is applied. */
+        /* The database failed while an entry was being applied. The member is about to stop, so
+         * apply nothing more. */
         if (reply)
             reply->error = ETCD_CORRUPT;
         return true;
@@ -228,7 +228,7 @@ bool state_apply(struct state *s, uint64_t index, uint64_t term, struct slice bo
         s->author = r.username;
         answer->error = entry_level(r.field) > state_level(s)
                             ? ETCD_NOT_CAPABLE
-                            : alarm_refusal(s, r.field, 0); /* whoever asks */
+                            : alarm_refusal(s, r.field, 0); /* applies to every user */
         if (answer->error == ETCD_OK)
             answer->error = auth_authorize(s, &who, r.field, r.body, &answer->denial);
         if (answer->error == ETCD_OK) {
@@ -238,7 +238,8 @@ bool state_apply(struct state *s, uint64_t index, uint64_t term, struct slice bo
         }
         buf_fini(&unused.body);
     }
-    if (kv_is_planned(s->kv) || s->v2_waits) { /* nothing has happened yet */
+    /* the entry has changed nothing and will be applied again */
+    if (kv_is_planned(s->kv) || s->v2_waits) {
         s->applied = index - 1;
         s->applied_term = term_before;
         return false;
@@ -258,7 +259,8 @@ void state_read_auth(struct state *s, uint32_t field, struct slice request,
                      struct state_reply *reply)
 {
     const struct raft_request r = {.field = field, .body = request};
-    /* Listeners read the state while the entry is being applied. */
+    /* Use a separate arena, because a listener may call this function while an entry that uses
+     * s->arena is being applied. */
     struct arena applying = s->arena;
     s->arena = (struct arena){0};
     bool known = auth_apply(s, &r, reply);

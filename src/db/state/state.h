@@ -18,14 +18,16 @@
 #include "db/state/limits.h"
 #include "db/v2store/error.h"
 
-/* Applied changes are written to the database after this time, unless the commit can wait. */
+/* Applied changes are written to the database after this time, unless the commit is delayed
+ * (STATE_DELAY_BYTES). */
 #define STATE_FLUSH_MS 100u
-/* A commit writes about ten pages besides the data, so it waits for this many bytes of changes, but
- * not longer than STATE_DELAY_MS. The WAL has made the changes durable already. */
+/* Each commit writes about ten pages in addition to the data. A commit is therefore delayed until
+ * this many bytes have changed, but not longer than STATE_DELAY_MS. The changes are already durable
+ * in the WAL. */
 #define STATE_DELAY_BYTES (1u << 20)
 #define STATE_DELAY_MS    5000u
-/* A commit does not wait when the writes pause. After this many such commits in quick succession,
- * that happens only once per STATE_DELAY_MS. */
+/* When writes pause, the commit is not delayed. After this many such commits in quick succession,
+ * only one is allowed per STATE_DELAY_MS. */
 #define STATE_PAUSE_COMMITS 10u
 /* A database write starts early when this many operations are pending (OpenLDAP ITS#9155). */
 #define STATE_FLUSH_OPS 20000u

@@ -46,12 +46,13 @@ static void on_renewed(void *arg, const struct simple_token *token, bool used)
         tokens_save_revision(a);
     if (!used)
         return;
-    flush_note(s); /* no entry is being applied that would cause a batch */
+    flush_note(s); /* schedule a batch, because no entry is being applied */
     if (a->tokens_used.n < SIMPLE_TOKENS_MAX * sizeof(uint64_t))
         buf_append_u64(&a->tokens_used, token->index);
 }
 
-/* A row that outlives its token's expiry does no harm, so this waits for the next batch. */
+/* Delete the token's row, but do not schedule a batch for that. The row of an expired token is
+ * harmless. */
 static void on_forgotten(void *arg, uint64_t index)
 {
     struct state *s = arg;
@@ -69,8 +70,8 @@ struct simple_tokens *tokens_new(struct state *s)
 /* ---- Loading ---- */
 
 struct row {
-    struct simple_token token; /* the user borrows from storage */
-    uint64_t used_ns;          /* by the wall clock */
+    struct simple_token token; /* token.user points into the database */
+    uint64_t used_ns;          /* wall clock time of the last use */
 };
 
 struct loading {
@@ -141,7 +142,7 @@ enum rc tokens_restore(struct state *s, struct err *err)
     return RC_OK;
 }
 
-/* ---- Renewal entries: the indexes of the tokens, u64 each ---- */
+/* ---- Renewal entries, whose body is a list of token indexes (u64) ---- */
 
 bool tokens_take_used(struct state *s, struct buf *out)
 {

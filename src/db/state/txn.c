@@ -27,7 +27,8 @@ static int compare_i64(int64_t a, int64_t b)
     return (a > b) - (a < b);
 }
 
-/* A union member of another target reads as zero. An unknown target compares equal. */
+/* If the request sets the operand of a different target, the operand reads as zero. An unknown
+ * target compares as equal. */
 static int compare_pair(const struct pb_compare *c, const struct pb_key_value *pair)
 {
     switch (c->target) {
@@ -84,8 +85,8 @@ static bool compare_indexed(void *arg, const struct index_hit *hit)
     return now->holds;
 }
 
-/* An unreadable value must not decide a comparison: a member with an intact copy would decide
- * differently. */
+/* Evaluate one comparison. An unreadable value is an error, not a failed comparison, because a
+ * member with an intact copy could take the other branch. */
 static enum rc compare_holds(struct state *s, const struct pb_compare *c, bool *holds)
 {
     struct comparing now = {.c = c, .holds = true};
@@ -98,7 +99,7 @@ static enum rc compare_holds(struct state *s, const struct pb_compare *c, bool *
         rc = now.rc == RC_OK ? RC_OK : RC_CORRUPT;
     if (rc != RC_OK)
         return rc;
-    /* No such key: a value never compares; everything else is zero. */
+    /* If no key matches, a value comparison fails, and all other targets compare against zero. */
     struct pb_key_value none = {0};
     if (!now.any)
         now.holds =
@@ -107,7 +108,7 @@ static enum rc compare_holds(struct state *s, const struct pb_compare *c, bool *
     return RC_OK;
 }
 
-/* ---- The branches taken, and what they do ---- */
+/* ---- Choosing the branches ---- */
 
 enum rc txn_decide(struct state *s, const struct pb_txn_request *r, struct path *p)
 {
@@ -125,13 +126,13 @@ enum rc txn_decide(struct state *s, const struct pb_txn_request *r, struct path 
 
 /* ---- Validation ---- */
 
-/* Which keys exist after the operations checked so far, for a later ignore_value. No transaction
- * puts a key that it also deletes (db/state/check.h), except when the delete covers everything from
- * a key on. */
+/* Tracks which keys the operations checked so far have deleted, for a later put with ignore_value
+ * or ignore_lease. Only open-ended deletes need tracking, because db/state/check.h rejects a put of
+ * a key that another kind of delete covers. */
 struct validating {
     struct state *s;
     struct path *path;
-    bool cut; /* every key from here on is deleted */
+    bool cut; /* all keys at or after `from` are deleted */
     struct slice from;
 };
 
@@ -186,20 +187,23 @@ static enum etcd_error validate_txn(struct validating *j, const struct pb_txn_re
     return e;
 }
 
-/* ---- Carrying out. Responses are written as they come: a message inside another goes into a
- * buffer of its own first, since its length stands before it. ---- */
+/* ---- Execution ----
+ *
+ * Responses are encoded while the operations run. A nested message is first written to its own
+ * buffer, because its length must precede it. */
 
 struct carrying {
     struct state *s;
     struct path *path;
-    bool with_body; /* somebody waits for the answer */
-    bool cut;       /* it would have exceeded the room for it */
-    size_t room;    /* bytes of pairs that still fit */
+    bool with_body; /* a client is waiting for the response */
+    bool cut;       /* the response has exceeded its size limit */
+    size_t room;    /* bytes of key-value pairs that still fit into the response */
     uint64_t rewritten;
     size_t deletes; /* number of deletes that have been executed */
 };
 
-/* May n more bytes of pairs go into the answer? */
+/* Reserve n more bytes in the response. If they do not fit, mark the response as cut and return
+ * false. */
 static bool take_room(struct carrying *c, size_t n)
 {
     if (c->cut || n > c->room) {
@@ -210,7 +214,7 @@ static bool take_room(struct carrying *c, size_t n)
     return true;
 }
 
-/* The header inside a transaction's responses: the revision alone. */
+/* Append the header of a response within a transaction, which contains only the revision. */
 static void append_revision(struct buf *out, int64_t revision)
 {
     struct pb_response_header h = {.revision = revision};
@@ -283,8 +287,8 @@ static enum rc find_previous(struct carrying *c, const struct pb_delete_range_re
     return read->rc;
 }
 
-/* Append `more` to out, and free it. If it is longer, out's bytes are put in front of it instead:
- * many megabytes are not copied into new memory. */
+/* Append `more` to `out`, and free `more`. If `more` is the longer one, its buffer is reused, so
+ * that a response of many megabytes needs no second allocation. */
 static void join(struct buf *out, struct buf *more)
 {
     size_t n = out->n;
@@ -329,7 +333,7 @@ static enum rc do_range(struct carrying *c, const struct pb_range_request *r, st
     enum rc rc = RC_END;
     if (!c->with_body || c->cut)
         return RC_OK;
-    /* It was checked before, so only storage can have failed. */
+    /* The request was already validated, so only the database can have failed. */
     if (kv_range_open(c->s->kv, r, &range) != ETCD_OK)
         return RC_CORRUPT;
     env_count(c->s->env, mvcc_ranges, 1);
@@ -345,9 +349,10 @@ static enum rc do_txn(struct carrying *c, const struct pb_txn_request *r, struct
 static enum rc do_nested(struct carrying *c, const struct pb_txn_request *r, struct buf *out)
 {
     static const struct pb_response_header empty = {0};
-    codec_header(&empty, out); /* stays empty, as etcd's */
+    codec_header(&empty, out); /* as in etcd, a nested transaction's header is empty */
     enum rc rc = do_txn(c, r, out);
-    /* Each enclosing transaction copies it again: refuse answers that are both deep and large. */
+    /* Each enclosing transaction copies this response again. Count every large copy against the
+     * size limit, so that a response cannot be both deeply nested and large. */
     if (out->n > STATE_COPY_FREE && !take_room(c, out->n))
         buf_clear(out);
     return rc;
@@ -368,7 +373,7 @@ static enum rc do_op(struct carrying *c, const struct pb_request_op *op, struct 
     }
 }
 
-/* `succeeded` and the responses: all but the header. */
+/* Execute the chosen branch, and append the fields of its TxnResponse other than the header. */
 static enum rc do_txn(struct carrying *c, const struct pb_txn_request *r, struct buf *out)
 {
     bool success;
@@ -379,11 +384,11 @@ static enum rc do_txn(struct carrying *c, const struct pb_txn_request *r, struct
         buf_append_varint(out, 2 << 3);
         buf_append_varint(out, 1);
     }
-    for (size_t i = 0; i < b.n; i++) { /* all of them, even if one cannot be answered */
+    for (size_t i = 0; i < b.n; i++) { /* execute every operation, even after a read error */
         buf_clear(&inner);
         enum rc one = do_op(c, &b.ops[i], &inner);
         rc = rc == RC_OK ? one : rc;
-        append_head(out, 3, 1 + varint_len(inner.n) + inner.n); /* a ResponseOp, around its one */
+        append_head(out, 3, 1 + varint_len(inner.n) + inner.n); /* the enclosing ResponseOp */
         append_head(out, b.ops[i].request_case, inner.n);
         if (inner.n > STATE_COPY_FREE)
             join(out, &inner);
@@ -403,8 +408,9 @@ static struct carrying carrying_of(struct state *s, struct path *path,
                              .room = reply->room ? reply->room : STATE_REPLY_BYTES_MAX};
 }
 
-/* Storage does not have what the index says. Nothing more can be applied, because this member would
- * differ from the others. Changes in memory do not reach storage any more. */
+/* Copy the outcome of a write to the reply. An error means that the database does not match the
+ * index. The state machine then stops, because this member would diverge from the others, and its
+ * changes in memory are never written to the database. */
 static void finish_write(const struct carrying *c, enum rc rc, struct state_reply *reply)
 {
     reply->too_large = c->cut;
@@ -416,7 +422,7 @@ static void finish_write(const struct carrying *c, enum rc rc, struct state_repl
     c->s->opt.on_storage(c->s->opt.arg, rc);
 }
 
-/* Choose the branches, and check their operations. True: carry them out. */
+/* Choose the branches and validate their operations. Returns true if they may be executed. */
 static bool begin_txn(struct carrying *c, const struct pb_txn_request *r, struct state_reply *reply,
                       enum rc *rc)
 {
@@ -427,7 +433,8 @@ static bool begin_txn(struct carrying *c, const struct pb_txn_request *r, struct
     return *rc == RC_OK && reply->error == ETCD_OK;
 }
 
-/* The header is made last, when its revision is known, and put in front. */
+/* Execute the transaction. The response header is encoded afterwards, when the new revision is
+ * known. */
 static enum rc carry_out(struct carrying *c, const struct pb_txn_request *r,
                          struct state_reply *reply)
 {
@@ -474,8 +481,8 @@ void state_read_txn(struct state *s, const struct pb_txn_request *r, struct stat
     buf_fini(&path.taken);
 }
 
-/*~ 8. The put takes effect. It is checked again, because earlier entries may have changed what it
- * relies on, and then carried out. do_put also writes the answer. */
+/*~ 8. The put takes effect. It is validated again, because earlier entries may have removed its
+ * lease or its key, and is then executed. do_put also encodes the response. */
 void apply_put(struct state *s, const struct pb_put_request *r, struct state_reply *reply)
 {
     struct validating j = {.s = s};

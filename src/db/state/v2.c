@@ -16,7 +16,7 @@ bool state_v2_is_declared(const struct state *s)
     return s->v2_since <= s->flush.safe;
 }
 
-/* Never 0. */
+/* Return a nonzero number that changes whenever the v3 users, roles or auth setting change. */
 static uint64_t v3_rights(struct state *s)
 {
     return auth_is_enabled(s->auth) ? auth_revision(s->auth) + 2 : 1;
@@ -44,8 +44,9 @@ static void remove_row(void *pending, struct slice key)
     pending_delete(pending, TABLE_V2, key);
 }
 
-/* Must others be served before the next entry? At a start nobody calls state_turn, and the entry
- * comes again at once: so each refusal brings it nearer. */
+/* Return true if the next v2 entry must wait, so that the event loop can serve other requests
+ * first. Each such call also does a part of the pending work, because state_turn is not called
+ * while the WAL is replayed at startup. */
 static bool must_wait(struct state *s)
 {
     size_t nodes = s->opt.keys_at_once;
@@ -81,7 +82,7 @@ enum rc state_v2_dispatch(struct state *s, const struct raft_request *r, struct 
     if (reply->error != ETCD_OK)
         return RC_OK;
     if (state_v2_is_outdated(s, &request))
-        request.admin_index = UINT64_MAX; /* the store refuses that */
+        request.admin_index = UINT64_MAX; /* makes v2_apply fail with V2_TEST_FAILED */
     request.room = reply->room;
     changes_watch_v2(s, &request);
     v2_apply(s->v2, &request, &reply->v2, reply->skip_body ? NULL : &reply->body);

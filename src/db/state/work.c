@@ -5,8 +5,8 @@
 
 struct work {
     const struct kv *kv;
-    uint64_t dead; /* keys that only reads of old revisions find; they may be anywhere */
-    uint64_t max;  /* counting ends beyond it */
+    uint64_t dead; /* deleted keys that are still in the index, in any range */
+    uint64_t max;  /* counting stops above this number of visits */
 };
 
 static bool has_filters(const struct pb_range_request *r)
@@ -24,7 +24,7 @@ static uint64_t range_visits(const struct work *w, const struct pb_range_request
         return keys + w->dead + 1;
     bool all = r->sort_order != PB_SORT_ORDER_NONE || r->sort_target != PB_SORT_TARGET_KEY ||
                has_filters(r);
-    /* The index has counted. */
+    /* The index stores key counts, so a plain count visits no keys. */
     if (r->count_only && !all)
         return 1;
     return 1 + (all || r->limit <= 0 || keys < (uint64_t)r->limit ? keys : (uint64_t)r->limit);
@@ -40,7 +40,7 @@ static uint64_t op_visits(const struct work *w, const struct pb_request_op *op)
     case PB_OP_TXN:
         return visits(w, op->request_txn);
     default:
-        return 1; /* deletes read what they delete: each key once, however many deletes there are */
+        return 1; /* a write; all deletes together visit each key at most once */
     }
 }
 
@@ -102,7 +102,8 @@ uint64_t work_deletions(const struct kv *kv, const struct pb_txn_request *r)
 
 /* ---- The cost for a user ---- */
 
-/* Weighing is slow while the keys of a lease are being deleted, so keys are then only counted. */
+/* Return the number and size of the keys in a range. Measuring the size is slow while the
+ * tombstones of a lease are pending, so the keys are then only counted. */
 static struct index_weight weight_of(const struct kv *kv, struct slice key, struct slice end)
 {
     if (kv_range_is_point(end))

@@ -32,7 +32,8 @@ struct work_cost {
     uint64_t response;
 };
 
-/* Estimate what an operation costs its user. Deleted keys were paid for when they were put. */
+/* Estimate the cost of an operation, for its user's limits. Deleting keys is free, because the user
+ * was charged for putting them. */
 struct work_cost work_cost_of(const struct kv *kv, const struct pb_request_op *op);
 
 #endif
