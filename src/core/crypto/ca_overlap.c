@@ -12,7 +12,8 @@ static bool is_or_has_signed(X509 *ca, X509 *x)
             X509_verify(x, X509_get0_pubkey(ca)) == 1);
 }
 
-/* Each file is decoded once, because a system's bundle has over a hundred certificates. */
+/* Decode all certificates in a PEM text. Decoding once matters, because a system's CA bundle has
+ * over a hundred certificates. */
 static STACK_OF(X509) *read_all(struct slice text)
 {
     AUTO(pem_text_fini) struct pem_text reader = {.rest = text};
@@ -36,6 +37,6 @@ bool ca_overlap(struct slice trusted, struct slice others)
             found = is_or_has_signed(sk_X509_value(above, i), sk_X509_value(below, k));
     sk_X509_pop_free(above, X509_free);
     sk_X509_pop_free(below, X509_free);
-    ERR_clear_error(); /* a signature that does not match is an answer, not an error */
+    ERR_clear_error(); /* a signature mismatch is expected here, not an error */
     return found;
 }

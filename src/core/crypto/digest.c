@@ -16,7 +16,7 @@
 static void digest(const EVP_MD *md, struct slice in, uint8_t *out)
 {
     int ok = EVP_Digest(in.n ? in.p : (const uint8_t *)"", in.n, out, NULL, md, NULL);
-    must(ok == 1); /* only memory, or a crippled OpenSSL, can be the cause */
+    must(ok == 1); /* fails only if out of memory, or if OpenSSL lacks the algorithm */
 }
 
 void digest_sha1(struct slice in, uint8_t out[DIGEST_SHA1_LEN])

@@ -8,7 +8,8 @@
 #include <jansson.h>
 #include <stdlib.h>
 
-#define REVISION_MAX 9007199254740992.0 /* 2^53: what a JSON number says exactly */
+/* 2^53; a JSON number cannot hold larger integers exactly */
+#define REVISION_MAX 9007199254740992.0
 
 struct jwt {
     struct jwt_key *key;
@@ -41,7 +42,7 @@ bool jwt_may_sign(const struct jwt *j)
     return jwt_key_may_sign(j->key);
 }
 
-/* ---- Parts: base64 of the URL's alphabet, without padding (RFC 7515 2) ---- */
+/* ---- Token parts: base64url without padding (RFC 7515, section 2) ---- */
 
 static void append_part(struct buf *out, struct slice in)
 {
@@ -59,12 +60,12 @@ static void append_part(struct buf *out, struct slice in)
 
 static enum rc read_part(struct slice in, struct buf *out)
 {
-    /* Or a zero byte. */
+    /* Reject characters that base64_decode accepts but base64url forbids. strchr also matches a
+     * zero byte. */
     for (size_t i = 0; i < in.n; i++)
         if (strchr("+/=\r\n", in.p[i]))
             return RC_MALFORMED;
-    /* Tokens have no padding. A length that is a multiple of 4 needs none, and the decoder accepts
-     * other lengths without it. */
+    /* Tokens have no padding. base64_decode accepts unpadded input of any valid length. */
     return base64_decode(in, out);
 }
 
@@ -130,7 +131,8 @@ static enum rc split(struct slice token, struct parts *out)
     return memchr(out->claims.p, '.', out->claims.n) ? RC_MALFORMED : RC_OK;
 }
 
-/* NULL: no JSON object. Numbers are as Go's decoder gives them: floating. */
+/* Decode a token part as a JSON object, or return NULL. All numbers are decoded as floating point,
+ * as in Go. */
 static json_t *read_object(struct slice part)
 {
     struct buf text = {0};
@@ -167,7 +169,8 @@ static enum rc check_signature(const struct jwt *j, const struct parts *p)
     return rc;
 }
 
-/* A time of the token, in whole seconds; absent is fine. A negative one counts as 0. */
+/* Read a time claim in whole seconds. A missing claim gives `absent`, and a negative time gives
+ * 0. */
 static enum rc read_time(const json_t *claims, const char *name, uint64_t absent, uint64_t *out)
 {
     const json_t *value = json_object_get(claims, name);
@@ -184,7 +187,7 @@ static enum rc read_time(const json_t *claims, const char *name, uint64_t absent
     return RC_OK;
 }
 
-/* RFC 7519 4.1.4, 4.1.5: not on or after exp, not before nbf. */
+/* A token is valid from `nbf` until just before `exp` (RFC 7519, sections 4.1.4 and 4.1.5). */
 static enum rc check_times(const json_t *claims, uint64_t now_s, uint64_t *expires_s)
 {
     uint64_t not_before = 0;
@@ -223,7 +226,8 @@ enum rc jwt_verify(const struct jwt *j, struct slice token, uint64_t now_s, stru
         rc = check_signature(j, &p);
     if (rc != RC_OK)
         return rc;
-    /* The signature is valid, so only our own JSON is parsed. */
+    /* Parse the claims only after verifying the signature, so that they come from a trusted
+     * signer. */
     json_t *claims = read_object(p.claims);
     rc = claims ? read_claims(claims, now_s, out) : RC_MALFORMED;
     json_decref(claims);

@@ -19,9 +19,9 @@ enum kind { RSA_PKCS1, RSA_PSS, ECDSA, EDDSA, HMAC_SECRET };
 static const struct method {
     const char *name;
     enum kind kind;
-    const char *type; /* of its key, to OpenSSL */
+    const char *type; /* OpenSSL's name for the key type */
     const EVP_MD *(*md)(void);
-    int bits; /* of an EC key */
+    int bits; /* required size of an EC key; 0 for other types */
 } methods[] = {
     {"RS256", RSA_PKCS1, "RSA", EVP_sha256, 0},  {"RS384", RSA_PKCS1, "RSA", EVP_sha384, 0},
     {"RS512", RSA_PKCS1, "RSA", EVP_sha512, 0},  {"PS256", RSA_PSS, "RSA", EVP_sha256, 0},
@@ -34,9 +34,9 @@ static const struct method {
 
 struct jwt_key {
     const struct method *method;
-    EVP_PKEY *key; /* with its private part, or the public one alone */
+    EVP_PKEY *key; /* a key pair, or only the public key */
     bool private;
-    struct secret secret; /* HMAC_SECRET */
+    struct secret secret; /* used only for HMAC_SECRET */
 };
 
 /* ---- Keys ---- */
@@ -56,7 +56,8 @@ static EVP_PKEY *key_of_certificate(const struct pem_text_block *b)
     return key;
 }
 
-/* "PUBLIC KEY", "RSA PUBLIC KEY", or the key within a certificate or a private key. */
+/* Read a public key from a "PUBLIC KEY" or "RSA PUBLIC KEY" block, a certificate, or a private
+ * key. */
 static EVP_PKEY *read_public(struct slice pem)
 {
     AUTO(pem_text_fini) struct pem_text t = {.rest = pem};
@@ -119,7 +120,8 @@ static enum rc load(struct jwt_key *k, const struct jwt_options *opt, struct err
     return rc;
 }
 
-/* An RSA key can be too short for the method's digest. Then every login would fail. */
+/* Sign and verify a test message. An RSA key that is too short for the method's digest would
+ * otherwise make every login fail. */
 static enum rc try_key(const struct jwt_key *k, struct err *err)
 {
     AUTO(buf_fini) struct buf signature = {0};
@@ -173,7 +175,7 @@ bool jwt_key_may_sign(const struct jwt_key *k)
     return k->private || k->method->kind == HMAC_SECRET;
 }
 
-/* ---- ECDSA: RFC 7518 3.4 wants both numbers, padded; OpenSSL speaks DER ---- */
+/* ---- ECDSA signatures: padded r and s in JWT (RFC 7518, section 3.4), DER in OpenSSL ---- */
 
 static size_t number_len(const struct method *m)
 {
@@ -213,7 +215,8 @@ static bool to_der(const struct method *m, struct slice numbers, struct buf *out
 
 /* ---- Signing and verifying ---- */
 
-/* Salt as long as the digest when signing; any when verifying (as Go has it). */
+/* Configure RSA-PSS padding. As in Go, signing uses a salt as long as the digest, and verification
+ * accepts any salt length. */
 static bool set_padding(const struct jwt_key *k, EVP_PKEY_CTX *pkey, int salt)
 {
     if (k->method->kind != RSA_PSS)

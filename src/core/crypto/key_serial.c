@@ -10,7 +10,7 @@ void key_serial_of(const X509 *x, struct key_serial *out)
     uint8_t digest[DIGEST_SHA256_LEN];
     unsigned char *der = NULL;
     int n = i2d_X509_PUBKEY(X509_get_X509_PUBKEY(x), &der);
-    must(n > 0); /* only memory can be missing */
+    must(n > 0); /* fails only if out of memory */
     digest_sha256(slice_of(der, (size_t)n), digest);
     OPENSSL_free(der);
     memcpy(out->prefix, KEY_SERIAL_PREFIX, sizeof(out->prefix));

@@ -4,11 +4,11 @@
 
 #include <openssl/x509v3.h>
 
-/* ---- Building ---- */
+/* ---- Building paths ---- */
 
 struct walk {
     const struct paths_search *search;
-    STACK_OF(X509) *path; /* borrows its certificates */
+    STACK_OF(X509) *path; /* does not own its certificates */
     unsigned steps;
 };
 
@@ -20,12 +20,13 @@ static bool contains(const STACK_OF(X509) *list, const X509 *x)
     return false;
 }
 
-/* The caller frees the list and its certificates. NULL: there are none. */
+/* Return the trusted certificates with this subject name, or NULL if there are none. The caller
+ * frees the list and its certificates. */
 static STACK_OF(X509) *trusted_named(X509_STORE *trusted, const X509_NAME *name)
 {
     X509_STORE_CTX *ctx = X509_STORE_CTX_new();
     int ok = ctx ? X509_STORE_CTX_init(ctx, trusted, NULL, NULL) : 0;
-    must(ok == 1); /* only memory can be missing */
+    must(ok == 1); /* fails only if out of memory */
     STACK_OF(X509) *found = X509_STORE_CTX_get1_certs(ctx, name);
     X509_STORE_CTX_free(ctx);
     return found;
@@ -39,8 +40,9 @@ bool paths_is_trusted(X509_STORE *trusted, X509 *x)
     return found;
 }
 
-/* The mark is on the store's copy of a certificate. The other end may send a different certificate
- * of the same CA, so names and keys are compared. */
+/* Return whether the store rejects this CA for `use`. The rejection is recorded on the store's own
+ * certificate, and the peer may send a different certificate of the same CA, so compare subject
+ * names and public keys. */
 static bool is_rejected(X509_STORE *trusted, const X509 *x, int use)
 {
     STACK_OF(X509) *named = trusted_named(trusted, X509_get_subject_name(x));
@@ -62,8 +64,8 @@ int paths_find_rejected(X509_STORE *trusted, const STACK_OF(X509) *path, int use
     return at;
 }
 
-/* Key identifiers only decide the order: a CA that is issued again may get another identifier for
- * the same key. */
+/* Return false if the key identifiers differ. This affects only the search order, because a
+ * reissued CA certificate may have a new identifier for the same key. */
 static bool is_likely_issuer(X509 *issuer, X509 *x)
 {
     const ASN1_OCTET_STRING *wanted = X509_get0_authority_key_id(x);
@@ -84,7 +86,7 @@ static bool try_issuers(struct walk *w, const STACK_OF(X509) *candidates, bool t
             continue;
         w->steps++;
         int length = sk_X509_push(w->path, issuer);
-        must(length > 0); /* only memory can be missing */
+        must(length > 0); /* fails only if out of memory */
         bool done = trusted ? w->search->visit(w->search->arg, w->path) : extend(w);
         (void)sk_X509_pop(w->path);
         if (done)
@@ -112,17 +114,18 @@ bool paths_search(const struct paths_search *search, X509 *leaf)
 {
     struct walk w = {.search = search, .path = sk_X509_new_null()};
     int length = w.path ? sk_X509_push(w.path, leaf) : 0;
-    must(length == 1); /* only memory can be missing */
+    must(length == 1); /* fails only if out of memory */
     bool done = (paths_is_trusted(search->trusted, leaf) && search->visit(search->arg, w.path)) ||
                 extend(&w);
     sk_X509_free(w.path);
     return done;
 }
 
-/* ---- Validating ---- */
+/* ---- Validating paths ---- */
 
-/* OpenSSL has no call that validates a given path. It is given the leaf alone, reports here that it
- * finds no issuer, and goes on with the path that it gets in return. Any other error stands. */
+/* Verification callback that makes OpenSSL validate a given path, for which it has no API. OpenSSL
+ * receives only the leaf, and reports that the issuer is missing. This callback then appends the
+ * rest of the path and lets verification continue. All other errors still fail the verification. */
 static int supply_path(int ok, X509_STORE_CTX *ctx)
 {
     STACK_OF(X509) *path = X509_STORE_CTX_get_app_data(ctx);
@@ -142,13 +145,14 @@ static int supply_path(int ok, X509_STORE_CTX *ctx)
 
 int paths_validate(STACK_OF(X509) *path, int security_level, int *depth)
 {
-    /* This also makes OpenSSL parse the extensions, which it otherwise does while it builds. */
+    /* X509_get_extension_flags also makes OpenSSL parse the extensions, which it normally does
+     * while building a path. */
     for (*depth = 0; *depth < sk_X509_num(path); ++*depth)
         if (X509_get_extension_flags(sk_X509_value(path, *depth)) & EXFLAG_INVALID)
             return X509_V_ERR_INVALID_EXTENSION;
     X509_STORE_CTX *ctx = X509_STORE_CTX_new();
     int ok = ctx ? X509_STORE_CTX_init(ctx, NULL, sk_X509_value(path, 0), NULL) : 0;
-    must(ok == 1 && X509_STORE_CTX_set_app_data(ctx, path) == 1); /* only memory can be missing */
+    must(ok == 1 && X509_STORE_CTX_set_app_data(ctx, path) == 1); /* fails only if out of memory */
     X509_VERIFY_PARAM *param = X509_STORE_CTX_get0_param(ctx);
     X509_VERIFY_PARAM_set_flags(param, X509_V_FLAG_PARTIAL_CHAIN | X509_V_FLAG_NO_CHECK_TIME);
     /* As in Go, name constraints do not apply to common names. */
@@ -168,7 +172,7 @@ int paths_validate(STACK_OF(X509) *path, int security_level, int *depth)
 
 bool paths_is_signed(const STACK_OF(X509) *path)
 {
-    /* From the top, so that no time is spent on a key that no trusted CA has signed. */
+    /* Start at the trusted end, so that no time is spent on a key that no trusted CA has signed. */
     for (int i = sk_X509_num(path) - 1; i > 0; i--) {
         EVP_PKEY *key = X509_get0_pubkey(sk_X509_value(path, i));
         if (!key || X509_verify(sk_X509_value(path, i - 1), key) != 1)

@@ -39,8 +39,8 @@ int paths_find_rejected(X509_STORE *trusted, const STACK_OF(X509) *path, int use
  * Returns X509_V_OK, or an error with the index of the faulty certificate in *depth. */
 int paths_validate(STACK_OF(X509) *path, int security_level, int *depth);
 
-/* Return true if each certificate in the path is signed by the next one. A path that fails this
- * test only has matching names by chance, so its other errors are meaningless. */
+/* Return true if each certificate in the path is signed by the next one. If not, the names match
+ * only by chance, and the path's other errors are meaningless. */
 bool paths_is_signed(const STACK_OF(X509) *path);
 
 #endif

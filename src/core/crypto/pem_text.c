@@ -42,7 +42,8 @@ static void note(struct pem_text *t, enum pem_text_flaw flaw)
 
 /* ---- Lines ---- */
 
-/* The rest of s from the first occurrence of word; empty if there is none. */
+/* Return the rest of s, starting at the first occurrence of `word`, or an empty slice if `word`
+ * does not occur. */
 static struct slice find_substring(struct slice s, struct slice word)
 {
     const uint8_t *at = s.n ? memmem(s.p, s.n, word.p, word.n) : NULL;
@@ -54,8 +55,8 @@ static bool has(struct slice s, struct slice word)
     return find_substring(s, word).n > 0;
 }
 
-/* The length of the blank at the start of s. Text copied from a web page has no-break spaces and
- * zero-width spaces. */
+/* Return the length of the whitespace character at the start of s, or 0. No-break and zero-width
+ * spaces count, because text copied from web pages contains them. */
 static size_t blank_length(struct slice s)
 {
     if (s.n > 0 && s.p[0] <= ' ')
@@ -93,8 +94,8 @@ static struct slice take_line(struct pem_text *t)
     return line;
 }
 
-/* Split what follows "-----BEGIN " or "-----END " into the label and the rest of the line. False:
- * the closing dashes are missing. */
+/* Split the text after "-----BEGIN " or "-----END " into the label and the rest of the line.
+ * Returns false if the closing dashes are missing. */
 static bool split_marker(struct slice s, struct slice *label, struct slice *after)
 {
     struct slice dashes = find_substring(s, DASHES);
@@ -110,8 +111,8 @@ static bool is_comment(struct slice line)
     return line.p[0] == '#' || line.p[0] == ';' || slice_has_prefix(line, SLICE_LIT("//"));
 }
 
-/* Does the line have the word after a dash, and a label that matters? Word processors replace
- * dashes with en dashes and em dashes. */
+/* Return whether the line looks like a damaged BEGIN or END line: a dash, `word`, and the label of
+ * a certificate, key or CRL. En and em dashes count, because word processors insert them. */
 static bool resembles_marker(struct slice line, struct slice word)
 {
     struct slice from = find_substring(line, word);
@@ -125,14 +126,16 @@ static bool resembles_marker(struct slice line, struct slice word)
             has(from, SLICE_LIT("CRL")));
 }
 
-/* Note what makes a line outside of any block the remains of one. */
+/* Record a flaw if a line outside any block looks like part of a damaged or wrongly encoded
+ * block. */
 static void check_stray_line(struct pem_text *t, struct slice line)
 {
     bool begin = resembles_marker(line, SLICE_LIT("BEGIN"));
     bool end = resembles_marker(line, SLICE_LIT("END"));
     if (has(line, SLICE_LIT("-\0-\0-\0-\0")))
         note(t, FLAW_UTF16);
-    else if (slice_has_prefix(line, SLICE_LIT("\x30\x82"))) /* X.690: a long SEQUENCE */
+    /* DER header of a long SEQUENCE (X.690) */
+    else if (slice_has_prefix(line, SLICE_LIT("\x30\x82")))
         note(t, FLAW_DER);
     else if (has(line, BEGIN_BASE64))
         note(t, FLAW_BASE64);
@@ -144,10 +147,10 @@ static void check_stray_line(struct pem_text *t, struct slice line)
         note(t, FLAW_CUT);
 }
 
-/* Read up to and including the next BEGIN line. False: there is none. */
+/* Read up to and including the next BEGIN line. Returns false if there is none. */
 static bool find_begin(struct pem_text *t, struct slice *label)
 {
-    bool commented = false; /* within a block whose BEGIN line is a comment */
+    bool commented = false; /* inside a block whose BEGIN line is commented out */
     unsigned text_line = 0;
     while (t->rest.n > 0) {
         struct slice whole = take_line(t);
@@ -184,7 +187,7 @@ static void append_letters(struct slice line, struct buf *out)
         buf_append_u8(out, line.p[0]);
 }
 
-/* marker is the rest of the line after "-----END ". False: it does not close this block. */
+/* Return whether an END line correctly closes block `b`. `marker` is the text after "-----END ". */
 static bool check_end(struct pem_text *t, struct slice marker, const struct pem_text_block *b)
 {
     struct slice label;
@@ -201,7 +204,7 @@ static bool check_end(struct pem_text *t, struct slice marker, const struct pem_
     return false;
 }
 
-/* Collect the base64 letters up to the END line. False: the block is not complete. */
+/* Collect the base64 characters up to the END line. Returns false if the block is incomplete. */
 static bool read_body(struct pem_text *t, struct pem_text_block *b, struct buf *letters)
 {
     while (t->rest.n > 0) {
@@ -213,7 +216,8 @@ static bool read_body(struct pem_text *t, struct pem_text_block *b, struct buf *
             t->line--;
             break;
         }
-        if (letters->n == 0 && end.n == 0 && has(line, SLICE_LIT(":"))) /* RFC 1421 4.6: a header */
+        /* a header line (RFC 1421, section 4.6) */
+        if (letters->n == 0 && end.n == 0 && has(line, SLICE_LIT(":")))
             b->encrypted = b->encrypted || has(line, SLICE_LIT("4,ENCRYPTED"));
         else
             append_letters(slice_of(line.p, line.n - end.n), letters);

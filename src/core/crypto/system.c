@@ -35,7 +35,8 @@ const char *system_ca_file(void)
 void system_load_cas(X509_STORE *store)
 {
     const char *file = secure_getenv("SSL_CERT_FILE") ? NULL : system_ca_file();
-    /* If these fail, no CA is trusted, and the verification reports that. */
+    /* Ignore errors here: no CA is then trusted, and certificate verification reports the
+     * failure. */
     (void)X509_STORE_set_default_paths(store);
     if (file && strcmp(file, X509_get_default_cert_file()) != 0)
         (void)X509_STORE_load_file(store, file);

@@ -8,13 +8,13 @@
 
 #define DAY_S 86400
 
-/* Without time.h, which knows the machine's clock. */
+/* Convert with OpenSSL's functions, to avoid time.h, which gives access to the system clock. */
 int64_t x509_seconds(const ASN1_TIME *t)
 {
     int days = 0;
     int seconds = 0;
     ASN1_TIME *epoch = ASN1_TIME_set(NULL, 0);
-    must(epoch); /* only memory can be missing */
+    must(epoch); /* fails only if out of memory */
     int rv = ASN1_TIME_diff(&days, &seconds, epoch, t);
     ASN1_TIME_free(epoch);
     return rv == 1 ? (int64_t)days * DAY_S + seconds : INT32_MIN;
@@ -24,7 +24,7 @@ void x509_name(const X509_NAME *name, char *out, size_t max)
 {
     BIO *bio = BIO_new(BIO_s_mem());
     char *text;
-    must(bio); /* only memory can be missing */
+    must(bio); /* fails only if out of memory */
     X509_NAME_print_ex(bio, name, 0, XN_FLAG_RFC2253 & ~(unsigned long)ASN1_STRFLGS_ESC_MSB);
     long n = BIO_get_mem_data(bio, &text);
     snprintf(out, max, "%.*s", (int)n, n > 0 ? text : "");
