@@ -12,9 +12,9 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-/* ---- what was found ---- */
+/* ---- Storing decoded objects ---- */
 
-/* Each of these takes over the object. False: it is NULL. */
+/* The take_ functions take ownership of the object, and return false if it is NULL. */
 static bool take_cert(struct pem_file *f, X509 *x)
 {
     must(!x || sk_X509_push(f->certs, x) > 0);
@@ -56,10 +56,10 @@ static enum file_kind kind_of(const struct pem_text_block *b)
     for (size_t i = 0; i < ARRAY_LEN(labels); i++)
         if (pem_text_label_ends(b, labels[i].end))
             return labels[i].kind;
-    return FILE_OTHER; /* parameters of a curve, for example */
+    return FILE_OTHER; /* for example, EC PARAMETERS */
 }
 
-/* False: the block cannot be decoded. */
+/* Count, decode and store a block. Returns false if the block cannot be decoded. */
 static bool take_block(struct pem_file *f, const struct pem_text_block *b)
 {
     enum file_kind kind = kind_of(b);
@@ -104,7 +104,7 @@ static enum file_kind kind_of_der(struct slice text)
     return FILE_OTHER;
 }
 
-/* Decode the object at the start of text, and advance text. False: there is none. */
+/* Decode and consume the DER object at the start of *text. Returns false if there is none. */
 static bool take_der(struct pem_file *f, struct slice *text)
 {
     const unsigned char *p[3] = {text->p, text->p, text->p};
@@ -128,19 +128,20 @@ static bool take_der(struct pem_file *f, struct slice *text)
     return true;
 }
 
-/* False: the text is not DER. */
+/* Parse the text as a sequence of DER objects. Returns false if the text is not DER. */
 static bool parse_der(struct pem_file *f, struct slice text)
 {
     size_t size = text.n;
-    while (text.n > 0 && text.p[0] == 0x30 && take_der(f, &text)) /* X.690: a SEQUENCE */
+    /* 0x30 is the tag of a SEQUENCE (X.690) */
+    while (text.n > 0 && text.p[0] == 0x30 && take_der(f, &text))
         pem_text_note(&f->flaws, FLAW_DER, 1);
     if (text.n < size && text_trim(text).n > 0)
         pem_text_note(&f->flaws, FLAW_DAMAGED, 1);
-    ERR_clear_error(); /* of the attempts that failed */
+    ERR_clear_error(); /* discard errors from the failed decoding attempts */
     return text.n < size;
 }
 
-/* ---- the file ---- */
+/* ---- Reading a file ---- */
 
 void pem_file_parse(struct pem_file *f, struct slice text)
 {

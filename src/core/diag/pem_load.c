@@ -18,7 +18,7 @@ static enum rc require(const struct pem_file *f, const struct pem_file *other, s
 {
     struct rule_report r = {0};
     char why[128];
-    if (f->error) /* Go's words, as etcd prints them */
+    if (f->error) /* use Go's wording, as etcd does */
         return err_set(err, RC_NOT_FOUND, "open %s: %s", f->path,
                        f->error == ENOENT ? "no such file or directory"
                                           : strerror_r(f->error, why, sizeof(why)));

@@ -21,12 +21,13 @@ static enum file_kind wanted(const struct pem_file *f)
 {
     if (f->role == ROLE_KEY)
         return FILE_KEY;
-    if (f->role == ROLE_PUBLIC_KEY) /* a certificate or a private key contains one, too */
+    if (f->role == ROLE_PUBLIC_KEY) /* a certificate or private key also contains a public key */
         return f->count[FILE_CERTIFICATE] ? FILE_CERTIFICATE : f->key ? FILE_KEY : FILE_PUBLIC_KEY;
     return f->role == ROLE_CRL ? FILE_CRL : FILE_CERTIFICATE;
 }
 
-/* What it has; FILE_KIND_COUNT: nothing. */
+/* Return the first kind of object that the file contains, or FILE_KIND_COUNT if it contains
+ * none. */
 static enum file_kind first_kind(const struct pem_file *f)
 {
     enum file_kind kind = 0;
@@ -40,7 +41,7 @@ static const char *reason(int error, char *out, size_t max)
     return strerror_r(error, out, max);
 }
 
-/* ---- can it be read at all ---- */
+/* ---- Whether the file can be read ---- */
 
 static bool is_missing(const void *subject, struct rule_values *w)
 {
@@ -68,9 +69,9 @@ static bool is_empty(const void *subject, struct rule_values *w)
     return s->file->size == 0;
 }
 
-/* ---- its form ---- */
+/* ---- File format ---- */
 
-/* {who} is the number of the line. */
+/* Return whether the file has the flaw, and set the placeholder {who} to its line number. */
 static bool has_flaw(const struct file_subject *s, enum pem_text_flaw flaw, struct rule_values *w)
 {
     WORD(w->who, "%u", pem_text_line_of(&s->file->flaws, flaw));
@@ -138,7 +139,7 @@ static bool is_encrypted(const void *subject, struct rule_values *w)
     return !s->file->key && has_flaw(s, FLAW_ENCRYPTED, w);
 }
 
-/* Go, and so etcd, reads a revocation list in DER, too. */
+/* DER is allowed for a revocation list, because Go, and therefore etcd, accepts it there. */
 static bool is_der(const void *subject, struct rule_values *w)
 {
     const struct file_subject *s = subject;
@@ -155,7 +156,7 @@ static bool mixes_der(const void *subject, struct rule_values *w)
     return has_flaw(subject, FLAW_DER, w) && strcmp(w->who, "1") != 0;
 }
 
-/* ---- what it holds ---- */
+/* ---- File contents ---- */
 
 static bool is_pkcs12(const void *subject, struct rule_values *w)
 {
@@ -178,7 +179,7 @@ static bool has_nothing(const void *subject, struct rule_values *w)
     return first_kind(s->file) == FILE_KIND_COUNT;
 }
 
-/* Each holds what belongs into the other one. */
+/* Return whether each of the two files contains what the other file should contain. */
 static bool are_swapped(const struct pem_file *f, const struct pem_file *o)
 {
     return o && f->count[wanted(f)] == 0 && f->count[wanted(o)] > 0 && o->count[wanted(f)] > 0;
@@ -212,7 +213,8 @@ static bool is_of_other_kind(const void *subject, struct rule_values *w)
     return true;
 }
 
-/* As PostgreSQL has it: root's key may be read by a group, such as Debian's ssl-cert. */
+/* Return whether other users can access a private key. As in PostgreSQL, a key owned by root may be
+ * readable by a group, such as Debian's ssl-cert. */
 static bool is_exposed(const void *subject, struct rule_values *w)
 {
     const struct file_subject *s = subject;
@@ -222,7 +224,8 @@ static bool is_exposed(const void *subject, struct rule_values *w)
     return f->count[FILE_KEY] > 0 && f->mode & (f->owner == 0 ? 027 : 077);
 }
 
-/* May it stand among the CAs? A self-signed one vouches for itself. */
+/* Return whether the certificate belongs in a CA file: it is a CA certificate, or it is
+ * self-signed. */
 static bool vouches(X509 *x)
 {
     return X509_check_ca(x) || X509_self_signed(x, 1) == 1;
@@ -251,7 +254,7 @@ static bool has_only_leaves(const void *subject, struct rule_values *w)
     return has_leaf(subject, w);
 }
 
-/* One CA that still counts is enough: old ones stay in the file while they are replaced. */
+/* Return true only if all CAs have expired, because old CAs stay in the file during a rotation. */
 static bool has_expired(const void *subject, struct rule_values *w)
 {
     const struct file_subject *s = subject;
@@ -280,7 +283,8 @@ static bool is_outdated(const void *subject, struct rule_values *w)
     return false;
 }
 
-/* Each of these is an error and ends the search. Whoever loads a file applies them (usable.h). */
+/* Format rules. Each violation is an error and skips the remaining rules. These rules also run
+ * whenever a file is loaded (pem_load.h). */
 static const struct diag_rule form_rules[] = {
     {"file-missing", is_missing, "the file does not exist",
      "each file must exist, as seen from the user and working directory of the program that reads "
@@ -399,9 +403,9 @@ bool pem_rules_check_file(const struct file_subject *s, struct rule_report *out)
                                                         s->file->role, s, s->file->path, out);
 }
 
-/* ---- the pair ---- */
+/* ---- Certificate and key pairs ---- */
 
-/* The place of the certificate that the key belongs to; -1: there is none. */
+/* Return the index of the certificate that matches the key, or -1 if there is none. */
 static int place_of_key(const struct file_subject *s)
 {
     for (int i = 0; i < sk_X509_num(s->file->certs); i++)

@@ -22,7 +22,8 @@ void rule_append_shell_word(struct buf *out, const char *word)
     buf_append_u8(out, '\'');
 }
 
-/* Put in what the placeholders stand for. What is put in is not looked at again. */
+/* Replace the placeholders in a message template. Inserted values are not scanned for further
+ * placeholders. */
 static char *fill(const char *text, const struct rule_values *words, const char *where)
 {
     const struct {

@@ -49,7 +49,7 @@ struct rule_finding {
     struct diag_rule *own_rule; /* the copy that `rule` points to after rule_report_add, or NULL */
 };
 
-/* Something that was examined, or that could not be. */
+/* An item that was checked, or that could not be checked. */
 struct rule_scope {
     char *what;    /* such as "the settings in /etc/moat/moat.yaml" */
     char *why_not; /* NULL if it was checked; otherwise the reason, and what to do */
