@@ -18,7 +18,8 @@ uint64_t log_window_due(struct log_window *w, uint64_t now_ns)
 {
     if (window_count(w, now_ns) > 1)
         return 0;
-    /* The previous window's first event was logged. Its other events and this one were not. */
+    /* Unlogged events: all of the previous window except its first event, plus the current
+     * event. */
     return w->previous ? w->previous : 1;
 }
 
@@ -49,8 +50,8 @@ static void report_counts(struct log_limit *r)
                  STR("other users and methods"));
 }
 
-/* Report the repeated events and keep counting them; forget those without repeats, so that the next
- * one is logged at once. */
+/* Log the counts. Remove the (user, method) pairs that had no repeated events, so that their next
+ * event is logged immediately. */
 static void tick(struct timer *t)
 {
     struct log_limit *r = CONTAINER_OF(t, struct log_limit, tick);

@@ -1,4 +1,4 @@
-/* log_limit - rate limits for log lines that a client can cause as often as it likes.
+/* log_limit - rate limits for log lines that a client can trigger without limit.
  *
  * A log_window counts the events of one second. A log_bucket allows a burst and then a steady rate.
  * A log_limit counts the events of each user and method, and logs the totals from a timer. */
@@ -36,7 +36,7 @@ bool log_bucket_take(struct log_bucket *b, uint64_t now_ms, uint64_t every_ms, u
 struct log_limit {
     struct env *env;
     const char *event;
-    /* The caller may set these two after log_limit_init. */
+    /* The caller may set the next two fields after log_limit_init. */
     const char *method_field; /* the name of the field for the method; initially "method" */
     const char *action;       /* if not NULL, the value of the field "action" in each total */
     /* active while there are unlogged counts, or (user, method) pairs to remove */

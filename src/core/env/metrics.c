@@ -50,7 +50,7 @@ void metrics_write(const struct metrics *m, struct buf *out)
         metric_family(out, r->name, r->type, r->help);
         if (r->type == METRIC_HISTOGRAM)
             metric_sample_histogram(out, r->name, "", at);
-        else if (r->type == METRIC_GAUGE) /* -1 where etcd says that there is none */
+        else if (r->type == METRIC_GAUGE) /* signed, because etcd reports -1 for "none" */
             metric_sample_signed(out, r->name, "", *(const int64_t *)at);
         else
             metric_sample(out, r->name, "", *(const uint64_t *)at);
