@@ -11,11 +11,11 @@
 #include <stdlib.h>
 #include <threads.h>
 
-#define ACCOUNT_BYTES_MAX (64u << 10) /* for the strings of one entry */
-#define GROUP_BYTES_MAX   (4u << 20)  /* a group lists all its members */
+#define ACCOUNT_BYTES_MAX (64u << 10) /* buffer for the strings of one passwd or shadow entry */
+#define GROUP_BYTES_MAX   (4u << 20)  /* large, because a group entry lists all members */
 #define DAY_S             86400u
 
-/* getpwent has one position for the whole process. */
+/* Serializes getpwent, whose iteration state is shared by the whole process. */
 static mtx_t walk_lock;
 static once_flag walk_once = ONCE_FLAG_INIT;
 
@@ -28,16 +28,16 @@ static void walk_begin(void)
 {
     call_once(&walk_once, init_walk_lock);
     (void)mtx_lock(&walk_lock);
-    setpwent(); /* NOLINT(concurrency-mt-unsafe): under the lock */
+    setpwent(); /* NOLINT(concurrency-mt-unsafe): walk_lock is held */
 }
 
 static void walk_end(void)
 {
-    endpwent(); /* NOLINT(concurrency-mt-unsafe): under the lock */
+    endpwent(); /* NOLINT(concurrency-mt-unsafe): walk_lock is held */
     (void)mtx_unlock(&walk_lock);
 }
 
-/* Without a name, find the uid. */
+/* Look up an account by name, or by uid if `name` is NULL. */
 static enum rc find(const char *name, uid_t uid, struct os_account *out, struct err *err)
 {
     AUTO(mem_free_at) char *room = mem_alloc(ACCOUNT_BYTES_MAX);
@@ -97,13 +97,14 @@ uint64_t os_account_expiry_s(const struct os_account *a)
 void os_account_names(struct buf *out)
 {
     walk_begin();
-    /* NOLINTNEXTLINE(concurrency-mt-unsafe): under the lock */
+    /* NOLINTNEXTLINE(concurrency-mt-unsafe): walk_lock is held */
     for (const struct passwd *entry; (entry = getpwent());)
         buf_append(out, entry->pw_name, strlen(entry->pw_name) + 1);
     walk_end();
 }
 
-/* Without a name, find the gid. The strings of *out are in `room`, of GROUP_BYTES_MAX. */
+/* Look up a group by name, or by gid if `name` is NULL. The strings of *out are stored in `room`,
+ * which must have GROUP_BYTES_MAX bytes. */
 static enum rc find_group(const char *name, gid_t gid, char *room, struct group *out)
 {
     struct group *found = NULL;
@@ -141,7 +142,7 @@ bool os_group_is_private(gid_t gid, uid_t owner, uid_t user)
     bool has_member = group.gr_mem[0] != NULL;
     bool is_shared = has_member && (strcmp(group.gr_mem[0], a.name) != 0 || group.gr_mem[1]);
     walk_begin();
-    /* NOLINTNEXTLINE(concurrency-mt-unsafe): under the lock */
+    /* NOLINTNEXTLINE(concurrency-mt-unsafe): walk_lock is held */
     for (const struct passwd *entry; !is_shared && (entry = getpwent());) {
         has_member = has_member || entry->pw_gid == gid;
         is_shared = entry->pw_gid == gid && entry->pw_uid != user;

@@ -13,7 +13,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-/* In Go's words, which differ from the C library's in the first letter. */
+/* Set err in Go's format, in which the system's error text begins with a lower-case letter. */
 static enum rc failed(const char *what, const char *path, int error, struct err *err)
 {
     char buf[128];
@@ -21,16 +21,18 @@ static enum rc failed(const char *what, const char *path, int error, struct err 
     return err_set(err, rc_of_errno(error), "%s %s: %c%s", what, path, tolower(why[0]), why + 1);
 }
 
-/* Give the new file the owner and the mode of the one that it replaces. */
+/* Copy the owner and mode of the replaced file to the new file. */
 static int copy_owner_and_mode(int fd, const struct stat *old, enum atomic_file_kind kind)
 {
     mode_t mode = old->st_mode & 0777;
-    /* Only root can give files away; for others the file is theirs already, or becomes so. */
+    /* Only root can change a file's owner. Other users keep the new file, and try to preserve only
+     * the group. */
     bool same_group =
         fchown(fd, old->st_uid, old->st_gid) == 0 || fchown(fd, (uid_t)-1, old->st_gid) == 0;
     if (!same_group && errno != EPERM)
         return -1;
-    /* Only a file that was closed to others shows that its group was given access on purpose. */
+    /* A secret keeps its group permissions only if the old file denied access to others, which
+     * shows that group access was intentional. */
     if (kind == ATOMIC_FILE_SECRET)
         mode &= same_group && !(mode & 0007) ? 0660 : 0600;
     return fchmod(fd, mode);
@@ -44,7 +46,7 @@ static enum rc fill(int fd, const char *path, struct slice bytes, struct err *er
     return rc == RC_OK ? RC_OK : failed("write", path, errno, err);
 }
 
-/* Sync the directory that contains path. On failure errno is set, too. */
+/* Sync the directory that contains `path`. On failure, sets both err and errno. */
 static enum rc sync_parent(const char *path, struct err *err)
 {
     const char *slash = strrchr(path, '/');
@@ -75,7 +77,7 @@ enum rc atomic_file_set_add(struct atomic_file_set *f, const char *path, struct 
     char *part = mem_printf("%s.%d.part", real, (int)getpid());
     f->v = mem_realloc(f->v, (f->n + 1) * sizeof(*f->v));
     f->v[f->n++] = (struct atomic_file_part){part, real};
-    unlink(part); /* of a process that is no more */
+    unlink(part); /* remove a leftover from an earlier process with the same PID */
     int fd = open(part, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC,
                   kind == ATOMIC_FILE_SECRET ? 0600 : 0666);
     if (fd < 0)

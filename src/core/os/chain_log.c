@@ -20,7 +20,7 @@ static enum rc failed(const struct chain_log *r, const char *what, struct err *e
                    strerror_r(error, why, sizeof(why)));
 }
 
-/* Without a table, the compiler converts many digits at once. */
+/* Uses arithmetic instead of a lookup table, so that the compiler can vectorize the conversion. */
 static char hex_char(uint8_t nibble)
 {
     return (char)(nibble + (nibble < 10 ? '0' : 'a' - 10));
@@ -91,7 +91,8 @@ static enum rc take_lines(struct chain_log *r, struct slice text, chain_log_line
     return rc;
 }
 
-/* Take away what an append that failed, or was cut off, has left: it would spoil the next line. */
+/* Truncate any partial line left by a failed or interrupted append, which would corrupt the next
+ * line. */
 static enum rc trim(const struct chain_log *r, struct err *err)
 {
     return ftruncate(r->fd, r->bytes) == 0 ? RC_OK : failed(r, "repair", err);
@@ -142,7 +143,7 @@ enum rc chain_log_append(struct chain_log *r, struct slice json, struct err *err
         return rc;
     if (fd_write_all(r->fd, buf_slice(&line)) != RC_OK || fsync(r->fd) != 0) {
         rc = failed(r, "write", err);
-        (void)!trim(r, NULL); /* if that fails, too, the next append does it */
+        (void)!trim(r, NULL); /* if this also fails, the next append truncates */
         return rc;
     }
     memcpy(r->hash, hash, sizeof(hash));
@@ -154,7 +155,7 @@ enum rc chain_log_append(struct chain_log *r, struct slice json, struct err *err
 void chain_log_close(struct chain_log *r)
 {
     if (r->path && r->fd >= 0)
-        close(r->fd); /* and so unlock it */
+        close(r->fd); /* also releases the lock */
     free(r->path);
     *r = (struct chain_log){.fd = -1};
 }
@@ -190,7 +191,8 @@ size_t chain_log_begin_line(struct buf *out)
 void chain_log_end_line(struct digest *d, char hash[CHAIN_LOG_HASH_LEN + 1], size_t start,
                         struct buf *out)
 {
-    /* The previous hash is put in front of the JSON for a moment: one piece is hashed faster. */
+    /* Temporarily copy the previous hash in front of the JSON, because hashing one contiguous
+     * buffer is faster. */
     uint8_t *line = out->p + start;
     memcpy(line + 1, hash, CHAIN_LOG_HASH_LEN);
     digest_add(d, slice_skip(buf_slice(out), start + 1 + (hash[0] ? 0 : CHAIN_LOG_HASH_LEN)));

@@ -37,8 +37,8 @@ typedef enum rc chain_log_line_fn(void *arg, struct slice json, struct err *err)
  * lock for too long. */
 MUST_USE enum rc chain_log_open(struct chain_log *r, const char *path, enum chain_log_mode mode,
                                 chain_log_line_fn *line, void *arg, struct err *err);
-/* Wait for the log's writer, and keep writers out until the returned descriptor is closed. Returns
- * -1 if the log cannot be locked. */
+/* Take a shared lock, which waits for the current writer and blocks writers until the returned
+ * descriptor is closed. Returns -1 if the log cannot be locked. */
 MUST_USE int chain_log_lock_shared(const char *path);
 /* Append a line and sync it. On failure, the log is unchanged. */
 MUST_USE enum rc chain_log_append(struct chain_log *r, struct slice json, struct err *err);
@@ -65,12 +65,13 @@ MUST_USE bool chain_log_split_line(struct slice line, struct slice *hash, struct
  * cannot be read. */
 off_t chain_log_line_start(int fd, off_t at);
 
-/* These two tell a reader that follows a file about its rotation.
+/* The next two functions let a reader that follows a file detect log rotation.
  *
- * Return true if the file begins differently than at the last call; `first` holds the beginning
- * and is initially zero. The size alone would miss a file that has already grown again. */
+ * Return true if the file's first bytes have changed since the last call. `first` stores these
+ * bytes, and must initially be zero. Comparing sizes would miss a file that was truncated and has
+ * grown again. */
 bool chain_log_was_emptied(int fd, char first[CHAIN_LOG_HASH_LEN]);
-/* Return true if path now names another file, which is not empty. */
+/* Return true if `path` now refers to a non-empty file other than `fd`. */
 bool chain_log_was_renamed(int fd, const char *path);
 
 #endif

@@ -21,7 +21,8 @@ struct dir_names dir_names_read(const char *path)
 struct dir_names dir_names_read_at(int dir, const char *path)
 {
     AUTO(mem_free_at) struct dirent **entries = NULL;
-    int n = scandirat(dir, path, &entries, is_entry, alphasort); /* moat stays in the C locale */
+    /* sorts by bytes, because moat uses the C locale */
+    int n = scandirat(dir, path, &entries, is_entry, alphasort);
     if (n < 0)
         return (struct dir_names){.rc = rc_of_errno(errno)};
     struct dir_names names = {mem_calloc((size_t)n + 1, sizeof(char *)), (size_t)n};

@@ -33,8 +33,8 @@ static int fd_of(struct file *f)
     return CONTAINER_OF(f, struct posix_file, file)->fd;
 }
 
-/* Treat an interrupted call, and one that would block, as plain failures: neither is expected
- * here. */
+/* Convert an errno to a result code. EINTR and EAGAIN are not expected here, so they become
+ * RC_IO. */
 static enum rc disk_rc(int errnum)
 {
     enum rc rc = rc_of_errno(errnum);
@@ -56,8 +56,8 @@ static const char *advice(enum rc rc)
     return texts[rc] ? texts[rc] : "check the path";
 }
 
-/* "cannot <verb> <path>: <reason>; <what to do>". If the code stands for many errors, the reason is
- * the system's text. */
+/* Set err to "cannot <verb> <path>: <reason>; <advice>". If the result code covers many errno
+ * values, the reason is the system's error text. */
 static enum rc fail(struct err *err, int errnum, const char *verb, const char *path)
 {
     enum rc rc = disk_rc(errnum);
@@ -68,8 +68,9 @@ static enum rc fail(struct err *err, int errnum, const char *verb, const char *p
     return err_set(err, rc, "cannot %s %s: %s; %s", verb, path, reason, advice(rc));
 }
 
-/* The kernel drops only folios that lie wholly in the range, so the range begins at 0. Later pages
- * stay, because a writer may be appending to them. */
+/* For a DISK_UNCACHED file, evict the range [0, end) from the page cache. The range begins at 0
+ * because the kernel evicts only folios that are entirely inside it. Later pages stay cached,
+ * because a writer may be appending to them. */
 static void drop_if_uncached(struct file *f, uint64_t end)
 {
     if (CONTAINER_OF(f, struct posix_file, file)->uncached)
@@ -96,7 +97,8 @@ static enum rc posix_pread(struct file *f, void *p, size_t n, uint64_t at, size_
     return RC_OK;
 }
 
-/* Turn O_DIRECT off when the alignment is refused. Returns false if it was off. */
+/* Turn off O_DIRECT after the kernel has rejected a write's alignment. Returns false if O_DIRECT
+ * was not on. */
 static bool leave_direct(int fd)
 {
     int flags = fcntl(fd, F_GETFL);
@@ -133,8 +135,8 @@ static enum rc posix_truncate(struct file *f, uint64_t size)
     return ftruncate(fd_of(f), (off_t)size) < 0 ? disk_rc(errno) : RC_OK;
 }
 
-/* For file systems without fallocate: write zeros after the existing data, which have blocks
- * already. */
+/* Fallback for file systems without fallocate: allocate blocks by writing zeros after the existing
+ * data. */
 static enum rc write_zeros(struct file *f, uint64_t from, uint64_t to)
 {
     uint8_t *zeros = mem_zalloc(ZERO_CHUNK);
@@ -161,7 +163,8 @@ static enum rc posix_allocate(struct file *f, uint64_t size)
     if (r == 0)
         return RC_OK;
     rc = errno == EOPNOTSUPP || errno == ENOSYS ? write_zeros(f, before, size) : disk_rc(errno);
-    /* A failure half-way may have grown the file; callers rely on its old size. */
+    /* A partial failure may have extended the file, so restore the old size, which callers rely
+     * on. */
     if (rc != RC_OK && posix_truncate(f, before) != RC_OK)
         return RC_IO;
     return rc;
@@ -180,7 +183,7 @@ static enum rc posix_lock(struct file *f)
 static void posix_close(struct file *f)
 {
     struct posix_file *pf = CONTAINER_OF(f, struct posix_file, file);
-    close(pf->fd); /* what matters was synced before */
+    close(pf->fd); /* ignore errors: important data has already been synced */
     free(pf);
 }
 
@@ -195,9 +198,9 @@ static const struct file_ops posix_file_ops = {
     .close = posix_close,
 };
 
-/* btrfs copies on write, which fails on a full disk. Marking a file while it is empty prevents
- * that; it also disables btrfs' checksums, but our files have their own. Other file systems refuse
- * the mark. */
+/* Disable copy-on-write on btrfs, where it makes overwrites fail on a full disk. The flag must be
+ * set while the file is empty. It also disables btrfs' checksums, but moat's files have their own.
+ * Other file systems reject the flag. */
 static void write_in_place(int fd)
 {
     int flags = 0;
@@ -285,7 +288,7 @@ static enum rc posix_list(struct disk *d, const char *path, void (*fn)(void *arg
         return fail(err, errno, "read directory", path);
     for (;;) {
         errno = 0;
-        /* NOLINTNEXTLINE(concurrency-mt-unsafe): this stream is ours alone, which is enough */
+        /* NOLINTNEXTLINE(concurrency-mt-unsafe): no other thread uses this stream */
         const struct dirent *e = readdir(dir);
         if (!e)
             break;

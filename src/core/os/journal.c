@@ -21,7 +21,7 @@ int journal_open(void)
     return -1;
 }
 
-/* RFC 5424 6.2.1 */
+/* Map a log level to a syslog severity (RFC 5424, section 6.2.1). */
 static int priority_of(enum log_level level)
 {
     static const int priorities[] = {
@@ -29,7 +29,8 @@ static int priority_of(enum log_level level)
     return level <= LOG_ERROR ? priorities[level] : 2;
 }
 
-/* A value with a newline is sent with its length, so that it cannot add fields. */
+/* Append a field. A value that contains a newline is sent with a length prefix, so that it cannot
+ * inject other fields. */
 static void append_field(struct buf *out, const char *name, struct slice value)
 {
     buf_append_str(out, name);

@@ -10,7 +10,7 @@
 
 enum rc notify_send(const char *state)
 {
-    const char *path = getenv("NOTIFY_SOCKET"); /* NOLINT(concurrency-mt-unsafe): never set */
+    const char *path = getenv("NOTIFY_SOCKET"); /* NOLINT(concurrency-mt-unsafe): no setenv */
     struct sockaddr_un address = {.sun_family = AF_UNIX};
     size_t n = path ? strlen(path) : 0;
     if (n == 0)
@@ -18,7 +18,7 @@ enum rc notify_send(const char *state)
     if ((path[0] != '/' && path[0] != '@') || n >= sizeof(address.sun_path))
         return RC_INVALID;
     memcpy(address.sun_path, path, n);
-    if (path[0] == '@') /* an abstract one: its name begins with a zero */
+    if (path[0] == '@') /* an abstract socket, whose name begins with a zero byte */
         address.sun_path[0] = '\0';
     int fd = socket(AF_UNIX, SOCK_DGRAM | SOCK_CLOEXEC, 0);
     if (fd < 0)

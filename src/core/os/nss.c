@@ -21,7 +21,9 @@ void nss_restrict(void)
     is_restricted = true;
 }
 
-/* Most systems list "compat" or "systemd" without getting any other accounts from them. */
+/* Return whether a word in nsswitch.conf names a source that the static build cannot use. "compat"
+ * and "systemd" do not count, because most systems list them but get no further accounts from
+ * them. */
 static bool is_excluded(const char *word)
 {
     return !strpbrk(word, "[=]") && strcmp(word, "files") != 0 && strcmp(word, "dns") != 0 &&

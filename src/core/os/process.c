@@ -21,8 +21,8 @@
 
 enum rc process_lock_memory(struct err *err)
 {
-    /* Lock pages when they are first used: the data's map reserves far more address space than
-     * there is memory. */
+    /* Lock pages on first use, because the database's memory map reserves far more address space
+     * than the machine has memory. */
     if (mlockall(MCL_CURRENT | MCL_FUTURE | MCL_ONFAULT) == 0)
         return RC_OK;
     return err_set(
@@ -54,7 +54,7 @@ static bool read_exactly(const char *path, size_t size, struct buf *out)
     return out->n > 0;
 }
 
-/* Under qemu-user, stat(2) of this path would describe the emulator. */
+/* Use open and fstat, because under qemu-user, stat(2) of /proc/self/exe describes the emulator. */
 static bool stat_program(struct stat *out)
 {
     AUTO(fd_close_at) int fd = open("/proc/self/exe", O_RDONLY | O_CLOEXEC);
@@ -95,10 +95,10 @@ uint64_t process_raise_fd_limit(void)
     struct rlimit raised = {.rlim_cur = rl.rlim_max, .rlim_max = rl.rlim_max};
     if (rl.rlim_cur < rl.rlim_max && setrlimit(RLIMIT_NOFILE, &raised) == 0)
         return raised.rlim_cur;
-    return rl.rlim_cur; /* a hard limit above the kernel's own maximum cannot be had: go on */
+    return rl.rlim_cur; /* keep the old limit if the hard limit exceeds the kernel's maximum */
 }
 
-/* Read the start of a file; false: there is none. */
+/* Read the start of a file as a C string. Returns false if the file is empty or cannot be read. */
 static bool read_text(const char *path, char *text, size_t cap)
 {
     int fd = open(path, O_RDONLY | O_CLOEXEC);
@@ -110,7 +110,8 @@ static bool read_text(const char *path, char *text, size_t cap)
     return n > 0;
 }
 
-/* proc(5), statm: size, resident, shared …, in pages. Bytes of the first three; 0: unknown. */
+/* Read the virtual, resident and shared sizes from /proc/self/statm (see proc(5)), converted to
+ * bytes. Unknown sizes are 0. */
 static void read_memory(uint64_t out[3])
 {
     char text[128];
@@ -133,15 +134,16 @@ static uint64_t count_fds(void)
     DIR *dir = opendir("/proc/self/fd");
     if (!dir)
         return 0;
-    /* NOLINTNEXTLINE(concurrency-mt-unsafe): nobody else has this stream */
+    /* NOLINTNEXTLINE(concurrency-mt-unsafe): no other thread uses this stream */
     for (struct dirent *e = readdir(dir); e; e = readdir(dir))
         n += e->d_name[0] != '.';
     closedir(dir);
-    return n - 1; /* the directory's own */
+    return n - 1; /* exclude the descriptor of `dir` */
 }
 
-/* Seconds since 1970 at which the process began; 0: unknown. proc(5): stat has it in ticks since
- * boot, field 22, behind a name in brackets; /proc/stat has the boot. */
+/* Return the process's start time in Unix seconds, or 0 if unknown. Field 22 of /proc/self/stat has
+ * the start time in ticks since boot; fields are counted from the parenthesis that ends the command
+ * name. /proc/stat has the boot time. See proc(5). */
 static double start_time(void)
 {
     char text[4096];

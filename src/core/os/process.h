@@ -20,7 +20,8 @@ MUST_USE enum rc process_lock_memory(struct err *err);
 bool process_is_static(void);
 /* Read the running program's file into an empty buffer. Returns false and sets errno on failure. */
 bool process_read_program(struct buf *out);
-bool process_is_own_program(const char *path); /* the running program's file, or a copy of it */
+/* true for the running program's file or a copy of it */
+bool process_is_own_program(const char *path);
 
 /* Return true if the process was started from a terminal, which may later be closed. */
 bool process_has_terminal(void);
@@ -32,10 +33,10 @@ uint64_t process_resident_file_bytes(void);
  * from proc(5) and getrusage(2). */
 void process_write_metrics(struct buf *out);
 
-/* Return a descriptor that becomes readable at SIGINT or SIGTERM, which then have no other effect.
- * On failure, returns -1, and the signals still end the process. */
+/* Block SIGINT and SIGTERM, and return a descriptor that becomes readable when either arrives. On
+ * failure, returns -1, and the signals still terminate the process. */
 int process_catch_stop(void);
-bool process_take_stop(int fd); /* consumes its signals, and returns true if there were any */
+bool process_take_stop(int fd); /* consumes pending signals; true if there were any */
 void process_mask_signal(int how, int signum); /* pthread_sigmask for one signal */
 
 #define PROCESS_SELF "/proc/self/exe" /* the running program */

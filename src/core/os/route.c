@@ -4,11 +4,12 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-#define UNASSIGNED_ADDRESS 0xfffffffeu /* reserved by RFC 1112, so only a default route has it */
+/* reserved by RFC 1112, so only a default route matches it */
+#define UNASSIGNED_ADDRESS 0xfffffffeu
 #define DISCARD_PORT       9
 
-/* Connecting a UDP socket only selects a route. Unlike netlink, that also works in the sandbox of
- * moat.service. */
+/* Connecting a UDP socket selects a route without sending anything. Unlike netlink, this also works
+ * in the sandbox of moat.service. */
 bool route_default_source(char out[ROUTE_ADDRESS_MAX])
 {
     const struct sockaddr_in to = {.sin_family = AF_INET,
