@@ -48,19 +48,15 @@ struct tcp_gateway {
     struct io_pipe pipe;
     struct balance balance;
     struct remote remotes[BALANCE_MAX];
-    /* Bit set of the endpoints that passed TLS verification or need none. The next three fields are
-     * also bit sets, with one bit per entry of `remotes`. */
-    uint64_t proven;
+    uint64_t proven; /* bit set of the endpoints that passed TLS verification or need none */
     uint64_t active;
-    uint64_t probed; /* endpoints with a valid loop probe; a response invalidates the probe */
-    /* endpoints that lead back to this gateway; never used, even as a last resort */
-    uint64_t looping;
+    uint64_t probed;  /* bit set of the endpoints whose loop probe is valid; a response clears it */
+    uint64_t looping; /* bit set of the endpoints that lead back to this gateway; never used */
     struct log_window dropped;
     bool closing;
 };
 
-/* A layer between a connection and one end of a splice. It passes all data through, and reports the
- * first bytes to a callback. */
+/* A pass-through layer in front of one end of a splice. It reports the first bytes received. */
 struct tap {
     struct layer layer;
     struct layer *end;
@@ -117,8 +113,7 @@ static void dial(const struct remote *r, struct io_dial_options opt)
     (void)io_dial(r->gateway->opt.loop, &opt); /* the event loop owns the attempt */
 }
 
-/* Check the resolved address on every connect, because after startup a host name may begin to
- * resolve to the gateway itself (CVE-2020-15114). */
+/* After startup, a host name may begin to resolve to the gateway itself (CVE-2020-15114). */
 static bool remote_allows(void *arg, const struct io_sockaddr *at)
 {
     const struct remote *r = arg;
@@ -265,8 +260,7 @@ static void on_check_answered(void *arg)
         activate(r);
 }
 
-/* Deactivate a silent endpoint and close its connections. The clients must reconnect, because only
- * they know which requests are safe to repeat. */
+/* Close the endpoint's connections, because only clients know which requests are safe to retry. */
 static void on_silent(struct liveness *l)
 {
     struct remote *r = CONTAINER_OF(l, struct remote, liveness);
@@ -440,7 +434,7 @@ static void on_fail(void *arg, enum rc rc, const char *why)
         drop(p);
         return;
     }
-    if (rc != RC_NO_FDS) /* running out of file descriptors is not the endpoint's fault */
+    if (rc != RC_NO_FDS) /* a local limit is not the endpoint's fault */
         deactivate(p->remote, dial_why(rc, why));
     try_next(p);
 }
@@ -462,8 +456,7 @@ static bool choose(struct gateway_conn *p)
         return false;
     log_warn(g->env->log, "gateway.no_endpoint", "closed", U64(count), "why",
              STR("no endpoint accepts connections"));
-    /* Retry the unverified endpoints at once, so that one may be ready for the next client. */
-    for (size_t i = 0; i < g->balance.n; i++)
+    for (size_t i = 0; i < g->balance.n; i++) /* retry unverified endpoints for the next client */
         if (!(g->proven & g->remotes[i].bit) && !g->remotes[i].asked)
             env_after(g->env, &g->remotes[i].timer, 0);
     return false;
