@@ -21,14 +21,16 @@ static void on_check_data(struct fetch_pool_call *call, struct slice piece)
     fetch_pool_consumed(call, piece.n);
 }
 
-/* A rejected handshake or a local limit is no reason to end requests on working connections. */
+/* Only a failed connect or a timeout counts as silence. A rejected TLS handshake or a local limit
+ * is no reason to end requests on working connections. */
 static void on_check_over(struct fetch_pool_call *call, const struct fetch_pool_result *end)
 {
     if (!end->server_failed || (end->step != FETCH_POOL_DIAL && end->rc != RC_TIMEOUT))
         liveness_heard(&CONTAINER_OF(call, struct director_endpoint, check)->liveness);
 }
 
-/* Unlike /health, /version waits for neither the disk nor a quorum. */
+/* Check a quiet endpoint with GET /version. Unlike /health, /version waits for neither the disk nor
+ * a quorum. */
 static bool check_endpoint(struct liveness *l)
 {
     static const struct fetch_pool_call_ops ops = {on_check_response, on_check_data, on_check_over};
@@ -144,7 +146,8 @@ void director_fail(struct director *d, const struct fetch_pool *up, const char *
     err_set(&d->failure, RC_CLOSED, "%s: %s", fetch_pool_url(up), why);
     if (!e || e->held_ns > now_ns)
         return;
-    /* Without a hold every request would leave a line. */
+    /* Limit the logging rate. With a short hold time (hold_ms), every request would otherwise log a
+     * line. */
     if (hold_ns >= LOG_WINDOW_NS || e->held_ns == 0 || now_ns - e->held_ns >= LOG_WINDOW_NS)
         log_warn(env->log, "marked endpoint unavailable", "endpoint", STR(fetch_pool_url(up)),
                  "why", STR(why), "for", NS(hold_ns));

@@ -4,7 +4,7 @@
 #include "core/base/value.h"
 #include "net/http/on_behalf.h"
 
-#define ADDED 4u /* headers of a request, at most */
+#define ADDED 4u /* maximum number of headers that the proxy adds to a request */
 
 static bool is_among(struct slice name, const struct slice *v, size_t n)
 {
@@ -22,14 +22,16 @@ static bool list_has(struct slice list, struct slice token)
     return false;
 }
 
-/* The first Connection header; a client that sends hundreds gets no more work for them. */
+/* Return the first Connection header. Further ones are ignored, so that hundreds of them cause no
+ * extra work. */
 static struct slice connection_of(const struct http_header *v, size_t n)
 {
     return http_request_header(&(struct http_request){.headers = v, .header_count = n},
                                "connection");
 }
 
-/* RFC 9110 7.6.1. The length is said anew, too. */
+/* Return true for a hop-by-hop header (RFC 9110 7.6.1). Content-Length is included, because the
+ * proxy generates it again. */
 static bool is_for_one_hop(struct slice name, struct slice connection)
 {
     static const struct slice names[] = {SLICE_INIT("connection"),
@@ -54,7 +56,8 @@ bool headers_path_is_valid(struct slice path)
     return path.n > 0 && path.p[0] == '/';
 }
 
-/* Without port and brackets; empty for a Unix socket's peer. */
+/* Return the host of an address, without port or brackets. The result is empty for a Unix socket's
+ * peer. */
 static struct slice host_of(struct slice address)
 {
     const uint8_t *colon = address.n ? memrchr(address.p, ':', address.n) : NULL;
@@ -84,7 +87,7 @@ struct http_request headers_of_request(const struct http_request *in,
         const struct http_header *h = &in->headers[i];
         if (slice_eq(h->name, forwarded))
             add_item(&text, h->value);
-        else if (slice_eq(h->name, SLICE_LIT("via")) || /* else a loop could be hidden */
+        else if (slice_eq(h->name, SLICE_LIT("via")) || /* always kept, for loop detection */
                  (!is_for_one_hop(h->name, connection) &&
                   !is_among(h->name, ours, ARRAY_LEN(ours))))
             v[n++] = *h;
@@ -118,7 +121,7 @@ size_t headers_of_answer(const struct http_response *in, bool cors,
             value_digits(h->value, 10, INT64_MAX, &bytes) == RC_OK)
             *length = (int64_t)bytes;
         if (n < HEADERS_ANSWER_MAX && !is_for_one_hop(h->name, connection) &&
-            !slice_eq(h->name, SLICE_LIT("date")) && /* http adds ours */
+            !slice_eq(h->name, SLICE_LIT("date")) && /* the HTTP layer adds its own Date */
             (cors || !slice_has_prefix(h->name, SLICE_LIT("access-control-"))))
             out[n++] = *h;
     }

@@ -85,7 +85,8 @@ void member_urls_fini(struct member_urls *r)
     r->incomplete = false;
 }
 
-/* strict: what is no URL is an error; else it is left out, and the other members still count. */
+/* Read a JSON array of URLs. With `strict`, an invalid URL is an error. Otherwise it is skipped, so
+ * that the other URLs remain usable. */
 static void read_urls(struct json_lex *l, bool strict, struct url_set *out)
 {
     AUTO(buf_fini) struct buf scratch = {0};
@@ -126,7 +127,8 @@ static enum rc check_end(struct json_lex *l, const struct url_set *peers, struct
     (void)json_peek(l);
     if (l->at < l->all.n)
         json_fail_unexpected(l, l->at);
-    const struct slice mark = SLICE_LIT("proto: "); /* of Go's package, whose words these are */
+    /* The JSON lexer imitates the messages of Go's protobuf package. Remove their prefix. */
+    const struct slice mark = SLICE_LIT("proto: ");
     bool marked = slice_has_prefix(slice_str(l->why), mark);
     if (l->failed != RC_OK)
         return err_set(err, RC_MALFORMED, "%s", l->why + (marked ? mark.n : 0));

@@ -12,13 +12,13 @@
 
 #define PLAIN_TEXT "text/plain; charset=utf-8"
 
-/* ---- The proxy's own answers ---- */
+/* ---- Responses that the proxy generates itself ---- */
 
 struct answer {
     unsigned status;
-    const char *type;         /* NULL: none */
-    struct http_header extra; /* without a name: none */
-    struct buf body;          /* freed when it is sent */
+    const char *type;         /* Content-Type; NULL omits the header */
+    struct http_header extra; /* one more header; omitted if its name is empty */
+    struct buf body;          /* send_answer frees it */
 };
 
 static void send_answer(const struct proxy *p, struct http_stream *s, const struct http_request *r,
@@ -54,7 +54,8 @@ void proxy_refuse(struct proxy *p, struct http_stream *s, const struct http_requ
     send_answer(p, s, r, &a);
 }
 
-/* Those that get requests now, the one in use first; returns how many. out may be NULL. */
+/* Write the URLs of the available endpoints to out, the current endpoint first, and return their
+ * number. out may be NULL. */
 static size_t list_endpoints(struct proxy *p, struct json_writer *out)
 {
     uint64_t listed = 0;
@@ -69,7 +70,7 @@ static size_t list_endpoints(struct proxy *p, struct json_writer *out)
 
 static void write_config(struct proxy *p, bool get, struct answer *a)
 {
-    a->type = PLAIN_TEXT; /* as Go guesses it */
+    a->type = PLAIN_TEXT; /* etcd's proxy sends this type, which Go infers from the body */
     if (!get) {
         a->status = 405;
         a->extra = (struct http_header){SLICE_LIT("allow"), SLICE_LIT("GET")};
@@ -104,20 +105,22 @@ static bool has_path(const struct http_request *r, const char *path)
     return slice_has_prefix(r->path, want) && (r->path.n == want.n || r->path.p[want.n] == '?');
 }
 
-/* GET /new writes: a token for discovery. Escapes in a path's first letters may spell it, too. */
+/* Return true if the path may be /new. GET /new is a write, because it creates a discovery token. A
+ * percent escape in the first bytes of the path could also spell /new. */
 static bool may_be_new(const struct http_request *r)
 {
     size_t n = strlen("/new");
     return has_path(r, "/new") || (r->path.n >= n && memchr(r->path.p, '%', n));
 }
 
-/* In the order of etcd's handlers. False: the request is for a member. */
+/* Answer the requests that the proxy handles itself, checking in the same order as etcd's handlers.
+ * Returns false if the request must be forwarded to a member. */
 static bool answer_here(struct proxy *p, struct http_stream *s, const struct http_request *r)
 {
     struct answer a = {.status = 200};
     bool get = slice_eq(r->method, SLICE_LIT("GET"));
     struct slice foreign = {0};
-    if (!http_conn_peer(http_stream_conn(s))->tls) /* behind TLS nobody else's page can name us */
+    if (!http_conn_peer(http_stream_conn(s))->tls) /* DNS rebinding cannot work over TLS */
         foreign = access_foreign_host(&p->opt.access, r);
     if (foreign.p) {
         a = (struct answer){421, PLAIN_TEXT};
@@ -131,7 +134,7 @@ static bool answer_here(struct proxy *p, struct http_stream *s, const struct htt
         a = (struct answer){
             501, NULL, explain("this proxy does not create discovery tokens (--proxy=readonly)")};
     } else if (slice_eq(r->method, SLICE_LIT("OPTIONS"))) {
-        /* the headers of --cors are all */
+        /* The response consists only of the CORS headers, which send_answer adds. */
     } else if (has_path(r, "/v2/config/local/proxy")) {
         write_config(p, get, &a);
     } else {
@@ -141,9 +144,10 @@ static bool answer_here(struct proxy *p, struct http_stream *s, const struct htt
     return true;
 }
 
-/* ---- What is not passed on ---- */
+/* ---- Requests that are rejected ---- */
 
-/* As a status of gRPC's, which its clients print. */
+/* Reject a gRPC call with a gRPC status, which gRPC clients show to the user. Returns false if the
+ * request is not gRPC. */
 static bool refuse_grpc(struct http_stream *s, const struct http_request *r)
 {
     static const struct http_header headers[] = {
@@ -210,7 +214,7 @@ static void *on_metrics(struct http_handler *h, struct http_stream *s, const str
     return NULL;
 }
 
-/* Without an request the answer is given, and the stream ends without the rest of the request. */
+/* ctx is NULL if the request has already been answered. The rest of its body is then ignored. */
 static void on_data(struct http_handler *h, void *ctx, struct slice piece)
 {
     (void)h;

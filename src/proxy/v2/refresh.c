@@ -8,36 +8,39 @@
 #include <stdlib.h>
 
 struct refresh;
-/* Goes on with an answer, or without one: then why is not NULL. */
+/* Callback that continues the refresh round after a request. `why` is NULL if a response arrived,
+ * and otherwise describes the failure. */
 typedef void step(struct refresh *s, const char *why);
 
 struct refresh {
     struct refresh_options opt;
     struct env *env;
     struct url_set peers;
-    struct timer next_round; /* between rounds */
-    /* The question under way. */
+    struct timer next_round; /* runs between two refresh rounds */
+    /* The request in progress. */
     struct fetch_pool_call call;
     struct http_header via;
-    struct fetch_pool *asked; /* the director's, which only we change; or … */
-    struct fetch_pool *peer;  /* … one for this question */
+    struct fetch_pool *asked; /* where the request was sent; not owned by this field */
+    struct fetch_pool *peer;  /* temporary pool for a request to a peer URL, or NULL */
     step *then;
     struct timer deadline;
     unsigned status;
     struct buf answer;
-    /* The round. */
-    size_t turn;    /* of the peers: one that is cut off must not be the only one to be asked */
-    size_t refused; /* peers that gave no list */
-    uint64_t tried; /* endpoints that were asked for their version */
-    struct err why; /* of the first of those peers */
+    /* The state of the current refresh round. */
+    /* Index of the next peer URL to ask. It rotates, so that the proxy does not rely on one member
+     * that may be partitioned. */
+    size_t turn;
+    size_t refused; /* number of peers that returned no member list */
+    uint64_t tried; /* bit set of the endpoints that were asked for /version */
+    struct err why; /* the error from the first peer that failed */
     struct err trouble;
     bool amiss;
     bool looked;
     bool saved;
-    bool ill; /* the last endpoint that was asked for its health */
+    bool ill; /* the last /health check failed */
 };
 
-/* ---- Questions ---- */
+/* ---- Sending requests ---- */
 
 static void next_step(struct refresh *s, const char *why)
 {
@@ -96,7 +99,7 @@ static bool answer_begins(const struct refresh *s, uint8_t c)
     return text.n > 0 && text.p[0] == c;
 }
 
-/* ---- The last step: who believes us ---- */
+/* ---- Step 3: check which members trust the proxy to identify clients ---- */
 
 static void schedule_round(struct refresh *s)
 {
@@ -143,7 +146,7 @@ static void on_version(struct refresh *s, const char *why)
     ask_version(s);
 }
 
-/* ---- The second step: is the endpoint in use well ---- */
+/* ---- Step 2: check the health of the current endpoint ---- */
 
 static void on_health(struct refresh *s, const char *why)
 {
@@ -175,7 +178,7 @@ static void ask_health(struct refresh *s)
         schedule_round(s);
 }
 
-/* ---- The first step: who the members are ---- */
+/* ---- Step 1: fetch the member list ---- */
 
 static void follow(struct refresh *s, struct member_urls *found)
 {
@@ -270,7 +273,7 @@ static void begin_round(struct timer *t)
     ask_members(s);
 }
 
-/* ---- From outside ---- */
+/* ---- Public functions ---- */
 
 struct refresh *refresh_new(const struct refresh_options *opt)
 {

@@ -9,7 +9,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#define ARENA_FIRST 512u /* bytes: the headers of a usual request */
+#define ARENA_FIRST 512u /* bytes; enough for the headers of a typical request */
 
 struct proxy_request {
     struct proxy *proxy;
@@ -18,24 +18,24 @@ struct proxy_request {
     const struct http_request *request;
     struct proxy_counts *counts;
     uint64_t begun_ns;
-    struct timer silence; /* while the body comes */
+    struct timer silence; /* timeout while waiting for more of the request body */
     struct buf body;
-    size_t charged; /* to the budget */
+    size_t charged; /* bytes charged to the memory budget */
     bool refused;
     struct fetch_pool_call call;
-    const struct fetch_pool *up; /* of the call, while that is under way */
+    const struct fetch_pool *up; /* the endpoint of `call`, while the call is active */
     uint64_t tried;
     unsigned tries;
     bool answering;
     struct http_source source;
-    struct buf answer; /* what the client has not taken, … */
-    size_t answer_at;  /* … from here on */
+    struct buf answer; /* response body that waits to be sent to the client */
+    size_t answer_at;  /* offset of the first unsent byte in `answer` */
     enum http_pull then;
     struct arena arena;
     uint8_t first[ARENA_FIRST];
 };
 
-/* ---- Memory ---- */
+/* ---- Memory accounting ---- */
 
 static void charge(struct proxy_request *x)
 {
@@ -46,7 +46,7 @@ static void charge(struct proxy_request *x)
 
 static void drop_body(struct proxy_request *x)
 {
-    secret_buf_fini(&x->body); /* a password may be in it */
+    secret_buf_fini(&x->body); /* the body may contain a password */
     charge(x);
 }
 
@@ -58,7 +58,7 @@ static void reject_request(struct proxy_request *x, struct proxy_error e)
     proxy_refuse(x->proxy, x->stream, x->request, e);
 }
 
-/* ---- The answer ---- */
+/* ---- Streaming the response to the client ---- */
 
 static enum http_pull pull(struct http_source *source, struct buf *out, size_t max)
 {
@@ -72,7 +72,7 @@ static enum http_pull pull(struct http_source *source, struct buf *out, size_t m
     fetch_pool_consumed(&x->call, n);
     if (n < left)
         return HTTP_PULL_MORE;
-    buf_fini(&x->answer); /* a wait that is quiet keeps no buffer */
+    buf_fini(&x->answer); /* free the buffer, so that an idle watch holds no memory */
     x->answer_at = 0;
     charge(x);
     return x->then == HTTP_PULL_END ? HTTP_PULL_END : HTTP_PULL_MORE;
@@ -80,7 +80,7 @@ static enum http_pull pull(struct http_source *source, struct buf *out, size_t m
 
 static void release(struct http_source *source)
 {
-    (void)source; /* a part of the request */
+    (void)source; /* nothing to free: the source is embedded in the request */
 }
 
 static void on_data(struct fetch_pool_call *call, struct slice piece)
@@ -105,7 +105,7 @@ static void on_response(struct fetch_pool_call *call, const struct http_response
     struct proxy *p = x->proxy;
     struct http_header headers[HEADERS_ANSWER_MAX];
     int64_t length;
-    if (headers_report_loop(r, p->via)) { /* so no member has seen it */
+    if (headers_report_loop(r, p->via)) { /* no member saw the request, so a retry is safe */
         director_fail(&p->director, x->up, HEADERS_LOOP_WHY);
         fetch_pool_cancel(call);
         x->counts->dropped[STATS_NOT_SENT]++;
@@ -124,7 +124,7 @@ static void on_response(struct fetch_pool_call *call, const struct http_response
     http_stream_source(x->stream, &x->source);
 }
 
-/* ---- Endpoints ---- */
+/* ---- Trying endpoints ---- */
 
 static void give_up(struct proxy_request *x, const char *why)
 {
@@ -151,7 +151,8 @@ static void find_none(struct proxy_request *x)
     reject_request(x, (struct proxy_error){503, "zero endpoints currently available", why.text});
 }
 
-/* why: of the last try; NULL: there was none. */
+/* Send the request to the next untried endpoint. `why` is the error of the previous attempt, or
+ * NULL for the first attempt. */
 static void try_next(struct proxy_request *x, const char *why)
 {
     struct director_endpoint *e = director_pick(&x->proxy->director, &x->tried);
@@ -173,7 +174,7 @@ static void on_over(struct fetch_pool_call *call, const struct fetch_pool_result
     struct proxy *p = x->proxy;
     if (end->outcome != FETCH_POOL_DONE)
         refresh_soon(p->refresh);
-    if (x->answering) { /* an answer that breaks off must not look whole */
+    if (x->answering) { /* a truncated response must not look complete to the client */
         x->then = end->outcome == FETCH_POOL_DONE ? HTTP_PULL_END : HTTP_PULL_FAIL;
         drop_body(x);
         http_stream_resume(x->stream);
@@ -192,7 +193,7 @@ static void on_over(struct fetch_pool_call *call, const struct fetch_pool_result
         give_up(x, why.text);
 }
 
-/* ---- The request ---- */
+/* ---- Receiving the client's request ---- */
 
 static void on_silence(struct timer *t)
 {

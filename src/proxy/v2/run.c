@@ -17,7 +17,7 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-#define PROXY_BUDGET (512ull << 20) /* bytes that may wait in connections and bodies */
+#define PROXY_BUDGET (512ull << 20) /* memory limit for buffered connection data and bodies */
 
 struct proxy_daemon {
     struct daemon daemon;
@@ -25,14 +25,15 @@ struct proxy_daemon {
     const char *program; /* NULL: running under the name etcd */
     char *dir;
     char *file;
-    struct url_set first; /* peer URLs */
-    char *origin;         /* of these */
-    struct buf stored;    /* what the file has */
+    struct url_set first; /* the initial peer URLs */
+    char *origin;         /* where the initial peer URLs came from, for messages */
+    struct buf stored;    /* the current contents of `file` */
     bool save_failed;
     struct tls_config clients;
-    struct tls_config peers; /* no listener: it checks the files, and tells of their end */
+    /* has no listener; only checks the TLS files and reports their expiry */
+    struct tls_config peers;
     struct tls *to_endpoints;
-    struct tls *to_peers; /* NULL: the same */
+    struct tls *to_peers; /* NULL if to_endpoints is also used for peer URLs */
     bool shows_certificate;
     struct listeners listeners;
     struct http_budget budget;
@@ -104,7 +105,8 @@ static enum rc find_peers(struct proxy_daemon *d, struct err *err)
     return RC_OK;
 }
 
-/* On the loop: it is a few bytes, and only when the members change. */
+/* Write the peer URLs to the cluster file. This blocks the event loop, which is acceptable because
+ * the file is tiny and changes only when the membership does. */
 static bool save(void *arg, const struct url_set *peers)
 {
     struct proxy_daemon *d = arg;
@@ -133,8 +135,9 @@ static bool has_pair(const struct conf_tls *c)
     return text_is_set(c->client_cert) || text_is_set(c->cert);
 }
 
-/* The answer from a peer URL decides where clients' requests and passwords go, so a proxy that can
- * verify its peers asks only those. An http URL in --initial-cluster is the operator's choice. */
+/* Return true if the proxy must use only https peer URLs. The member list from a peer URL decides
+ * where clients' requests and passwords are sent, so a proxy that can verify peers always does. The
+ * exception is an operator who lists an http URL in --initial-cluster. */
 static bool refuses_http_peers(const struct conf *c)
 {
     for (size_t i = 0; !conf_discovers(c) && i < c->member_count; i++)
@@ -158,12 +161,13 @@ static enum rc drop_http_peers(struct proxy_daemon *d, struct err *err)
 }
 
 struct outgoing {
-    const struct conf_tls *own;   /* whose pair is shown */
-    const struct conf_tls *trust; /* whose CA */
-    const char *domain;           /* of the SRV records that named the servers; NULL: none */
+    const struct conf_tls *own;   /* supplies the certificate and key that the proxy presents */
+    const struct conf_tls *trust; /* supplies the CA that verifies the servers */
+    const char *domain;           /* the domain of the servers' SRV records, or NULL */
 };
 
-/* Where certificates are made by their owners and no CA is named, any is taken, as in etcd. */
+/* With automatically generated certificates and no CA file, any server certificate is accepted, as
+ * in etcd. */
 static bool is_unverified(const struct conf_tls *trust)
 {
     return trust->automatic && !*trust->ca;
@@ -194,7 +198,8 @@ static enum rc open_outgoing(struct proxy_daemon *d, struct outgoing way, struct
     return RC_OK;
 }
 
-/* At client URLs etcd shows --cert-file; without one it does as at peer URLs. */
+/* Set up TLS. As in etcd, the proxy presents --cert-file when it connects to client URLs. Without
+ * that flag, it presents the peer certificate there too. */
 static enum rc open_tls(struct proxy_daemon *d, struct err *err)
 {
     bool strict = d->program && !d->conf->allow_loose_keys;
@@ -358,7 +363,9 @@ static enum rc start(void *arg, struct err *err)
         rc = find_peers(d, err);
     if (rc == RC_OK && refuses_http_peers(d->conf))
         rc = drop_http_peers(d, err);
-    if (rc == RC_OK) /* before the directory is made: a failed first start leaves nothing behind */
+    /* Bind the listeners before creating the directory, so that a failed first start leaves no
+     * files. */
+    if (rc == RC_OK)
         rc = take_addresses(d, err);
     if (rc == RC_OK)
         rc = atomic_file_make_dir(d->dir, err);
@@ -382,7 +389,7 @@ static bool has_no_clients(void *arg)
     return !d->conns.open.next || list_empty(&d->conns.open);
 }
 
-/* What is under way has a moment to end; waits are cut off then. */
+/* Give requests in progress up to IO_DRAIN_MS to finish, then abort the rest, including watches. */
 static enum rc stop(void *arg, enum rc rc)
 {
     struct proxy_daemon *d = arg;

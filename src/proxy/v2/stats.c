@@ -26,7 +26,8 @@ struct proxy_counts *proxy_stats_of(struct proxy_stats *t, struct slice method)
     return &t->v[i];
 }
 
-/* As Prometheus' own clients do, a sample appears with its first event. */
+/* Write a sample only once its counter is nonzero, as Prometheus client libraries do for labeled
+ * metrics. */
 static void sample(struct buf *out, const char *name, size_t method, const char *more, uint64_t n)
 {
     char labels[LABELS_MAX];
