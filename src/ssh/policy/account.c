@@ -10,7 +10,7 @@
 #include <errno.h>
 #include <unistd.h>
 
-/* ---- The system's ---- */
+/* ---- Looking up system accounts ---- */
 
 static enum rc find_groups(struct permit_account *a, const struct os_account *found,
                            struct err *err)
@@ -26,7 +26,7 @@ static enum rc find_groups(struct permit_account *a, const struct os_account *fo
     for (size_t i = 0; i < a->n_groups; i++) {
         AUTO(mem_free_at) char *name = NULL;
         enum rc rc = os_group_name(gids[i], &name);
-        if (rc != RC_OK && rc != RC_NOT_FOUND) /* it may be one of DenyGroups */
+        if (rc != RC_OK && rc != RC_NOT_FOUND) /* fail closed: the group might be in DenyGroups */
             return err_set(err, rc, "cannot look up group %u of %s: %s", gids[i], a->name,
                            strerrordesc_np(errno));
         names[i] = arena_string(&a->arena, slice_str(name ? name : ""));
@@ -70,7 +70,7 @@ void permit_account_fini(struct permit_account *a)
     *a = (struct permit_account){0};
 }
 
-/* ---- As bytes ---- */
+/* ---- Serialization ---- */
 
 void permit_account_encode(const struct permit_account *a, struct buf *out)
 {
@@ -114,11 +114,11 @@ enum rc permit_account_decode(struct slice bytes, struct permit_account *out)
     return rc;
 }
 
-/* ---- Its files ---- */
+/* ---- An account's key files ---- */
 
 struct listing {
     const struct permit_account *account;
-    const struct sshconf_owner *owner; /* NULL: no StrictModes */
+    const struct sshconf_owner *owner; /* NULL if StrictModes is off */
     enum permit_files which;
     struct sshconf_files *files;
     struct arena *arena;
@@ -133,7 +133,8 @@ const struct permit_file *permit_file_find(const struct permit_file *from, enum 
     return from;
 }
 
-/* sshd_config(5), TOKENS. To be freed. */
+/* Expand %h, %u, %U and %% in a path (sshd_config(5), TOKENS). A relative path is relative to the
+ * home directory. The caller frees the result. */
 static char *expand(const struct permit_account *a, const char *setting)
 {
     AUTO(buf_fini) struct buf path = {0};
@@ -217,7 +218,8 @@ void permit_account_list(const struct permit_account *a, const struct sshconf_se
     if (which == PERMIT_FILES_ROOT && server->enrolled)
         list_file(&l, PERMIT_KEYS, PERMIT_ENROLLED,
                   arena_printf(arena, "%s/%s", server->enrolled, a->name));
-    /* Those of all accounts: one account's files also serve the names that do not exist. */
+    /* List the Banner files for all users, because one account's files also supply the banner for
+     * user names that do not exist. */
     if (which == PERMIT_FILES_ROOT && server->has_banner)
         sshconf_server_variants(server, &(struct sshconf_connection){0}, list_banner, &l);
 }

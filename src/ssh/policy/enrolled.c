@@ -5,10 +5,12 @@
 
 #include <time.h>
 
-/* A used or expired token can log in for this much longer, only to learn why it is refused. */
+/* A used or expired token can still log in for this long after its expiry time, but only so that
+ * the hub can report why enrolment is refused. */
 #define EXPLAIN_S (7 * 86400L)
 
-/* "none" keeps the line from inheriting what sshd_config permits to keys without a list. */
+/* Append the record's permitlisten and permitopen options. An empty list is written as "none",
+ * because a key without a list would inherit the permissions of sshd_config. */
 static void append_rights(struct enrol_records *all, const struct enrol_record *r, struct buf *out)
 {
     if (r->listen > 0)

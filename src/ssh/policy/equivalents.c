@@ -43,8 +43,8 @@ static uint64_t digest_target(const struct permit_survey_target *p)
     return fnv_add(fnv_add(h, p->held), p->is.published);
 }
 
-/* The other end of a way, as account number `own` sees it. Possibly equivalent accounts hash alike.
- */
+/* Add to the hash the account at the other end of a connection, relative to account number `own`.
+ * All other accounts with the same key lines as `own` give the same hash. */
 static uint64_t add_other(const struct permit_equivalents *t, uint64_t h, size_t own,
                           const char *other)
 {

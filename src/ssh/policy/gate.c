@@ -83,7 +83,8 @@ bool permit_gate_refuse(const struct permit_gate *g, enum permit_cause cause, co
     if (listens(g) && cause == PERMIT_SWITCHED_OFF)
         buf_printf(&text, "Server has disabled %s forwarding. ",
                    g->asked.is_path ? "streamlocal" : "port");
-    /* The fix comes first, so that it is still there if long names have the line cut. */
+    /* The advice comes before the rule's location, so that it survives if long names cause the line
+     * to be truncated. */
     buf_printf(&text, "open failed: %s (%s: %s)", fix, sshconf_where(v->at, where), v->rule);
     text_show(buf_slice(&text), v->text, sizeof(v->text));
     v->allowed = false;
@@ -105,7 +106,7 @@ bool permit_gate_refuse_generated(const struct permit_gate *g)
                               g->shown, listens(g) ? "listen" : "reach");
 }
 
-/* ---- Switches ---- */
+/* ---- On/off settings ---- */
 
 static bool pass_direction(const struct permit_gate *g, const char *keyword,
                            const struct sshconf_number *allow)
@@ -149,14 +150,15 @@ static bool pass_switches(const struct permit_gate *g)
     if (g->asked.is_path &&
         !pass_direction(g, "AllowStreamLocalForwarding", &r->allow_stream_local_forwarding))
         return false;
-    /* As in sshd, this switch is for sockets, too. */
+    /* As in sshd, AllowTcpForwarding also applies to Unix sockets. */
     return pass_direction(g, "AllowTcpForwarding", &r->allow_tcp_forwarding);
 }
 
-/* ---- Names ---- */
+/* ---- Validating the requested address ---- */
 
-/* Refusals repeat the name in a line that an administrator will copy. So it must not be able to end
- * the quotation there, or be a pattern. */
+/* Reject host names and paths with quotes or wildcards. Denial messages repeat the name in a
+ * configuration line that an administrator may copy, so the name must not be able to close the
+ * quotes or act as a pattern. */
 static bool pass_name(struct permit_gate *g)
 {
     struct address *p = &g->asked;
@@ -185,7 +187,7 @@ static void show(struct permit_gate *g)
         g->shown[strlen(g->shown) - 1] = '*';
 }
 
-/* ---- Lists ---- */
+/* ---- Permit lists ---- */
 
 static bool has_every_port(const struct sshconf_permits *list)
 {
@@ -198,7 +200,9 @@ static bool has_every_port(const struct sshconf_permits *list)
     return false;
 }
 
-/* sshd has no lists for sockets. It listens on any, and connects if it would do so to any port. */
+/* Return true if sshd would allow this Unix socket path (strict mode only). sshd has no permit
+ * lists for sockets: it listens on any path, and connects to any path if the list allows any
+ * host. */
 static bool sshd_passes_path(const struct permit_gate *g, const struct sshconf_permits *list)
 {
     return g->hub->strict && g->asked.is_path && (listens(g) || has_every_port(list));
@@ -225,7 +229,7 @@ static bool pass_ceiling(struct permit_gate *g)
     permit_gate_cite(g, list->at, "%s %s%s", g->keyword, list->entries[0].text,
                      list->n > 1 ? " ..." : "");
     const char *entry = path ? g->asked.name : g->asked.is_path ? "any" : g->shown;
-    const char *quote = strchr(entry, ' ') ? "'" : ""; /* or it would be two addresses */
+    const char *quote = strchr(entry, ' ') ? "'" : ""; /* quote a path with spaces */
     return permit_gate_refuse(
         g, PERMIT_BY_RULE,
         "the hub's configuration denies this address to all keys, even with a grant; to allow the "

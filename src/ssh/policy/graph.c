@@ -4,7 +4,7 @@
 #include "core/text/diagram.h"
 #include "ssh/policy/equivalents.h"
 
-/* Every endpoint is shown, and a real service if somebody reaches it. */
+/* Show every tunnel endpoint, but show a real service only if some key can reach it. */
 static bool is_shown(const struct permit_survey *s, const struct permit_survey_target *p)
 {
     struct permit_verdict v;
@@ -41,7 +41,7 @@ void permit_graph_text(const struct permit_survey *s, struct buf *out)
         buf_append_str(out, "No key can reach anything except its own tunnel endpoints.\n");
 }
 
-/* ---- The picture; lengths are pixels ---- */
+/* ---- SVG output; all lengths are in pixels ---- */
 
 enum { ROW = 60, WIDTH = 860 };
 
@@ -104,7 +104,7 @@ static void draw_arrows(const struct permit_survey *s, const struct permit_equiv
     }
 }
 
-/* These two return where their column ends. */
+/* Draw the left column. Like draw_targets, return the y coordinate of the column's end. */
 static unsigned draw_keys(const struct permit_survey *s,
                           const struct permit_equivalents *equivalents, unsigned *key_y,
                           struct buf *out)

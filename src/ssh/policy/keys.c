@@ -14,9 +14,7 @@
 #include <limits.h>
 #include <stdlib.h>
 
-#define FILE_COST                                                                                  \
-    16u /* to search one file's index, in bytes of lines that take as long to parse                \
-         */
+#define FILE_COST 16u /* cost of one index search, expressed as bytes of parsed text */
 
 enum rc permit_line_parse(const struct permit_keys *k, const struct permit_file *f,
                           const struct permit_line *line, struct arena *arena,
@@ -37,7 +35,8 @@ unsigned permit_rsa_bits(const struct ssh_key *key)
     return key->type->kind == PKI_RSA ? ssh_key_bits(key) : UINT_MAX;
 }
 
-/* The position in `sorted` of the first line whose fingerprint compares as at least `order`. */
+/* Binary search in f->sorted. With order 0, return the index of the first line whose fingerprint is
+ * >= `fingerprint`; with order 1, of the first that is greater. */
 static size_t bound(const struct permit_file *f, const char *fingerprint, int order)
 {
     size_t low = 0;
@@ -69,7 +68,7 @@ bool permit_file_revokes(const struct permit_file *f, struct slice blob, const c
            permit_file_search(f, ca_fingerprint, &first) > 0;
 }
 
-/* ---- Reading ---- */
+/* ---- Parsing and indexing ---- */
 
 static uint64_t hash_of(const struct address *name)
 {
@@ -136,7 +135,8 @@ static void sort_lines(struct permit_keys *k, struct permit_file *f)
     qsort(f->sorted, f->n_lines, sizeof(void *), compare_lines);
 }
 
-/* Who adds a stricter line for a key, and forgets the old one, has restricted nothing. */
+/* Warn if a key's second line is shadowed by its first. An administrator who adds a stricter line
+ * but keeps the old one has not restricted the key. */
 static void review_repeat(struct permit_keys *k, const struct permit_file *f,
                           const struct permit_line *first, const struct permit_line *second)
 {
@@ -195,7 +195,8 @@ static void add_revoked(void *arg, const struct ssh_key *key)
     f->lines[f->n_lines++] = line;
 }
 
-/* Without an index each offered key would decode every line, and verify every certificate. */
+/* Index a RevokedKeys file. Without an index, every login attempt would decode each line and verify
+ * each certificate in the file. */
 static void index_revoked(struct permit_keys *k, struct permit_file *f)
 {
     enum rc rc = ssh_krl_keys(f->text, add_revoked, &(struct revoking){&k->arena, f}, &f->failure);
@@ -261,7 +262,7 @@ void permit_keys_free(struct permit_keys *k)
     free(k);
 }
 
-/* ---- Questions ---- */
+/* ---- Queries ---- */
 
 const struct sshconf_notes *permit_keys_notes(const struct permit_keys *k)
 {
@@ -300,14 +301,15 @@ bool permit_keys_are_blank(const struct permit_keys *k, const char *path)
         if (is_meant && f->n_lines > 0 && (f->role == PERMIT_KEYS || f->role == PERMIT_CAS))
             return false;
         if (path && is_meant && f->is_enrolled && f->failure.rc == RC_OK)
-            return false; /* only a revocation empties it */
+            return false; /* an empty enrolment file means that all keys were revoked */
         has_cas |= f->role == PERMIT_CAS && f->n_lines > 0;
         needs_cas |= f->role == PERMIT_PRINCIPALS && is_meant;
     }
     return !(needs_cas && has_cas);
 }
 
-/* Stops counting once the sum is above `max`. */
+/* Add to `sum` the cost of checking this key against one file. Stop counting once the sum exceeds
+ * `max`. */
 static size_t add_cost(const struct permit_file *f, const char *fingerprint, size_t sum, size_t max)
 {
     size_t first;

@@ -45,18 +45,20 @@ static bool pass_reserved(const struct permit_gate *g, const struct permit_liste
                               "%s is reserved on the hub; choose another port or path", g->shown);
 }
 
-/* A tenant chooses the path, and an administrator may copy it into a shell. */
+/* Return the shell quote for a name. A tenant chooses the socket path, and an administrator may
+ * paste the suggested command into a shell. */
 static const char *quote(const struct address *name)
 {
     return name->is_path ? "'" : "";
 }
 
-/* Each account has its own names, but the machine has each port and path only once. */
+/* Check for conflicts with other keys' endpoints. Virtual names conflict only within an account;
+ * published ports and paths conflict across all accounts. */
 static bool pass_others(const struct permit_gate *g, struct permit_listening *l)
 {
     const struct permit_hub *hub = g->hub;
     char name[ADDRESS_TEXT_MAX];
-    if (hub->strict && !l->name.is_path) /* the kernel knows whether the address is free */
+    if (hub->strict && !l->name.is_path) /* bind(2) will detect a port conflict */
         return true;
     for (const struct permit_endpoint *e = NULL; (e = hub->next(hub->arg, &l->name, e));) {
         bool same_account = strcmp(e->account, g->login->account) == 0;
@@ -82,7 +84,7 @@ static void bind_to(struct permit_listening *l, const char *address)
     snprintf(l->binds[l->bind_count++], ADDRESS_NAME_MAX, "%s", address);
 }
 
-/* sshd_config(5), GatewayPorts; RFC 4254 7.1. */
+/* Choose the bind addresses according to GatewayPorts (sshd_config(5); RFC 4254 section 7.1). */
 static void choose_binds(uint32_t gateway, const char *host, struct permit_listening *l)
 {
     bool chooses = gateway == SSHCONF_GATEWAY_CLIENT;

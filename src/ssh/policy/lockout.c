@@ -7,13 +7,14 @@
 #include "ssh/proto/krl.h"
 
 struct search;
-/* True: these rules refuse everybody, or the search's account. It sets the cause with `blame`. */
+/* A check that returns true if these rules refuse all logins, or all logins to search.account. The
+ * check records the cause with blame(). */
 typedef bool obstacle(struct search *s, const struct sshconf_rules *r);
 
 struct search {
     const struct sshconf_server *server;
     struct sshconf_files *files;
-    const struct permit_account *account; /* NULL: any */
+    const struct permit_account *account; /* NULL means any account */
     obstacle *blocks;
     bool lifted;
     struct sshconf_at at;
@@ -35,7 +36,8 @@ static void try_variant(void *arg, const struct sshconf_rules *rules)
     s->lifted = s->lifted || !s->blocks(s, rules);
 }
 
-/* Does the obstacle stand, whichever Match applies? Only then does `outer` get its cause. */
+/* Return true if the obstacle blocks logins regardless of which Match blocks apply. In that case,
+ * copy the cause to `outer`. */
 static bool always(struct search *outer, const struct permit_account *a, obstacle *blocks)
 {
     struct search s = {outer->server, outer->files, a, blocks};
@@ -153,7 +155,7 @@ enum rc permit_lockout_check(const struct sshconf_server *server, struct sshconf
     AUTO(sshconf_files_fini) struct sshconf_files files = {0};
     struct search s = {server, &files};
     if (sshconf_check_access(server, &s.at, NULL) != RC_OK)
-        return RC_OK; /* the configuration's own notes have the cause */
+        return RC_OK; /* already reported in the configuration's notes */
     for (size_t i = 0; i < ARRAY_LEN(obstacles); i++) {
         if (!always(&s, NULL, obstacles[i]))
             continue;

@@ -17,7 +17,7 @@
 #include <stdarg.h>
 #include <stdio.h>
 
-/* Returns false. */
+/* Record why the login is denied, unless a reason is already recorded. Always returns false. */
 PRINTF(3, 4) static bool refuse(struct trial *t, struct sshconf_at at, const char *fmt, ...)
 {
     char where[SSHCONF_WHERE_MAX];
@@ -46,8 +46,9 @@ static const char *keep_shown(struct trial *t, struct slice text)
     return trial_strdup(t, slice_str(shown));
 }
 
-/* sshd compares a link-local address with its zone, so that fe80::/10 has no client in it. Where a
- * list keeps clients out, the address without its zone counts, too. */
+/* Match the client's address without its IPv6 zone. sshd compares a link-local address including
+ * the zone, so fe80::/10 never matches. For deny lists and negated patterns, moat also tests the
+ * bare address. */
 static enum ssh_match match_without_zone(const struct trial *t, struct slice patterns)
 {
     char bare[IP_TEXT_MAX];
@@ -132,7 +133,7 @@ static bool account_is_open(struct trial *t)
     return true;
 }
 
-/* ---- The key by itself ---- */
+/* ---- Checks on the key itself ---- */
 
 static bool identify(struct trial *t)
 {
@@ -175,7 +176,7 @@ static bool algorithm_is_accepted(struct trial *t)
 static bool ca_algorithm_is_accepted(struct trial *t)
 {
     const struct sshconf_string *accepted = &t->login.rules.ca_signature_algorithms;
-    /* The signature follows the signer. */
+    /* In the certificate blob, the signature field follows the CA's key. */
     struct rd r = {slice_skip(t->blob, (size_t)(t->cert.signer.p - t->blob.p) + t->cert.signer.n)};
     const char *used = trial_strdup(t, ssh_rd_string(&(struct rd){ssh_rd_string(&r)}));
     return ssh_names_have(slice_str(accepted->value), used) ||
@@ -196,7 +197,8 @@ static bool is_not_revoked_by(struct trial *t, const char *path)
                   f->path);
 }
 
-/* For a CA's line: could any of its certificates pass the two lists of algorithms? */
+/* For a CA's line: return true if CASignatureAlgorithms and PubkeyAcceptedAlgorithms could accept a
+ * certificate from this CA. */
 static bool ca_can_certify(struct trial *t)
 {
     const struct sshconf_string *of_cas = &t->login.rules.ca_signature_algorithms;
@@ -231,7 +233,7 @@ static bool key_is_good(struct trial *t)
                       "refusing RSA key: Invalid key length: %s has %u bits, but the hub requires "
                       "at least %u; create a new key: ssh-keygen -t ed25519",
                       t->login.fingerprint, bits, PKI_RSA_BITS_MIN);
-    if (bits < required->value) /* only a setting raises the minimum, and its first value counts */
+    if (bits < required->value) /* RequiredRSASize was raised above the built-in minimum */
         return refuse(t, required->at,
                       "refusing RSA key: Invalid key length: %s has %u bits; create a new key, or "
                       "change this setting to \"RequiredRSASize %u\"",
@@ -242,7 +244,8 @@ static bool key_is_good(struct trial *t)
 
 /* ---- Certificates (OpenSSH's PROTOCOL.certkeys) ---- */
 
-/* Called once the CA is known to be trusted: any client can offer certificates of other CAs. */
+/* Verify the certificate's signature. Call this only for a trusted CA, because any client can offer
+ * certificates from other CAs and make the hub waste time on them. */
 static bool is_genuine(struct trial *t)
 {
     struct err why = {0};
@@ -307,7 +310,8 @@ static bool obey_critical(struct trial *t, struct sshconf_at at, struct slice na
     return true;
 }
 
-/* Narrow a line's options by the certificate's. */
+/* Validate the certificate for this line, and restrict the line's options `o` by the certificate's
+ * options. */
 static bool certificate_agrees(struct trial *t, struct sshconf_at at, enum permit_role role,
                                struct sshconf_key_options *o)
 {
@@ -335,12 +339,12 @@ static bool certificate_agrees(struct trial *t, struct sshconf_at at, enum permi
     o->no_port_forwarding = o->no_port_forwarding || !has_extension(cert, "permit-port-forwarding");
     o->no_pty = o->no_pty || !has_extension(cert, "permit-pty");
     o->no_touch_required =
-        (o->no_touch_required || role == PERMIT_CAS) && /* which has no options */
+        (o->no_touch_required || role == PERMIT_CAS) && /* CA files have no options */
         has_extension(cert, "no-touch-required");
     return true;
 }
 
-/* ---- Lines ---- */
+/* ---- Matching lines in key files ---- */
 
 static bool options_agree(struct trial *t, struct sshconf_at at,
                           const struct sshconf_key_options *o)
@@ -389,7 +393,8 @@ static bool line_admits(struct trial *t, const struct permit_file *f,
     if (t->kind != CERTIFICATE)
         l->comment =
             keep_shown(t, f->role == PERMIT_PRINCIPALS ? line->subject : slice_str(parsed.comment));
-    /* sshd takes the first line of principals that it can parse, even if that line refuses. */
+    /* sshd uses the first matching principals line that it can parse, even if that line denies the
+     * login. */
     t->has_principal_line = rc == RC_OK && f->role == PERMIT_PRINCIPALS;
     t->is_in_doubt = rc == RC_UNSUPPORTED;
     if (rc != RC_OK)
@@ -460,7 +465,7 @@ static bool a_line_admits(struct trial *t)
     return admitted;
 }
 
-/* ---- With the options that came out ---- */
+/* ---- Final checks, after a line has matched ---- */
 
 static bool token_agrees(struct trial *t)
 {
@@ -477,12 +482,13 @@ static bool token_agrees(struct trial *t)
                   missing & SSH_TOKEN_TOUCHED ? "presence (authenticator touch)" : "verification");
 }
 
-/* A well-formed key may still be one whose signatures cannot be verified. */
+/* Check that the key can be loaded. A well-formed key may still be unusable for verifying
+ * signatures. */
 static bool key_is_usable(struct trial *t)
 {
     struct pki_key *loaded = NULL;
     struct err why = {0};
-    if (t->attempt->key.proved) /* saves half of the time of checking a session again */
+    if (t->attempt->key.proved) /* already verified; this halves the cost of a recheck */
         return true;
     enum rc rc = ssh_key_load(&t->key, &loaded, &why);
     pki_key_free(loaded);
@@ -499,7 +505,8 @@ static size_t pattern_bytes(const struct sshconf_permits *list)
     return sum;
 }
 
-/* The key is refused, not its line skipped: a later line might allow more. */
+/* Deny the login if the key's wildcard patterns are too long. Skipping only this line would be
+ * unsafe, because a later line might allow more. */
 static bool patterns_are_short(struct trial *t)
 {
     const struct sshconf_key_options *o = &t->login.options;

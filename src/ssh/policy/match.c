@@ -18,7 +18,8 @@ static bool name_fits(const char *pattern, const char *name)
     return ssh_pattern_matches(slice_str(pattern), slice_str(name), false);
 }
 
-/* 10.0.0.* means addresses. A name such as 10.0.0.example.com leads wherever its owner likes. */
+/* Match a host pattern. A numeric pattern such as 10.0.0.* matches only IP addresses, because a
+ * name such as 10.0.0.example.com can resolve to any address. */
 static bool host_fits(const char *pattern, const char *host)
 {
     bool numeric = strchr(pattern, ':') ||
@@ -26,7 +27,7 @@ static bool host_fits(const char *pattern, const char *host)
     return name_fits(pattern, host) && (!numeric || is_literal(pattern) || ip_is_address(host));
 }
 
-/* Part by part, so that no wildcard stands for a slash. */
+/* Match a path component by component, so that a wildcard never matches a slash. */
 static bool path_fits(const char *pattern, const char *path)
 {
     while (*pattern && *path) {
@@ -52,15 +53,16 @@ static bool is_same_host(const char *written, struct address asked)
     return address_eq(&addr, &asked);
 }
 
-/* sshd turns the request into lower case, but not the pattern. */
+/* sshd converts the requested host to lower case but not the pattern, so a pattern with capitals
+ * never matches. */
 static bool listen_host_fits(const char *pattern, const char *host)
 {
     return !strpbrk(pattern, "ABCDEFGHIJKLMNOPQRSTUVWXYZ") &&
            ssh_pattern_matches(slice_str(pattern), slice_str(host), true);
 }
 
-/* sshd(8): a host to listen on is a pattern; one to connect to is a star, or meant to the letter.
- */
+/* Match a HOST:PORT entry. As in sshd(8), the host is a pattern in permitlisten, but either "*" or
+ * a literal name in permitopen. */
 static enum permit_fit port_fit(const struct sshconf_permit *p, enum sshconf_permit_use use,
                                 bool strict, const struct address *asked)
 {
@@ -141,7 +143,7 @@ const struct permit_rule *permit_match_section(const struct permit_rule *first, 
 
 bool permit_match_login(const struct permit_rule *r, const struct permit_login *login)
 {
-    if (login->is_enrolled && !r->to_key) /* a rule for everybody must not widen an invitation */
+    if (login->is_enrolled && !r->to_key) /* only rules that name a key apply to enrolled keys */
         return false;
     return permit_rule_is_for(r, login->account, login->fingerprint) ||
            permit_rule_is_for(r, login->account, login->ca_fingerprint);

@@ -6,17 +6,18 @@
 
 #include <stdio.h>
 
-/* Where several endpoints have the name, the later of these wins: another tenant cannot draw to
- * itself what the administrator meant for another. */
+/* Why a key may reach a tunnel endpoint, in increasing priority. If several endpoints have the same
+ * name, the highest priority wins, so that a tenant cannot capture connections that the
+ * administrator meant for another tenant. */
 enum claim {
     CLAIM_NONE,
-    CLAIM_ALLOWED,      /* by its owner's allow= */
-    CLAIM_COVERED_AFAR, /* by a grant with a wildcard, in another account */
-    CLAIM_NAMED_AFAR,   /* by permitopen, as a port that another account has published */
-    CLAIM_COVERED,      /* by a grant with a wildcard */
-    CLAIM_INVITED,      /* by its owner's permitlisten */
-    CLAIM_NAMED,        /* by permitopen, or by a grant without an account */
-    CLAIM_GRANTED,      /* by a grant with its account and its name */
+    CLAIM_ALLOWED,      /* the endpoint's owner sent allow= for this key */
+    CLAIM_COVERED_AFAR, /* a wildcard grant; the endpoint is in another account */
+    CLAIM_NAMED_AFAR,   /* permitopen names a port that another account has published */
+    CLAIM_COVERED,      /* a wildcard grant; the endpoint is in the key's account */
+    CLAIM_INVITED,      /* the owner's permitlisten names the endpoint */
+    CLAIM_NAMED,        /* permitopen, or a grant without an account, names the address */
+    CLAIM_GRANTED,      /* a grant names both the account and the address */
     CLAIM_OWN,
 };
 
@@ -28,12 +29,14 @@ struct grant {
 struct search {
     struct permit_gate gate;
     struct address name;
-    enum permit_fit real; /* the right to the real service */
-    struct grant awaited; /* for an endpoint of this name, whether there is one or not */
+    enum permit_fit real; /* how well the key's rules match the real service */
+    struct grant awaited; /* best grant for an endpoint of this name, even if none exists */
     bool is_device;       /* an invitation reserves the name in the login's account */
 };
 
-/* The best for this login and name: among rules with an account (NULL: any), or those without. */
+/* Find the best grant for this login and address. With for_endpoint, consider only grants that name
+ * an account matching `account` (NULL matches all). Otherwise consider only grants without an
+ * account. */
 static struct grant find_grant(const struct search *s, bool for_endpoint, const char *account)
 {
     struct grant best = {0};
@@ -52,7 +55,8 @@ static void cite_rule(const struct search *s, const struct permit_rule *r)
     permit_gate_cite(&s->gate, r->at, "%s", r->text);
 }
 
-/* address_narrow by the entries of the list that fit the target, if they all agree. */
+/* Apply address_narrow to the target for each matching list entry. If the entries give different
+ * results, leave the target unchanged. */
 static void narrow(const struct sshconf_permits *list, struct address *target)
 {
     struct address agreed = *target;
@@ -71,7 +75,8 @@ static void narrow(const struct sshconf_permits *list, struct address *target)
     *target = agreed;
 }
 
-/* Cites the line that gives the right, or the key's, which lacks it. */
+/* Determine the key's permission for the real service. Record as the deciding rule the line that
+ * grants the permission, or the key's own line if none does. */
 static enum permit_fit find_real_right(const struct search *s, struct address *target)
 {
     const struct permit_gate *g = &s->gate;
@@ -85,13 +90,14 @@ static enum permit_fit find_real_right(const struct search *s, struct address *t
     if (g->login->options.open.n == 0 && g->by_ceiling.fit != PERMIT_MISSES &&
         !permit_gate_is_one_way(g)) {
         permit_gate_cite(g, g->ceiling_at, "%s %s", g->keyword, g->by_ceiling.text);
-        return PERMIT_COVERS; /* a line for all keys opens nobody's endpoint */
+        return PERMIT_COVERS; /* a global PermitOpen never grants access to an endpoint */
     }
     permit_gate_cite_key(g);
     return g->by_key.fit;
 }
 
-/* The rule by which the owner's allow= counts for this login; NULL: it does not. */
+/* Return the `owners` rule that makes the endpoint owner's allow= valid for this login, or NULL if
+ * there is none. */
 static const struct permit_rule *find_consent(const struct search *s,
                                               const struct permit_endpoint *e)
 {
@@ -105,7 +111,8 @@ static const struct permit_rule *find_consent(const struct search *s,
     return r;
 }
 
-/* An enrolled device invites nobody, because a token grants only what its inviter typed. */
+/* Return true if this key is unrestricted, so that another key's permitlisten can admit it. This
+ * never applies to an enrolled device's port, which only explicit rules make reachable. */
 static bool may_be_invited(const struct search *s)
 {
     const struct sshconf_key_options *o = &s->gate.login->options;
@@ -114,7 +121,7 @@ static bool may_be_invited(const struct search *s)
 
 struct candidate {
     enum claim claim;
-    const struct permit_rule *rule; /* if the claim is the policy's */
+    const struct permit_rule *rule; /* the policy rule behind the claim, or NULL */
 };
 
 static struct candidate rank_endpoint(const struct search *s, const struct permit_endpoint *e)
@@ -132,7 +139,8 @@ static struct candidate rank_endpoint(const struct search *s, const struct permi
         return (struct candidate){CLAIM_INVITED};
     if (grant.rule)
         return (struct candidate){at_home ? CLAIM_COVERED : CLAIM_COVERED_AFAR, grant.rule};
-    /* Where the files say what the name means to this key, no owner can make it mean more. */
+    /* If a rule names this address exactly for this key, ignore allow=, so that an endpoint's owner
+     * cannot redirect the key's connections. */
     bool settled = s->real == PERMIT_NAMES || s->awaited.fit == PERMIT_NAMES;
     const struct permit_rule *consent = settled ? NULL : find_consent(s, e);
     return (struct candidate){consent ? CLAIM_ALLOWED : CLAIM_NONE, consent};
@@ -143,7 +151,8 @@ static void lead_to(const struct search *s, struct candidate c, const struct per
 {
     const struct permit_gate *g = &s->gate;
     bool invited = e->invites && strcmp(e->account, g->login->account) == 0;
-    /* Unless a line says that this name is an endpoint's, a real service has it first. */
+    /* A real service takes precedence, unless the key owns the endpoint or a rule explicitly names
+     * the address as an endpoint. */
     if (c.claim >= CLAIM_GRANTED || invited)
         out->dials = false;
     if (c.rule)
@@ -174,7 +183,8 @@ static bool is_own_name(const struct search *s)
     return false;
 }
 
-/* The account in which the files promise this key an endpoint of the name; NULL: they do not. */
+/* Return the account in which the configuration lets this key reach an endpoint of this name,
+ * whether or not the endpoint exists yet. Return NULL if there is no such account. */
 static const char *find_promise(const struct search *s)
 {
     const struct permit_hub *hub = s->gate.hub;
@@ -188,7 +198,8 @@ static const char *find_promise(const struct search *s)
     return is_own_name(s) || (claims && expected) ? l->account : NULL;
 }
 
-/* account: of the endpoint that the key may reach; NULL: it knows of none. */
+/* Prepare the error text for the case that nothing listens. `account` is that of the endpoint that
+ * the key may reach, or NULL if there is none. */
 static void explain_absence(const struct search *s, const char *account, struct permit_opening *out)
 {
     const struct permit_gate *g = &s->gate;
@@ -205,9 +216,9 @@ static void explain_absence(const struct search *s, const char *account, struct 
                  g->shown, g->login->fingerprint);
 }
 
-/* The key reads the refusal, so it is named by its fingerprint: its line's comment is the
- * administrator's. The grant must work as it stands, and must not tell which account has the name.
- */
+/* Deny the request and suggest a fix. The client sees this message, so it identifies the key by
+ * fingerprint, not by the administrator's comment. The suggested grant must work verbatim, and must
+ * not reveal which account has the endpoint. */
 static void refuse_open(const struct search *s)
 {
     const struct permit_gate *g = &s->gate;
@@ -220,7 +231,7 @@ static void refuse_open(const struct search *s)
                    local ? "For another account's tunnel endpoint" : "Alternatively");
     buf_printf(&fix, "add grants: [{endpoint: '%s%s', to: 'key:%s'}] to the hub's policy",
                local ? "*/" : "", g->shown, key);
-    /* The name has at most 100 bytes here, so that the fix is not cut. */
+    /* Limit the address to 100 bytes, so that the suggested fix is not truncated. */
     permit_gate_refuse(g, PERMIT_BY_RULE, "key %s may not connect to %.100s; %.*s", key, g->shown,
                        (int)fix.n, (const char *)fix.p);
 }
@@ -238,7 +249,7 @@ static bool sshd_opens(const struct permit_gate *g)
         g->login->fingerprint, g->shown, g->asked.is_path ? "*:*" : g->shown, permit_gate_file(g));
 }
 
-/* There is no endpoint to which the key has a claim. */
+/* Decide the request when the key may not reach any existing endpoint with this name. */
 static void lead_past_endpoints(const struct search *s, struct permit_opening *out)
 {
     const struct permit_gate *g = &s->gate;
@@ -282,7 +293,8 @@ void permit_open(const struct permit_hub *hub, const struct permit_login *login,
     narrow(&login->rules.permit_open, &out->target);
     s.awaited = find_grant(&s, true, NULL);
     s.is_device = hub->reserves && hub->reserves(hub->arg, login, &s.name);
-    /* The right to reach a device is no right to whatever else has its port number. */
+    /* Permission to reach an enrolled device does not extend to other services on the same port
+     * number. */
     bool means_device = login->is_enrolled && s.is_device;
     out->dials = s.real != PERMIT_MISSES && !means_device;
     out->skips_published = s.real == PERMIT_COVERS;
@@ -297,7 +309,7 @@ void permit_open(const struct permit_hub *hub, const struct permit_login *login,
         }
         published = published || e->published;
     }
-    /* What is published is the hub's own listener, and no real service. */
+    /* Do not dial a published port: the listener there is the hub itself, not a real service. */
     if (published && (out->endpoint || out->skips_published))
         out->dials = false;
     if (out->endpoint) {

@@ -38,7 +38,8 @@ static bool is_any(const struct address *addr)
     return strcmp(addr->name, addr->is_path ? "any" : "*") == 0;
 }
 
-/* Narrow an entry of sshd_config to its part inside the pattern. Returns false if there is none. */
+/* Restrict an sshd_config list entry to the part that also matches the pattern. Return false if the
+ * two do not overlap. */
 static bool intersect(const struct address *pattern, struct address *entry)
 {
     struct permit_rule rule = {.addr = *pattern};
@@ -53,8 +54,9 @@ static bool intersect(const struct address *pattern, struct address *entry)
     return permit_match_rule(&rule, NULL, &name) != PERMIT_MISSES;
 }
 
-/* A list in sshd_config can leave only a few addresses of a wildcard rule, which a client could
- * not guess. So these addresses follow the rule. */
+/* Add a rule's address to the page. For a wildcard rule, also add the matching entries of
+ * sshd_config's permit list: that list may leave only a few usable addresses, which a client could
+ * not guess. */
 static void add_rule(struct page *p, bool listens, const struct address *addr, const char *account)
 {
     const struct sshconf_permits *ceiling = ceiling_of(p->rules, listens, addr->is_path);

@@ -14,7 +14,7 @@
 static const char *const sections[] = {"grants",  "owners", "publish", "pool",
                                        "reserve", "limits", NULL};
 
-/* The first failure sticks, and all that follows does nothing. */
+/* Parser state. Only the first error is reported; after it, parsing stops. */
 struct reader {
     const char *path;
     struct permit_policy policy;
@@ -35,7 +35,7 @@ static PRINTF(3, 4) void fail(struct reader *r, struct yml_position at, const ch
     r->failed = true;
 }
 
-/* ---- YAML's nodes ---- */
+/* ---- YAML nodes ---- */
 
 static bool is_null(const struct yml_node *node)
 {
@@ -58,7 +58,8 @@ static const char *scalar(struct reader *r, const struct yml_node *node)
     return "";
 }
 
-/* One thing is as good as a list of it. NULL: there are no more. */
+/* Return item i of a list, or NULL after the last item. A single value is treated as a list of one
+ * item. */
 static const struct yml_node *item(const struct reader *r, const struct yml_node *list, size_t i)
 {
     if (r->failed || !list || is_null(list))
@@ -81,7 +82,8 @@ static void fail_unknown_key(struct reader *r, const struct yml_node *key, const
         fail(r, key->at, "unknown key \"%s\"; expected one of %s", name, known);
 }
 
-/* Sort a mapping's values by these names, the last of which is NULL. */
+/* Store in values[i] the mapping's value for the key names[i]. `names` is NULL-terminated. Unknown
+ * and duplicate keys are errors. */
 static void take_fields(struct reader *r, const struct yml_node *map, const char *const *names,
                         const struct yml_node **values)
 {
@@ -115,7 +117,8 @@ static const char *after_prefix(const char *prefix, const char *text)
     return strncmp(text, prefix, strlen(prefix)) == 0 ? text + strlen(prefix) : NULL;
 }
 
-/* Take "ACCOUNT/" from the front; NULL: it is not there. */
+/* Remove a leading "ACCOUNT/" from *text and return the account, or NULL if there is no such
+ * prefix. */
 static const char *take_account(struct reader *r, const char **text)
 {
     const char *account = *text;
@@ -223,7 +226,8 @@ static uint64_t read_bytes(struct reader *r, const struct yml_node *node, bool a
 
 /* ---- Rules ---- */
 
-/* endpoint and to are NULL in sections that have none. */
+/* Append a rule to the current section. `endpoint` and `to` are NULL if the rule lacks these
+ * fields. */
 static struct permit_rule *add(struct reader *r, enum permit_section section,
                                struct yml_position at, const struct yml_node *endpoint,
                                const struct yml_node *to)

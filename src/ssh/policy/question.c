@@ -89,7 +89,7 @@ struct permit_verdict permit_question_listen(struct permit_survey *s,
                                              const struct permit_question *t)
 {
     struct permit_listening l = {0};
-    s->predicts = false; /* a predicted endpoint keeps no other key from listening first */
+    s->predicts = false; /* ignore predicted endpoints: any permitted key could listen first */
     if (!key->refusal && (!t->account[0] || strcmp(key->login.account, t->account) == 0))
         permit_listen(&s->hub, &key->login, &t->asked, &l);
     s->predicts = true;

@@ -4,7 +4,7 @@
 #include "ssh/policy/match.h"
 #include "ssh/policy/survey.h"
 
-#define NAMES_BYTES 500 /* of the names in one note; a longer list goes on in another */
+#define NAMES_BYTES 500 /* limit for the key names in one note; longer lists are split */
 
 static void review_rule(struct permit_survey *s, enum permit_section section,
                         const struct permit_rule *r)
@@ -27,7 +27,7 @@ static void review_rule(struct permit_survey *s, enum permit_section section,
         if (!works && (limits || permit_match_login(r, l)))
             works = !literal || permit_survey_reaches(s, k, addr, &v) || v.allowed;
         else if (l->options.cert_authority && r->to_key)
-            works = true; /* the key may come with a certificate */
+            works = true; /* the rule's key may log in with a certificate from this CA */
     }
     if (!has_account || !works)
         sshconf_note(&s->notes, SSHCONF_WARNING, r->at, "\"%s\" has no effect: %s", r->text,
@@ -36,7 +36,8 @@ static void review_rule(struct permit_survey *s, enum permit_section section,
                          : "no key may log in to the account that the tunnel endpoint belongs to");
 }
 
-/* Another key that could take the name, though no line means it to. */
+/* Find another key that could listen on this address although no permitlisten names it for that
+ * key. */
 static const struct permit_survey_key *find_squatter(const struct permit_survey *s,
                                                      const struct permit_survey_key *key,
                                                      const struct address *name)
@@ -99,7 +100,8 @@ static void note_invited(struct permit_survey *s, const struct permit_survey_tar
     buf_clear(names);
 }
 
-/* In OpenSSH permitlisten only restricts, so an administrator may not expect it to invite. */
+/* Report the keys that permitlisten admits to this endpoint. In OpenSSH, permitlisten only
+ * restricts, so an administrator may not expect it to grant access. */
 static void review_invitation(struct permit_survey *s, const struct permit_survey_target *addr)
 {
     AUTO(buf_fini) struct buf names = {0};
@@ -115,7 +117,7 @@ static void review_invitation(struct permit_survey *s, const struct permit_surve
     note_invited(s, addr, &names);
 }
 
-/* Did the reader of the file already report this refusal? */
+/* Return true if this refusal was already reported when the key file was parsed. */
 static bool is_noted(const struct permit_survey *s, const struct permit_survey_key *key)
 {
     static const char *const causes[] = {"RequiredRSASize", "comes first"};
@@ -131,7 +133,8 @@ static bool is_noted(const struct permit_survey *s, const struct permit_survey_k
     return false;
 }
 
-/* Accounts may share a file. Its line is reported once, and only if it works in none of them. */
+/* Warn about a line that allows no login. Several accounts may share a file, so report the line
+ * once, and only if it fails for all of them. */
 static void review_refusal(struct permit_survey *s, const struct permit_survey_key *key)
 {
     bool earlier = true;
@@ -145,7 +148,8 @@ static void review_refusal(struct permit_survey *s, const struct permit_survey_k
                      key->refusal);
 }
 
-/* The tests of an access file prove nothing about keys that it does not list. */
+/* Report enrolled keys on a hub that is managed by an access file, because that file's tests do not
+ * cover them. */
 static void review_generated(struct permit_survey *s)
 {
     bool is_generated =
@@ -166,7 +170,8 @@ void permit_survey_review(struct permit_survey *s)
     review_generated(s);
     for (const struct permit_survey_key *k = s->keys; k; k = k->next) {
         has_unrestricted = has_unrestricted || !k->login.options.restricted;
-        if (k->refusal && !(k->record && strstr(k->refusal, "entry expired"))) /* as --for asked */
+        /* an enrolled key's expiry (--for) is intended */
+        if (k->refusal && !(k->record && strstr(k->refusal, "entry expired")))
             review_refusal(s, k);
     }
     for (const struct permit_survey_target *p = s->targets; p; p = p->next) {

@@ -9,7 +9,8 @@
 
 #define ANY_PORT (-1)
 
-/* A port that a key might reach. Trying every key of a fleet on every target would take minutes. */
+/* A key and a port that the key might reach. These pairs are a prefilter: testing every key of a
+ * fleet against every target would take minutes. */
 struct candidate {
     const struct permit_survey_key *key;
     int port;
@@ -32,7 +33,7 @@ static const struct permit_endpoint *next_endpoint(void *arg, const struct addre
 {
     const struct permit_survey *s = arg;
     const struct permit_survey_target *p = (const void *)after;
-    /* The single target of permit_survey_reaches is in no map. */
+    /* permit_survey_reaches uses a temporary survey with a single target and an empty map. */
     const struct permit_survey_target *first =
         s->by_name.n ? permit_survey_alike(s, name) : s->targets;
     for (p = p ? p->alike : first; p; p = p->alike)
@@ -76,7 +77,7 @@ static void add_key(void *arg, struct permit_login *login, const struct permit_r
         const struct permit_login *first = &(*end)->login;
         if (is_key(first, login->account, login->fingerprint) && !(*end)->refusal &&
             !first->options.from && !first->ca_fingerprint[0] && !login->ca_fingerprint[0])
-            return; /* the first line that lets a key in counts */
+            return; /* an earlier line already admits this key */
     }
     struct permit_survey_key *key = *end = arena_zalloc(&s->arena, sizeof(*key));
     if (key == alike)
@@ -135,9 +136,10 @@ void permit_survey_add_keys(struct permit_survey *s, struct permit_keys *keys, c
         permit_keys_free(keys);
 }
 
-/* ---- Places ---- */
+/* ---- Targets ---- */
 
-/* Several keys may be meant to listen on one name: each of them makes a target. */
+/* Find or add a target. If several keys are configured to listen on the same name, each gets its
+ * own target. */
 static struct permit_survey_target *add_target(struct permit_survey *s, struct permit_endpoint e)
 {
     char name[ADDRESS_TEXT_MAX];
@@ -177,7 +179,8 @@ void permit_survey_add_held(struct permit_survey *s, const struct permit_endpoin
         p->is.allowed = memcpy(arena_alloc(&s->arena, size), e->allowed, size);
 }
 
-/* Would the hub transfer the endpoint to a key whose line names it? */
+/* Return true if the endpoint's owner may no longer listen there, so that the hub would transfer
+ * the endpoint to a key whose line names it. */
 static bool has_lapsed(const struct permit_survey *s, const struct permit_endpoint *e,
                        const struct address *asked)
 {
@@ -225,7 +228,8 @@ static void add_candidate(struct permit_survey *s, const struct permit_survey_ke
     buf_append(&s->candidates, &(struct candidate){k, port}, sizeof(struct candidate));
 }
 
-/* An enrolled key has no wildcards, and inherits nothing from sshd_config. */
+/* Record the ports that this key might reach. An ordinary key might reach any port. An enrolled
+ * key's ports can be listed, because it has no wildcards and inherits nothing from sshd_config. */
 static void predict_ports(struct permit_survey *s, const struct permit_survey_key *k)
 {
     add_candidate(s, k, k->record ? (int)k->record->listen : ANY_PORT);
@@ -272,7 +276,7 @@ void permit_survey_fini(struct permit_survey *s)
     arena_fini(&s->arena);
 }
 
-/* ---- Questions ---- */
+/* ---- Queries ---- */
 
 const struct permit_survey_target *
 permit_survey_target(struct permit_survey *s, const char *account, const struct address *name)

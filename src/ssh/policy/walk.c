@@ -4,16 +4,18 @@
 #include "ssh/config/words.h"
 #include "ssh/policy/trial.h"
 
-/* Which line admits a key. It is found once, however many lines the key has. */
+/* Caches the first line that admits a key, so that the search runs only once for a key with many
+ * lines. */
 struct first_line {
     struct map_node node;
     char fingerprint[SSH_FINGERPRINT_MAX];
-    struct sshconf_at at; /* {0}: none, or it depends on the client's address */
+    /* zero if no line admits the key, or if that depends on the client's address */
+    struct sshconf_at at;
 };
 
 struct walk {
     const struct permit_keys *keys;
-    struct permit_attempt attempt; /* with the key, or the CA, whose turn it is */
+    struct permit_attempt attempt; /* its key is set to the key or CA being checked */
     const char *principals;        /* AuthorizedPrincipalsFile */
     void (*visit)(void *arg, struct permit_login *login, const struct permit_refusal *refusal);
     void *arg;
@@ -42,7 +44,7 @@ static const struct first_line *first_line_of(struct walk *w, const struct trial
     return first;
 }
 
-/* A line before this one would let the key in, from wherever it comes. */
+/* Return true if an earlier line admits this key from every client address. */
 static bool is_shadowed(struct walk *w, struct trial *t)
 {
     char where[SSHCONF_WHERE_MAX];
