@@ -15,16 +15,16 @@
 #include <time.h>
 #include <unistd.h>
 
-#define UNREST_LOOKS 3u /* a file that does not come to rest is read all the same */
+#define UNREST_LOOKS 3u /* read a file after this many polls even if it keeps changing */
 #define PAUSE_MS     20
-#define LARGE        (256u << 10) /* bytes */
+#define LARGE        (256u << 10) /* bytes; smaller key files are reread for every login */
 
-/* One pass of stat over some files. */
+/* One pass of stat(2) over a set of files. `stamp` is a hash of their metadata. */
 struct look {
     uint64_t stamp;
-    struct sshconf_budget *budget; /* NULL: none */
+    struct sshconf_budget *budget; /* CPU time limit, or NULL */
     bool avoids_links;
-    bool is_incomplete; /* it has met a link, or used up its budget */
+    bool is_incomplete; /* the pass hit a symlink or used up its budget */
 };
 
 static struct sshconf_budget budget_of(unsigned ms)
@@ -32,7 +32,8 @@ static struct sshconf_budget budget_of(unsigned ms)
     return (struct sshconf_budget){(uint64_t)ms * NS_PER_MS, PERMIT_WILDCARD_FILES_MAX};
 }
 
-/* False: only stat can answer. A path that does not exist is an answer, and leaves `out` alone. */
+/* Stat a path without following symlinks. Return false if the caller must use stat(2) instead. For
+ * a missing or inaccessible path, return true and leave *out unchanged. */
 static bool stat_without_links(const char *path, struct stat *out)
 {
     struct open_how how = {.flags = O_PATH | O_CLOEXEC, .resolve = RESOLVE_NO_SYMLINKS};
@@ -44,7 +45,7 @@ static bool stat_without_links(const char *path, struct stat *out)
     return true;
 }
 
-/* paths: each with a zero behind it. */
+/* Hash each file's metadata into l->stamp. `paths` is a sequence of NUL-terminated strings. */
 static void stat_paths(struct look *l, struct slice paths)
 {
     for (; paths.n > 0 && !l->is_incomplete;
@@ -77,7 +78,9 @@ static struct slice own_record(const struct account_files *r)
     return slice_of(r->files.read.record.p, r->own_bytes);
 }
 
-/* Root must not follow a user's links, and cannot look into a home on NFS. False: incomplete. */
+/* Compute the stamp of an account's files; return false if the pass is incomplete. The account's
+ * own files are checked with its user ID, because root must not follow a user's symlinks and may
+ * not have access to a home on NFS. */
 static bool stamp_account(const struct account_files *r, struct look own, uint64_t *stamp)
 {
     if (privileges_borrow(&r->account, NULL) == RC_OK)
@@ -100,7 +103,9 @@ static bool stamp_within_budget(struct account_files *r, uint64_t *stamp)
     return is_complete;
 }
 
-/* The stamp is always older than the reading, so no change can fall between the two. */
+/* Record a new stamp, and return true if the files should be read: they have changed and are now
+ * stable, or they keep changing. The stamp is always taken before the read, so no change is
+ * missed. */
 static bool is_due(struct tracked_files *files, uint64_t stamp)
 {
     bool rests = stamp == files->stamp;
@@ -110,7 +115,7 @@ static bool is_due(struct tracked_files *files, uint64_t stamp)
     return due;
 }
 
-/* Takes over `now`. Does it differ? */
+/* Replace *kept with `now`, taking ownership. Return true if the contents differ. */
 static bool replace(struct buf *kept, struct buf now)
 {
     bool differs = !slice_eq(buf_slice(kept), buf_slice(&now));
@@ -162,7 +167,7 @@ static enum rc find_account(const char *name, struct permit_account *out, struct
     enum rc rc = permit_account_find(name, out, err);
     if (rc != RC_OK)
         return rc;
-    if (strcmp(out->name, name) != 0) /* some directory services ignore the case */
+    if (strcmp(out->name, name) != 0) /* some directory services match names case-insensitively */
         return err_set(err, RC_NOT_FOUND, "there is no account %s", name);
     if (getuid() != 0 && out->uid != getuid())
         return err_set(err, RC_NOT_FOUND,
@@ -202,7 +207,8 @@ bool account_files_refresh(struct account_files *r, const char *name,
         found = old;
     }
     struct buf record = read_files(r, server);
-    /* A login does not wait for files to rest. One that has shrunk may be half written. */
+    /* A login does not wait for the files to be stable. If they have shrunk, they may be half
+     * written, so pause and read them again. */
     if (record.n < r->files.read.record.n) {
         poll(NULL, 0, PAUSE_MS);
         replace(&record, read_files(r, server));
@@ -225,7 +231,8 @@ struct search {
     enum forwarder_search result;
 };
 
-/* Nobody else looks at the account's files during a search, and a removed key must not wait. */
+/* Return true if the search must stop. This function also polls the account's files, because no
+ * other task does so during a search, and removing a key must take effect promptly. */
 static bool is_canceled(void *arg)
 {
     struct search *s = arg;

@@ -9,50 +9,54 @@
 #include <poll.h>
 #include <stdlib.h>
 
-#define REREAD_POLLS 32u /* for what stat does not show: directory services, directories' modes */
-/* An account whose poll took this long gets a thread for its next polls. */
+/* Reread an account after this many polls, to notice changes that stat does not show: in directory
+ * services, or in directory permissions. */
+#define REREAD_POLLS 32u
+/* If polling an account takes longer than this, its next SLOW_POLLS polls run on a thread. */
 #define SLOW_POLL_NS NS_PER_MS
 #define SLOW_POLLS   400u
-/* After slow paths, the next poll waits this many times the CPU time that they took. */
+/* After resolving an account's paths, delay the next poll by this multiple of the CPU time used. */
 #define PAUSE_FACTOR 4u
-#define RESTARTS_MAX 4u   /* of a search in a row, because the files have changed */
-#define LAST_TASK_MS 2000 /* at the end, for a task to finish */
+#define RESTARTS_MAX 4u   /* limit on consecutive search restarts caused by file changes */
+#define LAST_TASK_MS 2000 /* at shutdown, how long to wait for a running task */
 
-/* What is to be done for an account. Of LOOK, CHECK and READ each includes those before it. */
+/* The work that an account needs. Among POLL, CHECK and READ, each value includes the earlier
+ * ones. */
 enum need {
     NEED_NOTHING,
-    NEED_POLL,  /* read it if its files have changed and come to rest */
-    NEED_CHECK, /* read it unless its files are large and unchanged */
+    NEED_POLL,  /* read the files if they have changed and are stable */
+    NEED_CHECK, /* read the files unless they are large and unchanged */
     NEED_READ,
-    NEED_KEYS, /* find out whether a key may forward */
+    NEED_KEYS, /* search for a key that may forward */
 };
 
 struct followed {
     struct list link;
-    struct list in_queue; /* to be looked at, or to be sent */
+    struct list in_queue; /* link in follow.to_poll or follow.to_send */
     struct list in_to_answer;
     struct follow *follow;
     char *name;
-    struct permit_account account; /* as it was last sent */
+    struct permit_account account; /* the version last sent to the hub */
     enum need need;
-    bool busy;      /* its task runs, or its files are being sent */
-    bool must_send; /* send it to the hub even if nothing has changed */
-    bool forgotten; /* it is dropped when it is no longer busy */
-    bool forwards;  /* some key was found to be allowed to, and nothing has changed since */
-    uint64_t read_at, slow_until, paused_until; /* in polls */
-    size_t sent;                                /* bytes of its record */
-    /* Requests: look-ups that the next task answers, those of the current task, and sockets. */
+    bool busy;      /* the account's task is running, or its files are being sent */
+    bool must_send; /* send the account to the hub even if nothing has changed */
+    bool forgotten; /* drop the account as soon as it is not busy */
+    bool forwards;  /* cached result: some key may forward; cleared on any change */
+    uint64_t read_at, slow_until, paused_until; /* values of follow.polls */
+    size_t sent;                                /* bytes of the file record sent so far */
+    /* Waiting requests: lookups for the next task, lookups for the current task, and socket
+     * requests. */
     struct list next_lookups, lookups, sockets;
     struct list ready;
     unsigned restarts;
-    unsigned n_lookups, n_sockets; /* in all four lists */
-    atomic_bool cancel;            /* the result of the running search is of no use */
+    unsigned n_lookups, n_sockets; /* request counts over the four lists above */
+    atomic_bool cancel;            /* tells the running search to stop */
 
-    /* The thread owns these while the task runs. */
+    /* While the task runs, its thread owns the following fields. */
     struct task task;
     enum need doing;
     struct sshconf_server *server;
-    struct sshconf_connection from; /* of the first of `sockets` */
+    struct sshconf_connection from; /* addresses of the first request in `sockets` */
     struct account_files account_files;
     bool has_read, has_changed;
     enum forwarder_search search;
@@ -80,7 +84,8 @@ static void make_all_ready(struct followed *a, struct list *requests, const stru
         make_ready(a, request_of(link), err);
 }
 
-/* The account is freed only when its last request has been taken. */
+/* Fail the account's waiting requests. The account itself is freed only after follow_take_ready has
+ * returned its last request. */
 static void drop(struct followed *a)
 {
     struct err err = {0};
@@ -126,7 +131,8 @@ static void begin(struct followed *a, enum need need)
     tasks_start(&a->follow->tasks, &a->task);
 }
 
-/* Reading and sockets take turns, so that neither can keep the other waiting for ever. */
+/* Start the account's next task, if any. File reads alternate with key searches for socket
+ * requests, so that neither starves the other. */
 static void start_next_task(struct followed *a)
 {
     if (a->busy)
@@ -150,8 +156,8 @@ static void request_task(struct followed *a, enum need need)
     start_next_task(a);
 }
 
-/* A result is of no use if the configuration has changed meanwhile, or the hub has forgotten the
- * account. */
+/* Return true if the task's result is obsolete: the configuration has changed in the meantime, or
+ * the hub has forgotten the account. */
 static bool is_outdated(const struct followed *a)
 {
     return a->forgotten || a->server != a->follow->server;
@@ -179,7 +185,8 @@ static bool is_same_way(const struct sshconf_connection *x, const struct sshconf
                   y->local_address ? y->local_address : "") == 0;
 }
 
-/* A refusal holds for all requests from the address that was searched for. */
+/* Answer socket requests after a key search. Success applies to all requests; a refusal applies
+ * only to requests with the addresses that the search used. */
 static void answer_sockets(struct followed *a)
 {
     struct err err = {0};
@@ -193,7 +200,8 @@ static void answer_sockets(struct followed *a)
             make_ready(a, request_of(link), &err);
 }
 
-/* Otherwise files that never come to rest would keep a thread busy for ever. */
+/* Fail the socket requests after too many search restarts. Otherwise files that keep changing would
+ * occupy a thread forever. */
 static void count_restart(struct followed *a)
 {
     struct err err = {0};
@@ -228,7 +236,8 @@ static void done(struct task *t)
     list_add_tail(&a->follow->to_send, &a->in_queue);
 }
 
-/* The accounts take turns piece by piece, so that a small record overtakes a large one. */
+/* Send the next piece of an account's files to the hub. Accounts are served round-robin, so that a
+ * large record does not delay a small one. */
 static void send_piece(struct followed *a)
 {
     AUTO(buf_fini) struct buf body = {0};
@@ -318,7 +327,7 @@ static void read_config(struct follow *f, bool tell_anyway)
     }
 }
 
-/* ---- From outside ---- */
+/* ---- Entry points ---- */
 
 void follow_init(struct follow *f, const struct monitor_options *opt, int socket)
 {
@@ -374,7 +383,8 @@ void follow_poll(struct follow *f)
         read_config(f, false);
     list_each (link, &f->accounts) {
         struct followed *a = CONTAINER_OF(link, struct followed, link);
-        /* Every other task polls by itself, but searches could follow each other for ever. */
+        /* Schedule a poll after a key search. Other tasks check the files themselves, but
+         * back-to-back searches could postpone polling forever. */
         if (a->busy && a->doing == NEED_KEYS && a->need == NEED_NOTHING)
             a->need = NEED_POLL;
         if (a->busy || a->forgotten || !a->account.name || f->polls < a->paused_until)
@@ -481,7 +491,8 @@ void follow_forget(struct follow *f, const char *name)
     start_next_task(a);
 }
 
-/* Else a hub that was taken over would simply ask for root's sockets. */
+/* Defer a socket request until a search has found a key of the account that may forward. Without
+ * this check, a compromised hub could simply request root's sockets. */
 bool follow_defers(struct follow *f, struct follow_request *request)
 {
     struct followed *a = find_followed(f, request->socket.account);

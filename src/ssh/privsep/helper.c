@@ -77,7 +77,7 @@ static void call_free(struct monitor_call *call)
     free(call);
 }
 
-/* The first call of the queue whose turn it is; NULL: none waits. */
+/* Dequeue the next call, serving the queues round-robin. Return NULL if no call is waiting. */
 static struct monitor_call *take_waiting(struct helper *h)
 {
     struct list *call = NULL;
@@ -111,7 +111,8 @@ static void send_calls(struct helper *h)
     fd_watch_set_events(h->watch, h->out.n > 0 ? IO_READABLE | IO_WRITABLE : IO_READABLE);
 }
 
-/* Also takes the call's number off the message. */
+/* Find and unlink the deferred call that the current message answers, and strip the call's number
+ * from the message body. */
 static struct monitor_call *take_deferred(struct helper *h)
 {
     struct rd r = {.in = h->in.body};
@@ -176,7 +177,8 @@ void helper_attach(struct helper *h, struct io_loop *loop, void (*lost)(void *ar
     must(h->watch);
 }
 
-/* Whoever sees that the hub has ended must find its files removed. */
+/* Wait for the helper process to exit, so that its files (sockets, PID file) are gone by the time
+ * the hub exits. */
 static void await_exit(const struct helper *h)
 {
     uint8_t unread[4096];
@@ -237,7 +239,8 @@ struct monitor_call *helper_call_in(struct helper *h, const char *queue, enum me
                                     struct slice body)
 {
     struct buf request = {0};
-    /* One that is too long would end the helper. An empty one is refused. */
+    /* An oversized request would make the helper exit, so send an empty one instead, which the
+     * helper rejects. */
     message_append(&request, kind, body.n > MESSAGE_REQUEST_MAX ? (struct slice){0} : body);
     return enqueue(h, queue, request);
 }

@@ -33,12 +33,14 @@ void message_send(int socket, enum message_kind kind, struct slice body, int fd)
         h.msg_control = &rights;
         h.msg_controllen = sizeof(rights);
     }
-    /* If the kernel takes no more descriptors, the bytes go without. */
+    /* If sendmsg fails because too many descriptors are in flight, send the message without the
+     * descriptor. */
     ssize_t n = sendmsg(socket, &h, MSG_NOSIGNAL);
     (void)!fd_write_all(socket, slice_skip(buf_slice(&bytes), n > 0 ? (size_t)n : 0));
 }
 
-/* Never read beyond a message, so that a descriptor arrives with the one that it belongs to. */
+/* Read until m->bytes has `until` bytes. Never read past the end of a message, so that a passed
+ * descriptor arrives with its own message. */
 static enum rc fill(int socket, struct message *m, size_t until)
 {
     while (m->bytes.n < until) {
@@ -48,7 +50,8 @@ static enum rc fill(int socket, struct message *m, size_t until)
             .msg_iov = &(struct iovec){m->bytes.p + m->bytes.n, until - m->bytes.n},
             .msg_iovlen = 1,
             .msg_control = &rights,
-            .msg_controllen = m->fd < 0 ? CMSG_LEN(sizeof(int)) : 0, /* the kernel closes others */
+            /* the kernel closes extra descriptors */
+            .msg_controllen = m->fd < 0 ? CMSG_LEN(sizeof(int)) : 0,
         };
         ssize_t n = recvmsg(socket, &h, MSG_CMSG_CLOEXEC);
         if (n < 0 && errno == EINTR)

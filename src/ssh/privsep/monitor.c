@@ -10,7 +10,8 @@
 
 #include <stdlib.h>
 
-/* Look-ups have a queue of their own, and so have each account's connects. */
+/* Name of the request queue for account lookups. Each account's connect requests also have their
+ * own queue. */
 #define ACCOUNTS_QUEUE ":accounts"
 
 struct monitor {
@@ -21,7 +22,7 @@ struct monitor {
     uint64_t binds;
 };
 
-/* An account's record, while its pieces arrive. */
+/* An account's file record that is being reassembled from pieces. */
 struct arrival {
     struct list link;
     char *name;
@@ -143,7 +144,7 @@ static void on_answer(struct monitor_call *call, struct message *m)
 static struct monitor_call *send_request(struct monitor *k, enum message_kind kind,
                                          const struct buf *body, monitor_done *done, void *arg)
 {
-    const char *queue = ""; /* binds and unbinds must keep their order */
+    const char *queue = ""; /* one shared queue keeps binds and unbinds in order */
     if (kind == MESSAGE_LOOK_UP || kind == MESSAGE_FORGET)
         queue = ACCOUNTS_QUEUE;
     else if (kind == MESSAGE_CONNECT)

@@ -18,7 +18,7 @@ struct server {
     int socket;
     struct follow follow;
     struct sockets sockets;
-    uint64_t requests; /* so far */
+    uint64_t requests; /* number of requests received */
     /* An enrolment waits for a lock and for the disk, so it runs on a thread. */
     struct task enrolment;
     struct follow_request *enrolling;
@@ -52,7 +52,7 @@ static void read_socket(struct follow_request *q, struct rd *r)
     }
 }
 
-/* The socket, or -1. */
+/* Authorize the request, then bind or connect the socket. Return its descriptor, or -1. */
 static int open_socket(struct server *s, struct follow_request *q)
 {
     bool binds = q->message.kind == MESSAGE_BIND;
@@ -64,7 +64,7 @@ static int open_socket(struct server *s, struct follow_request *q)
                  : sockets_connect(&s->sockets, a, q->socket.path, &q->err);
 }
 
-/* Frees the request. */
+/* Send the response and free the request. */
 static void answer(struct server *s, struct follow_request *q, enum message_kind kind)
 {
     AUTO(buf_fini) struct buf body = {0};
@@ -98,7 +98,7 @@ static void finish_enrolment(struct task *t)
     s->enrolling = NULL;
 }
 
-/* True: the request is answered later. */
+/* Start handling a request. Return true if the response is deferred. */
 static bool begin(struct server *s, struct follow_request *q)
 {
     struct rd r = {.in = q->message.body};
@@ -144,7 +144,7 @@ static bool begin(struct server *s, struct follow_request *q)
     return waits;
 }
 
-/* False: the hub has gone. */
+/* Read and handle one request. Return false if the hub has closed the connection. */
 static bool take_request(struct server *s)
 {
     AUTO(message_fini) struct message m = MESSAGE_INIT;
@@ -160,7 +160,7 @@ static bool take_request(struct server *s)
     return true;
 }
 
-/* Each turn does at most one small piece of each kind of work. */
+/* The monitor's main loop. Each iteration does at most one small unit of each kind of work. */
 static void run(struct server *s)
 {
     struct follow *f = &s->follow;

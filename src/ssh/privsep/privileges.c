@@ -18,7 +18,8 @@
 
 #define NOBODY 65534
 
-/* The root of a user namespace may be its only user (unshare -r), and is no real root then. */
+/* Return false in a user namespace that maps only root (unshare -r). There is then no other user to
+ * switch to, and UID 0 is not the real root. */
 static bool has_other_users(void)
 {
     if (seteuid(NOBODY) != 0)
@@ -43,7 +44,9 @@ struct privileges privileges_choose(void)
     return (struct privileges){NOBODY, NOBODY};
 }
 
-/* The hub may have run as another user before. That one could have linked others' files in. */
+/* Give the directory to the hub's user, because the hub may have run as another user before. Only
+ * the previous owner's regular files are changed: that user could have added hard links to other
+ * users' files. */
 static bool hand_over(const struct privileges *p, int dir)
 {
     struct stat before;
@@ -57,7 +60,8 @@ static bool hand_over(const struct privileges *p, int dir)
         if (file < 0)
             continue;
         if (fstat(file, &st) == 0 && S_ISREG(st.st_mode) && st.st_uid == before.st_uid)
-            (void)!fchownat(file, "", p->uid, p->gid, AT_EMPTY_PATH); /* its reader will tell */
+            /* a failure is reported on open */
+            (void)!fchownat(file, "", p->uid, p->gid, AT_EMPTY_PATH);
         close(file);
     }
     free(entries);
@@ -102,13 +106,14 @@ enum rc privileges_drop(const struct privileges *p, struct err *err)
     if (p->uid != geteuid() && (setgroups(0, NULL) != 0 || setresgid(p->gid, p->gid, p->gid) != 0 ||
                                 setresuid(p->uid, p->uid, p->uid) != 0))
         return cannot_become(p->uid, err);
-    /* Any user may have been given some, to bind port 22. */
+    /* Drop all capabilities. Even a non-root user may have some, for example to bind port 22. */
     if (syscall(SYS_capset, &version, none) != 0 || prctl(PR_SET_DUMPABLE, 0L) != 0)
         return err_set(err, RC_PERMISSION, "cannot drop capabilities: %s", strerrordesc_np(errno));
     return RC_OK;
 }
 
-/* The C library would change the IDs of all threads. The system calls change only the caller's. */
+/* Use raw system calls, which change the IDs of the calling thread only. The C library's wrappers
+ * would change them for all threads. */
 #ifdef SYS_setresuid32
 #    define FOR_THREAD(call, ...) (syscall(SYS_##call##32, __VA_ARGS__) == 0)
 #else
@@ -141,5 +146,5 @@ void privileges_return(void)
     if (getuid() != 0)
         return;
     must(act_as_user(0) && act_as_group(getgid()));
-    (void)FOR_THREAD(setgroups, 0L, NULL); /* where this fails, none were set */
+    (void)FOR_THREAD(setgroups, 0L, NULL); /* if this fails, no groups were set either */
 }

@@ -39,7 +39,7 @@ static const uint32_t for_all[] = {
     SYS_exit, SYS_exit_group,
 };
 
-/* Files, sockets, and what the modules of nsswitch.conf(5) need. */
+/* System calls for files and sockets, and those that NSS modules (nsswitch.conf(5)) need. */
 static const uint32_t for_keeper_and_hub[] = {
     SYS_openat, SYS_fstat, SYS_newfstatat, SYS_statx, SYS_statfs, SYS_fstatfs, SYS_faccessat,
     SYS_readlinkat, SYS_getdents64, SYS_getcwd, SYS_lseek, SYS_pread64, SYS_readv, SYS_fcntl,
@@ -68,7 +68,8 @@ static const uint32_t for_hub[] = {
 #    define HAS    (BPF_JMP | BPF_JSET | BPF_K)
 #    define RETURN (BPF_RET | BPF_K)
 
-/* A test that fails skips so many steps. */
+/* Append one BPF instruction. If it is a test and the test fails, the next `skip` instructions are
+ * skipped. */
 static void step(struct buf *filter, uint16_t code, uint32_t value, uint8_t skip)
 {
     struct sock_filter s = {.code = code, .jf = skip, .k = value};
@@ -83,7 +84,8 @@ static void allow(struct buf *filter, const uint32_t *calls, size_t n)
     }
 }
 
-/* By the lower half of an argument, which is all that the kernel takes of these. */
+/* Allow a system call if one argument passes a test. Only the low 32 bits are tested, because the
+ * kernel ignores the high bits of these arguments. */
 static void allow_if(struct buf *filter, uint32_t call, uint32_t argument, uint16_t test,
                      uint32_t value)
 {
@@ -107,7 +109,7 @@ static void forbid_rings(void)
     step(&f, EQUALS, SYS_io_uring_setup, 1);
     step(&f, RETURN, SECCOMP_RET_ERRNO | ENOSYS, 0);
     step(&f, RETURN, SECCOMP_RET_ALLOW, 0);
-    (void)install(&f); /* where this fails, so does the later filter */
+    (void)install(&f); /* if this fails, so will filter_calls, whose result is logged */
 }
 
 static bool filter_calls(enum process process)
@@ -119,14 +121,14 @@ static bool filter_calls(enum process process)
     step(&f, RETURN, SECCOMP_RET_KILL_PROCESS, 0);
     step(&f, LOAD, offsetof(struct seccomp_data, nr), 0);
     allow(&f, for_all, ARRAY_LEN(for_all));
-    allow_if(&f, SYS_tgkill, 0, EQUALS, (uint32_t)getpid()); /* abort */
+    allow_if(&f, SYS_tgkill, 0, EQUALS, (uint32_t)getpid()); /* for abort(3) */
     if (process != SIGNER) {
         allow(&f, for_keeper_and_hub, ARRAY_LEN(for_keeper_and_hub));
         allow_if(&f, SYS_socket, 0, EQUALS, AF_UNIX);
-        allow_if(&f, SYS_prlimit64, 0, EQUALS, 0); /* its own */
+        allow_if(&f, SYS_prlimit64, 0, EQUALS, 0); /* only for this process */
         allow_if(&f, SYS_ioctl, 1, EQUALS, FIONREAD);
-        allow_if(&f, SYS_clone, 0, HAS, CLONE_THREAD); /* the C library's resort without clone3 */
-        allow_if(&f, SYS_ioctl, 1, EQUALS, SIOCGIFINDEX); /* the zones of link-local addresses */
+        allow_if(&f, SYS_clone, 0, HAS, CLONE_THREAD);    /* thread creation without clone3 */
+        allow_if(&f, SYS_ioctl, 1, EQUALS, SIOCGIFINDEX); /* for IPv6 link-local zones */
         allow_if(&f, SYS_ioctl, 1, EQUALS, SIOCGIFNAME);
     }
     if (process == KEEPER)
@@ -157,10 +159,10 @@ static bool filter_calls(enum process process)
 #endif
 
 #define READ     (LANDLOCK_ACCESS_FS_READ_FILE | LANDLOCK_ACCESS_FS_READ_DIR)
-#define TRUNCATE (1ULL << 14) /* from Landlock 3 on; Debian 12's headers lack it */
+#define TRUNCATE (1ULL << 14) /* Landlock ABI 3 and later; missing from Debian 12's headers */
 
 struct ruleset {
-    int fd; /* -1: the kernel has no Landlock */
+    int fd; /* -1 if the kernel has no Landlock */
     uint64_t handled;
 };
 
@@ -174,7 +176,7 @@ static struct ruleset ruleset_open(void)
                             all.handled_access_fs};
 }
 
-/* What does not exist needs no rule. */
+/* Allow access beneath a path. A path that does not exist is skipped. */
 static void grant(struct ruleset r, int dir, const char *path, uint64_t access)
 {
     int fd = openat(dir, path, O_PATH | O_CLOEXEC);
@@ -185,7 +187,8 @@ static void grant(struct ruleset r, int dir, const char *path, uint64_t access)
     close(fd);
 }
 
-/* Sanitizers write reports, start programs and trace their own process. */
+/* Non-NULL in sanitizer builds. These run without the sandbox, because sanitizers write reports,
+ * start programs and ptrace their own process. */
 extern void sanitizer_hook(void) __asm__("__sanitizer_set_report_path") __attribute__((weak));
 
 static struct sandbox enter(enum process process, struct ruleset r)
@@ -208,7 +211,8 @@ void sandbox_prepare(void)
 
 struct sandbox sandbox_hub(int state_fd, struct log *log)
 {
-    /* Whole directories, because a rule for a file is lost when the file is replaced. */
+    /* Allow whole directories, because a Landlock rule for a file is lost when the file is
+     * replaced. */
     static const char *const readable[] = {"/etc", "/usr", "/lib", "/lib64", "/proc"};
     AUTO(mem_free_at) char *resolver = realpath("/etc/resolv.conf", NULL);
     struct ruleset r = ruleset_open();

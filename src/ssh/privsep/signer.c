@@ -10,7 +10,7 @@
 
 struct signer {
     struct helper helper;
-    struct buf blobs; /* strings */
+    struct buf blobs; /* the public keys and certificates, as SSH strings */
 };
 
 static enum rc take_keys(struct signer *s, struct buf *warnings, struct err *err)

@@ -16,16 +16,16 @@
 
 #define RULE "@@@@@@@@@@@@@@@@@@@@@@@@@@@@@@@@@@@@@@@@@@@@@@@@@@@@@@@@@@@\n"
 
-struct hostkeys { /* for the process's life */
+struct hostkeys { /* never freed; lives as long as the process */
     struct hostkey {
         const struct pki_key *key;
-        struct buf blob; /* its own, or a certificate's */
+        struct buf blob; /* the public key, or a certificate for it */
     } all[SIGNER_KEYS_MAX];
     size_t count;
     struct buf warnings;
 };
 
-/* The number of the one with this blob; h->count: there is none. */
+/* Return the index of the host key with this blob, or h->count if there is none. */
 static size_t find_key(const struct hostkeys *h, struct slice blob)
 {
     size_t i = 0;
@@ -52,7 +52,8 @@ static enum rc read_file(const char *path, struct buf *text, struct err *err)
     return rc;
 }
 
-/* As for sshd, another user's file may have any mode: that is how a key is lent to a group. */
+/* Reject a private key that others can access. As in sshd, a file owned by another user may have
+ * any mode, which allows sharing a key with a group. */
 static enum rc check_mode(struct hostkeys *h, const char *path, struct err *err)
 {
     struct stat st;
@@ -123,7 +124,8 @@ static enum rc load(struct hostkeys *h, const struct signer_options *opt, struct
     return RC_OK;
 }
 
-/* Each key at most once, since a request is cheap and a signature is not. */
+/* Sign a proof of possession for each requested host key. A repeated key is rejected, because
+ * requests are cheap and signatures are expensive. */
 static bool prove(const struct hostkeys *h, const char *algorithm, struct slice session_id,
                   struct rd *blobs, struct buf *out)
 {
@@ -145,7 +147,8 @@ static bool prove(const struct hostkeys *h, const char *algorithm, struct slice 
     return true;
 }
 
-/* All of our exchanges hash with SHA-256. What a login or a certificate signs is longer. */
+/* Sign only inputs of the size of a SHA-256 hash, which all supported key exchanges use. The data
+ * signed for a user login or a certificate is longer, so the hub cannot obtain such signatures. */
 static bool sign(const struct hostkeys *h, const struct message *m, struct buf *out)
 {
     struct rd r = {.in = m->body};

@@ -18,9 +18,9 @@
 #include <unistd.h>
 
 #define PATH_BYTES sizeof(((struct sockaddr_un *)0)->sun_path)
-#define OLD_RUN    "/var/run/" /* a link that belongs to the system (FHS 3.0, 5.13) */
+#define OLD_RUN    "/var/run/" /* the system's symlink to /run (FHS 3.0, section 5.13) */
 
-struct inode { /* {0}: none */
+struct inode { /* identifies a file; all zero means no file */
     dev_t device;
     ino_t number;
 };
@@ -29,7 +29,7 @@ struct bound {
     struct list link;
     uint64_t serial;
     struct inode inode;
-    struct buf account; /* encoded: it may be gone when the file is to be removed */
+    struct buf account; /* encoded copy, since the account may be deleted before the socket is */
     char path[PATH_BYTES];
 };
 
@@ -95,7 +95,8 @@ static int resolve_parent(const struct sockets *s, const char *path)
     return resolve(s, parent);
 }
 
-/* Linux has neither bindat nor connectat, but /proc has a name for each descriptor. */
+/* Connect to the socket file that `file` refers to. Linux has no connectat or bindat, so use the
+ * descriptor's path in /proc/self/fd. */
 static int connect_to(int file, int type)
 {
     struct sockaddr_un address = {.sun_family = AF_UNIX};
@@ -121,7 +122,8 @@ static int listen_at(int dir, const char *name, mode_t mask)
     return -1;
 }
 
-/* A socket of the wrong type finds that out without the listener's noticing. */
+/* Return true if this is a socket file on which nothing listens. The test connects with a datagram
+ * socket, so a live stream listener does not see a connection. */
 static bool is_stale(int dir, const char *name)
 {
     AUTO(fd_close_at) int file = openat(dir, name, O_PATH | O_NOFOLLOW | O_CLOEXEC);
@@ -219,7 +221,8 @@ int sockets_bind(struct sockets *s, const struct permit_account *a,
     return fd;
 }
 
-/* This holds even if a file was moved away before we could note its inode. */
+/* Return true if the socket's peer is the hub or this helper. Unlike the inode check, this works
+ * even if the socket file was renamed before its inode was recorded. */
 static bool leads_to_hub(const struct sockets *s, int fd)
 {
     struct ucred peer;
@@ -231,7 +234,7 @@ static int connect_path(const struct sockets *s, const char *path, struct inode 
 {
     bool isolates = !s->opt->args.strict;
     AUTO(fd_close_at) int file = resolve(s, path);
-    if (file < 0) /* a name below a published socket must not show that it is there */
+    if (file < 0) /* ENOTDIR would reveal that a published socket exists */
         return fail(isolates && errno == ENOTDIR ? ENOENT : errno);
     struct inode inode = socket_at(file, "");
     if (same(inode, control) || (isolates && is_bound(s, inode)))

@@ -6,7 +6,8 @@
 #include <fcntl.h>
 #include <unistd.h>
 
-/* A task's address is written as a whole, and the pipe has room for all that run. */
+/* Run a task, then write its address to the pipe. The write is atomic and never blocks, because the
+ * pipe has room for all running tasks. */
 static void *thread_main(void *task)
 {
     struct task *t = task;
@@ -42,7 +43,7 @@ void tasks_start(struct tasks *all, struct task *t)
     if (io_thread_start(&thread, thread_main, t, "moat-keeper") == 0)
         pthread_detach(thread);
     else
-        thread_main(t); /* without threads the monitor is slower, but still correct */
+        thread_main(t); /* no thread available: run the task synchronously */
 }
 
 void tasks_complete(struct tasks *all)
