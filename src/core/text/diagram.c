@@ -4,9 +4,10 @@
 
 enum { LETTER = 8, PADDING = 12, WORD_WIDTH = 66 };
 
-#define FIRST_WIDE_LETTER 0x1100 /* most later scripts and symbols take two columns */
+#define FIRST_WIDE_LETTER 0x1100 /* most code points from here on are two columns wide */
 
-/* Remove the first character, and return its code, or "?" if XML does not allow it. */
+/* Consume the first character and return its code point, or '?' if XML does not allow the
+ * character. */
 static unsigned take_letter(struct slice *text)
 {
     size_t n = utf8_len(*text);
@@ -22,7 +23,8 @@ static size_t columns_of(unsigned code)
     return code < FIRST_WIDE_LETTER ? 1 : 2;
 }
 
-/* If the text is wider than `head` plus `tail` columns, an ellipsis replaces the rest. */
+/* Append the text, escaped for XML. If the text is too wide, keep its first `head` and last `tail`
+ * columns, with an ellipsis in between. */
 static void escape(const char *text, size_t head, size_t tail, struct buf *out)
 {
     size_t total = 0;

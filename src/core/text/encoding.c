@@ -5,7 +5,8 @@
 
 #define BYTE_ORDER_MARK SLICE_LIT("\xef\xbb\xbf")
 
-/* Windows PowerShell writes UTF-16. Without a byte-order mark, the first character is ASCII. */
+/* Detect UTF-16, which Windows PowerShell writes. If there is no byte-order mark, assume that the
+ * first character is ASCII. */
 static bool is_utf16(struct slice s, bool *big_endian)
 {
     if (s.n < 2)
@@ -19,7 +20,8 @@ static uint32_t unit_at(struct slice s, size_t i, bool big_endian)
     return i + 1 < s.n ? (uint32_t)s.p[i + !big_endian] << 8 | s.p[i + big_endian] : 0;
 }
 
-/* Malformed UTF-16 becomes a byte that is invalid in UTF-8, so that the error has a position. */
+/* Convert UTF-16 to UTF-8. Malformed input becomes the invalid byte 0xff, so that the parser later
+ * reports an error at that position. */
 static void decode_utf16(struct slice s, bool big_endian, struct buf *out)
 {
     for (size_t i = 0; i < s.n; i += 2) {

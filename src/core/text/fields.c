@@ -99,7 +99,7 @@ static int64_t read_number(struct reader *r)
     struct slice text = json_number(&r->lex);
     bool negative = false;
     uint64_t n = 0;
-    /* The margin lets callers add times without overflow. */
+    /* The limit leaves room for callers to add times without overflow. */
     if (r->lex.failed == RC_OK && json_number_whole(text, &negative, &n) && !negative &&
         n < INT64_MAX / 4)
         return (int64_t)n;
@@ -138,7 +138,7 @@ static unsigned read_word(struct reader *r, const char *const *words)
     return 0;
 }
 
-/* Without a reader, set the value of a missing field. */
+/* Read a field's value into `at`. If r is NULL, store the default for a missing field. */
 static void set_field(struct reader *r, const struct field *f, void *at)
 {
     switch (f->type) {

@@ -1,4 +1,4 @@
-/* fields - converts between a struct and a flat JSON object, as a table describes. */
+/* fields - table-driven conversion between a struct and a flat JSON object. */
 #ifndef MOAT_CORE_TEXT_FIELDS_H
 #define MOAT_CORE_TEXT_FIELDS_H
 
@@ -6,14 +6,14 @@
 #include "core/base/buf.h"
 #include "core/base/rc.h"
 
-#define TEXTS_MAX 256u /* strings in one list */
+#define TEXTS_MAX 256u /* maximum number of strings in one list */
 
-struct texts { /* a list of strings that it does not own; {0} is empty */
+struct texts { /* a list of borrowed strings; {0} is empty */
     const char *const *v;
     size_t n;
 };
 
-/* Append a copy of text. The longer list is allocated in the arena. */
+/* Append a copy of text. The copy and the enlarged list are allocated in the arena. */
 void texts_add(struct texts *list, struct arena *arena, const char *text);
 bool texts_contain(struct texts list, const char *text);
 
@@ -33,7 +33,8 @@ struct field { /* a table ends with a NULL name */
     const char *const *words; /* NULL-terminated */
 };
 
-/* Append the object. Fields that are NULL, empty, 0 or false are omitted, except for words. */
+/* Append the struct `from` as a JSON object. Fields that are NULL, empty, 0 or false are omitted,
+ * except for FIELD_WORD fields. */
 void fields_write(const struct field *table, const void *from, struct buf *out);
 
 /* Parse an object into out, with its strings in the arena. Missing fields become "", 0 or false,

@@ -7,7 +7,8 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-/* Runes beyond ASCII that strconv.IsPrint refuses: controls, spaces, formats, private use. */
+/* Return true for the non-ASCII code points that Go's strconv.IsPrint rejects: control, space,
+ * format and private-use characters. */
 static bool is_hidden(uint32_t rune)
 {
     static const struct {
@@ -27,7 +28,8 @@ static bool is_hidden(uint32_t rune)
     return false;
 }
 
-/* The rune at the front and its length; 0 when that is not UTF-8. */
+/* Decode the first code point of s into *rune. Returns its length in bytes, or 0 for invalid
+ * UTF-8. */
 static size_t rune_first(struct slice s, uint32_t *rune)
 {
     size_t n = utf8_len(s);
@@ -77,7 +79,7 @@ void go_hex(struct slice bytes, struct buf *out)
         buf_printf(out, "\\x%02x", bytes.p[i]);
 }
 
-/* Durations (Go's time.Duration.String and time.ParseDuration) */
+/* ---- Durations (Go's time.Duration.String and time.ParseDuration) ---- */
 
 #define US INT64_C(1000)
 #define MS (1000 * US)
@@ -85,7 +87,7 @@ void go_hex(struct slice bytes, struct buf *out)
 #define M  (60 * S)
 #define H  (60 * M)
 
-/* v / unit with as many decimals as it has. */
+/* Append v / unit as an exact decimal number, without trailing zeros. */
 static void print_fraction(uint64_t v, uint64_t unit, struct buf *out)
 {
     buf_printf(out, "%llu", (unsigned long long)(v / unit));
@@ -129,8 +131,8 @@ static enum rc bad_text(const char *what, struct slice text, const char *why, st
     return rc;
 }
 
-/* One number with its unit; p is moved behind it. RC_END: the unit is missing or unknown, as *unit
- * says. */
+/* Parse one number with its unit, add it to *ns, and advance *p. Returns RC_END if the unit is
+ * missing (*unit is then empty) or unknown. */
 static enum rc duration_part(const char **p, double *ns, struct slice *unit)
 {
     static const char numeric[] = "0123456789.";
@@ -141,7 +143,7 @@ static enum rc duration_part(const char **p, double *ns, struct slice *unit)
     memcpy(number, *p, digits);
     char *end;
     double v = strtod(number, &end);
-    if (*end) /* two points, or nothing but one */
+    if (*end) /* two decimal points, or a point without digits */
         return RC_MALFORMED;
     *unit = slice_of(*p + digits, strcspn(*p + digits, numeric));
     *p += digits + unit->n;
@@ -180,7 +182,7 @@ enum rc go_duration_parse(const char *text, int64_t *ns, struct err *err)
     return RC_OK;
 }
 
-/* Errors of the system */
+/* ---- System errors ---- */
 
 void go_errno(int error, struct buf *out)
 {
@@ -190,7 +192,7 @@ void go_errno(int error, struct buf *out)
     buf_append_str(out, *text ? text + 1 : "");
 }
 
-/* Numbers */
+/* ---- Numbers ---- */
 
 static enum rc number_error(const char *func, struct slice text, bool range, struct err *err)
 {
@@ -199,7 +201,7 @@ static enum rc number_error(const char *func, struct slice text, bool range, str
     return bad_text(what, text, range ? ": value out of range" : ": invalid syntax", err);
 }
 
-/* The magnitude of a number. */
+/* Parse the absolute value of an integer, with the error messages of Go's strconv. */
 static enum rc parse(const char *text, bool is_signed, int base, uint64_t *v, struct err *err)
 {
     const char *func = is_signed ? "ParseInt" : "ParseUint";
@@ -236,7 +238,8 @@ enum rc go_bool_parse(struct slice text, bool *v, struct err *err)
     return number_error("ParseBool", text, false, err);
 }
 
-/* go-humanize's Bytes: one decimal below ten, none above, rounded half up. */
+/* Format like go-humanize's Bytes: one decimal place for values below 10, otherwise none, rounded
+ * half up. */
 void go_size(uint64_t bytes, struct buf *out)
 {
     static const char *const units[] = {"B", "kB", "MB", "GB", "TB", "PB", "EB"};

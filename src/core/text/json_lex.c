@@ -6,7 +6,7 @@
 #include <stdarg.h>
 #include <stdio.h>
 
-/* ---- Failing ---- */
+/* ---- Errors ---- */
 
 void json_position(struct slice all, size_t pos, size_t *line, size_t *column)
 {
@@ -70,7 +70,8 @@ static bool is_word_byte(uint8_t c)
            (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9');
 }
 
-/* The length of the token at s: letters and digits, or a single character. */
+/* Return the length of the token at the start of s: a run of letters and digits, or a single
+ * character. */
 static size_t word_len(struct slice s)
 {
     size_t n = 0;
@@ -79,13 +80,15 @@ static size_t word_len(struct slice s)
     return n ? n : utf8_len(s);
 }
 
-/* The first bytes of an object in UTF-16, as PowerShell saves it: a mark, or a zero beside {. */
+/* Return whether the text looks like UTF-16, which PowerShell writes: it starts with a byte-order
+ * mark, or one of its first two bytes is zero. */
 static bool is_utf16(struct slice s)
 {
     return s.n > 1 && (s.p[0] == 0 || s.p[1] == 0 || (s.p[0] >= 0xfe && s.p[1] >= 0xfe));
 }
 
-/* Detect input that is not JSON text, and would be invisible if it were quoted. */
+/* Record an error that describes the input, if quoting the input would show nothing readable.
+ * Returns true if an error is recorded. */
 static bool fail_unseen(struct json_lex *l, size_t pos, struct slice rest)
 {
     size_t n = utf8_len(rest);
@@ -121,7 +124,7 @@ void json_fail_unexpected(struct json_lex *l, size_t pos)
                      (const char *)word.p);
 }
 
-/* ---- Words ---- */
+/* ---- Tokens and strings ---- */
 
 uint8_t json_peek(struct json_lex *l)
 {
@@ -162,7 +165,7 @@ bool json_take_word(struct json_lex *l, const char *word)
     return true;
 }
 
-/* Four hexadecimal digits at s. */
+/* Parse the four hexadecimal digits at the start of s. */
 static bool hex4(struct slice s, uint32_t *out)
 {
     uint32_t v = 0;
@@ -178,8 +181,8 @@ static bool hex4(struct slice s, uint32_t *out)
     return true;
 }
 
-/* The escape at s, which begins behind the backslash: its length, 0 when it is none. Surrogates
- * come in pairs (RFC 8259 7). */
+/* Decode an escape sequence; s starts after the backslash. Returns its length, or 0 if it is
+ * invalid. Surrogates must come in pairs (RFC 8259, section 7). */
 static size_t unescape(struct slice s, struct buf *out)
 {
     static const char plain[] = "\"\\/bfnrt";
@@ -204,7 +207,7 @@ static size_t unescape(struct slice s, struct buf *out)
     return 11;
 }
 
-/* Scan from begin to the closing quote, or to the first byte that cannot simply be copied. */
+/* Return the number of bytes before the first quote, backslash or control character. */
 static size_t plain_run(struct slice s)
 {
     size_t n = 0;
@@ -213,7 +216,8 @@ static size_t plain_run(struct slice s)
     return n;
 }
 
-/* The rest of a string with escapes; at stands on the first of them. */
+/* Read the rest of a string that contains escapes. `head` is the text before the first escape, and
+ * l->at points to that escape. */
 static struct slice string_escaped(struct json_lex *l, struct slice head, struct buf *scratch)
 {
     buf_clear(scratch);
@@ -347,7 +351,7 @@ struct slice json_number(struct json_lex *l)
     return slice_of(rest.p, n);
 }
 
-/* Parse the exponent with its sign; huge ones are limited. */
+/* Parse a signed exponent. Very large values are clamped to avoid overflow. */
 static int64_t exponent(struct slice s, size_t at)
 {
     bool negative = at < s.n && s.p[at] == '-';
@@ -369,7 +373,7 @@ bool json_number_whole(struct slice number, bool *negative, uint64_t *out)
     size_t fraction_n = has_fraction ? digits(s, whole_n + 1) : 0;
     size_t digit_n = whole_n + fraction_n;
     size_t behind = digit_n + has_fraction;
-    /* Where the point is, counted in digits from the left. */
+    /* The position of the decimal point after applying the exponent, in digits from the left. */
     int64_t point = (int64_t)whole_n + (behind < s.n ? exponent(s, behind + 1) : 0);
     uint64_t v = 0;
     for (size_t i = 0; i < digit_n; i++) {
@@ -390,7 +394,7 @@ bool json_number_whole(struct slice number, bool *negative, uint64_t *out)
 
 /* ---- Skipping ---- */
 
-/* One bit for each open array or object: is it an object? */
+/* A stack with one bit per open container: 1 for an object, 0 for an array. */
 struct nest {
     uint8_t bits[JSON_DEPTH_MAX / 8];
     unsigned depth;
@@ -423,7 +427,7 @@ void json_skip(struct json_lex *l, struct buf *scratch)
     struct nest n = {.depth = 0};
     bool first = false;
     do {
-        if (n.depth > 0) { /* inside: another member or element, or the end of this one */
+        if (n.depth > 0) { /* inside a container: expect another item or the closing bracket */
             bool object = n.bits[(n.depth - 1) / 8] >> (n.depth - 1) % 8 & 1;
             if (!json_more(l, object ? '}' : ']', &first)) {
                 n.depth--;
@@ -444,7 +448,7 @@ void json_skip(struct json_lex *l, struct buf *scratch)
     } while (n.depth > 0 && l->failed == RC_OK);
 }
 
-/* ---- The end of a value ---- */
+/* ---- Finding the end of a value ---- */
 
 static void span_byte(struct json_span *s, uint8_t c)
 {
@@ -473,7 +477,7 @@ size_t json_span_feed(struct json_span *s, struct slice piece, bool *complete)
                 continue;
             }
             s->begun = true;
-            if (c != '{') { /* not a request; the decoder reports the error */
+            if (c != '{') { /* not an object; the decoder reports the error */
                 *complete = true;
                 return piece.n;
             }

@@ -68,9 +68,9 @@ MUST_USE bool json_number_whole(struct slice number, bool *negative, uint64_t *o
 /* Return the length of the JSON number at the start of s, or 0 if there is none. */
 size_t json_number_len(struct slice s);
 
-/* Finds the end of the first JSON value in a text that arrives in pieces, without validating it.
- * Only an object, such as a request, is recognized as ending before the text does. Initialize it
- * with {0}. */
+/* State for finding the end of the first JSON object in a text that arrives in pieces. The text is
+ * not validated. If the text does not begin with an object, it counts as complete immediately.
+ * Initialize with {0}. */
 struct json_span {
     uint32_t depth;
     uint8_t mark_n; /* bytes of a byte-order mark seen so far */

@@ -9,16 +9,17 @@
 
 /* ---- Strings ---- */
 
-/* No dialect escapes a plain byte. */
+/* Return true for a byte that no dialect escapes. */
 static bool is_plain(uint8_t c)
 {
     return c >= ' ' && c < 0x7f && c != '"' && c != '\\' && c != '<' && c != '>' && c != '&';
 }
 
-#define EACH(byte) (UINT64_MAX / 255 * (byte)) /* the byte, eight times */
+#define EACH(byte) (UINT64_MAX / 255 * (byte)) /* repeats the byte in all 8 bytes of a uint64_t */
 
-/* DEL counts as plain here. Subtracting sets the high bit of a byte that is below a space, or that
- * the xor has made zero. */
+/* Like is_plain, for eight bytes at once, except that DEL counts as plain. Each subtraction sets
+ * the high bit of any byte that is below a space, or that the XOR with a special character has made
+ * zero. */
 static bool are_eight_plain(const uint8_t *p)
 {
     uint64_t v = load_u64(p);
@@ -75,13 +76,14 @@ void json_quote(struct buf *out, enum json_dialect dialect, struct slice s)
         size_t n = 0;
         while (dialect != JSON_LOG && n + 8 <= s.n && are_eight_plain(s.p + n))
             n += 8;
-        if (n > 0 && n + 8 > s.n && are_eight_plain(s.p + s.n - 8)) /* the rest, with an overlap */
+        /* check the tail with an overlapping load */
+        if (n > 0 && n + 8 > s.n && are_eight_plain(s.p + s.n - 8))
             n = s.n;
         while (n < s.n && is_plain(s.p[n]))
             n++;
         if (n > 0) {
             buf_append(out, s.p, n < max - out->n ? n : max - out->n);
-        } else if (s.p[0] == '"' || s.p[0] == '\\') { /* frequent in values that are JSON */
+        } else if (s.p[0] == '"' || s.p[0] == '\\') { /* fast path for values that contain JSON */
             memcpy(buf_extend(out, 2), (const uint8_t[]){'\\', s.p[0]}, 2);
             n = 1;
         } else {

@@ -1,7 +1,7 @@
-/* json_write - appends JSON text (RFC 8259) to a buffer, with the commas and the string escapes.
+/* json_write - appends JSON text (RFC 8259) to a buffer, inserting commas and escaping strings.
  *
- * Members are given as name and value by turns, with the macros that log events use (STR, BYTES,
- * U64, I64, HEX64 and BOOL in core/base/log.h). HEX64 is written as a string.
+ * Members are passed as alternating names and values. Values use the same macros as log events
+ * (STR, BYTES, U64, I64, HEX64 and BOOL in core/base/log.h). HEX64 is written as a string.
  *
  *     struct json_writer w = json_begin(out, JSON_GO);
  *     JSON_PUT(&w, "name", STR(name), "ttl", I64(ttl));

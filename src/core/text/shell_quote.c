@@ -5,7 +5,8 @@
 
 #include <string.h>
 
-/* To some shells, an address in brackets is a pattern. */
+/* Brackets are quoted too, because some shells treat an IPv6 address in brackets as a glob
+ * pattern. */
 char *shell_word(const char *word)
 {
     struct buf out = {0};

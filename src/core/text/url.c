@@ -18,14 +18,14 @@ static const uint8_t *find_byte(struct slice s, char c)
     return s.n ? memchr(s.p, c, s.n) : NULL;
 }
 
-/* Words of Go's net/url for what it cannot parse. */
+/* Set a parse error in the format of Go's net/url. */
 static enum rc parse_err(struct slice in, struct err *err, const char *why)
 {
     char quoted[TEXT_QUOTED_MAX];
     return err_set(err, RC_INVALID, "parse %s: %s", text_quote(in, quoted), why);
 }
 
-/* The same, naming the part that is wrong: before "part" after. */
+/* Like parse_err, with the reason `before "part" after`, which quotes the invalid part. */
 static enum rc parse_err_at(struct slice in, const char *before, struct slice part,
                             const char *after, struct err *err)
 {
@@ -34,7 +34,8 @@ static enum rc parse_err_at(struct slice in, const char *before, struct slice pa
                    text_quote(part, quoted[1]), after);
 }
 
-/* Split the scheme off, as url.Parse: letters, then letters, digits, "+-.", then a colon. */
+/* Split off the scheme, as Go's url.Parse does: a letter, then letters, digits or "+-.", then a
+ * colon. */
 static enum rc split_scheme(struct slice in, struct slice *scheme, struct slice *rest,
                             struct err *err)
 {
@@ -55,7 +56,8 @@ static enum rc split_scheme(struct slice in, struct slice *scheme, struct slice 
     return RC_OK;
 }
 
-/* What url.Parse refuses inside a host. Escapes other than a zone's have no place in ours. */
+/* Reject the characters that Go's url.Parse rejects in a host. moat also rejects percent escapes,
+ * except in an IPv6 zone. */
 static enum rc check_host_bytes(struct slice in, struct slice host, struct err *err)
 {
     for (size_t i = 0; i < host.n; i++) {
@@ -122,7 +124,8 @@ static enum rc parse_web(struct slice in, struct slice rest, struct conf_url *ou
     return RC_OK;
 }
 
-/* etcd joins host and path: unix://localhost:1 is a file here, unix:///run/x is /run/x. */
+/* As in etcd, the host and path together form the socket path: unix://localhost:1 is the relative
+ * path "localhost:1", and unix:///run/x is /run/x. */
 static enum rc parse_socket(struct slice in, struct slice rest, struct conf_url *out,
                             struct err *err)
 {
@@ -149,7 +152,7 @@ enum rc conf_url_parse(struct slice in, struct conf_url *out, struct err *err)
     in = text_trim(in);
     if (in.n > 1 && in.p[in.n - 1] == '/' && in.p[in.n - 2] != '/' &&
         !slice_has_prefix(in, SLICE_LIT("unix")))
-        in.n--; /* as browsers show it */
+        in.n--; /* drop the trailing slash that browsers add */
     if (in.n > URL_BYTES_MAX)
         return err_set(err, RC_LIMIT, "URL is longer than %d bytes", URL_BYTES_MAX);
     for (size_t i = 0; i < in.n; i++) {
@@ -184,7 +187,7 @@ void conf_url_fini(struct conf_url *url)
     *url = (struct conf_url){0};
 }
 
-/* Keep the list sorted; a URL that is there already is dropped. */
+/* Insert the URL in sorted order. A duplicate is freed instead. */
 static void insert(struct conf_urls *urls, struct conf_url url)
 {
     size_t at = 0;
@@ -211,7 +214,7 @@ enum rc conf_urls_parse(struct slice in, struct conf_urls *out, struct err *err)
         more = comma;
         in = slice_skip(in, item.n + more);
         if (text_trim(item).n == 0 && (more || urls.n > 0))
-            continue; /* a comma too many */
+            continue; /* ignore an extra comma */
         enum rc rc = urls.n < CONF_URLS_MAX
                          ? conf_url_parse(item, &url, err)
                          : err_set(err, RC_LIMIT, "more than %d URLs", CONF_URLS_MAX);

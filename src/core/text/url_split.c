@@ -3,7 +3,7 @@
 #include "core/base/mem.h"
 #include "core/text/percent.h"
 
-/* Return the text before the first of the delimiters, or all of it. */
+/* Return the text before the first delimiter, or the whole text if it has none. */
 static struct slice up_to(struct slice text, const char *delimiters)
 {
     size_t n = 0;

@@ -2,7 +2,7 @@
 
 #include "core/base/wr.h"
 
-/* RFC 3629 section 4. */
+/* Accepts the byte sequences listed in RFC 3629, section 4. */
 size_t utf8_len(struct slice s)
 {
     const uint8_t *p = s.p;
@@ -11,7 +11,7 @@ size_t utf8_len(struct slice s)
     size_t n = p[0] < 0xc2 ? 0 : p[0] < 0xe0 ? 2 : p[0] < 0xf0 ? 3 : p[0] < 0xf5 ? 4 : 0;
     if (n == 0 || s.n < n)
         return 0;
-    /* The second byte's range is narrower after four of the first bytes. */
+    /* The lead bytes e0, ed, f0 and f4 restrict the range of the second byte. */
     uint8_t lo = p[0] == 0xe0 ? 0xa0 : p[0] == 0xf0 ? 0x90 : 0x80;
     uint8_t hi = p[0] == 0xed ? 0x9f : p[0] == 0xf4 ? 0x8f : 0xbf;
     if (p[1] < lo || p[1] > hi)
@@ -26,7 +26,7 @@ bool utf8_valid(struct slice s)
 {
     while (s.n > 0) {
         if (s.n >= 8 && !(load_u64(s.p) & 0x8080808080808080)) {
-            s = slice_skip(s, 8); /* mostly it is ASCII */
+            s = slice_skip(s, 8); /* fast path for ASCII */
             continue;
         }
         size_t n = utf8_len(s);

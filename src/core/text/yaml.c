@@ -38,11 +38,12 @@ void yml_fini(struct yml_reader *r)
     arena_fini(&r->arena);
 }
 
-/* Trees are built from libyaml's events, because its own loader searches a list for each anchor and
- * alias, which takes quadratic time. The errors are those of that loader. */
+/* State for building a tree from libyaml's events. libyaml's own loader is not used, because it
+ * searches a list for each anchor and alias, which takes quadratic time. The error messages match
+ * that loader's. */
 struct builder {
     struct yml_reader *reader;
-    struct buf nodes; /* pointers: each open collection, followed by its children so far */
+    struct buf nodes; /* node pointers: each open collection, followed by its children so far */
     struct buf open;  /* for each open collection, its index in `nodes` */
     void *anchors;    /* a search tree of struct anchor */
 };
@@ -59,7 +60,7 @@ static int compare_anchors(const void *a, const void *b)
 
 static void keep(void *anchor)
 {
-    (void)anchor; /* the arena owns it */
+    (void)anchor; /* the arena owns the anchor */
 }
 
 static void builder_fini(struct builder *b)

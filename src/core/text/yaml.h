@@ -15,9 +15,9 @@ struct yml_position {
 
 struct yml_node {
     enum { YML_SCALAR, YML_SEQUENCE, YML_MAPPING } kind;
-    bool plain;         /* a scalar without quotation marks that is not a block */
-    bool double_quoted; /* a scalar in the only style that has escapes */
-    bool tagged;        /* it has a tag, such as !name; the tag itself is not kept */
+    bool plain;         /* an unquoted scalar that is not a block scalar */
+    bool double_quoted; /* a double-quoted scalar, the only style with escapes */
+    bool tagged;        /* the node has a tag, such as !name; the tag itself is not kept */
     struct yml_position at;
     unsigned end_line;
     struct slice text;              /* a scalar's text, followed by a NUL; empty for other kinds */
