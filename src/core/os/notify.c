@@ -10,7 +10,8 @@
 
 enum rc notify_send(const char *state)
 {
-    const char *path = getenv("NOTIFY_SOCKET"); /* NOLINT(concurrency-mt-unsafe): no setenv */
+    /* NOLINT(concurrency-mt-unsafe): moat never sets this variable */
+    const char *path = getenv("NOTIFY_SOCKET");
     struct sockaddr_un address = {.sun_family = AF_UNIX};
     size_t n = path ? strlen(path) : 0;
     if (n == 0)
