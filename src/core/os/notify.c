@@ -10,8 +10,7 @@
 
 enum rc notify_send(const char *state)
 {
-    /* NOLINT(concurrency-mt-unsafe): moat never sets this variable */
-    const char *path = getenv("NOTIFY_SOCKET");
+    const char *path = getenv("NOTIFY_SOCKET"); /* NOLINT(concurrency-mt-unsafe): only read */
     struct sockaddr_un address = {.sun_family = AF_UNIX};
     size_t n = path ? strlen(path) : 0;
     if (n == 0)
