@@ -1,6 +1,6 @@
 #include "net/http/http.h"
 
-/* Without the port, if it is the one that the scheme has anyway (RFC 9110 4.2.3). */
+/* Remove the port if it is the scheme's default port (RFC 9110 4.2.3). */
 static struct slice without_default_port(struct slice authority, bool https)
 {
     struct slice port = https ? SLICE_LIT(":443") : SLICE_LIT(":80");

@@ -7,7 +7,7 @@ struct layer *http_client_new(const struct http_options *opt, unsigned version, 
 {
     must(opt->handler->ops->client);
     struct http_conn *c = http_conn_alloc(opt);
-    c->limits.keepalive_ms = opt->limits.keepalive_ms; /* 0: no pings */
+    c->limits.keepalive_ms = opt->limits.keepalive_ms; /* 0 disables pings */
     c->is_client = true;
     c->https = https;
     if (version == 2)

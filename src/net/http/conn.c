@@ -19,8 +19,8 @@ static const struct http_conn *conn_of_const(const struct layer *l)
 
 void http_conn_wake(struct http_conn *c)
 {
-    /* There may be no layer below: a client's connection is not complete yet, or a handler uses a
-     * stream while others are being closed. */
+    /* The layer below may be missing if a client's connection is not established yet, or if a
+     * handler uses a stream while the connection is closing its other streams. */
     if (c->layer.below && c->state != HTTP_CONN_CLOSED)
         c->layer.below->wake(c->layer.below);
 }
@@ -109,7 +109,8 @@ static void end_streams(struct http_conn *c)
         http_stream_close(CONTAINER_OF(c->streams.next, struct http_stream, link), RC_CLOSED);
 }
 
-/* The streams end at once, because the socket of a client that reads nothing closes late. */
+/* Close the connection that holds the most memory. Its streams are ended immediately, because the
+ * socket closes late if the client does not read. */
 static void evict_heaviest(struct http_conns *all)
 {
     struct http_conn *heaviest = NULL;
@@ -156,7 +157,7 @@ void http_conn_lose(struct http_conn *c, enum rc why, const char *text)
 {
     if (c->lost)
         return;
-    c->lost = true; /* whoever hears of a stream's end must not ask here again */
+    c->lost = true; /* set first, so that on_close callbacks send no new request here */
     end_streams(c);
     c->handler->ops->client->on_lost(c->handler, why, text);
     http_conn_finish(c);
@@ -165,7 +166,7 @@ void http_conn_lose(struct http_conn *c, enum rc why, const char *text)
 static void conn_close(struct layer *l, enum rc why)
 {
     struct http_conn *c = conn_of(l);
-    /* A peer that ends its side is gone to us: gRPC and v2 clients never half-close. */
+    /* A half-close counts as a disconnect, because gRPC and v2 clients never half-close. */
     c->state = HTTP_CONN_CLOSED;
     timer_stop(c->env->timers, &c->timer);
     timer_stop(c->env->timers, &c->pause);
@@ -258,7 +259,7 @@ void http_conn_drain(struct layer *l)
 
 void http_conns_shutdown(struct http_conns *all)
 {
-    if (!all->open.next) /* nobody has come */
+    if (!all->open.next) /* the list is initialized by the first connection */
         return;
     list_each (item, &all->open)
         http_conn_shutdown(&CONTAINER_OF(item, struct http_conn, in_conns)->layer);

@@ -141,9 +141,10 @@ struct http_conn {
     struct http_conn_user *user;
     struct list streams;
     size_t stream_count;
-    uint64_t weight; /* bytes that are charged, accounted or buffered; some count twice */
+    /* memory attributed to the connection, to choose one for eviction; some bytes count twice */
+    uint64_t weight;
     enum http_conn_state state;
-    bool draining;         /* by http_conn_drain */
+    bool draining;         /* set by http_conn_drain */
     bool shutdown_pending; /* shutdown was requested before the HTTP version was known */
     bool deters_grpc;      /* see http_options; cleared by the first request */
     bool is_client;        /* this side is the client */
@@ -156,7 +157,7 @@ struct http_conn {
     uint8_t *name; /* storage for peer.name, or NULL */
 };
 
-/* conn.c */
+/* ---- conn.c ---- */
 struct http_conn *
 http_conn_alloc(const struct http_options *opt); /* the caller then attaches a protocol */
 void http_conn_wake(struct http_conn *c);
@@ -173,7 +174,7 @@ bool http_conn_over_budget(const struct http_conn *c);
 /* Log that the connection is closed because of a limit. `limit` names the constant or the flag. */
 void http_conn_limited(struct http_conn *c, const char *limit);
 
-/* stream.c */
+/* ---- stream.c ---- */
 MUST_USE struct http_stream *http_stream_new(struct http_conn *c);
 /* Copy one request header. The name must be lower case and not empty. Returns false, without
  * keeping the header, if the header list exceeds its size limit. */

@@ -1,7 +1,8 @@
 #include "net/http/conn.h"
 
-/* Days since 1970 to year, month (1 to 12) and day, by the Gregorian rules. March begins the
- * year here, so that the leap day is its last; 719468 is the 1st of March of year 0. */
+/* Convert days since 1970 to a Gregorian year, month (1 to 12) and day. The algorithm starts the
+ * year in March, so that the leap day comes last. 719468 is the number of days from 0000-03-01 to
+ * 1970-01-01. */
 static void civil_of_days(uint64_t days, unsigned *year, unsigned *month, unsigned *day)
 {
     uint64_t z = days + 719468;

@@ -8,7 +8,7 @@
 
 static const unsigned h1_moves[H1_STATE_COUNT] = {
     [H1_HEAD] = TO(H1_BODY) | TO(H1_READY) | TO(H1_DEAD),
-    [H1_BODY] = TO(H1_READY) | TO(H1_DRAIN) | TO(H1_DEAD) | TO(H1_HEAD) /* a client's */,
+    [H1_BODY] = TO(H1_READY) | TO(H1_DRAIN) | TO(H1_DEAD) | TO(H1_HEAD) /* H1_HEAD: client only */,
     [H1_READY] = TO(H1_HEAD) | TO(H1_SOCKET) | TO(H1_DEAD),
     [H1_DRAIN] = TO(H1_HEAD) | TO(H1_DEAD),
     [H1_SOCKET] = TO(H1_DEAD),
@@ -38,8 +38,8 @@ static void h1_pause(struct h1 *h, bool paused)
     http_conn_pause(h->conn, paused);
 }
 
-/* Refuse a malformed request and close, because it is unknown where the next one begins. If a
- * response is being sent already, no error can be sent. */
+/* Reject a malformed message and close the connection, because the start of the next message is
+ * unknown. No error response is sent if a response has already started. */
 static void reject_message(struct h1 *h, struct h1_refusal no)
 {
     struct http_stream *s = h->stream;
@@ -62,7 +62,7 @@ static struct slice waiting(const struct h1 *h)
     return h->in.n ? slice_of(h->in.p + h->in_at, h->in.n - h->in_at) : (struct slice){0};
 }
 
-/* A request's head is complete: the first n waiting bytes. */
+/* Start a request whose complete head is the first n bytes of the buffered input. */
 static void begin_request(struct h1 *h, size_t n)
 {
     struct http_conn *c = h->conn;
@@ -92,12 +92,12 @@ static void begin_request(struct h1 *h, size_t n)
     if (h->state == H1_READY)
         http_stream_end(s);
     else if (h->state == H1_BODY && h->head.expect_continue && s->status == 0) {
-        h->head.expect_continue = false; /* settled: the body comes */
+        h->head.expect_continue = false; /* the client will now send the body */
         buf_append_str(&h->out, "HTTP/1.1 100 Continue\r\n\r\n");
     }
 }
 
-/* Parse between requests and within heads. True: some bytes were consumed. */
+/* Parse input in state H1_HEAD. Returns true if any bytes were consumed. */
 static bool run_head(struct h1 *h)
 {
     struct slice in = waiting(h);
@@ -140,7 +140,7 @@ static bool run_head(struct h1 *h)
     return false;
 }
 
-/* Bytes of a body that the handler can still receive before it consumes some. */
+/* Return the receive window: the maximum body bytes that the handler may hold unconsumed. */
 static size_t window_of(const struct h1 *h)
 {
     size_t window = h->conn->limits.window;
@@ -187,7 +187,8 @@ static void body_end(struct h1 *h)
     http_stream_end(h->stream);
 }
 
-/* Parse a body, for the handler or to drain it. True: some bytes were consumed. */
+/* Parse body input, and pass it to the handler or discard it (H1_DRAIN). Returns true if it made
+ * progress. */
 static bool run_body(struct h1 *h)
 {
     size_t room = H1_DRAIN_MAX;
@@ -242,7 +243,7 @@ static bool run_once(struct h1 *h)
 static void update_input_buffer(struct h1 *h)
 {
     if (h->in_at == h->in.n) {
-        secret_buf_fini(&h->in); /* a password may have come in it */
+        secret_buf_fini(&h->in); /* the input may contain a password */
         h->in_at = 0;
     } else if (h->in_at > h->in.n / 2) {
         buf_consume(&h->in, h->in_at);
@@ -255,7 +256,7 @@ static void update_input_buffer(struct h1 *h)
     h->in_held = h->in.cap;
 }
 
-/* The handler has not consumed what it has. */
+/* Return true if the receive window is full, because the handler has not consumed its data. */
 static bool is_full(const struct h1 *h)
 {
     return (h->state == H1_BODY || h->state == H1_SOCKET) && h->stream &&
@@ -276,7 +277,8 @@ void h1_run(struct h1 *h)
     update_input_buffer(h);
     if (h->state == H1_DEAD)
         return;
-    /* Pause while the waiting bytes cannot be parsed for another reason than being incomplete. */
+    /* Pause reading while the window is full, or while a pipelined request waits for the current
+     * response. */
     h1_pause(h, is_full(h) || (h->state == H1_READY && h->in.n > 0));
     if (h->state == H1_HEAD && h->in.n > 0 && !h->head_timed) {
         h->head_timed = true;
@@ -306,8 +308,9 @@ void h1_response_done(struct h1 *h)
         h1_move(h, H1_HEAD);
     else if (!h->head.expect_continue && !h->close_after && h->body_left <= H1_DRAIN_MAX)
         h1_move(h, H1_DRAIN);
-    else /* the body is too large; or the client expects 100 Continue, and it is unclear whether the
-            body or another request follows */
+    /* The unread body is too large to drain, or the client is waiting for 100 Continue and may send
+     * either the body or another request next. */
+    else
         h->close_after = true;
     http_conn_timer(c, h->state == H1_DRAIN ? c->limits.preface_ms : c->limits.idle_ms);
     if (h->close_after)
@@ -345,11 +348,11 @@ void h1_consumed(struct http_stream *s, size_t n)
     if (!h->paused || !(h->state == H1_BODY || h->state == H1_SOCKET) ||
         s->unconsumed > window_of(h) / 2)
         return;
-    h->again = true; /* not from here: the handler may be within on_data */
+    h->again = true; /* defer parsing to emit: the handler may be inside on_data */
     http_conn_wake(s->conn);
 }
 
-/* It takes effect with what is consumed next. */
+/* The window has grown, so resume reading if it was paused. */
 void h1_expect(struct http_stream *s)
 {
     h1_consumed(s, 0);
@@ -364,14 +367,14 @@ void h1_respond(struct http_stream *s)
 
 void h1_reset(struct http_stream *s, enum http_reset why)
 {
-    (void)why; /* HTTP/1 can say it only by closing */
+    (void)why; /* HTTP/1 has no error codes; a reset closes the connection */
     h1_die(s->conn->h1);
 }
 
 void h1_set_class(struct http_stream *s, enum http_class class)
 {
     (void)s;
-    (void)class; /* one stream has every turn */
+    (void)class; /* HTTP/1 has only one stream, so priorities do not apply */
 }
 
 void h1_fini(struct http_conn *c)
@@ -402,7 +405,9 @@ struct h1 *h1_new(struct http_conn *c, const struct http_proto *proto)
 {
     struct h1 *h = mem_zalloc(sizeof(*h));
     h->conn = c;
-    h->head_timed = true; /* by the connection's first deadline; a client's by its owner's */
+    /* On a server, sniff.c has already started the timer. A client's caller sets its own
+     * deadlines. */
+    h->head_timed = true;
     c->h1 = h;
     c->proto = proto;
     return h;

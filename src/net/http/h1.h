@@ -50,7 +50,7 @@ struct h1 {
     bool again; /* the next emit must parse the buffered input */
 };
 
-/* h1.c */
+/* ---- h1.c ---- */
 void h1_move(struct h1 *h, enum h1_state next);
 void h1_run(struct h1 *h);           /* parse as much buffered input as possible */
 void h1_response_done(struct h1 *h); /* called when the response has been sent */
@@ -64,7 +64,7 @@ void h1_reset(struct http_stream *s, enum http_reset why);
 void h1_set_class(struct http_stream *s, enum http_class class);
 void h1_fini(struct http_conn *c);
 
-/* h1_client.c */
+/* ---- h1_client.c ---- */
 void h1_client_begin_response(
     struct h1 *h,
     size_t n); /* Parse the response headers, which are the first n bytes of the buffered input. */
@@ -72,13 +72,13 @@ void h1_client_response_done(struct h1 *h);
 void h1_client_fail(struct h1 *h, const char *why);
 void h1_append_request(struct h1 *h, struct buf *out);
 
-/* h1_send.c */
+/* ---- h1_send.c ---- */
 enum rc h1_emit(struct http_conn *c, struct buf *out, size_t max);
 bool h1_pending(const struct http_conn *c);
 void h1_queue_refusal(struct h1 *h, struct h1_refusal no);
 void h1_append_header(struct buf *out, const struct http_header *h);
 
-/* h1_socket.c */
+/* ---- h1_socket.c ---- */
 bool h1_socket_run(struct h1 *h);                   /* returns true if it consumed input */
 bool h1_socket_send(struct h1 *h, struct buf *out); /* returns true if it made progress */
 void h1_socket_shutdown(struct h1 *h);

@@ -22,7 +22,7 @@ void h1_client_begin_response(struct h1 *h, size_t n)
         return;
     }
     http_stream_respond(s);
-    if (s->status < 200 || h->state == H1_DEAD) /* its handler wants no more */
+    if (s->status < 200 || h->state == H1_DEAD) /* interim response, or reset by the handler */
         return;
     h->close_after |= !h->head.keep_alive;
     h->body_left = h->head.framing == H1_TO_END ? UINT64_MAX : h->head.length;
@@ -33,8 +33,9 @@ void h1_client_begin_response(struct h1 *h, size_t n)
         h1_move(h, H1_BODY);
 }
 
-/* A request that is not sent completely can only be cancelled by closing the connection. And what
- * stands behind the answer must not be taken for that to a next request. */
+/* Finish the response. Close the connection if the request was not fully sent, because HTTP/1 has
+ * no other way to cancel it. Also close if extra bytes follow the response, because they could be
+ * mistaken for the next response. */
 void h1_client_response_done(struct h1 *h)
 {
     struct http_stream *s = h->stream;
@@ -51,7 +52,7 @@ void h1_client_response_done(struct h1 *h)
 void h1_append_request(struct h1 *h, struct buf *out)
 {
     struct http_stream *s = h->stream;
-    buf_append_slice(out, buf_slice(&s->body)); /* the head, as client_request made it */
+    buf_append_slice(out, buf_slice(&s->body)); /* the request head, built by client_request */
     buf_fini(&s->body);
     h->out_chunked = s->length < 0;
     h->out_left = s->length < 0 ? 0 : (uint64_t)s->length;
@@ -91,7 +92,7 @@ static bool client_takes_request(const struct http_conn *c)
     return !c->h1->stream && c->h1->state == H1_HEAD;
 }
 
-/* Which is how some answers end. */
+/* The server has closed its half of the connection, which ends a response that has no length. */
 static void client_ended(struct http_conn *c)
 {
     struct h1 *h = c->h1;
@@ -101,7 +102,7 @@ static void client_ended(struct http_conn *c)
 
 static void client_timeout(struct http_conn *c)
 {
-    (void)c; /* deadlines are the caller's */
+    (void)c; /* the caller enforces deadlines */
 }
 
 static void client_shutdown(struct http_conn *c)

@@ -6,19 +6,19 @@
 
 #include <strings.h>
 
-#define H1_LENGTH_DIGITS 18u /* of Content-Length: below 2^63 */
-#define H1_CHUNK_DIGITS  15u /* of a chunk's size: below 2^60 */
-#define H1_NAME_USUAL    32u /* bytes that a field's name seldom exceeds */
+#define H1_LENGTH_DIGITS 18u /* maximum digits of Content-Length; keeps it below 2^63 */
+#define H1_CHUNK_DIGITS  15u /* maximum hex digits of a chunk size; keeps it below 2^60 */
+#define H1_NAME_USUAL    32u /* field names up to this length use a stack buffer */
 
 enum {
     IN_TOKEN = 1, /* RFC 9110 5.6.2: methods, field names */
     IN_TARGET =
-        2, /* visible US-ASCII, and the upper half: clients send keys of the v2 API unescaped */
+        2,        /* Visible ASCII, and bytes above 0x7f, because clients send v2 keys unescaped. */
     IN_HOST = 4,  /* RFC 3986 3.2.2 and a port; no userinfo */
-    IN_VALUE = 8, /* RFC 9110 5.5: visible, space, tab and the upper half */
+    IN_VALUE = 8, /* RFC 9110 5.5: visible ASCII, space, tab, and bytes above 0x7f */
 };
 
-/* What each byte may stand in. */
+/* Return the set of IN_* syntax elements in which the byte is allowed. */
 static unsigned byte_class(uint8_t c)
 {
     enum { BOTH = IN_TOKEN | IN_HOST };
@@ -80,7 +80,8 @@ static struct h1_refusal bad(const char *why)
     return (struct h1_refusal){400, why};
 }
 
-/* Cut the part of *in before the first sep, and sep. False: there is none. */
+/* Set *out to the text before the first `sep`, and advance *in past `sep`. Returns false if `sep`
+ * is not found. */
 static inline bool cut(struct slice *in, const char *sep, struct slice *out)
 {
     size_t n = strlen(sep);
@@ -99,7 +100,7 @@ static bool equal_fold(struct slice s, const char *lit)
     return s.n == strlen(lit) && strncasecmp((const char *)s.p, lit, s.n) == 0;
 }
 
-/* RFC 9112 3.2: origin-form, absolute-form, or * for OPTIONS. */
+/* Parse the request target (RFC 9112 3.2): origin-form, absolute-form, or * for OPTIONS. */
 static struct h1_refusal parse_target(struct slice target, struct http_stream *s)
 {
     struct http_request *r = &s->request;
@@ -127,7 +128,8 @@ static struct h1_refusal parse_target(struct slice target, struct http_stream *s
         r->path = arena_copy(&s->arena, rest);
         return accepted;
     }
-    uint8_t *path = arena_alloc(&s->arena, rest.n + 1); /* no path, perhaps a query */
+    /* empty path: insert "/" before any query */
+    uint8_t *path = arena_alloc(&s->arena, rest.n + 1);
     path[0] = '/';
     if (rest.n)
         memcpy(path + 1, rest.p, rest.n);
@@ -167,11 +169,11 @@ static struct h1_refusal parse_request_line(struct slice line, struct http_strea
 static struct h1_refusal parse_field(struct slice line, struct http_stream *s)
 {
     struct slice name;
-    /* RFC 9112 5.2 */
+    /* Reject obsolete line folding (RFC 9112 5.2). */
     if (line.p[0] == ' ' || line.p[0] == '\t')
         return bad("folded header line");
     if (!cut(&line, ":", &name) || name.n == 0 || !all_in(name, IN_TOKEN))
-        return bad("malformed header name"); /* also white space before the colon: 5.1 */
+        return bad("malformed header name"); /* includes space before the colon (RFC 9112 5.1) */
     if (!http_value_is_valid(line))
         return bad("control character in header value");
     uint8_t usual[H1_NAME_USUAL];
@@ -183,7 +185,7 @@ static struct h1_refusal parse_field(struct slice line, struct http_stream *s)
     return accepted;
 }
 
-/* The headers that decide where the request ends, and for which host it is. */
+/* The headers that determine the message's framing, its host and the connection's lifetime. */
 struct fields {
     struct slice length;
     struct slice coding;
@@ -245,7 +247,7 @@ static struct h1_refusal check_host(const struct fields *f, struct http_stream *
         return out->minor == 1 ? bad("missing required Host header") : accepted;
     if (!all_in(f->host, IN_HOST))
         return bad("malformed Host header");
-    if (s->request.authority.n == 0) /* RFC 9112 3.2.2: an absolute target goes before Host */
+    if (s->request.authority.n == 0) /* RFC 9112 3.2.2: an absolute target overrides Host */
         s->request.authority = f->host;
     return accepted;
 }
@@ -258,8 +260,8 @@ static struct h1_refusal check_length(struct slice v, struct h1_head *out)
     return accepted;
 }
 
-/* RFC 9112 6.3. Refuse both fields at once, and the chunked coding in HTTP/1.0: both are used for
- * request smuggling. */
+/* Determine the body's framing (RFC 9112 6.3). Reject Content-Length combined with
+ * Transfer-Encoding, and chunked encoding in HTTP/1.0, because both enable request smuggling. */
 static struct h1_refusal check_framing(const struct fields *f, struct h1_head *out)
 {
     out->framing = H1_NO_BODY;
@@ -296,7 +298,8 @@ static struct h1_refusal check_request_head(struct http_stream *s, struct h1_hea
     return accepted;
 }
 
-/* Split the lines of a head at `end`. False: there is no first line. */
+/* Cut the first line from *in, and set *end to its line ending (CRLF or LF). Returns false if there
+ * is no complete line. */
 static bool first_line(struct slice *in, const char **end, struct slice *line)
 {
     const uint8_t *lf = memchr(in->p, '\n', in->n);
@@ -336,7 +339,8 @@ struct h1_refusal h1_parse_head(struct slice in, struct http_stream *s, struct h
     return no;
 }
 
-/* RFC 9112 4: "HTTP/1.1 200 OK"; the last word may be missing, with its space, too. */
+/* Parse a status line such as "HTTP/1.1 200 OK" (RFC 9112 4). The reason phrase and the space
+ * before it are optional. */
 static struct h1_refusal parse_status_line(struct slice line, struct http_stream *s,
                                            struct h1_head *out)
 {
@@ -369,7 +373,7 @@ struct h1_refusal h1_parse_response(struct slice in, struct http_stream *s, stru
         no = check_framing(&f, &head);
     if (no.status)
         return no;
-    /* RFC 9112 6.3 */
+    /* Determine where the response body ends (RFC 9112 6.3). */
     if (s->bodiless || s->status < 200 || s->status == 204 || s->status == 304)
         head.framing = H1_NO_BODY;
     else if (!f.length.p && !f.coding.p)
@@ -379,7 +383,7 @@ struct h1_refusal h1_parse_response(struct slice in, struct http_stream *s, stru
     return no;
 }
 
-/* One byte of a chunk's size line. */
+/* Parse one byte of a chunk's size line. Returns false if the byte is invalid. */
 static bool size_byte(struct h1_chunks *c, uint8_t b)
 {
     if (++c->line > H1_CHUNK_LINE_MAX)
@@ -421,7 +425,8 @@ static bool trailer_byte(struct h1_chunks *c, uint8_t b)
     return b == '\r' || (byte_class(b) & IN_VALUE);
 }
 
-/* Any byte but a chunk's own. */
+/* Parse one byte of the chunked framing, that is, any byte except chunk data. Returns false if the
+ * byte is invalid. */
 static bool chunk_byte(struct h1_chunks *c, uint8_t b)
 {
     static const enum h1_chunk_state after_lf[] = {

@@ -9,7 +9,7 @@ static void append_status(struct buf *out, unsigned minor, unsigned status)
 {
     const char *reason = http_reason(status);
     buf_append_str(out, minor ? "HTTP/1.1 " : "HTTP/1.0 ");
-    json_unsigned(out, status); /* printf would take as long as the rest of the head */
+    json_unsigned(out, status); /* much faster than printf */
     buf_append_u8(out, ' ');
     if (*reason)
         buf_append_str(out, reason);
@@ -25,7 +25,7 @@ static void append_date(struct buf *out, const struct env *env)
     h1_append_header(out, &(struct http_header){SLICE_LIT("date"), slice_str(date)});
 }
 
-/* Names as people (and Go's servers) write them: Content-Type. */
+/* Append a header line. The name is capitalized as by Go's servers, for example Content-Type. */
 void h1_append_header(struct buf *out, const struct http_header *h)
 {
     size_t n = h->name.n;
@@ -51,12 +51,12 @@ void h1_queue_refusal(struct h1 *h, struct h1_refusal no)
     append_status(out, 1, no.status);
     buf_append_str(out, "Content-Type: text/plain; charset=utf-8\r\nConnection: close\r\n");
     append_date(out, h->conn->env);
-    /* "431 Reason: why" and a line's end */
+    /* The body has the form "431 Reason: why", followed by a newline. */
     size_t n = 3 + 1 + strlen(reason) + 2 + strlen(no.why) + 1;
     buf_printf(out, "Content-Length: %zu\r\n\r\n%u %s: %s\n", n, no.status, reason, no.why);
 }
 
-/* RFC 9112 6: how the peer knows where the body ends. */
+/* Append the headers that tell the peer where the body ends (RFC 9112 6). */
 static void append_framing(struct h1 *h, struct buf *out)
 {
     struct http_stream *s = h->stream;
@@ -118,7 +118,7 @@ static enum http_pull continue_chunk(struct h1 *h, struct buf *out)
     return more == HTTP_PULL_WAIT ? HTTP_PULL_MORE : more;
 }
 
-/* Pull one piece as a chunk of its own. */
+/* Pull one piece of the body, and send it as a separate chunk. */
 static enum http_pull small_chunk(struct http_stream *s, struct buf *out)
 {
     size_t before = out->n;
@@ -156,7 +156,8 @@ static enum http_pull append_chunk(struct h1 *h, struct buf *out)
     return more;
 }
 
-/* Pull one piece of a body with a length. The end of the length is the end. */
+/* Pull one piece of a body that is not chunked. A body with a Content-Length ends after that many
+ * bytes. */
 static enum http_pull append_piece(struct h1 *h, struct buf *out)
 {
     if (h->out_left == 0)
@@ -169,11 +170,12 @@ static enum http_pull append_piece(struct h1 *h, struct buf *out)
     h->out_left -= out->n - before;
     if (h->out_left == 0)
         return HTTP_PULL_END;
-    /* The body is shorter than announced: only closing the connection tells the client. */
+    /* If the body is shorter than announced, fail. Closing the connection is the only way to notify
+     * the peer. */
     return more == HTTP_PULL_END ? HTTP_PULL_FAIL : more;
 }
 
-/* True: something was done. */
+/* Send the next piece of the body. Returns true if the caller should continue sending. */
 static bool send_body(struct h1 *h, struct buf *out)
 {
     struct http_stream *s = h->stream;

@@ -11,13 +11,13 @@
 
 #include <stdlib.h>
 
-#define KEY_LEN 16u /* bytes of the client's nonce (4.1) */
+#define KEY_LEN 16u /* size of the client's nonce (RFC 6455 4.1) */
 
 struct h1_socket {
     struct ws_reader reader;
-    struct buf pulled; /* of the response */
-    size_t pong_at;    /* where in h1.out a Pong stands, or would */
-    bool fragmented;   /* a message was begun and not ended */
+    struct buf pulled; /* response bytes pulled from the source, not yet framed */
+    size_t pong_at;    /* offset in h1.out of the queued Pong, or of the next Pong */
+    bool fragmented;   /* an outgoing message has been started but not finished */
 };
 
 /* ---- The handshake ---- */
@@ -28,7 +28,8 @@ bool http_websocket_requested(const struct http_request *r)
            h1_has_token(r, "upgrade", "websocket");
 }
 
-/* 4.2.2: the response to the key proves that the server speaks this protocol. */
+/* Append the Sec-WebSocket-Accept value, which proves that the server supports WebSockets (RFC 6455
+ * 4.2.2). */
 static void append_accept(struct slice key, struct buf *out)
 {
     uint8_t digest[DIGEST_SHA1_LEN];
@@ -59,7 +60,7 @@ unsigned http_stream_websocket(struct http_stream *s, struct slice protocol, uin
         !h1_has_token(&s->request, "sec-websocket-version", "13"))
         return 400;
     h1_move(h, H1_SOCKET);
-    h->close_after = false; /* the time limit for closing */
+    h->close_after = false; /* from now on, only a shutdown or the body's end sets this */
     h->socket = mem_zalloc(sizeof(*h->socket));
     ws_reader_init(&h->socket->reader, message_max);
     buf_append_str(&h->out, "HTTP/1.1 101 Switching Protocols\r\nUpgrade: websocket\r\n"
@@ -78,7 +79,7 @@ unsigned http_stream_websocket(struct http_stream *s, struct slice protocol, uin
 
 /* ---- Closing ---- */
 
-/* Send a Close; messages that were not sent yet are dropped. */
+/* Send a Close frame, and drop any messages that have not been sent. */
 static void close_with(struct h1 *h, enum ws_code code)
 {
     struct http_stream *s = h->stream;
@@ -89,7 +90,7 @@ static void close_with(struct h1 *h, enum ws_code code)
         http_stream_close(s, RC_CLOSED);
 }
 
-/* First send what is waiting, which may end with a Close of its own. */
+/* If response data is ready, send it before closing. That data may end the WebSocket normally. */
 void h1_socket_shutdown(struct h1 *h)
 {
     if (h->stream && h->stream->send != HTTP_SEND_BLOCKED)
@@ -106,9 +107,9 @@ void h1_socket_free(struct h1 *h)
     free(h->socket);
 }
 
-/* ---- In ---- */
+/* ---- Receiving ---- */
 
-/* 5.5.3: only the latest Ping needs an answer, so at most one Pong waits. */
+/* Queue a Pong, replacing any unsent Pong. Only the latest Ping needs a reply (RFC 6455 5.5.3). */
 static void answer_ping(struct h1 *h, struct slice payload)
 {
     if (h->out.n == 0)
@@ -156,7 +157,7 @@ bool h1_socket_run(struct h1 *h)
     return false;
 }
 
-/* ---- Out ---- */
+/* ---- Sending ---- */
 
 static void append_part(struct h1_socket *w, struct buf *out, bool fin, struct slice part)
 {

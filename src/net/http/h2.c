@@ -5,10 +5,11 @@
 
 #include <stdlib.h>
 
-#define H2_SHUTDOWN_MS 1000u /* for the peer to have seen the first GOAWAY */
+#define H2_SHUTDOWN_MS 1000u /* how long to wait for the peer to see the first GOAWAY */
 
-/* Headers beyond the list limit are answered with 431. But a block of more than this many times the
- * limit is an attack (CVE-2016-6581) and ends the connection, because decoding costs time, too. */
+/* Headers that exceed the size limit get status 431. Headers more than this many times larger than
+ * the limit are treated as an HPACK bomb (CVE-2016-6581) and close the connection, because decoding
+ * them costs CPU time. */
 #define H2_HEADER_BOMB 8u
 
 static const uint8_t shutdown_ping[8] = {'s', 'h', 'u', 't', 'd', 'o', 'w', 'n'};
@@ -19,11 +20,13 @@ void h2_exceed(struct h2 *h, const char *limit)
     h->limit = limit;
 }
 
-/* Count a request that the peer resets (CVE-2023-44487), or makes us reset (CVE-2025-8671), before
- * it could be answered. It costs the peer 20 bytes and us the start of a call, and is limited
- * neither by the number of open streams nor by unread answers. Honest clients cancel thousands of
- * calls, too: when these share a deadline, or when we stood still and then read requests and
- * cancels at once. So a burst is allowed, and after that a rate that costs us little. */
+/* Rate-limit requests that the peer resets (CVE-2023-44487), or makes the server reset
+ * (CVE-2025-8671), before they are answered. Such a request costs the peer 20 bytes, but makes the
+ * server start a call, and no limit on open streams or unread responses applies to it.
+ *
+ * Legitimate clients also cancel thousands of calls at once, for example if the calls share a
+ * deadline, or if the server stalls and then reads the requests and cancellations together. A burst
+ * is therefore allowed, followed by a rate that is cheap to serve. */
 bool h2_waste(struct h2 *h, struct http_stream *s)
 {
     const uint64_t one_ns = NS_PER_S / HTTP_RESETS_PER_S;
@@ -65,7 +68,7 @@ void h2_check_finished(struct h2 *h)
         http_conn_finish(h->conn);
 }
 
-/* Receiving */
+/* ---- Receiving ---- */
 
 static int on_begin_headers(nghttp2_session *session, const nghttp2_frame *frame, void *user)
 {
@@ -75,8 +78,8 @@ static int on_begin_headers(nghttp2_session *session, const nghttp2_frame *frame
         h->head = h2_find(h, frame->hd.stream_id); /* trailers */
         return 0;
     }
-    /* nghttp2 accepts requests until the last GOAWAY is written, although that frame tells the
-     * client to send them again. */
+    /* nghttp2 accepts requests until the final GOAWAY is written, but that frame tells the client
+     * to retry them. Refuse such requests, so that they do not run twice. */
     if (h->failed || h->closed_to_requests || http_conn_over_budget(h->conn)) {
         nghttp2_submit_rst_stream(session, 0, frame->hd.stream_id, NGHTTP2_REFUSED_STREAM);
         return 0;
@@ -90,9 +93,9 @@ static int on_begin_headers(nghttp2_session *session, const nghttp2_frame *frame
     return 0;
 }
 
-/* The request breaks RFC 9113 8.1 to 8.3: reset the stream. Returns 0, or nghttp2's error if the
- * connection ends, too: making us reset streams is as cheap for a peer as resetting them itself
- * (CVE-2025-8671), and our resets may stay in the queue. */
+/* Reset the stream of a request that violates RFC 9113 8.1 to 8.3. The reset counts towards the
+ * reset limit, because provoking resets is cheap for a peer (CVE-2025-8671) and the frames can pile
+ * up in the send queue. Returns 0, or an nghttp2 error that closes the connection. */
 static int malformed(struct h2 *h, struct http_stream *s)
 {
     log_debug(h->conn->env->log, "http.malformed", "peer", BYTES(h->conn->peer.address), "stream",
@@ -107,14 +110,14 @@ static struct slice *pseudo_slot(struct http_request *r, enum h2_field field)
     return field == H2_METHOD ? &r->method : field == H2_PATH ? &r->path : &r->authority;
 }
 
-/* False: malformed. */
+/* Validate and store one request header. Returns false if it is malformed. */
 static bool take_field(struct http_stream *s, struct slice name, struct slice value)
 {
     size_t sent = value.n;
     enum h2_field field = h2_head_field(&s->head, name, &value);
     if (field == H2_BAD)
         return false;
-    s->list_size += sent - value.n; /* spaces around it count, too: looking at them is work */
+    s->list_size += sent - value.n; /* trimmed spaces count too, because scanning them costs time */
     if (field == H2_REGULAR && !s->over_limit) {
         s->over_limit = !http_stream_add(s, name, value);
         return true;
@@ -125,7 +128,7 @@ static bool take_field(struct http_stream *s, struct slice name, struct slice va
     return true;
 }
 
-/* Nobody reads trailers, but they count against the same limit. */
+/* Request trailers are validated and discarded, but count towards the header size limit. */
 static bool take_trailer(struct http_stream *s, struct slice name, struct slice value)
 {
     s->over_limit |= !http_stream_count(s, name.n, value.n);
@@ -149,7 +152,8 @@ static int on_header(nghttp2_session *session, const nghttp2_frame *frame, const
                                                            : take_trailer(s, name, value);
     if (!fine) {
         int rc = malformed(h, s);
-        return rc != 0 ? rc : NGHTTP2_ERR_TEMPORAL_CALLBACK_FAILURE; /* no more of this block */
+        /* skip the rest of the header block */
+        return rc != 0 ? rc : NGHTTP2_ERR_TEMPORAL_CALLBACK_FAILURE;
     }
     if (s->list_size / H2_HEADER_BOMB > h->conn->limits.header_list) {
         h2_exceed(h, "HTTP_HEADER_LIST_MAX");
@@ -158,8 +162,8 @@ static int on_header(nghttp2_session *session, const nghttp2_frame *frame, const
     return 0;
 }
 
-/* RFC 9113 8.3.1: :authority and Host must agree; Host alone replaces it. In gRPC a Host beside
- * :authority is metadata that a client has forwarded, and is ignored (gRFC A41). */
+/* RFC 9113 8.3.1: :authority and Host must agree, and Host is used if :authority is missing. In
+ * gRPC, a Host header next to :authority is forwarded metadata, and is ignored (gRFC A41). */
 static bool resolve_authority(struct http_stream *s)
 {
     struct http_request *r = &s->request;
@@ -180,7 +184,7 @@ static void request_complete(struct http_stream *s, bool ended)
     if (s->over_limit) {
         h2_respond_status(s, 431);
     } else if (r->path.n == 0) {
-        h2_respond_status(s, 405); /* CONNECT, which has no path: nothing here tunnels */
+        h2_respond_status(s, 405); /* only CONNECT has no path; tunnels are not supported */
     } else if (!resolve_authority(s)) {
         h2_respond_status(s, 400);
     } else {
@@ -226,7 +230,8 @@ static int on_data_recv(struct h2 *h, const nghttp2_frame *frame)
         http_stream_end(s);
         return 0;
     }
-    /* CVE-2019-9518: empty frames cost us time, but the peer no window. */
+    /* Limit empty DATA frames, which cost CPU time but use no flow-control window
+     * (CVE-2019-9518). */
     if (frame->hd.length > frame->data.padlen)
         s->empty_frames = 0;
     else if (++s->empty_frames > HTTP_EMPTY_FRAMES_MAX) {
@@ -239,11 +244,11 @@ static int on_data_recv(struct h2 *h, const nghttp2_frame *frame)
 static int on_rst_recv(struct h2 *h, const nghttp2_frame *frame)
 {
     struct http_stream *s = h2_find(h, frame->hd.stream_id);
-    if (!s) /* it is over, so this is free */
+    if (!s) /* resetting a closed stream does not count towards the limit */
         return 0;
     s->peer_reset = true;
-    /* Not counted: a peer that has waited for a while, or has read an answer, has paid for its
-     * request. */
+    /* A reset does not count towards the limit if the stream is not new, or its response has
+     * started. */
     bool young = h->alive.heard_ns - s->begun_ns < (uint64_t)HTTP_RESET_YOUNG_MS * NS_PER_MS;
     return s->answering || !young || h2_waste(h, s) ? 0 : NGHTTP2_ERR_CALLBACK_FAILURE;
 }
@@ -294,18 +299,19 @@ static int on_data_chunk(nghttp2_session *session, uint8_t flags, int32_t id, co
     struct h2 *h = user;
     struct http_stream *s = h2_find(h, id);
     int rc = 0;
-    /* A slow stream does not delay others: each has its own window. */
+    /* Reopen the connection's window immediately, so that a slow stream cannot block other
+     * streams. */
     nghttp2_session_consume_connection(h->session, n);
     if (!s)
         return 0;
     if (!s->dead && !h2_head_body(&s->head, n))
         rc = malformed(h, s);
-    http_stream_data(s, slice_of(p, n)); /* of a dead stream: gives the window back */
+    http_stream_data(s, slice_of(p, n)); /* for a dead stream, this only reopens the window */
     return rc;
 }
 
-/* An invalid frame on a stream makes us send RST_STREAM, which is queued even if the peer reads
- * nothing (CVE-2025-8671, detected on receiving; h2_on_frame_send detects the rest). */
+/* An invalid frame makes nghttp2 queue an RST_STREAM, even if the peer never reads (CVE-2025-8671).
+ * Count that reset here; h2_on_frame_send counts resets with other causes. */
 static int on_invalid_frame(nghttp2_session *session, const nghttp2_frame *frame, int error,
                             void *user)
 {
@@ -334,7 +340,7 @@ static int on_stream_close(nghttp2_session *session, int32_t id, uint32_t error,
     return 0;
 }
 
-/* The error code for the peer. */
+/* Choose the GOAWAY error code for an nghttp2 error. */
 static void fail_for(struct h2 *h, int error)
 {
     switch (error) {
@@ -352,9 +358,10 @@ static void fail_for(struct h2 *h, int error)
     }
 }
 
-/* Limits the frames that a peer makes us queue without reading them: acknowledgements
- * (CVE-2019-9512, -9515), and a few frames for each open stream. The frames of a canceled stream
- * stay in the queue, so their allowance lasts until the queue is empty. */
+/* Return true if too many frames are queued for a peer that does not read. The limit allows for
+ * acknowledgements (CVE-2019-9512, CVE-2019-9515) and a few frames per stream. It uses the peak
+ * stream count since the queue was last empty, because the frames of canceled streams stay
+ * queued. */
 static bool queue_full(struct h2 *h)
 {
     size_t queued = nghttp2_session_get_outbound_queue_size(h->session);
@@ -363,9 +370,9 @@ static bool queue_full(struct h2 *h)
     return queued > (size_t)2 * HTTP_CONTROL_QUEUE_MAX + 4 * h->streams_peak;
 }
 
-/* A peer that sends requests without reading the answers: stop reading from it until it has read
- * something. Emit is called as soon as the socket takes bytes, so a peer that reads is delayed by
- * one turn at most. */
+/* Pause reading from a peer that sends requests but does not read the responses. h2_emit resumes
+ * reading as soon as the socket accepts data, so a peer that does read is delayed by at most one
+ * loop iteration. */
 static void pause_greedy(struct h2 *h, size_t taken)
 {
     h->fed += taken;
@@ -404,7 +411,7 @@ static enum rc h2_feed(struct http_conn *c, struct slice in)
     return RC_OK;
 }
 
-/* Deadlines */
+/* ---- Timeouts and shutdown ---- */
 
 static void h2_timeout(struct http_conn *c)
 {
@@ -430,8 +437,9 @@ static void h2_timeout(struct http_conn *c)
     }
 }
 
-/* RFC 9113 6.8: first announce the end, so that requests in flight are not lost. The number of the
- * last request follows when the peer has answered a PING that was sent after the announcement. */
+/* Shut down in two steps, so that requests in flight are not lost (RFC 9113 6.8). First send a
+ * GOAWAY notice and a PING. When the peer acknowledges the PING, send the final GOAWAY with the
+ * last stream ID. */
 static void h2_shutdown(struct http_conn *c)
 {
     struct h2 *h = c->h2;
@@ -492,15 +500,15 @@ static nghttp2_option *make_options(void)
     nghttp2_option *opt;
     must(nghttp2_option_new(&opt) == 0);
     nghttp2_option_set_no_auto_window_update(opt, 1);
-    /* h2_head checks requests instead. With this option nghttp2 also ignores `priority` (RFC 9218):
-     * we decide the order of responses. */
+    /* h2_head.c validates requests instead of nghttp2. This option also makes nghttp2 ignore the
+     * client's `priority` header (RFC 9218), so the server decides the order of responses. */
     nghttp2_option_set_no_http_messaging(opt, 1);
-    /* Otherwise nghttp2 keeps closed streams for RFC 7540's priority tree, without a limit if
-     * streams have none. */
+    /* Otherwise nghttp2 keeps closed streams for RFC 7540's priority tree, and keeps them all if
+     * concurrent streams are unlimited. */
     nghttp2_option_set_no_closed_streams(opt, 1);
     nghttp2_option_set_max_outbound_ack(opt, HTTP_CONTROL_QUEUE_MAX);
     nghttp2_option_set_max_continuations(opt, HTTP_CONTINUATIONS_MAX);
-    /* h2_waste counts resets with our clock; nghttp2 would use one of its own. */
+    /* Disable nghttp2's reset limit, which uses its own clock. h2_waste limits resets instead. */
     nghttp2_option_set_stream_reset_rate_limit(opt, UINT64_MAX, 0);
     return opt;
 }

@@ -38,7 +38,7 @@ struct h2 {
     struct h2_alive alive;
 };
 
-/* h2.c */
+/* ---- h2.c ---- */
 /* Count a request that was reset or otherwise wasted. Returns false if the peer has exceeded the
  * limit on such requests. s may be NULL. */
 bool h2_waste(struct h2 *h, struct http_stream *s);
@@ -50,10 +50,10 @@ void h2_fail(struct h2 *h); /* queue the final GOAWAY, with the code h->error */
 void h2_check_finished(struct h2 *h);
 void h2_fini(struct http_conn *c);
 
-/* h2_memory.c */
-nghttp2_mem h2_memory(void); /* the allocator for a new session, which copies it */
+/* ---- h2_memory.c ---- */
+nghttp2_mem h2_memory(void); /* returns the allocator for a new nghttp2 session */
 
-/* h2_send.c */
+/* ---- h2_send.c ---- */
 enum rc h2_emit(struct http_conn *c, struct buf *out, size_t max);
 bool h2_pending(const struct http_conn *c);
 void h2_respond(struct http_stream *s);

@@ -2,7 +2,7 @@
 
 #include "net/http/h2.h"
 
-/* A peer without streams has nothing to keep alive (grpc-go's defaultPingTimeout). */
+/* Minimum interval between the PINGs of a peer without streams (grpc-go's defaultPingTimeout). */
 #define IDLE_PING_NS     ((uint64_t)7200 * NS_PER_S)
 #define PING_STRIKES_MAX 2u /* grpc-go's maxPingStrikes */
 
@@ -14,10 +14,10 @@ static void on_keepalive_timer(struct timer *t)
     struct http_conn *c = a->h2->conn;
     uint64_t now = env_now_ns(c->env);
     uint64_t due = a->heard_ns + (uint64_t)c->limits.keepalive_ms * NS_PER_MS;
-    /* No request is in progress: the next one starts the timer again. */
+    /* A client without open streams stops pinging. The next request restarts the timer. */
     if (c->is_client && c->stream_count == 0)
         return;
-    if (a->asked_ns > a->heard_ns) { /* nothing came since */
+    if (a->asked_ns > a->heard_ns) { /* nothing was received since the last PING was sent */
         log_debug(c->env->log, "http.peer_silent", "peer", BYTES(c->peer.address));
         a->silent(a->h2);
     } else if (due > now) {
@@ -75,7 +75,7 @@ void h2_alive_pinged(struct h2_alive *a)
         c->stream_count == 0 ? IDLE_PING_NS : (uint64_t)c->limits.ping_min_ms * NS_PER_MS;
     bool soon = a->pinged_ns != 0 && now - a->pinged_ns < min_ns;
     a->pinged_ns = now;
-    if (a->answered) { /* it may ping while it waits for an answer */
+    if (a->answered) { /* as in grpc-go, a PING that follows response data is always allowed */
         a->answered = false;
         a->strikes = 0;
         return;

@@ -8,12 +8,12 @@
 
 #include <stdlib.h>
 
-#define LINE_SHOWN 80 /* bytes of another protocol's first line */
+#define LINE_SHOWN 80 /* maximum bytes of an HTTP/1 status line to show in an error */
 
-/* Check the first bytes of a connection: is it HTTP/2, or what else has answered? */
+/* Check the server's first bytes, and return a helpful error if they are TLS or HTTP/1. */
 static enum rc check_greeting(struct slice first, struct err *err)
 {
-    if (slice_has_prefix(first, SLICE_LIT("\x15\x03"))) /* an alert: RFC 8446 5.1 */
+    if (slice_has_prefix(first, SLICE_LIT("\x15\x03"))) /* a TLS alert record (RFC 8446 5.1) */
         return err_set(err, RC_PROTOCOL, "the server uses TLS: use https:// in the endpoint");
     if (!slice_has_prefix(first, SLICE_LIT("HTTP/1")))
         return RC_OK;
@@ -36,7 +36,7 @@ static int on_header(nghttp2_session *session, const nghttp2_frame *frame, const
     struct slice value = slice_of(value_p, value_n);
     if (!s)
         return 0;
-    if (slice_eq(name, SLICE_LIT(":status"))) /* three digits: nghttp2 has judged that */
+    if (slice_eq(name, SLICE_LIT(":status"))) /* nghttp2 has checked for three digits */
         s->status =
             (uint16_t)((value.p[0] - '0') * 100 + (value.p[1] - '0') * 10 + (value.p[2] - '0'));
     else
@@ -44,8 +44,8 @@ static int on_header(nghttp2_session *session, const nghttp2_frame *frame, const
     return 0;
 }
 
-/* The answer is complete. If the request is not, the server does not read the rest (RFC 9113
- * 8.1). */
+/* Handle the end of the response. If the request is still being sent, reset the stream, because the
+ * server will not read the rest (RFC 9113 8.1). */
 static void answer_ended(struct h2 *h, struct http_stream *s)
 {
     http_stream_end(s);
@@ -78,15 +78,16 @@ static int on_data_chunk(nghttp2_session *session, uint8_t flags, int32_t id, co
 {
     (void)flags;
     struct http_stream *s = h2_find(user, id);
-    /* Each stream is limited by its own window only: one that nobody reads must not stop the
-     * others. */
+    /* Reopen the connection's window immediately, so that an unread stream cannot block other
+     * streams. */
     nghttp2_session_consume_connection(session, n);
     if (s)
         http_stream_data(s, slice_of(p, n));
     return 0;
 }
 
-/* This includes requests that a server has not accepted after its GOAWAY: REFUSED_STREAM. */
+/* nghttp2 also calls this, with REFUSED_STREAM, for requests that the server's GOAWAY has
+ * rejected. */
 static int on_stream_close(nghttp2_session *session, int32_t id, uint32_t error, void *user)
 {
     (void)session;
@@ -151,7 +152,7 @@ static bool client_pending(const struct http_conn *c)
 
 static void client_timeout(struct http_conn *c)
 {
-    (void)c; /* deadlines are the caller's */
+    (void)c; /* the caller enforces deadlines */
 }
 
 static void client_shutdown(struct http_conn *c)

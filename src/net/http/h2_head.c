@@ -5,17 +5,17 @@
 
 #include <strings.h>
 
-#define H2_LENGTH_DIGITS 18u /* of content-length: below 2^63 */
+#define H2_LENGTH_DIGITS 18u /* maximum digits of content-length; keeps it below 2^63 */
 
 enum {
-    IN_NAME = 1,   /* RFC 9110 5.6.2 without upper case: RFC 9113 8.2.1 */
-    IN_METHOD = 2, /* RFC 9110 5.6.2 */
+    IN_NAME = 1,   /* a token (RFC 9110 5.6.2) in lower case (RFC 9113 8.2.1) */
+    IN_METHOD = 2, /* a token (RFC 9110 5.6.2) */
     IN_SCHEME = 4, /* RFC 3986 3.1 */
     IN_TOKEN = IN_NAME | IN_METHOD,
     IN_ALL = IN_TOKEN | IN_SCHEME,
 };
 
-/* What each byte may stand in. */
+/* For each byte, the set of IN_* syntax elements in which it is allowed. */
 __extension__ static const uint8_t byte_class[256] = {
     ['a' ... 'z'] = IN_ALL, ['0' ... '9'] = IN_ALL, ['A' ... 'Z'] = IN_METHOD | IN_SCHEME,
     ['+'] = IN_ALL,         ['-'] = IN_ALL,         ['.'] = IN_ALL,
@@ -33,7 +33,8 @@ static bool all_in(struct slice s, uint8_t set)
     return s.n > 0;
 }
 
-/* RFC 9110 5.5: no control byte but the tab. 0x7f counts to them, as for Go. */
+/* Return true if s has no control character except tab (RFC 9110 5.5). As in Go, 0x7f counts as a
+ * control character. */
 static bool each_is_fine(struct slice s)
 {
     for (size_t i = 0; i < s.n; i++)
@@ -42,9 +43,10 @@ static bool each_is_fine(struct slice s)
     return true;
 }
 
-#define EACH(byte) (UINT64_MAX / 255 * (byte)) /* eight of them */
+#define EACH(byte) (UINT64_MAX / 255 * (byte)) /* the byte repeated eight times */
 
-/* Is any of eight bytes below n (at most 128)? Subtracting n sets the high bit of such a byte. */
+/* Return true if any of the eight bytes is below n, which must be at most 128. Subtracting n sets
+ * the high bit of such a byte. */
 static bool any_below(uint64_t eight, uint8_t n)
 {
     return (eight - EACH(n)) & ~eight & EACH(128);
@@ -98,7 +100,8 @@ static enum h2_field pseudo_named(struct slice name)
     return H2_BAD;
 }
 
-/* RFC 9113 8.3.1. The authority may be anything, even empty: nothing here depends on it. */
+/* Validate a pseudo header's value (RFC 9113 8.3.1). :authority may be any text, even empty,
+ * because routing does not depend on it. */
 static bool pseudo_is_fine(enum h2_field field, struct slice value)
 {
     switch (field) {
@@ -133,7 +136,7 @@ static const char *check_pseudo(struct h2_head *head, enum h2_field field, struc
     return pseudo_is_fine(field, value) ? NULL : "malformed pseudo header";
 }
 
-/* RFC 9113 8.2.2: what HTTP/1 says about its connection. */
+/* Return true for a connection-specific HTTP/1 header, which HTTP/2 forbids (RFC 9113 8.2.2). */
 static bool speaks_of_connection(struct slice name, struct slice value)
 {
     if (slice_eq(name, SLICE_LIT("te")))
@@ -144,7 +147,8 @@ static bool speaks_of_connection(struct slice name, struct slice value)
            slice_eq(name, SLICE_LIT("transfer-encoding")) || slice_eq(name, SLICE_LIT("upgrade"));
 }
 
-/* Check a field of the head or the trailers. No valid name contains a pseudo header's colon. */
+/* Validate a regular header or a trailer. A pseudo header fails this check, because ':' is not
+ * valid in a name. */
 static const char *check_regular(struct slice name, struct slice value)
 {
     if (!all_in(name, IN_NAME))
@@ -176,8 +180,8 @@ enum h2_field h2_head_field(struct h2_head *head, struct slice name, struct slic
         return head->why ? H2_BAD : field;
     }
     head->regular = true;
-    /* RFC 9113 8.2.1 forbids spaces around a value. But gRPC's metadata may have them, and Go's
-     * servers accept that; so they are removed, as RFC 9110 5.5 does. */
+    /* RFC 9113 8.2.1 forbids spaces around a value, but gRPC metadata may have them and Go's
+     * servers accept them. Trim the spaces, as in RFC 9110 5.5. */
     *value = http_trim(*value);
     head->why = check_regular(name, *value);
     if (!head->why)
@@ -190,7 +194,7 @@ bool h2_head_complete(struct h2_head *head)
     const unsigned authority = 1u << H2_AUTHORITY;
     const unsigned required = 1u << H2_METHOD | 1u << H2_SCHEME | 1u << H2_PATH;
     bool fine = (head->pseudo & required) == required;
-    if (head->connect) /* RFC 9113 8.5 */
+    if (head->connect) /* CONNECT has only :method and :authority (RFC 9113 8.5) */
         fine = head->pseudo == (1u << H2_METHOD | authority);
     if (!fine)
         head->why = "missing or inconsistent request pseudo headers";

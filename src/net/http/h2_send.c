@@ -4,13 +4,14 @@
 
 #include <stdio.h>
 
-#define H2_FRAME_HEAD 9u /* bytes; RFC 9113 4.1 */
+#define H2_FRAME_HEAD 9u /* size of a frame header (RFC 9113 4.1) */
 
-/* RFC 9218 4.1: urgencies; 0 goes first, 3 is what a request without a priority has. */
+/* Stream urgencies (RFC 9218 4.1). 0 is the highest, and 3 is the default. */
 #define H2_URGENCY_URGENT 0
 #define H2_URGENCY_NORMAL 3
 
-/* nghttp2_nv knows no const, though with these flags nghttp2 only reads. */
+/* Build a constant header. The casts are needed because nghttp2_nv's pointers are not const; with
+ * the NO_COPY flags, nghttp2 only reads the strings. */
 #define NV_STATIC(n, v)                                                                            \
     {                                                                                              \
         (uint8_t *)(uintptr_t)(n), (uint8_t *)(uintptr_t)(v), sizeof(n) - 1, sizeof(v) - 1,        \
@@ -19,7 +20,7 @@
 
 /* NOLINTBEGIN(performance-no-int-to-ptr): the casts only drop a const */
 
-/* The hot answer. nghttp2 keeps pointers to these instead of copies. */
+/* Headers of a successful gRPC response, the most common case. nghttp2 does not copy them. */
 static const nghttp2_nv grpc_headers[] = {
     NV_STATIC(":status", "200"),
     NV_STATIC("content-type", "application/grpc"),
@@ -49,7 +50,8 @@ static void submit_trailers(struct h2 *h, struct http_stream *s)
     nghttp2_submit_trailer(h->session, s->id, nv, s->trailer_count);
 }
 
-/* Take a payload that need not be copied, if the source has one. */
+/* If the source's next bytes are in a blob, use them as the frame's payload without copying.
+ * Returns false if that is not possible. */
 static bool take_shared(struct h2 *h, struct http_stream *s, size_t max)
 {
     const struct http_source_ops *source = s->source ? s->source->ops : NULL;
@@ -59,9 +61,10 @@ static bool take_shared(struct h2 *h, struct http_stream *s, size_t max)
     return h->blob;
 }
 
-/* nghttp2 asks for a DATA frame's payload. It goes where it is sent from, behind room for the
- * frame's header, which h2_on_send_data puts there at once: no copy in between. */
-/* NOLINTNEXTLINE(readability-function-size,readability-non-const-parameter): as nghttp2 has it */
+/* nghttp2's callback for the payload of a DATA frame. To avoid a copy, the payload is written
+ * directly to the output buffer, after a gap that h2_on_send_data then fills with the frame
+ * header. */
+/* NOLINTNEXTLINE(readability-function-size,readability-non-const-parameter): nghttp2's type */
 static ssize_t read_body(nghttp2_session *session, int32_t id, uint8_t *p, size_t length,
                          uint32_t *flags, nghttp2_data_source *source, void *user)
 {
@@ -100,7 +103,7 @@ static ssize_t read_body(nghttp2_session *session, int32_t id, uint8_t *p, size_
         else
             submit_trailers(h, s);
         if (n == 0)
-            out->n = h->frame_at; /* nghttp2 sends no frame for nothing */
+            out->n = h->frame_at; /* nghttp2 omits an empty DATA frame before trailers */
     }
     return (ssize_t)n;
 }
@@ -122,7 +125,7 @@ int h2_on_send_data(nghttp2_session *session, nghttp2_frame *frame, const uint8_
     return h->out->n >= h->out_stop ? NGHTTP2_ERR_PAUSE : 0;
 }
 
-/* Go's servers date every response but gRPC's own. */
+/* Like Go's servers, add a Date header to every response except gRPC responses. */
 static bool wants_date(const struct http_stream *s)
 {
     for (size_t i = 0; i < s->response_count; i++)
@@ -138,9 +141,9 @@ static void on_linger(struct timer *t)
     http_conn_wake(s->conn);
 }
 
-/* RFC 9113 8.1: answered before the request was complete, the rest is not wanted, and a reset says
- * so. But some clients, as curl, then lose the answer: so the rest may come for a moment. gRPC's
- * know the reset. */
+/* The response has ended before the request. RFC 9113 8.1 allows a reset to stop the rest of the
+ * request, and gRPC clients handle that. Other clients, such as curl, would lose the response, so
+ * their reset is delayed by HTTP_LINGER_MS. */
 static void end_early(struct h2 *h, struct http_stream *s)
 {
     if (s->body_state == HTTP_BODY_GRPC || !wants_date(s)) {
@@ -164,10 +167,10 @@ int h2_on_frame_send(nghttp2_session *session, const nghttp2_frame *frame, void 
     struct http_stream *s = h2_find(h, frame->hd.stream_id);
     if (!s)
         return 0;
-    /* CVE-2025-8671: a peer that makes us reset its streams has them as cheaply as one that
-     * resets them itself. What we reset for our own reasons is not its doing. */
+    /* Count resets that the peer has provoked, which are as cheap for the peer as sending resets
+     * itself (CVE-2025-8671). Resets that the server initiates do not count. */
     if (rst && !s->dead && s->send != HTTP_SEND_DONE)
-        (void)!h2_waste(h, s); /* emit looks at h->error: no failing in this callback */
+        (void)!h2_waste(h, s); /* this callback must not fail; h2_emit checks h->error */
     if (end) {
         s->send = HTTP_SEND_DONE;
         if (!s->request_ended)
@@ -178,7 +181,7 @@ int h2_on_frame_send(nghttp2_session *session, const nghttp2_frame *frame, void 
 
 static void set_priority(struct h2 *h, struct http_stream *s, uint32_t urgency)
 {
-    const nghttp2_extpri p = {.urgency = urgency, .inc = 1}; /* inc: turns, not first come */
+    const nghttp2_extpri p = {.urgency = urgency, .inc = 1}; /* inc: round robin, not FIFO */
     nghttp2_session_change_extpri_stream_priority(h->session, s->id, &p, 1);
 }
 
@@ -235,7 +238,7 @@ void h2_submit_request(struct h2 *h, struct http_stream *s, const struct http_re
     s->send = HTTP_SEND_ACTIVE;
     s->id = nghttp2_submit_request(h->session, NULL, nv, 4 + r->header_count,
                                    s->source ? &body : NULL, s);
-    must(s->id > 0); /* http_client_accepts_request has said so */
+    must(s->id > 0); /* the caller has checked http_client_accepts_request */
 }
 
 void h2_respond_status(struct http_stream *s, unsigned status)
@@ -252,7 +255,8 @@ void h2_continue(struct http_stream *s)
                            ARRAY_LEN(continue_headers), NULL);
 }
 
-/* Headers wait for the next emit, so that an answer without a body is one frame. */
+/* Except for a unary gRPC response, the headers wait for the next emit, so that a response without
+ * a body needs only one frame. */
 void h2_respond(struct http_stream *s)
 {
     struct h2 *h = s->conn->h2;

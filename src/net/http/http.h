@@ -169,7 +169,8 @@ bool http_same_authority(struct slice a, struct slice b, bool https);
 /* Return the reason phrase of a status, such as "Not Found" (RFC 9110 15), or "" if unknown. */
 const char *http_reason(unsigned status);
 
-/* Set the bytes that the stream adds to *account until it closes, besides those of its headers. */
+/* Charge `bytes`, plus the memory of the stream's headers, to *account until the stream closes.
+ * Each call replaces the previous amount. */
 void http_stream_account(struct http_stream *s, uint64_t *account, size_t bytes);
 /* Set the bytes that the handler buffers for the stream (see http_budget.evicts). */
 void http_stream_buffered(struct http_stream *s, size_t bytes);

@@ -2,13 +2,13 @@
  * until the version is known. */
 #include "net/http/conn.h"
 
-/* RFC 9113 3.4: HTTP/2 with prior knowledge begins with this. Any other beginning is taken for
- * HTTP/1, whose parser reports errors. */
+/* The first line of the HTTP/2 client preface (RFC 9113 3.4). Any other input is treated as HTTP/1,
+ * whose parser reports any errors. */
 static const char h2_first_line[] = "PRI * HTTP/2.0\r\n";
 _Static_assert(sizeof(h2_first_line) - 1 == sizeof(((struct http_conn *)0)->sniffed),
                "sniffed holds the first line of the preface");
 
-/* Feed the bytes held back, then the rest. */
+/* Attach the detected protocol, and feed it the buffered bytes followed by `rest`. */
 static enum rc choose_protocol(struct http_conn *c, void (*attach)(struct http_conn *),
                                struct slice rest)
 {
@@ -58,7 +58,8 @@ static void sniff_timeout(struct http_conn *c)
     http_conn_finish(c);
 }
 
-/* A client that has begun a request gets an error in its own protocol. */
+/* If the client has started a request, or the connection is draining, choose_protocol shuts down
+ * later in the client's protocol. */
 static void sniff_shutdown(struct http_conn *c)
 {
     if (c->sniffed_count == 0 && !c->draining)

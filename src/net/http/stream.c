@@ -6,7 +6,7 @@
 
 static void stream_charge(struct http_stream *s, size_t n)
 {
-    if (n == 0) /* the budget is atomic */
+    if (n == 0) /* avoid an atomic update of the budget */
         return;
     s->held += n;
     http_conn_charge(s->conn, n);
@@ -87,14 +87,16 @@ void http_stream_respond(struct http_stream *s)
         ops->on_response(h, s->ctx, &r);
     if (s->status >= 200)
         s->reply = HTTP_REPLY_FINAL;
-    /* Reset for the next head: interim answers may come without a limit. */
+    /* Free the headers before the next header block, because a server may send any number of
+     * interim responses. */
     arena_fini(&s->arena);
     arena_init(&s->arena, s->first, first_bytes(s->conn));
     s->headers = NULL;
     s->header_cap = s->request.header_count = s->list_size = 0;
 }
 
-/* Is the handler still to hear of the other end? A server's is through with its answer. */
+/* Return true if the handler should still receive the peer's data. A server's handler receives
+ * nothing after its response has been sent. */
 static bool handler_wants_input(const struct http_stream *s)
 {
     return s->opened && !s->dead && (s->send != HTTP_SEND_DONE || s->conn->is_client);
@@ -193,7 +195,7 @@ static void clean_value(uint8_t *p, size_t n)
             p[i] = ' ';
 }
 
-/* Returns the copy, and moves *to behind it. */
+/* Copy `in` to *to, advance *to past the copy, and return the copy. */
 static struct slice copy_to(uint8_t **to, struct slice in)
 {
     uint8_t *p = *to;
@@ -253,13 +255,13 @@ void http_stream_source(struct http_stream *s, struct http_source *src)
     s->conn->proto->respond(s);
 }
 
-/* Note the length of the whole body. False: no body is sent. */
+/* Record the length of the whole body. Returns false if no body is to be sent. */
 static bool takes_body(struct http_stream *s, size_t n)
 {
     if (s->dead)
         return false;
     must(s->status != 0 && !s->source);
-    /* Known after all; also what HEAD announces. */
+    /* The length is now known, so announce it. A response to HEAD also reports this length. */
     if (s->length < 0 && s->send == HTTP_SEND_NOT_STARTED)
         s->length = (int64_t)n;
     must(s->length < 0 || s->bodiless || (size_t)s->length == n);

@@ -8,8 +8,8 @@
 #define OPCODE   0x0fu
 #define MASKED   0x80u
 #define SHORT    0x7fu
-#define LEN_16   126u /* two bytes of length follow */
-#define LEN_64   127u /* eight do */
+#define LEN_16   126u /* a 16-bit length follows */
+#define LEN_64   127u /* a 64-bit length follows */
 #define MASK_LEN 4u
 
 void ws_reader_init(struct ws_reader *r, uint64_t message_max)
@@ -17,7 +17,7 @@ void ws_reader_init(struct ws_reader *r, uint64_t message_max)
     *r = (struct ws_reader){.message_max = message_max};
 }
 
-/* ---- Heads ---- */
+/* ---- Frame headers ---- */
 
 static unsigned opcode_of(const struct ws_reader *r)
 {
@@ -29,7 +29,7 @@ static bool is_control(const struct ws_reader *r)
     return opcode_of(r) >= WS_CLOSE;
 }
 
-/* The length of the head, as far as its bytes show it. */
+/* Return the length of the frame header, or 2 until its first two bytes have arrived. */
 static size_t head_len(const struct ws_reader *r)
 {
     unsigned len = r->head[1] & SHORT;
@@ -38,7 +38,7 @@ static size_t head_len(const struct ws_reader *r)
     return 2 + (len == LEN_64 ? 8u : len == LEN_16 ? 2u : 0u) + MASK_LEN;
 }
 
-/* Check the first two bytes (5.2 and 5.5). */
+/* Validate the first two bytes of a frame (RFC 6455 5.2 and 5.5). */
 static bool start_is_fine(const struct ws_reader *r)
 {
     unsigned opcode = opcode_of(r);
@@ -49,7 +49,8 @@ static bool start_is_fine(const struct ws_reader *r)
     return opcode <= WS_BINARY && r->in_message == (opcode == WS_CONTINUATION);
 }
 
-/* 5.2: the length in the fewest bytes, below 2^63. */
+/* Decode the payload length, which must use the shortest encoding and be below 2^63 (RFC 6455
+ * 5.2). */
 static bool read_length(struct ws_reader *r)
 {
     unsigned len = r->head[1] & SHORT;
@@ -62,7 +63,8 @@ static bool read_length(struct ws_reader *r)
     return len != LEN_64 || (r->left > UINT16_MAX && r->left <= INT64_MAX);
 }
 
-/* The head is complete. False: it is refused, with *code. */
+/* Process a complete frame header. Returns false, with the close code in *code, if the frame is
+ * rejected. */
 static bool begin_frame(struct ws_reader *r, enum ws_code *code)
 {
     *code = WS_PROTOCOL_ERROR;
@@ -94,7 +96,8 @@ static void unmask(struct ws_reader *r, uint8_t *p, size_t n)
     r->left -= n;
 }
 
-/* 7.4: codes that a Close may have, by the RFC, its registry, or private agreement. */
+/* Return true if a Close frame may carry this code: a standard, registered or private code (RFC
+ * 6455 7.4). */
 static bool code_is_fine(unsigned code)
 {
     return (code >= 1000 && code <= 1003) || (code >= 1007 && code <= 1014) ||
@@ -112,7 +115,7 @@ static enum ws_step check_close(const struct ws_reader *r, enum ws_code *code)
     return code_is_fine(said) ? WS_STEP_CLOSE : WS_STEP_BAD;
 }
 
-/* The frame's payload is complete. */
+/* Finish a frame whose payload is complete. */
 static enum ws_step end_frame(struct ws_reader *r, struct ws_found *found)
 {
     r->head_done = false;
@@ -131,7 +134,7 @@ static enum ws_step end_frame(struct ws_reader *r, struct ws_found *found)
     }
 }
 
-/* Up to the end of the head. */
+/* Consume input up to the end of the frame header. */
 static enum ws_step take_head(struct ws_reader *r, const uint8_t *in, size_t n, size_t *used,
                               enum ws_code *code)
 {
