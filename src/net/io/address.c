@@ -12,7 +12,7 @@
 #include <strings.h>
 #include <unistd.h>
 
-/* etcd treats all of these as one address, and so do resolvers (RFC 6761 6.3). */
+/* etcd and resolvers treat all spellings of localhost alike (RFC 6761 6.3). */
 bool io_host_is_localhost(const char *host)
 {
     return strcasecmp(host, "localhost") == 0 || strcasecmp(host, "localhost.") == 0;
@@ -85,7 +85,7 @@ enum rc io_address_resolve(const struct io_address *a, struct io_sockaddr out[IO
     bool is_v4 = inet_pton(AF_INET, a->host, &v4) == 1;
     char address[IP_TEXT_MAX];
     bool is_v6 = inet_pton(AF_INET6, ip_without_zone(a->host, address), &v6) == 1;
-    if (is_v6 && IN6_IS_ADDR_V4MAPPED(&v6)) { /* IPv4, in other words */
+    if (is_v6 && IN6_IS_ADDR_V4MAPPED(&v6)) { /* treat an IPv4-mapped address as IPv4 */
         memcpy(&v4, &v6.s6_addr[12], sizeof(v4));
         is_v4 = true;
     }
@@ -150,8 +150,9 @@ bool io_host_is_own(const char *host)
     return own;
 }
 
-/* The kernel sends to an address of this machine from that same address. Connecting a UDP socket
- * sends nothing, and unlike getifaddrs it works where netlink sockets are forbidden. */
+/* For a local destination, the kernel chooses the same address as the source. Connecting a UDP
+ * socket reveals the source without sending a packet, and unlike getifaddrs it works where netlink
+ * sockets are forbidden. */
 bool io_ip_is_own(const char *host)
 {
     const struct addrinfo hints = {.ai_flags = AI_NUMERICHOST, .ai_socktype = SOCK_DGRAM};

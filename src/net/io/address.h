@@ -52,7 +52,7 @@ bool io_address_is_any(const struct io_address *a);
 
 /* Return true if this IP address belongs to the local machine. */
 bool io_host_is_own(const char *host);
-/* The same without a lookup, so the result for a name is false. This also works in a sandbox. */
+/* Like io_host_is_own, but accepts only a numeric address, and also works in a sandbox. */
 bool io_ip_is_own(const char *host);
 
 /* Return true if a socket that listens on a would receive connections to b. A wildcard address

@@ -12,8 +12,8 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-/* How often to check whether the child has exited. SIGCHLD belongs to the whole process, not to a
- * loop. */
+/* Interval for checking whether a child has exited. SIGCHLD is not used, because it is process-wide
+ * and not specific to one event loop. */
 #define POLL_MS 50u
 #define PIECE   (16u << 10)
 
@@ -109,9 +109,9 @@ struct io_capture {
     struct io_capture_options opt;
     struct io_loop *loop;
     char *program;
-    pid_t pid; /* 0: it has been waited for */
+    pid_t pid; /* 0 after the child has been reaped */
     int fd;
-    struct fd_watch *watch; /* NULL: the output has ended */
+    struct fd_watch *watch; /* NULL after the end of the output */
     struct buf output;
     struct timer limit;
     struct timer poll_timer;
@@ -149,7 +149,8 @@ static void on_limit(struct timer *t)
     conclude(c, &err);
 }
 
-/* The exit usually follows the end of the output at once, so the first polls are close together. */
+/* Poll for the child's exit. A child usually exits right after closing its output, so the polling
+ * interval starts at 1 ms and grows. */
 static void on_exit_poll(struct timer *t)
 {
     struct io_capture *c = CONTAINER_OF(t, struct io_capture, poll_timer);
@@ -194,7 +195,8 @@ static void on_output(void *arg, unsigned events)
         conclude(c, &err);
 }
 
-/* A pipe, because a script cannot open /dev/stdout if that is a socket. */
+/* The output uses a pipe instead of a socket, because a script cannot open /dev/stdout if it is a
+ * socket. */
 struct io_capture *io_capture_start(struct io_loop *loop, const struct io_capture_options *opt,
                                     struct err *err)
 {

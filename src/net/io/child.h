@@ -36,7 +36,7 @@ struct io_capture_options {
  * size limit gets SIGTERM at once. Returns NULL if the program cannot be started. */
 struct io_capture *io_capture_start(struct io_loop *loop, const struct io_capture_options *opt,
                                     struct err *err);
-/* terminates the program without calling `done` */
+/* Terminate the program without calling `done`. */
 void io_capture_cancel(struct io_capture *c);
 
 void children_close(struct io_loop *loop); /* called by the loop when it is freed */

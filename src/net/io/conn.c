@@ -10,9 +10,9 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-/* If the host's congestion control paces (as BBR does), the kernel sets a timer for each piece,
- * which takes a third of the time of a large answer. Within one host pacing is useless, so Reno is
- * used there, which every Linux has and allows. Between hosts the host's choice stays. */
+/* TCP congestion control for loopback connections. With a pacing algorithm such as BBR, the
+ * kernel's timers take a third of the time of a large response, and pacing is useless on loopback.
+ * Reno does not pace, and every Linux kernel allows it. */
 #define UNPACED "reno"
 
 static void conn_move(struct io_conn *c, enum conn_state next)
@@ -36,16 +36,17 @@ static void mark_dirty(struct io_conn *c)
 
 static void on_event(uv_poll_t *h, int status, int events);
 
-/* Wait for the events that the state needs, with as few system calls as possible. */
+/* Poll for the events that the current state needs. Makes a system call only if they change. */
 static void update_interest(struct io_conn *c)
 {
     int want = c->unsent.n > 0 || c->state == CONN_CONNECTING ? UV_WRITABLE : 0;
     if (c->state == CONN_LINGERING || (c->state == CONN_OPEN && !c->paused && !c->in_ended))
         want |= UV_READABLE;
-    /* While paused, still detect once that the peer has gone. */
+    /* While reading is paused, still detect the peer's hang-up, but only once. */
     if (c->state == CONN_OPEN && c->paused && !c->peer_ended && !c->in_ended)
         want |= UV_DISCONNECT;
-    /* Half closed, too, it may be gone altogether: which is told whatever we wait for. */
+    /* After a half-close, poll for an otherwise unused event, so that a full disconnect is
+     * reported. */
     if (c->state == CONN_OPEN && c->in_ended)
         want |= UV_PRIORITIZED;
     if (want == c->interest || !list_empty(&c->event.link))
@@ -54,7 +55,7 @@ static void update_interest(struct io_conn *c)
     must(uv_poll_start(&c->poll, want, on_event) == 0);
 }
 
-/* ---- the layer's side ---- */
+/* ---- Operations for the protocol layer (struct layer_below) ---- */
 
 static struct io_conn *conn_of(struct layer_below *b)
 {
@@ -64,7 +65,7 @@ static struct io_conn *conn_of(struct layer_below *b)
 static void below_wake(struct layer_below *b)
 {
     struct io_conn *c = conn_of(b);
-    /* With bytes unsent the connection is flushed when the kernel has taken them. */
+    /* If there are unsent bytes, on_writable schedules the flush after sending them. */
     if (c->state <= CONN_FINISHING && c->unsent.n == 0)
         mark_dirty(c);
 }
@@ -78,7 +79,8 @@ static void below_pause(struct layer_below *b, bool paused)
         update_interest(c);
 }
 
-/* Stop reading; the end of the turn emits the rest. Only the first reason is kept. */
+/* Stop reading, and send the remaining output at the end of the loop iteration. Only the first
+ * reason is kept. */
 static void conn_finish(struct io_conn *c, enum rc why)
 {
     if (c->state != CONN_OPEN)
@@ -107,14 +109,15 @@ static void below_share(struct layer_below *b, struct blob *blob, struct slice b
     gather_share(&conn_of(b)->loop->out, blob, bytes);
 }
 
-/* ---- sending ---- */
+/* ---- Sending ---- */
 
 static bool is_patient(const struct io_conn *c)
 {
     return c->stall_ns == 0 && c->state == CONN_OPEN && !c->in_ended;
 }
 
-/* The socket has failed. */
+/* Handle a socket error. A connection without a write timeout (is_patient) first delivers the input
+ * that has already arrived; any other connection is closed immediately. */
 static void conn_break(struct io_conn *c, enum rc why)
 {
     if (!is_patient(c)) {
@@ -142,7 +145,8 @@ static void on_timer(struct timer *t)
     }
     if (c->unsent.n == 0 || c->stall_ns == 0)
         return;
-    /* Sending only records the time; the timer checks how long ago that was. */
+    /* Sends only update progress_ns and do not restart the timer, so check the elapsed time
+     * here. */
     uint64_t waited_ns = env_now_ns(&c->loop->env) - c->progress_ns;
     if (waited_ns < c->stall_ns) {
         set_timer(c, c->stall_ns - waited_ns);
@@ -153,9 +157,9 @@ static void on_timer(struct timer *t)
     conn_close(c, RC_TIMEOUT);
 }
 
-/* The layer has nothing more to send: shut down our half. For a moment the peer's input is read and
- * dropped, because closing with unread input resets the connection and may lose our last bytes (RFC
- * 9112 9.6). */
+/* The layer has nothing more to send, so shut down the sending half. Then read and discard input
+ * for a short time, because closing with unread input resets the connection and may lose the last
+ * bytes sent (RFC 9112 9.6). */
 static void conn_end(struct io_conn *c)
 {
     if (c->why == RC_END || shutdown(c->fd, SHUT_WR) < 0) {
@@ -165,13 +169,13 @@ static void conn_end(struct io_conn *c)
     conn_move(c, CONN_LINGERING);
     struct layer *layer = c->layer;
     c->layer = NULL;
-    list_remove(&c->in_dirty); /* emit may have asked for another turn */
+    list_remove(&c->in_dirty); /* emit may have requested another flush */
     set_timer(c, (uint64_t)IO_LINGER_MS * NS_PER_MS);
     update_interest(c);
     layer->ops->close(layer, c->why);
 }
 
-/* Our half is closed. The peer may go on sending for as long as it likes. */
+/* Half-close the socket. The peer may continue to send without a time limit. */
 static void send_end(struct io_conn *c)
 {
     c->output = CONN_OUTPUT_CLOSED;
@@ -181,7 +185,8 @@ static void send_end(struct io_conn *c)
         conn_close(c, RC_END);
 }
 
-/* What send said. RC_OK with fewer bytes sent than there were: the kernel takes no more now. */
+/* Evaluate the result n of a send, and set *sent. A short or empty send returns RC_OK, and means
+ * that the kernel's buffer is full. */
 static enum rc count_sent(struct io_conn *c, ssize_t n, size_t *sent)
 {
     c->loop->stats.sends++;
@@ -195,14 +200,14 @@ static enum rc count_sent(struct io_conn *c, ssize_t n, size_t *sent)
 static void wait_to_send(struct io_conn *c)
 {
     c->unsent_at = 0;
-    c->emit_max = IO_EMIT_MIN; /* a slow reader need not cost more than that next time */
+    c->emit_max = IO_EMIT_MIN; /* buffer less for a slow reader next time */
     c->progress_ns = env_now_ns(&c->loop->env);
     if (c->stall_ns)
         set_timer(c, c->stall_ns);
     update_interest(c);
 }
 
-/* Send what emit gave. */
+/* Send the output of the layer's emit, and keep any unsent rest. */
 static void send_out(struct io_conn *c, struct gather *out)
 {
     size_t sent = 0;
@@ -211,7 +216,7 @@ static void send_out(struct io_conn *c, struct gather *out)
         conn_break(c, rc);
         return;
     }
-    if (is_patient(c)) /* a download is not idle, though its reader says nothing */
+    if (is_patient(c)) /* a download is active even if the peer sends nothing */
         conn_limit_mark_active(&c->silent);
     if (sent < gather_len(out)) {
         gather_rest(out, sent, &c->unsent);
@@ -231,7 +236,7 @@ void conn_flush(struct io_conn *c)
         conn_close(c, RC_CANCELED);
         return;
     }
-    /* Finish may mark a connection that waits; on_writable marks it again. */
+    /* Unsent bytes must go first. on_writable schedules another flush after sending them. */
     if (c->unsent.n > 0)
         return;
     struct gather *out = &c->loop->out;
@@ -269,7 +274,7 @@ static void on_writable(struct io_conn *c)
     mark_dirty(c);
 }
 
-/* ---- receiving ---- */
+/* ---- Receiving ---- */
 
 static ssize_t receive(struct io_conn *c)
 {
@@ -319,7 +324,7 @@ static void on_readable(struct io_conn *c)
         enum rc rc = c->layer->ops->feed(c->layer, slice_of(c->loop->in, (size_t)n));
         if (rc != RC_OK)
             conn_finish(c, rc);
-        /* Most pauses end in this turn, so they need no change of the polling. */
+        /* Most pauses end within this loop iteration, so do not change the polled events yet. */
         if ((size_t)n < IO_READ_MAX || c->reads_in_bulk || (c->paused && c->state == CONN_OPEN))
             return;
     }
@@ -357,7 +362,8 @@ static void serve_event(struct io_conn *c, int status, int events)
     }
     if (status < 0) {
         int errnum = socket_error(c);
-        /* What came before a reset is still there, and may say why, as an alert of TLS does. */
+        /* Read the data that arrived before the reset. It may give the reason, such as a TLS
+         * alert. */
         if (c->state == CONN_OPEN && !c->in_ended && !is_patient(c))
             on_readable(c);
         c->interest = 0; /* libuv has stopped the handle */
@@ -407,7 +413,7 @@ static void on_event(uv_poll_t *h, int status, int events)
         stop_polling(c);
 }
 
-/* ---- life ---- */
+/* ---- Opening and closing ---- */
 
 struct io_conn *conn_new(struct io_loop *loop, int fd, const struct io_sockaddr *peer,
                          struct conn_owner *owner)
@@ -505,7 +511,7 @@ void conn_abandon(struct io_conn *c)
 
 void conn_unpace(int fd, const struct io_sockaddr *peer)
 {
-    if (io_sockaddr_is_loopback(peer)) /* a kernel that refuses is merely slower */
+    if (io_sockaddr_is_loopback(peer)) /* a failure only costs performance */
         (void)setsockopt(fd, IPPROTO_TCP, TCP_CONGESTION, UNPACED, sizeof(UNPACED) - 1);
 }
 
@@ -519,7 +525,7 @@ static struct io_sockaddr address_of(int fd, bool remote)
 struct io_conn *io_conn_adopt(struct io_loop *loop, int fd, struct layer *layer)
 {
     const struct io_sockaddr peer = address_of(fd, true);
-    struct io_conn *c = conn_new(loop, fd, &peer, NULL); /* libuv makes it non-blocking */
+    struct io_conn *c = conn_new(loop, fd, &peer, NULL); /* libuv makes fd non-blocking */
     if (c)
         conn_start(c, layer, 0);
     else
@@ -553,7 +559,7 @@ int io_conn_fd(const struct io_conn *c)
 
 void io_conn_limit_unsent(struct io_conn *c, uint32_t bytes)
 {
-    /* A socket that refuses only queues more. */
+    /* Ignore a failure, which only means that the socket queues more data. */
     (void)setsockopt(c->fd, IPPROTO_TCP, TCP_NOTSENT_LOWAT, &bytes, sizeof(bytes));
 }
 

@@ -69,7 +69,7 @@ struct io_conn {
     int interest; /* the libuv events being polled */
     enum conn_state state;
     enum rc why;    /* in CONN_FINISHING, the result code to close the protocol layer with */
-    enum rc broken; /* a send error; data that has already arrived is still delivered */
+    enum rc broken; /* a pending socket error; input that has already arrived is delivered first */
     bool reads_in_bulk;
     bool cut;
     bool paused;

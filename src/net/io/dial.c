@@ -12,11 +12,13 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-#define KNOCKS 250u /* at a full backlog, each a millisecond later than the last: half a minute */
+/* Maximum retries for a Unix socket whose backlog is full. Each retry waits 1 ms longer than the
+ * previous one, about 30 s in total. */
+#define KNOCKS 250u
 
 struct target {
     struct io_sockaddr at;
-    struct io_conn *conn; /* while it is tried */
+    struct io_conn *conn; /* the attempt in progress, or NULL */
 };
 
 struct io_dial {
@@ -24,22 +26,22 @@ struct io_dial {
     struct io_loop *loop;
     struct io_dial_options opt;
     struct conn_owner owner;
-    struct lookup *lookup;   /* under way, or NULL */
+    struct lookup *lookup;   /* the name lookup in progress, or NULL */
     void *routed;            /* the route's attempt, or NULL */
     struct io_route route;   /* a copy, because the loop may get another route meanwhile */
-    struct io_sockaddr from; /* len 0: any */
+    struct io_sockaddr from; /* source address; len is 0 for any */
     struct target *targets;
     size_t count;
-    size_t next;       /* of them, to be tried */
-    size_t trying;     /* under way */
-    struct timer soon; /* when to try the next address; if there is none, the time limit */
+    size_t next;       /* index of the next target to try */
+    size_t trying;     /* number of attempts in progress */
+    struct timer soon; /* starts the next attempt, or reports failure if no target is left */
     struct timer deadline;
     unsigned knocks;
-    int errnum;     /* of the last that failed */
-    int name_error; /* from getaddrinfo */
+    int errnum;     /* errno of the last failed attempt */
+    int name_error; /* error code of getaddrinfo */
 };
 
-/* ---- the end ---- */
+/* ---- Cancellation and failure ---- */
 
 static void let_go(struct io_dial *d)
 {
@@ -106,7 +108,7 @@ static void nobody_answers(struct io_dial *d)
     }
 }
 
-/* ---- the addresses ---- */
+/* ---- Connection attempts ---- */
 
 static int open_socket(const struct io_dial *d, const struct io_sockaddr *at)
 {
@@ -137,7 +139,7 @@ static void unmap(struct io_sockaddr *at)
     *at = (struct io_sockaddr){.in = in, .len = sizeof(in)};
 }
 
-/* Why an address is not to be tried, as an errno; 0: it is. */
+/* Return 0 if the address may be tried, or else an errno value that says why not. */
 static int check_target(const struct io_dial *d, const struct io_sockaddr *at)
 {
     if (d->opt.family && at->any.sa_family != AF_UNIX && at->any.sa_family != d->opt.family)
@@ -145,13 +147,13 @@ static int check_target(const struct io_dial *d, const struct io_sockaddr *at)
     return d->opt.allows && !d->opt.allows(d->opt.arg, at) ? EACCES : 0;
 }
 
-/* Start to connect to an address. False: that is impossible. */
+/* Start connecting to a target. Returns false if the attempt fails immediately. */
 static bool begin(struct io_dial *d, struct target *t)
 {
     unmap(&t->at);
     int errnum = check_target(d, &t->at);
     if (errnum) {
-        if (!d->errnum || d->errnum == EAFNOSUPPORT) /* a real attempt says more */
+        if (!d->errnum || d->errnum == EAFNOSUPPORT) /* keep the error of a real attempt */
             d->errnum = errnum;
         return false;
     }
@@ -169,8 +171,9 @@ static bool begin(struct io_dial *d, struct target *t)
     return t->conn;
 }
 
-/* Where TCP waits for room in a server's backlog, a Unix socket refuses. A tunnel's client cannot
- * tell that from a hang-up, so its dial tries again. */
+/* Return true if the dial should be retried because a Unix socket's backlog is full. TCP waits in
+ * that case, but a Unix socket fails with EAGAIN. Only dials without a write timeout retry. Those
+ * are typically tunnels, whose clients could not distinguish the failure from a hang-up. */
 static bool is_queued(const struct io_dial *d)
 {
     return d->opt.path && d->errnum == EAGAIN && d->opt.stall_ms == IO_STALL_NEVER &&
@@ -204,7 +207,7 @@ static void on_soon(struct timer *t)
 static void on_gone(struct conn_owner *owner, struct io_conn *c)
 {
     (void)owner;
-    (void)c; /* only we close it */
+    (void)c; /* nothing to do: only this file closes these connections */
 }
 
 static void on_connected(struct conn_owner *owner, struct io_conn *c, int errnum)
@@ -232,9 +235,9 @@ static void on_connected(struct conn_owner *owner, struct io_conn *c, int errnum
         conn_close(c, RC_CANCELED);
 }
 
-/* ---- names ---- */
+/* ---- Name resolution ---- */
 
-/* The next of all whose family is the preferred one, or is not. */
+/* Return the first address from `at` onwards that has this family (if `same`) or another family. */
 static const struct addrinfo *of_family(const struct addrinfo *at, int family, bool same)
 {
     while (at && (at->ai_family == family) != same)
@@ -242,7 +245,8 @@ static const struct addrinfo *of_family(const struct addrinfo *at, int family, b
     return at;
 }
 
-/* RFC 8305 4: alternate between the families; within each the order stays. */
+/* Store the addresses as targets, alternating between the address families and keeping the order
+ * within each family (RFC 8305 4). */
 static void take_addresses(struct io_dial *d, const struct addrinfo *all)
 {
     for (const struct addrinfo *at = all; at; at = at->ai_next)
@@ -266,7 +270,8 @@ static void on_found(void *arg, int error, struct addrinfo *all)
 {
     struct io_dial *d = arg;
     d->lookup = NULL;
-    /* A minimal system may have no /etc/hosts. Without a name, getaddrinfo does not block. */
+    /* If localhost does not resolve, use the loopback addresses: a minimal system may have no
+     * /etc/hosts. getaddrinfo does not block if the host is NULL. */
     if (error && error != EAI_SERVICE && io_host_is_localhost(d->opt.host))
         error =
             getaddrinfo(NULL, d->opt.port, &(struct addrinfo){.ai_socktype = SOCK_STREAM}, &all);
@@ -278,7 +283,7 @@ static void on_found(void *arg, int error, struct addrinfo *all)
     try_next(d);
 }
 
-/* An address needs no thread. */
+/* Resolve the host. A numeric address is converted immediately, without a resolver thread. */
 static void resolve_targets(struct io_dial *d)
 {
     const struct addrinfo hints = {
@@ -287,7 +292,7 @@ static void resolve_targets(struct io_dial *d)
     bool here = !*d->opt.host || (d->opt.pin_localhost && io_host_is_localhost(d->opt.host));
     const char *host = here ? NULL : d->opt.host;
     resolve_fn *resolve = d->opt.resolve ? d->opt.resolve : getaddrinfo;
-    if (strtoul(d->opt.port, NULL, 10) > UINT16_MAX) /* glibc would take it modulo 65536 */
+    if (strtoul(d->opt.port, NULL, 10) > UINT16_MAX) /* glibc would wrap it modulo 65536 */
         on_found(d, EAI_SERVICE, NULL);
     else if (!d->opt.resolve && getaddrinfo(host, d->opt.port, &hints, &all) == 0)
         on_found(d, 0, all);
@@ -309,7 +314,7 @@ static void take_path(struct io_dial *d)
     try_next(d);
 }
 
-/* False: it is no address. */
+/* Parse the source address. Returns false if it is invalid. */
 static bool take_from(struct io_dial *d)
 {
     struct io_address from = {.exact = true};
@@ -325,7 +330,7 @@ static bool take_from(struct io_dial *d)
     return true;
 }
 
-/* ---- by a route ---- */
+/* ---- Dialing through a struct io_route ---- */
 
 static struct layer *on_routed(void *arg, struct io_conn *c, struct slice peer)
 {

@@ -34,7 +34,7 @@ struct fd_watch *fd_watch_new(struct io_loop *loop, int fd,
         free(w);
         return NULL;
     }
-    (void)fcntl(fd, F_SETFL, flags); /* libuv has made it non-blocking */
+    (void)fcntl(fd, F_SETFL, flags); /* restore the flags: libuv has set O_NONBLOCK */
     w->poll.data = w;
     fd_watch_set_events(w, IO_READABLE);
     return w;

@@ -16,17 +16,17 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#define BACKLOG          4096 /* the kernel cuts it to net.core.somaxconn */
-#define ACCEPTS_PER_TURN 64   /* of one socket per turn */
+#define BACKLOG          4096 /* the kernel caps this at net.core.somaxconn */
+#define ACCEPTS_PER_TURN 64   /* maximum accepts per socket in one loop iteration */
 #define BACKOFF_MS       100u /* pause when a connection can be neither accepted nor refused */
-#define KEEPALIVE_S      30   /* idle, then between probes: as etcd's listeners */
+#define KEEPALIVE_S      30   /* TCP keepalive idle time and probe interval, as in etcd */
 #define TEXT_MAX         (IO_HOST_MAX + 16)
 
 struct listen_socket {
     uv_poll_t poll;
     struct io_listener *listener;
     int fd;
-    bool bare; /* only a descriptor: the poll handle is not initialised */
+    bool bare; /* `poll` has not been initialized yet */
 };
 
 struct io_listener {
@@ -37,16 +37,16 @@ struct io_listener {
     struct conn_limit conn_limit;
     struct listen_socket sockets[IO_SOCKADDRS_MAX];
     size_t count;
-    size_t refs; /* one for being open, one for each handle and each connection */
+    size_t refs; /* reference count: one until closed, plus one per poll handle and connection */
     uint16_t port;
     bool closed;
-    int reserve;                  /* a descriptor to give up when there is none left; -1: gone */
-    struct share_event event;     /* queued in opt.share; no socket is polled meanwhile */
-    struct timer pause_accepting; /* active: not accepting for a moment */
+    int reserve;              /* spare descriptor for shed(), or -1 */
+    struct share_event event; /* while this is queued in opt.share, the sockets are not polled */
+    struct timer pause_accepting; /* while this timer runs, no connections are accepted */
     struct log_window over_limit;
     struct log_window no_fds;
     struct log_window made_room;
-    dev_t dev; /* Unix: the file that we made */
+    dev_t dev; /* with `ino`, identifies the Unix socket file that this listener created */
     ino_t ino;
 };
 
@@ -57,7 +57,7 @@ static void unref(struct io_listener *l)
         free(l);
 }
 
-/* ---- binding ---- */
+/* ---- Binding ---- */
 
 static enum rc listen_fail(const struct io_listener *l, int errnum, struct err *err)
 {
@@ -108,7 +108,8 @@ static bool is_for_both(const struct io_sockaddr *sa, const struct io_listener_o
     return is_any_v6(sa) && !(opt->address.exact && *opt->address.host);
 }
 
-/* Accepted sockets inherit all of these (tcp(7), socket(7)), so accepting costs one call. */
+/* Set the options that accepted sockets inherit (tcp(7), socket(7)), which saves system calls for
+ * each connection. */
 static bool set_inherited(int fd)
 {
     return set_option(fd, IPPROTO_TCP, TCP_NODELAY, 1) &&
@@ -119,7 +120,7 @@ static bool set_inherited(int fd)
 
 static bool set_options(int fd, const struct io_sockaddr *sa, const struct io_listener_options *opt)
 {
-    /* Linux gives the file the mode of the socket, less the umask. */
+    /* Linux creates the socket file with the socket's mode, minus the umask. */
     if (sa->any.sa_family == AF_UNIX)
         return !opt->mode || fchmod(fd, opt->mode) == 0;
     if (sa->any.sa_family == AF_INET6 &&
@@ -130,7 +131,7 @@ static bool set_options(int fd, const struct io_sockaddr *sa, const struct io_li
     return set_option(fd, SOL_SOCKET, SO_REUSEADDR, 1) && set_inherited(fd);
 }
 
-/* The bound descriptor, or minus an errno. */
+/* Create and bind a socket. Returns the descriptor, or a negative errno. */
 static int open_bound(const struct io_sockaddr *sa, const struct io_listener_options *opt)
 {
     int fd = socket(sa->any.sa_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
@@ -143,7 +144,8 @@ static int open_bound(const struct io_sockaddr *sa, const struct io_listener_opt
     return -errnum;
 }
 
-/* A socket file remains when its server dies. If nobody answers there, it may be replaced. */
+/* Return true if no server is listening on the Unix socket. The socket file remains after its
+ * server dies, and may then be replaced. */
 static bool is_stale(const struct io_sockaddr *sa)
 {
     int fd = socket(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
@@ -186,7 +188,7 @@ static bool not_here(int fd)
     return fd == -EADDRNOTAVAIL || fd == -EAFNOSUPPORT;
 }
 
-/* "::" on a kernel without IPv6 still means any address, of those there are. */
+/* Bind 0.0.0.0 as the fallback for "::" on a kernel without IPv6. */
 static int open_any_v4(const struct io_sockaddr *any_v6, const struct io_listener_options *opt)
 {
     struct io_sockaddr sa = {.len = sizeof(sa.in)};
@@ -201,7 +203,8 @@ static uint16_t bound_port(int fd)
     return io_sockaddr_port(&sa);
 }
 
-/* One socket, or localhost's two, of which one may be missing on this machine. */
+/* Bind a socket for each address. localhost has two addresses, and one of them may be unavailable
+ * on this machine. */
 static enum rc open_tcp(struct io_listener *l, struct io_sockaddr *addrs, size_t n, struct err *err)
 {
     int missing = 0;
@@ -227,7 +230,7 @@ static enum rc open_tcp(struct io_listener *l, struct io_sockaddr *addrs, size_t
     return RC_OK;
 }
 
-/* ---- accepting ---- */
+/* ---- Accepting ---- */
 
 static void log_rejection(struct io_listener *l, struct log_window *c, const char *event,
                           const char *reason)
@@ -253,7 +256,7 @@ static void poll_sockets(struct io_listener *l, bool on)
 
 static int open_reserve(void)
 {
-    return eventfd(0, EFD_CLOEXEC); /* needs no file, unlike /dev/null */
+    return eventfd(0, EFD_CLOEXEC); /* unlike /dev/null, an eventfd needs no file */
 }
 
 static void on_rested(struct timer *t)
@@ -264,14 +267,15 @@ static void on_rested(struct timer *t)
     poll_sockets(l, true);
 }
 
-/* The kernel would report the waiting connection again and again: pause for a moment. */
+/* Stop polling for BACKOFF_MS. Otherwise the pending connection would keep the loop spinning. */
 static void pause_accepting(struct io_listener *l)
 {
     poll_sockets(l, false);
     env_after(&l->loop->env, &l->pause_accepting, (uint64_t)BACKOFF_MS * NS_PER_MS);
 }
 
-/* Make room: close the connection that has been silent for longest. s NULL: of any source. */
+/* Close the oldest connection that has sent no data, from source s or from any source if s is NULL.
+ * Returns false if there is none. */
 static bool make_room(struct io_listener *l, struct conn_limit_source *s)
 {
     struct conn_limit_silent *idlest =
@@ -284,8 +288,8 @@ static bool make_room(struct io_listener *l, struct conn_limit_source *s)
     return true;
 }
 
-/* No descriptor is left: release the reserved one, accept the waiting connection with it, and close
- * that. False when the reserve is gone, too. */
+/* Reject a pending connection when no descriptors are left: close the spare descriptor, accept and
+ * close the connection, and reopen the spare. Returns false if there is no spare descriptor. */
 static bool shed(struct io_listener *l, int listening)
 {
     if (l->reserve < 0)
@@ -392,7 +396,7 @@ static void on_incoming(uv_poll_t *h, int status, int events)
         poll_sockets(l, false);
 }
 
-/* ---- life ---- */
+/* ---- Opening and closing ---- */
 
 static void on_socket_closed(uv_handle_t *h)
 {
@@ -484,7 +488,7 @@ enum rc io_listener_adopt(struct io_loop *loop, const struct io_listener_options
 {
     struct io_listener *l = listener_new(loop, opt);
     l->sockets[l->count++].fd = fd;
-    (void)set_inherited(fd); /* a Unix socket has none of them */
+    (void)set_inherited(fd); /* a Unix socket does not support the TCP options */
     enum rc rc = watch_sockets(l, err);
     if (rc != RC_OK) {
         io_listener_close(l);

@@ -17,7 +17,8 @@
 #include <signal.h>
 #include <stdlib.h>
 
-/* AddressSanitizer finds a use after free only in a block that was really freed. */
+/* Disable block recycling under AddressSanitizer, which detects a use after free only in blocks
+ * that were really freed. */
 #ifdef __SANITIZE_ADDRESS__
 #    define RECYCLES false
 #elif defined(__has_feature)
@@ -37,11 +38,12 @@ static void on_turn_end(uv_prepare_t *h)
 
 static void on_no_wait(uv_idle_t *h)
 {
-    (void)h; /* its being active is the point */
+    (void)h; /* an active idle handle keeps libuv from blocking */
 }
 
-/* Read what has arrived before timers run. Otherwise, after a pause of ours (a long entry, a
- * suspended machine), deadlines would end connections whose peers have sent in time. */
+/* Only mark the timers as due; they run after pending input has been read. Otherwise, after a stall
+ * (a slow log entry, a suspended machine), timeouts would close connections whose peers had sent
+ * data in time. */
 static void on_alarm(uv_timer_t *h)
 {
     struct io_loop *loop = h->data;
@@ -77,15 +79,16 @@ static void notify_completion(void *arg)
     must(uv_async_send(&loop->completion) == 0);
 }
 
-/*~ 10. The answers leave: one send for each dirty connection. A connection that becomes dirty
- * meanwhile waits for the next turn, so that one with much to send cannot block the loop. */
+/*~ 10. The responses are sent, with one send for each connection that has output. A connection
+ * that gets more output meanwhile waits for the next turn, so that a busy connection cannot block
+ * the loop. */
 static void flush_dirty(struct io_loop *loop)
 {
     struct list round;
     list_init(&round);
     if (list_empty(&loop->dirty))
         return;
-    list_add_tail(&loop->dirty, &round); /* the whole ring now hangs on round */
+    list_add_tail(&loop->dirty, &round); /* move all entries from loop->dirty to round */
     list_remove(&loop->dirty);
     for (struct list *item; (item = list_pop(&round));) {
         struct io_conn *c = CONTAINER_OF(item, struct io_conn, in_dirty);
@@ -196,12 +199,13 @@ enum rc io_loop_new(const struct io_loop_options *opt, struct io_loop **out, str
     list_init(&loop->dirty);
     list_init(&loop->busy_shares);
     loop->in = mem_alloc(IO_BULK_READ_MAX);
-    /* Reserve the buffer once: growing would leave copies of what was sent. */
+    /* Allocate the buffer at its full size. Growing it would leave unwiped copies of sent data in
+     * memory. */
     buf_reserve(&loop->out.own, (size_t)2 * IO_EMIT_MAX);
     init_env(loop, opt->log);
     trim_init(&loop->trim, &loop->env, &loop->stats.recvs);
-    /* A peer that has gone, or a file that may not grow, is an error of send or write, and must not
-     * kill the process. The other signals are ignored as in Go. */
+    /* A disconnected peer (SIGPIPE) or the file size limit (SIGXFSZ) must cause an error return,
+     * not kill the process. SIGUSR1 and SIGUSR2 are ignored as in Go programs. */
     static const int ignored[] = {SIGPIPE, SIGXFSZ, SIGUSR1, SIGUSR2};
     for (size_t i = 0; i < ARRAY_LEN(ignored) && !opt->command; i++)
         (void)signal(ignored[i], SIG_IGN);
@@ -226,7 +230,7 @@ void io_loop_close_conns(struct io_loop *loop)
     dials_close(loop);
     while (!list_empty(&loop->conns)) {
         conn_close(CONTAINER_OF(loop->conns.next, struct io_conn, in_conns), RC_CLOSED);
-        dials_close(loop); /* who has lost a connection may want another */
+        dials_close(loop); /* a close callback may have started a new dial */
     }
 }
 
@@ -245,13 +249,13 @@ void io_loop_free(struct io_loop *loop)
         loop_wait_end(loop);
     io_workers_free(loop->workers);
     close_handles(loop);
-    while (uv_loop_alive(&loop->uv)) /* once more should a last callback have asked to stop */
+    while (uv_loop_alive(&loop->uv)) /* repeat if a callback has called uv_stop */
         uv_run(&loop->uv, UV_RUN_DEFAULT);
     must(uv_loop_close(&loop->uv) == 0);
     trim_fini(&loop->trim);
     timers_fini(&loop->timers);
-    secret_buf_fini(&loop->out.own);         /* a password may be in it … */
-    secret_wipe(loop->in, IO_BULK_READ_MAX); /* … or a token */
+    secret_buf_fini(&loop->out.own);         /* may contain a password */
+    secret_wipe(loop->in, IO_BULK_READ_MAX); /* may contain a token */
     free(loop->in);
     free(loop);
 }
@@ -263,7 +267,7 @@ void io_loop_run(struct io_loop *loop)
     uv_run(&loop->uv, UV_RUN_DEFAULT);
     loop->stop_asked = false;
     turn_end(loop);
-    /* Asked to stop once more, in that very turn: we have, so this run only takes note of it. */
+    /* If turn_end called io_loop_stop again, clear libuv's stop flag with an empty run. */
     if (loop->stop_asked)
         uv_run(&loop->uv, UV_RUN_NOWAIT);
     recycle_use(outer);
@@ -278,7 +282,7 @@ void io_loop_stop(struct io_loop *loop)
 
 static void on_drain_end(struct timer *t)
 {
-    (void)t; /* its being active is the point */
+    (void)t; /* io_loop_run_until only checks whether the timer is still active */
 }
 
 static bool has_layers(const struct io_loop *loop)
@@ -323,7 +327,7 @@ static void on_signal(uv_signal_t *h, int signum)
     loop->on_signal(loop->on_signal_arg, signum);
 }
 
-/* nohup(1) ignores it, so that closing the terminal does not end the process. */
+/* Return true for SIGHUP if it is ignored, as under nohup(1). The signal must then stay ignored. */
 static bool is_ignored(int signum)
 {
     struct sigaction now;

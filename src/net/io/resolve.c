@@ -8,22 +8,23 @@
 #include <pthread.h>
 #include <stdlib.h>
 
-/* A limit on running lookups. A lookup needs room in its own quota and in all above it. */
+/* A limit on concurrent lookups. A lookup runs only if its own quota and all parent quotas have
+ * room. */
 struct quota {
     struct list link;
     struct quota *parent;
     uint64_t id;
-    size_t refs; /* lookups that wait or run, and quotas below it */
+    size_t refs; /* reference count: waiting and running lookups, and child quotas */
     unsigned running, max;
     struct list waiting;
 };
 
-/* It is freed when both the loop and the last thread are gone. */
+/* The resolver is freed when the event loop and the last lookup thread have both ended. */
 struct resolver {
     pthread_mutex_t mu;
-    /* Under mu: */
-    struct io_loop *loop; /* NULL: gone */
-    struct list quotas;   /* the one that has waited longest for a turn comes first */
+    /* The remaining fields are protected by mu. */
+    struct io_loop *loop; /* NULL after resolver_end */
+    struct list quotas;   /* least recently served first */
     struct list done;
     unsigned threads;
 };
@@ -49,7 +50,8 @@ static void quota_drop(struct quota *q)
     }
 }
 
-/* Takes over the caller's reference to the parent. */
+/* Find or create a quota, and return a new reference to it. Consumes the caller's reference to
+ * `parent`. */
 static struct quota *quota_hold(struct resolver *r, struct quota *parent, uint64_t id, unsigned max)
 {
     list_each (link, &r->quotas) {
@@ -57,7 +59,7 @@ static struct quota *quota_hold(struct resolver *r, struct quota *parent, uint64
         if (q->parent == parent && q->id == id) {
             q->refs++;
             if (parent)
-                parent->refs--; /* q has one already */
+                parent->refs--; /* q already holds a reference to the parent */
             return q;
         }
     }
@@ -79,7 +81,8 @@ static struct quota *quota_of(struct resolver *r, struct lookup_owner owner)
     return quota_hold(r, group, owner.member, IO_MEMBER_LOOKUPS_MAX);
 }
 
-/* The quota's oldest waiting lookup, if that may run now. */
+/* Dequeue the quota's oldest waiting lookup and count it as running. Returns NULL if no lookup
+ * waits or a limit is reached. */
 static struct lookup *admit(struct resolver *r, struct quota *q)
 {
     if (list_empty(&q->waiting))
@@ -146,7 +149,7 @@ static struct resolver *resolver_of(struct io_loop *loop)
     return loop->resolver = r;
 }
 
-/* If no thread can be started, the loop does the lookup itself. */
+/* If no thread can be started, run the lookup on the event loop's thread. */
 static void start_thread(struct lookup *l)
 {
     pthread_t thread;
@@ -178,7 +181,7 @@ void lookup_cancel(struct lookup *l)
     list_remove(&l->item);
     if (waits)
         quota_drop(l->quota);
-    l->canceled = true; /* else its thread frees it */
+    l->canceled = true; /* a running lookup is freed by its thread */
     pthread_mutex_unlock(&r->mu);
     if (waits)
         l->kind->free(l);
@@ -209,7 +212,7 @@ void resolver_end(struct resolver *r)
         resolver_free(r);
 }
 
-/* ---- hosts ---- */
+/* ---- Host lookups ---- */
 
 struct host_lookup {
     struct lookup is;

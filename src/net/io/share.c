@@ -10,7 +10,7 @@
 struct budget {
     struct list waiting;
     void (*run)(struct list *item);
-    uint64_t turn; /* in which `count` and `used_ns` were spent */
+    uint64_t turn; /* the loop iteration that `count` and `used_ns` refer to */
     uint64_t used_ns;
     unsigned count;
 };
@@ -19,7 +19,8 @@ struct io_share {
     struct io_loop *loop;
     struct list in_busy;
     size_t refs;
-    /* Separate, so that the bytes that a turn has read can also leave in that turn. */
+    /* Events and flushes have separate budgets, so that data read in one loop iteration can be sent
+     * in the same iteration. */
     struct budget events, flushes;
 };
 
@@ -77,7 +78,8 @@ static bool has_room(const struct io_share *share, struct budget *b)
     return b->count < IO_SHARE_MIN || b->used_ns < IO_SHARE_US * 1000ull;
 }
 
-/* The caller holds the share, because the work may close its last connection. */
+/* Run one item, and charge its time to the budget. The caller must hold a reference to the share,
+ * because the item may close the share's last connection. */
 static void spend(const struct io_share *share, struct budget *b, struct list *item)
 {
     uint64_t begun_ns = env_now_ns(&share->loop->env);
@@ -92,7 +94,7 @@ static void mark_busy(struct io_share *share)
         list_add_tail(&share->loop->busy_shares, &share->in_busy);
 }
 
-/* True: the item is queued. */
+/* Run the item now if the budget allows, or else queue it. Returns true if the item was queued. */
 static bool submit(struct io_share *share, struct budget *b, struct list *item)
 {
     must(list_empty(item));

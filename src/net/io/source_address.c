@@ -52,7 +52,7 @@ static void cancel(void *attempt)
 
 static void drain(struct io_route *route)
 {
-    (void)route; /* the connections are the loop's own */
+    (void)route; /* nothing to do: the loop drains these ordinary sockets itself */
 }
 
 static void release(struct io_route *route)

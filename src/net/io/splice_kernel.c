@@ -11,7 +11,7 @@ void io_pipe_open(struct io_pipe *p)
 {
     if (pipe2(p->fds, O_CLOEXEC | O_NONBLOCK) != 0)
         p->fds[0] = p->fds[1] = -1;
-    else /* a kernel that refuses is merely slower */
+    else /* enlarge the pipe; a failure only costs performance */
         (void)fcntl(p->fds[0], F_SETPIPE_SZ, 2 * IO_SPLICE_MAX);
 }
 
@@ -40,7 +40,7 @@ static void feed_rest(struct io_conn *c, size_t left)
 {
     while (left > 0) {
         ssize_t n = read(c->pipe->fds[0], c->loop->in, IO_READ_MAX);
-        must(n > 0); /* they are in the pipe, and nobody else reads it */
+        must(n > 0); /* the bytes are in the pipe, which has no other reader */
         left -= (size_t)n;
         if (c->state == CONN_OPEN &&
             c->layer->ops->feed(c->layer, slice_of(c->loop->in, (size_t)n)) != RC_OK)
@@ -53,7 +53,8 @@ bool conn_splice(struct io_conn *c)
     if (!c->twin || c->last_read < IO_SPLICE_MIN || !takes_bytes(c->twin))
         return false;
     ssize_t n = splice(c->fd, NULL, c->pipe->fds[1], NULL, IO_SPLICE_MAX, SPLICE_F_NONBLOCK);
-    if (n < 0 && (errno == ECONNRESET || errno == ETIMEDOUT)) { /* which is told only once */
+    /* The kernel reports these errors only once, so handle them here. */
+    if (n < 0 && (errno == ECONNRESET || errno == ETIMEDOUT)) {
         conn_close(c, rc_of_errno(errno));
         return true;
     }
@@ -62,7 +63,7 @@ bool conn_splice(struct io_conn *c)
         return false;
     conn_limit_mark_active(&c->silent);
     conn_limit_mark_active(&c->twin->silent);
-    /* If the other socket has failed, sending the rest finds that out again. */
+    /* Ignore a send error here. The error occurs again when the unsent bytes are sent normally. */
     ssize_t sent = splice(c->pipe->fds[0], NULL, c->twin->fd, NULL, (size_t)n, SPLICE_F_NONBLOCK);
     feed_rest(c, (size_t)(sent > 0 ? n - sent : n));
     return true;

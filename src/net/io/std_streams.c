@@ -11,18 +11,20 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-#define PIPE_BYTES (64u << 10) /* what a pipe takes at once */
+#define PIPE_BYTES (64u << 10) /* default capacity of a pipe */
 
-/* Whatever happens leads to one step: a read, a write, and then a look at what to wait for. */
+/* Standard input and output, used as a connection. Every event calls step(), which reads, writes,
+ * and then decides what to wait for. */
 struct io_stdio {
     struct layer_below below;
     struct layer *layer;
     struct io_loop *loop;
-    struct fd_watch *in; /* NULL: it is always ready, as a file is */
+    /* NULL if the descriptor cannot be polled and is always ready, like a file */
+    struct fd_watch *in;
     struct fd_watch *out;
     struct timer soon;
     struct buf unsent;
-    enum rc why; /* once it is finishing */
+    enum rc why; /* the result code for closing the layer, valid if `finishing` is set */
     bool input;
     bool paused;
     bool finishing;
@@ -31,7 +33,7 @@ struct io_stdio {
     enum { OUTPUT_OPEN, OUTPUT_DRAINING, OUTPUT_CLOSED } output;
 };
 
-/* ---- the layer's side ---- */
+/* ---- Operations for the protocol layer (struct layer_below) ---- */
 
 static struct io_stdio *stdio_of(struct layer_below *b)
 {
@@ -79,9 +81,10 @@ static void below_end(struct layer_below *b)
     below_wake(b);
 }
 
-/* ---- the descriptors ---- */
+/* ---- Reading and writing ---- */
 
-/* Read the input or write the output, without waiting. How many bytes, or minus an errno. */
+/* Read from standard input or write to standard output without blocking. Returns the number of
+ * bytes, or a negative errno. */
 static ssize_t transfer(int fd, uint8_t *p, size_t n)
 {
     int flags = fcntl(fd, F_GETFL);
@@ -104,7 +107,7 @@ static void read_some(struct io_stdio *s)
     enum rc rc = RC_OK;
     if (n == -EAGAIN)
         return;
-    s->in_ended = n <= 0; /* a terminal that has hung up says EIO */
+    s->in_ended = n <= 0; /* errors count as EOF, such as EIO from a terminal that has hung up */
     if (n > 0)
         rc = s->layer->ops->feed(s->layer, slice_of(s->loop->in, (size_t)n));
     else if (s->layer->ops->ended)
@@ -115,7 +118,8 @@ static void read_some(struct io_stdio *s)
         finish(s, rc);
 }
 
-/* The descriptor stays taken, or the next file that is opened would become the output. */
+/* Close standard output by redirecting it to /dev/null. Descriptor 1 must stay in use, or the next
+ * file that is opened would become standard output. */
 static void end_output(struct io_stdio *s)
 {
     if (s->output == OUTPUT_CLOSED)
@@ -123,7 +127,7 @@ static void end_output(struct io_stdio *s)
     s->output = OUTPUT_CLOSED;
     fd_watch_free(s->out);
     s->out = NULL;
-    (void)shutdown(STDOUT_FILENO, SHUT_WR); /* a socket may be the input, too */
+    (void)shutdown(STDOUT_FILENO, SHUT_WR); /* stdin may keep the same socket open */
     int null = open("/dev/null", O_WRONLY | O_CLOEXEC);
     if (null >= 0) {
         (void)dup2(null, STDOUT_FILENO);
@@ -153,7 +157,7 @@ static enum rc write_some(struct io_stdio *s)
     return RC_OK;
 }
 
-/* ---- life ---- */
+/* ---- Starting, running and closing ---- */
 
 static void let_go(struct io_stdio *s, enum rc why)
 {

@@ -24,6 +24,6 @@ struct transit io_conn_transit(const struct io_conn *c)
 
 void io_conn_acknowledge(const struct io_conn *c)
 {
-    const int once = 2; /* with an even value, Linux delays later acknowledgements again */
+    const int once = 2; /* an even value: acknowledge now, then resume delayed ACKs */
     (void)setsockopt(c->fd, IPPROTO_TCP, TCP_QUICKACK, &once, sizeof(once));
 }

@@ -4,7 +4,8 @@
 
 #include <malloc.h>
 
-/* Nobody is served meanwhile; so the longer it takes, the longer the pause until the next time. */
+/* Return free memory to the system. This blocks the event loop, so the pause until the next call is
+ * proportional to the time taken. */
 static void give_back(struct trim *t)
 {
     uint64_t begun_ns = env_now_ns(t->env);
@@ -15,7 +16,7 @@ static void give_back(struct trim *t)
     }
     t->most = t->now;
     recycle_flush();
-#ifdef __GLIBC__ /* others have no such heap */
+#ifdef __GLIBC__ /* malloc_trim is specific to glibc */
     (void)malloc_trim(0);
 #endif
     uint64_t ended_ns = env_now_ns(t->env);
@@ -31,7 +32,7 @@ static void poll_quiet(struct timer *timer)
 {
     struct trim *t = CONTAINER_OF(timer, struct trim, poll_quiet);
     bool quiet = *t->reads - t->reads_seen < TRIM_READS;
-    recycle_flush(); /* the sizes that an earlier load needed must not fill the cache for ever */
+    recycle_flush(); /* drop cached blocks whose sizes the current load may not need */
     if (quiet && t->busy)
         give_back(t);
     t->busy = !quiet;

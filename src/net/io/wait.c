@@ -9,7 +9,7 @@
 
 static void on_end(struct timer *t)
 {
-    (void)t; /* its ending the wait is the point */
+    (void)t; /* the timer only wakes the loop */
 }
 
 static void on_ready(uv_poll_t *h, int status, int events)
@@ -35,7 +35,8 @@ int loop_wait_begin(struct io_loop *loop)
     return 0;
 }
 
-/* False: fd cannot be polled. It is always readable: a file, or an invalid descriptor. */
+/* Add fd to the epoll set. Returns false for a regular file or an invalid descriptor, which cannot
+ * be polled and counts as always readable. */
 static bool watch(struct io_loop *loop, int fd)
 {
     struct epoll_event input = {.events = EPOLLIN};

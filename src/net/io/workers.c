@@ -11,8 +11,9 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-#define KEY_THREADS_MAX  4
-#define READ_THREADS_MAX 2 /* each of their jobs sends many requests to the disk in parallel */
+#define KEY_THREADS_MAX 4
+/* Two threads are enough, because each QUEUE_READ job issues many disk requests in parallel. */
+#define READ_THREADS_MAX 2
 
 struct queue {
     struct job *head;
@@ -23,17 +24,18 @@ struct queue_state {
     struct io_workers *owner;
     enum worker_queue queue;
     pthread_mutex_t mu;
-    pthread_cond_t submitted; /* threads wait for jobs */
-    pthread_cond_t finished;  /* a draining loop waits for the threads */
-    /* Under mu: */
+    pthread_cond_t submitted; /* wakes a worker when a job is submitted */
+    pthread_cond_t finished;  /* wakes the loop thread in drain() when a job finishes */
+    /* The following fields, up to `stopping`, are protected by mu. */
     struct queue todo;
     struct queue done;
     unsigned running;
     unsigned unfinished; /* jobs that wait for a thread or are running */
     bool draining;
     bool stopping;
-    /* Used by the loop thread: finished jobs whose done was not called yet. It is not a local list,
-     * so that a done that drains the queue continues where the interrupted call was. */
+    /* Finished jobs whose `done` callback has not run yet; used only by the loop thread. The list
+     * is a field, not a local variable, so that a `done` callback that drains the queue keeps the
+     * jobs in order. */
     struct queue ready;
     pthread_t *threads;
     unsigned thread_count;
@@ -67,7 +69,7 @@ static struct job *queue_pop(struct queue *q)
     return job;
 }
 
-/* Move all of from behind to. */
+/* Move all jobs of `from` to the end of `to`. */
 static void queue_splice(struct queue *to, struct queue *from)
 {
     if (!from->head)
@@ -80,7 +82,7 @@ static void queue_splice(struct queue *to, struct queue *from)
     *from = (struct queue){0};
 }
 
-/* Call it with mu held; it releases mu while the job runs. */
+/* Run one job. The caller holds mu, which is released while the job runs. */
 static void run_one(struct queue_state *l, struct job *job)
 {
     l->running++;
@@ -89,8 +91,8 @@ static void run_one(struct queue_state *l, struct job *job)
     pthread_mutex_lock(&l->mu);
     l->running--;
     l->unfinished--;
-    /* One notification is enough until the loop has collected the jobs. A draining loop needs
-     * none. */
+    /* Notify the loop only for the first uncollected job. A draining loop is woken through
+     * `finished` instead. */
     bool first = l->done.head == NULL;
     queue_push(&l->done, job);
     if (l->draining)
@@ -132,7 +134,8 @@ static int start_thread(struct queue_state *l, bool numbered)
     return errnum;
 }
 
-/* Start another thread for QUEUE_READ. If the system allows not even one, run the job here. */
+/* Start another thread for QUEUE_READ. If no thread can be started at all, run the job on the
+ * calling thread. */
 static void add_read_thread(struct queue_state *l)
 {
     if (!l->threads)
@@ -166,8 +169,8 @@ static void run_ready(struct queue_state *l)
         job->done(job);
 }
 
-/* Collect what is finished. With wait, block until something is, or the queue has nothing to do.
- * Returns whether there is anything to run. */
+/* Move finished jobs to `ready`. If `wait` is true, block until a job has finished or the queue is
+ * idle. Returns true if `ready` is not empty. */
 static bool collect(struct queue_state *l, bool wait)
 {
     pthread_mutex_lock(&l->mu);
@@ -185,7 +188,7 @@ static void drain(struct workers *w, enum worker_queue queue)
     struct io_workers *ws = CONTAINER_OF(w, struct io_workers, workers);
     must(queue < QUEUE_COUNT);
     struct queue_state *l = &ws->queues[queue];
-    /* First what an interrupted completion left, then the rest, in order. */
+    /* Start with `ready`, which holds older jobs if drain was called from a `done` callback. */
     do {
         run_ready(l);
     } while (collect(l, true));
@@ -212,7 +215,7 @@ static void queue_init(struct queue_state *l, struct io_workers *owner, enum wor
 
 int io_thread_start(pthread_t *out, void *(*run)(void *arg), void *arg, const char *name)
 {
-    /* Block signals in the thread, except those of its own faults. */
+    /* Block all signals in the new thread, except those that its own faults raise. */
     static const int faults[] = {SIGBUS, SIGSEGV, SIGFPE, SIGILL, SIGTRAP, SIGABRT};
     sigset_t masked;
     sigset_t before;
@@ -227,7 +230,7 @@ int io_thread_start(pthread_t *out, void *(*run)(void *arg), void *arg, const ch
     return errnum;
 }
 
-/* Start the queue's threads. If one cannot be started, io_workers_free ends the others. */
+/* Start the queue's threads. After a failure, io_workers_free stops those that were started. */
 static int queue_start(struct queue_state *l, unsigned count)
 {
     int errnum = 0;
@@ -251,7 +254,8 @@ static void queue_stop(struct queue_state *l)
     pthread_mutex_destroy(&l->mu);
 }
 
-/* They compute all the time: the loop keeps a processor for itself, where there are several. */
+/* Return the number of QUEUE_KEYS threads. Their jobs are CPU-bound, so leave one CPU for the event
+ * loop if there are several. */
 static unsigned key_threads(void)
 {
     long others = sysconf(_SC_NPROCESSORS_ONLN) - 1;
