@@ -53,7 +53,8 @@ enum rc proxy_connect_parse(const char *url, struct proxy_connect_url *out, stru
 
 /* ---- HTTP ---- */
 
-/* Return the printable status code and reason, or an empty slice if this is no status line. */
+/* Return the printable status code and reason, or an empty slice if the line is not a status
+ * line. */
 static struct slice status_of(struct slice line)
 {
     if (line.n < sizeof("HTTP/1.1") || !slice_has_prefix(line, SLICE_LIT("HTTP/1.")))
@@ -85,12 +86,13 @@ static enum rc http_response(struct proxy_connect *e, struct rd *r)
     else if (slice_has_prefix(status, SLICE_LIT("407")))
         return err_set(&e->err, RC_PERMISSION, "%.*s; " LOGIN_HINT, (int)status.n,
                        (const char *)status.p);
-    else if (status.p[0] != '1') /* RFC 9110 15.2: the real answer follows */
+    else if (status.p[0] != '1') /* a final response follows a 1xx (RFC 9110 15.2) */
         return err_set(&e->err, RC_CLOSED, "%.*s", (int)status.n, (const char *)status.p);
     return RC_OK;
 }
 
-/* The variant for HTTPS requests. It reads the whole header before it checks the status. */
+/* Like http_response, for proxy_connect_new_https. Reads the whole header before checking the
+ * status. */
 static enum rc https_response(struct proxy_connect *e, struct rd *r)
 {
     const char *head = (const char *)r->in.p;
@@ -124,7 +126,7 @@ static void http_request(struct proxy_connect *e, const char *to, struct slice a
     buf_append_str(&e->out, "\r\n");
 }
 
-/* ---- SOCKS5, from its last step to its first ---- */
+/* ---- SOCKS5 (the steps are in reverse order) ---- */
 
 static void append_counted(struct buf *out, const char *text)
 {

@@ -9,7 +9,7 @@ enum { BY_IPV4 = 1, BY_NAME = 3, BY_IPV6 = 4 };
 struct request {
     uint8_t command;
     struct slice host;
-    bool is_name; /* else the bytes of an address */
+    bool is_name; /* `host` is a name, not a binary IP address */
     uint16_t port;
 };
 
@@ -26,7 +26,7 @@ static struct request read_4(struct rd *r)
     struct request q = {.command = rd_u8(r)};
     q.port = __builtin_bswap16(rd_u16(r));
     q.host = rd_bytes(r, 4);
-    (void)rd_until_zero(r); /* who the user claims to be */
+    (void)rd_until_zero(r); /* skip the user ID */
     q.is_name = slice_has_prefix(q.host, SLICE_LIT("\0\0\0")) && q.host.p[3] != 0;
     if (q.is_name)
         q.host = rd_until_zero(r);
@@ -77,7 +77,7 @@ static enum rc parse_request(struct socks *s, struct buf *out, struct address *t
     return RC_UNSUPPORTED;
 }
 
-/* Byte by byte, so that none is taken that lies behind the request. */
+/* Parse one byte at a time, so that no data after the request is consumed. */
 enum rc socks_read(struct socks *s, struct slice *in, struct buf *out, struct address *target)
 {
     enum rc rc = RC_AGAIN;

@@ -5,11 +5,11 @@
 
 #include <stdlib.h>
 
-#define BURST_NS (100ull * NS_PER_MS) /* allowed burst, as time at the limited rate */
+#define BURST_NS (100ull * NS_PER_MS) /* allowed burst: the data of 100 ms at the limited rate */
 #define BULK     (16u << 10) /* from this size on, reserve the whole buffer to avoid copying later */
 
 struct end {
-    struct layer layer; /* below is NULL before it has a stream, and after its close */
+    struct layer layer; /* layer.below is NULL until the end is attached, and after it is closed */
     struct splice *splice;
     struct end *other;
     struct buf waiting; /* data to send */
@@ -197,7 +197,7 @@ struct splice *splice_new(const struct splice_options *opt)
                                   .splice = s,
                                   .other = &s->ends[1 - i],
                                   .rate_timer.fire = on_rate_timer};
-        charge(&s->ends[i], 0); /* a new splice waits for what those before it have used */
+        charge(&s->ends[i], 0); /* start paused if other splices have used up the shared limit */
     }
     return s;
 }
