@@ -3,11 +3,11 @@
 
 #include <string.h>
 
-/* Go's names that have no other counterpart in OpenSSL: two are older names of a suite, the others
- * are gone from it. */
+/* Go cipher suite names that OpenSSL does not know: two old aliases, and suites that OpenSSL has
+ * dropped. */
 static const struct {
     const char *go;
-    const char *openssl; /* NULL: nobody gets it */
+    const char *openssl; /* NULL if the name is accepted but the suite is never enabled */
 } odd[] = {
     {"TLS_ECDHE_RSA_WITH_CHACHA20_POLY1305", "ECDHE-RSA-CHACHA20-POLY1305"},
     {"TLS_ECDHE_ECDSA_WITH_CHACHA20_POLY1305", "ECDHE-ECDSA-CHACHA20-POLY1305"},
@@ -18,7 +18,8 @@ static const struct {
     {"TLS_ECDHE_RSA_WITH_3DES_EDE_CBC_SHA", NULL},
 };
 
-/* The suites that Go knows: their names are those of the standards, as OpenSSL has them, too. */
+/* Return true if the name is in one of Go's families of cipher suites and OpenSSL knows it. Both
+ * use the standard names. */
 static bool is_known(const char *name)
 {
     static const char *const kinds[] = {"TLS_AES_", "TLS_CHACHA20_", "TLS_RSA_WITH_AES_",
@@ -29,8 +30,8 @@ static bool is_known(const char *name)
     return false;
 }
 
-/* The first of Go's servers, too. Nothing is wrong with it, and with SHA-256 a handshake takes a
- * tenth less than with SHA-384. */
+/* Go's servers also prefer this suite. It is secure, and a handshake with SHA-256 is about 10%
+ * faster than with SHA-384. */
 void ciphers_order(SSL_CTX *ctx)
 {
     AUTO(buf_fini) struct buf list = {0};
@@ -58,7 +59,7 @@ enum rc ciphers_list(const char *const *names, size_t n, struct buf *out, struct
         if (k == ARRAY_LEN(odd) && !is_known(names[i]))
             return err_set(err, RC_INVALID, "unexpected TLS cipher suite \"%s\"", names[i]);
         const char *own = k < ARRAY_LEN(odd) ? odd[k].openssl : OPENSSL_cipher_name(names[i]);
-        if (own && strncmp(own, "TLS_", 4) != 0) /* those of TLS 1.3 are always there */
+        if (own && strncmp(own, "TLS_", 4) != 0) /* TLS 1.3 suites are always enabled */
             buf_printf(out, "%s%s", out->n ? ":" : "", own);
     }
     buf_append_u8(out, '\0');

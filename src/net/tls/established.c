@@ -48,7 +48,7 @@ static void visit_peer(const struct tls_layer *t, X509 *x, tls_visit_fn *visit, 
 {
     BIO *pem = BIO_new(BIO_s_mem());
     char *text = NULL;
-    must(pem && PEM_write_bio_X509(pem, x) == 1); /* only memory can be missing */
+    must(pem && PEM_write_bio_X509(pem, x) == 1); /* fails only if out of memory */
     const long n = BIO_get_mem_data(pem, &text);
     visit(arg, t->opt.address, slice_of(text, (size_t)n));
     BIO_free(pem);
@@ -93,7 +93,7 @@ static void on_follow(struct timer *timer)
     struct tls *tls = t->opt.tls;
     if (!t->above || t->ending)
         return;
-    if (tls_is_stale(tls)) /* after a failure, the former files stay in use */
+    if (tls_is_stale(tls)) /* if the reload fails, the old files stay in use */
         (void)!tls_reload(tls, &(struct err){0});
     const bool outdated = has_former_ca(t);
     timer->fire = outdated ? on_outdated : on_follow;

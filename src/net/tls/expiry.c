@@ -6,13 +6,14 @@
 
 static struct tls_expiry end_of(const ASN1_TIME *from, const ASN1_TIME *to)
 {
-    if (!to) /* a revocation list need not say */
+    if (!to) /* a CRL's nextUpdate is optional */
         return (struct tls_expiry){.at_s = NEVER, .life_s = NEVER};
     int64_t at_s = x509_seconds(to);
     return (struct tls_expiry){.at_s = at_s, .life_s = at_s - x509_seconds(from)};
 }
 
-/* Of several the last: old and new ones stand side by side while they are changed. */
+/* Return the latest expiry in the store. The latest one counts, because a file holds both old and
+ * new entries during a rotation. */
 static struct tls_expiry last_of(X509_STORE *store)
 {
     if (store)
@@ -49,7 +50,7 @@ static struct tls_expiry last_crl(const struct tls *t)
     return last;
 }
 
-/* Of what is in one file, that which ends first counts. */
+/* Add a file's expiry to `out`. If the file is already listed, keep the earlier expiry. */
 static void add(struct tls_expiry *out, size_t *n, struct tls_expiry end, const char *file)
 {
     size_t i = 0;

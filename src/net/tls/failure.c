@@ -12,7 +12,8 @@
 #include <stdio.h>
 #include <string.h>
 
-/* The alerts with which the other end refuses a certificate, in the words of Go's library. */
+/* Return Go's error text for an alert with which the peer rejects a certificate, or NULL for other
+ * alerts. */
 static const char *refusal_text(int alert)
 {
     switch (alert) {
@@ -44,9 +45,9 @@ const char *tls_reason(void)
     return text ? text : "unknown error";
 }
 
-/* ---- What clients offer ---- */
+/* ---- Recording the ClientHello ---- */
 
-/* Numbers of two bytes each. */
+/* Decode a list of big-endian 16-bit numbers, and return their count. */
 static size_t read_numbers(const unsigned char *p, size_t n, uint16_t out[HELLO_LISTS])
 {
     size_t i = 0;
@@ -65,8 +66,8 @@ static int on_hello(SSL *ssl, int *alert, void *arg)
     (void)alert;
     (void)arg;
     pairs_on_hello(&s->credentials->pairs, ssl);
-    /* RFC 8446 4.2.9: no ticket for who does not say how he would use it, such as most of Go's
-     * clients. It costs as much as a small request. */
+    /* Send no session ticket to a client that lacks the psk_key_exchange_modes extension (RFC 8446
+     * 4.2.9), such as most Go clients. A ticket costs as much CPU time as a small request. */
     if (SSL_client_hello_get0_ext(ssl, TLSEXT_TYPE_psk_kex_modes, &p, &n) != 1)
         SSL_set_num_tickets(ssl, 0);
     n = SSL_client_hello_get0_ciphers(ssl, &p);
@@ -76,7 +77,8 @@ static int on_hello(SSL *ssl, int *alert, void *arg)
         h->version_n = read_numbers(p + 1, n - 1, h->versions);
         return SSL_CLIENT_HELLO_SUCCESS;
     }
-    /* Then it speaks all versions up to this one. */
+    /* Without the supported_versions extension, the client supports all versions up to
+     * legacy_version. */
     for (unsigned v = SSL_client_hello_get0_legacy_version(ssl); v >= TLS1_VERSION; v--)
         if (v <= TLS1_2_VERSION && h->version_n < HELLO_LISTS)
             h->versions[h->version_n++] = (uint16_t)v;
@@ -95,7 +97,7 @@ static void append_numbers(struct buf *out, const uint16_t *v, size_t n)
     buf_append_str(out, n ? "]" : "[]");
 }
 
-/* ---- What is wrong with a certificate ---- */
+/* ---- Errors in the peer's certificate ---- */
 
 static void append_time(struct buf *out, const ASN1_TIME *time)
 {
@@ -108,7 +110,7 @@ static void append_time(struct buf *out, const ASN1_TIME *time)
 static void append_now(struct buf *out)
 {
     ASN1_TIME *now = X509_gmtime_adj(NULL, 0);
-    must(now); /* only memory can be missing */
+    must(now); /* fails only if out of memory */
     append_time(out, now);
     ASN1_TIME_free(now);
 }
@@ -159,7 +161,7 @@ static enum tls_fault certificate_fault(const struct verdict *v, struct buf *tex
     return TLS_FAULT_CERTIFICATE;
 }
 
-/* A client's words for its server's certificate. */
+/* Append a client's error message for a server certificate that it has rejected. */
 static void explain_server(const struct handshake *s, const struct tls_cert_info *shown,
                            struct buf *text)
 {
@@ -198,7 +200,7 @@ const char *failure_of_open(enum tls_cause cause, bool server)
                   : "the CA of the server's certificate is no longer trusted";
 }
 
-/* ---- Why a client refuses our certificate ---- */
+/* ---- Why a client rejected the server's certificate ---- */
 
 static enum tls_cause cause_by_dates(const X509 *x)
 {
@@ -208,7 +210,8 @@ static enum tls_cause cause_by_dates(const X509 *x)
                                                              : TLS_CAUSE_NONE;
 }
 
-/* Go's clients send "bad certificate" whatever is wrong, so look at what they were shown. */
+/* Infer why the client rejected the server's certificate. Go clients send "bad certificate" for
+ * every cause, so also inspect the certificate that was presented. */
 static enum tls_cause cause_of_alert(const struct handshake *s, const SSL *ssl)
 {
     int alert = ERR_GET_REASON(ERR_peek_error()) - SSL_AD_REASON_OFFSET;
@@ -234,7 +237,7 @@ static enum tls_cause cause_of_alert(const struct handshake *s, const SSL *ssl)
     return host && !x509_is_for(own->cert, host) ? TLS_CAUSE_HOST : TLS_CAUSE_NONE;
 }
 
-/* ---- Everything else ---- */
+/* ---- Protocol errors ---- */
 
 static enum tls_fault protocol_fault(const struct hello *h, struct buf *text)
 {
@@ -267,7 +270,7 @@ static enum tls_fault protocol_fault(const struct hello *h, struct buf *text)
     default:
         break;
     }
-    /* An alert of the peer's: its number behind 1000. */
+    /* OpenSSL reports a peer's alert as the alert number plus SSL_AD_REASON_OFFSET. */
     if (reason > SSL_AD_REASON_OFFSET && reason < SSL_AD_REASON_OFFSET + 256) {
         int alert = reason - SSL_AD_REASON_OFFSET;
         buf_printf(text, "remote error: tls: %s", SSL_alert_desc_string_long(alert));
@@ -306,7 +309,7 @@ struct tls_failure failure_of(const struct handshake *s, const SSL *ssl, struct 
     return f;
 }
 
-/* ---- Who it was ---- */
+/* ---- Describing a certificate ---- */
 
 static void show_hosts(const X509 *x, char *out, size_t cap)
 {
@@ -316,7 +319,7 @@ static void show_hosts(const X509 *x, char *out, size_t cap)
     for (int i = 0; i < sk_GENERAL_NAME_num(names) && n + 1 < cap; i++) {
         int type;
         const ASN1_STRING *s = GENERAL_NAME_get0_value(sk_GENERAL_NAME_value(names, i), &type);
-        int length = ASN1_STRING_length(s); /* of an address, too, as whoever made it likes */
+        int length = ASN1_STRING_length(s); /* untrusted, even for an IP address */
         char ip[IP_TEXT_MAX];
         if (type == GEN_IPADD && !ip_write(slice_of(ASN1_STRING_get0_data(s), (size_t)length), ip))
             snprintf(ip, sizeof(ip), "?");

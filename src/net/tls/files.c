@@ -18,7 +18,7 @@ char *tls_next_file(const char **list)
     if (n == 0 && **list == '\0')
         return NULL;
     if ((*list)[n] == ',' && stat(*list, &st) == 0)
-        n = strlen(*list); /* a file whose name has a comma */
+        n = strlen(*list); /* the whole text is one file name that contains a comma */
     char *name = mem_printf("%.*s", (int)n, *list);
     *list += n + ((*list)[n] == ',');
     return name;
@@ -26,7 +26,7 @@ char *tls_next_file(const char **list)
 
 static uint64_t mix(uint64_t hash, uint64_t value)
 {
-    return (hash ^ value) * 0x100000001b3u + (value >> 32); /* as FNV does it */
+    return (hash ^ value) * 0x100000001b3u + (value >> 32); /* the FNV-1a prime */
 }
 
 uint64_t files_stamp(const struct tls *t)
@@ -36,7 +36,7 @@ uint64_t files_stamp(const struct tls *t)
         const char *left = t->words[i];
         for (char *name; (name = tls_next_file(&left)); free(name)) {
             struct stat st = {0};
-            (void)!stat(name, &st); /* one that is missing will be told */
+            (void)!stat(name, &st); /* a missing file is reported when it is loaded */
             hash = mix(mix(hash, st.st_dev), st.st_ino);
             hash = mix(mix(hash, (uint64_t)st.st_size), (uint64_t)st.st_ctim.tv_sec);
             hash = mix(hash, (uint64_t)st.st_ctim.tv_nsec);
@@ -66,7 +66,8 @@ enum rc files_bad(const char *file, struct err *err)
                    file, tls_reason());
 }
 
-/* A client that has several certificates chooses by these names. */
+/* Add the CA's name to the certificate request. A client with several certificates uses these names
+ * to choose one. */
 static void announce_ca(SSL_CTX *ctx, X509 *ca)
 {
     const STACK_OF(X509_NAME) *names = SSL_CTX_get_client_CA_list(ctx);
@@ -74,7 +75,7 @@ static void announce_ca(SSL_CTX *ctx, X509 *ca)
         if (X509_NAME_cmp(sk_X509_NAME_value(names, i), X509_get_subject_name(ca)) == 0)
             return;
     int added = SSL_CTX_add_client_CA(ctx, ca);
-    must(added == 1); /* only memory can be missing */
+    must(added == 1); /* fails only if out of memory */
 }
 
 enum rc files_load_cas(const char *path, bool server, SSL_CTX *ctx, struct err *err)
@@ -100,7 +101,7 @@ enum rc files_load_crls(const char *path, X509_STORE **out, struct err *err)
     if (rc != RC_OK)
         return rc;
     *out = X509_STORE_new();
-    must(*out); /* only memory can be missing */
+    must(*out); /* fails only if out of memory */
     for (int i = 0; i < sk_X509_CRL_num(f.crls); i++) {
         int added = X509_STORE_add_crl(*out, sk_X509_CRL_value(f.crls, i));
         must(added == 1);

@@ -113,18 +113,19 @@ MUST_USE enum rc ciphers_list(const char *const *names, size_t n, struct buf *ou
  * fastest. */
 void ciphers_order(SSL_CTX *ctx);
 
-/* verify.c */
+/* ---- verify.c ---- */
 void verify_install(SSL_CTX *ctx, const struct tls_options *opt);
 /* Return true if a session with this certificate chain may be resumed, and if so set s->verdict. */
 bool verify_resumed(struct handshake *s, STACK_OF(X509) *path);
 /* Verify a certificate again, for the current time and credentials, and update the verdict. Returns
  * true if the certificate is still accepted. */
 bool verify_again(const struct tls *t, const SSL *ssl, struct verdict *v);
-/* Return whether an accepted certificate is neither expired nor revoked, but its CA was removed. */
+/* Return true if a previously accepted certificate now fails only because its CA was removed, and
+ * is neither expired nor revoked. */
 bool verify_lacks_only_ca(const struct tls *t, const struct verdict *v);
 void verdict_fini(struct verdict *v);
 
-/* published.c */
+/* ---- published.c ---- */
 const STACK_OF(X509_CRL) *published_lists(const struct published *p); /* NULL if p is NULL */
 bool crl_revokes(X509_CRL *crl, X509 *x);
 bool published_revokes(const struct published_slot *slot, X509 *x);
@@ -133,7 +134,7 @@ bool published_revokes(const struct published_slot *slot, X509 *x);
 void sessions_install(struct credentials *l);
 void sessions_fini(struct issuers *known);
 
-/* files.c */
+/* ---- files.c ---- */
 uint64_t files_stamp(const struct tls *t); /* a value that changes when a file changes */
 /* Set err to OpenSSL's reason for rejecting a certificate in this file. */
 enum rc files_bad(const char *file, struct err *err);

@@ -16,7 +16,7 @@ static struct tls_layer *tls_layer_of(struct layer *l)
     return CONTAINER_OF(l, struct tls_layer, layer);
 }
 
-/* ---- bytes to and from OpenSSL ---- */
+/* ---- The BIO between OpenSSL and the connection's buffers ---- */
 
 static int bio_write(BIO *bio, const char *p, int n)
 {
@@ -44,22 +44,22 @@ static long bio_ctrl(BIO *bio, int what, long number, void *p)
     (void)bio;
     (void)number;
     (void)p;
-    return what == BIO_CTRL_FLUSH; /* what was written is on its way */
+    return what == BIO_CTRL_FLUSH; /* a flush always succeeds; nothing else is supported */
 }
 
 BIO_METHOD *tls_bio_method(void)
 {
     BIO_METHOD *method = BIO_meth_new(BIO_TYPE_SOURCE_SINK, "layer");
-    must(method); /* only memory can be missing */
+    must(method); /* fails only if out of memory */
     BIO_meth_set_write(method, bio_write);
     BIO_meth_set_read(method, bio_read);
     BIO_meth_set_ctrl(method, bio_ctrl);
     return method;
 }
 
-/* ---- the handshake ---- */
+/* ---- The handshake ---- */
 
-/* One of opt's functions is about to be called. */
+/* Record that on_ready or on_fail is about to be called, and stop the handshake timer. */
 static void mark_reported(struct tls_layer *t)
 {
     t->reported = true;
@@ -84,7 +84,7 @@ static void on_deadline(struct timer *timer)
     t->layer.below->finish(t->layer.below);
 }
 
-/* Who speaks HTTP to this port is told so, in the words of Go's servers. */
+/* If the client sent plain HTTP to this TLS port, reply with the same error as Go's servers. */
 static void answer_plaintext(struct tls_layer *t)
 {
     int reason = ERR_GET_REASON(ERR_peek_error());
@@ -114,7 +114,7 @@ static void on_state(const SSL *ssl, int where, int value)
     (void)value;
     if (where & SSL_CB_LOOP && (state == TLS_ST_SR_KEY_UPDATE || state == TLS_ST_CR_KEY_UPDATE) &&
         ++t->key_updates > TLS_KEY_UPDATES_MAX)
-        t->in.n = 0; /* OpenSSL would go through all of them in one call */
+        t->in.n = 0; /* drop the input, or OpenSSL would process all key updates in one call */
 }
 
 static enum rc ready(struct tls_layer *t)
@@ -124,7 +124,7 @@ static enum rc ready(struct tls_layer *t)
     AUTO(buf_fini) struct buf name = {0};
     const X509 *x = SSL_get0_peer_certificate(t->ssl);
     if (SSL_get_verify_mode(t->ssl) == SSL_VERIFY_NONE)
-        x = NULL; /* nobody has checked it */
+        x = NULL; /* the certificate was not verified */
     if (x)
         names_user(x, t->opt.tls->opt.clients.user, &name);
     SSL_get0_alpn_selected(t->ssl, &protocol, &protocol_n);
@@ -140,7 +140,8 @@ static enum rc ready(struct tls_layer *t)
     SSL_set_info_callback(t->ssl, on_state);
     list_add_tail(&t->opt.tls->layers, &t->in_tls);
     if (t->opt.tls->opt.server && t->handshake->credentials->pairs.n > 1)
-        SSL_certs_clear(t->ssl); /* its key would else stay for as long as the connection */
+        /* release the private key, which would otherwise stay until the connection closes */
+        SSL_certs_clear(t->ssl);
     if (t->above->ops->pending(t->above))
         t->layer.below->wake(t->layer.below);
     return RC_OK;
@@ -149,15 +150,15 @@ static enum rc ready(struct tls_layer *t)
 static void expect_host(struct tls_layer *t, const char *host)
 {
     size_t n = strlen(host);
-    n -= n > 1 && host[n - 1] == '.'; /* which is not part of a certificate's name */
+    n -= n > 1 && host[n - 1] == '.'; /* names in certificates have no trailing dot */
     if (strchr(host, ':'))
-        n = strcspn(host, "%"); /* nor is the zone of an IPv6 address */
+        n = strcspn(host, "%"); /* addresses in certificates have no IPv6 zone */
     t->handshake->host = n ? mem_printf("%.*s", (int)n, host) : mem_strdup("localhost");
     if (!ip_is_address(t->handshake->host))
         SSL_set_tlsext_host_name(t->ssl, t->handshake->host);
 }
 
-/* With the settings as they are now. */
+/* Create the SSL object, using the currently loaded credentials. */
 static void begin_handshake(struct tls_layer *t)
 {
     struct tls *tls = t->opt.tls;
@@ -166,12 +167,12 @@ static void begin_handshake(struct tls_layer *t)
     t->handshake->opt = &tls->opt;
     t->handshake->credentials = tls->credentials;
     tls->credentials->refs++;
-    t->ssl = SSL_new(tls->credentials->ctx); /* which keeps it */
-    must(bio && t->ssl);                     /* only memory can be missing */
+    t->ssl = SSL_new(tls->credentials->ctx); /* takes a reference to ctx */
+    must(bio && t->ssl);                     /* fails only if out of memory */
     SSL_set_app_data(t->ssl, t->handshake);
     BIO_set_data(bio, t);
     BIO_set_init(bio, 1);
-    SSL_set_bio(t->ssl, bio, bio); /* which owns it now */
+    SSL_set_bio(t->ssl, bio, bio); /* t->ssl takes ownership of bio */
     if (tls->opt.server)
         SSL_set_accept_state(t->ssl);
     else
@@ -193,25 +194,25 @@ static void end_handshake(struct tls_layer *t)
     free(s);
 }
 
-/* On whatever thread. */
+/* Run one step of the handshake. May run on the loop thread or on a worker. */
 static void take_step(struct tls_layer *t)
 {
     struct handshake *s = t->handshake;
     must(s);
-    ERR_clear_error(); /* others of this thread may have left some */
+    ERR_clear_error(); /* other code on this thread may have left errors */
     int rv = SSL_do_handshake(t->ssl);
     s->result = SSL_get_error(t->ssl, rv);
     s->error = ERR_peek_error();
 }
 
-/* What has the step come to? RC_AGAIN: it needs more from the peer. */
+/* Handle the result of a handshake step. Returns RC_AGAIN if more input from the peer is needed. */
 static enum rc check_handshake_step(struct tls_layer *t)
 {
     struct handshake *s = t->handshake;
     enum rc rc = RC_AGAIN;
     if (s->result == SSL_ERROR_WANT_READ)
         return rc;
-    /* The files may have been read again since the handshake began. */
+    /* Verify again, because the TLS files may have been reloaded since the handshake began. */
     bool accepted = s->result == SSL_ERROR_NONE && verify_again(t->opt.tls, t->ssl, &s->verdict);
     rc = accepted ? ready(t) : handshake_failed(t);
     end_handshake(t);
@@ -224,13 +225,13 @@ static enum rc run_handshake(struct tls_layer *t)
     return check_handshake_step(t);
 }
 
-/* A client, which speaks first and has not yet. */
+/* Return true for a client that has not sent its ClientHello yet. */
 static bool is_to_begin(const struct tls_layer *t)
 {
     return !t->reported && !t->opt.tls->opt.server && SSL_in_before(t->ssl);
 }
 
-/* ---- the layer above ---- */
+/* ---- Operations for the layer above (struct layer_below) ---- */
 
 static struct tls_layer *above_of(struct layer_below *b)
 {
@@ -263,16 +264,17 @@ static void below_end(struct layer_below *b)
     t->layer.below->end(t->layer.below);
 }
 
-/* ---- the layer ---- */
+/* ---- Reading ---- */
 
-/* Other code on this thread may have left errors. Looking costs much less than clearing. */
+/* Clear errors that other code on this thread has left. Check first, which is much cheaper than
+ * clearing. */
 static void clear_errors(void)
 {
     if (ERR_peek_error() != 0)
         ERR_clear_error();
 }
 
-/* One record, if it is there as a whole. */
+/* Decrypt one record and feed it to the layer above. Returns RC_AGAIN if more input is needed. */
 static enum rc read_record(struct tls_layer *t)
 {
     NOT_ZEROED uint8_t plain[SSL3_RT_MAX_PLAIN_LENGTH];
@@ -285,7 +287,8 @@ static enum rc read_record(struct tls_layer *t)
         t->key_updates = 0;
         enum rc rc = t->above->ops->feed(t->above, slice_of(plain, (size_t)n));
         secret_wipe(plain, (size_t)n);
-        /* A read that finds nothing would still allocate and free OpenSSL's buffer. */
+        /* Stop if no input is left: an empty SSL_read would still allocate and free OpenSSL's
+         * buffer. */
         return rc == RC_OK && t->in.n == 0 && !SSL_has_pending(t->ssl) ? RC_AGAIN : rc;
     }
     switch (SSL_get_error(t->ssl, n)) {
@@ -297,14 +300,14 @@ static enum rc read_record(struct tls_layer *t)
             return RC_END;
         t->above->ops->ended(t->above);
         return RC_OK;
-    default: /* such as an alert: with TLS 1.3 it may come after the handshake */
+    default: /* for example an alert, which in TLS 1.3 may follow the handshake */
         t->below.why = tls_reason();
         t->out_over = true;
         return RC_CLOSED;
     }
 }
 
-/* Read what there is, or finish reading after an error. */
+/* Process all input in t->in. If rc is not RC_OK, skip the input and only handle that result. */
 static enum rc read_on(struct tls_layer *t, enum rc rc)
 {
     while (rc == RC_OK && !t->in_over) {
@@ -312,14 +315,14 @@ static enum rc read_on(struct tls_layer *t, enum rc rc)
         rc = t->above ? read_record(t) : run_handshake(t);
     }
     t->in = (struct slice){0};
-    /* TLS sends answers by itself, for example to a request for another handshake. Emit sends them,
-     * too. */
+    /* OpenSSL generates some replies itself, for example to a renegotiation request. Limit how many
+     * of them may be queued. */
     if (t->out.n > TLS_UNREAD_MAX) {
         t->below.why = "the remote side keeps sending TLS messages that need a reply, but does not "
                        "read the replies";
         rc = RC_LIMIT;
     }
-    if (rc != RC_OK && rc != RC_AGAIN) /* then the layer below finishes */
+    if (rc != RC_OK && rc != RC_AGAIN) /* the error makes the layer below close the connection */
         t->in_over = t->ending = true;
     if (t->out.n > 0)
         t->layer.below->wake(t->layer.below);
@@ -339,7 +342,7 @@ static void layer_free(struct tls_layer *t)
     free(t);
 }
 
-/* ---- a handshake's steps, on a worker ---- */
+/* ---- Handshake steps on a worker thread ---- */
 
 static void on_worker(struct job *job)
 {
@@ -348,15 +351,16 @@ static void on_worker(struct job *job)
         take_step(t);
 }
 
-/* Will our private key be used? To sign, in the answer to the hello, in whatever pieces that comes;
- * or to decrypt, if RSA exchanges the keys. All else is cheaper than a worker; and an alert, or
- * what is no TLS, must be read at once: its sender may be gone before a worker looks at it. */
+/* Return true if this input may make OpenSSL use the private key: to sign in reply to the
+ * ClientHello, which may arrive in pieces, or to decrypt an RSA key exchange. Other steps cost less
+ * than a switch to a worker. An alert or non-TLS input must be handled immediately, because the
+ * sender may disconnect before a worker gets to it. */
 static bool takes_key(const SSL *ssl, struct slice in)
 {
     uint8_t none;
     if (in.p[0] == SSL3_RT_ALERT || (SSL_in_before(ssl) && in.p[0] != SSL3_RT_HANDSHAKE))
         return false;
-    if (SSL_get_state(ssl) == TLS_ST_SW_SRVR_DONE) /* of TLS 1.2 */
+    if (SSL_get_state(ssl) == TLS_ST_SW_SRVR_DONE) /* TLS 1.2: the client's key exchange is next */
         return SSL_CIPHER_get_kx_nid(SSL_get_pending_cipher(ssl)) == NID_kx_rsa;
     return SSL_get_finished(ssl, &none, 0) == 0;
 }
@@ -376,7 +380,7 @@ static void hand_over(struct tls_layer *t, struct slice in)
 static enum rc layer_feed(struct layer *l, struct slice in)
 {
     struct tls_layer *t = tls_layer_of(l);
-    if (t->on_worker) { /* it is not paused, so that we notice when the client gives up */
+    if (t->on_worker) { /* keep reading, to notice if the client disconnects */
         buf_append_slice(&t->early, in);
         if (t->early.n > TLS_EARLY_MAX)
             t->layer.below->pause(t->layer.below, true);
@@ -402,7 +406,7 @@ static void on_back(struct job *job)
     }
     env_after(t->opt.env, &t->deadline, t->left_ns);
     t->layer.below->pause(t->layer.below, false);
-    /* OpenSSL keeps errors by thread: this one goes on with the worker's. */
+    /* OpenSSL's error queue is thread-local, so copy the worker's error to this thread. */
     ERR_clear_error();
     if (t->handshake->error)
         ERR_raise(ERR_GET_LIB(t->handshake->error), ERR_GET_REASON(t->handshake->error));
@@ -446,8 +450,10 @@ static enum rc layer_emit(struct layer *l, struct buf *out, size_t max)
         rc = run_handshake(t) == RC_AGAIN ? RC_OK : RC_CLOSED;
     }
     if (t->above && t->out.n < max) {
-        secret_buf_reserve(plain, 2 * max); /* it may be more than max, by a frame */
-        if (!t->verdict.cause)              /* else a busy watch would keep the connection open */
+        secret_buf_reserve(plain, 2 * max); /* emit may exceed max by one frame */
+        /* A rejected peer gets no more data. Otherwise a busy watch would keep the connection
+         * open. */
+        if (!t->verdict.cause)
             rc = t->above->ops->emit(t->above, plain, max - t->out.n);
         if (plain->n == 0 && t->ending && !t->out_over)
             send_close_notify(t);
@@ -468,7 +474,7 @@ static bool layer_pending(const struct layer *l)
                              (t->above && !t->out_over && t->above->ops->pending(t->above)));
 }
 
-/* The socket's end, which is expected after the peer's close_notify. */
+/* Handle the socket's EOF. Unless close_notify came first, the data may be truncated. */
 static void layer_ended(struct layer *l)
 {
     struct tls_layer *t = tls_layer_of(l);
@@ -483,7 +489,7 @@ static void layer_close(struct layer *l, enum rc why)
     struct tls_layer *t = tls_layer_of(l);
     if (why == RC_OK)
         why = t->failed;
-    /* Without close_notify the rest may have been cut off on the way. */
+    /* Without close_notify, the data may have been truncated, so do not report a clean end. */
     if (t->cut || (why == RC_END && !t->heard_end))
         why = RC_CLOSED;
     if (t->above)
@@ -502,7 +508,7 @@ static void layer_close(struct layer *l, enum rc why)
         layer_free(t);
 }
 
-/* ---- beginning ---- */
+/* ---- Creating the layer ---- */
 
 struct layer *tls_layer_new(const struct tls_layer_options *opt)
 {

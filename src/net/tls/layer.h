@@ -65,20 +65,21 @@ struct layer *tls_layer_new(const struct tls_layer_options *opt);
 
 #define TLS_DRAIN_MS 3000u
 
-/* From now on, tls_close_untrusted calls `drain` for a server's connection whose only fault is a
- * removed CA, and closes it TLS_DRAIN_MS later. The client can finish its requests, and connect
- * again with a renewed certificate. */
+/* Enable graceful closing. If a client's certificate fails only because its CA was removed,
+ * tls_close_untrusted calls `drain` and closes the connection TLS_DRAIN_MS later. The client can
+ * finish its requests, and reconnect with a renewed certificate. */
 void tls_set_drain(struct tls *tls, void (*drain)(struct layer *above));
 
 #define TLS_FOLLOW_MS 2000u
 
-/* For a client's connection, from within on_ready; does nothing without tls_set_drain. From now on,
- * check the TLS files every TLS_FOLLOW_MS. Once the client's certificate is from another CA, drain
- * the connection in the same way, so that the old CA can be removed. */
+/* Make a client connection check its TLS files every TLS_FOLLOW_MS. When the client's certificate
+ * has been replaced by one from another CA, the connection is drained and closed, so that the old
+ * CA can be removed. Call this from on_ready. It does nothing unless tls_set_drain was called. */
 void tls_layer_follow_ca(struct layer *l, struct env *env);
 
-/* Return the number of open connections whose peer has a certificate from the CA with this key
- * identifier, and visit the first `max` of them. The slices are valid only during the call. */
+/* tls_list_peers returns the number of open connections whose peer certificate was issued by the CA
+ * with this key identifier, and calls `visit` for the first `max` of them. The slices are valid
+ * only during that call. */
 typedef void tls_visit_fn(void *arg, struct slice address, struct slice certificate_pem);
 size_t tls_list_peers(struct tls *tls, struct slice ca_key_id, size_t max, tls_visit_fn *visit,
                       void *arg);

@@ -7,7 +7,7 @@
 #include <openssl/x509v3.h>
 #include <stdlib.h>
 
-/* Of several the last one, as in Go, and so etcd. */
+/* Append the subject's common name. If there are several, use the last one, as Go and etcd do. */
 static void common_name(const X509 *x, struct buf *out)
 {
     const X509_NAME *subject = X509_get_subject_name(x);
@@ -66,7 +66,7 @@ void tls_peer_sans(const struct tls_peer *peer, struct tls_sans *out)
             add(&out->dns, &out->dns_n, mem_printf("%.*s", n, (const char *)p));
         else if (type == GEN_IPADD && ip_write(slice_of(p, (size_t)n), ip))
             add(&out->ip, &out->ip_n, mem_strdup(ip));
-        else if (type == GEN_DNS || type == GEN_IPADD) /* one that no peer can have */
+        else if (type == GEN_DNS || type == GEN_IPADD) /* add a name that matches no peer */
             add(&out->dns, &out->dns_n, mem_strdup("*malformed*"));
     }
     GENERAL_NAMES_free(names);

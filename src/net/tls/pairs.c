@@ -9,9 +9,10 @@
 #include <openssl/x509v3.h>
 #include <stdlib.h>
 
-/* ---- Of several, those for the host that a client names ---- */
+/* ---- Selecting a certificate for a client ---- */
 
-/* For TLS 1.2 a suite, too, says which kind of key it takes. */
+/* Return true if the client and the server share a cipher suite for this key type. In TLS 1.2, the
+ * suite determines the key type. */
 static bool has_suite(const SSL *ssl, const EVP_PKEY *key)
 {
     const STACK_OF(SSL_CIPHER) *offered = SSL_get_client_ciphers(ssl);
@@ -26,7 +27,7 @@ static bool has_suite(const SSL *ssl, const EVP_PKEY *key)
     return false;
 }
 
-/* Does the client's offer allow this kind of key? */
+/* Return true if the client supports this certificate's key type. */
 static bool suits(SSL *ssl, const struct pair *p)
 {
     int found = SSL_check_chain(ssl, p->cert, p->key, p->chain);
@@ -35,8 +36,8 @@ static bool suits(SSL *ssl, const struct pair *p)
     return (found & CERT_PKEY_SIGN) && (found & CERT_PKEY_EE_PARAM) && has_suite(ssl, p->key);
 }
 
-/* How well a certificate fits, beyond the kind of its key. One that has ended is better than
- * another host's: who sees it knows what to do. */
+/* Score a certificate; higher is better. Matching the host counts more than being valid now,
+ * because an "expired" error tells the user what to fix. */
 static unsigned fitness(X509 *x, const char *host)
 {
     bool valid = X509_cmp_current_time(X509_get0_notBefore(x)) < 0 &&
@@ -44,7 +45,8 @@ static unsigned fitness(X509 *x, const char *host)
     return 1u + valid + (host && x509_is_for(x, host) ? 2u : 0u);
 }
 
-/* OpenSSL asks before it chooses among our certificates; not for a session that is resumed. */
+/* OpenSSL's callback for selecting the server's certificate. It is not called for a resumed
+ * session. */
 static int choose(SSL *ssl, void *arg)
 {
     const struct handshake *s = SSL_get_app_data(ssl);
@@ -78,7 +80,7 @@ void pairs_on_hello(const struct pairs *p, SSL *ssl)
         SSL_set_session_id_context(ssl, name, sizeof(name));
 }
 
-/* ---- Reading them ---- */
+/* ---- Loading certificates and keys ---- */
 
 void pairs_fini(struct pairs *p)
 {
@@ -91,8 +93,8 @@ void pairs_fini(struct pairs *p)
     p->n = 0;
 }
 
-/* A key that we had before stays the one in memory: connections hold on to it, and there is little
- * room for keys. */
+/* If the previous credentials hold an equal key, return that copy instead of `key`. Open
+ * connections keep the old copy alive, and the locked memory for keys is small. */
 static EVP_PKEY *find_key(const struct credentials *before, EVP_PKEY *key)
 {
     for (size_t i = 0; before && i < before->pairs.n; i++)
@@ -117,7 +119,7 @@ static enum rc load_pair(const struct credentials *before, const char *cert, con
     if (sk_X509_num(certs.certs) > 0)
         out->chain = X509_chain_up_ref(certs.certs);
     EVP_PKEY_up_ref(out->key);
-    ERR_clear_error(); /* keys were compared, and not all are alike */
+    ERR_clear_error(); /* comparing different keys can leave errors */
     return RC_OK;
 }
 
@@ -158,7 +160,8 @@ enum rc pairs_load(const struct tls *t, struct credentials *to, struct err *err)
         free(cert);
         free(key);
     }
-    for (size_t i = all->n; rc == RC_OK && i-- > 0;) { /* the first of each kind of key stays */
+    /* reversed, so the first of each key type wins */
+    for (size_t i = all->n; rc == RC_OK && i-- > 0;) {
         const struct pair *p = &all->v[i];
         if (SSL_CTX_use_cert_and_key(to->ctx, p->cert, p->key, p->chain, 1) != 1)
             rc = files_bad(p->file, err);
@@ -166,6 +169,6 @@ enum rc pairs_load(const struct tls *t, struct credentials *to, struct err *err)
     if (t->opt.server && all->n > 1)
         SSL_CTX_set_cert_cb(to->ctx, choose, NULL);
     if (rc == RC_OK)
-        ERR_clear_error(); /* keys were compared, and not all are alike */
+        ERR_clear_error(); /* comparing different keys can leave errors */
     return rc;
 }

@@ -24,7 +24,8 @@ const STACK_OF(X509_CRL) *published_lists(const struct published *p)
     return p ? p->lists : NULL;
 }
 
-/* The first search would otherwise sort them while another thread reads them. */
+/* Sort the CRL's entries now. Otherwise OpenSSL sorts them at the first search, possibly while
+ * another thread is reading them. */
 static void sort_entries(X509_CRL *crl)
 {
     sk_X509_REVOKED_sort(X509_CRL_get_REVOKED(crl));
@@ -33,7 +34,7 @@ static void sort_entries(X509_CRL *crl)
 static void add_list(STACK_OF(X509_CRL) *to, X509_CRL *crl)
 {
     int added = X509_CRL_up_ref(crl) == 1 ? sk_X509_CRL_push(to, crl) : 0;
-    must(added > 0); /* only memory can be missing */
+    must(added > 0); /* fails only if out of memory */
 }
 
 static struct published *copy_of(const STACK_OF(X509_CRL) *lists)
@@ -107,7 +108,8 @@ static X509 *signer_of(X509_CRL *crl, const STACK_OF(X509) *cas)
     return NULL;
 }
 
-/* Raise *highest to the numbers of the CA's lists. Returns true if the CA has a numbered list. */
+/* Raise *highest to the highest CRL number among the lists that the CA has signed. Returns true if
+ * there is such a list. */
 static bool find_highest(X509 *ca, const STACK_OF(X509_CRL) *lists, uint64_t *highest)
 {
     bool found = false;
@@ -128,9 +130,9 @@ static bool has_serial(X509_CRL *crl, const ASN1_INTEGER *serial)
     return X509_CRL_get0_by_serial(crl, &entry, serial) == 1;
 }
 
-/* Return true if crl revokes a key that no other list does. An outdated copy of a CA may sign a
- * list with any number, so the numbers alone would let it undo, or fail to make, such a revocation.
- */
+/* Return true if crl revokes a key that no other list revokes. Such a list is kept regardless of
+ * its CRL number, because an outdated copy of the CA may sign a list with any number, and a key
+ * revocation must never be lost. */
 static bool is_needed(X509_CRL *crl, const STACK_OF(X509_CRL) *lists)
 {
     const STACK_OF(X509_REVOKED) *entries = X509_CRL_get_REVOKED(crl);
@@ -278,8 +280,8 @@ bool published_is_revoked(const struct tls *t, struct slice pem)
     return revoked;
 }
 
-/* Return true if no other list of the same issuer has a higher number, and none before it has the
- * same number. */
+/* Return true if list `at` has the highest CRL number of its issuer. Of lists with equal numbers,
+ * the first one counts. */
 static bool is_newest(const STACK_OF(X509_CRL) *lists, int at, uint64_t number)
 {
     for (int i = 0; i < sk_X509_CRL_num(lists); i++) {

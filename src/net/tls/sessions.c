@@ -25,7 +25,8 @@ static bool has_same_issuers(const STACK_OF(X509) *a, const STACK_OF(X509) *b)
     return true;
 }
 
-/* TLS_ISSUERS_MAX: there is no room, and the session will not be resumed. */
+/* Store the chain unless its issuers are already known, and return its index. Returns
+ * TLS_ISSUERS_MAX if the table is full; the session then cannot be resumed. */
 static uint32_t remember(struct issuers *known, STACK_OF(X509) *path)
 {
     uint32_t i = 0;
@@ -34,13 +35,14 @@ static uint32_t remember(struct issuers *known, STACK_OF(X509) *path)
         i++;
     if (i == known->n && i < TLS_ISSUERS_MAX) {
         known->paths[known->n++] = X509_chain_up_ref(path);
-        must(known->paths[i]); /* only memory can be missing */
+        must(known->paths[i]); /* fails only if out of memory */
     }
     CRYPTO_THREAD_unlock(known->lock);
     return i;
 }
 
-/* The path of a session's certificate; it borrows the certificates. NULL: it is not known. */
+/* Return the certificate chain of a session, or NULL if it is unknown. The returned stack does not
+ * own the certificates. */
 static STACK_OF(X509) *recall(struct issuers *known, SSL_SESSION *session)
 {
     void *data;
@@ -71,7 +73,8 @@ static int on_new_ticket(SSL *ssl, void *arg)
     return SSL_SESSION_set1_ticket_appdata(session, &i, sizeof(i));
 }
 
-/* An ignored ticket leads to a full handshake, which tells the client what is wrong. */
+/* Decide whether a session ticket may be used. Ignoring the ticket causes a full handshake, which
+ * reports the exact error to the client. */
 static SSL_TICKET_RETURN on_ticket(SSL *ssl, SSL_SESSION *session, const unsigned char *key_name,
                                    size_t key_name_n, SSL_TICKET_STATUS status, void *arg)
 {
@@ -94,8 +97,8 @@ static SSL_TICKET_RETURN on_ticket(SSL *ssl, SSL_SESSION *session, const unsigne
 void sessions_install(struct credentials *l)
 {
     l->issuers.lock = CRYPTO_THREAD_lock_new();
-    must(l->issuers.lock); /* only memory can be missing */
+    must(l->issuers.lock); /* fails only if out of memory */
     SSL_CTX_set_session_cache_mode(l->ctx, SSL_SESS_CACHE_OFF);
-    SSL_CTX_set_num_tickets(l->ctx, 1); /* each costs as much as a small request */
+    SSL_CTX_set_num_tickets(l->ctx, 1); /* a ticket costs as much as a small request */
     SSL_CTX_set_session_ticket_cb(l->ctx, on_new_ticket, on_ticket, NULL);
 }

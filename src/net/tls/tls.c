@@ -13,17 +13,19 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* Memory for private keys, and for what is computed with them: a few KiB each. Powers of two. */
+/* Total size and minimum allocation of OpenSSL's secure heap; both must be powers of two. Each
+ * private key, with its intermediate values, needs a few KiB. */
 #define KEYS_BYTES (256u << 10)
 #define KEYS_PIECE 32u
 
-/* A server's for TLS 1.2, unless told others: none that a scanner has a word against. */
+/* A server's default TLS 1.2 cipher suites. They are limited to those that security scanners
+ * accept. */
 #define SUITES_12 "ECDHE+AESGCM:ECDHE+CHACHA20"
 
 static enum rc load_trusted(SSL_CTX *ctx, const struct tls_options *opt, struct err *err)
 {
     if (opt->server && !opt->clients.ask && !text_is_set(opt->cacert))
-        return RC_OK; /* it trusts nobody, and asks for nothing */
+        return RC_OK; /* the server does not verify clients, so it needs no CAs */
     if (!text_is_set(opt->cacert) && opt->skip_verify)
         return RC_OK; /* the system's CAs take long to load, and would not be used */
     if (!text_is_set(opt->cacert)) {
@@ -35,11 +37,11 @@ static enum rc load_trusted(SSL_CTX *ctx, const struct tls_options *opt, struct 
 
 void tls_guard_keys(void)
 {
-    if (!CRYPTO_secure_malloc_initialized()) /* if this fails, keys are on the heap */
+    if (!CRYPTO_secure_malloc_initialized()) /* on failure, keys use the normal heap */
         (void)CRYPTO_secure_malloc_init(KEYS_BYTES, KEYS_PIECE);
 }
 
-/* RFC 7301 3.1: a byte says how long each is. */
+/* Encode the ALPN protocol list, with a length byte before each name (RFC 7301 3.1). */
 static void encode_protocols(struct tls *t)
 {
     const char *list = t->opt.protocols;
@@ -53,7 +55,8 @@ static void encode_protocols(struct tls *t)
     }
 }
 
-/* A server's: the first of ours that the client has, too. */
+/* The server's ALPN callback. Selects the first of the server's protocols that the client
+ * offers. */
 static int choose_protocol(SSL *ssl, const unsigned char **out, unsigned char *n,
                            const unsigned char *in, unsigned in_n, void *arg)
 {
@@ -67,7 +70,7 @@ static int choose_protocol(SSL *ssl, const unsigned char **out, unsigned char *n
     return SSL_TLSEXT_ERR_OK;
 }
 
-/* ---- Reading it all ---- */
+/* ---- Loading the settings ---- */
 
 static enum rc set_versions(SSL_CTX *ctx, const struct tls_options *opt, struct err *err)
 {
@@ -81,8 +84,8 @@ static enum rc set_versions(SSL_CTX *ctx, const struct tls_options *opt, struct 
                           : opt->server         ? SUITES_12
                                                 : NULL;
     if (rc == RC_OK && allowed && SSL_CTX_set_cipher_list(ctx, allowed) != 1) {
-        min = TLS_VERSION_13; /* none of them is for TLS 1.2 */
-        ERR_clear_error();    /* it is no reason for what may fail later */
+        min = TLS_VERSION_13; /* none of the allowed suites is a TLS 1.2 suite */
+        ERR_clear_error();    /* do not report this error for a later failure */
     }
     buf_fini(&list);
     SSL_CTX_set_min_proto_version(ctx, numbers[min]);
@@ -122,8 +125,9 @@ static enum rc load(struct tls *t, struct credentials *to, struct err *err)
 {
     SSL_CTX *ctx = to->ctx;
     SSL_CTX_set_options(ctx, SSL_OP_NO_RENEGOTIATION); /* RFC 9113, 9.2.1 */
-    SSL_CTX_set_mode(ctx, SSL_MODE_RELEASE_BUFFERS);   /* what is idle keeps none */
-    /* The chain is what the file has. OpenSSL would look for one anew in each handshake. */
+    SSL_CTX_set_mode(ctx, SSL_MODE_RELEASE_BUFFERS);   /* idle connections keep no buffers */
+    /* Send only the chain from the file. Otherwise OpenSSL would build a chain in every
+     * handshake. */
     SSL_CTX_set_mode(ctx, SSL_MODE_NO_AUTO_CHAIN);
     SSL_CTX_set_session_id_context(ctx, (const unsigned char *)"moat", 4);
     verify_install(ctx, &t->opt);
@@ -151,7 +155,8 @@ struct tls_reading tls_reading_begin(struct tls *t, bool forced)
 void tls_reading_run(struct tls_reading *r)
 {
     struct tls *t = r->tls;
-    r->stamp = files_stamp(t); /* first: what changes while it is read is read again */
+    /* stamp first, so that a change during the read causes another reload */
+    r->stamp = files_stamp(t);
     r->tried = r->forced || r->stamp != t->stamp;
     if (!r->tried)
         return;
@@ -210,12 +215,12 @@ struct tls *tls_new(const struct tls_options *opt, struct err *err)
     t->opt.protocols = t->words[4];
     t->opt.domain = t->words[5];
     size_t n = strlen(t->opt.domain);
-    if (n > 1 && t->opt.domain[n - 1] == '.') /* which is not part of a certificate's name */
+    if (n > 1 && t->opt.domain[n - 1] == '.') /* names in certificates have no trailing dot */
         t->words[5][n - 1] = '\0';
     encode_protocols(t);
     t->method = tls_bio_method();
     t->published.lock = CRYPTO_THREAD_lock_new();
-    must(t->published.lock); /* only memory can be missing */
+    must(t->published.lock); /* fails only if out of memory */
     t->refs = 1;
     list_init(&t->layers);
     if (tls_reload(t, err) == RC_OK)

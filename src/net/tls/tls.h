@@ -112,7 +112,8 @@ struct tls_expiry {
 };
 /* List when the loaded files expire, and return the count. Files that never expire are omitted. */
 size_t tls_expiries(const struct tls *t, struct tls_expiry out[TLS_EXPIRIES_MAX]);
-/* Accepts NULL. Open connections keep working. OpenSSL 3.2 has a function named tls_free. */
+/* Release the settings; t may be NULL. Open connections keep working. The name tls_free is taken by
+ * OpenSSL 3.2. */
 void tls_destroy(struct tls *t);
 
 #endif

@@ -16,23 +16,24 @@
 #include <openssl/err.h>
 #include <openssl/x509v3.h>
 
-/* Paths through the other end's intermediates that may have a false signature before the search
- * ends. Anybody can invent intermediates, and their signatures are checked on the event loop. */
+/* The search stops after this many paths through the peer's intermediate certificates have had a
+ * bad signature. Anybody can forge intermediates, and checking their signatures blocks the event
+ * loop. */
 #define TLS_FALSE_PATHS_MAX 8u
 
 /* One path, and the settings that it is checked against. */
 struct candidate {
     const struct tls_options *opt;
     const struct credentials *credentials;
-    const char *host; /* that was dialed; NULL: any */
+    const char *host; /* the host that was dialed; NULL accepts any host */
     STACK_OF(X509) *path;
 };
 
 /* The result of one check. */
 struct finding {
-    enum tls_cause cause; /* TLS_CAUSE_NONE: the check has passed */
-    int error;            /* OpenSSL's number, by which it chooses the alert */
-    int depth;            /* of the certificate at fault; 0: the peer's own */
+    enum tls_cause cause; /* TLS_CAUSE_NONE if the check passed */
+    int error;            /* OpenSSL's error code, which determines the TLS alert */
+    int depth;            /* index of the faulty certificate in the path; 0 is the peer's own */
 };
 
 static const struct finding passed = {TLS_CAUSE_NONE, X509_V_OK, 0};
@@ -85,7 +86,8 @@ static struct finding check_ca_not_rejected(const struct candidate *c)
 
 static struct finding check_dates(const struct candidate *c)
 {
-    /* RFC 8446 6.2: a client hears "certificate expired" for one that is not valid yet, too. */
+    /* RFC 8446 6.2: the alert "certificate expired" also covers a client certificate that is not
+     * yet valid. */
     int early = c->opt->server ? X509_V_ERR_CERT_HAS_EXPIRED : X509_V_ERR_CERT_NOT_YET_VALID;
     for (int i = 0; i < sk_X509_num(c->path) && !c->opt->ignore_dates; i++) {
         const X509 *x = sk_X509_value(c->path, i);
@@ -97,8 +99,8 @@ static struct finding check_dates(const struct candidate *c)
     return passed;
 }
 
-/* As in Go: each certificate that lists extended key usages must list this one or "any", and the
- * usages of the key itself are ignored. */
+/* As in Go, each certificate that lists extended key usages must list the required usage or "any".
+ * The basic key usage extension is ignored. */
 static struct finding check_extended_key_usage(const struct candidate *c)
 {
     uint32_t wanted = XKU_ANYEKU | (c->opt->server ? XKU_SSL_CLIENT : XKU_SSL_SERVER | XKU_SGC);
@@ -161,7 +163,7 @@ static struct finding check_allowed_names(const struct candidate *c)
     for (size_t i = 0; i < allowed->host_count; i++)
         if (x509_is_for(leaf_of(c), allowed->hosts[i]))
             return passed;
-    /* With this error the alert is "bad certificate", as etcd's. */
+    /* This error code makes OpenSSL send the alert "bad certificate", as etcd does. */
     return (struct finding){TLS_CAUSE_NOT_ALLOWED, X509_V_ERR_HOSTNAME_MISMATCH, 0};
 }
 
@@ -197,7 +199,7 @@ void verdict_fini(struct verdict *v)
 static void record(struct verdict *v, const struct candidate *c, struct finding found)
 {
     STACK_OF(X509) *kept = X509_chain_up_ref(c->path);
-    must(kept); /* only memory can be missing */
+    must(kept); /* fails only if out of memory */
     verdict_fini(v);
     *v = (struct verdict){kept,        found.cause, found.error,
                           found.depth, INT64_MAX,   c->credentials->generation};
@@ -210,11 +212,12 @@ static void record(struct verdict *v, const struct candidate *c, struct finding 
 struct attempt {
     struct candidate candidate;
     struct verdict *verdict;
-    size_t best; /* how far the path in the verdict has come; 0: there is none yet */
+    size_t best; /* progress through the checks of the path in `verdict`; 0 if there is none yet */
     unsigned false_paths;
 };
 
-/* Of several paths that fail, the one that passes most checks has the real cause. */
+/* Check one path, and return true to stop the search. If all paths fail, the verdict reports the
+ * path that passed the most checks, because its error is the most relevant. */
 static bool try_path(void *arg, STACK_OF(X509) *path)
 {
     struct attempt *a = arg;
@@ -248,22 +251,22 @@ static void verify(struct candidate c, X509 *leaf, const STACK_OF(X509) *offered
     struct attempt a = {.candidate = c, .verdict = out};
     const struct paths_search search = {SSL_CTX_get_cert_store(c.credentials->ctx), offered,
                                         try_path, &a};
-    ERR_set_mark(); /* the errors of a path that fails are not those of the handshake */
+    ERR_set_mark(); /* discard the OpenSSL errors of failed paths afterwards */
     if (!c.opt->skip_verify)
         (void)paths_search(&search, leaf);
     if (a.best == 0) {
         c.path = sk_X509_new_null();
         int length = c.path ? sk_X509_push(c.path, leaf) : 0;
-        must(length == 1); /* only memory can be missing */
+        must(length == 1); /* fails only if out of memory */
         record(out, &c, c.opt->skip_verify ? check_not_revoked(&c) : no_path(leaf, offered));
         sk_X509_free(c.path);
     }
     ERR_pop_to_mark();
 }
 
-/* ---- When certificates are verified ---- */
+/* ---- Full handshakes, resumed sessions and open connections ---- */
 
-/* In a full handshake, in place of OpenSSL's own verification. */
+/* Verify the peer's certificate in a full handshake. Replaces OpenSSL's own verification. */
 static int on_certificate(X509_STORE_CTX *ctx, void *arg)
 {
     const SSL *ssl = X509_STORE_CTX_get_ex_data(ctx, SSL_get_ex_data_X509_STORE_CTX_idx());
@@ -296,7 +299,8 @@ bool verify_resumed(struct handshake *s, STACK_OF(X509) *path)
     return true;
 }
 
-/* Signatures and names do not change. Skipping them keeps a reload with many connections short. */
+/* Repeat only the checks whose result can change: expiry, revocation and trust in the CA. Skipping
+ * signatures and names keeps a reload fast with many connections. */
 static bool is_still_valid(const struct candidate *c, const struct verdict *v)
 {
     X509 *top = sk_X509_value(c->path, sk_X509_num(c->path) - 1);
