@@ -140,7 +140,8 @@ static enum rc ready(struct tls_layer *t)
     SSL_set_info_callback(t->ssl, on_state);
     list_add_tail(&t->opt.tls->layers, &t->in_tls);
     if (t->opt.tls->opt.server && t->handshake->credentials->pairs.n > 1)
-        /* release the private key, which would otherwise stay until the connection closes */
+        /* Release the private key, which would otherwise stay in memory until the connection
+         * closes. */
         SSL_certs_clear(t->ssl);
     if (t->above->ops->pending(t->above))
         t->layer.below->wake(t->layer.below);

@@ -160,7 +160,7 @@ enum rc pairs_load(const struct tls *t, struct credentials *to, struct err *err)
         free(cert);
         free(key);
     }
-    /* reversed, so the first of each key type wins */
+    /* Install in reverse order, so that the first certificate of each key type wins. */
     for (size_t i = all->n; rc == RC_OK && i-- > 0;) {
         const struct pair *p = &all->v[i];
         if (SSL_CTX_use_cert_and_key(to->ctx, p->cert, p->key, p->chain, 1) != 1)

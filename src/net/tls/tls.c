@@ -155,7 +155,7 @@ struct tls_reading tls_reading_begin(struct tls *t, bool forced)
 void tls_reading_run(struct tls_reading *r)
 {
     struct tls *t = r->tls;
-    /* stamp first, so that a change during the read causes another reload */
+    /* Take the stamp before reading, so that a change during the read causes another reload. */
     r->stamp = files_stamp(t);
     r->tried = r->forced || r->stamp != t->stamp;
     if (!r->tried)
