@@ -10,7 +10,7 @@
 
 #include <stdlib.h>
 
-/* The request's ID in the entry with which a cluster begins. */
+/* The request ID in the first log entry of a new cluster. */
 #define FIRST_REQUEST 1u
 
 static uint64_t id_of(const struct conf *conf, const struct conf_member *m)
@@ -135,7 +135,8 @@ enum rc bootstrap_discover(struct conf *conf, struct log *log, struct err *err)
                        "cluster (--initial-cluster-state=existing), omit the token and use the "
                        "flags that `member add` prints",
                        conf->data_dir);
-    enum rc rc = conf_check_bootstrap(conf, err); /* so far it names this member alone */
+    /* before discovery, conf lists only this member */
+    enum rc rc = conf_check_bootstrap(conf, err);
     if (rc != RC_OK)
         return rc;
     bootstrap_ids(conf, &member, &cluster);

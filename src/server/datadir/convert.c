@@ -14,7 +14,8 @@
 
 #define DB "member/snap/db"
 
-/* What a restore creates in a data directory, the contents of each directory first. */
+/* The paths that a restore creates in a data directory. A directory is listed after its
+ * contents. */
 static const char *const made[] = {
     "moat", "member/moat", "member/snap/wal", DB, "member/snap", "member/wal", "member", "",
 };
@@ -33,7 +34,8 @@ static enum rc fail(struct err *err, const char *action, const char *path)
                    strerrordesc_np(code));
 }
 
-/* The server must be able to open the result, also if root runs the command. */
+/* If root runs the command, give the new files the owner of the original directory, so that the
+ * server can open them. */
 static enum rc copy_owner(const char *original, const char *work, struct err *err)
 {
     struct stat st;
@@ -60,7 +62,7 @@ static enum rc import_and_exchange(const struct conf *conf, const struct restore
 {
     AUTO(mem_free_at) char *original = mem_printf("%s/member", conf->data_dir);
     AUTO(mem_free_at) char *converted = mem_printf("%s/member", work);
-    char no_wal_dir[] = ""; /* a restore writes no log */
+    char no_wal_dir[] = ""; /* a restore does not write a WAL */
     struct conf beside = *conf;
     struct restore_options as_etcd = *opt;
     beside.data_dir = work;
@@ -84,7 +86,8 @@ static void note_etcds_log(void *arg, const char *name)
         buf_append(arg, name, strlen(name) + 1);
 }
 
-/* The files stay inside --wal-dir, which is usually a volume of its own. */
+/* Move etcd's WAL files into a subdirectory of --wal-dir. They stay inside --wal-dir because it is
+ * usually a separate volume. */
 static enum rc move_log_aside(struct disk *disk, const char *wal_dir, struct err *err)
 {
     AUTO(mem_free_at) char *backup = mem_printf("%s/" CONVERT_BACKUP, wal_dir);

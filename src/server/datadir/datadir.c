@@ -19,7 +19,7 @@ static bool exists(const char *path)
     return stat(path, &st) == 0;
 }
 
-/* A file that cannot be examined may have data. */
+/* If stat fails for any reason other than a missing path, assume that the file has data. */
 static bool is_missing_or_empty(const char *path)
 {
     struct stat st;
@@ -137,8 +137,9 @@ enum rc datadir_make(const struct datadir *d, struct disk *disk, struct err *err
         rc = os_disk_make_path(disk, d->home, err);
     if (rc == RC_OK && d->layout == LAYOUT_ETCD)
         rc = layout_complete(disk, d->data, !d->wal_apart, err);
-    /* A first start may have been killed before the name of its database was durable. After a power
-     * loss, a WAL without that database would count as damage. */
+    /* An earlier first start may have been killed before the database's directory entry was
+     * durable. Sync the entry before a WAL is created: after a power loss, a WAL without its
+     * database would look like damage. */
     if (rc == RC_OK && exists(d->db) && !datadir_has_log(d, disk))
         rc = disk_sync_dir(disk, d->root, err);
     return rc == RC_OK ? os_disk_make_path(disk, parent, err) : rc;
@@ -157,7 +158,8 @@ enum rc datadir_remove_log(const struct datadir *d, struct disk *disk, struct er
     while (rc == RC_OK && exists(d->wal)) {
         char oldest[DISK_NAME_MAX + 1] = "";
         rc = disk_list(disk, d->wal, note_oldest, oldest, err);
-        if (rc == RC_OK) /* makes the previous removal durable, even one before a crash */
+        /* Make the previous removal durable, even if a process that crashed did that removal. */
+        if (rc == RC_OK)
             rc = disk_sync_dir(disk, d->wal, err);
         if (rc != RC_OK || !*oldest)
             break;
@@ -180,7 +182,7 @@ void datadir_sweep(const struct datadir *d, struct disk *disk)
     for (size_t at = 0; at < names.n;) {
         const char *name = (const char *)names.p + at;
         AUTO(mem_free_at) char *path = mem_printf("%s/%s", d->root, name);
-        (void)disk_unlink(disk, path, NULL); /* one that stays takes space, and does no harm */
+        (void)disk_unlink(disk, path, NULL); /* a file that remains only wastes space */
         at += strlen(name) + 1;
     }
 }

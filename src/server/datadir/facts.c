@@ -12,7 +12,8 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-/* A member that has moved to another member's address has an ID that is not derived from it. */
+/* Return the name of the other member in --initial-cluster from whose peer URLs this member ID is
+ * derived, or NULL. An entry with this member's own peer URL is skipped. */
 static const char *find_owner(const struct conf *conf, uint64_t id)
 {
     for (size_t i = 0; i < conf->member_count; i++) {
@@ -33,7 +34,8 @@ static void note_change(void *arg, const struct wal_entry *e)
     *(bool *)arg |= e->kind == WAL_CHANGE && e->index > 1;
 }
 
-/* Only a log that is complete from its first entry proves that no member was ever added. */
+/* Return true if no member was ever added. Only a WAL that still has its first entry can prove
+ * that. */
 static bool never_grew(struct wal_options options)
 {
     struct wal_recovered found;

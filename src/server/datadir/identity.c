@@ -103,7 +103,8 @@ static void warn(struct log *log, const char *flag, const char *given, const cha
              STR(why));
 }
 
-/* Who has joined a cluster has an ID that no token went into, and no URLs there (first). */
+/* Return false if the member ID was derived from a different cluster token. A member that joined an
+ * existing cluster always passes: its ID does not depend on a token, and `first` holds no URLs. */
 static bool is_of_token(const struct identity *id, const char *first, const char *token)
 {
     struct identity begun = {0};
@@ -121,7 +122,8 @@ void identity_compare(const struct identity *id, const char *first, size_t membe
     AUTO(mem_free_at) char *given = flags_address(conf);
     AUTO(mem_free_at) char *why = NULL;
     const char *token = conf->initial_cluster_token;
-    /* With SRV records a member has its record's URL, and may advertise its address. */
+    /* Skip this check with SRV discovery: the stored URL then comes from the SRV record, and may
+     * differ from the advertised address. */
     if (!*conf->discovery.domain && has_chosen_urls(conf) && strcmp(given, id->address) != 0) {
         why = mem_printf(
             ONCE "; this member keeps its stored peer URLs (%s) until `member update` changes them",

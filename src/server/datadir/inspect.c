@@ -14,10 +14,10 @@
 
 #include <unistd.h>
 
-/* ---- The store ---- */
+/* ---- Inspecting the database ---- */
 
 struct row_search {
-    struct slice except; /* a key that does not count */
+    struct slice except; /* a key to ignore */
     bool found;
 };
 
@@ -47,7 +47,8 @@ static bool store_is_unwritten(const struct inspection *s, const struct meta *me
 {
     uint8_t self[sizeof(s->member)];
     store_u64_big(self, s->member);
-    /* A member that was switched from etcd keeps its IDs despite stale flags, as etcd does. */
+    /* A database that was switched from etcd always counts as written, so the member keeps its IDs
+     * even if the flags are outdated, as etcd does. */
     bool written = meta->marks.revision > 1 || has_meta(s->storage, META_FOLLOWING) ||
                    has_meta(s->storage, META_ETCD_STAMP);
     for (enum table t = 0; t < TABLE_COUNT && !written; t++)
@@ -56,7 +57,7 @@ static bool store_is_unwritten(const struct inspection *s, const struct meta *me
     return !written;
 }
 
-/* ---- The log ---- */
+/* ---- Inspecting the WAL ---- */
 
 static bool lists_alarms(struct slice body)
 {
@@ -68,7 +69,8 @@ static bool lists_alarms(struct slice body)
     return lists;
 }
 
-/* Every kind of entry that is not listed here counts as a write, including future ones. */
+/* Return true if the entry may have changed user data or the membership. Request types that are not
+ * listed here count as writes, including future ones. */
 static bool is_write(const struct wal_entry *e)
 {
     struct raft_request r;
@@ -77,7 +79,7 @@ static bool is_write(const struct wal_entry *e)
     if (raft_request_parse(e->body, &r) != RC_OK)
         return true;
     switch (r.field) {
-    case RAFT_REQUEST_ALARM: /* `endpoint health` lists the alarms through the log */
+    case RAFT_REQUEST_ALARM: /* `endpoint health` lists the alarms through the Raft log */
         return !lists_alarms(r.body);
     case RAFT_REQUEST_COMPACTION: /* automatic; without keys there is nothing to compact */
     case RAFT_REQUEST_LEVEL_RAISE:
@@ -200,7 +202,7 @@ struct inspect_summary inspect_summarize(struct env *env, const struct datadir *
     return (struct inspect_summary){members, auth_enabled};
 }
 
-/* ---- Discarding ---- */
+/* ---- Discarding a database that was never written to ---- */
 
 static enum rc finish_discard(struct env *env, const struct datadir *dir, struct err *err)
 {
@@ -232,7 +234,7 @@ enum rc inspect_resume_discard(struct env *env, const struct datadir *dir, struc
     struct write_search writes = {0};
     if (!dir->fresh || access(dir->unused, F_OK) != 0)
         return RC_OK;
-    /* Check the log again: the operator may have put another one there since the crash. */
+    /* Check the WAL again, because the operator may have replaced it since the crash. */
     enum rc rc = open_store(&s, env, dir->unused, false, err);
     if (rc != RC_OK)
         return rc;

@@ -12,17 +12,17 @@
 
 #define STORE_DIR "member/snap"
 #define LOG_DIR   "member/wal"
-#define MARK      "member/moat" /* a link to snap, which etcd never creates */
+#define MARK      "member/moat" /* a symbolic link to snap; marks the directory as moat's */
 /* moat's database during a switch from etcd */
 #define SWITCH_CACHE "member/moat-switch/db"
-/* A restore writes the links DATA/moat and MARK with this prefix, and the first start removes it.
- * So a link that was moved out of a restored directory can be recognized. */
+/* A restore adds this prefix to the targets of the links DATA/moat and MARK, and the first start
+ * removes it. The prefix identifies a link that was moved out of a restored directory. */
 #define RESTORED "./"
 
 #define BBOLT_MAGIC    0xED0CDAEDu
 #define BBOLT_MAGIC_AT 16
 
-/* ---- Looking ---- */
+/* ---- Detecting the layout ---- */
 
 static bool has(const char *data_dir, const char *below)
 {
@@ -59,7 +59,8 @@ static bool member_db_is(const char *data_dir, bool (*has_format)(int fd))
     return is;
 }
 
-/* Directories with etcd's names count as etcd's unless something shows that moat made them. */
+/* Return true if DATA/member belongs to etcd. The directories snap and wal count as etcd's unless
+ * there is evidence that moat created them. */
 static bool member_is_etcds(const char *data_dir)
 {
     if (member_db_is(data_dir, is_bbolt) || has_suffix_in(data_dir, LOG_DIR, ".wal") ||
@@ -78,7 +79,7 @@ static bool links_to(const char *data_dir, const char *below, const char *target
     return readlink(path, found, sizeof(found) - 1) > 0 && strcmp(found, target) == 0;
 }
 
-/* Is DATA/moat there, and more than a link to the store of etcd's layout? */
+/* Return true if DATA/moat exists and is not just a link to DATA/member/snap. */
 static bool moat_is_separate(const char *data_dir)
 {
     AUTO(mem_free_at) char *moat = mem_printf("%s/moat", data_dir);
@@ -92,7 +93,8 @@ static bool moat_is_separate(const char *data_dir)
     return has(data_dir, "moat");
 }
 
-/* A directory that cannot be read, or a link to a volume that is not mounted, may have data. */
+/* Return true if DATA/moat may hold data. This includes an unreadable directory and a link to a
+ * volume that is not mounted. */
 static bool moat_has_data(const char *data_dir)
 {
     AUTO(mem_free_at) char *moat = mem_printf("%s/moat", data_dir);
@@ -129,7 +131,7 @@ static enum rc refuse_etcd(const char *data_dir, enum switch_dir_kind kind, stru
 
 enum rc layout_find(const char *data_dir, const char *wal_dir, enum layout *out, struct err *err)
 {
-    /* With --wal-dir, a log in member/wal may belong to the store in DATA/moat. */
+    /* With --wal-dir, a WAL in member/wal may belong to the database in DATA/moat. */
     bool member_has_data =
         has(data_dir, STORE_DIR "/db") || (!*wal_dir && has_suffix_in(data_dir, LOG_DIR, ".seg"));
     if (moat_is_separate(data_dir) && !member_has_data)
@@ -180,9 +182,10 @@ enum rc layout_check_link(const char *data_dir, struct log *log, struct err *err
     return RC_OK;
 }
 
-/* ---- Creating ---- */
+/* ---- Creating directories and links ---- */
 
-/* A link that cannot be made, as on a file system without links, does not stop the server. */
+/* Create a symbolic link. A failure is not fatal, because some file systems do not support
+ * links. */
 static bool make_link(const char *data_dir, const char *below, const char *target)
 {
     AUTO(mem_free_at) char *path = mem_printf("%s/%s", data_dir, below);
@@ -196,7 +199,8 @@ static void change_link(const char *data_dir, const char *below, const char *fro
         make_link(data_dir, below, to);
 }
 
-/* The order here and in layout_complete leaves no state that layout_check_link refuses. */
+/* The links are changed in an order, here and in layout_complete, that never produces an
+ * intermediate state that layout_check_link would reject. */
 void layout_mark_restored(const char *data_dir)
 {
     change_link(data_dir, MARK, "snap", RESTORED "snap");
@@ -216,7 +220,8 @@ enum rc layout_complete(struct disk *disk, const char *data_dir, bool has_wal, s
     AUTO(mem_free_at) char *moat = mem_printf("%s/moat", data_dir);
     change_link(data_dir, "moat", RESTORED STORE_DIR, STORE_DIR);
     change_link(data_dir, MARK, RESTORED "snap", "snap");
-    /* The mark is durable first: after a crash, empty directories must not look like etcd's. */
+    /* Make the MARK link durable first, so that after a crash the empty directories are not
+     * mistaken for etcd's. */
     enum rc rc = make_link(data_dir, MARK, "snap") ? disk_sync_dir(disk, member, err) : RC_OK;
     if (rc == RC_OK)
         rc = make_dir(disk, data_dir, STORE_DIR, err);
@@ -228,7 +233,7 @@ enum rc layout_complete(struct disk *disk, const char *data_dir, bool has_wal, s
         return rc;
     if (has_wal)
         make_link(data_dir, STORE_DIR "/wal", "../wal");
-    (void)rmdir(moat); /* only if it is an empty directory */
+    (void)rmdir(moat); /* succeeds only for an empty directory */
     make_link(data_dir, "moat", STORE_DIR);
     return RC_OK;
 }

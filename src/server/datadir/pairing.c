@@ -10,13 +10,14 @@
 
 #define META_PAIRING "pairing"
 #define MARK_FILE    "%s/pairing"
-#define RECORD_BYTES 16u /* two numbers, in the store and in the file */
+#define RECORD_BYTES 16u /* two 64-bit numbers, in the database row and in the mark file */
 
 #define WAY_OUT                                                                                    \
     "Put back the matching WAL or database, or correct --wal-dir. If one of them is lost, move "   \
     "the other away and restore a snapshot, or remove this member and add it again"
 
-/* Returns 0 if the file is missing or torn. The second number is the complement of the first. */
+/* Read the pairing number from the WAL's mark file. Returns 0 if the file is missing or only partly
+ * written. The file holds the number, followed by its complement as a check. */
 static uint64_t read_mark(struct env *env, const char *path)
 {
     uint8_t record[RECORD_BYTES];
@@ -30,7 +31,8 @@ static uint64_t read_mark(struct env *env, const char *path)
     return valid ? load_u64(record) : 0;
 }
 
-/* Returns 0 if the store has no number. The number in a state from the leader does not count. */
+/* Read the pairing number from the database, or return 0 if there is none. A number in a snapshot
+ * that was installed from the leader is ignored. */
 static uint64_t read_row(struct storage *storage, uint64_t member)
 {
     struct slice row;
@@ -62,7 +64,8 @@ static enum rc check_owner(struct env *env, const struct datadir *dir, struct st
     uint64_t log_member;
     struct slice left;
     store_owner(storage, &cluster, &member);
-    if (wal_owner(env, dir->wal, &log_cluster, &log_member) != RC_OK || /* wal_open reports it */
+    /* wal_open will report an unreadable WAL */
+    if (wal_owner(env, dir->wal, &log_cluster, &log_member) != RC_OK ||
         (log_cluster == cluster && log_member == member))
         return RC_OK;
     if (storage_get(storage, TABLE_META, SLICE_LIT(META_RECOVERED), &left) == RC_OK &&
@@ -84,7 +87,7 @@ enum rc pairing_check(struct env *env, const struct datadir *dir, struct storage
     enum rc rc = check_owner(env, dir, storage, err);
     if (rc != RC_OK)
         return rc;
-    if (!datadir_has_log(dir, env->disk)) /* the mark of a log that is gone */
+    if (!datadir_has_log(dir, env->disk)) /* remove the mark file of a deleted WAL */
         (void)disk_unlink(env->disk, path, NULL);
     store_owner(storage, &cluster, &member);
     uint64_t of_log = read_mark(env, path);
@@ -112,7 +115,7 @@ void pairing_mark_log(struct env *env, const struct datadir *dir, uint64_t numbe
         return;
     store_u64(record, number);
     store_u64(record + 8, ~number);
-    /* No sync: a mark that a power loss takes away is written again at the next start. */
+    /* No sync is needed: if a power loss removes the mark file, the next start writes it again. */
     if (disk_open(env->disk, path, DISK_CREATE, &file, NULL) == RC_OK)
         (void)file_pwrite(file, record, sizeof(record), 0);
     file_close(file);

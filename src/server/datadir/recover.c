@@ -19,14 +19,14 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-/* The data of a stopped member. */
+/* The opened data directory of a stopped member. */
 struct site {
     struct datadir dir;
     struct log quiet;
     struct io_loop *loop;
     struct env *env;
     struct storage *storage;
-    uint64_t log_cluster; /* of the log, while that is another one than the storage's */
+    uint64_t log_cluster; /* the WAL's cluster ID; differs from the database's during a recovery */
     struct err *err;
 };
 
@@ -71,7 +71,7 @@ static enum rc open_store(struct site *s, struct err *err)
     return store_open(&(struct store_options){.path = s->dir.db}, &s->storage, err);
 }
 
-/* ---- Report ---- */
+/* ---- moat recover report ---- */
 
 static struct slice wall_text(struct arena *arena, uint64_t wall_ns)
 {
@@ -85,7 +85,7 @@ static struct slice wall_text(struct arena *arena, uint64_t wall_ns)
 struct reading {
     struct arena *arena;
     struct pb_recover_report *out;
-    struct buf conf; /* the last configuration */
+    struct buf conf; /* the latest Raft configuration */
     enum rc rc;
 };
 
@@ -93,7 +93,7 @@ static bool read_member(void *arg, struct slice key, struct slice value)
 {
     struct reading *r = arg;
     struct pb_recover_report *out = r->out;
-    if (key.n != sizeof(uint64_t)) /* a former one */
+    if (key.n != sizeof(uint64_t)) /* skip the rows of removed members */
         return true;
     if (out->members_n == MEMBERS_MAX)
         return false;
@@ -107,7 +107,8 @@ static bool read_member(void *arg, struct slice key, struct slice value)
     return true;
 }
 
-/* As the member would report it to the others, but only as far as storage has it. */
+/* Add the member's lineage to the report. It is what the member would send to its peers, but covers
+ * only the entries that are applied to the database. */
 static void read_lineage(struct site *s, const struct meta *meta, struct reading *r)
 {
     AUTO(buf_fini) struct buf encoded = {0};
@@ -150,7 +151,8 @@ static enum rc read_store(struct site *s, struct reading *r, struct err *err)
     return RC_OK;
 }
 
-/* Whose log is it? While recover_take is not done it is still the old cluster's. */
+/* Check that the WAL belongs to this member. Until recover_take has finished, the WAL may still
+ * have the old cluster ID. */
 static enum rc find_log(struct site *s, struct pb_recover_report *out, struct err *err)
 {
     uint64_t cluster;
@@ -201,7 +203,8 @@ static enum rc read_log(struct site *s, struct reading *r, struct err *err)
     return RC_OK;
 }
 
-/* A cluster of one stores no members until the first change. */
+/* Add the voters to the report. If the database lists no members, add the voters as members too: a
+ * single-member cluster stores no member list until its first membership change. */
 static void list_voters(struct reading *r)
 {
     struct pb_recover_report *out = r->out;
@@ -242,10 +245,11 @@ enum rc recover_report(const struct recover_place *at, struct arena *arena,
     return rc;
 }
 
-/* ---- Take ---- */
+/* ---- moat recover take ---- */
 
-/* From here on the data are the new cluster's, and the log is not: no server starts before the rest
- * is done. First it is noted which log belongs to them meanwhile. */
+/* Give the database a new cluster ID. The WAL still has the old ID, so no server can start until
+ * recover_take has finished. The old ID is saved first, so that an interrupted recovery can
+ * recognize its WAL. */
 static enum rc change_cluster(struct site *s, struct pb_recover_report *r, struct err *err)
 {
     uint8_t old[sizeof(uint64_t)];
@@ -293,8 +297,8 @@ static void on_log_error(void *arg, enum rc rc, const char *sentence)
     on_stop(arg, rc, sentence);
 }
 
-/* What --force-new-cluster does: all that the log has counts, and the other members are removed.
- * Then storage has everything. */
+/* Do what --force-new-cluster does: treat all WAL entries as committed, and remove the other
+ * members. Afterwards, all entries are applied to the database. */
 static enum rc go_alone(struct site *s, const struct pb_recover_report *r, struct err *err)
 {
     struct member *m = NULL;
@@ -320,7 +324,8 @@ static enum rc go_alone(struct site *s, const struct pb_recover_report *r, struc
     return rc;
 }
 
-/* The server deletes the compacted rows. The index checkpoint has the old revisions. */
+/* Raise the revision, and mark all earlier revisions as compacted; the server deletes those rows
+ * later. The index checkpoint is discarded, because it has the old revisions. */
 static enum rc bump_revision(struct site *s, uint64_t amount, struct err *err)
 {
     struct meta meta;
@@ -340,7 +345,8 @@ static enum rc bump_revision(struct site *s, uint64_t amount, struct err *err)
     return rc == RC_OK ? rc : err_set(err, rc, "cannot write to %s: %s", s->dir.db, rc_text(rc));
 }
 
-/* Nothing in the log is needed any more: the new cluster's begins behind it. */
+/* Start the new cluster's WAL after the last applied entry. The old entries are no longer
+ * needed. */
 static enum rc begin_log(struct site *s, const struct pb_recover_report *r, struct err *err)
 {
     struct wal *wal = NULL;

@@ -12,7 +12,7 @@ static void write_json(const struct wire_message *m, const void *message, struct
     AUTO(buf_fini) struct buf encoded = {0};
     wire_encode(m, message, &encoded);
     enum rc rc = json_encode(m, buf_slice(&encoded), out);
-    must(rc == RC_OK); /* it was encoded here */
+    must(rc == RC_OK); /* the input comes from wire_encode, so it is valid */
     buf_append_u8(out, '\n');
 }
 
@@ -41,14 +41,16 @@ enum rc recover_reports_read(struct slice json, struct arena *arena, struct pb_r
                    why[0] ? ": " : "", why);
 }
 
-/* A report of moat 0.2 has none, and fits any history. */
+/* Decode the report's lineage. A report from moat 0.2 has no lineage, and is treated as compatible
+ * with any history. */
 static struct lineage lineage_of(const struct pb_recover_report *r)
 {
     struct lineage l = {0};
     return lineage_decode(r->lineage, &l) == RC_OK ? l : (struct lineage){.unused = true};
 }
 
-/* Has the witness seen more of the member than its directory has now? */
+/* Return true if `witness` has seen a later state of r's member than r reports, which means that
+ * the member has lost data. */
 static bool has_seen_more(const struct pb_recover_report *witness,
                           const struct pb_recover_report *r)
 {
@@ -88,7 +90,8 @@ static const struct pb_recover_report *find_report(const struct pb_recover_repor
     return NULL;
 }
 
-/* Terms and indexes of different histories say nothing about which data is the right one. */
+/* Fail if the two members' histories have diverged. Terms and indexes then cannot show which member
+ * has the right data. */
 static enum rc check_history(const struct pb_recover_report *a, const struct pb_recover_report *b,
                              struct err *err)
 {
@@ -127,8 +130,9 @@ static enum rc check_reports(const struct pb_recover_report *v, size_t n, struct
     return RC_OK;
 }
 
-/* A quorum of copies can lack writes although no report proves it. If a member that cannot be
- * elected may have those writes, starting the quorum would discard them. */
+/* Return true if electing `winner` would keep the writes of `newest`. A quorum of members restored
+ * from copies can lack writes without any report showing it. If a member that cannot be elected may
+ * have those writes, starting the quorum would discard them. */
 static bool election_keeps(const struct pb_recover_report *newest,
                            const struct pb_recover_report *winner, bool newest_lost)
 {
@@ -144,7 +148,7 @@ enum rc recover_reports_compare(const struct pb_recover_report *v, size_t n, str
     enum rc rc = check_reports(v, n, err);
     if (rc != RC_OK)
         return rc;
-    /* A member that has lost data may still have more than the others. */
+    /* Find the newest report. A member that has lost data may still be ahead of the others. */
     for (size_t i = 1; i < n; i++) {
         int order = recover_reports_order(&v[i], newest);
         if (order > 0 || (order == 0 && recover_reports_has_lost_data(newest, v, n)))
@@ -167,7 +171,7 @@ enum rc recover_reports_compare(const struct pb_recover_report *v, size_t n, str
     }
     c.majority = winner && c.reported >= c.needed &&
                  election_keeps(newest, winner, recover_reports_has_lost_data(newest, v, n));
-    for (size_t i = 0; i < n; i++) /* all are in UTC, so they compare as text */
+    for (size_t i = 0; i < n; i++) /* all timestamps are in UTC, so they compare as text */
         if (slice_cmp(v[i].applied_at, c.agreed_at) > 0)
             c.agreed_at = v[i].applied_at;
     for (size_t i = 0; i < n; i++)

@@ -16,7 +16,7 @@ struct effects {
     bool unknown;            /* this release cannot apply the entry */
     bool conditional;        /* the result depends on stored keys */
     struct range_set reads;  /* the keys on which the result depends */
-    struct range_set writes; /* of both branches */
+    struct range_set writes; /* the keys written, by either branch of a transaction */
     struct slice v2_path;
 };
 
@@ -50,7 +50,7 @@ static void note_txn(struct effects *f, const struct pb_txn_request *txn)
     }
 }
 
-/* A restore begins a new cluster. */
+/* Membership requests are not replayed, because a restore creates a new cluster. */
 static bool is_about_members(uint32_t field)
 {
     return (field >= RAFT_REQUEST_MEMBER_ADD && field <= RAFT_REQUEST_MEMBER_PROMOTE) ||
@@ -113,7 +113,8 @@ static void report_range(const struct key_range *r, struct buf *out)
     go_quote(r->to, out);
 }
 
-/* The caller completes the line. */
+/* Write the beginning of a report line about an entry. The caller appends the reason and the
+ * newline. */
 static void report_entry(const char *verdict, const struct wal_entry *e, const struct effects *f,
                          struct buf *out)
 {
@@ -151,7 +152,7 @@ struct replay {
     struct state *state;
     struct replay_losses *losses;
     struct buf *report;
-    size_t applied; /* requests */
+    size_t applied; /* number of requests replayed */
 };
 
 static void apply(const struct replay *r, uint64_t term, struct slice body,
@@ -161,7 +162,7 @@ static void apply(const struct replay *r, uint64_t term, struct slice body,
         (void)state_turn(r->state);
 }
 
-/* Assume that a lost write has used a revision. Later keys then get at least the revision that
+/* Consume one revision in place of a lost write. Later writes then get at least the revision that
  * their clients saw, so no key has two different values at one revision. */
 static void use_revision(const struct replay *r)
 {
@@ -203,7 +204,7 @@ static void replay_entry(struct replay *r, const struct wal_entry *e)
     apply(r, e->term, f.field == RAFT_REQUEST_NONE ? (struct slice){0} : e->body, &reply);
     buf_fini(&reply.body);
     if (f.field ==
-        RAFT_REQUEST_V2) /* this completes a removal, before a batch can have part of it */
+        RAFT_REQUEST_V2) /* finish a v2 delete now, so that no batch stores only part of it */
         (void)state_turn(r->state);
     r->applied += f.field != RAFT_REQUEST_NONE;
     bool changed = kv_revision(state_kv(r->state)) != before;
@@ -246,7 +247,7 @@ static void ignore_flush(void *arg, uint64_t safe_index)
     (void)safe_index;
 }
 
-/* state_sync returns the failure. */
+/* Storage errors can be ignored here, because state_sync returns them. */
 static void ignore_storage(void *arg, enum rc rc)
 {
     (void)arg;

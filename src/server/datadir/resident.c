@@ -13,7 +13,8 @@ static void on_released(struct job *job)
     CONTAINER_OF(job, struct resident, job)->busy = false;
 }
 
-/* Not on the loop: of a large file that takes long. */
+/* Release the database's resident pages on a worker thread, because that is slow for a large
+ * file. */
 static void release(struct resident *r)
 {
     if (r->busy)

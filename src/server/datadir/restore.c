@@ -26,7 +26,8 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-/* If a file is longer than a multiple of this by a SHA-256, it ends with one. */
+/* A snapshot file ends with a SHA-256 hash if its size is a multiple of this plus the hash's
+ * size. */
 #define HASH_ALIGNMENT 512
 
 static enum rc map_file(const char *path, struct slice *out, struct err *err)
@@ -65,7 +66,7 @@ static enum rc verify_hash(const char *path, struct slice map, struct err *err)
                    stored, found, path);
 }
 
-/* The database of a moat? */
+/* Return true if the file is a moat database. */
 static bool is_store(const char *path)
 {
     int fd = open(path, O_RDONLY | O_CLOEXEC);
@@ -112,7 +113,7 @@ void restore_close(struct restore_file *f)
     *f = (struct restore_file){0};
 }
 
-/* For the member that the flags have chosen, if they have. */
+/* Open the database. If the flags specify an identity, use its cluster ID and member ID. */
 static enum rc open_store(const struct conf *conf, const char *path, bool bulk_load,
                           struct env *env, struct storage **out, struct err *err)
 {
@@ -147,7 +148,7 @@ struct filling {
     struct env *env;
 };
 
-/* ---- From moat's own file ---- */
+/* ---- Restoring from a moat database ---- */
 
 static enum rc write_snapshot(struct storage *from, int fd, struct err *err)
 {
@@ -167,14 +168,16 @@ static enum rc write_snapshot(struct storage *from, int fd, struct err *err)
     return rc == RC_END ? RC_OK : rc;
 }
 
-/* Under another name, the file is a copy that was made earlier, so the WAL beside it is ignored. */
+/* Return true if a WAL may belong to the source file. A file that is not named "db" is an earlier
+ * copy, so a WAL next to it is ignored unless --from-wal-dir is given. */
 static bool may_have_wal(const struct restore_options *opt)
 {
     const char *slash = strrchr(opt->path, '/');
     return opt->from_wal_dir || strcmp(slash ? slash + 1 : opt->path, "db") == 0;
 }
 
-/* Open the database itself if it is intact and complete, and otherwise a temporary one. */
+/* Open the database to restore from. With --salvage, or if the WAL has newer entries, build and
+ * open a temporary database instead. */
 static enum rc open_source(const struct filling *f, struct buf *report, struct storage **out,
                            struct err *err)
 {
@@ -201,7 +204,8 @@ static enum rc open_source(const struct filling *f, struct buf *report, struct s
     return rc == RC_OK ? salvage_open(&source, out, err) : rc;
 }
 
-/* The data is converted to a temporary snapshot, and restored from that. */
+/* Convert the moat database to a temporary snapshot file, and open that file as the source of the
+ * restore. */
 static enum rc open_store_as_snapshot(struct filling *f, struct buf *report, struct err *err)
 {
     struct storage *from = NULL;
@@ -257,9 +261,10 @@ static enum rc read_store(struct filling *f, struct err *err)
     return rc == RC_OK ? rc : err_set(err, rc, "%s", why.text[0] ? why.text : rc_text(rc));
 }
 
-/* ---- Into a new directory ---- */
+/* ---- Writing the new data directory ---- */
 
-/* Fill a new store at that path. Both steps end with a sync. */
+/* Create a database at path, import the snapshot and store the member list. Both steps end with a
+ * sync. */
 static enum rc fill(const struct filling *f, const char *path, struct import_result *out,
                     struct err *err)
 {
@@ -267,7 +272,8 @@ static enum rc fill(const struct filling *f, const char *path, struct import_res
     enum rc rc = open_store(f->conf, path, true, f->env, &storage, err);
     if (rc == RC_OK)
         rc = snapshot_import(&f->file.bbolt, &f->opt->import, f->env, storage, out, err);
-    /* Members that the flags name stay the same, whatever flags the servers get later. */
+    /* Store the members from the flags, so that the membership does not depend on the flags that
+     * the servers get later. */
     if (rc == RC_OK && identity_is_chosen(f->conf))
         rc = bootstrap_store_members(f->conf, storage, err);
     storage_close(storage);
@@ -280,7 +286,7 @@ static enum rc fill_whole(const struct filling *f, struct import_result *out, st
     struct disk *disk = f->env->disk;
     const char *part = f->dir.part;
     AUTO(mem_free_at) char *lock = mem_printf("%s-lock", part);
-    (void)disk_unlink(disk, part, NULL); /* of a run that was broken off */
+    (void)disk_unlink(disk, part, NULL); /* left over from an interrupted restore */
     enum rc rc = fill(f, part, out, err);
     (void)disk_unlink(disk, lock, NULL);
     if (rc == RC_OK)
@@ -292,10 +298,12 @@ static enum rc fill_whole(const struct filling *f, struct import_result *out, st
 
 static void note_entry(void *arg, const char *name)
 {
-    *(bool *)arg |= strcmp(name, "lost+found") != 0; /* a file system of its own */
+    /* lost+found only shows that this is a mount point */
+    *(bool *)arg |= strcmp(name, "lost+found") != 0;
 }
 
-/* The text of etcdutl, then the explanation that it lacks. */
+/* Report that the data directory is not empty. The message begins with etcdutl's wording and adds
+ * an explanation. */
 static enum rc refuse_data(const struct conf *conf, const struct datadir *dir, struct disk *disk,
                            struct err *err)
 {
@@ -326,7 +334,8 @@ static enum rc check_empty(const struct conf *conf, const struct datadir *dir, s
     return RC_OK;
 }
 
-/* Discovery is not asked, so the flags would name this member alone. */
+/* Reject the discovery flags. A restore does not run discovery, so the member list would contain
+ * only this member. */
 static enum rc check_members(const struct conf *conf, struct err *err)
 {
     if (conf_discovers(conf))

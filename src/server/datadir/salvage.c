@@ -25,18 +25,18 @@ struct salvage {
     struct arena arena;
     struct kv_flush batch;
     struct replay_losses losses;
-    int64_t revision; /* the highest one that the database has reached */
+    int64_t revision; /* the highest revision that the database has reached */
     int64_t compacted;
 };
 
-/* The place of a database in its member's log. */
+/* How far a database has applied its member's Raft log. */
 struct position {
     bool known;
     uint64_t index;
     uint64_t term;
-    uint64_t cluster_id;     /* 0 if it is unknown */
-    uint64_t member_id;      /* likewise */
-    uint64_t old_cluster_id; /* which owns the WAL after an interrupted `moat recover take` */
+    uint64_t cluster_id;     /* 0 if unknown */
+    uint64_t member_id;      /* 0 if unknown */
+    uint64_t old_cluster_id; /* the WAL's cluster ID after an interrupted `moat recover take` */
 };
 
 static void put(struct salvage *s, enum table t, struct slice key, struct slice value)
@@ -83,7 +83,8 @@ static int64_t revision_of(const struct remaining_row *row)
     return row->key.n >= sizeof(int64_t) ? (int64_t)(load_u64_big(row->key.p) & INT64_MAX) : 0;
 }
 
-/* A KeyValue begins with its key, which is often readable in a damaged row. */
+/* Return the key of a row, or an empty slice. The key is the first field of a KeyValue, so it is
+ * often readable even in a damaged row. */
 static struct slice key_of(const struct remaining_row *row)
 {
     struct rd r = {.in = row->value};
@@ -111,8 +112,8 @@ static bool can_precede(const struct remaining_row *row, struct slice next_put)
     return a.create_revision == b.create_revision && a.version + 1 == b.version;
 }
 
-/* A server needs consecutive versions of each key, so the versions before a lost one are omitted.
- */
+/* The server requires consecutive versions of each key. So if a version is lost, drop the earlier
+ * versions of that key too. */
 static void check_versions(struct salvage *s, struct remaining_table *t)
 {
     struct map newer;
@@ -124,7 +125,8 @@ static void check_versions(struct salvage *s, struct remaining_table *t)
             report_row(s, row,
                        "the row is damaged, possibly in the key's name; the key may be missing, "
                        "outdated or no longer deleted");
-            /* Only the next version of a key confirms the name in a damaged row. */
+            /* The key name in a damaged row can be trusted only if the key's next version fits this
+             * row. */
             s->losses.any |=
                 !next || row->key.n == REVISION_TOMBSTONE_LEN || !can_precede(row, next->value);
             if (!next && key_of(row).n > 0)
@@ -139,7 +141,7 @@ static void check_versions(struct salvage *s, struct remaining_table *t)
     live_rows_fini(&newer);
 }
 
-/* Above the compaction, every revision has a row. */
+/* Report missing revisions. Every revision after the compaction revision should have a row. */
 static void report_gaps(struct salvage *s, const struct remaining_table *t, int64_t compacted,
                         int64_t last)
 {
@@ -163,7 +165,8 @@ static void salvage_revisions(struct salvage *s)
     int64_t last = get_number(s, META_REVISION, 1);
     for (size_t i = 0; i < t->n; i++) {
         struct remaining_row *row = &t->rows[i];
-        /* The checksum of an old tombstone does not cover its revision. */
+        /* A tombstone in the old format has a checksum that does not cover its revision, so check
+         * that the revision is plausible. */
         if (row->key.n == REVISION_TOMBSTONE_LEN)
             row->damaged |= (has_marks && revision_of(row) > last) ||
                             (i > 0 && !row[-1].damaged && slice_has_prefix(row->key, row[-1].key));
@@ -195,8 +198,9 @@ static void append_revision(struct salvage *s, struct slice key, struct slice en
                                      slice_of(stored, encoded.n + STORED_CRC_LEN)});
 }
 
-/* The rows get the checksums of imported rows, between which revisions may be missing. The newest
- * revision must have a row even then. */
+/* Write the intact rows with the checksum format of imported rows, which allows gaps between
+ * revisions. The newest revision must still have a row, so add a filler tombstone if that row is
+ * lost. */
 static enum rc write_revisions(struct salvage *s, struct storage *to)
 {
     const struct remaining_table *t = &s->remains->tables[TABLE_KEY];
@@ -277,7 +281,8 @@ static bool has_root(struct salvage *s, const struct remaining_table *users)
     return false;
 }
 
-/* In doubt, authentication is enabled, unless nobody could then manage the server. */
+/* If it is uncertain whether authentication was enabled, enable it. If no user has the root role,
+ * disable it, because nobody could then administer the server. */
 static void salvage_auth(struct salvage *s)
 {
     const struct remains *r = s->remains;
@@ -306,7 +311,7 @@ static enum rc write_rows(struct salvage *s, struct storage *to)
             s->report,
             "doubtful: the latest writes may be missing, including deletions and revocations\n");
     for (enum table t = 0; t < TABLE_COUNT; t++)
-        if (t != TABLE_MEMBER) /* a restore begins a new cluster */
+        if (t != TABLE_MEMBER) /* a restore creates a new cluster */
             salvage_table(s, t);
     put(s, TABLE_META, SLICE_LIT(META_CONF), (struct slice){0});
     salvage_revisions(s);
@@ -324,8 +329,9 @@ static struct position position_of(const struct salvage *s)
     struct position at = {.cluster_id = r->cluster_id,
                           .member_id = r->member_id,
                           .old_cluster_id = (uint64_t)get_number(s, META_RECOVERED, 0)};
-    /* Only a database that was never committed to has no position. Rows of a later commit than the
-     * position's would be written twice. */
+    /* The stored position is usable only if the stored revision matches the salvaged rows;
+     * otherwise, replaying the WAL would write some rows twice. A missing position is valid only
+     * for a database that has never had a commit. */
     at.known = applied.in.n > 0 ? get_number(s, META_REVISION, 0) == s->revision
                                 : !r->tables[TABLE_META].damaged && s->revision == 1;
     at.index = rd_u64(&applied);
@@ -333,7 +339,8 @@ static struct position position_of(const struct salvage *s)
     return at;
 }
 
-/* DIR/moat/db has its WAL in DIR/moat/wal, and DIR/member/snap/db in DIR/member/wal. */
+/* Return the WAL directory: DIR/moat/wal for DIR/moat/db, and DIR/member/wal for
+ * DIR/member/snap/db. */
 static char *find_wal_dir(const struct salvage_source *from)
 {
     if (from->wal_dir)
@@ -365,7 +372,7 @@ static const char *find_mismatch(const struct wal_remains *wal, const struct pos
     return NULL;
 }
 
-/* Get the entries that can be replayed, and report the others. */
+/* Read the WAL entries that can be replayed, and report those that are lost. */
 static enum rc read_wal(const struct salvage_source *from, const struct position *at,
                         struct wal_remains *wal, struct err *err)
 {
@@ -466,6 +473,6 @@ enum rc salvage_check_wal(const struct salvage_source *from, struct storage *sto
     rc = read_wal(from, &at, &wal, err);
     *ahead = wal.n > 0;
     if (*ahead)
-        from->report->n = reported; /* salvage_open reports the same */
+        from->report->n = reported; /* salvage_open will report these lines again */
     return rc;
 }

@@ -9,10 +9,10 @@
 #include <sys/stat.h>
 #include <sys/statvfs.h>
 
-/* The reserve of storage, and room for the first data. */
+/* Space for a new database: the storage layer's reserve plus room for the first data. */
 #define DB_BYTES (STORE_ROOM_FIRST_BYTES + (8u << 20))
 
-/* The part of the path that exists already. */
+/* Return the longest leading part of the path that exists. The caller frees the result. */
 static char *nearest(const char *path)
 {
     struct stat st;
@@ -31,7 +31,7 @@ static char *nearest(const char *path)
 static enum rc check(const char *path, const char *dir, uint64_t need, struct err *err)
 {
     struct statvfs st;
-    if (statvfs(dir, &st) || st.f_blocks == 0) /* no file system that could say */
+    if (statvfs(dir, &st) || st.f_blocks == 0) /* the free space is unknown, so skip the check */
         return RC_OK;
     uint64_t free_bytes = (uint64_t)st.f_bavail * st.f_frsize;
     if (free_bytes >= need)
@@ -51,7 +51,8 @@ enum rc volume_check(const char *db, const char *log, uint64_t request_bytes, st
     bool same = stat(db_dir, &one) == 0 && stat(log_dir, &other) == 0 && one.st_dev == other.st_dev;
     uint64_t db_bytes = DB_BYTES;
     uint64_t log_bytes = WAL_DISK_BYTES;
-    /* Large requests enlarge the reserve and both segments from the beginning. */
+    /* A large request size limit enlarges the database's reserve and both WAL segments from the
+     * start. */
     if (request_bytes > STORE_ROOM_FIRST_BYTES / STORE_ROOM_REQUESTS) {
         uint64_t entry = min_u64(request_bytes, WAL_ENTRY_BYTES_MAX);
         db_bytes += STORE_ROOM_BYTES - STORE_ROOM_FIRST_BYTES;
@@ -64,7 +65,7 @@ enum rc volume_check(const char *db, const char *log, uint64_t request_bytes, st
 enum rc volume_check_database(const char *dir, uint64_t bytes, struct err *err)
 {
     uint64_t growth =
-        min_u64(4 * bytes, STORE_ROOM_BYTES - STORE_ROOM_FIRST_BYTES); /* of the reserve */
+        min_u64(4 * bytes, STORE_ROOM_BYTES - STORE_ROOM_FIRST_BYTES); /* growth of the reserve */
     return check(dir, dir, DB_BYTES + growth + bytes, err);
 }
 

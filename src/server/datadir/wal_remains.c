@@ -38,7 +38,8 @@ static struct file *open_segment(const struct reading *r, uint64_t seq, struct w
     return NULL;
 }
 
-/* A new leader replaces the entries that were never committed. */
+/* Drop the entries from `index` on. A new leader has overwritten them, because they were never
+ * committed. */
 static void truncate_at(struct wal_remains *w, uint64_t index)
 {
     while (w->n > 0 && w->v[w->n - 1].index >= index)
@@ -65,8 +66,8 @@ static void add_entry(const struct reading *r, struct wal_entry e)
     w->v[w->n++] = e;
 }
 
-/* Give the cursor the whole segment, so that a bad sector loses only its own page. Returns false if
- * a page was unreadable. */
+/* Load the whole segment into the cursor page by page, so that a bad sector loses only one page.
+ * Returns false if a page was unreadable. */
 static bool load_segment(struct cursor *c)
 {
     uint8_t *bytes = buf_extend(&c->window, c->end);
