@@ -16,7 +16,7 @@ static struct slice take_text(struct rd *r)
     return rd_bytes(r, rd_u16(r));
 }
 
-/* moat 0.2 and older end their hello and their answer before these fields. */
+/* These fields are optional, because moat 0.2 and older do not send them. */
 static void take_levels(struct rd *r, unsigned *level, unsigned *founding_level)
 {
     *level = r->in.n > 0 ? rd_u8(r) : LEVEL_BASE;

@@ -7,7 +7,7 @@
 
 #include <inttypes.h>
 
-/* ---- Strangers ---- */
+/* ---- Strangers: member IDs that this member does not know ---- */
 
 static bool is_recorded(const struct peers *p, uint64_t member)
 {
@@ -26,7 +26,8 @@ bool identity_is_alone(const struct peers *p)
            consensus_is_leader(member_consensus(p->opt.member));
 }
 
-/* A learner never starts an election, so consensus names its last leader for ever. */
+/* Also require recent contact with the leader. A learner never starts an election, so its Raft
+ * state would name the last leader forever. */
 bool identity_has_known_leader(const struct peers *p)
 {
     uint64_t leader = consensus_leader(member_consensus(p->opt.member));
@@ -36,13 +37,13 @@ bool identity_has_known_leader(const struct peers *p)
            env_now_ns(p->env) - p->led_ns < IDENTITY_LEADER_SILENT_MS * (uint64_t)NS_PER_MS;
 }
 
-/* ---- By host ---- */
+/* ---- Verifying by host name (--peer-identity=san) ---- */
 
 static enum rc verify_hosts(const struct peers *p, uint64_t member, struct x509_st *certificate,
                             struct err *why)
 {
     const struct pb_member *m = members_find(state_members(member_state(p->opt.member)), member);
-    if (!m) /* it is verified again when its URLs are known */
+    if (!m) /* the check is repeated once the member's URLs are known */
         return RC_OK;
     for (size_t i = 0; i < m->peer_urls_n; i++) {
         struct conf_url url;
@@ -69,8 +70,9 @@ enum rc identity_verify(struct peers *p, struct identity_claim *claim, struct er
     enum rc rc = RC_OK;
     if (!claim->certificate)
         return RC_OK;
-    /* A known leader reports every new member. An outgoing connection to a stranger carries only
-     * answers to what an incoming one was allowed to say. */
+    /* Reject an unknown member while the leader is known, because that leader announces every new
+     * member. Outgoing connections are exempt: they carry only replies to messages that were
+     * already accepted on an incoming connection. */
     if (!claim->dialled && identity_is_stranger(p, claim->member) && identity_has_known_leader(p) &&
         !identity_is_alone(p))
         return err_set(why, RC_FOREIGN,
@@ -85,7 +87,8 @@ enum rc identity_verify(struct peers *p, struct identity_claim *claim, struct er
     return rc;
 }
 
-/* A connection that would have to wait for the key files is closed; the next one waits. */
+/* If the check would have to wait for the files of pinned keys, the connection is closed. The
+ * member's next connection can wait during its handshake. */
 bool identity_holds(struct peers *p, struct identity_claim *claim)
 {
     struct err unused = {0};

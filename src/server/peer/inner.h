@@ -16,8 +16,8 @@
 
 #define PEERS_MAX            64u
 #define PEERS_REFUSALS_MAX   8u
-#define PEER_SOURCE_MAX      46u   /* bytes in the text of an IP address */
-#define PEER_PING            0u    /* kind of the ping message, which the receiver echoes */
+#define PEER_SOURCE_MAX      46u   /* maximum length of an IP address as text */
+#define PEER_PING            0u    /* message kind of a ping, which the receiver echoes */
 #define PEER_HELLO_BYTES_MAX 4096u /* maximum size of a hello or its answer */
 /* etcd's text that starts the error message for a member of another cluster. */
 #define PEER_OTHER_CLUSTER "cluster ID mismatch"
@@ -39,16 +39,17 @@ struct peers {
     struct peer_source {
         uint64_t id;
         char ip[PEER_SOURCE_MAX + 1];
-    } sources[PEERS_MAX];            /* in the order of the file */
-    struct sources_job *sources_job; /* writes that file; NULL if no write is in progress */
+    } sources[PEERS_MAX];            /* each member's last source address, in file order */
+    struct sources_job *sources_job; /* the running write of the source address file, or NULL */
     uint64_t seen; /* value of member_peers_version when the connections were last updated */
     struct list snapshot_sends;
     /* The last result of sending a snapshot, kept so that a failure is logged only once. */
     enum rc snapshot_send_rc;
     struct snapshot_recv *snapshot_recv; /* NULL if no snapshot is being received */
     uint64_t backoff_until_ns;           /* no snapshot is requested before this time */
-    bool has_left_slow_sender;           /* for a new leader's snapshot */
-    struct backoff backoff;              /* delay after a snapshot could not be stored */
+    /* a slow transfer was already abandoned once for a new leader's snapshot */
+    bool has_left_slow_sender;
+    struct backoff backoff;  /* delay after a snapshot could not be stored */
     unsigned silent_sources; /* number of peers that did not send a database for a repair */
     struct peer_stats_table peer_stats_table;
     struct pins *pins; /* the pinned member keys; NULL until a key is checked */
@@ -56,7 +57,8 @@ struct peers {
     uint64_t led_ns; /* when entries or a heartbeat last came from the leader */
     /* The reason for the last rejected connection, kept so that it is logged only once. */
     char refusal[ERR_TEXT_MAX];
-    struct peers_refusal refusals[PEERS_REFUSALS_MAX]; /* the last one of each recent member */
+    /* the last refusal of each recently refused member */
+    struct peers_refusal refusals[PEERS_REFUSALS_MAX];
 };
 
 /* The addresses from which members have last connected (sources.c). */
@@ -67,7 +69,8 @@ void sources_store(struct peers *p, const struct peer_source *s);
 void peers_note_announced(struct peers *p, uint64_t id, struct slice urls);
 /* Return true if the member has accepted this member's outgoing connection. */
 bool peers_is_connected(const struct peers *p, uint64_t id);
-/* Return false, and dial the member, unless this instance has answered at the member's peer URL. */
+/* Return false if this server instance (peers_options.instance) is not the one that last answered
+ * at the member's peer URL. In that case, also dial the member again without delay. */
 bool peers_confirm_instance(struct peers *p, uint64_t id, uint64_t instance);
 /* Append the preface and the hello that open a connection to member `to`. */
 void peers_append_hello(const struct peers *p, uint64_t to, bool for_state, struct buf *out);

@@ -50,7 +50,7 @@ void peers_free(struct peers *p)
     free(p);
 }
 
-/* ---- Who is there ---- */
+/* ---- Which members to connect to ---- */
 
 static const char *announced_urls(const struct peers *p, uint64_t id)
 {
@@ -70,7 +70,7 @@ void peers_note_announced(struct peers *p, uint64_t id, struct slice urls)
     conf_urls_fini(&parsed);
     while (i < p->announced_n && p->announced[i].id != id)
         i++;
-    if (i == PEERS_MAX) { /* the first may have left long ago */
+    if (i == PEERS_MAX) { /* the table is full, so evict the oldest entry */
         free(p->announced[0].urls);
         memmove(p->announced, p->announced + 1, --p->announced_n * sizeof(*p->announced));
         i--;
@@ -104,7 +104,8 @@ void peers_note_source(struct peers *p, uint64_t id, struct slice address)
     struct peer_source source = {.id = id};
     struct slice host = url_split_host(address).name;
     snprintf(source.ip, sizeof(source.ip), "%.*s", (int)host.n, (const char *)host.p);
-    /* A connection from this machine may have come through a proxy. */
+    /* Ignore this machine's own addresses, because such a connection may have come through a
+     * proxy. */
     if (!p->opt.sources || !ip_is_address(source.ip) || io_host_is_own(source.ip))
         return;
     const char *old = peers_source(p, id);
@@ -160,8 +161,9 @@ static void want(const struct peers *p, struct wanted *v, size_t *n, uint64_t id
         v[(*n)++] = (struct wanted){id, urls};
 }
 
-/* A member may have moved while this one was away, and only say so in an entry that this one cannot
- * get without answering it. So where it says that it is comes first. */
+/* Put the URLs that a member announced before its recorded URLs. The member may have moved while
+ * this member was down, and this member cannot receive the log entry with the new URLs until it can
+ * reply to that member. */
 static void add_own_urls(const struct peers *p, struct wanted *w)
 {
     const char *own = announced_urls(p, w->id);
@@ -172,8 +174,9 @@ static void add_own_urls(const struct peers *p, struct wanted *w)
     w->urls = both;
 }
 
-/* The state's members; whom consensus still knows beside them; and who has connected: this member
- * may lack the entry that has added the leader. */
+/* List the members to connect to: those in the member list, those only in the Raft configuration,
+ * and those that have connected to this member. The last group matters because this member may not
+ * yet have the log entry that added the leader. */
 static size_t list_wanted(const struct peers *p, struct wanted v[PEERS_MAX])
 {
     const struct members *ms = state_members(member_state(p->opt.member));
@@ -189,7 +192,7 @@ static size_t list_wanted(const struct peers *p, struct wanted v[PEERS_MAX])
             want(p, v, &n, servers[i].id, mem_strdup(servers[i].address));
     for (size_t i = 0; i < n; i++)
         add_own_urls(p, &v[i]);
-    for (size_t i = p->announced_n; i-- > 0;) /* for the newest there is room */
+    for (size_t i = p->announced_n; i-- > 0;) /* newest first, in case v fills up */
         if (!member_has_left(p->opt.member, p->announced[i].id))
             want(p, v, &n, p->announced[i].id, mem_strdup(p->announced[i].urls));
     return n;
@@ -228,7 +231,7 @@ void peers_turn(struct peers *p)
     }
 }
 
-/* ---- Each ---- */
+/* ---- Functions for individual peers and snapshots ---- */
 
 bool peers_is_receiving(const struct peers *p)
 {

@@ -7,27 +7,27 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#define ID_BYTES   17u                                       /* "MEMBER " */
-#define LINE_BYTES (ID_BYTES + 2u * TLS_KEY_HASH_BYTES + 1u) /* "MEMBER KEY\n" */
+#define ID_BYTES   17u                                       /* member ID in hex, and a space */
+#define LINE_BYTES (ID_BYTES + 2u * TLS_KEY_HASH_BYTES + 1u) /* ID, key hash in hex, newline */
 
 enum pin_file { PINS_CLIENT, PINS_SERVER, PINS_FILES };
 
 struct pins {
     struct peers *peers;
     char *paths[PINS_FILES];
-    struct buf lines[PINS_FILES]; /* as last read */
-    uint64_t readings;            /* jobs that have finished */
-    struct err failure;           /* of the last one */
+    struct buf lines[PINS_FILES]; /* the contents of each file when last read */
+    uint64_t readings;            /* number of jobs that have finished */
+    struct err failure;           /* the error of the last job, if any */
     bool busy;                    /* a worker owns the fields below */
 
     struct job job;
-    char line[LINE_BYTES + 1]; /* to write before reading; "": none */
+    char line[LINE_BYTES + 1]; /* line to write before reading the files, or "" */
     enum pin_file target;
     struct buf read[PINS_FILES];
     struct err err;
 };
 
-/* Offset of the line about the same member, or the end. */
+/* Return the offset of the line with the same member ID as `line`, or lines->n if there is none. */
 static size_t offset_of(const struct buf *lines, const char *line)
 {
     size_t at = 0;
@@ -36,7 +36,7 @@ static size_t offset_of(const struct buf *lines, const char *line)
     return at;
 }
 
-/* ---- In a worker ---- */
+/* ---- Functions that run in a worker thread ---- */
 
 static enum rc read_file(struct pins *s, enum pin_file which)
 {
@@ -79,10 +79,10 @@ static void run(struct job *job)
     struct pins *s = CONTAINER_OF(job, struct pins, job);
     s->err = (struct err){0};
     if ((!s->line[0] || write_line(s) == RC_OK) && read_file(s, PINS_CLIENT) == RC_OK)
-        (void)read_file(s, PINS_SERVER); /* a failure is in s->err */
+        (void)read_file(s, PINS_SERVER); /* s->err records a failure */
 }
 
-/* ---- On the loop ---- */
+/* ---- Functions that run on the event loop ---- */
 
 static void on_done(struct job *job)
 {
@@ -97,7 +97,8 @@ static void on_done(struct job *job)
     peers_review(s->peers);
 }
 
-/* Start a job unless one is running. Its end has all waiting claims checked again. */
+/* Start a job that writes `line`, if not empty, and reads the files, unless a job is already
+ * running. When the job ends, all waiting connections are checked again. Returns RC_AGAIN. */
 static enum rc await_disk(struct pins *s, enum pin_file which, const char *line, struct err *why)
 {
     if (!s->busy) {
@@ -118,8 +119,8 @@ static bool has_line(const struct buf *lines, const char *line)
     return at < lines->n && memcmp(lines->p + at, line, LINE_BYTES) == 0;
 }
 
-/* Another member that has this key, or 0. A member that was removed and added again under a new ID
- * may keep its key. */
+/* Return the ID of another member for which this key is pinned, or 0. A removed member's pin is
+ * ignored if `member` is known, so a member that is added again under a new ID can keep its key. */
 static uint64_t other_owner(const struct pins *s, const struct buf *lines, uint64_t member,
                             const char *line)
 {
@@ -145,7 +146,8 @@ static enum rc check_conflicts(const struct pins *s, enum pin_file which, uint64
             "the peer's key differs from the key pinned for member %" PRIx64
             ": if that member has a new key, remove its line from %s (--peer-identity=tofu)",
             member, s->paths[which]);
-    /* Members may share one certificate for serving, if each has its own for connecting. */
+    /* Only client keys must be unique. Members may share a server certificate if each has its own
+     * client certificate. */
     uint64_t owner = other_owner(s, &s->lines[PINS_CLIENT], member, line);
     if (owner == 0)
         return RC_OK;
@@ -187,19 +189,23 @@ enum rc pins_check(struct peers *p, struct identity_claim *claim, struct err *wh
         return err_set(why, RC_MALFORMED, "cannot read the public key in the peer's certificate");
     if (has_line(&s->lines[which], line))
         return RC_OK;
-    if (claim->reading == 0) /* a running job may have read the files before the operator's edit */
+    /* Wait for a read that starts after now. A running job may have read the files before the
+     * operator edited them. */
+    if (claim->reading == 0)
         claim->reading = s->readings + s->busy + 1;
     bool stranger = identity_is_stranger(p, claim->member);
-    /* A stranger is checked again at each message, and must not be cut off by another's job. */
+    /* An unknown member does not wait for unrelated jobs. It is checked again for every message, so
+     * having to wait would close its connection. */
     if (s->readings < claim->reading || (s->busy && !stranger))
         return await_disk(s, which, "", why);
     if (s->failure.rc != RC_OK) /* a key that cannot be read or stored is not trusted */
         return err_set(why, s->failure.rc, "%s", s->failure.text);
-    /* The key with which a member connects replaces its server key: one edit allows a new key. */
+    /* A key that is pinned as the member's client key may also replace its server key. The operator
+     * then needs to edit only one file to allow a new key. */
     if (!has_line(&s->lines[PINS_CLIENT], line) &&
         check_conflicts(s, which, claim->member, line, why) != RC_OK)
         return RC_FOREIGN;
-    if (stranger) /* invented IDs must not fill the file */
+    if (stranger) /* do not pin unknown IDs, because made-up IDs could fill the file */
         return RC_OK;
     return await_disk(s, which, line, why);
 }

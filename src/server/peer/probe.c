@@ -55,12 +55,12 @@ struct probe {
     struct env *env;
     uint64_t id;
     struct conf_urls urls;
-    size_t next; /* the URL that is being tried */
+    size_t next; /* index of the URL that is being tried */
     struct timer timer;
     struct io_dial *dial;
-    struct layer *bottom; /* while a connection exists: TLS, or the exchange */
+    struct layer *bottom; /* the lowest layer, TLS or the exchange; NULL without a connection */
     struct exchange exchange;
-    bool decided; /* the result of this URL is known */
+    bool decided; /* the result for the current URL is known */
     enum probe_result best;
     char why[ERR_TEXT_MAX];
 };
@@ -159,7 +159,7 @@ static struct layer *on_connect(void *arg, struct io_conn *c, struct slice addre
 static void on_no_connection(void *arg, enum rc rc, const char *why)
 {
     struct probe *p = arg;
-    if (rc == RC_CLOSED) /* the event loop ends */
+    if (rc == RC_CLOSED) /* the event loop is shutting down */
         p->next = p->urls.n;
     end_attempt(p, PROBE_FAILED, why);
 }
@@ -189,7 +189,8 @@ static void dial(struct probe *p)
 static void on_timer(struct timer *t)
 {
     struct probe *p = CONTAINER_OF(t, struct probe, timer);
-    if (p->bottom) { /* some HTTP servers wait for the end of a line */
+    /* Timeout. The server may be an HTTP server that waits for the end of a request line. */
+    if (p->bottom) {
         decide(p, PROBE_FOREIGN, "the server does not respond");
         p->bottom->below->finish(p->bottom->below);
     } else if (p->next < p->urls.n && p->best != PROBE_ANSWERED) {
@@ -263,7 +264,8 @@ static enum rc on_hello(struct layer *l, struct slice in)
     enum rc rc = frames_next(&r->exchange.in, &in, &message);
     if (rc == RC_AGAIN)
         return RC_OK;
-    /* A member that has already taken over sends a real hello, and will try again. */
+    /* Answer only probes, which offer no protocol version. A member that has already taken over
+     * from etcd sends a real hello, and will retry. */
     if (rc != RC_OK || peer_hello_decode(message, &h) != RC_OK || h.newest != 0)
         return RC_CLOSED;
     bool is_own = h.cluster == r->cluster && h.to == r->self;

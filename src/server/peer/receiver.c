@@ -11,18 +11,19 @@
 
 struct receiver {
     struct layer layer;
-    struct list link; /* in peers.receivers */
+    struct list link; /* node in peers.receivers */
     struct peers *peers;
     struct slice address;
     struct identity_claim claim;
-    struct buf hello; /* while its answer waits for the checks */
-    uint64_t from;    /* 0: no hello has been accepted */
-    bool postponed;   /* the deadline is that of the checks */
-    bool for_state;   /* as its hello says */
+    struct buf hello; /* the saved hello, while the identity checks are pending */
+    uint64_t from;    /* the peer's member ID; 0 until its hello is accepted */
+    /* the answer to the hello was postponed, and `deadline` now limits the checks */
+    bool postponed;
+    bool for_state;   /* the connection carries a snapshot */
     bool has_message; /* a message has arrived after the hello */
     bool feeding;
-    bool over;             /* refused, or replaced: nothing of it counts any more */
-    struct timer deadline; /* for its hello */
+    bool over;             /* the connection was refused or replaced; further input is ignored */
+    struct timer deadline; /* timeout for receiving and checking the hello */
     uint64_t replied_ns;   /* when this end last sent a message */
     struct frames in;
     struct buf out;
@@ -36,7 +37,7 @@ static struct receiver *receiver_of(struct layer *l)
 static void end_connection(struct receiver *i)
 {
     i->over = true;
-    if (!i->feeding) /* else the message that is being read may lie in this buffer */
+    if (!i->feeding) /* during receiver_feed, the current message may point into this buffer */
         frames_fini(&i->in);
     snapshot_recv_disconnected(i->peers->snapshot_recv, i);
     i->layer.below->finish(i->layer.below);
@@ -59,7 +60,8 @@ static enum rc call_back(struct peers *p, struct identity_claim *claim, struct s
                    claim->member, *trouble ? trouble : "no response");
 }
 
-/* A stranger with a certificate must also answer at its peer URLs (identity.h). */
+/* Verify the peer's identity. An unknown member with a certificate must also answer at its peer
+ * URLs (identity.h). */
 static enum rc admit(struct peers *p, struct identity_claim *claim, struct slice urls,
                      struct err *why)
 {
@@ -69,7 +71,9 @@ static enum rc admit(struct peers *p, struct identity_claim *claim, struct slice
     return call_back(p, claim, urls, why);
 }
 
-/* The member may have moved while this one was down, so its announced URLs are dialed too. */
+/* Check that the connecting server is the instance that answers at the member's peer URL. If the
+ * member is unreachable, also dial its announced URLs, because it may have moved while this member
+ * was down. */
 static bool confirm_instance(struct receiver *i, const struct peer_hello *h)
 {
     if (peers_confirm_instance(i->peers, h->from, h->instance))
@@ -79,7 +83,8 @@ static bool confirm_instance(struct receiver *i, const struct peer_hello *h)
     return false;
 }
 
-/* Why we cannot talk; why is a sentence then, with RC_AGAIN if that may change soon. */
+/* Decide whether to accept the hello. On refusal, `why` holds the reason. why->rc is RC_AGAIN if a
+ * check is still pending. */
 static enum peer_refusal check_hello(struct receiver *i, const struct peer_hello *h,
                                      struct err *why)
 {
@@ -130,7 +135,7 @@ static enum peer_refusal check_hello(struct receiver *i, const struct peer_hello
                : PEER_REFUSED;
 }
 
-/* Of each member only the newest connection for each purpose counts. */
+/* Close the member's older connection of the same kind (Raft messages or snapshot). */
 static void replace(struct receiver *by)
 {
     list_each (item, &by->peers->receivers) {
@@ -166,7 +171,7 @@ static bool log_refusal(struct receiver *i, uint64_t from, const char *why)
     return true;
 }
 
-/* etcd's lines for a hello that is meant for another cluster, or for another member. */
+/* Log etcd's messages for a hello that is meant for another cluster or another member. */
 static void log_mismatch(const struct peers *p, const struct peer_hello *h)
 {
     if (h->cluster != p->opt.cluster)
@@ -205,13 +210,14 @@ static enum rc take_hello(struct receiver *i, struct slice message, bool may_wai
     a.level = own.level;
     a.instance = p->opt.instance;
     a.founding_level = own.founding;
-    /* A member that was itself replaced at this URL must not stop the cluster that replaced it. */
+    /* Prove the shared history only if the hello is addressed to this member. Otherwise, a member
+     * that was replaced at this URL could stop the cluster that replaced it. */
     if (h.to == p->opt.self)
         member_prove_history(p->opt.member, a.marks);
     peer_answer_encode(&a, &i->out);
     i->layer.below->wake(i->layer.below);
-    /* Neither the probe of a member that is about to take over (probe.h) nor a new instance whose
-     * URL has not answered yet is worth a warning. The sender reports a URL that stays silent. */
+    /* Close without a warning for a takeover probe (probe.h), or for a new instance whose peer URL
+     * has not answered yet. If that URL stays unreachable, the sender logs it. */
     if (h.newest == 0 || (h.instance && why.rc == RC_NOT_FOUND && !peers_is_connected(p, h.from))) {
         end_connection(i);
         return RC_OK;
@@ -248,7 +254,7 @@ static void resume_hello(struct receiver *i, bool may_wait)
         end_connection(i);
 }
 
-/* ---- The layer ---- */
+/* ---- Handling messages ---- */
 
 static enum rc answer_ping(struct receiver *i, struct slice message)
 {
@@ -258,8 +264,8 @@ static enum rc answer_ping(struct receiver *i, struct slice message)
     return RC_OK;
 }
 
-/* What no leader or candidate needs to say to a member that lags (docs/internals/formats/peer.md).
- */
+/* Return true for the message kinds that only known members may send. A leader or candidate does
+ * not need these kinds to bring a lagging member up to date (docs/internals/formats/peer.md). */
 static bool is_for_members(struct slice message)
 {
     enum { READ = 10, FORWARD = 64, ASK = 66, HASH = 68, HASHED = 69, RENEW = 72, LOAD_TEST = 75 };
@@ -268,7 +274,8 @@ static bool is_for_members(struct slice message)
                              (message.p[0] >= RENEW && message.p[0] <= LOAD_TEST));
 }
 
-/* A server that is alone has no leader to follow, so a stranger may only report its lineage. */
+/* Return true if an unknown member may send this message. A single-member cluster needs no other
+ * leader, so it accepts only lineage reports from an unknown member with a certificate. */
 static bool is_open_to_strangers(const struct receiver *i, struct slice message)
 {
     enum { LINEAGE = 70 };
@@ -277,7 +284,8 @@ static bool is_open_to_strangers(const struct receiver *i, struct slice message)
     return !is_for_members(message);
 }
 
-/* By what is known now; if not, it hears why when it connects again. */
+/* Return true if the connection may stay open under the current membership. Otherwise, the peer
+ * learns the reason when it reconnects. */
 static bool may_stay(struct receiver *i)
 {
     return !member_has_left(i->peers->opt.member, i->from) && identity_holds(i->peers, &i->claim);
@@ -295,11 +303,12 @@ static void note_leader(struct receiver *i, struct slice message)
 static enum rc take(struct receiver *i, struct slice message)
 {
     struct err err = {0};
-    if (i->from == 0) /* a member says nothing more until its hello is answered */
+    if (i->from == 0) /* a peer must send nothing else until its hello is answered */
         return i->postponed ? RC_MALFORMED : take_hello(i, message, true);
     /* The peer drops its responses until it has read the answer to its hello. Its first message
-     * proves that it has, so the member must repeat its outstanding requests once more. This
-     * must precede member_receive, because it also clears the lineage that the peer reported. */
+     * shows that it has read the answer, so repeat this member's outstanding requests now. Call
+     * member_accepted before member_receive, because member_accepted also clears the lineage that
+     * the peer reported. */
     if (!i->has_message && !i->for_state)
         member_accepted(i->peers->opt.member, i->from);
     i->has_message = true;
@@ -332,8 +341,9 @@ static size_t stranger_bytes(const struct receiver *i)
     return counts ? i->in.part.n + i->out.n : 0;
 }
 
-/* IDs can be invented without limit. The connection that is sending stays, so that one which has
- * stalled in mid-message cannot keep a real leader out. */
+/* Limit the total memory that unknown members use, because anyone can make up any number of IDs.
+ * Close other connections rather than the one that is sending, so that a connection stalled in the
+ * middle of a message cannot lock out a real leader. */
 static void limit_strangers(struct receiver *sending)
 {
     size_t bytes = stranger_bytes(sending);
@@ -354,7 +364,8 @@ static void limit_strangers(struct receiver *sending)
     }
 }
 
-/* On a slow link, pings and heartbeats wait behind large messages. */
+/* Treat partly received data as a sign of life, and tell the peer so. On a slow link, pings and
+ * heartbeats are delayed behind large messages. */
 static void report_progress(struct receiver *i, size_t bytes)
 {
     static const uint8_t empty_echo = PEER_PING;
@@ -390,7 +401,9 @@ static enum rc receiver_feed(struct layer *l, struct slice in)
     if (rc == RC_AGAIN && i->from != 0)
         report_progress(i, bytes);
     i->feeding = false;
-    if (rc != RC_AGAIN) /* the connection ends, but its last answer may wait long to be read */
+    /* Free the buffer now. The connection is ending, but may stay open until the peer reads the
+     * last answer. */
+    if (rc != RC_AGAIN)
         frames_fini(&i->in);
     limit_strangers(i);
     return rc == RC_AGAIN ? RC_OK : rc;
@@ -482,7 +495,7 @@ bool receivers_include(const struct peers *p, uint64_t id)
     return find_receiver(p, id);
 }
 
-/* Half of the room for unread replies stays free for the pings. */
+/* Use at most half of the reply buffer, so that there is always room to answer pings. */
 bool peers_send_back(struct peers *p, uint64_t to, struct slice message)
 {
     struct receiver *i = find_receiver(p, to);

@@ -21,7 +21,8 @@ static struct removal_report *find_report(struct peers *p, uint64_t member, uint
     return NULL;
 }
 
-/* NULL: there is no room. */
+/* Record that `member` reports this member as removed. Returns NULL if the table of reports is
+ * full. */
 static struct removal_report *note(struct peers *p, uint64_t member, uint64_t now_ns)
 {
     struct removal_report *r = find_report(p, member, now_ns);

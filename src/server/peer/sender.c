@@ -56,7 +56,7 @@ static void sender_free(struct sender *o)
     free(o);
 }
 
-/* ---- Trouble ---- */
+/* ---- Handling failures ---- */
 
 static void count_disconnect(struct sender *o)
 {
@@ -72,7 +72,7 @@ static void count_disconnect(struct sender *o)
 
 static void back_off(struct sender *o, const char *why)
 {
-    o->guessing = o->guessing && o->state != SENDER_BACKOFF; /* nothing was dialled */
+    o->guessing = o->guessing && o->state != SENDER_BACKOFF; /* no attempt was made */
     if (!o->snapshot_send)
         count_disconnect(o);
     buf_fini(&o->out);
@@ -86,7 +86,7 @@ static void back_off(struct sender *o, const char *why)
     sender_retry_later(o, why);
 }
 
-/* ---- The layer ---- */
+/* ---- Sending and receiving ---- */
 
 static struct sender *sender_of(struct layer *l)
 {
@@ -145,17 +145,19 @@ static void become_active(struct sender *o)
         snapshot_send_connected(o->snapshot_send);
         return;
     }
-    /* Start scripts take etcd's line as proof that the cluster still accepts this member. */
+    /* Use etcd's log message, which start scripts treat as proof that the cluster still accepts
+     * this member. */
     log_info(p->env->log, "established TCP streaming connection with remote peer",
              "local-member-id", HEX64(p->opt.self), "remote-peer-id", HEX64(o->id));
     peer_stats_of(&p->peer_stats_table, o->id)->connected = true;
     member_connected(p->opt.member, o->id, true);
     snapshot_recv_reconnected(p->snapshot_recv, o->id);
-    if (identity_is_stranger(p, o->id)) /* its hello waits for this */
+    if (identity_is_stranger(p, o->id)) /* the unknown member's hello waits for this connection */
         peers_review(p);
 }
 
-/* Renewals of leases and their answers use this direction, which carries no entries. */
+/* Handle a message that the peer sends back on this connection. Lease renewals and their answers
+ * use this direction, so that they do not wait behind log entries. */
 static enum rc take_reverse_message(struct sender *o, struct slice message)
 {
     enum { ANSWER = 67, RENEW = 72 };
@@ -247,7 +249,7 @@ static struct layer *on_connect(void *arg, struct io_conn *c, struct slice addre
 {
     struct sender *o = arg;
     const struct conf_url *url = sender_url(o);
-    if (c) /* else an SSH host has looked the name up */
+    if (c) /* c is NULL for SSH, where the remote host resolves the name */
         sender_log_address(o, url, address);
     if (c && !o->snapshot_send)
         io_conn_limit_unsent(c, SENDER_UNSENT_MAX);
@@ -276,7 +278,7 @@ static void on_no_connection(void *arg, enum rc rc, const char *why)
 static void try_next(struct sender *o)
 {
     if (o->urls.n == 0)
-        return; /* until sender_set_urls */
+        return; /* sender_set_urls starts the next attempt */
     const char *unusable = sender_choose_url(o);
     if (unusable)
         back_off(o, unusable);
@@ -308,7 +310,7 @@ static void on_timer(struct timer *t)
     }
 }
 
-/* ---- From outside ---- */
+/* ---- Public functions ---- */
 
 struct sender *sender_new(struct peers *p, uint64_t id, const char *urls)
 {

@@ -57,7 +57,8 @@ void sender_stop_dialling(struct sender *o)
     o->state = SENDER_BACKOFF;
 }
 
-/* What a name has turned out to be, when that is news; in the words of etcd's log. */
+/* Log the address that the host name resolved to, if it has changed. The message uses etcd's
+ * wording. */
 void sender_log_address(struct sender *o, const struct conf_url *url, struct slice address)
 {
     if (conf_url_is_socket(url) || ip_is_address(url->host) ||
@@ -83,13 +84,14 @@ void sender_set_urls(struct sender *o, const char *urls)
     struct conf_urls next = {0};
     sender_review_identity(o);
     if (conf_urls_parse(slice_str(urls), &next, &err) != RC_OK)
-        return; /* it was checked when the member was added */
+        return; /* the URLs were validated when the member was added */
     bool moved = !are_same(&o->urls, &next);
     if (moved)
         sender_stop_dialling(o);
     conf_urls_fini(&o->urls);
     o->urls = next;
-    /* Checks of a refused key end in a review, which must not cut the pause short each time. */
+    /* Retry at once, unless the peer's key was rejected. Each check of a rejected key triggers
+     * another call of this function, which would defeat the backoff. */
     if (o->state == SENDER_BACKOFF && (moved || o->trust != TRUST_DENIED))
         sender_start_timer(o, 0);
 }
@@ -104,7 +106,7 @@ void sender_follow(struct sender *o, bool moved)
         o->guessing = false;
         sender_start_timer(o, 0);
     } else if (!o->dial && moved && old && slice_is(dialled, old)) {
-        sender_hang_up(o); /* a machine that has vanished does not close its connections */
+        sender_hang_up(o); /* the old machine may be gone without closing the connection */
     }
 }
 

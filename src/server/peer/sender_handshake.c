@@ -29,7 +29,9 @@ void sender_review_identity(struct sender *o)
         o->layer.below->wake(o->layer.below);
 }
 
-/* An older member accepts the connection, because it does not know the cluster's level. */
+/* Check the protocol version and feature level of a peer that has accepted the hello. An outdated
+ * member accepts the connection because it does not know the cluster's feature level, so this side
+ * must reject it. */
 static enum rc take_welcome(struct sender *o, const struct peer_answer *a)
 {
     struct member *m = o->peers->opt.member;
@@ -54,11 +56,12 @@ enum rc sender_take_answer(struct sender *o, struct slice message)
     o->instance = a.instance;
     if (a.refusal == PEER_ACCEPTED)
         return take_welcome(o, &a);
-    if (o->guessing) /* the address may belong to another server now */
+    if (o->guessing) /* the source address may now belong to another server */
         return RC_CLOSED;
     snprintf(why, sizeof(why), "the peer rejected this member: %.*s", (int)a.why.n,
              (const char *)a.why.p);
-    /* Start scripts delete the data after this error, so only the refused member logs it. */
+    /* Start scripts delete the data directory when they see this message, so only the rejected
+     * member logs it. */
     if (slice_has_prefix(a.why, SLICE_LIT(PEER_OTHER_CLUSTER)) && strcmp(o->last_error, why) != 0)
         log_warn(o->peers->env->log,
                  "request sent was ignored by remote peer due to cluster ID mismatch",

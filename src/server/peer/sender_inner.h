@@ -1,5 +1,6 @@
-/* sender_inner - the state that the files of the sender share. Only sender.c calls the modules that
- * call the sender, so the other files are not part of any call cycle. */
+/* sender_inner - the state that the sender's source files share. Among these files, only sender.c
+ * calls modules that call back into the sender, so the other files are not part of any call
+ * cycle. */
 #ifndef MOAT_SERVER_PEER_SENDER_INNER_H
 #define MOAT_SERVER_PEER_SENDER_INNER_H
 
@@ -11,38 +12,42 @@
 
 enum sender_state { SENDER_BACKOFF, SENDER_CONNECTING, SENDER_HANDSHAKE, SENDER_ACTIVE };
 
-/* Nothing is sent to, or believed from, a server that is not trusted. */
+/* The result of the server's identity check. No data is sent or accepted before TRUST_GRANTED. */
 enum sender_trust { TRUST_PENDING, TRUST_GRANTED, TRUST_DENIED };
 
 struct sender {
-    struct layer layer; /* while it greets or speaks */
+    struct layer layer; /* in use during SENDER_HANDSHAKE and SENDER_ACTIVE */
     struct peers *peers;
     uint64_t id;
     struct snapshot_send
-        *snapshot_send; /* that speaks here until it is gone; NULL: consensus does */
-    struct buf out;     /* messages other than the snapshot's parts */
+        /* the snapshot that this connection carries, invalid once `gone` is set; NULL for Raft
+         * messages */
+        *snapshot_send;
+    struct buf out; /* queued control messages of a snapshot connection */
     struct conf_urls urls;
-    size_t next; /* URL to try */
+    size_t next; /* selects the URL to try, modulo urls.n */
     enum sender_state state;
-    bool gone; /* free it when the connection has ended */
+    bool gone; /* sender_close was called; free the sender when the connection has ended */
     bool hello_sent;
-    bool guessing; /* the last attempt went to the source address, and has not succeeded */
+    /* the last attempt dialed the peer's source address instead of its URL, and has not
+     * succeeded */
+    bool guessing;
     enum sender_trust trust;
-    struct identity_claim claim; /* owns its certificate */
+    struct identity_claim claim; /* owns a reference to claim.certificate */
     struct io_dial *dial;
-    struct layer *bottom; /* once it is connected: TLS, or our own */
+    struct layer *bottom; /* the connection's lowest layer: TLS, or else `layer` */
     struct frames in;
-    struct timer timer; /* the next try, the end of this one, or the next ping */
+    struct timer timer; /* fires for the next attempt, the handshake timeout or the next ping */
     struct backoff backoff;
     unsigned quick_retries; /* attempts left before the backoff applies */
     uint64_t heard_ns;
     uint64_t rtt_ns;
-    uint64_t instance;              /* from the last answer */
-    char address[IO_PEER_TEXT_MAX]; /* that its name had last */
+    uint64_t instance;              /* the server instance in the last answer to a hello */
+    char address[IO_PEER_TEXT_MAX]; /* the address that the URL's host name last resolved to */
     char last_error[ERR_TEXT_MAX];
-    bool logged;       /* trouble is in the log */
-    bool explained;    /* it is of the present connection */
-    unsigned failures; /* since it was connected */
+    bool logged;       /* a failure was logged since the last successful connection */
+    bool explained;    /* last_error describes the current attempt or connection */
+    unsigned failures; /* number of failures since the last successful connection */
 };
 
 static inline void sender_start_timer(struct sender *o, uint64_t ms)
@@ -62,7 +67,7 @@ static inline void sender_hang_up(struct sender *o)
 
 /* ---- sender_dial.c ---- */
 
-/* Skip the URLs that may not be used. Returns NULL, or the reason why none can be dialled. */
+/* Skip the URLs that may not be used. Returns NULL, or the reason why no URL can be dialed. */
 const char *sender_choose_url(struct sender *o);
 /* Begin to connect. Only on_connect and on_fail of `callbacks` are used; their argument is o. */
 void sender_dial(struct sender *o, struct io_dial_options callbacks);
@@ -71,16 +76,16 @@ void sender_log_address(struct sender *o, const struct conf_url *url, struct sli
 
 /* ---- sender_handshake.c ---- */
 
-/* Set o->trust from the server's certificate, and close the connection if it is denied. */
+/* Set o->trust from the server's certificate, and close the connection if the check fails. */
 void sender_check_identity(struct sender *o);
-/* Check again, after the member list or the pinned keys have changed. */
+/* Repeat the identity check after the member list or the pinned keys have changed. */
 void sender_review_identity(struct sender *o);
 /* Handle the answer to the hello. Returns RC_OK if both members accept the connection. */
 MUST_USE enum rc sender_take_answer(struct sender *o, struct slice message);
 
 /* ---- sender_liveness.c ---- */
 
-void sender_liveness_start(struct sender *o); /* the connection has become active */
+void sender_liveness_start(struct sender *o); /* Call when the connection becomes active. */
 /* Record a message from the peer as a sign of life. Returns true if it needs no further handling.
  */
 bool sender_liveness_receive(struct sender *o, struct slice message);
@@ -90,10 +95,10 @@ bool sender_liveness_check(struct sender *o, struct buf *ping);
 
 /* ---- sender_retry.c ---- */
 
-/* Record why the current attempt or connection has failed, and log that if it is new. */
+/* Record why the current attempt or connection has failed, and log the reason if it is new. */
 void sender_log_failure(struct sender *o, const char *why);
-void sender_retry_later(struct sender *o, const char *why); /* starts the timer */
-void sender_retry_reset(struct sender *o);                  /* the connection has become active */
+void sender_retry_later(struct sender *o, const char *why); /* Starts the retry timer. */
+void sender_retry_reset(struct sender *o); /* Call when the connection becomes active. */
 void sender_explain_close(const struct sender *o, enum rc why, char *text, size_t cap);
 
 #endif

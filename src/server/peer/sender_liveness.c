@@ -26,7 +26,8 @@ bool sender_liveness_receive(struct sender *o, struct slice message)
 {
     bool is_echo = message.n > 0 && message.p[0] == PEER_PING;
     o->heard_ns = env_now_ns(o->peers->env);
-    /* Pings wait behind the parts of a snapshot, so there they say nothing about the distance. */
+    /* On a snapshot connection, pings are queued behind snapshot data, so their round-trip time is
+     * meaningless. */
     if (is_echo && !o->snapshot_send)
         measure_round_trip(o, message);
     return is_echo;

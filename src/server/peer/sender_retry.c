@@ -5,7 +5,8 @@
 
 #define FAILURES_BEFORE_LOG 4u
 
-/* Say what is new. The same again is no news, and members seldom start all at once. */
+/* A repeated reason is logged only once. The first few failures are not logged, because members
+ * rarely start at the same time. */
 void sender_log_failure(struct sender *o, const char *why)
 {
     if (o->guessing)
@@ -50,13 +51,16 @@ void sender_retry_reset(struct sender *o)
     o->last_error[0] = '\0';
 }
 
-/* A peer that refuses a connection before it has read the hello logs the reason only itself. */
+/* Describe why the connection was closed. A peer that refuses a connection before reading the hello
+ * sends no reason, so the text refers to the peer's log. */
 void sender_explain_close(const struct sender *o, enum rc why, char *text, size_t cap)
 {
     const char *known = o->layer.below->why;
     if (o->explained)
         snprintf(text, cap, "%s", o->last_error);
-    else if (o->state == SENDER_HANDSHAKE && known && conf_url_is_tls(sender_url(o))) /* TLS 1.3 */
+    /* With TLS 1.3, a client learns that its certificate was rejected only after the TLS
+     * handshake. */
+    else if (o->state == SENDER_HANDSHAKE && known && conf_url_is_tls(sender_url(o)))
         snprintf(
             text, cap,
             "the peer rejected this member's certificate (see the peer's log for the reason): %s",

@@ -16,14 +16,14 @@
 
 #define PORTION_BYTES_MAX (TRANSFER_WINDOW_BYTES / 4)
 
-/* Something that a worker does. */
+/* The state of one kind of worker job: writing or syncing the file. */
 struct step {
     struct job job;
     struct snapshot_recv *snapshot_recv;
     bool busy;
-    uint64_t goal;    /* the offset that it works towards, … */
-    uint64_t reached; /* … and that of the last time */
-    bool full;        /* a whole portion lies between the two */
+    uint64_t goal;    /* the file offset that the current job will reach */
+    uint64_t reached; /* the file offset that the last finished job reached */
+    bool full;        /* the job covers a full portion (portion_bytes) */
     uint64_t began_ns;
     struct err err;
 };
@@ -31,16 +31,16 @@ struct step {
 struct snapshot_recv {
     struct peers *peers;
     uint64_t from;
-    uint64_t lacked;           /* the last entry that was missing */
-    struct receiver *receiver; /* where the leader has named its image; NULL: none now */
-    uint64_t number;           /* of that image; 0: not known yet */
+    uint64_t lacked;           /* index of the last log entry that this member lacked */
+    struct receiver *receiver; /* the connection that carries the snapshot, or NULL */
+    uint64_t number;           /* identifies the sender's database image; 0 if not known yet */
     uint64_t size;
     struct transfer_position received;
-    struct buf waiting; /* parts, as frames */
+    struct buf waiting; /* received parts that await writing, each with a length prefix */
     struct timer poll;
     unsigned silent_polls; /* consecutive polls that found no connection */
-    bool over;             /* nothing is left to do but to remove the file */
-    bool here;             /* the file is on_state's, and this member about to begin anew */
+    bool over;             /* the transfer has ended; only the cleanup remains */
+    bool here;             /* the file was handed to on_state, and must not be removed */
     uint64_t polled_at;    /* received.at at the last poll */
     uint64_t progress_ns;  /* when a part was last received, written or synced */
     uint64_t began_ns;
@@ -49,17 +49,17 @@ struct snapshot_recv {
     unsigned syncs_timed;
     uint64_t quickest_ns;
 
-    /* The workers'. */
+    /* The fields below are used by worker threads. */
     char *path;
     struct file *file;
     struct buf parts;
-    struct slice unwritten; /* of these */
+    struct slice unwritten; /* the rest of `parts` that is not written yet */
     size_t portion_bytes;
-    uint32_t crc;   /* of all that were written */
-    uint64_t index; /* the last entry in the state */
+    uint32_t crc;   /* running checksum of all parts written so far */
+    uint64_t index; /* the last applied log index in the snapshot */
 };
 
-/* ---- In a worker ---- */
+/* ---- Functions that run in a worker thread ---- */
 
 static struct step *step_of(struct job *job)
 {
@@ -73,7 +73,8 @@ static void note(struct step *s, enum rc rc)
                 rc == RC_NO_SPACE ? "the disk is full" : rc_text(rc));
 }
 
-/* All zeros, for the parts that come without bytes. */
+/* Create the file at its full size and filled with zeros, because all-zero parts are sent without
+ * data. */
 static enum rc make_file(struct snapshot_recv *f)
 {
     enum rc rc = disk_open(f->peers->env->disk, f->path, DISK_CREATE, &f->file, NULL);
@@ -138,7 +139,7 @@ static void remove_file(struct job *job)
         (void)disk_unlink(f->peers->env->disk, f->path, NULL);
 }
 
-/* ---- On the loop ---- */
+/* ---- Functions that run on the event loop ---- */
 
 static void resume_receiving(struct snapshot_recv *f);
 
@@ -176,8 +177,9 @@ static bool has_failed_before(const struct peers *p)
     return p->backoff_until_ns > 0;
 }
 
-/* Any member may be the leader when the snapshot is installed. A member that has failed to store a
- * snapshot may fail again and again, and must not make the logs of all members grow. */
+/* Ask the other members to keep their logs, because any of them may be the leader when the snapshot
+ * is installed. Skip this after a failure to store a snapshot: repeated failures must not make
+ * every member's log grow. */
 static void ask_to_keep_logs(const struct snapshot_recv *f)
 {
     const struct peers *p = f->peers;
@@ -226,7 +228,8 @@ static bool awaits(const struct snapshot_recv *f, uint64_t member)
     return f && f->from == member && !f->over && !is_whole(f);
 }
 
-/* Only an upgrade helps, and that restarts this member. */
+/* Stop requesting snapshots. Only an upgrade can fix the error, and an upgrade restarts this member
+ * anyway. */
 static void give_up_for_good(struct snapshot_recv *f, const char *why)
 {
     struct peers *p = f->peers;
@@ -238,8 +241,8 @@ static void give_up_for_good(struct snapshot_recv *f, const char *why)
     snapshot_recv_close(f);
 }
 
-/* False: it has failed. That may happen again, and each time the leader would send all: so the
- * pauses grow. */
+/* Finish a worker job. Returns false if the job failed. The next request is then delayed with
+ * exponential backoff, because each attempt makes the leader send the whole snapshot. */
 static bool end_step(struct step *s)
 {
     struct peers *p = s->snapshot_recv->peers;
@@ -320,7 +323,8 @@ static void on_removed(struct job *job)
     free(f);
 }
 
-/* Parts without bytes do not fill a portion, but they do fill the window. */
+/* Return true if enough has been received to start a write. All-zero parts carry no data but count
+ * towards the flow control window, so the offset is checked as well. */
 static bool has_portion(const struct snapshot_recv *f)
 {
     return f->waiting.n >= f->portion_bytes || f->received.at == f->size ||
@@ -341,7 +345,8 @@ static void write_more(struct snapshot_recv *f)
         submit(&f->writing, write_portion, on_written);
 }
 
-/* Writing stays one portion ahead: a sync takes along all that it finds. */
+/* Start the next sync and write. Writing stays at most one portion ahead of syncing, because a sync
+ * flushes everything that has been written. */
 static void store_more(struct snapshot_recv *f)
 {
     if (f->writing.busy)
@@ -371,7 +376,8 @@ static void resume_receiving(struct snapshot_recv *f)
         submit(&f->writing, adopt_file, on_adopted);
 }
 
-/* For a repair, during which no leader's offer replaces a failed source. */
+/* Return true if the peer that sends its database for a repair has failed. During a repair, no
+ * offer from a leader would replace that peer. */
 static bool has_source_failed(struct snapshot_recv *f)
 {
     struct peers *p = f->peers;
@@ -389,14 +395,17 @@ static void on_poll(struct timer *t)
         ask_to_keep_logs(f);
     f->polled_at = f->received.at;
     if (consensus_applied(member_consensus(f->peers->opt.member)) >= f->lacked)
-        snapshot_recv_close(f); /* another leader's log has reached back */
+        snapshot_recv_close(f); /* this member has caught up from another leader's log */
     else if (f->peers->opt.repairs && has_source_failed(f))
         give_up(f, "the peer has stopped sending its database");
-    else /* also with a connection: nothing tells when its other end has gone */
+    /* Repeat the request even while connected, because the sender may be gone without closing the
+     * connection. */
+    else
         request_snapshot(f);
 }
 
-/* The cluster may be unable to commit without this member, so a failed sender is replaced soon. */
+/* Return true if the sender seems to have failed. A failed sender must be replaced quickly, because
+ * the cluster may be unable to commit without this member. */
 static bool has_stalled(const struct snapshot_recv *f)
 {
     uint64_t idle_ms = (env_now_ns(f->peers->env) - f->progress_ns) / NS_PER_MS;
@@ -405,8 +414,8 @@ static bool has_stalled(const struct snapshot_recv *f)
     return !f->writing.busy && !f->syncing.busy && idle_ms >= SNAPSHOT_RECV_STALL_MS;
 }
 
-/* The new leader's link may be much faster, and trying it loses little. Leaders may change again
- * and again, so there is only one such attempt. */
+/* Return true if a slow transfer that has barely begun should restart from the new leader, whose
+ * link may be much faster. This is tried only once, because the leader may change repeatedly. */
 static bool is_worth_restarting(const struct snapshot_recv *f)
 {
     uint64_t ms = (env_now_ns(f->peers->env) - f->began_ns) / NS_PER_MS;
@@ -414,7 +423,8 @@ static bool is_worth_restarting(const struct snapshot_recv *f)
            f->received.at < f->size / SNAPSHOT_RECV_SLOW_SHARE;
 }
 
-/* Handle the offer of a leader that is not the sender. */
+/* A new leader offers a snapshot during a transfer from another member. Decide whether to abandon
+ * that transfer. */
 static void consider_offer(struct snapshot_recv *f, uint64_t leader)
 {
     if (f->received.at == 0 || !keeps_log(f->peers, leader) || has_failed_before(f->peers)) {

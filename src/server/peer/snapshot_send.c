@@ -13,39 +13,40 @@
 
 #define BATCH_BYTES  ((size_t)8 * TRANSFER_PART_BYTES)
 #define VERIFY_BYTES (8u << 20)
-#define LATE_NS      (20 * (uint64_t)NS_PER_MS) /* so much of its time may be used later */
+/* The rate limiter may make up for a delay of at most this long. */
+#define LATE_NS (20 * (uint64_t)NS_PER_MS)
 
-/* Of the present connection. */
+/* The state of the transfer on the current connection. */
 enum send_state {
-    SEND_OPENING, /* there can be none yet */
-    SEND_WAITING, /* to hear how much the member has */
-    SEND_SEEKING, /* it has heard, and what was read before is of no use */
+    SEND_OPENING, /* the image is being opened and verified; no connection yet */
+    SEND_WAITING, /* waiting for the follower to report how much it has received */
+    SEND_SEEKING, /* the follower's offset is known; discard the parts read earlier */
     SEND_ACTIVE,
 };
 
 struct snapshot_send {
-    struct list link; /* in peers.snapshot_sends */
+    struct list link; /* node in peers.snapshot_sends */
     struct peers *peers;
     uint64_t to;
-    uint64_t number; /* of the image; never used again */
+    uint64_t number; /* random number that identifies the image */
     struct sender *sender;
     enum send_state state;
-    bool used; /* the member has heard of the image */
+    bool used; /* the follower has acknowledged this image */
     struct transfer_position wanted;
-    uint64_t durable; /* bytes that the member has confirmed */
-    uint64_t next_ns; /* when more may go, at the limited rate */
+    uint64_t durable; /* bytes that the follower has synced to disk */
+    uint64_t next_ns; /* earliest time for the next send under the rate limit */
     struct timer pace;
     struct timer unused;
-    bool over; /* free it when it is not busy */
-    bool busy; /* a worker has all that follows */
+    bool over; /* the transfer has ended; free it once `busy` is false */
+    bool busy; /* a worker thread owns the fields below */
 
     struct job job;
     struct image *image;
     uint64_t size;
     struct transfer_position next;
-    uint64_t until; /* no part is read that begins here, or later */
-    bool sparse;    /* the member understands TRANSFER_SPARSE */
-    struct buf out; /* whole messages */
+    uint64_t until; /* the current job reads the parts that begin before this offset */
+    bool sparse;    /* the follower supports TRANSFER_SPARSE */
+    struct buf out; /* complete messages that are ready to send */
     enum rc rc;
 };
 
@@ -69,7 +70,8 @@ static void end_transfer(struct snapshot_send *s)
     free(s);
 }
 
-/* The member will need the entries that follow the image. */
+/* Keep the Raft log from being trimmed, because the follower will need the entries that follow the
+ * image. */
 static void keep_log(struct peers *p, uint64_t to, uint64_t image_bytes)
 {
     uint64_t ms = SNAPSHOT_SEND_IDLE_MS + image_bytes / SNAPSHOT_INSTALL_BYTES_PER_MS;
@@ -82,9 +84,10 @@ static void extend_idle_timeout(struct snapshot_send *s)
     keep_log(s->peers, s->to, s->size);
 }
 
-/* ---- In a worker ---- */
+/* ---- Functions that run in a worker thread ---- */
 
-/* An older receiver does not verify the image. RC_AGAIN: run this job again. */
+/* Open the image and verify it, because older receivers do not verify it themselves. RC_AGAIN in
+ * s->rc means that the job must run again to continue. */
 static void open_image(struct job *job)
 {
     struct snapshot_send *s = CONTAINER_OF(job, struct snapshot_send, job);
@@ -105,7 +108,8 @@ static enum rc read_part(struct snapshot_send *s)
     enum rc rc = s->peers->opt.images->read(s->image, s->next.at, n, bytes);
     if (rc != RC_OK)
         return rc;
-    if (bytes[0] == 0 && memcmp(bytes, bytes + 1, n - 1) == 0) /* free pages need not travel */
+    /* An all-zero part, such as free pages, is sent without its data. */
+    if (bytes[0] == 0 && memcmp(bytes, bytes + 1, n - 1) == 0)
         s->out.n -= n;
     s->next.at += n;
     s->next.crc = crc32c(s->next.crc, slice_skip(buf_slice(&s->out), begun + TRANSFER_CHECKED_AT));
@@ -123,7 +127,7 @@ static void read_parts(struct job *job)
         s->rc = read_part(s);
 }
 
-/* ---- On the loop ---- */
+/* ---- Functions that run on the event loop ---- */
 
 static void on_done(struct job *job)
 {
@@ -133,7 +137,8 @@ static void on_done(struct job *job)
     s->busy = false;
     if (verifying)
         s->rc = RC_OK;
-    if (s->rc != RC_OK && s->rc != p->snapshot_send_rc) /* the member asks again and again */
+    /* Log a repeated error only once, because the follower keeps asking. */
+    if (s->rc != RC_OK && s->rc != p->snapshot_send_rc)
         log_warn(p->env->log, "peer.state_not_sent", "remote-peer-id", HEX64(s->to), "why",
                  STR(s->rc == RC_NO_SPACE ? "the disk is nearly full" : rc_text(s->rc)), "effect",
                  STR("the follower cannot catch up until a snapshot can be sent"));
@@ -144,7 +149,7 @@ static void on_done(struct job *job)
     }
     if (s->state == SEND_OPENING && !verifying) {
         s->state = SEND_WAITING;
-        p->seen = UINT64_MAX; /* for snapshot_send_set_urls */
+        p->seen = UINT64_MAX; /* makes peers_turn call snapshot_send_set_urls */
     }
     extend_idle_timeout(s);
     resume_sending(s);
@@ -237,7 +242,7 @@ enum rc snapshot_send_requested(struct peers *p, uint64_t from, struct slice mes
     struct snapshot_send *s = find_transfer(p, from);
     if (s && (s->number == number || !s->used))
         return RC_OK;
-    if (s) /* the member begins anew, and may as well have the newest */
+    if (s) /* the follower is starting over, so send it a fresh image */
         end_transfer(s);
     begin(p, from);
     return RC_OK;
@@ -271,7 +276,7 @@ void snapshot_send_close_all(struct peers *p)
     }
 }
 
-/* ---- Its connection ---- */
+/* ---- Callbacks from the snapshot's connection ---- */
 
 void snapshot_send_connected(struct snapshot_send *s)
 {

@@ -8,9 +8,9 @@
 struct peer_sniff {
     struct layer layer;
     struct peer_sniff_options opt;
-    struct layer *above; /* NULL: not decided yet */
+    struct layer *above; /* the protocol's layer; NULL until the protocol is detected */
     uint8_t first[PEER_PREFACE_BYTES];
-    size_t n; /* of them that have come */
+    size_t n; /* number of bytes in `first` */
     struct timer deadline;
 };
 

@@ -1,8 +1,8 @@
 /* Remembers the address from which each member last connected, because DNS may be outdated.
  *
- * The addresses are stored (docs/internals/formats/peer.md), or two members that restart in turn
- * could not find each other. They are only hints, so the file is not synced, and its errors are
- * ignored. */
+ * The addresses are saved in a file (docs/internals/formats/peer.md). Without it, two members that
+ * restart one after the other might not find each other. The addresses are only hints, so the file
+ * is not synced, and I/O errors are ignored. */
 #include "core/base/ip.h"
 #include "core/base/mem.h"
 #include "server/peer/inner.h"
@@ -11,7 +11,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#define ID_BYTES   17u /* "MEMBER " */
+#define ID_BYTES   17u /* the member ID in hexadecimal, and a space */
 #define LINE_BYTES (ID_BYTES + PEER_SOURCE_MAX + 1u)
 
 /* A worker writes the file, because a frozen file system must not block the event loop. */
