@@ -19,7 +19,8 @@ static void number_field(struct buf *out, const char *name, uint64_t v)
     buf_append_u8(out, ',');
 }
 
-/* Rounded up; negative for a node that waits for its removal. */
+/* Return the remaining TTL in seconds, rounded up. It can be negative for an expired node that has
+ * not been removed yet. */
 static int64_t ttl_of(int64_t expiration_ns, int64_t now_ns)
 {
     int64_t left;
@@ -98,7 +99,8 @@ void v2_event_json(struct buf *out, const struct event *e, bool with_nodes)
 
 /* ---- The history ---- */
 
-/* What an event counts as; the same on every machine, since members must keep the same ones. */
+/* Return the size that an event counts towards the history limit. It must not depend on the
+ * platform, because all members must keep the same events. */
 static size_t event_bytes(const struct event *e)
 {
     return V2_NODE_BYTES + e->path.n + e->node.value.n + e->prev.value.n;

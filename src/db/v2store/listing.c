@@ -9,9 +9,9 @@
 
 #include <stdlib.h>
 
-/* The JSON of a node as it was, with all that the listing shows below it. */
+/* The saved JSON of a node from before it changed, including its listed descendants. */
 struct kept {
-    uint64_t parent; /* its ID */
+    uint64_t parent; /* ID of the node's parent */
     size_t path_n;
     size_t json_n;
     uint8_t bytes[]; /* the path, then the JSON */
@@ -19,36 +19,37 @@ struct kept {
 
 struct walk {
     const struct node *top;
-    struct node *dir;  /* whose children are being listed; NULL: top has ended */
-    struct node *next; /* its next child, which may have to be skipped; NULL at the end */
-    struct buf path;   /* of the last node that was begun, or ended; … */
-    size_t dir_n;      /* … so many bytes of it are dir's */
-    bool childless;    /* dir, so far */
-    bool sorting;      /* dir; next is not known yet */
+    struct node *dir;  /* the directory being listed; NULL when the walk has ended */
+    struct node *next; /* dir's next child, which may be skipped; NULL at the end */
+    struct buf path;   /* path of the node that was last begun or ended */
+    size_t dir_n;      /* length of dir's path, which is a prefix of `path` */
+    bool childless;    /* no child of dir has been listed yet */
+    bool sorting;      /* dir is still being sorted, so `next` is not known yet */
     size_t handled;    /* nodes that were sorted or skipped in the current call */
-    size_t at;         /* the first that was kept, and is not listed yet */
+    size_t at;         /* index in v2_listing.kept of the first node not yet listed */
 };
 
 struct v2_listing {
-    struct list link; /* in the store's, as long as changes matter to it */
+    struct list link; /* in store->listings while the listing is in progress */
     struct v2_store *store;
-    uint64_t young; /* nodes from this ID on have come later */
+    uint64_t young; /* nodes with this or a higher ID are newer than the listing */
     int64_t now_ns;
     bool recursive;
     bool lost;
     void (*on_lost)(void *arg);
     void *arg;
-    size_t top_n; /* bytes of the top's path */
+    size_t top_n; /* length of the listed directory's path */
     struct walk walk;
-    struct kept **kept; /* by path */
+    struct kept **kept; /* saved nodes, sorted by path */
     size_t kept_n;
     size_t kept_cap;
     size_t kept_bytes;
-    struct buf text; /* made, and … */
-    size_t text_at;  /* … read up to here. Its last comma may yet become a bracket. */
+    /* The JSON generated so far. Its last comma may still be replaced by a closing bracket. */
+    struct buf text;
+    size_t text_at; /* offset in `text` up to which the caller has read */
 };
 
-/* ---- What is kept ---- */
+/* ---- Saved nodes ---- */
 
 static struct slice path_of(const struct kept *k)
 {
@@ -60,7 +61,7 @@ static size_t size_of(const struct kept *k)
     return sizeof(*k) + sizeof(struct kept *) + k->path_n + k->json_n;
 }
 
-/* In the order of a walk: name by name. */
+/* Compare two paths in the order in which a listing visits them, component by component. */
 static int compare_paths(struct slice a, struct slice b)
 {
     for (size_t i = 0; i < a.n && i < b.n; i++)
@@ -74,7 +75,7 @@ static bool is_within(struct slice path, struct slice top)
     return slice_eq(path, top) || v2_path_is_below(path, top);
 }
 
-/* The first of those not listed yet that comes after the path. */
+/* Return the index of the first unlisted saved node whose path sorts after `path`. */
 static size_t kept_after(const struct v2_listing *l, struct slice path)
 {
     size_t low = l->walk.at;
@@ -88,7 +89,7 @@ static size_t kept_after(const struct v2_listing *l, struct slice path)
     return low;
 }
 
-/* Put k in the place of those from `begin` to `end`, which were freed. */
+/* Replace the saved nodes from `begin` up to `end`, which were already freed, with k. */
 static void kept_replace(struct v2_listing *l, size_t begin, size_t end, struct kept *k)
 {
     if (l->kept_n == l->kept_cap) {
@@ -127,7 +128,7 @@ static void end_node(struct walk *w, struct node *n, struct buf *out)
     w->dir_n = w->dir ? w->path.n - 1 - n->name_n : 0;
 }
 
-/* w->path is the node's. */
+/* Start listing node n. w->path must be the path of n. */
 static void begin_node(const struct v2_listing *l, struct walk *w, struct node *n, struct buf *out)
 {
     v2_node_json_begin(out, buf_slice(&w->path), &n->is, true, l->now_ns);
@@ -150,13 +151,14 @@ static void sort_step(const struct v2_listing *l, struct walk *w)
         w->next = sorted_after(w->dir, &w->dir->children);
 }
 
-/* May a walk go on that has made so many bytes? */
+/* Return true if a walk that has produced `made` bytes is still within its budget, `room`. Sorted
+ * and skipped nodes count too. */
 static bool fits(const struct walk *w, size_t made, size_t room)
 {
     return made + w->handled * V2_NODE_WORK <= room;
 }
 
-/* Sort, skip or list one more child of w->dir, or end it. */
+/* Sort, skip or list one more child of w->dir. If no child is left, close the directory. */
 static void step(struct v2_listing *l, struct walk *w, struct buf *out)
 {
     if (w->sorting) {
@@ -198,7 +200,7 @@ static void step(struct v2_listing *l, struct walk *w, struct buf *out)
     w->at++;
 }
 
-/* ---- A listing's life ---- */
+/* ---- Creating, reading and freeing a listing ---- */
 
 struct v2_listing *v2_listing_make(struct v2_store *s, const struct v2_query *q)
 {
@@ -285,19 +287,21 @@ enum rc v2_listing_read(struct v2_listing *l, size_t bytes, struct buf *out)
     s->listings_n += list_empty(&l->link);
     list_remove(&l->link);
     list_add_tail(&s->listings, &l->link);
-    if (s->listings_n > V2_LISTINGS_MAX) /* readers that stall keep nobody out */
+    /* Abort the least recently read listing, so that stalled clients cannot block new ones. */
+    if (s->listings_n > V2_LISTINGS_MAX)
         lose(CONTAINER_OF(s->listings.next, struct v2_listing, link));
     return RC_OK;
 }
 
-/* ---- Changes ---- */
+/* ---- Changes to the store during a listing ---- */
 
 static size_t bytes_of(const struct v2_listing *l)
 {
     return l->kept_bytes + (l->text.n - l->text_at);
 }
 
-/* Is a node with this path, if it is old enough, a part of the listing that has not begun yet? */
+/* Return true if the path belongs to the part of the listing that is not generated yet. The caller
+ * checks that the node is older than the listing. */
 static bool is_to_come(const struct v2_listing *l, struct slice path)
 {
     struct slice last = buf_slice(&l->walk.path);
@@ -309,7 +313,8 @@ static bool is_to_come(const struct v2_listing *l, struct slice path)
            (l->recursive || !memchr(rest.p + 1, '/', rest.n - 1));
 }
 
-/* room: bytes, beyond which the listing is lost. */
+/* Save the JSON of node n and its subtree before they change. The listing is aborted if that takes
+ * more than `room` bytes. */
 static void keep(struct v2_listing *l, struct node *n, struct slice path, size_t room)
 {
     size_t place = kept_after(l, path);
@@ -342,7 +347,9 @@ static void prepare(struct v2_listing *l, struct node *n, struct slice path, boo
     w->handled = 0;
     if (!w->dir)
         return;
-    /* A directory that was begun needs nothing but its indexes, and those never change. */
+    /* If a directory that is being listed is about to be removed, finish listing it now. Other
+     * changes to that directory do not matter: only its indexes remain to be written, and they
+     * never change. */
     bool old = n->id < l->young;
     while (old && goes && is_open(w, path) && fits(w, l->text.n - l->text_at, room))
         step(l, w, &l->text);
@@ -354,7 +361,7 @@ static void prepare(struct v2_listing *l, struct node *n, struct slice path, boo
         w->next = sorted_after(w->dir, &n->sibling);
 }
 
-/* Lose the largest until the others fit. */
+/* Abort the largest listings until the rest fit into V2_LISTING_KEPT_BYTES_MAX. */
 static void make_room(struct v2_store *s)
 {
     for (;;) {
@@ -374,7 +381,7 @@ static void make_room(struct v2_store *s)
 
 void v2_listings_prepare(struct v2_store *s, struct node *n, struct slice path, bool goes)
 {
-    size_t room = V2_LISTING_KEPT_BYTES_MAX; /* of this one change, for all together */
+    size_t room = V2_LISTING_KEPT_BYTES_MAX; /* the budget of all listings for this change */
     list_each (item, &s->listings) {
         struct v2_listing *l = CONTAINER_OF(item, struct v2_listing, link);
         size_t before = bytes_of(l);

@@ -24,7 +24,7 @@ struct slice v2_path_clean(struct slice path, struct buf *scratch)
         if (v2_path_is_name(name)) {
             buf_append_u8(scratch, '/');
             buf_append_slice(scratch, name);
-        } else if (name.n == 2) { /* ".." */
+        } else if (name.n == 2) { /* the name is ".." */
             while (scratch->n > 0 && scratch->p[--scratch->n] != '/')
                 continue;
         }

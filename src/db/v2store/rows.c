@@ -6,7 +6,8 @@
 #include "db/v2store/inner.h"
 #include "db/v2store/path.h"
 
-/* A key is one of these and a number, big-endian. So parents come before their children. */
+/* A row's key is one of these bytes, followed by a big-endian number. Nodes are therefore sorted by
+ * ID, which puts parents before their children. */
 enum { ROW_COUNTERS = 'c', ROW_EVENT = 'e', ROW_NODE = 'n' };
 #define KEY_LEN 9
 
@@ -129,7 +130,7 @@ static struct content read_content(struct rd *r)
     return is;
 }
 
-/* The store's index follows the events as they are loaded. */
+/* s->index starts just before the oldest event, and load_event advances it. */
 static bool load_counters(struct v2_loader *l, struct rd *r)
 {
     struct v2_store *s = l->store;
@@ -219,7 +220,7 @@ enum rc v2_load_end(struct v2_loader *l)
     note_saved(s);
     if (l->damaged)
         return RC_CORRUPT;
-    /* The last event knows what all nodes must add up to. */
+    /* The last event stores the digest that all nodes together must have. */
     bool whole =
         l->index == 0 || (s->index == l->index && v2_history_at(s, s->index)->digest == s->digest);
     return whole ? RC_OK : RC_CORRUPT;
@@ -243,7 +244,8 @@ void v2_salvage_row(struct v2_loader *l, struct slice key, struct slice value)
         s->index = max_u64(s->index, n->is.modified);
 }
 
-/* A stored history ends with an event that has the digest of all nodes. */
+/* Add a silent event, because a stored history must end with an event that has the digest of all
+ * nodes. */
 void v2_salvage_end(struct v2_loader *l)
 {
     struct v2_store *s = l->store;

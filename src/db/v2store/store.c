@@ -78,7 +78,7 @@ void v2_get(struct v2_store *s, const struct v2_query *q, struct v2_outcome *out
         list_dir(s, q, json);
 }
 
-/* ---- For the server itself ---- */
+/* ---- Queries for the server's own use ---- */
 
 static struct node *find_node(const struct v2_store *s, enum v2_root root, struct slice path)
 {

@@ -40,6 +40,6 @@ void v2_text_time(struct buf *out, int64_t ns)
                second / 60 % 60, second % 60, fraction);
     while (out->p[out->n - 1] == '0')
         out->n--;
-    out->n -= fraction == 0; /* the point */
+    out->n -= fraction == 0; /* drop the decimal point */
     buf_append_str(out, "Z\"");
 }

@@ -11,7 +11,9 @@
 
 #include <stdlib.h>
 
-#define SIGN (1ull << 63) /* flipped, so that times before 1970 come first in the heap */
+/* The sign bit of expiry times is flipped, so that times before 1970 sort first in the timer
+ * heap. */
+#define SIGN (1ull << 63)
 
 static struct node *node_new(struct slice name, uint64_t id)
 {
@@ -93,7 +95,7 @@ struct node *v2_tree_find(const struct v2_store *s, enum v2_root root, struct sl
         return n;
     *code = n->is.dir ? V2_KEY_NOT_FOUND : V2_NOT_DIR;
     if (n->is.dir)
-        (void)v2_path_take(&rest); /* the first name that is missing belongs to the cause */
+        (void)v2_path_take(&rest); /* the error's cause includes the first missing name */
     *cause = slice_of(path.p, path.n - rest.n);
     return NULL;
 }
@@ -146,7 +148,7 @@ static struct node *next_sibling(const struct node *n)
     return n->sibling.next == &n->parent->children ? NULL : node_of(n->sibling.next);
 }
 
-/* Returns the node before it; NULL: none. */
+/* Insert n into the treap. Returns the node that precedes n by name, or NULL. */
 static struct node *treap_add(struct node **at, struct node *n)
 {
     struct node *before = NULL;
@@ -155,7 +157,8 @@ static struct node *treap_add(struct node **at, struct node *n)
         before = after ? *at : before;
         at = &(*at)->side[after];
     }
-    struct node **ends[2] = {&n->side[0], &n->side[1]}; /* what is there is split between them */
+    /* Split the subtree at *at into the left and right subtrees of n. */
+    struct node **ends[2] = {&n->side[0], &n->side[1]};
     for (struct node *rest = *at; rest;) {
         bool after = is_after(n, rest);
         before = after ? rest : before;
@@ -197,7 +200,7 @@ bool v2_tree_sort_one(struct node *dir, uint64_t young)
 
 /* ---- Changing ---- */
 
-/* Stored with each event: docs/internals/formats/store.md. */
+/* The sum of these digests is stored with each event (docs/internals/formats/store.md). */
 static uint64_t digest_of(const struct node *n)
 {
     const uint64_t words[] = {n->id,
@@ -247,7 +250,7 @@ void v2_tree_change(struct v2_store *s, struct node *n, const struct content *is
     s->digest += n->digest;
     timer_stop(&s->expiries, &n->expiry);
     if (is->expiration_ns != 0) {
-        s->expiries.seq = n->id; /* equal times are in the same order after a start, too */
+        s->expiries.seq = n->id; /* order equal times by ID, which is stable across restarts */
         timer_start(&s->expiries, &n->expiry, (uint64_t)is->expiration_ns ^ SIGN);
     }
     s->unsaved_bytes += V2_NODE_BYTES + n->name_n + is->value.n;
@@ -273,7 +276,8 @@ static void remove_leaf(struct v2_store *s, struct node *n)
     free(n);
 }
 
-/* Children go before their parent. So no node is found that waits here: its parent is not. */
+/* Free up to `nodes` nodes of the removed subtree, children before their parent. Lookups cannot
+ * reach the remaining nodes, because the subtree's top is already detached. */
 static void free_doomed(struct v2_store *s, size_t nodes)
 {
     while (s->doomed && nodes > 0) {
@@ -313,7 +317,8 @@ void v2_tidy(struct v2_store *s, size_t nodes)
     if (!s->doomed)
         return;
     free_doomed(s, nodes);
-    s->history[s->index % V2_HISTORY_EVENTS]->digest = s->digest; /* of the removal's event */
+    /* Update the digest in the event of the removal. */
+    s->history[s->index % V2_HISTORY_EVENTS]->digest = s->digest;
 }
 
 struct node *v2_tree_take_expired(struct v2_store *s, int64_t now_ns)

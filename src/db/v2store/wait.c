@@ -7,7 +7,7 @@
 #include <inttypes.h>
 #include <stdlib.h>
 
-/* All who wait at one path. */
+/* All waiters that watch one path. */
 struct v2_waiters {
     struct map_node by_path;
     struct list all;
@@ -38,9 +38,10 @@ static size_t bytes_of(struct slice path)
     return sizeof(struct v2_waiter) + sizeof(struct v2_waiters) + path.n;
 }
 
-/* ---- Coming and going ---- */
+/* ---- Registering and cancelling waiters ---- */
 
-/* The oldest index that may be asked for. Those that a new store begins with count as events. */
+/* Return the oldest index that a watch may start from. The indexes up to V2_FIRST_INDEX count as
+ * events in the history, although they are not stored. */
 static uint64_t history_start(const struct v2_store *s)
 {
     if (s->oldest > V2_FIRST_INDEX + 1)
@@ -123,12 +124,12 @@ void v2_waiters_fini(struct v2_store *s)
     map_fini(&s->waiters);
 }
 
-/* ---- Telling ---- */
+/* ---- Delivering events ---- */
 
-/* Returns whether w still exists, and takes more. */
+/* Deliver one event. Returns true if the waiter still exists and accepts more events. */
 static bool notify_waiter(struct v2_waiter *w, const struct event *e, struct slice json)
 {
-    struct list alive; /* a cancel takes w off it */
+    struct list alive; /* becomes empty if the callback cancels w */
     w->store->work += json.n;
     if (!w->stream) {
         v2_wait_cancel(w);
@@ -147,7 +148,8 @@ static bool notify_waiter(struct v2_waiter *w, const struct event *e, struct sli
     return more;
 }
 
-/* Has the path a hidden name behind its first `from` bytes? */
+/* Return true if the path contains a hidden name (beginning with "_") after its first `from`
+ * bytes. */
 static bool is_hidden(struct slice path, size_t from)
 {
     for (size_t i = from; i + 1 < path.n; i++)
@@ -156,8 +158,9 @@ static bool is_hidden(struct slice path, size_t from)
     return false;
 }
 
-/* For the first event etcd's search of the history decides, which is wider than its rule for what
- * happens later: it finds hidden nodes, and takes the removal of /a for one of /ab. */
+/* Return true if an event in the history matches the waiter. A waiter's first event is matched as
+ * in etcd's history search, which is less strict than etcd's rule for later events: it finds hidden
+ * nodes, and a removal of /a also matches a watch on /ab. */
 static bool has_missed(const struct v2_waiter *w, const struct event *e)
 {
     struct slice path = path_of(w->group);
@@ -194,7 +197,8 @@ bool v2_wait_resume(struct v2_waiter *w)
     return true;
 }
 
-/* A stream at the path of a removed node is noted twice, and told twice, as in etcd. */
+/* Mark the matching waiters of a group for notification. As in etcd, a stream that watches the path
+ * of a removed node is marked twice, and gets the event twice. */
 static void note(struct v2_store *s, struct v2_waiters *g, const struct event *e, bool all)
 {
     list_each (item, &g->all) {
@@ -209,7 +213,8 @@ static void note(struct v2_store *s, struct v2_waiters *g, const struct event *e
     }
 }
 
-/* For a large directory, the waiters are gone through instead of its nodes. */
+/* When a large directory is removed, iterate over the waiters instead of over the directory's
+ * nodes. */
 static void note_all_within(struct v2_store *s, const struct event *e)
 {
     for (struct map_node *i = map_after(&s->waiters, NULL); i; i = map_after(&s->waiters, i)) {

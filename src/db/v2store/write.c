@@ -6,7 +6,8 @@
 #include <inttypes.h>
 #include <stdlib.h>
 
-#define YEAR_2000_NS 946684800000000000 /* a new node that would expire before it never does */
+/* A new node with an expiry time before the year 2000 never expires. */
+#define YEAR_2000_NS 946684800000000000
 
 struct write {
     struct v2_store *s;
@@ -16,14 +17,15 @@ struct write {
     struct buf *json;
 };
 
-/* The answer is going to quote so many bytes of values. */
+/* Drop the response body if the values that it would contain, `bytes` in total, exceed the
+ * request's size limit. */
 static void quote(struct write *w, size_t bytes)
 {
     if (w->r->room > 0 && bytes > w->r->room)
         w->json = NULL;
 }
 
-/* Returns false. */
+/* Set the error outcome and append the error body. Always returns false. */
 static bool reject_write(struct write *w, enum v2_code code, struct slice cause)
 {
     *w->out = (struct v2_outcome){.code = code, .index = w->s->index};
@@ -32,7 +34,7 @@ static bool reject_write(struct write *w, enum v2_code code, struct slice cause)
     return false;
 }
 
-/* The root is not written. Returns whether the write is refused for that. */
+/* If the path is the root, which is read-only, reject the write and return true. */
 static bool refuses_root(struct write *w)
 {
     if (w->path.n == 0)
@@ -40,7 +42,7 @@ static bool refuses_root(struct write *w)
     return w->path.n == 0;
 }
 
-/* NULL: refused. */
+/* Return the node at the request's path. If there is none, reject the write and return NULL. */
 static struct node *find_node(struct write *w)
 {
     enum v2_code code = V2_OK;
@@ -81,7 +83,7 @@ static bool compare(struct write *w, const struct node *n)
 
 /* ---- Changes ---- */
 
-/* The event of a change, made while the node is as before. */
+/* Create the event for a change. Call this before the node is changed. */
 static struct event *event_of(const struct write *w, enum action action, const struct node *before,
                               struct content after)
 {
@@ -93,7 +95,8 @@ static struct event *event_of(const struct write *w, enum action action, const s
                                          .prev = before ? before->is : (struct content){0}});
 }
 
-/* The tree has changed: answer, and tell the waiters. */
+/* After the tree has changed, build the response, add the event to the history, and notify the
+ * waiters. */
 static void publish(struct write *w, struct event *e)
 {
     struct v2_store *s = w->s;
@@ -130,7 +133,7 @@ static struct content new_content(const struct write *w, struct slice value)
                                 r->expiration_ns < YEAR_2000_NS ? 0 : r->expiration_ns};
 }
 
-/* Make the node at `rest` below dir, and the directories on the way. */
+/* Create the node at the path `rest` below dir, and any missing parent directories. */
 static void add_node(struct write *w, enum action action, struct node *dir, struct slice rest)
 {
     struct v2_store *s = w->s;
@@ -153,7 +156,7 @@ static void change_node(struct write *w, enum action action, struct node *n, str
     publish(w, e);
 }
 
-/* The same node with another value and expiration. A directory keeps its index, as in etcd. */
+/* Update a node's value and expiry time. As in etcd, a directory keeps its modified index. */
 static void update_node(struct write *w, enum action action, struct node *n)
 {
     struct content is = n->is;
@@ -177,15 +180,17 @@ static void remove_node(struct write *w, enum action action, struct node *n)
     publish(w, e);
 }
 
-/* ---- Operations. Each returns whether etcd counts it as a success, which it does with some
- * refusals, too. ---- */
+/* ---- Operations ----
+ *
+ * Each function returns true if etcd's statistics count the request as a success. etcd does that
+ * for some rejected requests too. */
 
 static bool set(struct write *w)
 {
     struct slice rest;
     struct node *n = v2_tree_walk(w->s, w->r->root, w->path, &rest);
     if (rest.n > 0 && (w->r->refresh || !n->is.dir))
-        return find_node(w) != NULL; /* it says why not */
+        return find_node(w) != NULL; /* find_node reports the error */
     if (refuses_root(w))
         return false;
     if (rest.n > 0)
@@ -206,7 +211,7 @@ static bool create(struct write *w)
     if (rest.n == 0)
         return reject_write(w, V2_NODE_EXIST, w->path);
     if (!n->is.dir) {
-        w->s->counts[COUNT_SET + 1]++; /* as well, in etcd */
+        w->s->counts[COUNT_SET + 1]++; /* etcd also counts this as a failed set */
         return reject_write(w, V2_NOT_DIR, slice_of(w->path.p, w->path.n - rest.n));
     }
     add_node(w, ACTION_CREATE, n, rest);
