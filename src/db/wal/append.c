@@ -6,9 +6,9 @@
 
 #include <string.h>
 
-#define WRITE_BYTES   (1u << 20) /* a larger batch that must be copied takes several writes */
+#define WRITE_BYTES   (1u << 20) /* a larger batch that must be copied is written in pieces */
 #define WITNESS_BYTES (WAL_HEAD_BYTES + WAL_ALIGN)
-#define BYTE_RECORD   (WAL_HEAD_BYTES + WAL_ALIGN) /* the space of a record with one byte */
+#define BYTE_RECORD   (WAL_HEAD_BYTES + WAL_ALIGN) /* size of a record with a one-byte body */
 /* Every gap of at least this size can be filled with records. */
 #define GAP_MIN (2 * BYTE_RECORD + WAL_HEAD_BYTES + WAL_ITEM_BYTES)
 
@@ -19,8 +19,8 @@ struct output {
     struct appender *to;
     uint8_t *p;
     size_t n;
-    uint64_t at;          /* the offset of p[0], at a page boundary */
-    struct wal_head next; /* has the numbers of the next record */
+    uint64_t at;          /* file offset of p[0]; page-aligned */
+    struct wal_head next; /* batch and part numbers of the next record */
 };
 
 static uint64_t round_up(uint64_t at)
@@ -28,7 +28,8 @@ static uint64_t round_up(uint64_t at)
     return (at + WAL_PAGE_BYTES - 1) / WAL_PAGE_BYTES * WAL_PAGE_BYTES;
 }
 
-/* The memory also has room for the shared page, the padding, a witness and the alignment. */
+/* Prepare a page-aligned buffer for `span` bytes. It has extra room for the page shared with the
+ * previous batch, the padding and a witness record. */
 static struct output output_begin(struct appender *a, uint64_t span)
 {
     size_t shared = a->end % WAL_PAGE_BYTES;
@@ -71,7 +72,8 @@ static enum rc write_pages(struct output *o)
     return rc;
 }
 
-/* Return the size of a batch's padding. A small batch is padded if another would not fit. */
+/* Return the size of a batch's padding. A small batch is padded only if another batch of the same
+ * size would not fit into the page. */
 static size_t padding_of(const struct appender *a, uint64_t span)
 {
     uint64_t end = a->end + span;
@@ -80,8 +82,9 @@ static size_t padding_of(const struct appender *a, uint64_t span)
     return wanted && gap >= GAP_MIN && end + gap <= a->header.size ? gap : 0;
 }
 
-/* The format has no padding item, so the hard state is repeated instead. That fills multiples of 24
- * bytes. Each of its bytes that gets a record of its own adds 32 more. */
+/* Fill `gap` bytes. The format has no padding item, so the hard state item is repeated instead,
+ * which fills multiples of 24 bytes. To fill the remainder, single bytes of those items get records
+ * of their own; each such record adds 32 bytes. */
 static void put_padding(struct output *o, size_t gap, struct wal_hard_state hard)
 {
     AUTO(buf_fini) struct buf items = {0};
@@ -95,9 +98,10 @@ static void put_padding(struct output *o, size_t gap, struct wal_hard_state hard
     must(o->n % WAL_PAGE_BYTES == 0);
 }
 
-/* A lost page can take several small batches with it, and would look like one torn write. A record
- * of this batch in a later page proves to recovery that the batch before it was complete. One such
- * witness is enough for all batches that begin in the same page. Returns the witness's offset. */
+/* Add a "witness" record if one is needed, and return the offset of the last witness. If the disk
+ * loses a page that holds several small batches, that would look like one torn write. A record of
+ * this batch in a later page proves to recovery that the previous batch was complete. One witness
+ * is enough for all batches that begin in the same page. */
 static uint64_t put_witness(struct output *o, bool padded)
 {
     static const uint8_t body[WAL_ALIGN];
@@ -126,8 +130,8 @@ enum rc appender_write(struct appender *a, const struct batch *b, uint64_t numbe
     must(!batch_empty(b) && append_fits(&a->header, a->end, span));
     size_t padding = padding_of(a, span);
     uint64_t end = a->end + span + padding;
-    /* A batch that begins a page is written from its own memory, in one piece, because write_pages
-     * would move the rest. It needs no witness. */
+    /* A batch that starts at a page boundary needs no copy and no witness. It is written from its
+     * own memory, and in one piece, because a partial write_pages would overwrite that memory. */
     bool in_place = a->end % WAL_PAGE_BYTES == 0;
     struct output o =
         in_place ? (struct output){.to = a, .p = b->records, .at = a->end} : output_begin(a, span);

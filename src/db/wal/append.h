@@ -8,7 +8,8 @@
 
 #include "db/wal/batch.h"
 
-/* Smaller batches share pages, because padding would multiply the size of the log. */
+/* Batches smaller than this normally share pages, because padding would multiply the size of the
+ * log. */
 #define APPEND_PAD_BYTES 512u
 
 /* The end of a segment's records. Initialize it with {0}, and call appender_open. */
@@ -27,7 +28,8 @@ struct appender {
 MUST_USE enum rc appender_open(struct appender *a, struct env *env, struct file *f,
                                struct file *readable, const struct wal_header *h, uint64_t end);
 void appender_fini(struct appender *a);
-/* Return true if the segment has room at offset `at` for `span` bytes and their witness. */
+/* Return true if the segment has room at offset `at` for `span` bytes, plus a witness record (see
+ * put_witness in append.c). */
 bool append_fits(const struct wal_header *h, uint64_t at, uint64_t span);
 /* Write a batch, which must fit, and advance a->end. The caller must sync the file. After a
  * failure, the call may be repeated: it may change the batch's record headers and spare bytes, but

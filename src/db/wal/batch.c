@@ -69,8 +69,8 @@ static void put_bytes(struct batch *b, struct slice s)
 void batch_put_entry(struct batch *b, const struct wal_entry *e, uint64_t prev_term)
 {
     if (e->index < b->first_index) {
-        /* All entries of the batch are replaced. Drop them, because a segment must not begin with a
-         * higher index. */
+        /* The entry overwrites all entries in the batch. Drop them, because a segment that starts
+         * with this batch must not contain an index below its first index. */
         struct wal_hard_state hard = b->hard;
         bool hard_changed = b->hard_changed;
         batch_begin(b, e->index, prev_term, hard);

@@ -2,7 +2,7 @@
 
 #include "db/wal/access.h"
 
-#define WINDOW_BYTES (512u << 10) /* read at once */
+#define WINDOW_BYTES (512u << 10) /* bytes read from the file at once */
 
 _Static_assert(WINDOW_BYTES >= WAL_HEAD_BYTES + WAL_RECORD_BODY_MAX, "a record fits the window");
 
@@ -82,7 +82,8 @@ enum rc cursor_record(struct cursor *c, struct wal_head *head)
     return RC_OK;
 }
 
-/* An item continues in the next record, which must belong to the same batch. */
+/* Read the next record, in which the current item continues. The record must belong to the same
+ * batch. */
 static enum rc refill(struct cursor *c)
 {
     struct wal_head head;

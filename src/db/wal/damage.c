@@ -36,7 +36,8 @@ static enum rc check_records(struct cursor *c, uint64_t *at, size_t bytes)
     return rc;
 }
 
-/* The file is opened by name, as the next start will open it. */
+/* Verify a part of a segment. The file is reopened by name, to check what the next start will
+ * see. */
 static enum rc check_segment(struct segments *s, const struct segments_found *found, uint64_t *at,
                              size_t bytes)
 {
@@ -44,7 +45,7 @@ static enum rc check_segment(struct segments *s, const struct segments_found *fo
     struct file *file = NULL;
     enum rc rc = disk_open(s->env->disk, path, DISK_READ | DISK_UNCACHED, &file, NULL);
     if (rc != RC_OK && rc != RC_NOT_FOUND)
-        return rc; /* a lack of descriptors, for example, is no damage */
+        return rc; /* an error such as too many open files is not damage */
     if (rc == RC_OK) {
         struct cursor c;
         cursor_init(&c, s->env, file, &found->segment->header);
@@ -65,7 +66,7 @@ enum rc wal_check_step(struct wal *w, struct wal_check *check, size_t bytes)
     uint64_t newest = segments_pin_from(s, check->seq, &found);
     if (check->last_seq == 0)
         check->last_seq = newest;
-    if (check->seq != found.segment->header.seq) /* it was trimmed meanwhile */
+    if (check->seq != found.segment->header.seq) /* The segment was trimmed since the last step. */
         check->at = 0;
     check->seq = found.segment->header.seq;
     enum rc rc = check_segment(s, &found, &check->at, bytes);

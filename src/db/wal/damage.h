@@ -7,7 +7,7 @@
 
 #include "db/wal/format.h"
 
-/* The progress of a verification. Begin with {0}. */
+/* The progress of a verification. Initialize with {0}. */
 struct wal_check {
     uint64_t seq;      /* the current segment */
     uint64_t at;       /* offset in that segment */
@@ -21,7 +21,8 @@ MUST_USE enum rc wal_check_step(struct wal *w, struct wal_check *check, size_t b
 struct wal_damage {
     uint64_t seq; /* the newest damaged segment; 0 if there is none */
     uint64_t at;  /* offset of the header or record that cannot be read */
-    /* wal_trim with this index removes the segment. UINT64_MAX while it is the newest segment. */
+    /* Calling wal_trim with this index removes the damaged segment. UINT64_MAX while that segment
+     * is the newest one. */
     uint64_t trim_index;
 };
 

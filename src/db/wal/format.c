@@ -7,10 +7,11 @@
 #include <inttypes.h>
 #include <stdio.h>
 
-#define HEADER_CHECKED_FROM 12 /* the check covers the rest of the block */
+#define HEADER_CHECKED_FROM 12 /* the checksum covers the header from this offset on */
 #define LAST_BIT            (1u << 31)
 #define HEX_DIGITS          16
-#define COUNTER_MAX         (UINT64_MAX >> 1) /* of indexes and batches: they are counted on from */
+/* Maximum index and batch number; leaves room to increment them without overflow. */
+#define COUNTER_MAX (UINT64_MAX >> 1)
 
 static const uint8_t magic[8] = "moat-wal";
 
@@ -149,7 +150,8 @@ void wal_segment_name(uint64_t seq, char out[WAL_NAME_BYTES])
     (void)snprintf(out, WAL_NAME_BYTES, "%016" PRIx64 ".seg", seq);
 }
 
-/* Read 16 lower-case hex digits; the rest of the name, or NULL when there are none. */
+/* Parse 16 lower-case hex digits. Returns the rest of the name, or NULL if the digits are
+ * missing. */
 static const char *name_hex(const char *name, uint64_t *out)
 {
     uint64_t v = 0;

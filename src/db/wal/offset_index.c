@@ -13,7 +13,7 @@ void offset_index_fini(struct offset_index *m)
     *m = (struct offset_index){0};
 }
 
-/* The number of positions with an index below this one. */
+/* Return the number of positions whose log index is less than `index`. */
 static size_t count_below(const struct offset_index *m, uint64_t index)
 {
     size_t lo = 0;

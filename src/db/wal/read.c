@@ -8,7 +8,7 @@
 struct visitor {
     bool (*fn)(void *arg, const struct wal_entry *e);
     void *arg;
-    uint64_t next; /* index */
+    uint64_t next; /* index of the next entry to visit */
     bool enough;
 };
 
@@ -99,7 +99,7 @@ enum rc segments_read(struct segments *s, uint64_t first, size_t max_bytes, stru
     }
     size_t at = 0;
     for (size_t i = 0; i < got.n; i++) {
-        /* Without any bytes there is no address to add the offsets to. */
+        /* bodies.p may be NULL if all bodies are empty. */
         got.entries[i].body.p = got.bodies.n > 0 ? got.bodies.p + at : NULL;
         at += got.entries[i].body.n;
     }

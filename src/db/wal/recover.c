@@ -12,20 +12,20 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#define SEGMENTS_MAX 65536 /* names taken from a directory; no trimmed log has as many */
+#define SEGMENTS_MAX 65536 /* maximum segment files; a trimmed log has far fewer */
 
 #define WHAT_TO_DO                                                                                 \
     "; restore this member from a snapshot, or from its own database: moat etcdutl snapshot "      \
     "restore DIR/moat/db --salvage --data-dir NEW"
 
-/* What the directory holds. */
+/* The files in the WAL directory. */
 struct listing {
     uint64_t *seqs;
     size_t n;
     size_t cap;
     bool spare[SPARES_MAX];
     bool too_many;
-    char etcds[DISK_NAME_MAX + 1]; /* a file of etcd's own log; empty: none */
+    char etcds[DISK_NAME_MAX + 1]; /* name of an etcd WAL file; empty if there is none */
 };
 
 static void listing_fini(struct listing *l)
@@ -73,7 +73,8 @@ static enum rc list_dir(struct segments *s, struct listing *l, struct err *err)
     return RC_OK;
 }
 
-/* Create the directory if it is absent. Its name is synced when a log is begun. */
+/* List the directory, or create it if it is missing. Its parent is synced later, when the new log
+ * is created. */
 static enum rc enter_dir(struct segments *s, struct listing *l, struct err *err)
 {
     struct err absent = {0};
@@ -207,15 +208,16 @@ static enum rc open_segment(struct segments *s, uint64_t seq, struct segment **o
     return rc;
 }
 
-/* Return true if the fault is in the file. A lack of descriptors, for example, is not damage, and
- * a segment of another member or format shows a mistake that the operator must correct. */
+/* Return true if the error means that the file is damaged. Running out of file descriptors, for
+ * example, is not damage. A segment of another member or format is a mistake that the operator must
+ * correct. */
 static bool is_damage(enum rc rc)
 {
     return rc == RC_CORRUPT || rc == RC_IO || rc == RC_NOT_FOUND || rc == RC_PERMISSION;
 }
 
-/* Begin the list with a placeholder for segment seq, which cannot be opened. The member reports
- * and trims it like any damaged segment. Until then, all older files remain too. */
+/* Start the segment list with a placeholder for segment seq, which cannot be opened. The member
+ * reports and trims it like any other damaged segment. All older files are kept until then. */
 static void push_unopened(struct segments *s, const struct listing *l, uint64_t seq)
 {
     struct segment *seg = mem_alloc(sizeof(*seg));
@@ -227,14 +229,15 @@ static void push_unopened(struct segments *s, const struct listing *l, uint64_t 
 }
 
 /* Open the segments, newest first, back to the oldest one or to the log's last reset. The log
- * begins at the last of the segments with the lowest first index. That segment has replaced all
- * entries of the segments before it, which an interrupted removal has left. */
+ * begins at the newest of the segments that have the lowest first index. That segment has
+ * overwritten all entries of the older segments, which are left over from an interrupted
+ * removal. */
 static enum rc open_segments(struct segments *s, const struct listing *l, struct err *err)
 {
     struct segment **found = mem_calloc(l->n, sizeof(struct segment *));
     struct err why = {0};
     enum rc rc = RC_OK;
-    size_t i = l->n; /* of the oldest open segment */
+    size_t i = l->n; /* position of the oldest segment opened so far */
     while (rc == RC_OK && i > 0 && !(i < l->n && (found[i]->header.flags & WAL_SEGMENT_RESET))) {
         if (i < l->n && l->seqs[i - 1] + 1 != l->seqs[i])
             rc = err_set(&why, RC_CORRUPT, "WAL segment %016" PRIx64 " is missing in %s" WHAT_TO_DO,
@@ -249,7 +252,7 @@ static enum rc open_segments(struct segments *s, const struct listing *l, struct
             start = k;
     if (is_damage(rc) && i < l->n && found[start]->header.first_index - 1 <= s->optional_index) {
         push_unopened(s, l, l->seqs[i] - 1);
-        start = i; /* the list has no gaps; segments_recover finds the beginning */
+        start = i; /* Keep the list free of gaps. segments_recover finds where the log begins. */
         rc = RC_OK;
     }
     for (size_t k = i; k < l->n; k++) {
@@ -287,7 +290,7 @@ static enum rc take_entry(struct segments *s, const struct segment *seg, struct 
     return RC_OK;
 }
 
-/* Does the segment begin where those before it ended? */
+/* Return true if the segment continues the segments that were read before it. */
 static bool joins(const struct segments *s, const struct wal_header *h, const struct recovered *out)
 {
     return h->batch == s->next_batch && h->first_index >= s->v[s->live]->header.first_index &&
@@ -326,8 +329,8 @@ static enum rc replay(struct segments *s, struct segment *seg, struct recovered 
     return rc == RC_END ? RC_OK : fail_to_read(path, rc, err);
 }
 
-/* Check that segment i fits to the segments before and after it. Of two segments that do not fit,
- * the older one counts as damaged. */
+/* Check that segment i is consistent with the previous and the next segment. If two segments do not
+ * match, the older one is marked as damaged. */
 static enum rc check_neighbors(struct segments *s, size_t i, const struct recovered *out,
                                struct err *err)
 {
@@ -347,7 +350,7 @@ static enum rc check_neighbors(struct segments *s, size_t i, const struct recove
                    path);
 }
 
-/* Clean the end of the log, and make everything that was read durable. */
+/* Erase any torn batch at the end of the log, and make everything that was read durable. */
 static enum rc repair_and_sync_tail(struct segments *s, const struct tail *t, struct err *err)
 {
     struct segment *last = segments_last(s);
@@ -390,8 +393,8 @@ static enum rc replay_all(struct segments *s, struct recovered *out, struct err 
     return s->read_only ? RC_OK : repair_and_sync_tail(s, &tail, err);
 }
 
-/* A damaged segment is not needed if the database has its entries, because the next segment's
- * header repeats the hard state. */
+/* Read the segments, skipping damaged ones whose entries the database already has. No hard state is
+ * lost that way, because each segment's header repeats it. */
 static enum rc replay_needed(struct segments *s, struct recovered *out, struct err *err)
 {
     struct err why = {0};
@@ -419,7 +422,8 @@ static enum rc segments_recover(struct segments *s, uint64_t skip, struct recove
     enum rc rc = enter_dir(s, &l, err);
     if (rc == RC_OK && !s->unlocked)
         rc = take_lock(s, err);
-    /* Look again: another process may have changed the log until it released the lock. */
+    /* List the directory again, because another process may have changed the log before it released
+     * the lock. */
     l.n = 0;
     if (rc == RC_OK)
         rc = list_dir(s, &l, err);

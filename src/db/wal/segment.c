@@ -87,7 +87,7 @@ void segments_push(struct segments *s, struct segment *seg)
     unlock(s);
 }
 
-/* Fill in a new segment's header. The size is larger than usual if the batch needs it. */
+/* Return the header for a new segment. create() may increase the size. */
 static struct wal_header next_header(struct segments *s)
 {
     const struct segment *last = segments_last(s);
@@ -103,7 +103,7 @@ static struct wal_header next_header(struct segments *s)
     };
 }
 
-/* A batch is written: sync it, and note when that began. */
+/* Sync a batch that was just written, and record when the sync began. */
 static enum rc sync_batch(struct segments *s, struct file *f)
 {
     s->sync_begun_ns = env_now_ns(s->env);
@@ -116,7 +116,7 @@ static enum rc open_appender(struct segments *s, const struct segment *seg, cons
 {
     file_close(s->direct);
     if (disk_open(s->env->disk, path, DISK_DIRECT, &s->direct, NULL) != RC_OK)
-        s->direct = NULL; /* not every file system allows it */
+        s->direct = NULL; /* not every file system supports direct I/O */
     struct file *f = s->direct ? s->direct : seg->file;
     return appender_open(&s->appender, s->env, f, seg->file, &seg->header, end);
 }
@@ -133,7 +133,8 @@ static enum rc fill(struct segments *s, struct segment *seg, const char *path,
     return rc;
 }
 
-/* A new segment costs additional syncs and a descriptor, so a busy or long log gets larger ones. */
+/* Choose the size of the next segment. Each segment costs additional syncs and a file descriptor,
+ * so a busy or long log gets larger segments. */
 static void choose_next_bytes(struct segments *s)
 {
     uint64_t now = env_now_ns(s->env);
@@ -143,7 +144,8 @@ static void choose_next_bytes(struct segments *s)
     s->created_ns = now;
 }
 
-/* Write header and batch into a spare, and give it the segment's name, each step durably. */
+/* Create a segment: write the header and the batch to a spare file, sync it, rename it, and sync
+ * the directory. */
 static enum rc create(struct segments *s, struct wal_header header, struct batch *b,
                       struct err *err)
 {
@@ -275,7 +277,8 @@ bool segments_void(struct segments *s, uint64_t index)
     return some;
 }
 
-/* Is the oldest segment void, and does nobody read it? The caller holds the lock. */
+/* Return true if the oldest segment is obsolete and no reader pins it. The caller holds the
+ * lock. */
 static bool oldest_is_removable(const struct segments *s)
 {
     return s->trimmed > 0 && s->v[0]->readers == 0;
@@ -329,12 +332,13 @@ static enum rc remove_one(struct segments *s, struct segment *seg, struct err *e
     return wal_dir_sync(s->env, s->dir, err);
 }
 
-/* The order does not matter, because recovery stops at the damaged segment that follows them. */
+/* Delete the files in s->unopened. The order does not matter, because recovery stops at the damaged
+ * segment that follows them. */
 static void remove_unopened(struct segments *s)
 {
     for (; s->unopened_n > 0; s->unopened_n--) {
         AUTO(mem_free_at) char *path = segments_path_seq(s, s->unopened[s->unopened_n - 1]);
-        (void)wal_unlink(s->env, path, NULL); /* a later start finds it again */
+        (void)wal_unlink(s->env, path, NULL); /* on failure, the next start finds the file again */
     }
 }
 

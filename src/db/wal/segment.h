@@ -32,15 +32,16 @@ void segment_free(struct segment *seg);
 struct segments {
     struct env *env;
     char *dir;
-    uint64_t segment_bytes; /* of the smallest segment */
+    uint64_t segment_bytes; /* size of the smallest segment */
     uint64_t segment_bytes_max;
     uint64_t next_bytes; /* the size that the next segment should have */
-    uint64_t created_ns; /* when the newest segment was created; 0 if in an earlier run */
+    uint64_t created_ns; /* creation time of the newest segment; 0 if before startup */
     uint64_t cluster_id;
     uint64_t member_id;
     uint64_t stored_index; /* see wal_options */
     uint64_t optional_index;
-    /* Segments older than one that recovery could not open. They are removed together with it. */
+    /* Sequence numbers of the segments older than one that recovery could not open. They are
+     * removed together with that segment. */
     uint64_t *unopened;
     size_t unopened_n;
     struct file *lock_file;
@@ -65,8 +66,8 @@ struct segments {
     size_t n;
     size_t cap;
     size_t live; /* index in v of the segment with which the log begins */
-    /* The segments before this index in v are removed when no reader pins them. It is less than
-     * `live` only while segments that recovery has skipped are not trimmed. */
+    /* The segments before this position in v are removed when no reader pins them. `trimmed` is
+     * less than `live` only if recovery has skipped segments that are not trimmed yet. */
     size_t trimmed;
     struct offset_index offset_index;
     uint64_t readable;   /* entries below this index are durable */
@@ -97,7 +98,8 @@ MUST_USE enum rc segments_write(struct segments *s, struct batch *b, struct err 
 MUST_USE enum rc segments_begin(struct segments *s, uint64_t first_index, uint64_t prev_term,
                                 uint32_t flags, struct err *err);
 
-/* Begin the log behind the segments that hold only entries up to index, but keep their files. */
+/* Make the log begin after the segments that hold only entries up to index, but keep their
+ * files. */
 void segments_skip(struct segments *s, uint64_t index);
 
 /* Mark the segments that hold only entries up to index as obsolete. Returns true if there are

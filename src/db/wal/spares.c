@@ -26,7 +26,8 @@ bool segments_has_spare(const struct segments *s)
     return segments_spare_slot(s, true) >= 0;
 }
 
-/* A file that is too large is kept if there is no other, because the disk may be full. */
+/* An oversized file is kept if there is no other spare, because the disk may be too full to create
+ * one. */
 bool segments_want_spare(const struct segments *s, uint64_t size)
 {
     if (size < s->segment_bytes || segments_spare_slot(s, false) < 0)
@@ -41,7 +42,8 @@ void segments_set_spare(struct segments *s, int slot, struct spare spare)
     s->spares[slot] = spare;
 }
 
-/* Would the log have more segments than the two that it needs, while disk space is short? */
+/* Return true if disk space is short and `more` additional files would exceed the two that the log
+ * needs. */
 static bool exceeds_lean_limit(const struct segments *s, size_t more)
 {
     size_t files = more;
@@ -102,7 +104,8 @@ enum rc segments_prepare(struct segments *s, struct err *err)
     if (rc != RC_OK || segments_last(s)->header.size >= s->segment_bytes ||
         s->spare_bytes > s->spares[segments_spare_slot(s, true)].size)
         return rc;
-    /* The newest segment is too small for reuse, so a full disk would leave only one file. */
+    /* The newest segment is too small to be reused. Make a second spare, so that the log still has
+     * two usable files if the disk fills up. */
     struct err why = {0};
     rc = segments_make_spare(s, segments_spare_slot(s, false), s->segment_bytes, &why);
     return rc == RC_OK || rc == RC_NO_SPACE ? RC_OK : err_set(err, rc, "%s", why.text);

@@ -25,11 +25,12 @@ bool segments_has_spare(const struct segments *s);
 bool segments_want_spare(const struct segments *s, uint64_t size);
 /* Fill or empty a slot. The caller is responsible for the file that the slot had. */
 void segments_set_spare(struct segments *s, int slot, struct spare spare);
-/* Let the spare in this slot have at least `size` bytes, and create it if there is none. */
+/* Make sure that the slot has a spare of at least `size` bytes, by creating or extending the
+ * file. */
 MUST_USE enum rc segments_make_spare(struct segments *s, int slot, uint64_t size, struct err *err);
 /* Ensure that a spare exists for the next segment. On RC_NO_SPACE, nothing has changed. */
 MUST_USE enum rc segments_prepare(struct segments *s, struct err *err);
-/* While disk space is short, remove the spares that the log can do without. */
+/* While disk space is short, delete the spares that the log does not need. */
 MUST_USE enum rc segments_drop_spares(struct segments *s, struct err *err);
 
 #endif

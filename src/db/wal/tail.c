@@ -8,16 +8,16 @@
 #include <inttypes.h>
 #include <stdlib.h>
 
-#define SEARCH_BYTES (256u << 10) /* looked at in one go */
+#define SEARCH_BYTES (256u << 10) /* bytes processed at once */
 
-/* Heads found behind the end of the log. */
+/* Valid record headers that were found after the last complete batch. */
 struct remains {
-    uint64_t later_at; /* of a head of a batch after the next one; 0: none */
-    uint64_t end;      /* of the last record of the next batch; 0: none */
+    uint64_t later_at; /* offset of a record of a batch after the torn one; 0 if none */
+    uint64_t end;      /* end offset of the torn batch's last record; 0 if none */
 };
 
-/* Try every possible position in one window of bytes. `in` is longer than the window, so that a
- * head at the last position is complete. */
+/* Search for record headers at every aligned offset in `in`, which starts at file offset `at`.
+ * Consecutive windows overlap, so that no header is missed. */
 static void search_stretch(const struct wal_header *h, uint64_t at, struct slice in, uint64_t batch,
                            struct remains *out)
 {
@@ -50,7 +50,8 @@ static enum rc search(struct cursor *c, uint64_t at, uint64_t batch, struct rema
     return rc;
 }
 
-/* Are there only zeros where the next head would be? No zeros are written to a new page. */
+/* Check whether the next record header's position holds only zeros. A page boundary always counts
+ * as clear, because the appender writes no zeros there. */
 static enum rc head_is_clear(struct cursor *c, uint64_t at, bool *clear)
 {
     static const uint8_t zeros[WAL_HEAD_BYTES];
@@ -64,8 +65,8 @@ static enum rc head_is_clear(struct cursor *c, uint64_t at, bool *clear)
     return rc;
 }
 
-/* Read up to the first invalid record; out->end and out->batch are those after the last valid
- * batch. */
+/* Read up to the first invalid record. out->end and out->batch then describe the position after the
+ * last complete batch. */
 static enum rc last_complete(struct cursor *c, struct tail *out)
 {
     enum rc rc;

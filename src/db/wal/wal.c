@@ -12,12 +12,12 @@
 
 #include <stdlib.h>
 
-#define RETRY_NS ((uint64_t)NS_PER_S) /* between attempts to get space */
+#define RETRY_NS ((uint64_t)NS_PER_S) /* delay between attempts to get disk space */
 
 enum wal_state {
     WAL_OPEN,
-    WAL_TIGHT,   /* there is no spare segment, or a batch waits for one: trimming may help */
-    WAL_NO_ROOM, /* it did not */
+    WAL_TIGHT,   /* no disk space for another segment; trimming may free some */
+    WAL_NO_ROOM, /* trimming has not freed enough space */
     WAL_DEAD,
     WAL_STATE_COUNT
 };
@@ -35,10 +35,11 @@ struct task {
     bool busy;
     enum rc rc;
     struct err err;
-    bool spare_left; /* after it */
+    bool spare_left; /* a spare segment exists after the task */
 };
 
-/* The loop owns everything here except segments, which belong to QUEUE_WAL while a task is busy. */
+/* The event loop owns all fields except `segments`, which belongs to the QUEUE_WAL worker while a
+ * task is busy. */
 struct wal {
     struct wal_options opt;
     struct env *env;
@@ -54,23 +55,23 @@ struct wal {
 
     struct batch *filling;
     struct list sealed; /* the batches before `filling` that are not durable, oldest first */
-    /* The first sealed batch while it is being written, or waits for room (then write is not busy).
-     */
+    /* The first sealed batch, while it is being written or waits for disk space. While it waits,
+     * write.busy is false. */
     struct batch *flying;
-    struct batch *unused; /* kept for its memory; may be NULL */
+    struct batch *unused; /* an old batch whose memory is reused; may be NULL */
     uint64_t flying_since_ns;
     struct write_times times;
 
-    struct task write;                       /* flying */
-    uint64_t write_begun_ns, write_ended_ns; /* of it, on the queue */
+    struct task write;                       /* writes the batch `flying` */
+    uint64_t write_begun_ns, write_ended_ns; /* measured on the worker thread */
     struct task chore;                       /* removes segments, and prepares a spare */
     struct task reset;
-    struct term_run reset_to; /* where the log stands after reset */
-    bool chore_again;         /* asked for while it was busy */
-    bool needs_spare;         /* the reserve is gone */
-    bool lean;                /* as wal_set_lean said */
+    struct term_run reset_to; /* the entry after which the log continues after a reset */
+    bool chore_again;         /* another chore was requested while one was running */
+    bool needs_spare;         /* no spare segment is left */
+    bool lean;                /* set by wal_set_lean */
     struct timer retry;
-    size_t removals_max; /* for the running chore */
+    size_t removals_max; /* maximum segments that the running chore may remove */
     uint64_t chore_ns;   /* how long the last chore took */
     struct timer removal;
 };
@@ -138,7 +139,8 @@ static void seal(struct wal *w)
     begin_filling(w);
 }
 
-/* A batch must fit into any segment, because a full disk has no room for a larger one. */
+/* Start a new batch if the next item would make the current one too large for the smallest segment.
+ * A full disk would have no room for a larger segment. */
 static void make_room(struct wal *w, size_t data_bytes)
 {
     uint64_t span = wal_batch_span(batch_body_bytes(w->filling) + WAL_ITEM_BYTES + data_bytes);
@@ -181,7 +183,7 @@ enum rc wal_open(const struct wal_options *opt, uint64_t from,
     w->durable_index = rec.next_index - 1;
     w->filling = mem_zalloc(sizeof(*w->filling));
     begin_filling(w);
-    submit_chore(w); /* a spare, for when this segment is full */
+    submit_chore(w); /* prepare a spare for the next segment */
     *out = w;
     return RC_OK;
 }
@@ -203,7 +205,8 @@ void wal_close(struct wal *w)
     wal_free(w);
 }
 
-/* Entries from index on are about to be replaced. */
+/* Called before the entries from index on are overwritten. Ensures that they are not reported as
+ * durable. */
 static void truncate_durable(struct wal *w, uint64_t index)
 {
     list_each (item, &w->sealed) {
@@ -294,7 +297,8 @@ void wal_trim(struct wal *w, uint64_t index)
     if (w->state == WAL_DEAD || !segments_void(&w->segments, index))
         return;
     terms_trim(&w->terms, segments_first_index(&w->segments) - 1);
-    bool removing = w->chore.busy || timer_active(&w->removal); /* that continues after a pause */
+    /* A removal in progress continues by itself after its pause. */
+    bool removing = w->chore.busy || timer_active(&w->removal);
     if (!removing || w->lean || wal_is_tight(w))
         submit_chore(w);
 }
@@ -338,7 +342,7 @@ enum rc wal_reset(struct wal *w, uint64_t index, uint64_t term)
     w->durable_index = index;
     w->next_index = index + 1;
     begin_filling(w);
-    w->needs_spare = true; /* until the chore has run */
+    w->needs_spare = true; /* the chore creates one */
     submit_chore(w);
     return RC_OK;
 }
@@ -346,7 +350,7 @@ enum rc wal_reset(struct wal *w, uint64_t index, uint64_t term)
 enum rc wal_hand_over(struct wal *w, uint64_t cluster_id, uint64_t index, uint64_t term)
 {
     wait_for_lane(w);
-    w->segments.cluster_id = cluster_id; /* the header of the reset's segment will say so */
+    w->segments.cluster_id = cluster_id; /* stored in the header of the new segment */
     return wal_reset(w, index, term);
 }
 
@@ -400,8 +404,8 @@ uint64_t wal_disk_bytes(const struct wal *w)
     return segments_disk_bytes(&w->segments);
 }
 
-/* The end of a task's run, on the worker's thread. A failure is remembered there, because the next
- * task may run before the loop knows about it. */
+/* Store a task's result, on the worker thread. A permanent failure is also recorded in the
+ * segments, because the next task may run before the event loop sees the result. */
 static void run_end(struct task *t, enum rc rc)
 {
     struct segments *s = &t->wal->segments;
@@ -446,7 +450,8 @@ static void die(struct wal *w, const struct task *t)
     w->opt.on_error(w->opt.arg, t->rc, t->err.text);
 }
 
-/* A task has failed: wait if space is short, else never write again. */
+/* Handle a failed task. If the disk is full, retry later. Any other error fails the WAL
+ * permanently. */
 static void fail(struct wal *w, const struct task *t)
 {
     if (w->closing || w->state == WAL_DEAD)
@@ -455,7 +460,7 @@ static void fail(struct wal *w, const struct task *t)
         die(w, t);
         return;
     }
-    bool tried = !timer_active(&w->retry); /* for as long as that takes */
+    bool tried = !timer_active(&w->retry); /* first failure, or the retry delay has passed */
     if (tried)
         env_after(w->env, &w->retry, RETRY_NS);
     bool tight = w->state == WAL_TIGHT;
@@ -470,7 +475,7 @@ static void fail(struct wal *w, const struct task *t)
     }
 }
 
-/* Is there space again? */
+/* If there is disk space again, return to WAL_OPEN and call on_room. */
 static void look_for_room(struct wal *w)
 {
     bool waits = w->flying && !w->write.busy;
@@ -481,8 +486,8 @@ static void look_for_room(struct wal *w)
     w->opt.on_room(w->opt.arg);
 }
 
-/*~ 6. The only step on the log's thread: a batch is written and synced. Back on the loop,
- * write_done starts the next batch, then reports what is durable. */
+/*~ 6. The batch is written and synced, on the WAL's worker thread. Back on the event loop,
+ * write_done starts the next batch, and then reports the durable entries. */
 static void write_run(struct job *job)
 {
     struct task *t = CONTAINER_OF(job, struct task, job);
@@ -524,7 +529,7 @@ static void write_done(struct job *job)
     if (w->closing)
         return;
     bool spare_left = t->spare_left;
-    wal_submit(w); /* the disk first */
+    wal_submit(w); /* start the next write first, to keep the disk busy */
     if (!spare_left) {
         w->needs_spare = true;
         if (!w->chore.busy)

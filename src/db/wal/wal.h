@@ -28,7 +28,8 @@
 #define WAL_GROWTH_SEGMENTS 16u
 /* The minimum disk space for a WAL: two segments that are reused in turn. */
 #define WAL_DISK_BYTES (2ull * WAL_FIRST_BYTES)
-/* A start skips entries that the database has if this many bytes of the log follow them. */
+/* At startup, recovery skips entries that the database already has, if at least this many bytes of
+ * log follow them. */
 #define WAL_START_BYTES (64u << 20)
 /* Maximum size of one entry. Larger ones are rejected with RC_LIMIT. */
 #define WAL_ENTRY_BYTES_MAX (64u << 20)
@@ -69,13 +70,14 @@ struct wal_options {
      * written only if it fits into such a segment. */
     uint64_t segment_bytes;
     uint64_t segment_bytes_max; /* segments grow up to this size, if it is larger */
-    /* The entries up to this index are not needed. Segments that hold no others are not read, and
-     * are not part of the log. Their files remain until wal_trim allows their removal. */
+    /* The entries up to this index are not needed. Segments that hold only such entries are not
+     * read, and are not part of the log. Their files remain until wal_trim allows their removal. */
     uint64_t skip_index;
-    /* The database has the entries up to this index. If a segment that holds no others is damaged,
-     * unreadable or missing, recovery skips it instead of failing (db/wal/damage.h). */
+    /* The database has the entries up to this index. If a segment that holds only such entries is
+     * damaged, unreadable or missing, recovery skips it instead of failing (db/wal/damage.h). */
     uint64_t stored_index;
-    /* The same holds up to this index, but intact segments are read however many there are. */
+    /* Recovery also skips a damaged segment that holds only entries up to this index. Unlike with
+     * stored_index, intact segments are never skipped (see WAL_START_BYTES). */
     uint64_t optional_index;
     /* For wal_inspect: do not take the lock, so that a server can start meanwhile. The result may
      * then be an error, or out of date. */
@@ -203,7 +205,8 @@ uint64_t wal_durable_index(const struct wal *w);
 uint64_t wal_term(const struct wal *w, uint64_t index);
 /* Return how long the current batch write has been running, or 0 if none is running. */
 uint64_t wal_writing_ns(const struct wal *w);
-/* Return the typical duration of the last writes, or 0 if they ended more than age_ns ago. */
+/* Return the median duration of the last three writes, or 0 if the last one ended more than age_ns
+ * ago. */
 uint64_t wal_typical_write_ns(const struct wal *w, uint64_t age_ns);
 /* Return true while the disk has no space for another segment (from on_tight until on_room). */
 bool wal_is_tight(const struct wal *w);
