@@ -75,7 +75,8 @@ struct slice metric_line_label(const struct metric_line *line, const char *label
     return SLICE_LIT("");
 }
 
-/* Add a sample to the bucket of its bound; buckets stand in the order of the first labels. */
+/* Add a count to the bucket with this upper bound. The first label set on the page defines the
+ * buckets; the counts of other label sets are added to them. */
 static void add_bucket(struct metric_histogram *h, double upto, double count)
 {
     size_t i = 0;
@@ -119,13 +120,13 @@ double metric_quantile(const struct metric_histogram *h, const struct metric_his
 {
     if (h->n == 0 || h->count[h->n - 1] <= 0)
         return -1;
-    if (since(h, before, h->n - 1) <= 0) /* none, or it was started anew */
+    if (since(h, before, h->n - 1) <= 0) /* no new samples, or the server has restarted */
         before = NULL;
     double rank = q * since(h, before, h->n - 1);
     size_t i = 0;
     while (i + 1 < h->n && since(h, before, i) < rank)
         i++;
-    if (i + 1 == h->n) /* beyond the last bound */
+    if (i + 1 == h->n) /* the quantile is in the +Inf bucket */
         return i > 0 ? h->upto[i - 1] : -1;
     double low = i > 0 ? h->upto[i - 1] : 0;
     double below = i > 0 ? since(h, before, i - 1) : 0;
