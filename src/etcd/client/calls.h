@@ -6,29 +6,30 @@
 
 #define CALLS_TIMEOUT_MS 5000u
 
-/* Which failed requests are repeated until their timeout, besides those that the client itself
- * repeats (etcd/client/client.h). */
+/* Selects which failed requests are retried until their timeout, in addition to those that the
+ * client itself retries (etcd/client/client.h). */
 enum calls_retry {
     CALLS_RETRY_NONE,
-    /* After Unavailable, unless the request changes the membership. A write may then be applied
-     * twice, so it must be idempotent. */
+    /* Retry after the status Unavailable, unless the request changes the membership. A write may
+     * then be applied twice, so it must be idempotent. */
     CALLS_RETRY_UNAVAILABLE,
-    CALLS_RETRY_RATE_LIMIT, /* after `too many requests`; such a request has had no effect */
+    CALLS_RETRY_RATE_LIMIT, /* retry after "too many requests", which has had no effect */
 };
 
 /* A series of requests. Only `client`, which is not owned, must be set. */
 struct calls {
     struct client *client;
-    uint64_t timeout_ms; /* of each request; 0 means CALLS_TIMEOUT_MS */
+    uint64_t timeout_ms; /* timeout of each request; 0 means CALLS_TIMEOUT_MS */
     enum calls_retry retry;
     struct arena arena;          /* holds the responses */
-    struct client_status status; /* of the last request */
+    struct client_status status; /* status of the last request */
     struct err lost;             /* why no endpoint answers; set by the client's owner */
 };
 void calls_fini(struct calls *c);
 
-/* Make a request, whose response may be ignored with NULL. Returns RC_TIMEOUT if the cluster does
- * not answer, RC_PERMISSION if it denies access, RC_CANCELED, or RC_INVALID for other errors. */
+/* Make a request. `response` may be NULL if it is not needed. Returns RC_TIMEOUT if the cluster
+ * does not answer, RC_PERMISSION if it denies access, RC_CANCELED if interrupted, or RC_INVALID for
+ * other errors. */
 MUST_USE enum rc calls_run(struct calls *c, enum wire_method_id method, const void *request,
                            void *response);
 /* Like calls_run, with the response in the caller's arena. */
@@ -37,7 +38,8 @@ MUST_USE enum rc calls_run_in(struct calls *c, enum wire_method_id method, const
 /* Like calls_run_in, with the request's own deadline. */
 MUST_USE enum rc calls_run_until(struct calls *c, const struct client_request *r,
                                  struct arena *arena, void *response);
-/* Like calls_run without a response, but the error `done` means that there was nothing to do. */
+/* Like calls_run without a response, but treats the etcd error `done` (such as "already exists") as
+ * success. */
 MUST_USE enum rc calls_ensure(struct calls *c, enum wire_method_id method, const void *request,
                               enum etcd_error done);
 bool calls_failed_with(const struct calls *c, enum etcd_error e);
@@ -47,7 +49,8 @@ enum rc calls_explain(const struct calls *c, enum rc rc, const char *action, str
  * refused the caller, RC_NO_SPACE if the cluster's quota is exhausted, and otherwise RC_PROTOCOL.
  */
 struct err calls_failure(const struct calls *c);
-/* Set err to "cannot `action`: " and that error, and return its code. */
+/* Set err to "cannot `action`: " followed by the text of calls_failure, and return that failure's
+ * code. */
 enum rc calls_cannot(const struct calls *c, const char *action, struct err *err);
 
 /* Get the cluster's ID and current revision with a linearizable read of a key, which may be empty.
@@ -60,16 +63,19 @@ MUST_USE enum rc calls_put(struct calls *c, const char *key, struct slice value)
 /* Write a key unless it has changed since mod_revision, which is 0 for a key that did not exist. */
 MUST_USE enum rc calls_put_if(struct calls *c, const char *key, struct slice value,
                               int64_t mod_revision, bool *written);
-/* The same for several keys, which are all written or all left unchanged. */
+/* Like calls_put_if, for several keys. Either all of them are written, or none. */
 MUST_USE enum rc calls_put_all_if(struct calls *c, const struct pb_key_value *kvs, size_t n,
                                   bool *written);
 MUST_USE enum rc calls_delete(struct calls *c, const char *key, bool prefix);
-/* Begin a snapshot and cancel it. Returns calls_failure if the server ends the call first. */
+/* Test whether a snapshot can be taken, by starting one and canceling it. Returns calls_failure if
+ * the server ends the call first. */
 struct err calls_try_snapshot(struct calls *c, uint64_t deadline_ns);
 
 /* Return the key's entry in a response. For a missing key, all its fields are zero. */
 struct pb_key_value calls_find(const struct pb_range_response *r, const char *key);
-struct slice calls_value(const void *response, const char *key); /* its value, for callbacks */
+/* Return the key's value in a struct pb_range_response. The void pointer lets this function serve
+ * as a callback. */
+struct slice calls_value(const void *response, const char *key);
 /* Return the end of the range of keys that begin with prefix. */
 struct slice calls_prefix_end(struct arena *arena, struct slice prefix);
 

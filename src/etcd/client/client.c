@@ -19,8 +19,8 @@ struct client {
     struct buf user;
     struct buf password;
     struct buf token;
-    struct client_unary *login; /* under way */
-    unsigned logins;            /* that have ended, well or not */
+    struct client_unary *login; /* the login in progress, or NULL */
+    unsigned logins;            /* number of finished logins, including failed ones */
 };
 
 bool client_needs_tls(const struct client_options *opt)
@@ -92,7 +92,7 @@ struct blocking_loop *client_loop_of(struct client *c)
     return c->loop;
 }
 
-/* Connecting */
+/* ---- Connecting ---- */
 
 uint64_t client_dial_deadline(const struct client *c)
 {
@@ -111,7 +111,7 @@ static enum rc too_late(struct client_status *status)
     return RC_TIMEOUT;
 }
 
-/* Wait for client_ready, up to a deadline. */
+/* Like client_ready, but fails with RC_TIMEOUT once the deadline has passed. */
 static enum rc ready_until(struct client *c, enum wire_method_id m, uint64_t deadline_ns,
                            struct client_status *status)
 {
@@ -122,7 +122,7 @@ static enum rc ready_until(struct client *c, enum wire_method_id m, uint64_t dea
     return too_late(status);
 }
 
-/* The request is over a limit of ours. */
+/* If a request of n bytes exceeds opt.send_max, set *status and return true. */
 static bool is_too_long(const struct client *c, size_t n, struct client_status *status)
 {
     if (n <= c->opt.send_max)
@@ -145,14 +145,14 @@ static struct client_call *begin(struct client *c, enum wire_method_id m, uint64
     if (deadline_ns != BLOCKING_FOREVER) {
         uint64_t now = blocking_now_ns();
         uint64_t left = deadline_ns > now ? (deadline_ns - now) / NS_PER_MS : 0;
-        /* PROTOCOL-HTTP2: at most eight digits. */
+        /* gRPC's PROTOCOL-HTTP2 allows at most eight digits in a timeout. */
         snprintf(timeout, sizeof(timeout), "%um", (unsigned)(left < 99999999u ? left : 99999999u));
         headers[n++] = (struct client_header){"grpc-timeout", slice_str(timeout)};
     }
     return client_call_new(c->connector.conn, wire_methods[m].path, headers, n);
 }
 
-/* Calls */
+/* ---- Calls ---- */
 
 enum rc client_ready(struct client *c, enum wire_method_id m)
 {
@@ -223,7 +223,7 @@ enum rc client_await(struct client *c, struct client_call *call, uint64_t deadli
     }
 }
 
-/* Unary calls, with retries */
+/* ---- Unary calls, with retries ---- */
 
 struct client_unary {
     struct client *client;
@@ -233,12 +233,12 @@ struct client_unary {
     struct buf answer;
     struct client_call *call; /* the current attempt */
     unsigned attempts;
-    struct timer timer; /* the end of a pause between attempts, or the deadline */
+    struct timer timer; /* fires when the retry delay ends, or at the deadline */
     bool resting;
     bool answered;
-    bool renewing; /* the token, before the next attempt */
+    bool renewing; /* the token must be renewed before the next attempt */
     bool renewed;
-    unsigned logins; /* its client's, when the attempt began */
+    unsigned logins; /* client->logins when the attempt began */
 };
 
 static void start_timer(struct client_unary *u, uint64_t delay_ms)
@@ -277,12 +277,13 @@ void client_unary_free(struct client_unary *u)
         return;
     timer_stop(u->client->loop->timers, &u->timer);
     client_call_free(u->call);
-    secret_buf_fini(&u->request); /* a password may be in it … */
-    secret_buf_fini(&u->answer);  /* … or a token */
+    secret_buf_fini(&u->request); /* may contain a password */
+    secret_buf_fini(&u->answer);  /* may contain a token */
     free(u);
 }
 
-/* RC_AGAIN while the attempt is in progress; else its result, and *status. */
+/* Start or continue one attempt. Returns RC_AGAIN while it is in progress. Otherwise returns its
+ * result and sets *status. */
 static enum rc attempt(struct client_unary *u, struct client_status *status)
 {
     struct client *c = u->client;
@@ -301,7 +302,7 @@ static enum rc attempt(struct client_unary *u, struct client_status *status)
     }
     enum rc rc;
     while ((rc = client_call_next(u->call, u->answered ? &more : &u->answer)) == RC_OK)
-        u->answered = true; /* the status stands behind the message */
+        u->answered = true; /* keep reading, because the status follows the message */
     buf_fini(&more);
     if (rc == RC_AGAIN)
         return blocking_now_ns() < u->deadline_ns ? rc : too_late(status);
@@ -342,15 +343,16 @@ static enum rc decode(const struct client_unary *u, struct arena *arena, void *r
     return rc;
 }
 
-/* May the call be repeated, on another connection or with another token? */
+/* Return true if the failed call may be retried, and prepare the retry by switching the endpoint or
+ * requesting a new token. */
 static bool may_repeat(struct client_unary *u, const struct client_status *status)
 {
     struct client *c = u->client;
     bool unseen = u->call && client_call_is_unprocessed(u->call);
     if (blocking_now_ns() >= u->deadline_ns || ++u->attempts == CLIENT_ATTEMPTS_MAX)
         return false;
-    /* A learner or a stalled member has done nothing with a call that it rejects, and another
-     * member may accept it. */
+    /* A learner or a stalled member rejects a call without executing it, and another member may
+     * accept the call. */
     bool declined =
         client_status_is(status, ETCD_NOT_SUPPORTED_FOR_LEARNER) ||
         (status->code == GRPC_UNAVAILABLE && client_status_is(status, ETCD_NO_CONNECTION));
@@ -361,25 +363,27 @@ static bool may_repeat(struct client_unary *u, const struct client_status *statu
     }
     if (u->method == METHOD_AUTHENTICATE || !client_status_is_stale(buf_slice(&status->text)))
         return false;
-    /* Users or roles were changed while the request was under way, and it had no effect. That can
-     * happen repeatedly, and also to the user of a certificate, which has no token to renew. */
+    /* The request had no effect, because users or roles changed while it was in progress. That can
+     * happen repeatedly. It also happens with certificate authentication, where there is no token
+     * to renew. */
     bool overtaken = client_status_is(status, ETCD_AUTH_OLD_REVISION) && c->opt.token.n == 0;
     u->renewing = c->user.n > 0 && (overtaken || !u->renewed);
     u->renewed |= u->renewing && !overtaken;
     return u->renewing || overtaken;
 }
 
-/* The server's deadline is reported like our own (clientv3's ContextError). */
+/* Report a timeout on the server with the same text as a timeout on the client (clientv3's
+ * ContextError). */
 static void normalize_deadline(struct client_status *status, uint64_t deadline_ns)
 {
     if ((status->code == GRPC_DEADLINE_EXCEEDED || status->code == GRPC_CANCELED) &&
         blocking_now_ns() >= deadline_ns) {
-        buf_clear(&status->text); /* the server's explanation stays */
+        buf_clear(&status->text); /* keep status->explain */
         buf_append_str(&status->text, "context deadline exceeded");
     }
 }
 
-/* Get another token. */
+/* Continue renewing the auth token, until the call's deadline. */
 static enum rc renew(struct client_unary *u, struct client_status *status)
 {
     enum rc rc = client_renew_next(u->client, u->logins, status);
@@ -415,7 +419,8 @@ enum rc client_unary_next(struct client_unary *u, struct arena *arena, void *res
     return RC_AGAIN;
 }
 
-/* Run the loop for a turn, and ask again. */
+/* Run one event loop iteration. Returns RC_AGAIN, or RC_CANCELED if the loop's stop_fd is
+ * readable. */
 static enum rc turn(struct client *c, struct client_status *status)
 {
     bool stop = blocking_loop_wait(c->loop, BLOCKING_FOREVER, c->loop->stop_fd);
@@ -433,7 +438,7 @@ enum rc client_unary(struct client *c, const struct client_request *request, str
     return rc;
 }
 
-/* Logging in */
+/* ---- Logging in ---- */
 
 enum rc client_login_next(struct client *c, struct client_status *status)
 {

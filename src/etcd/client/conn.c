@@ -14,24 +14,25 @@
 
 #define PLAIN_HINT "if the server uses TLS, use https:// in the endpoint"
 
-/* The stages of a connection: dial, the TLS handshake, http. Each reports once how it has ended. */
+/* A connection passes through three stages: dialing, the TLS handshake, and HTTP/2. Each stage
+ * reports its end once. */
 struct client_conn {
     struct http_handler handler;
     struct io_loop *loop;
     struct client_conn_options opt;
     char *text; /* the endpoint as it was given */
-    char *host; /* for its certificate; NULL for a path */
+    char *host; /* the name to verify in the certificate; NULL for a Unix socket */
     char *authority;
     bool secure;
-    struct io_dial *dial;  /* under way */
-    struct layer *shaking; /* TLS, until the handshake is complete */
+    struct io_dial *dial;  /* set while dialing */
+    struct layer *shaking; /* the TLS layer, until the handshake is complete */
     struct layer *http;
     enum rc state;
     struct err why;
     struct list calls;
     bool greeted;
-    bool freed;   /* by its owner; it is freed with its last call … */
-    bool closing; /* … which is over; its layers are still closing */
+    bool freed;   /* client_conn_free was called; open calls may still finish */
+    bool closing; /* the last call has ended, and the layers are closing */
 };
 
 /* CALL_FOREIGN is a gRPC call whose response is not gRPC. CALL_PAGE is a plain HTTP GET. */
@@ -39,19 +40,19 @@ enum call_kind { CALL_GRPC, CALL_FOREIGN, CALL_PAGE };
 
 struct client_call {
     struct list item;
-    struct http_source source;  /* of our messages */
-    struct http_stream *stream; /* NULL: gone */
-    struct client_conn *conn;   /* NULL: over */
+    struct http_source source;  /* supplies the outgoing messages */
+    struct http_stream *stream; /* NULL after the stream has closed */
+    struct client_conn *conn;   /* NULL after the call has ended */
     struct buf out;
     size_t sent;
-    bool finished; /* nothing more from us */
+    bool finished; /* the client will send no more messages */
     struct buf in;
-    size_t taken; /* bytes of in that were read already */
+    size_t taken; /* bytes of `in` that were already read */
     size_t held;  /* bytes of the call's window that were not returned to the server yet */
     bool unprocessed;
     bool served;
     bool status_set;
-    bool freed; /* by its owner; it is freed with its stream */
+    bool freed; /* client_call_free was called; freed when the stream closes */
     enum call_kind kind;
     void (*changed)(void *arg);
     void *changed_arg;
@@ -76,7 +77,8 @@ static void conn_free(struct client_conn *c)
     free(c);
 }
 
-/* Close the connection if nobody needs it any more. Its layers report their end later. */
+/* Close the connection if it was released and has no calls left. Its memory is freed when its
+ * layers report that they have closed. */
 static void close_if_unused(struct client_conn *c)
 {
     if (!c->freed || c->closing || !list_empty(&c->calls))
@@ -92,7 +94,7 @@ static void close_if_unused(struct client_conn *c)
         conn_free(c);
 }
 
-/* Something is new of a call; NULL: of one that is gone. */
+/* Report a change in a call's state. `call` is NULL if the call has been freed. */
 static void notify_call(struct client_conn *c, const struct client_call *call)
 {
     if (call && call->changed && !call->freed)
@@ -101,14 +103,14 @@ static void notify_call(struct client_conn *c, const struct client_call *call)
     close_if_unused(c);
 }
 
-/* Calls */
+/* ---- Events on a call ---- */
 
 static void call_over(struct client_call *call)
 {
     if (call->kind == CALL_FOREIGN) {
         foreign_status(&call->status, call->http_status, buf_slice(&call->content_type),
                        buf_slice(&call->in));
-        buf_clear(&call->in); /* a page, no messages */
+        buf_clear(&call->in); /* the body is a web page, not gRPC messages */
     } else if (!call->status_set) {
         const struct layer *http = call->conn->http;
         const char *why = http ? http->below->why : NULL;
@@ -169,8 +171,8 @@ struct slice client_call_unread(const struct client_call *call)
     return slice_skip(buf_slice(&call->in), call->taken);
 }
 
-/* Return the call's window while its reader waits for the rest of a message, which may be larger
- * than the window. */
+/* Replenish the flow control window while the reader waits for the rest of a message, because the
+ * message may be larger than the window. */
 static void replenish_window(struct client_call *call)
 {
     struct slice message;
@@ -184,7 +186,7 @@ static void replenish_window(struct client_call *call)
     http_stream_consumed(call->stream, held);
 }
 
-/* End the call, and reset it on the server. */
+/* End the call and reset its HTTP/2 stream. */
 static void abandon(struct client_call *call)
 {
     call_over(call);
@@ -192,7 +194,7 @@ static void abandon(struct client_call *call)
         http_stream_reset(call->stream, HTTP_RESET_CANCEL);
 }
 
-/* The same for the owner, without calling `changed`. */
+/* Cancel the call at its owner's request, without calling `changed`. */
 static void cancel(struct client_call *call)
 {
     struct client_conn *c = call->conn;
@@ -212,7 +214,7 @@ static void on_data(struct http_handler *h, void *ctx, struct slice piece)
     struct client_call *call = ctx;
     buf_append_slice(&call->in, piece);
     call->held += piece.n;
-    if (call->kind == CALL_FOREIGN) /* the first bytes of its page are enough */
+    if (call->kind == CALL_FOREIGN) /* the start of the body is enough for the error message */
         abandon(call);
     else
         replenish_window(call);
@@ -246,8 +248,8 @@ static void on_end(struct http_handler *h, void *ctx)
 
 static void call_free(struct client_call *call)
 {
-    secret_buf_fini(&call->out); /* a password may be in it … */
-    secret_buf_fini(&call->in);  /* … or a token */
+    secret_buf_fini(&call->out); /* may contain a password */
+    secret_buf_fini(&call->in);  /* may contain a token */
     buf_fini(&call->content_type);
     client_status_fini(&call->status);
     free(call);
@@ -257,7 +259,7 @@ static void on_close(struct http_handler *h, void *ctx, enum rc why)
 {
     struct client_call *call = ctx;
     call->unprocessed = http_stream_is_unprocessed(call->stream);
-    /* With its connection. */
+    /* RC_CLOSED means that the whole connection was closed. */
     if (call->conn && why == RC_CLOSED)
         call_over(call);
     else if (call->conn)
@@ -286,12 +288,13 @@ static enum http_pull pull(struct http_source *src, struct buf *out, size_t max)
 
 static void release(struct http_source *src)
 {
-    (void)src; /* it is part of its call */
+    (void)src; /* the source is embedded in its call */
 }
 
-/* Connections */
+/* ---- Connections ---- */
 
-/* A stage of the connection has ended. */
+/* Record that the connection has failed or closed. If the owner has already released it, free
+ * it. */
 static void conn_fail(struct client_conn *c, enum rc rc, const char *who, const char *what)
 {
     if (c->closing) {
@@ -303,7 +306,8 @@ static void conn_fail(struct client_conn *c, enum rc rc, const char *who, const 
     notify_owner(c);
 }
 
-/* The same where TLS, or the lack of it, is the likeliest reason. */
+/* Like conn_fail, but adds a hint about TLS. Use this if a TLS mismatch is the most likely
+ * cause. */
 static void conn_fail_secure(struct client_conn *c, enum rc rc, const char *who, const char *what)
 {
     const char *hint = c->secure ? "run `moat doctor tls` for details" : PLAIN_HINT;
@@ -323,7 +327,9 @@ static void on_lost(struct http_handler *h, enum rc why, const char *text)
     struct client_conn *c = conn_of(h);
     enum rc rc = why == RC_PROTOCOL || why == RC_TIMEOUT ? why : RC_CLOSED;
     c->http = NULL;
-    if (!c->greeted && (c->secure || rc != RC_TIMEOUT)) /* TLS 1.3 refuses after the handshake */
+    /* In TLS 1.3, the server rejects a client certificate only after the client's handshake has
+     * completed. */
+    if (!c->greeted && (c->secure || rc != RC_TIMEOUT))
         conn_fail_secure(c, rc, c->authority, text);
     else
         conn_fail(c, rc, c->authority, text);
@@ -452,7 +458,7 @@ size_t client_conn_calls_max(const struct client_conn *c)
     return c->http ? http_client_streams_max(c->http) : 0;
 }
 
-/* Calls again */
+/* ---- Making calls ---- */
 
 static struct client_call *begin(struct client_conn *c, bool page, const char *path,
                                  const struct client_header *headers, size_t headers_n)

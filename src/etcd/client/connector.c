@@ -67,7 +67,7 @@ void connector_reload(struct connector *k, size_t keep)
         k->conn = NULL;
     connector_fini(k);
     connector_init(k, old.loop, old.opt);
-    k->turn = old.turn; /* calls of earlier turns may still be open */
+    k->turn = old.turn; /* calls from earlier attempts may still be open */
     if (keeps) {
         k->conn = old.conn;
         k->used = old.used;
@@ -75,7 +75,7 @@ void connector_reload(struct connector *k, size_t keep)
     }
 }
 
-/* ---- what is known of the endpoints ---- */
+/* ---- Recording successes and failures ---- */
 
 void connector_call_succeeded(struct connector *k)
 {
@@ -84,8 +84,9 @@ void connector_call_succeeded(struct connector *k)
     k->troubled = k->rejection_reported = false;
 }
 
-/* A revocation first closes the connection without giving a reason. The next handshake gives the
- * reason, so a rejected certificate is reported even after another failure. */
+/* When a certificate is revoked, the server first closes the connection without a reason, and only
+ * the next handshake gives one. So a certificate error is reported even if another failure was
+ * already reported. */
 static void report_failure(struct connector *k, const char *sentence)
 {
     bool rejected = k->rejection.rc != RC_OK;
@@ -101,7 +102,7 @@ static void note_failure(struct connector *k, const char *sentence)
         report_failure(k, sentence);
 }
 
-/* The error text for an endpoint that has failed with this status. */
+/* Set err to the current endpoint's name and the text of the status. */
 static void refusal(const struct connector *k, const struct client_status *status, struct err *err)
 {
     struct buf text = {0};
@@ -124,7 +125,7 @@ void connector_call_failed(struct connector *k, unsigned turn, bool served,
     if (turn != k->turn)
         return;
     refusal(k, status, &err);
-    if (served) /* which is no failure until it cannot be made again */
+    if (served) /* A call that was working counts as a failure only if its retry fails too. */
         connector_call_succeeded(k);
     else
         note_failure(k, err.text);
@@ -136,9 +137,9 @@ void connector_call_failed(struct connector *k, unsigned turn, bool served,
     k->turn++;
 }
 
-/* ---- connecting ---- */
+/* ---- Connecting ---- */
 
-/* In the new list, continue after the endpoint that was tried last. */
+/* Get a new list of endpoints, and continue in it after the endpoint that was tried last. */
 static void update_endpoints(struct connector *k)
 {
     AUTO(arena_fini) struct arena arena = {0};
@@ -178,7 +179,8 @@ static bool has_time(const struct connector *k)
     return timer_active(&k->timer) || k->patient || k->opt->dial_timeout_ms == 0;
 }
 
-/* A silent endpoint must not use up the time of the others. */
+/* Check whether the connection is ready. If there are other endpoints, give up at the connect
+ * timeout, so that a silent endpoint does not use up the caller's deadline. */
 static enum rc await_preface(struct connector *k, struct err *err)
 {
     enum rc rc = client_conn_state(k->conn, err);
@@ -193,7 +195,7 @@ static enum rc await_preface(struct connector *k, struct err *err)
     return RC_AGAIN;
 }
 
-/* Test the endpoint with a harmless call, if there are others to try. */
+/* If there are other endpoints to try, first test this one with a gRPC health check. */
 static enum rc check_health(struct connector *k, struct err *err)
 {
     struct client_status status = {0};
@@ -224,7 +226,7 @@ static enum rc check_health(struct connector *k, struct err *err)
     return k->proven ? RC_OK : RC_CLOSED;
 }
 
-/* Go to the next endpoint; after the last one pause before the next round. */
+/* Switch to the next endpoint. After the last one, pause before the next round. */
 static void next_endpoint(struct connector *k, const char *sentence)
 {
     drop(k);
@@ -247,7 +249,8 @@ enum rc connector_ready(struct connector *k, bool proven)
         if (!k->conn)
             dial(k);
         enum rc rc = await_preface(k, &err);
-        if (rc != RC_OK && k->used) { /* lost meanwhile, which is not a failure yet */
+        /* A connection that was working has been lost. Reconnect without counting a failure. */
+        if (rc != RC_OK && k->used) {
             drop(k);
             continue;
         }
@@ -261,7 +264,7 @@ enum rc connector_ready(struct connector *k, bool proven)
             next_endpoint(k, err.text);
             continue;
         }
-        if (!k->health_check) /* which has its time */
+        if (!k->health_check) /* a running health check still needs the timer */
             stop_timer(k);
         k->tried = 0;
         k->timed_out = false;
@@ -277,7 +280,7 @@ enum rc connector_ready(struct connector *k, bool proven)
 void connector_expire(struct connector *k)
 {
     struct err err = {0};
-    if (!k->conn) /* a rest, before which all have failed */
+    if (!k->conn) /* all endpoints have failed, which was already reported */
         return;
     (void)no_answer(k, &err);
     report_failure(k, err.text);

@@ -22,7 +22,7 @@ struct connector {
     struct backoff backoff;
     size_t tried;       /* endpoints tried in the current pass through the list */
     bool timed_out;     /* an endpoint has exceeded the connect timeout in that pass */
-    unsigned doublings; /* of the connect timeout */
+    unsigned doublings; /* how often the connect timeout has been doubled */
     /* Number of the current connection attempt. Failures of calls from an earlier attempt are
      * ignored. */
     unsigned turn;
@@ -33,15 +33,16 @@ struct connector {
      * endpoint. */
     bool patient;
     bool troubled; /* opt->trouble was called, and no call has succeeded since */
-    /* The last failure about a certificate, which says more than an endpoint that is down. */
+    /* The last certificate error. It is reported in preference to other errors, such as an endpoint
+     * that is down, because it is more informative. */
     struct err rejection;
-    bool rejection_reported; /* like `troubled`, for a rejection */
+    bool rejection_reported; /* like `troubled`, but for the error in `rejection` */
 };
 
 void connector_init(struct connector *k, struct io_loop *loop, const struct client_options *opt);
 void connector_fini(struct connector *k);
-/* Read opt->endpoints again. The ready connection stays open as that of endpoint number `keep`;
- * SIZE_MAX closes it. */
+/* Reload the endpoints from opt->endpoints. The current connection stays open and is assigned to
+ * endpoint number `keep`. Pass SIZE_MAX to close it. */
 void connector_reload(struct connector *k, size_t keep);
 
 /* Return RC_OK if k->conn is ready for calls, or RC_AGAIN if not yet. If `proven` is true, the

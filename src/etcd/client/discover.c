@@ -8,7 +8,7 @@ struct kind {
     const char *service;
     const char *scheme;
     struct arena *arena;
-    struct lookup *lookup; /* NULL: it is over */
+    struct lookup *lookup; /* NULL when the lookup has finished */
     struct client_endpoints found;
     struct err err;
 };
@@ -24,7 +24,7 @@ static void on_found(void *arg, const struct srv *all, size_t n, const struct er
         const struct srv *at = &all[k->found.n];
         k->found.v[k->found.n] =
             slice_str(arena_printf(k->arena, "%s://%s:%u", k->scheme, at->host, at->port));
-        k->found.validated = at->validated; /* they are of one answer */
+        k->found.validated = at->validated; /* the same for all records of one DNS response */
     }
 }
 

@@ -1,8 +1,9 @@
 #include "etcd/client/foreign.h"
 
-#define PAGE_SHOWN 160 /* bytes of a page that are told */
+#define PAGE_SHOWN 160 /* maximum bytes of a web page quoted in an error message */
 
-/* PROTOCOL-HTTP2, Responses: application/grpc, with something behind it or not. */
+/* gRPC's PROTOCOL-HTTP2, Responses: the content type is application/grpc, with an optional
+ * suffix. */
 bool foreign_is_grpc(unsigned http, struct slice content_type)
 {
     struct slice name = SLICE_LIT("application/grpc");
@@ -17,17 +18,18 @@ static bool begins(struct slice s, const char *word)
     return slice_has_prefix_fold(s, slice_str(word));
 }
 
-/* The text after the next of these bytes; empty if there is none. */
+/* Return the text after the first c in s, or an empty slice if there is no c. */
 static struct slice behind(struct slice s, char c)
 {
     const uint8_t *at = s.n ? memchr(s.p, c, s.n) : NULL;
     return at ? slice_skip(s, (size_t)(at - s.p) + 1) : slice_of(NULL, 0);
 }
 
-/* The text after the tag at the front of s; for scripts and styles, after their end tag. */
+/* Return the text after the HTML tag at the start of s. For a title, style or script, also skip its
+ * contents and its end tag. */
 static struct slice behind_tag(struct slice s)
 {
-    const char *end = begins(s, "<title")    ? "</title" /* which the page says again */
+    const char *end = begins(s, "<title")    ? "</title" /* the body usually repeats the title */
                       : begins(s, "<style")  ? "</style"
                       : begins(s, "<script") ? "</script"
                                              : NULL;
@@ -37,8 +39,8 @@ static struct slice behind_tag(struct slice s)
     return end ? behind(s, '>') : s;
 }
 
-/* The first words of an HTML or plain page, without tags, styles and scripts, with single
- * spaces. */
+/* Append the first words of an HTML or plain text page, without tags, styles and scripts, separated
+ * by single spaces. */
 static void append_words(struct slice page, struct buf *out)
 {
     size_t start = out->n;
@@ -60,7 +62,7 @@ static void append_words(struct slice page, struct buf *out)
         buf_append_str(out, "...");
 }
 
-/* gRPC's http-grpc-status-mapping; the words are grpc-go's. */
+/* The codes follow gRPC's http-grpc-status-mapping, and the messages match grpc-go's. */
 void foreign_status(struct client_status *s, unsigned http, struct slice content_type,
                     struct slice page)
 {

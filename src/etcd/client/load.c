@@ -8,7 +8,7 @@
 #include <math.h>
 #include <stdlib.h>
 
-/* One connection. */
+/* One client connection, with at most one put in flight. */
 struct worker {
     struct client *client;
     struct client_call *call;
@@ -26,8 +26,8 @@ struct load {
     uint64_t start_ns;
     size_t started;
     size_t running;
-    size_t room; /* in out->latencies */
-    size_t next; /* the worker that is asked first */
+    size_t room; /* capacity of out->latencies */
+    size_t next; /* the worker that may start a put first */
 };
 
 void load_result_fini(struct load_result *r)
@@ -95,7 +95,7 @@ static void start_put(struct load *l, struct worker *w)
         note_error(l, &l->status);
 }
 
-/* Take the answer, if it is there as a whole. */
+/* Record the result of the worker's put, if the call has ended. */
 static void finish_put(struct load *l, struct worker *w)
 {
     struct buf message = {0};
@@ -115,7 +115,7 @@ static void finish_put(struct load *l, struct worker *w)
     l->running--;
 }
 
-/* How many puts may have been started by now. */
+/* Return the total number of puts that may have been started by now. */
 static size_t allowance(const struct load *l, uint64_t now)
 {
     const struct load_options *opt = l->opt;
@@ -152,9 +152,10 @@ static void drive(struct load *l, load_progress_fn *progress, void *arg)
             if (!w->call && l->started < may)
                 start_put(l, w);
         }
-        l->next = l->started % l->opt->clients; /* each connection has its turn */
+        l->next = l->started % l->opt->clients; /* spread the puts over all connections */
         progress(arg, l->opt->time_s ? (now - l->start_ns) / NS_PER_S : l->out->n);
-        /* With a rate, the next put may be due although nothing arrives. */
+        /* With a rate limit, wake up often, because the next put may be due before any response
+         * arrives. */
         uint64_t until = l->opt->rate ? now + NS_PER_S / 1000 : now + NS_PER_S / 10;
         struct blocking_loop *loop = client_loop_of(l->workers[0].client);
         if (blocking_loop_wait(loop, until, loop->stop_fd))

@@ -24,7 +24,8 @@ struct load_result {
     bool stopped;
 };
 
-typedef void load_progress_fn(void *arg, uint64_t done); /* puts, or seconds with a time limit */
+/* `done` counts the successful puts, or the elapsed seconds if there is a time limit. */
+typedef void load_progress_fn(void *arg, uint64_t done);
 /* Run the load test on opt->clients clients of one loop, until it ends or a signal stops it. */
 void load_run(struct client *const *clients, const struct load_options *opt,
               load_progress_fn *progress, void *arg, struct load_result *out);

@@ -38,7 +38,8 @@ bool lock_waiter_open(struct lock_waiter *c, struct slice name, int64_t ttl_s)
     return true;
 }
 
-/* After a signal do not wait for a dead server: the key ends with the lease, too. */
+/* Delete the waiter's key. After a signal, do not wait long for an unreachable server, because the
+ * key is also deleted when its lease expires. */
 static bool drop_key(struct lock_waiter *c, bool stopped)
 {
     const struct pb_delete_range_request request = {.key = c->key};
@@ -51,12 +52,13 @@ static bool drop_key(struct lock_waiter *c, bool stopped)
 void lock_waiter_close(struct lock_waiter *c)
 {
     if (c->claims &&
-        process_take_stop(client_loop_of(c->calls->client)->stop_fd)) /* in the middle of a call */
+        /* a signal has interrupted a call */
+        process_take_stop(client_loop_of(c->calls->client)->stop_fd))
         (void)drop_key(c, true);
     client_session_free(c->session);
 }
 
-/* Put our key unless it exists, and get its creation revision. */
+/* Put the waiter's key unless it exists, and get its creation revision. */
 static bool put_key(struct lock_waiter *c, struct slice value)
 {
     struct pb_compare absent = {.target = PB_COMPARE_TARGET_CREATE,
@@ -78,7 +80,7 @@ static bool put_key(struct lock_waiter *c, struct slice value)
     return true;
 }
 
-/* The youngest key that is older than ours; RC_END: there is none. */
+/* Find the newest key that is older than the waiter's key. Returns RC_END if there is none. */
 static enum rc find_predecessor(struct lock_waiter *c, struct slice *key, int64_t *revision)
 {
     const struct pb_range_request request = {
@@ -101,7 +103,8 @@ static enum rc find_predecessor(struct lock_waiter *c, struct slice *key, int64_
     return RC_OK;
 }
 
-/* Wait for what comes next on the loop; LOCK_WON: nothing that ends the wait. */
+/* Run one event loop iteration. Returns LOCK_WON if the caller may continue, because the lease is
+ * alive and no signal has arrived. */
 static enum lock_end wait_once(struct lock_waiter *c)
 {
     if (!client_session_alive(c->session))
@@ -119,7 +122,7 @@ static bool has_delete(const struct pb_watch_response *r)
     return false;
 }
 
-/* Until the key is gone. */
+/* Watch the key until it is deleted. Returns LOCK_WON in that case. */
 static enum lock_end wait_for_delete(struct lock_waiter *c, struct slice key, int64_t revision)
 {
     const struct client_watch_options opt = {.key = key, .revision = revision};
@@ -144,7 +147,7 @@ static enum lock_end wait_for_delete(struct lock_waiter *c, struct slice key, in
     return end;
 }
 
-/* Our key is still there: the lease has not run out while we waited. */
+/* Check that the waiter's key still exists, because its lease may have expired during the wait. */
 static enum lock_end check_key(struct lock_waiter *c)
 {
     const struct pb_range_request request = {.key = c->key};

@@ -18,7 +18,7 @@ enum lock_end {
 
 struct lock_waiter {
     struct calls *calls;
-    uint64_t stop_timeout_ms; /* for deleting the key after a signal */
+    uint64_t stop_timeout_ms; /* timeout for deleting the key after a signal */
     struct slice prefix;      /* includes the trailing slash */
     struct slice key;         /* this waiter's key */
     int64_t lease;
@@ -28,7 +28,8 @@ struct lock_waiter {
     bool claims; /* this waiter's key may exist on the server */
 };
 
-/* Obtain the lease. Set the first two fields, and zero the others. Returns false on failure. */
+/* Grant the waiter's lease and keep it alive. Set the struct's first two fields and zero the others
+ * before the call. Returns false on failure. */
 MUST_USE bool lock_waiter_open(struct lock_waiter *c, struct slice name, int64_t ttl_s);
 void lock_waiter_close(struct lock_waiter *c);
 

@@ -5,9 +5,9 @@
 
 #include <stdlib.h>
 
-#define BATCH_KEYS 1000 /* of the first copy, in one answer */
+#define BATCH_KEYS 1000 /* keys per range request during the initial copy */
 
-/* The first occurrence of the prefix, which is at the front, becomes the other one. */
+/* Return the key with m->prefix replaced by m->dest_prefix. */
 static struct slice renamed(const struct mirror *m, struct arena *arena, struct slice key)
 {
     if (!slice_has_prefix(key, m->prefix))
@@ -27,7 +27,7 @@ static enum rc call_cluster(struct mirror *m, struct client *c, enum wire_method
     return client_unary(c, &r, arena, response, &m->source->status) == RC_OK ? RC_OK : RC_PROTOCOL;
 }
 
-/* One answer of the first copy; *next is the key to go on from, *more whether to. */
+/* Copy one batch of keys. Sets *more if keys remain, and *next to the key at which to continue. */
 static enum rc copy_batch(struct mirror *m, const struct pb_range_request *request,
                           struct buf *next, bool *more)
 {
@@ -51,7 +51,8 @@ static enum rc copy_batch(struct mirror *m, const struct pb_range_request *reque
     return rc;
 }
 
-/* Everything as it is at the newest revision, which is *revision then. */
+/* Copy all keys under the prefix as of the current revision, and store that revision in
+ * *revision. */
 static enum rc copy_all(struct mirror *m, int64_t *revision)
 {
     struct pb_range_request request = {
@@ -116,7 +117,8 @@ static void batch_add_event(struct mirror *m, struct batch *b, const struct pb_e
     m->total++;
 }
 
-/* The changes of one revision stay together, as far as the limit allows. */
+/* Apply the events of a watch response to the destination. Each revision becomes one transaction,
+ * unless it has more than ops_max events. */
 static enum rc apply(struct mirror *m, const struct pb_watch_response *r, struct arena *arena)
 {
     struct batch b = {.ops = mem_calloc(m->ops_max, sizeof(*b.ops))};

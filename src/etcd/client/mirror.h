@@ -8,10 +8,10 @@ struct mirror {
     struct calls *source;
     struct client *destination;
     struct slice prefix;
-    struct slice dest_prefix; /* replaces the prefix */
-    size_t ops_max;           /* in one transaction; at least 1 */
+    struct slice dest_prefix; /* replaces `prefix` in the destination's keys */
+    size_t ops_max;           /* maximum operations in one transaction; at least 1 */
     int64_t total;            /* keys and changes copied so far */
-    struct slice ended;       /* why the watch has ended; in the source's arena */
+    struct slice ended;       /* why the watch ended; allocated in source->arena */
 };
 
 /* Replicate the changes after a revision; if it is not positive, copy all keys first. Blocks until

@@ -14,17 +14,17 @@ struct client_session {
     struct client_call *call;
     struct client_status status;
     struct buf message;
-    struct timer due;     /* of the next request */
-    struct timer expiry;  /* at expires_ns */
-    uint64_t interval_ms; /* between requests */
+    struct timer due;     /* fires when the next keep-alive request is due */
+    struct timer expiry;  /* fires at expires_ns */
+    uint64_t interval_ms; /* interval between keep-alive requests */
     uint64_t expires_ns;  /* when the lease must be considered lost */
-    bool renewing;        /* the token, before the next request … */
-    bool renewed;         /* … and no server has taken the new one yet */
-    unsigned logins;      /* the client's, when the stream was opened */
+    bool renewing;        /* the token must be renewed before the next request */
+    bool renewed;         /* the token was renewed, but no server has accepted it yet */
+    unsigned logins;      /* client_logins when the stream was opened */
     bool over;
 };
 
-/* client_session_alive does what is due. */
+/* The timers only wake the caller, which then calls client_session_alive to do the work. */
 static void on_due(struct timer *t)
 {
     client_changed(CONTAINER_OF(t, struct client_session, due)->client);
@@ -78,7 +78,7 @@ static void request(struct client_session *s)
 {
     if (s->renewing && client_renew_next(s->client, s->logins, &s->status) == RC_AGAIN)
         return;
-    s->renewing = false; /* if it failed, the stream will tell */
+    s->renewing = false; /* if the renewal failed, the next request fails too */
     if (!s->call && client_ready(s->client, METHOD_LEASE_KEEP_ALIVE) == RC_OK) {
         s->logins = client_logins(s->client);
         s->call = client_open(s->client, METHOD_LEASE_KEEP_ALIVE, s->expires_ns, true, &s->status);
@@ -90,7 +90,8 @@ static void request(struct client_session *s)
     schedule(s, blocking_deadline(s->interval_ms));
 }
 
-/* The stream has ended: open another one, with a new token if the old one was the reason. */
+/* The stream has ended, so schedule a new one. If the server rejected the auth token, renew the
+ * token first. */
 static void stream_over(struct client_session *s)
 {
     struct slice why = buf_slice(&client_call_status(s->call)->text);

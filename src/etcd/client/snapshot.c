@@ -11,7 +11,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#define SECTOR      512 /* a database is a multiple of this; the rest is the digest */
+#define SECTOR      512 /* a database's size is a multiple of this; the SHA-256 hash follows */
 #define SHA256_SIZE 32
 #define CONFIRM_NS  UINT64_C(3000000000)
 
@@ -21,8 +21,9 @@ void client_snapshot_fini(struct client_snapshot *s)
     buf_fini(&s->why);
 }
 
-/* Wait for the longer of the request timeout and the dial timeout. The download may need any time,
- * but a server that is down must not block a backup job forever. */
+/* Wait for a connection, for the request timeout or the dial timeout, whichever is longer. The
+ * download itself may take any time, but a server that is down must not block a backup job
+ * forever. */
 static enum rc await_connection(struct client_snapshot *s)
 {
     struct calls *c = s->calls;
@@ -50,14 +51,15 @@ static bool await_current(struct client_snapshot *s)
     struct client_request r = {METHOD_STATUS, &ask, end};
     if (calls_run_until(c, &r, &c->arena, &status) != RC_OK || status.leader == 0)
         return false;
-    /* The user may have no right to read keys, but etcd 3.4 has no linearizable member list. */
+    /* Use a linearizable member list, because the user may have no permission to read keys. etcd
+     * 3.4 lacks that request, so read a key there. */
     r = slice_has_prefix(status.version, SLICE_LIT("3.4."))
             ? (struct client_request){METHOD_RANGE, &range, end}
             : (struct client_request){METHOD_MEMBER_LIST, &members, end};
     return calls_run_until(c, &r, &c->arena, NULL) == RC_OK;
 }
 
-/* The system's reason between head and tail. */
+/* Append head, the text of errno and tail to s->why, and return the matching error code. */
 static enum rc fail_with_errno(struct client_snapshot *s, const char *head, const char *tail)
 {
     int error = errno;
@@ -138,7 +140,8 @@ static enum rc receive_whole(struct client_snapshot *s, int fd)
         buf_printf(&s->why, "sha256 checksum not found [bytes: %llu]", (unsigned long long)s->size);
         rc = RC_CORRUPT;
     }
-    if (rc == RC_OK && fsync(fd) < 0 && errno != EINVAL) /* EINVAL: a pipe or a device */
+    /* fsync gives EINVAL for a pipe or a device */
+    if (rc == RC_OK && fsync(fd) < 0 && errno != EINVAL)
         rc = fail_with_errno(s, "could not fsync snapshot: ", "");
     return rc;
 }
@@ -171,7 +174,8 @@ static enum rc check_stream(struct client_snapshot *s, const char *path, const s
 
 static enum rc save_in_place(struct client_snapshot *s, const char *path, struct stat *st)
 {
-    enum rc rc = check_stream(s, path, st); /* opening a pipe waits for its reader */
+    /* check first, because open() blocks until a pipe has a reader */
+    enum rc rc = check_stream(s, path, st);
     if (rc != RC_OK)
         return rc;
     int fd = open(path, O_WRONLY | O_CLOEXEC | O_NOCTTY);

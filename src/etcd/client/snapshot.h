@@ -7,16 +7,19 @@
 struct client_snapshot { /* Set the first five fields, and leave the rest zero. */
     struct calls *calls;
     uint64_t deadline_ns;
-    bool skips_learner; /* if a learner of etcd 3.4 refuses, switch endpoints and return RC_AGAIN */
+    /* If a learner of etcd 3.4 rejects the request, switch to the next endpoint and return
+     * RC_AGAIN. */
+    bool skips_learner;
     void (*progress)(void *arg, uint64_t received, uint64_t remaining); /* in bytes */
     void *arg;
 
-    bool started;       /* the request was sent */
-    bool call_failed;   /* calls->status has the reason */
-    bool is_current;    /* client_snapshot_save: the member had every acknowledged write */
+    bool started;     /* the request was sent */
+    bool call_failed; /* calls->status has the reason */
+    /* Set by client_snapshot_save if the member had applied every acknowledged write. */
+    bool is_current;
     uint64_t size;      /* bytes received */
-    struct buf version; /* of the server; may be empty */
-    struct buf why;     /* etcdctl's message for any other failure */
+    struct buf version; /* the version that the server reported; may be empty */
+    struct buf why;     /* the error message, in etcdctl's words, unless call_failed is set */
 };
 void client_snapshot_fini(struct client_snapshot *s);
 

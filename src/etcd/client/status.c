@@ -5,7 +5,7 @@
 #include <stdarg.h>
 #include <stdio.h>
 
-#define TEXT_MAX 1024 /* bytes of a status of our own */
+#define TEXT_MAX 1024 /* maximum length of a message that the client generates */
 
 void client_status_fini(struct client_status *s)
 {

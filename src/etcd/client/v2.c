@@ -20,12 +20,12 @@ struct client_v2 {
     struct client_v2_options opt;
     char *server_name;
     struct buf authorization;
-    struct fetch_endpoint proxy; /* text NULL: none */
+    struct fetch_endpoint proxy; /* proxy.text is NULL if no proxy is used */
     struct buf proxy_authorization;
     struct fetch_endpoint *endpoints;
     size_t count;
     size_t at;        /* the endpoint in use */
-    struct list kept; /* connections */
+    struct list kept; /* idle connections for reuse */
     struct err explanation;
 };
 
@@ -34,18 +34,18 @@ struct client_v2_call {
     struct client_v2_request request; /* points into arena */
     struct arena arena;
     struct fetch_request *exchange;
-    struct fetch_endpoint place; /* where that goes: an endpoint, or where it has pointed to */
+    struct fetch_endpoint place; /* the request's destination: an endpoint, or a redirect target */
     struct timer timer;
     uint64_t head_deadline_ns;
-    size_t at; /* the endpoint whose turn it is */
+    size_t at; /* index of the endpoint being tried */
     size_t tried;
     unsigned redirects;
-    size_t given;      /* bytes of the body that were given out as a line */
+    size_t given;      /* bytes of the body that were returned as the last line */
     struct buf errors; /* a line for each endpoint that has failed */
-    bool reached;      /* one of them, at least */
+    bool reached;      /* at least one endpoint accepted a connection */
 };
 
-/* ---- failures ---- */
+/* ---- Failures ---- */
 
 void client_v2_failure_fini(struct client_v2_failure *f)
 {
@@ -69,9 +69,9 @@ enum rc client_v2_fail(struct client_v2_failure *f, enum rc rc, const char *fmt,
     return rc;
 }
 
-/* ---- the client ---- */
+/* ---- The client ---- */
 
-/* RFC 7617 */
+/* Append the value of an Authorization header for HTTP Basic authentication (RFC 7617). */
 static void append_login(struct slice user, struct slice password, struct buf *out)
 {
     struct buf pair = {0};
@@ -158,9 +158,10 @@ const char *client_v2_explanation(const struct client_v2 *c)
     return c->explanation.text;
 }
 
-/* ---- one try ---- */
+/* ---- One attempt ---- */
 
-/* It is a member of the JSON of a refusal. */
+/* Set the hint that client_v2_explanation returns. A moat server sends one in the field "explain"
+ * of a JSON error response. */
 static void note_explanation(struct client_v2 *c, const struct fetch_request *x)
 {
     struct json_lex lex = {.all = buf_slice(&x->body)};
@@ -186,7 +187,7 @@ static void note_explanation(struct client_v2 *c, const struct fetch_request *x)
     }
 }
 
-/* How much of an endpoint's text names the server; its path follows. */
+/* Return the length of the endpoint's URL without its path. */
 static size_t origin_len(const struct fetch_endpoint *e)
 {
     struct slice rest = slice_str(e->text);
@@ -263,13 +264,14 @@ static bool is_url(struct slice text)
            slice_has_prefix(text, SLICE_LIT("https://")) || slice_has_prefix(text, SLICE_LIT("/"));
 }
 
-/* Of a URL with http://. Its path stays out of messages: it may have a token of discovery. */
+/* Return the length of the host and port in an http:// URL. Error messages omit the path, because
+ * it may contain a discovery token. */
 static int host_len(struct slice url)
 {
     return (int)url_split(slice_skip(url, strlen("http://")), "/?").authority.n;
 }
 
-/* RC_AGAIN: the request is on its way again. */
+/* Follow a redirect. Returns RC_AGAIN if the request was sent to the new location. */
 static enum rc redirect(struct client_v2_call *call, struct err *why)
 {
     struct slice to = fetch_request_header(call->exchange, "location");
@@ -293,7 +295,8 @@ static enum rc redirect(struct client_v2_call *call, struct err *why)
     return RC_AGAIN;
 }
 
-/* A server's error counts with its body, which says why and may come later. */
+/* Return true while the header timeout applies. For a 5xx response it also covers the body, which
+ * explains the error. */
 static bool awaits_head(const struct client_v2_call *call)
 {
     if (call->exchange->status >= 500)
@@ -301,7 +304,8 @@ static bool awaits_head(const struct client_v2_call *call)
     return call->request.waits ? !call->exchange->sent : call->exchange->status == 0;
 }
 
-/* What the endpoint has done. RC_OK: answered; RC_AGAIN: nothing yet; else it has failed. */
+/* Check the state of the current attempt. Returns RC_OK if the endpoint has responded, RC_AGAIN if
+ * the response is pending, or else the error. */
 static enum rc check_response(struct client_v2_call *call, struct err *why)
 {
     const struct fetch_request *x = call->exchange;
@@ -325,7 +329,7 @@ static enum rc check_response(struct client_v2_call *call, struct err *why)
     return x->rc;
 }
 
-/* ---- calls ---- */
+/* ---- Calls ---- */
 
 struct client_v2_call *client_v2_begin(struct client_v2 *c, const struct client_v2_request *request)
 {
@@ -336,7 +340,8 @@ struct client_v2_call *client_v2_begin(struct client_v2 *c, const struct client_
     call->request.body = arena_copy(&call->arena, request->body);
     if (c->count > 0 && blocking_now_ns() < request->deadline_ns)
         try_endpoint(call);
-    timer_start(c->loop->timers, &call->timer, blocking_now_ns()); /* the first `changed` */
+    /* Schedule a first `changed` callback. */
+    timer_start(c->loop->timers, &call->timer, blocking_now_ns());
     return call;
 }
 
@@ -366,7 +371,8 @@ static enum rc give_up(struct client_v2_call *call, const struct err *last,
     return last->rc == RC_LIMIT ? RC_LIMIT : RC_CLOSED;
 }
 
-/* The endpoint has failed. RC_AGAIN: the next one has the request. */
+/* Record that the current endpoint has failed. Returns RC_AGAIN if the request was sent to the next
+ * endpoint. */
 static enum rc next_endpoint(struct client_v2_call *call, const struct err *why,
                              struct client_v2_failure *f)
 {
@@ -391,7 +397,7 @@ static void return_response(struct client_v2_call *call, size_t bytes, struct cl
     call->client->at = call->at;
 }
 
-/* Of a request that a server has taken, and that waits. */
+/* Return the next line of a watch response. */
 static enum rc next_line(struct client_v2_call *call, struct client_v2_answer *out)
 {
     struct fetch_request *x = call->exchange;
@@ -481,7 +487,7 @@ enum rc client_v2_do(struct client_v2 *c, const struct client_v2_request *reques
 
 /* ---- URLs ---- */
 
-/* RFC 3986 2.1; what stays is what Go's net/url lets stay. */
+/* Percent-encode text (RFC 3986 2.1), leaving the same characters unescaped as Go's net/url. */
 static void append_escaped(struct slice text, bool in_path, struct buf *out)
 {
     const char *stay = in_path ? "-_.~$&+,/:;=@" : "-_.~";

@@ -13,7 +13,8 @@ bool client_v2_json_element(struct client_v2_json *j, bool *first)
     return json_each(&j->lex, "[]", first);
 }
 
-/* Is the next value worth reading? It must begin with one of these bytes, or be null. */
+/* Return true if the next value begins with one of these bytes. A null is consumed and gives false;
+ * any other value is a type error. */
 static bool begins(struct client_v2_json *j, const char *bytes)
 {
     if (json_take_word(&j->lex, "null"))
@@ -85,7 +86,7 @@ static bool is_html(struct slice body)
 
 enum rc client_v2_json_end(struct client_v2_json *j, struct client_v2_failure *f)
 {
-    (void)json_peek(&j->lex); /* steps over white space */
+    (void)json_peek(&j->lex); /* skips trailing white space */
     buf_fini(&j->scratch);
     if (j->lex.failed == RC_OK && j->lex.at == j->lex.all.n)
         return RC_OK;

@@ -7,7 +7,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-/* ---- requests: their fields are in the order of their names, as Go sends them ---- */
+/* ---- Requests; query fields are sorted by name, as Go sends them ---- */
 
 static void append_number(const char *name, uint64_t v, struct buf *out)
 {
@@ -21,7 +21,7 @@ static void append_bool(const char *name, bool v, struct buf *out)
     client_v2_append_field(name, slice_str(v ? "true" : "false"), out);
 }
 
-/* The key is cleaned by itself, so that ".." cannot lead out of the keys. */
+/* The key is normalized separately from the prefix, so that ".." cannot escape from the prefix. */
 static void append_key(const char *prefix, struct slice key, struct buf *out)
 {
     client_v2_append_path(slice_str(prefix ? prefix : "/v2/keys"), out);
@@ -76,11 +76,11 @@ struct client_v2_call *client_v2_keys_begin(struct client_v2 *c, const struct cl
                                                        .deadline_ns = op->deadline_ns});
 }
 
-/* ---- answers ---- */
+/* ---- Responses ---- */
 
 static void read_node(struct client_v2_json *j, unsigned depth, struct client_v2_node *out);
 
-/* NOLINTNEXTLINE(misc-no-recursion): CLIENT_V2_DEPTH_MAX bounds it */
+/* NOLINTNEXTLINE(misc-no-recursion): the depth is limited to CLIENT_V2_DEPTH_MAX */
 static void read_nodes(struct client_v2_json *j, unsigned depth, struct client_v2_node *dir)
 {
     struct buf all = {0};
@@ -210,15 +210,15 @@ enum rc client_v2_keys(struct client_v2 *c, const struct client_v2_op *op, struc
     return rc;
 }
 
-/* ---- watches ---- */
+/* ---- Watches ---- */
 
 struct client_v2_watch {
     struct client_v2 *client;
     struct client_v2_call *call;
-    struct buf target; /* up to the fields that change */
+    struct buf target; /* the path and query fields that all requests share */
     struct timer backoff;
-    uint64_t wait_index; /* of the next event; 0: whichever comes next */
-    bool inferred;       /* that is from the beginning of a wait, not from an event or the caller */
+    uint64_t wait_index; /* index of the next event; 0 waits for the next change */
+    bool inferred;       /* wait_index was set by note_silence, not by an event or the caller */
     bool stream;
 };
 
@@ -265,8 +265,8 @@ static void send_watch(struct client_v2_watch *w)
     w->target.n = fixed;
 }
 
-/* A wait has ended without an event. If it began "now", the next one begins where it did: what
- * happens between the two is not missed. */
+/* Called when a watch request has ended without an event. If it had no start index, continue from
+ * the store's index at its start, so that no event between the two requests is missed. */
 static void note_silence(struct client_v2_watch *w, uint64_t index)
 {
     if (w->wait_index == 0 && index > 0) {
@@ -297,7 +297,7 @@ enum rc client_v2_watch_next(struct client_v2_watch *w, struct arena *arena,
     if (rc == RC_END) {
         note_silence(w, a.index);
     } else if (rc == RC_INVALID && f->code == CLIENT_V2_INDEX_CLEARED && w->inferred) {
-        w->wait_index = 0; /* other keys have filled the history while this one was quiet */
+        w->wait_index = 0; /* Changes to other keys have pushed the index out of the history. */
         w->inferred = false;
         rc = RC_END;
     }

@@ -20,7 +20,8 @@ static void read_member(struct client_v2_json *j, struct client_v2_member *out)
     }
 }
 
-/* etcd's client tells the server's message only for 404 and 409 of a change. */
+/* Report an unexpected status. etcd's client shows the server's message only for a 404 or 409
+ * response to a change, so the message is stored in f->last instead. */
 static enum rc unexpected(const struct client_v2_answer *answer, struct client_v2_failure *f)
 {
     struct err said = {0};
@@ -31,7 +32,8 @@ static enum rc unexpected(const struct client_v2_answer *answer, struct client_v
     return RC_PROTOCOL;
 }
 
-/* A request about one member, or about all (id is empty); with a body if there are peer URLs. */
+/* Send a request about one member, or about all members if id is empty. The request has a body if
+ * peer_urls is not NULL. */
 static enum rc members_request(const struct client_v2_members_call *a, const char *method,
                                struct slice id, const struct client_v2_texts *peer_urls,
                                struct client_v2_answer *out)

@@ -9,20 +9,20 @@ struct client_watch {
     struct client_watch_options opt;
     struct buf key;
     struct buf range_end;
-    int64_t next_revision; /* where to go on; 0: not known yet */
+    int64_t next_revision; /* the revision at which to resume; 0 if not known yet */
     int64_t server_revision;
     struct client_call *call;
     struct client_status status;
     struct buf message;
-    struct timer again; /* runs while the stream is to be opened once more */
-    bool renewing;      /* the token, before the stream is opened again … */
-    bool renewed;       /* … and no server has taken the new one yet */
-    unsigned logins;    /* the client's, when the stream was opened */
+    struct timer again; /* delay before the stream is reopened */
+    bool renewing;      /* the token must be renewed before the stream is reopened */
+    bool renewed;       /* the token was renewed, but no server has accepted it yet */
+    unsigned logins;    /* client_logins when the stream was opened */
     size_t learners;    /* rejections by learners since the last response */
     bool over;
 };
 
-/* client_watch_next opens the stream. */
+/* Only wake the caller, which then calls client_watch_next to reopen the stream. */
 static void on_again(struct timer *t)
 {
     client_changed(CONTAINER_OF(t, struct client_watch, again)->client);
@@ -68,7 +68,7 @@ static void open_stream(struct client_watch *w)
         .prev_kv = w->opt.prev_kv,
         .progress_notify = w->opt.progress_notify,
     };
-    /* etcd takes no empty key; its client asks for the first one. */
+    /* etcd rejects an empty key, so ask for the lowest key, as etcd's client does. */
     if (create.key.n == 0)
         create.key = SLICE_LIT("\0");
     const struct pb_watch_request request = {.request_union_case = PB_WATCH_CREATE,
@@ -97,8 +97,8 @@ static void open_again(struct client_watch *w, uint64_t at_ns)
     timer_start(client_loop_of(w->client)->timers, &w->again, at_ns);
 }
 
-/* The watch was cancelled for this reason. A new token may help, unless the last one is new
- * already. */
+/* If the watch was canceled because of a stale token, schedule a token renewal and return true. A
+ * token that was just renewed is not renewed again. */
 static bool renew(struct client_watch *w, struct slice reason)
 {
     if (w->renewed || !client_status_is_stale(reason))
@@ -108,7 +108,7 @@ static bool renew(struct client_watch *w, struct slice reason)
     return true;
 }
 
-/* It ends with w->status. */
+/* End the watch, and return a canceled response with the text of w->status. */
 static enum rc give_up(struct client_watch *w, struct pb_watch_response *out, struct arena *arena)
 {
     struct buf text = {0};
@@ -129,8 +129,8 @@ static bool may_find_voter(struct client_watch *w)
            ++w->learners < client_endpoint_count(w->client);
 }
 
-/* The stream was lost: open it again, unless the error is permanent. INTERNAL is permanent: it also
- * stands for a proxy's 400. */
+/* The stream was lost, so reopen it unless the error is permanent. INTERNAL is permanent only if it
+ * comes from a non-gRPC response, such as a proxy's HTTP 400. */
 static enum rc stream_over(struct client_watch *w, struct pb_watch_response *out,
                            struct arena *arena)
 {
@@ -155,7 +155,8 @@ static void note(struct client_watch *w, const struct pb_watch_response *r)
             w->next_revision = r->events[i].kv->mod_revision + 1;
     }
     if (r->events_n == 0 && !r->created && revision >= w->next_revision)
-        w->next_revision = revision + 1; /* progress: nothing before it is missing */
+        /* a progress notification: no events up to here are missing */
+        w->next_revision = revision + 1;
     w->learners = 0;
     w->over |= r->canceled;
     w->renewed &= r->canceled;
