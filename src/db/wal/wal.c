@@ -38,8 +38,7 @@ struct task {
     bool spare_left; /* a spare segment exists after the task */
 };
 
-/* The event loop owns all fields except `segments`, which belongs to the QUEUE_WAL worker while a
- * task is busy. */
+/* The event loop owns all fields, but QUEUE_WAL owns `segments` while a task is busy. */
 struct wal {
     struct wal_options opt;
     struct env *env;
@@ -55,8 +54,7 @@ struct wal {
 
     struct batch *filling;
     struct list sealed; /* the batches before `filling` that are not durable, oldest first */
-    /* The first sealed batch, while it is being written or waits for disk space. While it waits,
-     * write.busy is false. */
+    /* The first sealed batch, while it is being written (write.busy) or waits for disk space. */
     struct batch *flying;
     struct batch *unused; /* an old batch whose memory is reused; may be NULL */
     uint64_t flying_since_ns;
@@ -66,7 +64,7 @@ struct wal {
     uint64_t write_begun_ns, write_ended_ns; /* measured on the worker thread */
     struct task chore;                       /* removes segments, and prepares a spare */
     struct task reset;
-    struct term_run reset_to; /* the entry after which the log continues after a reset */
+    struct term_run reset_to; /* after a reset, the log continues after this entry */
     bool chore_again;         /* another chore was requested while one was running */
     bool needs_spare;         /* no spare segment is left */
     bool lean;                /* set by wal_set_lean */
@@ -139,8 +137,7 @@ static void seal(struct wal *w)
     begin_filling(w);
 }
 
-/* Start a new batch if the next item would make the current one too large for the smallest segment.
- * A full disk would have no room for a larger segment. */
+/* Limit a batch to the smallest segment size, because a full disk has no room for a larger one. */
 static void make_room(struct wal *w, size_t data_bytes)
 {
     uint64_t span = wal_batch_span(batch_body_bytes(w->filling) + WAL_ITEM_BYTES + data_bytes);
@@ -205,8 +202,7 @@ void wal_close(struct wal *w)
     wal_free(w);
 }
 
-/* Called before the entries from index on are overwritten. Ensures that they are not reported as
- * durable. */
+/* Make sure that the entries from index on, about to be overwritten, are not reported durable. */
 static void truncate_durable(struct wal *w, uint64_t index)
 {
     list_each (item, &w->sealed) {
@@ -297,8 +293,7 @@ void wal_trim(struct wal *w, uint64_t index)
     if (w->state == WAL_DEAD || !segments_void(&w->segments, index))
         return;
     terms_trim(&w->terms, segments_first_index(&w->segments) - 1);
-    /* A removal in progress continues by itself after its pause. */
-    bool removing = w->chore.busy || timer_active(&w->removal);
+    bool removing = w->chore.busy || timer_active(&w->removal); /* removal resumes on a timer */
     if (!removing || w->lean || wal_is_tight(w))
         submit_chore(w);
 }
