@@ -14,14 +14,13 @@
 
 #define PLAIN_HINT "if the server uses TLS, use https:// in the endpoint"
 
-/* A connection passes through three stages: dialing, the TLS handshake, and HTTP/2. Each stage
- * reports its end once. */
+/* A connection has three stages: dialing, the TLS handshake, and HTTP/2. */
 struct client_conn {
     struct http_handler handler;
     struct io_loop *loop;
     struct client_conn_options opt;
     char *text; /* the endpoint as it was given */
-    char *host; /* the name to verify in the certificate; NULL for a Unix socket */
+    char *host; /* name for certificate verification; NULL for a Unix socket */
     char *authority;
     bool secure;
     struct io_dial *dial;  /* set while dialing */
@@ -77,8 +76,7 @@ static void conn_free(struct client_conn *c)
     free(c);
 }
 
-/* Close the connection if it was released and has no calls left. Its memory is freed when its
- * layers report that they have closed. */
+/* Close a released connection that has no calls left. It is freed once its layers have closed. */
 static void close_if_unused(struct client_conn *c)
 {
     if (!c->freed || c->closing || !list_empty(&c->calls))
@@ -102,8 +100,6 @@ static void notify_call(struct client_conn *c, const struct client_call *call)
     notify_owner(c);
     close_if_unused(c);
 }
-
-/* ---- Events on a call ---- */
 
 static void call_over(struct client_call *call)
 {
@@ -259,7 +255,6 @@ static void on_close(struct http_handler *h, void *ctx, enum rc why)
 {
     struct client_call *call = ctx;
     call->unprocessed = http_stream_is_unprocessed(call->stream);
-    /* RC_CLOSED means that the whole connection was closed. */
     if (call->conn && why == RC_CLOSED)
         call_over(call);
     else if (call->conn)
@@ -306,8 +301,7 @@ static void conn_fail(struct client_conn *c, enum rc rc, const char *who, const 
     notify_owner(c);
 }
 
-/* Like conn_fail, but adds a hint about TLS. Use this if a TLS mismatch is the most likely
- * cause. */
+/* Like conn_fail, with a hint about TLS. Use this if a TLS mismatch is the most likely cause. */
 static void conn_fail_secure(struct client_conn *c, enum rc rc, const char *who, const char *what)
 {
     const char *hint = c->secure ? "run `moat doctor tls` for details" : PLAIN_HINT;
@@ -327,8 +321,7 @@ static void on_lost(struct http_handler *h, enum rc why, const char *text)
     struct client_conn *c = conn_of(h);
     enum rc rc = why == RC_PROTOCOL || why == RC_TIMEOUT ? why : RC_CLOSED;
     c->http = NULL;
-    /* In TLS 1.3, the server rejects a client certificate only after the client's handshake has
-     * completed. */
+    /* With TLS 1.3, a rejected client certificate shows up only after the handshake. */
     if (!c->greeted && (c->secure || rc != RC_TIMEOUT))
         conn_fail_secure(c, rc, c->authority, text);
     else
