@@ -170,7 +170,7 @@ static bool entry_waits(const struct state *s, const struct raft_request *r)
         return wire_decode(&wire_lease_expire_request, r->body, &a, &m.expire) != RC_OK ||
                expiry_waits(s, &m.expire);
     case RAFT_REQUEST_COMPACTION: /* would cancel the watchers that wait for the tombstones */
-    case RAFT_REQUEST_LIMITS_SET: /* These two entries can activate per-user limits. */
+    case RAFT_REQUEST_LIMITS_SET: /* this case and the next can activate per-user limits */
     case RAFT_REQUEST_AUTH_ENABLE:
         return true;
     default:

@@ -54,7 +54,7 @@ struct user_usage {
     uint64_t leases; /* leases that the user granted while the document was not empty */
 };
 
-/* Measure a user's usage, in O(ranges × log keys). A user with the root role may write all keys. */
+/* Measure a user's usage, in O(ranges * log keys). A user with the root role may write all keys. */
 struct user_usage limits_usage(struct state *s, struct slice user);
 
 /* Return true if the user exists, and may write at least one key. */
