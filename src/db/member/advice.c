@@ -2,7 +2,7 @@
 
 #include <inttypes.h>
 
-/* Both messages must fit into a struct err. */
+/* Advice for the two data loss messages below. Each complete message must fit in a struct err. */
 #define REPAIR_LOSS                                                                                \
     "Put back its current data directory if that exists. Otherwise, if the others have a quorum, " \
     "run `moat ctl member remove %" PRIx64 "` and `member add`, and start it with no data. If "    \
@@ -45,7 +45,7 @@ static const char *cause_of(enum divergence divergence, bool restored)
 void advise_divergence(struct err *out, uint64_t self, uint64_t peer, enum divergence divergence,
                        bool restored)
 {
-    /* The doctor finds the advice by its first three words. */
+    /* The doctor command locates this advice by its first three words, so keep them. */
     static const char choose[] =
         "Stop the members whose data you do not want. If the rest are a quorum, wait until they "
         "are healthy, then run `moat ctl member remove` and `member add` for each stopped one and "

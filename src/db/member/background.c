@@ -36,8 +36,9 @@ static void alarm_done(struct member_proposal *p, struct state_reply *reply, enu
     free(p);
 }
 
-/* The quota is exceeded: raise the alarm, which stays until someone disarms it. A follower forwards
- * the entry like any write. If the entry fails, a later rejected write proposes it again. */
+/* Raise the NOSPACE alarm because the quota is exceeded. The alarm stays until an operator disarms
+ * it. A follower forwards the entry like any write. If the entry fails, a later rejected write
+ * proposes it again. */
 void background_raise_no_space(struct member *m)
 {
     static const struct member_proposal_ops ops = {.done = alarm_done};
@@ -105,7 +106,8 @@ static void confirmed_for_lessor(struct member_read *r, enum rc rc)
     lessor_confirmed(state_lessor(r->member->state), rc == RC_OK);
 }
 
-/* Each renewal waits for a read, and reads finish in order. */
+/* Start a linearizable read before leases expire. Each pending renewal also waits for a read, and
+ * reads finish in order, so earlier renewals are handled first. */
 static void confirm_for_lessor(void *arg)
 {
     struct member *m = arg;
@@ -146,9 +148,9 @@ static void tokens_renewed(struct member_proposal *p, struct state_reply *reply,
     CONTAINER_OF(p, struct member, tokens.proposal)->tokens.proposing = false;
 }
 
-/* The other members must learn which tokens are in use here, so that a client that stays with one
- * member can still fail over to another. An entry that fails is not repeated, because a token that
- * stays in use is reported again. */
+/* Tell the other members which auth tokens are in use here, so that a client that uses only this
+ * member can still fail over to another. A failed entry is not repeated, because a token that stays
+ * in use is reported again. */
 void background_renew_tokens(struct member *m)
 {
     static const struct member_proposal_ops ops = {.done = tokens_renewed};
@@ -165,7 +167,7 @@ void background_renew_tokens(struct member *m)
     buf_fini(&body);
 }
 
-/* ---- Compaction by itself ---- */
+/* ---- Automatic compaction ---- */
 
 static int64_t revision(void *arg)
 {
@@ -204,7 +206,7 @@ void background_compactor(struct member *m)
                                                   .compact = compact});
 }
 
-/* etcd's line. */
+/* Log the removal of a member with the same message as etcd. */
 static void log_dropped(const struct member *m, const struct pb_member *other)
 {
     struct buf urls = {0};

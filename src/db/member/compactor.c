@@ -10,9 +10,9 @@ struct compactor {
     struct timer timer;
     uint64_t step_ns;
     uint64_t wait_ns;      /* time from the last success to the next compaction */
-    uint64_t succeeded_ns; /* or when we began */
-    int64_t last;          /* the last revision that was asked for */
-    struct buf revisions;  /* int64_t, one each step, the oldest first: a period of them */
+    uint64_t succeeded_ns; /* time of the last compaction, or of startup */
+    int64_t last;          /* the revision of the last requested compaction */
+    struct buf revisions;  /* one int64_t revision per step for the last period, oldest first */
     size_t revisions_max;
 };
 
@@ -44,7 +44,8 @@ static void step_by_time(struct compactor *c)
     memcpy(&oldest, c->revisions.p, sizeof(oldest));
     bool due = now - c->succeeded_ns >= c->wait_ns;
     if (c->opt.leads(c->opt.arg) && due && oldest != c->last) {
-        c->wait_ns = at_most_an_hour(c->opt.retention); /* the first time it is the whole period */
+        /* Only the first compaction waits for the whole retention period. */
+        c->wait_ns = at_most_an_hour(c->opt.retention);
         c->succeeded_ns = now;
         request_compaction(c, oldest);
     }
@@ -62,7 +63,7 @@ static void step(struct timer *t)
 {
     struct compactor *c = CONTAINER_OF(t, struct compactor, timer);
     if (c->last > 0 && c->opt.compacted(c->opt.arg) < c->last) {
-        c->last = 0; /* it was dropped or refused: ask again */
+        c->last = 0; /* the compaction was dropped or refused, so retry */
         c->succeeded_ns -= c->wait_ns;
     }
     if (c->opt.by_revision)

@@ -1,7 +1,8 @@
 /* condition - the state of a member's disk and links, as that member reports it to the others
  * (docs/internals/formats/peer.md, Condition).
  *
- * Reports choose the leader (placement.h) and inform the operator. Safety never depends on them. */
+ * The reports are used to choose the best leader (placement.h) and to inform the operator. Safety
+ * never depends on them. */
 #ifndef MOAT_DB_MEMBER_CONDITION_H
 #define MOAT_DB_MEMBER_CONDITION_H
 
@@ -31,7 +32,7 @@ enum link_state {
 
 enum move_reason {
     MOVE_NONE,
-    MOVE_OPERATOR, /* move-leader */
+    MOVE_OPERATOR, /* an operator ran move-leader */
     MOVE_LEAVING,  /* the leader stops, is repaired, or is about to be removed */
     MOVE_DISK_FULL,
     MOVE_DISK_HUNG,
@@ -39,7 +40,7 @@ enum move_reason {
     MOVE_PRIORITY,
     MOVE_DISK_SLOW,
     MOVE_LINK_SLOW,
-    MOVE_CPU_SLOW, /* since peer protocol 4 */
+    MOVE_CPU_SLOW, /* the leader lacks CPU time; since peer protocol 4 */
     MOVE_REASON_COUNT
 };
 
@@ -47,11 +48,12 @@ struct condition_link {
     uint64_t peer;
     enum link_state state;
     uint32_t rtt_us; /* the median of the recent round trips; 0 if there are none */
-    /* Their 95th percentile, without the delays that busy processors can explain. It is at most
-     * rtt_us while the link is loaded, so a value far above rtt_us indicates packet loss. */
+    /* The 95th percentile of the recent round trips, excluding delays that busy processors can
+     * explain. It is capped at rtt_us while the link is loaded, so a value far above rtt_us
+     * indicates packet loss. */
     uint32_t rtt_high_us;
-    /* The worst round trip to expect if one end were the leader: it also shows rare delays, and the
-     * result of a load test (load_test.h). */
+    /* The worst round trip to expect if one end of the link were the leader. It includes rare
+     * delays and the result of a load test (load_test.h). */
     uint32_t rtt_peak_us;
 };
 
@@ -63,13 +65,13 @@ struct leader_move {
     uint64_t to;
     uint64_t peer; /* for MOVE_LINK_DOWN and MOVE_LINK_SLOW, the bad link joins `from` and `peer` */
     uint32_t age_ms;
-    uint8_t streak; /* the number of automatic moves in a row, without those because of disks */
+    uint8_t streak; /* number of consecutive automatic transfers, not counting those due to disks */
 };
 
 struct condition {
     enum disk_state disk;
     bool tight;       /* the disk is nearly full */
-    bool unready;     /* the member starts or stops, or its database does not keep up */
+    bool unready;     /* the member is starting or stopping, or its database does not keep up */
     int32_t priority; /* --leader-priority */
     uint32_t sync_us; /* the typical duration of the recent WAL syncs; 0 if there are none */
     uint32_t late_us; /* how late the member's timers fire, which shows a busy processor */

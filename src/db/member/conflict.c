@@ -10,8 +10,8 @@
 
 #include <stdlib.h>
 
-/* IDs can be invented without limit. Forget the non-member that was heard longest ago, and return
- * its place. NULL: all are members. */
+/* Free a contact slot, because peers can present any number of IDs. Forget the non-member that has
+ * been silent longest, and return its slot. Returns NULL if all contacts are members. */
 static struct contact *evict(struct conflict *c)
 {
     struct contact *oldest = NULL;
@@ -24,7 +24,7 @@ static struct contact *evict(struct conflict *c)
     return oldest;
 }
 
-/* NULL: there are too many. */
+/* Find or create the contact for a peer. Returns NULL if the table is full. */
 static struct contact *contact_of(struct conflict *c, uint64_t id)
 {
     struct contact *p = find_contact(c, id);
@@ -67,11 +67,13 @@ static void describe(const struct conflict *c, struct lineage *out)
                             .raise = state_level_mark(c->member->state).mark,
                             .history = c->history,
                             .runs = c->runs.durable.own};
-    if (c->member->opt.repairs) { /* the history was in the database */
+    /* the history was stored in the damaged database, so claim none */
+    if (c->member->opt.repairs) {
         out->unused = true;
         return;
     }
-    /* The others take this index as proof of what is on this member's disk (note_sighting). */
+    /* Report only a durable index, because peers record it as being on this member's disk
+     * (note_sighting). */
     const struct wal *wal = c->member->wal;
     if (wal && wal_durable_index(wal) < out->applied) {
         out->applied = wal_durable_index(wal);
@@ -101,7 +103,7 @@ static void report_to_all(struct conflict *c)
         report_to(c, c->contacts[i], &own);
 }
 
-/* ---- Sightings ---- */
+/* ---- Recording the last seen state of peers ---- */
 
 static void save(struct conflict *c)
 {
@@ -131,14 +133,16 @@ static bool is_listed(const struct member *m, uint64_t id)
     return members_find(state_members(m->state), id) || consensus_has_server(m->consensus, id);
 }
 
-/* Until this member has caught up, an unknown ID may be a member that was added meanwhile. */
+/* Return true if the ID is certainly not a member. Until this member has caught up, an unknown ID
+ * may belong to a recently added member. */
 static bool is_outsider(const struct member *m, uint64_t id)
 {
     return member_has_left(m, id) || (m->serving.all && !is_listed(m, id));
 }
 
-/* A leader also knows what the member has confirmed. Only committed entries count, because a later
- * leader may remove the others. */
+/* Record the peer's current run and the highest index known to be on its disk (runs.h). A leader
+ * also uses the peer's match index, but only up to the commit index, because a later leader may
+ * remove uncommitted entries. */
 static void note_sighting(struct conflict *c, const struct contact *p)
 {
     const struct consensus *q = c->member->consensus;
@@ -147,7 +151,7 @@ static void note_sighting(struct conflict *c, const struct contact *p)
         is_outsider(c->member, p->id))
         return;
     struct sighting was = runs_sighting(&c->runs.now, p->id);
-    if (c->member->opt.repairs && was.number == 0) /* it may be a former member */
+    if (c->member->opt.repairs && was.number == 0) /* an unknown peer may be a former member */
         return;
     uint64_t match = consensus_match(q, p->id);
     uint64_t index = match < consensus_committed(q) ? match : consensus_committed(q);
@@ -169,20 +173,24 @@ static bool has_unsaved_sightings(const struct conflict *c)
     return now->seen_n != durable->seen_n;
 }
 
-/* ---- Verdicts ---- */
+/* ---- Detecting conflicts and data loss ---- */
 
-/* Only a member may accuse this one. A joining member knows no members yet. */
+/* Return true if the peer has seen a later state of this member than this member has, which
+ * indicates data loss. Only reports from cluster members count, except that a joining member, which
+ * has no member list yet, accepts any. */
 static bool has_seen_more(const struct conflict *c, const struct contact *p)
 {
     bool member = state_members(c->member->state)->n == 0 || is_listed(c->member, p->id);
-    if (c->member->opt.repairs) /* the sightings take the place of the member list */
+    /* The member list is lost, so a peer counts as a member if the runs file lists it. */
+    if (c->member->opt.repairs)
         member = !p->lost && runs_sighting(&c->runs.now, p->id).number != 0;
     return member && p->reported && !run_list_contains(&c->runs.durable.own, p->report.seen);
 }
 
-/* A cluster that moat 0.2 founded has no recorded origin to compare. But a member of it that knows
- * this restored member from before the restore, and is itself unknown here, was not restored with
- * it. Taking its word as proof of lost data would stop a restored quorum for good. */
+/* Return true if the peer belongs to the cluster from before this member's restore. A cluster
+ * created by moat 0.2 records no origin to compare. But if the peer has seen this member before the
+ * restore, and this member has never seen the peer, the peer was not restored. Treating its report
+ * as proof of data loss would permanently stop a restored quorum. */
 static bool predates_restore(const struct conflict *c, const struct contact *p)
 {
     return is_restored(c) && p->report.history.origin == HISTORY_UNKNOWN && has_seen_more(c, p) &&
@@ -219,7 +227,8 @@ static void advise_self(const struct conflict *c, struct err *out)
 {
     const struct member *m = c->member;
     enum loss loss = LOSS_OLDER;
-    bool first_run = c->runs.now.own.first + c->runs.now.own.n <= 2; /* no copy is that young */
+    /* At most two runs are recorded, which is too few for an old copy of the data directory. */
+    bool first_run = c->runs.now.own.first + c->runs.now.own.n <= 2;
     if (first_run || c->runs.now.seen_n == 0 ||
         consensus_last_index(m->consensus) <= LINEAGE_FOUNDING_ENTRIES)
         loss = is_restored(c) ? LOSS_RESTORED : LOSS_EMPTY;
@@ -232,11 +241,13 @@ static void on_stopping(struct timer *t)
     c->stop(c->member, RC_FOREIGN, c->warning.text);
 }
 
-/* The verdict is saved, because the next start may meet only members that have not seen more. */
+/* Record that this member has lost data, and schedule its shutdown. The fact is saved to disk,
+ * because after a restart this member may reach only peers that cannot detect the loss. */
 static void admit_loss(struct conflict *c, uint64_t witness)
 {
     struct member *m = c->member;
-    bool alone = consensus_quorum(m->consensus).voters == 1; /* it would go on committing */
+    /* A sole voter would keep committing, so it stops immediately. */
+    bool alone = consensus_quorum(m->consensus).voters == 1;
     c->runs.now.witness = witness;
     c->isolated = c->blocked = true;
     c->warning = (struct err){0};
@@ -247,7 +258,8 @@ static void admit_loss(struct conflict *c, uint64_t witness)
     env_after(m->env, &c->stopping, alone ? 0 : CONFLICT_STOP_MS * (uint64_t)NS_PER_MS);
 }
 
-/* Returns whether the other member must be told of a change. */
+/* Check one peer for a diverged history or data loss. Returns true if the divergence has changed,
+ * so that the peer must be notified. */
 static bool check_contact(struct conflict *c, struct contact *p, const struct lineage *own)
 {
     enum divergence was = p->divergence;
@@ -270,12 +282,11 @@ static bool check_contact(struct conflict *c, struct contact *p, const struct li
     return p->divergence != was;
 }
 
-/* Must this member stop serving while that one is present, even with a quorum of its own? A member
- * that has seen more of this one has the older history, and the younger history yields:
- *
- * - to a quorum, because two histories must not both be served;
- * - to a single member, if empty members have founded the cluster again. Unlike a restore, that is
- *   not the operator's choice. */
+/* Return true if this member must stop serving while the peer is present, even if this member has a
+ * quorum. A peer that has seen a later state of this member has the older history. The member with
+ * the newer history stops serving in two cases. First, the peer also has a quorum: two histories
+ * must not both be served. Second, empty members have bootstrapped the cluster again: unlike a
+ * restore, that is not the operator's choice. */
 static bool yields_to(const struct conflict *c, const struct contact *p)
 {
     bool founded_again =
@@ -304,7 +315,7 @@ static void update_status(struct conflict *c)
     c->blocked = c->isolated || (excluded > 0 && excluded + majority.needed > majority.voters);
 }
 
-/* Check every member again. Returns whether a verdict has changed. */
+/* Check every peer again. Returns true if a result has changed. */
 static bool check_all(struct conflict *c)
 {
     struct lineage own;
@@ -320,7 +331,7 @@ static bool check_all(struct conflict *c)
     return changed;
 }
 
-/* ---- Time ---- */
+/* ---- Periodic work ---- */
 
 static void forget_former_members(struct conflict *c)
 {
@@ -329,7 +340,8 @@ static void forget_former_members(struct conflict *c)
     for (size_t i = seen_n; i-- > 0;)
         if (is_outsider(m, c->runs.now.seen[i].member))
             runs_note(&c->runs.now, (struct sighting){.member = c->runs.now.seen[i].member});
-    if (c->runs.now.seen_n < seen_n) /* a repair must not trust them (repair.h) */
+    /* Save now, so that a repair does not use a former member as its source (repair.h). */
+    if (c->runs.now.seen_n < seen_n)
         save(c);
     for (size_t i = c->n; i-- > 0;) {
         struct contact *p = c->contacts[i];
@@ -356,7 +368,8 @@ static void on_tick(struct timer *t)
         env_after(env, t, CONFLICT_REPORT_MS * (uint64_t)NS_PER_MS);
 }
 
-/* A member that never meets another one needs neither the file nor the timer. */
+/* Return the contact for a peer. On the first contact, start the report timer and write the runs
+ * file; a member without peers needs neither. */
 static struct contact *meet(struct conflict *c, uint64_t id)
 {
     if (!timer_active(&c->tick))
@@ -371,7 +384,8 @@ static struct contact *meet(struct conflict *c, uint64_t id)
 void conflict_applied(struct conflict *c, const struct wal_entry *e)
 {
     uint64_t nonce = consensus_mark_of(e);
-    /* A restored log begins in a later term. The takeover from etcd also begins a history. */
+    /* Detect the first entry of a new history: entry 1 of term 1, or the takeover from etcd. A
+     * restored log begins in a later term, so it does not match. */
     bool founding = c->member->delegate ? e->index == state_level_mark(c->member->state).index
                                         : e->index == 1 && e->term == 1;
     if (nonce == 0 && !founding)
@@ -416,7 +430,8 @@ void conflict_connected(struct conflict *c, uint64_t to, bool up)
     report_to(c, p, &own);
 }
 
-/* A member that cannot report its lineage gets a new chance with each connection. */
+/* Reset the peer's state on each new connection. Otherwise a peer that cannot send history reports
+ * would stay excluded forever. */
 void conflict_accepted(struct conflict *c, uint64_t from)
 {
     struct contact *p = meet(c, from);
@@ -471,8 +486,8 @@ struct conflict *conflict_new(struct member *m, bool restored,
         history_load(m->storage, &c->history);
         return c;
     }
-    /* Members that were restored from the same file have the same digest. One that is alone shares
-     * its origin with nobody, and need not read all its data. */
+    /* The origin is the hash of the data, so members restored from the same file agree on it. A
+     * single member uses a random number instead, which avoids reading all its data. */
     bool alone = state_members(m->state)->n <= 1;
     c->history.origin = (alone ? rng_u64(m->env->rng) : state_hash(m->state)) | 2;
     history_store(m->state, &c->history);
@@ -497,7 +512,8 @@ enum rc conflict_start(struct conflict *c, struct err *err)
         advise_self(c, err);
         return RC_FOREIGN;
     }
-    c->runs.now.witness = 0; /* the operator has chosen this data, and dropped the other members */
+    /* Clear the data loss flag: the operator has chosen this data and removed the other members. */
+    c->runs.now.witness = 0;
     if (c->runs.durable.own.n > 0)
         save(c);
     c->started = true;
@@ -535,7 +551,7 @@ void conflict_free(struct conflict *c)
     free(c);
 }
 
-/* ---- For others ---- */
+/* ---- Queries ---- */
 
 const char *member_conflict(const struct member *m)
 {

@@ -1,30 +1,32 @@
-/* conflict_inner - what a member knows about the histories of its peers (conflict.h). Private to
- * this folder. */
+/* conflict_inner - private state of conflict.h: what a member knows about the histories of its
+ * peers. */
 #ifndef MOAT_DB_MEMBER_CONFLICT_INNER_H
 #define MOAT_DB_MEMBER_CONFLICT_INNER_H
 
 #include "db/member/lineage.h"
 #include "db/member/member.h"
 
-/* Another member. What it has reported holds for its newest connection. */
+/* The state of one peer. The peer's report applies only to its newest connection. */
 struct contact {
     uint64_t id;
-    bool connected; /* our stream to it is up */
+    bool connected; /* the stream to this peer is connected */
     bool reported;
     struct lineage report;
     uint64_t heard_ns;
-    bool log_differs; /* as consensus has found, like the next */
+    /* Raft found that the peer's log differs, or (log_shrank) has become shorter. */
+    bool log_differs;
     bool log_shrank;
-    enum divergence divergence; /* as this member has found */
-    bool lost;                  /* it has lost data */
-    bool rival; /* its history has had a quorum, and neither history is the older one */
+    enum divergence divergence; /* the divergence that this member detected */
+    bool lost;                  /* the peer has lost data */
+    /* The peer's history also had a quorum, and neither history is older than the other. */
+    bool rival;
     bool logged;
 };
 
 struct conflict {
     struct member *member;
     void (*stop)(struct member *m, enum rc rc, const char *sentence);
-    struct history history; /* of the applied entries */
+    struct history history; /* history of the applied entries */
     struct runs runs;
     bool started;
     bool save_failed;
@@ -33,8 +35,8 @@ struct conflict {
     struct timer stopping;
     struct contact *contacts[RUNS_SEEN_MAX];
     size_t n;
-    bool isolated; /* no message of any member has an effect */
-    bool blocked;  /* the members without a conflict are no quorum */
+    bool isolated; /* messages from all other members are ignored */
+    bool blocked;  /* the members without a conflict do not form a quorum */
     struct err warning;
 };
 

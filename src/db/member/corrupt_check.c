@@ -12,39 +12,39 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#define AGAIN_MS   1000u /* who has not answered may have been behind, or not connected */
-#define ROUNDS_MAX 5u    /* of asking */
-#define FIRST_MS   1000u /* after the start: by then there are connections */
+#define AGAIN_MS   1000u /* retry interval; a peer may have been lagging or disconnected */
+#define ROUNDS_MAX 5u    /* maximum number of times that a request is sent */
+#define FIRST_MS   1000u /* delay of the initial check, so that peers can connect */
 
 struct answer {
     uint64_t id;
     struct kv_hash_value hash;
-    bool has_v2; /* its history reached back to the index that was asked for */
+    bool has_v2; /* the member could compute a v2 digest at the requested index */
     uint64_t v2;
 };
 
 struct corrupt_check {
     struct member *member;
-    struct timer all;         /* at our revision */
-    struct timer compactions; /* at the last one */
-    struct timer first;       /* our own data, after the start */
+    struct timer all;         /* periodic check at the current revision */
+    struct timer compactions; /* periodic check at the last compacted revision */
+    struct timer first;       /* check of this member's own data after startup */
     struct timer round;
     void (*on_differs)(void *member, const char *sentence);
-    bool unproven;      /* our own data has not been checked yet */
-    int64_t compared;   /* the last compaction */
-    bool at_compaction; /* the present comparison is at that revision */
-    uint64_t number;    /* of the question; 0: none is out */
-    unsigned rounds;    /* in which it was asked */
-    size_t members;     /* that were asked, and this one */
+    bool unproven;      /* this member's own data has not been checked yet */
+    int64_t compared;   /* the last compaction revision that was compared */
+    bool at_compaction; /* the current check is at revision `compared` */
+    uint64_t number;    /* ID of the pending hash request; 0 if there is none */
+    unsigned rounds;    /* times that the request has been sent */
+    size_t members;     /* number of members in the check, including this one */
     struct kv_hash ours;
-    uint64_t v2_index; /* of the question */
+    uint64_t v2_index; /* the v2 index in the pending request */
     bool hashing;
     struct answer answers[MEMBERS_MAX];
     size_t n;
-    struct list foreign; /* other members' questions */
+    struct list foreign; /* hash requests from other members (struct question) */
 };
 
-/* ---- For others ---- */
+/* ---- Answering hash requests ---- */
 
 struct question {
     struct list link;
@@ -80,7 +80,8 @@ static void question_done(struct kv_hash *hash, enum rc rc)
     free(q);
 }
 
-/* Who is behind that revision or v2 index, or has compacted the revision, says nothing. */
+/* Answer a hash request. This member sends no answer if it has not reached the revision or the v2
+ * index, or has already compacted the revision. */
 static enum rc receive_hash_request(struct corrupt_check *c, uint64_t from, struct rd *r)
 {
     struct kv *kv = state_kv(c->member->state);
@@ -109,9 +110,10 @@ static enum rc receive_hash_request(struct corrupt_check *c, uint64_t from, stru
     return RC_OK;
 }
 
-/* ---- The leader's ---- */
+/* ---- Requesting and comparing hashes ---- */
 
-/* id 0: nobody can be blamed, as in etcd. */
+/* Raise the CORRUPT alarm for a member. As in etcd, id 0 means that the corrupt member cannot be
+ * identified. */
 static void raise_alarm(struct member *m, uint64_t id)
 {
     const struct pb_alarm_request r = {
@@ -128,7 +130,7 @@ static void raise_alarm(struct member *m, uint64_t id)
               STR(todo));
 }
 
-/* Hashes of different spans of history neither agree nor differ. */
+/* Two hashes can be compared only if they cover the same range of revisions. */
 static bool are_comparable(const struct answer *a, const struct answer *b)
 {
     return a->hash.compacted == b->hash.compacted && a->hash.revision == b->hash.revision;
@@ -140,7 +142,8 @@ static bool differ(const struct answer *a, const struct answer *b)
            (a->has_v2 && b->has_v2 && a->v2 != b->v2);
 }
 
-/* Who says nothing of v2 cannot settle a dispute about it. */
+/* Return true if a peer's v2 digest differs from this member's. Members that sent no v2 digest then
+ * do not count towards a majority. */
 static bool is_v2_disputed(const struct corrupt_check *c)
 {
     for (size_t i = 1; i < c->n; i++)
@@ -149,7 +152,7 @@ static bool is_v2_disputed(const struct corrupt_check *c)
     return false;
 }
 
-/* What more than half of all members say; NULL: there is no such answer. */
+/* Return the answer on which more than half of all members agree, or NULL if there is none. */
 static const struct answer *majority_answer(const struct corrupt_check *c)
 {
     bool disputed = is_v2_disputed(c);
@@ -178,7 +181,8 @@ static void check_all_hashes(struct corrupt_check *c)
         raise_alarm(c->member, 0);
 }
 
-/* As in etcd, one other member that differs is enough. */
+/* Stop this member if its hash differs from any peer's (--initial-corrupt-check). As in etcd, one
+ * differing peer is enough. */
 static void check_own_hash(struct corrupt_check *c)
 {
     char sentence[ERR_TEXT_MAX];
@@ -197,7 +201,7 @@ static void check_own_hash(struct corrupt_check *c)
     c->unproven = false;
 }
 
-/* Returns c->n if that member has not answered. */
+/* Return the position of the member's answer, or c->n if it has not answered. */
 static size_t find_answer(const struct corrupt_check *c, uint64_t id)
 {
     size_t i = 0;
@@ -206,15 +210,17 @@ static size_t find_answer(const struct corrupt_check *c, uint64_t id)
     return i;
 }
 
-/* A member that is still compacting answers with the hash of another span of history. Each
- * compaction is checked only once, so that member must be asked again. */
+/* Return true if the member must be asked (again). A member that is still compacting answers with
+ * the hash of a different revision range. Each compaction is checked only once, so such a member is
+ * asked again. */
 static bool needs_answer(const struct corrupt_check *c, uint64_t id)
 {
     size_t i = find_answer(c, id);
     return i == c->n || (c->at_compaction && !are_comparable(&c->answers[0], &c->answers[i]));
 }
 
-/* Returns whether there are any. */
+/* Send the hash request to each member whose answer is missing. Returns true if any request was
+ * sent. */
 static bool request_missing_hashes(struct corrupt_check *c)
 {
     struct member *m = c->member;
@@ -270,7 +276,8 @@ static void own_hash_done(struct kv_hash *hash, enum rc rc)
     on_round(&c->round);
 }
 
-/* One comparison at a time, and that of our own data first. */
+/* Return true if the leader can start a cluster-wide check. Only one check runs at a time, and the
+ * initial check of this member's own data comes first. */
 static bool can_check_all(const struct corrupt_check *c)
 {
     return !c->unproven && !c->hashing && c->number == 0 && !c->member->delegate &&
@@ -334,7 +341,7 @@ static enum rc receive_hash(struct corrupt_check *c, uint64_t from, struct rd *r
     return RC_OK;
 }
 
-/* ---- Both ---- */
+/* ---- Message dispatch and setup ---- */
 
 enum rc corrupt_check_receive(struct corrupt_check *c, uint64_t from, unsigned kind,
                               struct slice body)
@@ -361,7 +368,8 @@ struct corrupt_check *corrupt_check_new(struct member *m,
                                         void (*on_differs)(void *member, const char *sentence))
 {
     struct corrupt_check *c = mem_zalloc(sizeof(*c));
-    bool verifies = m->opt.verify && !m->delegate; /* the switch has its own comparison */
+    /* The switch from etcd has its own data comparison. */
+    bool verifies = m->opt.verify && !m->delegate;
     *c = (struct corrupt_check){.member = m,
                                 .all = {.fire = on_all},
                                 .compactions = {.fire = on_compactions},

@@ -2,7 +2,8 @@
 
 #include "db/member/inner.h"
 
-/* A database that ends with the takeover entry may not have its WAL yet. */
+/* Use the delegate even if the database ends exactly with the takeover entry, because moat's own
+ * WAL may not exist yet. */
 bool delegate_begin(struct member *m, const struct state_restored *restored)
 {
     uint64_t takeover = state_level_mark(m->state).index;
@@ -51,7 +52,7 @@ enum rc member_take_over(struct member *m, uint64_t term, struct err *err)
     buf_fini(&position.conf);
     if (rc != RC_OK)
         return rc;
-    m->members_seen--; /* libraft does not know the members yet */
+    m->members_seen--; /* force voters_follow to pass the member list to libraft */
     voters_follow(m);
     forward_resend_all(m);
     /* A proposal for etcd 3.4 has the password as plain text, which must not enter moat's log. */

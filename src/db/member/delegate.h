@@ -1,4 +1,5 @@
-/* delegate - runs a member on etcd's log, until the takeover (src/switch/README.md).
+/* delegate - runs a member on etcd's Raft log during the switch from etcd, until the takeover
+ * converts the cluster to moat's own log (src/switch/README.md).
  *
  * A member that is opened with a delegate has no WAL of its own, and no connections in moat's peer
  * protocol, unless its database has entries after the takeover entry. */
@@ -15,8 +16,8 @@ struct member_delegate {
     const char *suspension; /* why the member must serve no clients, or "" */
     /* Return the error for a command that must not be proposed, or ETCD_OK. */
     enum etcd_error (*refusal)(struct member_delegate *d, struct slice command);
-    /* Propose a command once. It may be lost, or be committed in any later term. If `stays` is
-     * true, it enters the log now or never. */
+    /* Propose a command, without retries. The command may be lost, or be committed in any later
+     * term. If `stays` is true, it is not forwarded: it enters the log now or never. */
     void (*propose)(struct member_delegate *d, struct slice command, bool stays);
     /* Send a request to the leader. The answer goes to member_leader_answer. */
     void (*ask_leader)(struct member_delegate *d, const struct leader_rpc *a);
@@ -25,10 +26,10 @@ struct member_delegate {
 /* Return the delegate, or NULL if the member does not use one now. */
 struct member_delegate *member_delegate(const struct member *m);
 const struct member_options *member_options(const struct member *m);
-/* Return the instance for the functions of db/raft/delegate.h. */
+/* Return the member's consensus instance, for use with the functions of db/raft/delegate.h. */
 struct consensus *member_delegated_consensus(struct member *m);
-/* Report the state of the delegate's log: RC_OK without a sentence, RC_NO_SPACE, or an error that
- * stops the member. */
+/* Report the state of the delegate's log: RC_OK (`sentence` must be NULL), RC_NO_SPACE, or another
+ * error, which stops the member. */
 void member_report_log(struct member *m, enum rc rc, const char *sentence);
 
 /* Sync the database, create or open the WAL after the last applied entry, and start libraft in at

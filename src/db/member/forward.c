@@ -21,7 +21,7 @@
 
 #include <stdlib.h>
 
-/* ---- Of ours ---- */
+/* ---- Proposals that this member forwards ---- */
 
 static struct slice key_of(const uint64_t *id)
 {
@@ -88,7 +88,7 @@ static void resend_before(struct member *m, uint64_t term)
         struct member_proposal *p = CONTAINER_OF(item, struct member_proposal, link);
         if (!p->forwarded || p->term >= term)
             continue;
-        if (m->delegate && !p->stays) /* etcd does not bind a proposal to a term */
+        if (m->delegate && !p->stays) /* etcd may still commit the proposal in a later term. */
             continue;
         take_back(m, p);
         propose_again(m, p);
@@ -124,7 +124,8 @@ static enum rc receive_refusal(struct member *m, struct rd *r)
     enum etcd_error known = etcd_error_of(r->in);
     if (r->failed)
         return RC_MALFORMED;
-    if (p && p->term == term) /* else another leader may have it by now */
+    /* Ignore a refusal from an earlier term: the proposal was already sent to another leader. */
+    if (p && p->term == term)
         propose_refused(m, p, known < ETCD_ERROR_COUNT ? known : ETCD_NOT_PROPOSED,
                         why <= MEMBER_WHY_RESERVE ? (enum member_why)why : MEMBER_WHY_ERROR);
     return RC_OK;
@@ -132,7 +133,8 @@ static enum rc receive_refusal(struct member *m, struct rd *r)
 
 /* ---- After a broken connection ---- */
 
-/* A proposal that was away when the question was put. With a later term it was sent again since. */
+/* A proposal that was pending when this member asked the leader about lost proposals. If the
+ * proposal's term has changed since then, it was already sent again. */
 struct doubted {
     uint64_t id;
     uint64_t term;
@@ -182,13 +184,13 @@ void forward_check_lost(struct member *m)
     leader_rpc(m, MEMBER_PROGRESS, MEMBER_FORWARDS_DONE, &m->lost_check.ask);
 }
 
-/* ---- Of others ---- */
+/* ---- Proposals forwarded by other members ---- */
 
 /* A proposal that another member waits for. */
 struct remote_proposal {
     struct member_proposal proposal;
     struct list link; /* in member.remote */
-    uint64_t number;  /* from member.next_id, as that of a question */
+    uint64_t number;  /* from member.next_id, so it can be compared with leader_rpc.number */
     uint64_t from;
     bool applied;
 };

@@ -1,20 +1,21 @@
-/* Starts every leadership transfer. It collects the facts for placement.h, waits until the advice
- * has lasted long enough, and tells the other members why the leader moves. */
+/* Starts every leadership transfer. This file collects the input for placement.h, waits until the
+ * same choice has held long enough, and reports the reason for the transfer to the other
+ * members. */
 #include "core/base/compare.h"
 #include "db/member/inner.h"
 
 #include <inttypes.h>
 #include <stdio.h>
 
-/* In election timeouts: */
-#define STALL_TIMEOUTS 3u /* a shorter WAL write counts only if it keeps clients waiting */
-#define HUNG_TIMEOUTS  5u /* a WAL write that takes this long always counts */
-#define RETRY_TIMEOUTS 3u /* writes wait during a transfer, so a failed one is repeated late */
+/* The next three limits are in election timeouts. */
+#define STALL_TIMEOUTS 3u /* a shorter WAL write counts as hung only if it blocks clients */
+#define HUNG_TIMEOUTS  5u /* a WAL write that takes this long always counts as hung */
+#define RETRY_TIMEOUTS 3u /* pause before retrying a failed transfer, which blocks writes */
 
-#define STEP_MS_MAX    1000u /* one pause of this process is no lasting evidence */
+#define STEP_MS_MAX    1000u /* the most that one pause of this process adds to outranked_ms */
 #define RECENT_SYNC_NS ((uint64_t)PLACEMENT_PREFERENCE_MS / 2 * NS_PER_MS)
 
-/* ---- Moving ---- */
+/* ---- Starting a transfer ---- */
 
 /* Return true if this leader has already attempted a transfer in its term. */
 static bool has_attempted(const struct member *m)
@@ -61,7 +62,7 @@ static enum rc start_transfer(struct member *m, const struct leader_choice *p)
     enum rc rc = under_way ? RC_OK : consensus_transfer(m->consensus, p->to);
     if (rc != RC_OK)
         return rc;
-    if (has_attempted(m)) /* only the first attempt is repeated without new evidence */
+    if (has_attempted(m)) /* after the second attempt in a term, restart the waiting periods */
         h->reach_ms = h->outranked_ms = 0;
     h->retry_ns = env_now_ns(m->env) + RETRY_TIMEOUTS * member_election_ns(m);
     moves_record(m, &move);
@@ -70,12 +71,13 @@ static enum rc start_transfer(struct member *m, const struct leader_choice *p)
     return RC_OK;
 }
 
-/* ---- The facts ---- */
+/* ---- Collecting the input for placement ---- */
 
-/* Return the duration of the WAL write in progress if it counts as hung, and otherwise 0. While
- * the others are ahead of it, it does so soon if this member cannot apply entries, and later if
- * applying them early hides the stall. A follower may be unable to get ahead because it needs old
- * entries from this disk, so the wait for that is limited. */
+/* Return the duration of the WAL write in progress if it counts as hung, or else 0. When the
+ * followers have committed entries that this member has not synced, the write counts as hung after
+ * half an election timeout if it blocks applying, and after STALL_TIMEOUTS otherwise. Followers
+ * that need old entries from this disk cannot get ahead, so after HUNG_TIMEOUTS the write always
+ * counts as hung. */
 static uint64_t measure_wal_hang(struct member *m)
 {
     struct handover *h = &m->monitor.handover;
@@ -92,7 +94,8 @@ static uint64_t measure_wal_hang(struct member *m)
     return lags || writing_ns >= HUNG_TIMEOUTS * member_election_ns(m) ? writing_ns : 0;
 }
 
-/* The leader's disk is a reason to move only while it delays writes. */
+/* Return the leader's disk state for ranking. A slow or hung disk is a reason to transfer
+ * leadership only while it delays writes. */
 static enum disk_state disk_as_leader(const struct member *m, enum disk_state state, bool wal_hangs)
 {
     bool storage_hangs =
@@ -130,7 +133,8 @@ static struct leader_choice choose(struct member *m, bool leaving)
                                             m->monitor.handover.pinned_term == consensus_term(q)};
     member_condition(m, m->id.member, &own);
     own.disk = disk_as_leader(m, own.disk, view.wal_hung_us > 0);
-    /* A write needs the leader's processor twice: to be sent on, and to be committed. */
+    /* Count the delay twice: a write needs the leader's CPU once to be replicated and once to be
+     * committed. */
     own.late_us = (uint32_t)min_u64(2ull * samples_mean(&m->monitor.lateness), own.late_us);
     for (struct condition_link *l = own.links; l < own.links + own.link_n; l++)
         l->rtt_high_us = monitor_suffered_us(m, monitor_link_to(m, l->peer));
@@ -143,16 +147,19 @@ static struct leader_choice choose(struct member *m, bool leaving)
     return placement_choose_leader(&view);
 }
 
-/* ---- When to move ---- */
+/* ---- Deciding when to transfer ---- */
 
-/* A short gap in the evidence, as is usual with packet loss, does not restart the wait. */
+/* Add step_ms to the time for which a condition has held, or subtract twice that if it does not
+ * hold now. Thus a short interruption, which is common with packet loss, does not restart the
+ * wait. */
 static uint32_t accumulate(uint32_t ms, bool holds, uint64_t step_ms)
 {
     return (uint32_t)(holds ? min_u64(ms + step_ms, PLACEMENT_PREFERENCE_MS)
                             : ms - min_u64(ms, 2 * step_ms));
 }
 
-/* The load test begins when half of the wait is over, so that it adds no delay. */
+/* Return true if the transfer should start now. The load test begins after half of the waiting
+ * time, so that it adds no delay. */
 static bool is_due(struct member *m, const struct leader_choice *p)
 {
     const struct handover *h = &m->monitor.handover;
@@ -161,7 +168,8 @@ static bool is_due(struct member *m, const struct leader_choice *p)
         held_ms < p->patience_ms / 2 || lease_handover_is_pending(m) ||
         moves_are_paused(m, p->reason))
         return false;
-    /* A slow disk or processor names the move, but the gain may still come from idle links. */
+    /* Test the links even if the reason is a slow disk or CPU, because the candidate may look
+     * faster only because its links are idle. */
     bool for_latency =
         p->reason == MOVE_LINK_SLOW || p->reason == MOVE_DISK_SLOW || p->reason == MOVE_CPU_SLOW;
     return (!for_latency || monitor_test_links_of(m, p->to)) && held_ms >= p->patience_ms;
@@ -170,11 +178,11 @@ static bool is_due(struct member *m, const struct leader_choice *p)
 static void move_if_due(struct member *m, const struct leader_choice *p)
 {
     struct leader_choice move = *p;
-    /* A write on a slow disk can also miss the deadline for a hung one. */
+    /* A merely slow disk can also exceed the time limit for a hung write, so report it as slow. */
     if (p->reason == MOVE_DISK_HUNG && m->monitor.logged_disk == DISK_SLOW)
         move.reason = MOVE_DISK_SLOW;
     if (is_due(m, p))
-        (void)start_transfer(m, &move); /* the next tick tries again */
+        (void)start_transfer(m, &move); /* after a failure, the next tick tries again */
 }
 
 void handover_tick(struct member *m, bool late)
@@ -188,17 +196,19 @@ void handover_tick(struct member *m, bool late)
         return;
     }
     if (h->postponed.reason != MOVE_NONE && !lease_handover_is_pending(m)) {
-        (void)start_transfer(m, &h->postponed); /* its requester notices a failure by waiting */
+        /* On failure, the requester's wait for a new leader times out. */
+        (void)start_transfer(m, &h->postponed);
         h->postponed.reason = MOVE_NONE;
     }
-    /* A pause of this process also pauses its WAL write, which then needs a moment to finish. A
-     * process that is late every time is excused only every second time. */
+    /* Skip the check after a late tick, because a pause of this process also pauses its WAL write.
+     * Skip at most every second tick, so that a process that is always late is still checked. */
     h->excused = late && !h->excused;
     if (h->excused)
         return;
     const struct leader_choice p = choose(m, false);
     h->reach_ms = accumulate(h->reach_ms, p.patience_ms == PLACEMENT_REACH_MS, MONITOR_TICK_MS);
-    /* A member that is short of CPU time has few ticks, so the time between them counts. */
+    /* Use the elapsed time instead of the tick count, because a member that lacks CPU time has few
+     * ticks. */
     uint64_t step_ms = min_u64((env_now_ns(m->env) - h->ranked_ns) / NS_PER_MS, STEP_MS_MAX);
     h->ranked_ns = env_now_ns(m->env);
     h->outranked_ms = accumulate(h->outranked_ms, p.reason != MOVE_NONE, step_ms);
@@ -233,8 +243,8 @@ enum rc member_transfer(struct member *m, uint64_t to, enum move_reason reason)
         return consensus_transfer(m->consensus, to);
     to = to ? to : transferee;
     const struct leader_choice p = {.reason = reason, .to = to ? to : choose(m, true).to};
-    /* A leader that moved on now would pass on full TTLs, so repeated transfers would keep leases
-     * alive. */
+    /* Postpone the transfer while this leader is still fetching lease times. It would otherwise
+     * hand over full TTLs, and repeated transfers would keep leases alive forever. */
     if (!lease_handover_is_pending(m) || !consensus_is_voter(m->consensus, p.to))
         return start_transfer(m, &p);
     h->postponed = p;

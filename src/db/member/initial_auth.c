@@ -1,7 +1,8 @@
-/* --initial-auth: creates root and enables authentication before the member serves clients.
+/* --initial-auth: creates the root user and enables authentication before the member serves
+ * clients.
  *
- * The next step follows from the auth revision, so any leader can continue after a crash. Every
- * other change, including `auth disable`, leaves a state for which there is no step. */
+ * The next step is derived from the auth revision, so any leader can continue after a crash. After
+ * any other auth change, including `auth disable`, no step matches and nothing is done. */
 #include "db/member/conflict_inner.h"
 #include "db/member/inner.h"
 #include "db/state/auth_table.h"
@@ -22,7 +23,9 @@ uint32_t initial_auth_next(const struct member *m)
     const struct auth_record *root = auth_table_find(auth_users(state_auth(m->state)), ROOT);
     if (!root)
         return revision == 1 && is_empty_or_restored(m) ? RAFT_REQUEST_AUTH_USER_ADD : 0;
-    /* A client's user has a hash or no_password. This root has neither, and may get a password. */
+    /* Recognize the root user that --initial-auth created: it has neither a password hash nor
+     * no_password, whereas a user created by a client has one of them. It can be given a password
+     * later. */
     const struct pb_user *u = &root->user;
     if (u->password.n > 0 || (u->options && u->options->no_password) || revision != 2 + u->roles_n)
         return 0;

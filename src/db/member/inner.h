@@ -20,11 +20,12 @@
  * the wall clock may jump. */
 #define EXPIRY_POLL_NS (500ull * NS_PER_MS)
 
-/* Keeps the log for a member that needs the entries after a snapshot (member_keep_log). */
+/* Prevents log trimming for a member that receives a snapshot and needs the entries after it
+ * (member_keep_log). */
 struct log_hold {
     uint64_t member;
-    uint64_t match; /* what the member had confirmed during the transfer */
-    uint64_t lag;   /* the number of entries that it lacked when this period began */
+    uint64_t match; /* the last index that the member confirmed during the transfer */
+    uint64_t lag;   /* entries that the member lacked when this period began */
     uint64_t period_ns;
     uint64_t until_ns;
 };
@@ -34,14 +35,14 @@ struct member {
     struct member_identity id;
     struct env *env;
     char *address;
-    char *logged_address; /* from an entry that was not applied at the start, or NULL */
+    char *logged_address; /* peer URLs from a WAL entry that was unapplied at startup, or NULL */
     struct consensus_bootstrap beginning; /* first log entries for restored data */
     struct unmarked unmarked;
     struct arena arena;
     struct storage *storage;
     struct state *state;
     struct consensus *consensus;
-    struct member_delegate *delegate; /* usually NULL */
+    struct member_delegate *delegate; /* runs the member on etcd's log (delegate.h); usually NULL */
     struct wal *wal;                  /* NULL while there is a delegate */
     struct compactor *compactor;
     struct corrupt_check *corrupt_check;
@@ -53,8 +54,8 @@ struct member {
     struct waiting waiting; /* proposals that wait until the log has room */
     struct list proposed;   /* proposals in the log, sorted by deadline */
     struct list late;       /* timed-out proposals that may still be applied */
-    /* Applied proposals whose reply waits for the database: physical compactions and the first v2
-     * write. */
+    /* Applied proposals whose reply waits for a database write: physical compactions and the first
+     * v2 write. */
     struct list sweeping;
     struct list reads; /* pending reads, oldest first */
     struct timer overdue;
@@ -65,12 +66,12 @@ struct member {
     struct {
         struct leader_rpc ask;
         struct buf proposals; /* proposals that a broken connection may have lost */
-        uint64_t index;       /* the applied index that the leader reported; 0 until then */
+        uint64_t index;       /* the applied index that the leader reported; 0 before its answer */
     } lost_check;
     struct list leader_rpcs; /* pending struct leader_rpc, oldest first */
-    struct list *next_rpc;   /* the next one that leader_rpc_step visits */
+    struct list *next_rpc;   /* the next list item that leader_rpc_step visits */
     uint64_t deletes;        /* number of keys that proposals in the log will delete */
-    size_t new_bytes;        /* bytes that those proposals may add to the database */
+    size_t new_bytes;        /* bytes that proposals in the log may add to the database */
     uint64_t next_id;        /* the next request ID */
     uint64_t next_alarm_ns;
     /* Time spent so far on an entry whose application takes several event loop iterations. */
@@ -78,9 +79,10 @@ struct member {
 
     /* The leader last reported to observers; UINT64_MAX before the first report. */
     uint64_t leader;
-    uint64_t last_leader;             /* the last one that was not 0 */
-    bool expires_leases;              /* this member's clock decides when leases expire */
-    struct member_read before_expiry; /* see lessor_ops.confirm */
+    uint64_t last_leader; /* the last known leader; not reset while there is none */
+    bool expires_leases;  /* this member's clock decides when leases expire */
+    /* a read that confirms leadership before leases expire (lessor_ops.confirm) */
+    struct member_read before_expiry;
     struct lease_handover lease_handover;
     /* Publishes this member's name and client URLs. */
     struct member_proposal publication;
@@ -96,17 +98,18 @@ struct member {
     } expiry;              /* expiry of v2 nodes */
     struct {
         struct read_waiter read; /* the first linearizable read after startup */
-        bool confirmed;          /* `read` has succeeded */
+        bool confirmed;          /* the first read has succeeded */
         bool all;                /* MEMBER_SERVES_ALL was reached */
         uint64_t leaderless_ns;  /* when a leader was last known, or the start time */
         /* Time at which a new cluster's member stops waiting for the automatic feature level raise;
          * 0 if the member was not the only voter at startup. */
         uint64_t founding_until_ns;
-        bool restricted; /* by member_restrict, to at most `most` */
+        bool restricted; /* member_restrict has limited the service to `most` */
         enum member_service most;
         const char *reason;
     } serving;
-    struct member_proposal auth_proposal; /* of initial_auth_step; ops is NULL while idle */
+    /* the proposal of initial_auth_step; ops is NULL while idle */
+    struct member_proposal auth_proposal;
     bool auth_warned;
     struct {
         struct level_peer {
@@ -114,7 +117,8 @@ struct member {
             struct member_support support;
         } peers[MEMBERS_MAX + 1];
         size_t peer_n;
-        unsigned logged; /* the highest feature level that an entry in this log raises to */
+        /* the highest feature level that any entry in the log raises the cluster to */
+        unsigned logged;
         struct member_proposal proposal; /* proposes the feature level raise of a new cluster */
         bool proposing;
         uint64_t retry_ns;
@@ -125,7 +129,7 @@ struct member {
     } tokens;            /* renewal of simple tokens */
     uint64_t safe_index; /* entries up to here are durable in the database */
     struct {
-        struct err open_failure; /* the damage that made member_open fail */
+        struct err open_failure; /* describes the damage that made member_open fail */
         bool applying;           /* state_apply is running */
         bool halted;             /* damage was found, and no more entries are applied */
         uint64_t leader;         /* the member that last sent entries during the repair */
@@ -168,22 +172,23 @@ static inline bool member_speaks_protocol_4(const struct member *m, uint64_t pee
     return !m->delegate && member_support(m, peer).protocol >= MEMBER_PROTOCOL_LEASES;
 }
 
-/* member.c */
+/* ---- member.c ---- */
 /* Open the WAL that continues the database, and start libraft. See consensus_snapshot.term_min. */
 MUST_USE enum rc member_open_log(struct member *m, const struct state_restored *restored,
                                  uint64_t term_min, struct err *err);
 
-/* delegate.c */
-/* Pass consensus to the delegate of the options. Returns false if libraft must start instead. */
+/* ---- delegate.c ---- */
+/* Run the member on etcd's log through member_options.delegate. Returns false if libraft must be
+ * started instead. */
 bool delegate_begin(struct member *m, const struct state_restored *restored);
 
-/* propose.c */
+/* ---- propose.c ---- */
 /* Apply an entry (consensus_options.on_apply). Returns false if the entry needs another event loop
  * iteration. */
 bool propose_applied(struct member *m, const struct wal_entry *e, struct member_proposal *p);
 void propose_dropped(struct member *m, struct member_proposal *p, struct buf *body, uint64_t term);
-/* Queue a proposal again for the next leader. The earlier attempt must be known never to enter any
- * log. */
+/* Queue a proposal again for the next leader. The caller must be sure that the earlier attempt can
+ * never be committed. */
 void propose_again(struct member *m, struct member_proposal *p);
 /* Complete a forwarded proposal that the leader has rejected. */
 void propose_refused(struct member *m, struct member_proposal *p, enum etcd_error e,
@@ -198,8 +203,8 @@ void propose_waiting(struct member *m);
 void propose_time_out(struct member *m, uint64_t now);
 void propose_refuse_all(struct member *m);
 
-/* background.c: entries that no client requested */
-void background_follow_role(struct member *m); /* start or stop the lessor, if that is due */
+/* ---- background.c: entries that no client requested ---- */
+void background_follow_role(struct member *m); /* start or stop lease expiry after a role change */
 void background_raise_no_space(struct member *m);
 /* Propose a request without reporting its outcome to anyone. */
 void background_propose(struct member *m, uint32_t field, const struct wire_message *type,
@@ -209,7 +214,7 @@ void background_compactor(struct member *m);
 void background_forget_others(struct member *m);
 void background_renew_tokens(struct member *m); /* call in each event loop iteration */
 
-/* forward.c: forwarding proposals to the leader */
+/* ---- forward.c: forwarding proposals to the leader ---- */
 void forward_send(struct member *m, struct member_proposal *p);
 void forward_forget(struct member *m, struct member_proposal *p);
 /* Keep tracking a proposal that was overwritten in this member's log. It was logged in `term`, and
@@ -224,15 +229,15 @@ void forward_resend_all(struct member *m);
 void forward_check_lost(struct member *m);
 /* Propose again the proposals that are known to be lost. Call this after each applied entry. */
 void forward_resend_lost(struct member *m);
-/* Return true if a proposal that another member forwarded is still unfinished and arrived before
- * the request to the leader (struct leader_rpc) that has this number. */
+/* Return true if a proposal forwarded by another member is still unfinished, and arrived before the
+ * leader_rpc that has this number. */
 bool forward_pending_before(const struct member *m, uint64_t number);
 /* Return this member's forwarded proposal that the entry contains, or NULL. */
 struct member_proposal *forward_find(struct member *m, const struct wal_entry *e);
 MUST_USE enum rc forward_receive(struct member *m, uint64_t from, unsigned kind, struct slice body,
                                  struct err *err);
 
-/* leader_rpc.c */
+/* ---- leader_rpc.c ---- */
 /* A reserved member ID for a MEMBER_PROGRESS request. With this ID, a follower asks the leader to
  * finish (apply or drop) all forwarded proposals that have already arrived, and then to report its
  * applied index. moat 0.2 responds with RC_NOT_FOUND. */
@@ -249,20 +254,21 @@ MUST_USE enum rc leader_rpc_receive(struct member *m, uint64_t from, unsigned ki
 enum member_message {
     MEMBER_MESSAGE_FORWARD = 64, /* a proposal for the leader */
     MEMBER_MESSAGE_REFUSED,      /* the leader rejected a forwarded proposal */
-    MEMBER_MESSAGE_ASK,          /* struct leader_rpc */
+    MEMBER_MESSAGE_ASK,          /* a request to the leader (struct leader_rpc) */
     MEMBER_MESSAGE_ANSWER,
-    MEMBER_MESSAGE_HASH, /* corrupt_check.h */
+    MEMBER_MESSAGE_HASH, /* a request for a hash (corrupt_check.h) */
     MEMBER_MESSAGE_HASHED,
-    MEMBER_MESSAGE_LINEAGE,   /* lineage.h */
-    MEMBER_MESSAGE_CONDITION, /* condition.h */
-    /* Since MEMBER_PROTOCOL_LEASES: */
-    MEMBER_MESSAGE_RENEW,           /* lease_messages.h; gets MEMBER_MESSAGE_ANSWER */
-    MEMBER_MESSAGE_ASK_LEASE_TIMES, /* lease_handover.h */
+    MEMBER_MESSAGE_LINEAGE,   /* a history report (lineage.h) */
+    MEMBER_MESSAGE_CONDITION, /* a disk and link report (condition.h) */
+    /* The following kinds require peer protocol MEMBER_PROTOCOL_LEASES. */
+    /* a lease renewal (lease_messages.h), answered by MEMBER_MESSAGE_ANSWER */
+    MEMBER_MESSAGE_RENEW,
+    MEMBER_MESSAGE_ASK_LEASE_TIMES, /* asks the former leader for lease times (lease_handover.h) */
     MEMBER_MESSAGE_LEASE_TIMES,
-    MEMBER_MESSAGE_LOAD_TEST /* load_test.h */
+    MEMBER_MESSAGE_LOAD_TEST /* a step of a link's load test (load_test.h) */
 };
 
-/* level.c */
+/* ---- level.c ---- */
 
 /* If the entry raises the cluster feature level, remember the new level. Call this before any entry
  * is added to the log. */
@@ -275,7 +281,7 @@ void level_step(struct member *m);
  * proposal to do so has not finished. */
 bool level_awaits_first_raise(const struct member *m);
 
-/* read.c */
+/* ---- read.c ---- */
 void read_time_out(struct member *m, uint64_t now);
 void read_refuse_all(struct member *m);
 
@@ -283,39 +289,41 @@ void read_refuse_all(struct member *m);
 void publish_step(struct member *m);
 bool publish_is_known(const struct member *m, const struct pb_member *noted);
 
-/* repair.c */
+/* ---- repair.c ---- */
 /* If the database is known to be damaged, stop applying entries and return true. */
 bool repair_halt_if_damaged(struct member *m);
 void repair_note_message(struct member *m, uint64_t from, unsigned kind);
 
-/* serving.c */
+/* ---- serving.c ---- */
 void serving_begin(struct member *m);
 /* Return the kind of entry that --initial-auth needs next, or 0. */
 uint32_t initial_auth_next(const struct member *m);
-bool initial_auth_step(struct member *m); /* true if it has proposed an entry */
-/* Update the serving state. Returns true if the member needs another turn. */
+bool initial_auth_step(struct member *m); /* returns true if it proposed an entry */
+/* Update which requests the member serves. Returns true if member_turn must be called again
+ * soon. */
 bool serving_step(struct member *m);
 
 /* trim.c: call trim_log after each commit, with the last entry that is durable in the database. */
 void trim_log(struct member *m, uint64_t safe_index);
 void trim_turn(struct member *m);
-/* Return the index up to which the first trim_log will trim the log. The start need not read these
- * entries, which can be gigabytes. */
+/* Return the index up to which the first trim_log call will trim the log. Startup can skip these
+ * entries, which can amount to gigabytes. */
 uint64_t trim_first_index(const struct member *m, uint64_t stored);
 
-/* own_address.c */
-void own_address_set(struct member *m, char *address); /* takes ownership */
-/* Take the URLs from the member list. Returns false if the list does not have this member. */
+/* ---- own_address.c ---- */
+void own_address_set(struct member *m, char *address); /* takes ownership of `address` */
+/* Set this member's peer URLs from the member list. Returns false if this member is not in the
+ * list. */
 bool own_address_take_listed(struct member *m);
-/* Call this for each entry that the start reads. An added member whose database is new, or was
- * rebuilt, has its URLs only in the WAL. */
+/* Look for this member's peer URLs in a WAL entry. Call this for each entry that is read at
+ * startup. An added member whose database is new or was rebuilt has its URLs only in the WAL. */
 void own_address_load(struct member *m, const struct wal_entry *e);
-void own_address_resolve(struct member *m); /* when all data is read */
+void own_address_resolve(struct member *m); /* call after the database and WAL are loaded */
 
 /* v2.c: on the leader, propose the removal of expired v2 nodes. */
 void expiry_step(struct member *m);
 
-/* voters.c */
+/* ---- voters.c ---- */
 void voters_follow(struct member *m);
 /* Return true if the command may remove a member. */
 bool voters_removed_by(struct slice command);

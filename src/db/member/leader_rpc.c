@@ -12,12 +12,14 @@
 /* A renewal without an answer is sent once more after this time. */
 #define COPY_NS (250ull * NS_PER_MS)
 
-/* The reasons for RC_PERMISSION. A peer gets the position in this table. */
+/* The errors that can accompany RC_PERMISSION. An answer to a peer carries the index into this
+ * table. */
 static const enum etcd_error denials[] = {ETCD_PERMISSION_DENIED, ETCD_NOT_CAPABLE, ETCD_USER_EMPTY,
                                           ETCD_INVALID_AUTH_TOKEN, ETCD_AUTH_OLD_REVISION};
 
-/* A lease must not expire because its renewal waits behind large entries. Returns true if the
- * message goes back on the peer's connection. */
+/* Send a message on the connection that the peer opened, if possible, so that a lease does not
+ * expire because its renewal is queued after large entries. Returns false if the normal connection
+ * was used instead. */
 static bool send_urgent(struct member *m, uint64_t to, struct slice message)
 {
     if (m->opt.send_back && m->opt.send_back(m->opt.arg, to, message))
@@ -39,24 +41,26 @@ static void finish_rpc(struct leader_rpc *a, enum rc rc, int64_t value)
     a->done(a, rc, value);
 }
 
-/* ---- Here, while we lead ---- */
+/* ---- Answering on the leader ---- */
 
 static void renewed(struct lessor_renewal *r, enum rc rc, int64_t ttl)
 {
     struct leader_rpc *a = CONTAINER_OF(r, struct leader_rpc, renewal);
     if (rc == RC_NOT_LEADER)
-        a->asked = 0; /* the next leader is asked */
+        a->asked = 0; /* send the request again to the next leader */
     else
         finish_rpc(a, rc, ttl);
 }
 
-/* Everything that was committed when the request came is applied now. So the permissions are
- * current, and a lease that does not exist was not granted before (etcd#13932). */
+/* Called when all entries that were committed before the request are applied. The permissions are
+ * therefore current, and a missing lease cannot be one whose grant is merely not applied yet
+ * (etcd#13932). */
 static void authorize_and_renew(struct member_read *r, enum rc rc)
 {
     struct leader_rpc *a = CONTAINER_OF(r, struct leader_rpc, confirmation);
     struct state *s = a->member->state;
-    if (rc == RC_TIMEOUT) { /* a stall ends all reads early, but the renewal has arrived in time */
+    /* A disk stall times out all reads early, but the renewal is still valid, so retry it. */
+    if (rc == RC_TIMEOUT) {
         a->asked = 0;
         return;
     }
@@ -121,7 +125,7 @@ static void answer_here(struct member *m, struct leader_rpc *a)
     }
 }
 
-/* ---- Elsewhere ---- */
+/* ---- Sending requests to the leader ---- */
 
 static void put_question(struct member *m, const struct leader_rpc *a)
 {
@@ -151,7 +155,8 @@ static void forward_renewal(struct member *m, struct leader_rpc *a)
     a->copy_ns = send_urgent(m, a->asked, buf_slice(&message)) ? env_now_ns(m->env) + COPY_NS : 0;
 }
 
-/* After an outage, TCP can leave one connection idle for seconds while the other one works. */
+/* Resend an unanswered renewal on the other connection. After an outage, TCP can leave one
+ * connection idle for seconds while the other one works. */
 static void send_copy_if_due(struct member *m, struct leader_rpc *a, uint64_t now)
 {
     AUTO(buf_fini) struct buf message = {0};
@@ -163,8 +168,8 @@ static void send_copy_if_due(struct member *m, struct leader_rpc *a, uint64_t no
     consensus_send(m->consensus, a->asked, buf_slice(&message));
 }
 
-/* A member that has lost contact sends renewals to the last leader that it knew, so that they
- * arrive as soon as the link returns. A former leader passes them on. */
+/* Choose the member to send the request to. Without a connected leader, a renewal goes to the last
+ * known leader, so that it arrives as soon as the link returns. A former leader forwards it. */
 static uint64_t choose_addressee(const struct member *m, const struct leader_rpc *a)
 {
     uint64_t leader = consensus_connected_leader(m->consensus);
@@ -172,7 +177,8 @@ static uint64_t choose_addressee(const struct member *m, const struct leader_rpc
     return guesses ? m->last_leader : leader;
 }
 
-/* Put the question unless it was, or nobody leads. a may be gone after. */
+/* Send the request, unless there is no leader or it was already sent to this leader. `a` may have
+ * been freed on return. */
 static void send_if_due(struct member *m, struct leader_rpc *a)
 {
     uint64_t leader = choose_addressee(m, a);
@@ -181,7 +187,8 @@ static void send_if_due(struct member *m, struct leader_rpc *a)
         return;
     a->asked = leader;
     a->copy_ns = 0;
-    member_read_cancel(&a->confirmation); /* a former leader's disk must not delay a renewal */
+    /* Cancel any local read: a slow disk on this former leader must not delay the renewal. */
+    member_read_cancel(&a->confirmation);
     if (leader == m->id.member)
         answer_here(m, a);
     else if (a->caller)
@@ -192,7 +199,8 @@ static void send_if_due(struct member *m, struct leader_rpc *a)
         put_question(m, a);
 }
 
-/* Starting a read can finish other requests, so the position in the list is kept in the member. */
+/* Starting a read can finish and free other requests, so the iterator is kept in m->next_rpc, where
+ * `unlist` updates it. */
 void leader_rpc_step(struct member *m)
 {
     for (struct list *item = m->leader_rpcs.next; item != &m->leader_rpcs; item = m->next_rpc) {
@@ -285,10 +293,10 @@ void leader_rpc_refuse_all(struct member *m)
         give_up(m, RC_CLOSED);
 }
 
-/* ---- For others ---- */
+/* ---- Requests from other members ---- */
 
-/* Another member's question. It is answered once a quorum has said that we still lead: a new leader
- * would end the lease by its own clock. */
+/* A request from another member. It is answered only after a quorum has confirmed that this member
+ * is still the leader, because a new leader would expire the lease by its own clock. */
 struct remote_rpc {
     struct member_read leading;
     struct leader_rpc ask;
@@ -318,7 +326,8 @@ static void send_answer(struct member *m, const struct remote_rpc *f, enum rc rc
     buf_append_u64(&message, rc == RC_PERMISSION ? denial_number(value) : (uint64_t)value);
     if (f->ask.caller && member_speaks_protocol_4(m, f->from))
         (void)send_urgent(m, f->from, buf_slice(&message));
-    else if (!f->ask.caller) /* otherwise the asker has restarted with an earlier release */
+    /* A renewal from a peer that has since restarted with an older release gets no answer. */
+    else if (!f->ask.caller)
         consensus_send(m->consensus, f->from, buf_slice(&message));
     buf_fini(&message);
 }

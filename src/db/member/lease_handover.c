@@ -6,7 +6,8 @@
 #include "db/member/inner.h"
 #include "db/member/lease_messages.h"
 
-/* A client whose renewal failed during the fault or the transfer tries again within a second. */
+/* Minimum time that a lease has left after a transfer. A client whose renewal failed during the
+ * fault or the transfer retries within a second. */
 #define GRACE_MIN_NS (1500ull * NS_PER_MS)
 
 struct kept_deadline {
@@ -20,7 +21,8 @@ static bool can_hand_over(const struct member *m, uint64_t peer)
     return member_speaks_protocol_4(m, peer) && leases_count(state_leases(m->state)) > 0;
 }
 
-/* The peer may have restarted with an earlier release. */
+/* Send a message only if the peer supports it, because the peer may have restarted with an earlier
+ * release. */
 static void send_to(struct member *m, uint64_t peer, const struct buf *message)
 {
     if (member_speaks_protocol_4(m, peer))
@@ -58,7 +60,8 @@ bool member_has_handed_over(const struct member *m)
     return !m->expires_leases && m->lease_handover.kept.deadlines.n == 0;
 }
 
-/* A request for the position after the last lease is the successor's receipt. */
+/* Send the remaining times, starting at `position`. A request for the position after the last lease
+ * acknowledges all of them, so the saved deadlines are freed. */
 static void answer(struct member *m, uint64_t to, uint64_t term, uint64_t position)
 {
     AUTO(buf_fini) struct buf rows = {0};
@@ -84,7 +87,7 @@ static void answer(struct member *m, uint64_t to, uint64_t term, uint64_t positi
     send_to(m, to, &message);
 }
 
-/* ---- The successor ---- */
+/* ---- The new leader ---- */
 
 static void ask(struct member *m)
 {
@@ -97,7 +100,8 @@ static void ask(struct member *m)
     h->fetch.again_ns = env_now_ns(m->env) + member_election_ns(m);
 }
 
-/* The report of the transfer can arrive after the election. */
+/* Start fetching if a transfer made this member the leader. This is also called on each tick,
+ * because the report of the transfer can arrive after the election. */
 static void begin_if_due(struct member *m)
 {
     struct lease_handover *h = &m->lease_handover;
@@ -134,7 +138,8 @@ static void inherit(struct member *m, uint64_t from, struct lease_times times)
         h->fetch.from = 0;
 }
 
-/* A leader that has not caught up may not know of any lease yet. */
+/* This does not check whether any lease exists, because a leader that has not caught up may not
+ * know of the leases yet. */
 bool lease_handover_is_pending(const struct member *m)
 {
     const struct lease_handover *h = &m->lease_handover;
@@ -145,7 +150,7 @@ bool lease_handover_is_pending(const struct member *m)
            move.age_ms < MEMBER_POSTPONED_TIMEOUTS * member_election_ns(m) / NS_PER_MS;
 }
 
-/* ---- Both ---- */
+/* ---- Timer and message dispatch ---- */
 
 void lease_handover_tick(struct member *m)
 {

@@ -20,20 +20,20 @@
 #define LEASE_HANDOVER_TIMEOUTS 5u
 
 struct lease_handover {
-    uint64_t led_term; /* the last term in which this member kept the deadlines */
+    uint64_t led_term; /* the last term in which this member, as leader, managed lease deadlines */
     struct {
         struct buf deadlines;
         uint64_t term;
         uint64_t as_of;
         uint64_t until_ns;
-    } kept; /* for the successor */
+    } kept; /* lease deadlines saved for the next leader */
     struct {
-        uint64_t term; /* this member's own */
-        uint64_t from; /* 0 if nothing remains to be fetched */
+        uint64_t term; /* the term in which this member is the leader */
+        uint64_t from; /* the former leader; 0 if nothing remains to be fetched */
         uint64_t position;
         uint64_t again_ns;
         uint64_t until_ns;
-    } fetch; /* from the former leader */
+    } fetch; /* state of fetching the remaining times from the former leader */
 };
 
 void lease_handover_lead(struct member *m);   /* call after lessor_lead */
@@ -41,7 +41,8 @@ void lease_handover_follow(struct member *m); /* call before lessor_follow */
 void lease_handover_tick(struct member *m);
 MUST_USE enum rc lease_handover_receive(struct member *m, uint64_t from, unsigned kind,
                                         struct slice body);
-/* Return true if this member is a new leader that expects the remaining times in a moment. */
+/* Return true if this member is a new leader that is still waiting for the leases' remaining times
+ * from the former leader. */
 bool lease_handover_is_pending(const struct member *m);
 
 #endif

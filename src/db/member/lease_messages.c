@@ -79,7 +79,7 @@ enum rc lease_times_decode(struct slice in, struct lease_times *out)
     t.rows = r.in;
     while (!r.failed && lease_time_take(&r.in, &time))
         n++;
-    /* Each part has as many rows as are left, up to the limit. */
+    /* A message must hold all remaining rows, or LEASE_TIMES_MAX if more remain. */
     uint64_t left = t.total - t.position;
     if (rd_done(&r) != RC_OK || t.position > t.total ||
         n != (left < LEASE_TIMES_MAX ? left : LEASE_TIMES_MAX))

@@ -10,7 +10,7 @@
 #include "db/state/auth.h"
 #include "db/state/lessor.h"
 
-#define LEASE_TIMES_MAX 2048u /* leases in one message */
+#define LEASE_TIMES_MAX 2048u /* maximum number of leases in one message */
 
 /* Asks the leader to authorize and renew a lease. */
 struct renewal_request {
@@ -22,10 +22,10 @@ struct renewal_request {
 void renewal_request_encode(const struct renewal_request *r, struct buf *out);
 MUST_USE enum rc renewal_request_decode(struct slice in, struct renewal_request *out);
 
-/* A part of the remaining times that a former leader has kept for its successor. */
+/* One message's part of the remaining lease times that a former leader sends to the new leader. */
 struct lease_times {
-    uint64_t term;     /* in which the sender was the leader */
-    uint64_t as_of;    /* the times are not meant for leases that were granted after this index */
+    uint64_t term;     /* the term in which the sender was the leader */
+    uint64_t as_of;    /* the times do not apply to leases granted after this log index */
     uint64_t total;    /* the number of leases in all parts */
     uint64_t position; /* the number of leases in the earlier parts */
     struct slice rows; /* made by lease_time_append */

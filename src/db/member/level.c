@@ -7,15 +7,16 @@
 #include <inttypes.h>
 #include <stdio.h>
 
-#define RETRY_MS 100u /* after an automatic raise has failed */
+#define RETRY_MS 100u /* delay before retrying a failed automatic raise */
 
-/* ---- What members support ---- */
+/* ---- Checking a member's feature level ---- */
 
 struct label {
     char text[96];
 };
 
-/* A member has no name until it has started once. */
+/* Return "name (ID)" for messages, or only the ID: a member has no name until it has started
+ * once. */
 static struct label label_of(const struct member *m, uint64_t id)
 {
     const struct pb_member *known = members_find(state_members(m->state), id);
@@ -39,7 +40,7 @@ enum rc member_check_support(const struct member *m, uint64_t id, unsigned level
                    needed, id, level, level_release(needed));
 }
 
-/* ---- The raise ---- */
+/* ---- Raising the feature level ---- */
 
 static enum rc check_member(const struct member *m, uint64_t id, unsigned level, struct err *err)
 {
@@ -57,8 +58,8 @@ static enum rc check_member(const struct member *m, uint64_t id, unsigned level,
     return RC_OK;
 }
 
-/* The state of a member that lags may not list everybody, so the configuration and the leader are
- * checked, too. */
+/* A lagging member's member list may be incomplete, so also check the Raft configuration and the
+ * leader. */
 enum rc member_check_raise(const struct member *m, unsigned level, struct err *err)
 {
     const struct members *ms = state_members(m->state);
@@ -91,7 +92,7 @@ bool member_raise_level(struct member *m, struct member_proposal *p, unsigned le
     return waits;
 }
 
-/* ---- The gate ---- */
+/* ---- Enforcing the feature level ---- */
 
 void level_note_entry(struct member *m, struct slice entry)
 {
@@ -108,15 +109,15 @@ bool level_allows(const struct member *m, const struct member_proposal *p)
                RC_OK;
     }
     unsigned needed = entry_level(p->field);
-    /* A follower may apply a raise before the leader does. The raise is in the leader's log then.
-     */
+    /* A follower may apply a raise before the leader does, so accept a forwarded proposal if the
+     * raise is already in the leader's log. */
     return needed <= state_level(m->state) || (p->remote && needed <= m->level.logged);
 }
 
 /* ---- A new cluster ---- */
 
-/* The lowest founding level of all members. 0 once a member has been removed, because that member
- * may have been an older founder. */
+/* Return the lowest feature level that any member supported at bootstrap. Returns 0 once a member
+ * has been removed, because that member may have been a founding member with an older release. */
 static unsigned lowest_founding_level(const struct member *m)
 {
     const struct members *ms = state_members(m->state);
@@ -137,7 +138,8 @@ static void on_raised(struct member_proposal *p, struct state_reply *reply, enum
     m->level.retry_ns = env_now_ns(m->env) + (uint64_t)RETRY_MS * NS_PER_MS;
 }
 
-/* The level that a new cluster's leader can raise the cluster to now; 0: none. */
+/* Return the level to which a new cluster can be raised automatically now, or 0 if there is
+ * none. */
 static unsigned due_level(const struct member *m)
 {
     struct err unused = {0};
@@ -154,8 +156,9 @@ bool level_awaits_first_raise(const struct member *m)
     return m->level.retry_ns == 0 && due_level(m) != 0;
 }
 
-/* The founding entries cannot carry the level: they must be the same bytes on all founders, and
- * some founders may be older. So a new cluster is raised as soon as all founders have connected. */
+/* The bootstrap entries cannot carry the feature level, because they must be identical on all
+ * founding members, some of which may run an older release. So the leader raises the level as soon
+ * as all founding members have connected. */
 void level_step(struct member *m)
 {
     static const struct member_proposal_ops ops = {.done = on_raised};

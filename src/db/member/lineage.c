@@ -4,7 +4,7 @@
 
 enum { FLAG_UNUSED = 1, FLAG_LOST = 2, FLAG_HAS_LEADER = 4 };
 
-/* The first leader's barrier follows the two entries with which a cluster begins. */
+/* Index of the first leader's term mark, which follows the two bootstrap entries. */
 #define FOUNDING_MARK_INDEX 3u
 
 void lineage_encode(const struct lineage *l, struct buf *out)
@@ -42,8 +42,9 @@ enum rc lineage_decode(struct slice in, struct lineage *out)
     return rd_done(&r);
 }
 
-/* A term has one leader, and so one mark, whether or not it is committed. An index may have had
- * several marks, but only one of them is ever applied. */
+/* Return true if two term marks cannot belong to one history. A term has one leader, and so only
+ * one mark, committed or not. An index may have had several marks, but only one of them is ever
+ * applied. */
 static bool contradict(const struct history_mark *a, const struct history_mark *b, bool applied)
 {
     bool same = a->index == b->index && a->term == b->term && a->nonce == b->nonce;
@@ -57,7 +58,8 @@ struct position {
 
 #define POSITIONS_MAX (2 * HISTORY_MARKS_MAX + 1)
 
-/* The first and the last applied entry of each term, as far as the marks show them. */
+/* List the first and last applied entry of each term, as far as the term marks show them. Returns
+ * the count. */
 static size_t list_positions(const struct lineage *l, struct position out[POSITIONS_MAX])
 {
     size_t n = 0;
@@ -71,7 +73,8 @@ static size_t list_positions(const struct lineage *l, struct position out[POSITI
     return n;
 }
 
-/* Within one history, terms never fall as indexes rise. */
+/* Return true if both members' applied entries can belong to one log, in which terms never decrease
+ * as the index increases. */
 static bool fit_one_log(const struct lineage *a, const struct lineage *b)
 {
     struct position x[POSITIONS_MAX];

@@ -30,7 +30,7 @@ struct lineage {
     bool unused;
     bool lost;       /* the sender knows that it has lost data */
     bool has_leader; /* the sender knows a leader, so its history has a quorum */
-    /* How the sender has found the receiver's history to differ. */
+    /* How the receiver's history differs, according to the sender. */
     enum divergence divergence;
     uint64_t applied;
     uint64_t applied_term;

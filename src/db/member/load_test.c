@@ -60,7 +60,7 @@ uint32_t load_test_begin(struct load_test *t, uint32_t bytes, uint32_t rtt_us, u
 {
     if (t->flying_bytes > 0 || now_ns < t->valid_until_ns)
         return 0;
-    /* A long time after its last failure, a link gets a new chance. */
+    /* Reset the failure count if the last result expired long ago. */
     bool recent = now_ns - t->valid_until_ns < 4ull * LOAD_TEST_VALID_MS * NS_PER_MS;
     *t = (struct load_test){
         .left_bytes = bytes, .rtt_us = rtt_us, .failures = recent ? t->failures : 0};

@@ -18,7 +18,7 @@
 
 #define NOBODY_TOLD UINT64_MAX
 
-/* ---- Time limits ---- */
+/* ---- Timeouts ---- */
 
 static void time_out_overdue(struct timer *t)
 {
@@ -32,7 +32,7 @@ static void time_out_overdue(struct timer *t)
         env_after(m->env, &m->overdue, (uint64_t)MEMBER_OVERDUE_POLL_MS * NS_PER_MS);
 }
 
-/* ---- What cannot go on ---- */
+/* ---- Fatal errors ---- */
 
 static void stop_for(struct member *m, enum rc rc, const char *sentence)
 {
@@ -48,10 +48,11 @@ static void on_fatal(void *arg, const char *sentence)
     stop_for(arg, RC_CORRUPT, sentence);
 }
 
-/* ---- What the log says ---- */
+/* ---- WAL callbacks ---- */
 
-/* A follower whose storage does not keep up confirms no more entries. So it applies none, and the
- * leader sends none, until there is room again (member_turn). */
+/* Report that entries up to `index` are durable. A follower whose database is congested withholds
+ * its acknowledgement, so it applies no more entries and the leader sends no more. member_turn
+ * retries until the congestion ends. */
 static void on_durable(void *arg, uint64_t index)
 {
     struct member *m = arg;
@@ -60,7 +61,8 @@ static void on_durable(void *arg, uint64_t index)
     consensus_durable(m->consensus, m->holds_back ? 0 : index);
 }
 
-/* Log or storage have run out of space, as the sentence says, or have some again. */
+/* Record and log that the WAL or the database has run out of disk space. `sentence` describes the
+ * problem, or is NULL if there is space again. */
 static void note_space(struct member *m, bool *full, const char *sentence)
 {
     if (*full == (sentence != NULL))
@@ -84,7 +86,7 @@ static void note_space(struct member *m, bool *full, const char *sentence)
 static void on_log_tight(void *arg)
 {
     struct member *m = arg;
-    state_request_sync(m->state); /* on_flushed trims */
+    state_request_sync(m->state); /* on_flushed then trims the WAL */
 }
 
 void member_report_log(struct member *m, enum rc rc, const char *sentence)
@@ -115,16 +117,17 @@ static void load_entry(void *arg, const struct wal_entry *e)
         consensus_load(m->consensus, e);
 }
 
-/* ---- What consensus says ---- */
+/* ---- Consensus callbacks ---- */
 
 static bool on_apply(void *arg, const struct wal_entry *e, void *ctx)
 {
     return propose_applied(arg, e, ctx);
 }
 
-/* A member that restarts without a quorum serves what its own disk has, so changes of members and
- * permissions must be there first. On a nearly full disk, the WAL needs database commits to get
- * space, and those commits must not in turn wait for the WAL. */
+/* Return true if a committed entry may be applied before it is durable in this member's WAL.
+ * Membership and permission changes may not, because a member that restarts without a quorum serves
+ * what its own disk has. On a nearly full disk no entry may: the WAL needs database commits to free
+ * space, so those commits must not wait for the WAL. */
 static bool may_apply_early(void *arg, struct slice body)
 {
     const struct member *m = arg;
@@ -164,7 +167,7 @@ static void on_conflict(void *arg, uint64_t from, enum consensus_conflict kind)
     conflict_found(m->conflict, from, kind);
 }
 
-/* ---- What the state machine says ---- */
+/* ---- State machine callbacks ---- */
 
 static void configuration(void *arg, uint64_t *index, struct buf *out)
 {
@@ -237,7 +240,8 @@ static enum rc open_state(struct member *m, struct state_restored *restored, str
     return m->opt.loaded ? m->opt.loaded(m->opt.arg, rc, restored->index, err) : rc;
 }
 
-/* Check an entry that a peer or an earlier run wrote. db/member/level.h explains the level used. */
+/* Check that this version supports an entry from a peer or from the WAL. db/member/level.h explains
+ * why level_max is used, and not the cluster's current level. */
 static enum rc check_entry(void *arg, struct slice body, struct err *err)
 {
     struct member *m = arg;
@@ -248,7 +252,7 @@ static enum rc check_entry(void *arg, struct slice body, struct err *err)
     return rc;
 }
 
-/* Restored data know with whom their new cluster begins. */
+/* After a restore, take the initial members of the new cluster from the restored data. */
 static void take_beginning(struct member *m)
 {
     const struct members *ms = state_members(m->state);
@@ -290,26 +294,26 @@ static struct consensus *make_consensus(struct member *m)
                                                      .on_fatal = on_fatal});
 }
 
-/* Restored data have a log now: record that, so that no other log is accepted. */
+/* Record in a restored database that it now has a WAL, so that no other WAL is accepted later. */
 static enum rc record_log_exists(struct member *m, struct err *err)
 {
-    enum rc rc = wal_sync(m->wal); /* its beginning is applied within */
+    enum rc rc = wal_sync(m->wal); /* this also applies the bootstrap entries */
     if (rc == RC_OK)
         rc = state_sync(m->state);
     return rc == RC_OK ? rc : err_set(err, rc, "cannot write to the database: %s", rc_text(rc));
 }
 
-/* --force-new-cluster: this member votes alone now. Next the other members are removed for good,
- * before anybody is answered. After a crash in between all of them are still there. */
+/* --force-new-cluster: this member is now the only voter. Remove the other members permanently
+ * before serving any request. If the process crashes before that, all of them remain members. */
 static enum rc forget_others(struct member *m, struct err *err)
 {
     background_forget_others(m);
     consensus_flush(m->consensus);
-    enum rc rc = wal_sync(m->wal); /* applied within */
+    enum rc rc = wal_sync(m->wal); /* this also applies the removal */
     return rc == RC_OK ? rc : err_set(err, rc, "cannot write to the WAL: %s", rc_text(rc));
 }
 
-/* Every segment has room for the largest request. */
+/* Return the minimum size of a WAL segment, which must hold the largest request. */
 static uint64_t smallest_segment(const struct member *m)
 {
     uint64_t entry = min_u64(m->opt.entry_bytes_max, WAL_ENTRY_BYTES_MAX);
@@ -322,7 +326,8 @@ static enum rc open_wal(struct member *m, const struct state_restored *restored,
                         struct wal_recovered *found, struct err *err)
 {
     uint64_t from = conflict_lacks_marks(m->conflict, restored->term) ? 1 : restored->index + 1;
-    /* A repair takes a database that reaches the start of the WAL, wherever that is. */
+    /* A repair accepts a WAL that starts at any index, and later fetches a database that reaches
+     * that index. */
     uint64_t optional = m->opt.repairs ? UINT64_MAX : restored->index;
     m->unmarked = (struct unmarked){.applied = restored->index, .applied_term = restored->term};
     enum rc rc = wal_open(&(struct wal_options){.env = m->env,
@@ -359,12 +364,13 @@ enum rc member_open_log(struct member *m, const struct state_restored *restored,
         consensus_start_idle(m->consensus, m->wal);
         return conflict_start(m->conflict, err);
     }
-    /* A damaged header page, for example, makes LMDB use an earlier commit. */
+    /* The database is older than the WAL's start, for example because a damaged header page made
+     * LMDB use an earlier commit. */
     if (rc == RC_OK && !restored->restored && found.first_index > restored->index + 1)
         return storage_report_damage(
             m->storage, "the WAL begins at entry %llu, but the database ends at entry %llu",
             (unsigned long long)found.first_index, (unsigned long long)restored->index);
-    /* Term 1 is the term of the founding entries: the cluster has never had a leader. */
+    /* Term 1 is the term of the bootstrap entries, so the cluster has never had a leader. */
     if (rc == RC_OK && m->opt.raises_new_cluster && !m->opt.joins && !m->opt.delegate &&
         (restored->restored || found.hard.term <= 1))
         state_set_founding_level(m->state, m->opt.level_max);
@@ -409,7 +415,8 @@ static void note_leader(struct member *m)
 static void begin(struct member *m)
 {
     m->stored_ns = env_now_ns(m->env);
-    m->members_seen = state_members(m->state)->changes - 1; /* also entries from before the start */
+    /* Force voters_follow to pass on the member list, even if it has not changed since startup. */
+    m->members_seen = state_members(m->state)->changes - 1;
     voters_follow(m);
     conflict_flush(m->conflict);
     background_compactor(m);
@@ -425,7 +432,7 @@ enum rc member_open(const struct member_options *opt, struct member **out, struc
     struct member *m = mem_zalloc(sizeof(*m));
     struct state_restored restored = {0};
     *m = (struct member){.opt = *opt, .env = opt->env, .leader = NOBODY_TOLD};
-    if (opt->delegate) /* the takeover moves the database */
+    if (opt->delegate) /* the takeover changes the database's path */
         m->opt.storage_name = "moat's database";
     m->opt.level_max = opt->level_max ? opt->level_max : LEVEL_NEWEST;
     own_address_set(m, mem_strdup(opt->address));
@@ -444,10 +451,11 @@ enum rc member_open(const struct member_options *opt, struct member **out, struc
         list_add_tail(&m->observers, &opt->observer->link);
     *out = m;
     enum rc rc = open_state(m, &restored, err);
-    restored.restored = restored.restored && !opt->delegate; /* it continues etcd's log */
+    /* With a delegate, restored data continues etcd's log instead of starting a new one. */
+    restored.restored = restored.restored && !opt->delegate;
     if (rc == RC_CORRUPT)
         err_set(&m->repair.open_failure, rc, "%s", err ? err->text : rc_text(rc));
-    if (rc == RC_OK && opt->changes) /* a switch rebuilds its database, as a repair does */
+    if (rc == RC_OK && opt->changes) /* a switch from etcd rebuilds the database, like a repair */
         rc =
             changes_observe(m->state, opt->changes, &restored, opt->repaired || opt->delegate, err);
     if (rc == RC_OK) {
@@ -463,7 +471,7 @@ enum rc member_open(const struct member_options *opt, struct member **out, struc
     buf_fini(&restored.conf);
     if (member_damage(m))
         return err_set(err, RC_CORRUPT, "%s is damaged: %s", opt->storage_name, member_damage(m));
-    if (rc == RC_OK) /* on_stop has the reason */
+    if (rc == RC_OK) /* on_stop has already reported any fatal error */
         rc = m->fatal;
     if (rc == RC_OK && !opt->repairs)
         begin(m);
@@ -477,7 +485,8 @@ void member_observe(struct member *m, struct member_observer *o)
         o->led(o, m->leader);
 }
 
-/* The end of a turn: first start the disk's next batch, then continue a long entry, then sweep. */
+/* The order matters: start the next WAL write first. Then state_turn continues any long-running
+ * entry and deletes compacted revisions. */
 bool member_turn(struct member *m)
 {
     if (m->opt.repairs || repair_halt_if_damaged(m)) {
@@ -496,7 +505,8 @@ bool member_turn(struct member *m)
     expiry_step(m);
     scrub_turn(m->scrub);
     background_renew_tokens(m);
-    if (m->filled) /* before writes are refused that the next leader could accept */
+    /* Try to transfer leadership first, before refusing writes that another leader could accept. */
+    if (m->filled)
         handover_consider(m);
     propose_waiting(m);
     consensus_flush(m->consensus);
@@ -521,7 +531,8 @@ void member_refuse_all(struct member *m)
 void member_stop(struct member *m)
 {
     if ((m->wal || m->delegate) && !m->stopped[0] && !m->opt.repairs && !member_damage(m)) {
-        propose_waiting(m); /* clients that went may have left proposals: keys of locks, leases */
+        /* Disconnected clients may have left proposals that release their locks or leases. */
+        propose_waiting(m);
         consensus_flush(m->consensus);
         conflict_flush(m->conflict);
         worker_drain(m->env->workers, QUEUE_WAL);

@@ -20,12 +20,12 @@
 /* Request timeout, as in etcd: 5 s plus two election timeouts. */
 #define MEMBER_WAIT_MS_MAX 7000u
 
-/* Each piece of this size in a large message counts as contact with the sender. A leader that
- * delivers less in an election timeout is replaced. */
+/* While a large message arrives, each piece of this size counts as contact with the sender. A
+ * leader that delivers less than this in an election timeout is replaced. */
 #define MEMBER_CONTACT_BYTES (16u << 10)
 
-/* The peer protocol version that adds renewals that the leader authorizes, the handover of leases,
- * and load tests. */
+/* The peer protocol version that adds leader-authorized lease renewals, the handover of lease
+ * times, and load tests. */
 #define MEMBER_PROTOCOL_LEASES 4u
 
 struct changes_observer;
@@ -35,7 +35,8 @@ struct member_observer;
 
 /* The log is also trimmed when it exceeds this size. trim.c has the exceptions for followers. */
 #define MEMBER_LOG_BYTES (32u << 20)
-#define MEMBER_LOG_STEP  10000u /* a multiple of this trim_step multiplies MEMBER_LOG_BYTES too */
+/* If trim_step is N times this value, the log's byte limit is also multiplied by N. */
+#define MEMBER_LOG_STEP 10000u
 
 struct member_identity {
     uint64_t cluster;
@@ -51,8 +52,8 @@ struct member_options {
     /* Trim the log each time the database has advanced by this many entries. */
     uint64_t trim_step;
     uint64_t trailing;      /* number of entries that trimming keeps */
-    bool keeps_trailing;    /* in a cluster, keep them even if they exceed the byte limit */
-    uint64_t log_bytes;     /* the byte limit; 0 means MEMBER_LOG_BYTES */
+    bool keeps_trailing;    /* in a cluster, keep `trailing` entries even beyond the byte limit */
+    uint64_t log_bytes;     /* the log's byte limit; 0 means MEMBER_LOG_BYTES */
     size_t entry_bytes_max; /* --max-request-bytes */
     const struct waiting_limits *waiting; /* NULL means waiting_defaults */
     int64_t quota_bytes;                  /* 0 or less means no quota */
@@ -80,7 +81,7 @@ struct member_options {
     /* If this member bootstraps a new cluster, raise the cluster to the highest feature level that
      * all initial members support. */
     bool raises_new_cluster;
-    struct checkpointer_options checkpoints; /* of the index */
+    struct checkpointer_options checkpoints; /* options for checkpoints of the key index */
     struct member_observer *observer;        /* sees all entries from startup on; may be NULL */
     struct changes_observer *changes;        /* see db/state/changes.h; may be NULL */
     struct member_delegate *delegate;        /* see delegate.h; may be NULL */
@@ -97,8 +98,8 @@ struct member_options {
     /* Called when there is output for member `to` (see member_emit). May be NULL if no peer is ever
      * connected. */
     void (*wake)(void *arg, uint64_t to);
-    /* Send a short message back on the connection that member `to` has opened, where it waits
-     * behind no entries. Return false if that is not possible now. May be NULL. */
+    /* Send a short message on the connection that member `to` has opened, where no entries are
+     * queued before it. Return false if that is not possible now. May be NULL. */
     bool (*send_back)(void *arg, uint64_t to, struct slice message);
     /* Called when this member has applied its own removal from the cluster and its vote is no
      * longer needed (member_has_left). May be NULL. */
@@ -118,8 +119,8 @@ struct member_options {
     /* Open only the WAL, to repair the database (repair.h). open_storage must supply an empty
      * placeholder and the IDs of the WAL. */
     bool repairs;
-    /* The database comes from a repair, and may be much older than the one that it has replaced.
-     * The member serves no local reads until it has caught up. */
+    /* The database comes from a repair, and may be much older than the damaged one. The member
+     * serves no local reads until it has caught up. */
     bool repaired;
     /* Called once when the database is found damaged (repair.h). If `midway` is true, an entry was
      * applied only in part, so no further response may reach a client. May be NULL. */
@@ -278,7 +279,7 @@ struct leader_rpc {
     struct member *member;
     struct lessor_renewal renewal;
     const struct auth_caller *caller; /* NULL unless the leader must authorize the renewal */
-    struct member_read confirmation;  /* precedes that authorization */
+    struct member_read confirmation;  /* a read that must finish before that authorization */
     enum leader_rpc_kind question;
     int64_t id; /* the lease ID or member ID */
     uint64_t number;
@@ -298,7 +299,7 @@ void leader_rpc(struct member *m, enum leader_rpc_kind question, int64_t id, str
 void leader_rpc_renew(struct member *m, int64_t id, const struct auth_caller *caller,
                       struct leader_rpc *a);
 void leader_rpc_cancel(struct leader_rpc *a); /* does nothing if the request is not pending */
-/* Pass on the answer of member `from` to request `number`. RC_NOT_LEADER means that no answer will
+/* Deliver the answer of member `from` to request `number`. RC_NOT_LEADER means that no answer will
  * come, so the request is sent again in the next event loop iteration. */
 void member_leader_answer(struct member *m, uint64_t from, uint64_t number, enum rc rc,
                           int64_t value);
@@ -320,15 +321,15 @@ bool member_has_output(const struct member *m, uint64_t to);
  * order. A failure means that the two members cannot work together; err gives the reason. */
 MUST_USE enum rc member_receive(struct member *m, uint64_t from, struct slice message,
                                 struct err *err);
-/* Report that `bytes` bytes of a member's stream have been handled. `part` is the beginning of the
- * message that is still incomplete, and may be empty. */
+/* Report that `bytes` more bytes of a member's stream have been handled. `part` is the beginning of
+ * the message that is still incomplete, and may be empty. */
 void member_receiving(struct member *m, uint64_t from, size_t bytes, struct slice part);
 
 /* Send a caller-defined message to a member. Its first byte must be a kind that this module does
  * not use, such as 0. The message is dropped if the member is not connected. */
 void member_send(struct member *m, uint64_t to, struct slice message);
-/* Keep the entries that follow the snapshot that member `to` is receiving, unless the disk is full.
- * They are kept until that member has caught up, or has failed to gain on the log for ns
+/* Keep the log entries that follow the snapshot that member `to` is receiving, unless the disk is
+ * full. They are kept until that member has caught up, or its lag has not decreased for ns
  * nanoseconds. Call this again as long as the transfer makes progress. */
 void member_keep_log(struct member *m, uint64_t to, uint64_t ns);
 /* Return a number that changes whenever the member list or the Raft configuration changes. */
@@ -342,11 +343,11 @@ bool member_has_left(const struct member *m, uint64_t id);
 #define MEMBER_POSTPONED_TIMEOUTS 2u
 /* Transfer leadership to member `to`, or to the best-placed voter if `to` is 0; see
  * consensus_transfer. The reason is MOVE_OPERATOR or MOVE_LEAVING. A member that is about to close
- * passes 0 and MOVE_LEAVING even as a follower, so that no leader chooses it. If `to` is this
- * leader, it stays as the operator's choice. */
+ * passes 0 and MOVE_LEAVING even as a follower, so that no leader chooses it. If `to` is the
+ * current leader, it remains the leader and is recorded as the operator's choice. */
 MUST_USE enum rc member_transfer(struct member *m, uint64_t to, enum move_reason reason);
 bool member_transfer_is_postponed(const struct member *m);
-/* Return true if this member keeps no deadlines of leases that its successor has yet to fetch. */
+/* Return true if this member holds no lease deadlines that the next leader still has to fetch. */
 bool member_has_handed_over(const struct member *m);
 
 /* ---- Observe ---- */

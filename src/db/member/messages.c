@@ -7,11 +7,12 @@
 #include "db/raft/message.h"
 #include "db/state/members.h"
 
-/* Above this size, a new member receives a snapshot. Replaying the log would write all data twice,
- * in large batches that delay other syncs. */
+/* If the WAL is larger than this, a new member receives a snapshot. Replaying the log would write
+ * all data twice, in large batches that delay other syncs. */
 #define REPLAY_WAL_BYTES_MAX (64u << 20)
 
-/* The message that ended this member's term may have come in the same event loop iteration. */
+/* Update the lease role first, because this member may have lost leadership earlier in the same
+ * event loop iteration. */
 static enum rc receive_lease_times(struct member *m, uint64_t from, unsigned kind,
                                    struct slice body)
 {
@@ -71,7 +72,8 @@ void member_receiving(struct member *m, uint64_t from, size_t bytes, struct slic
         return;
     if (part.p[0] == MESSAGE_APPEND && advances)
         consensus_heard_leader(m->consensus, from, term);
-    /* Many small writes can fill the link too. If `before` is 0, one of them has just ended. */
+    /* Many small writes can also fill the link, so count each as contact. If `before` is 0, one has
+     * just been completed. */
     if (part.p[0] == MEMBER_MESSAGE_FORWARD && (advances || before == 0))
         consensus_heard_follower(m->consensus, from, term);
 }
@@ -92,7 +94,7 @@ void member_accepted(struct member *m, uint64_t from)
     leader_rpc_repeat(m, from);
     conflict_accepted(m->conflict, from);
     consensus_accepted(m->consensus, from);
-    forward_check_lost(m); /* a refusal may have been lost */
+    forward_check_lost(m); /* the old stream may have lost the leader's refusal of a proposal */
 }
 
 void member_unreachable(struct member *m, uint64_t id)

@@ -71,7 +71,8 @@ enum rc monitor_receive(struct member *m, uint64_t from, struct slice body)
     return RC_OK;
 }
 
-/* Further writes would use up the space that the full members keep for deletes. */
+/* Return true if this member is the leader and the voters with free disk space are not a quorum.
+ * Further writes would use up the space that the full members reserve for deletes. */
 static bool is_quorum_full(const struct member *m)
 {
     const struct consensus_quorum quorum = consensus_quorum(m->consensus);
@@ -94,7 +95,8 @@ static void on_tick(struct timer *t)
     samples_add(&m->monitor.lateness, samples_us(late_ns));
     m->monitor.ticks++;
     monitor_links_tick(m);
-    if (late_ns <= MONITOR_TICK_NS) /* a pause of this process also pauses its writes */
+    /* After a pause of this process, a healthy disk write would look hung. */
+    if (late_ns <= MONITOR_TICK_NS)
         monitor_disk_tick(m);
     m->monitor.quorum_full = is_quorum_full(m);
     monitor_report(m);
@@ -102,8 +104,9 @@ static void on_tick(struct timer *t)
     handover_tick(m, late_ns > MONITOR_TICK_NS);
 }
 
-/* A single member has no use for the timer, and stays asleep while it is idle. The period varies,
- * because ticks in step with a CPU quota, which has the same period, would never be late. */
+/* Schedule the next tick. A single member needs no timer, so it can sleep while idle. The period is
+ * randomized, because a CPU quota has the same period, and ticks in step with it would never be
+ * late. */
 void monitor_turn(struct member *m)
 {
     struct monitor *o = &m->monitor;

@@ -11,7 +11,8 @@ uint64_t monitor_disk_committing_ns(const struct member *m)
     return state_is_flushing(m->state) ? env_now_ns(m->env) - m->stored_ns : 0;
 }
 
-/* The database can hang while the WAL works, if they are on different disks (--wal-dir). */
+/* Return true if a WAL write or a database commit is hung. The database can hang while the WAL
+ * works, if they are on different disks (--wal-dir). */
 static bool hangs(const struct member *m)
 {
     uint64_t usual_ns = CONDITION_HUNG_SYNCS * typical_sync_ns(m);
@@ -38,7 +39,8 @@ void monitor_disk_describe(const struct member *m, struct condition *out)
     out->sync_us = samples_us(typical_sync_ns(m));
 }
 
-/* Full and damaged disks are logged where they are found. */
+/* Log a change of the disk's state. Full and damaged disks are logged by the code that detects
+ * them. */
 static void log_change(struct member *m, enum disk_state state)
 {
     enum disk_state was = m->monitor.logged_disk;
@@ -70,8 +72,10 @@ static void detect_stall(struct member *m, enum disk_state state)
         o->stalled_ms += MONITOR_TICK_MS;
         o->stalled =
             o->stalled_ms >= (state == DISK_FULL ? MONITOR_STALLED_FULL_MS : MONITOR_STALLED_MS);
-        if (o->stalled) { /* the clients that already wait should also try another member */
-            uint64_t due = member_due(m) - 1; /* spares the requests that the callbacks repeat */
+        /* Time out the waiting requests, so that their clients try another member. */
+        if (o->stalled) {
+            /* Subtract 1, so that requests that the callbacks resubmit do not time out too. */
+            uint64_t due = member_due(m) - 1;
             propose_time_out(m, due);
             read_time_out(m, due);
         }
@@ -83,7 +87,8 @@ void monitor_disk_tick(struct member *m)
     struct monitor *o = &m->monitor;
     enum disk_state state = classify(m);
     log_change(m, state);
-    /* If all databases are this slow, each leader in turn would otherwise hand over. */
+    /* After a slow commit, report this member as not ready to lead. Otherwise, if all databases are
+     * this slow, leadership would pass from member to member. */
     const uint64_t hung_ns = (uint64_t)MONITOR_STORAGE_HUNG_MS * NS_PER_MS;
     if (monitor_disk_committing_ns(m) >= hung_ns / 2)
         o->struggles_until_ns = env_now_ns(m->env) + hung_ns;

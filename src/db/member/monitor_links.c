@@ -5,9 +5,10 @@
 
 #include <stdlib.h>
 
-#define REVIEW_TICKS    10u /* the statistics are updated once in this many ticks */
-#define LOAD_TICKS      3u  /* a load counts for this long, so that the next report mentions it */
-#define LATE_PERCENTILE 97u /* ignores one late tick */
+#define REVIEW_TICKS 10u /* the statistics are updated once in this many ticks */
+/* a link counts as loaded for this long, so that the next report says so */
+#define LOAD_TICKS      3u
+#define LATE_PERCENTILE 97u /* percentile of tick lateness; ignores one late tick */
 
 struct monitor_link *monitor_link_to(const struct member *m, uint64_t id)
 {
@@ -48,8 +49,9 @@ void monitor_heard(struct member *m, uint64_t from)
             max_u64(member_election_ns(m) / MONITOR_TICK_NS, MONITOR_SILENT_MS / MONITOR_TICK_MS);
 }
 
-/* The bytes between two reports are what the peer has sent in one tick. The times of arrival would
- * mislead, because the bytes of several ticks arrive together after a retransmission. */
+/* Measure the load as the bytes between two of the peer's reports, which is what the peer sent in
+ * one tick. Arrival times would be misleading, because after a retransmission the bytes of several
+ * ticks arrive together. */
 void monitor_count_traffic(struct member *m, uint64_t from, size_t bytes, bool complete)
 {
     struct monitor_link *l = monitor_link_to(m, from);
@@ -89,7 +91,7 @@ static void follow_members(struct member *m)
 static enum link_state classify(const struct member *m, uint64_t peer)
 {
     const struct condition *report = monitor_report_of(m, peer);
-    if (!report) { /* after a start, the leader's first report may wait behind many entries */
+    if (!report) { /* After startup, the leader's first report may be queued after many entries. */
         bool heard = monitor_link_to(m, peer)->heard_ticks > 0 && !monitor_is_older(m, peer);
         return heard ? LINK_ONE_WAY : LINK_DOWN;
     }
@@ -100,7 +102,8 @@ static enum link_state classify(const struct member *m, uint64_t peer)
 static void set_state(const struct member *m, struct monitor_link *l, enum link_state state)
 {
     bool expected =
-        l->report.unready || monitor_is_older(m, l->own.peer); /* the peer has stopped */
+        /* no warning if the peer was stopping or sends no reports */
+        l->report.unready || monitor_is_older(m, l->own.peer);
     if (l->own.state == LINK_UP && state != LINK_UP && !expected) {
         log_warn(m->env->log, "peer.link_down", "remote-peer-id", HEX64(l->own.peer), "what",
                  STR(state == LINK_DOWN ? "no messages arrive from the peer"
@@ -145,7 +148,7 @@ void monitor_links_tick(struct member *m)
         struct monitor_link *l = o->links[i];
         l->heard_ticks -= l->heard_ticks > 0;
         l->reported = l->reported && l->heard_ticks > 0;
-        if (m->hold_n > 0) /* a snapshot has its own connection, but shares the network */
+        if (m->hold_n > 0) /* a snapshot transfer has its own connection, but shares the network */
             note_load(m, l);
         set_state(m, l, classify(m, l->own.peer));
         l->has_caught_up = l->own.state == LINK_UP && consensus_is_leader(m->consensus) &&

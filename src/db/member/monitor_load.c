@@ -1,13 +1,16 @@
-/* Separates the delays that a link causes from those that any leader's traffic would cause. It runs
- * the load tests (load_test.h) that make the two comparable. */
+/* Distinguishes delays that a bad link causes from delays that any leader's traffic would cause.
+ * Load tests (load_test.h) make the followers' idle links comparable with the leader's busy
+ * ones. */
 #include "core/base/compare.h"
 #include "core/base/wr.h"
 #include "db/member/inner.h"
 
-#define TEST_RESULT_MS 3000u       /* the results of a load test arrive within this time */
-#define IDLE_BYTES     (10u << 10) /* per second; reports, heartbeats and a few small requests */
-#define RETRANSMIT_US  180000u     /* just below TCP's shortest retransmission timeout */
-#define QUEUE_SPREAD   4u          /* the queues of equal links can differ by this factor */
+#define TEST_RESULT_MS 3000u /* the results of a load test arrive within this time */
+/* Below this many bytes per second, a link is idle: it carries only reports, heartbeats and a few
+ * small requests. */
+#define IDLE_BYTES    (10u << 10)
+#define RETRANSMIT_US 180000u /* just below TCP's shortest retransmission timeout */
+#define QUEUE_SPREAD  4u      /* queueing delays of equal links can differ by this factor */
 
 static bool can_test_links(const struct member *m)
 {
@@ -19,8 +22,9 @@ static bool can_test_links(const struct member *m)
     return true;
 }
 
-/* Return true if another link carries the same entries much faster. If the leader has already moved
- * for this peer, the bottleneck is at the peer, and no move will help. */
+/* Return true if another link carries the same entries much faster. Returns false if leadership was
+ * already transferred because of this peer: the bottleneck is then at the peer, and no transfer
+ * will help. */
 static bool is_slower_than_others(const struct member *m, const struct monitor_link *l)
 {
     const struct leader_move *made = &m->monitor.handover.made;
@@ -34,8 +38,9 @@ static bool is_slower_than_others(const struct member *m, const struct monitor_l
     return false;
 }
 
-/* Without a load test, the leader's traffic may explain all delays of a loaded link, and the
- * occasional ones of other links, except for retransmissions on an idle link. */
+/* Return the part of the delay that is certainly due to the link, for use when no load test is
+ * possible. The leader's own traffic could explain all extra delay on a loaded link, and occasional
+ * delays on other links. Only retransmissions on an idle link are certainly the link's fault. */
 static uint32_t certain_delay_us(const struct member *m, const struct monitor_link *l)
 {
     if (env_now_ns(m->env) < l->loaded_ns)
@@ -44,7 +49,8 @@ static uint32_t certain_delay_us(const struct member *m, const struct monitor_li
     return (uint32_t)min_u64(l->usual_us, lost_us >= RETRANSMIT_US ? lost_us : l->own.rtt_us);
 }
 
-/* A snapshot stays with its sender, so no move removes the delays that it causes. */
+/* During a snapshot transfer, count only the base round trip. The snapshot's sender does not change
+ * with the leader, so a leadership transfer would not remove these delays. */
 uint32_t monitor_suffered_us(const struct member *m, const struct monitor_link *l)
 {
     if (m->hold_n > 0)

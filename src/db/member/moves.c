@@ -22,7 +22,8 @@ void moves_note_success(struct member *m)
         return;
     h->made = h->latest;
     h->made_ns = h->latest_ns;
-    /* A record with an age came from a peer, so an earlier process has made that move. */
+    /* Count only transfers made by this process. A record with a nonzero age came from a peer, so
+     * it predates a restart. */
     h->counts[h->made.reason] += h->made.from == m->id.member && h->made.age_ms == 0;
 }
 
@@ -43,7 +44,8 @@ struct leader_move moves_latest(const struct member *m)
     return with_age(m, m->monitor.handover.latest, m->monitor.handover.latest_ns);
 }
 
-/* A leader may try several transfers in one term, and its own report has the last one. */
+/* A leader may try several transfers in one term, so for the same term prefer that leader's own
+ * report, which has the last one. */
 void moves_learn(struct member *m, uint64_t from, const struct leader_move *move)
 {
     uint64_t known = m->monitor.handover.latest.term;

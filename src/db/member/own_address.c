@@ -37,7 +37,8 @@ void own_address_load(struct member *m, const struct wal_entry *e)
     m->logged_address = address_join(change.member->peer_urls, change.member->peer_urls_n);
 }
 
-/* Raft's configuration has the URLs of a founding member, but only the ID of an added one. */
+/* Prefer the member list, then the WAL entry that added this member, then the Raft configuration.
+ * The Raft configuration has the URLs of a founding member, but only the ID of an added member. */
 void own_address_resolve(struct member *m)
 {
     const char *first =

@@ -4,7 +4,7 @@
 #include <stddef.h>
 #include <stdio.h>
 
-/* etcd's: 0.1 ms, doubled, to 3.2768 s. */
+/* etcd's histogram buckets, which double from 0.1 ms to 3.2768 s. */
 static const struct metric_bucket rtt_bounds[] = {
     {0.0001, "0.0001"}, {0.0002, "0.0002"}, {0.0004, "0.0004"}, {0.0008, "0.0008"},
     {0.0016, "0.0016"}, {0.0032, "0.0032"}, {0.0064, "0.0064"}, {0.0128, "0.0128"},

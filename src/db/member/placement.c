@@ -6,14 +6,14 @@
 
 enum storing { STORES_NOTHING, STORES_DELETES, STORES_ALL, STORING_COUNT };
 
-/* In the order of their importance. */
+/* The ranking criteria, most important first. */
 enum criterion { ELIGIBLE, STORING, VOTERS, LEARNERS, OWN_DISK, PRIORITY, LATENCY, NO_CRITERION };
 
 struct rank {
     const struct placement_voter *voter;
-    int64_t by[LATENCY]; /* higher is better */
+    int64_t by[LATENCY]; /* the score for each criterion; higher is better */
     uint64_t latency_us;
-    bool lossy; /* one of its links to the other followers loses packets */
+    bool lossy; /* one of the voter's links to other followers loses packets */
 };
 
 /* ---- Members and links ---- */
@@ -31,15 +31,16 @@ static bool is_slow(const struct condition *c)
     return c->disk == DISK_SLOW || c->late_us >= PLACEMENT_LATE_US;
 }
 
-/* Returns NULL unless the link works in both directions. */
+/* Return the link from `from` to member `to`, or NULL unless it works in both directions. */
 static const struct condition_link *working_link(const struct condition *from, uint64_t to)
 {
     const struct condition_link *l = from ? condition_link_to(from, to) : NULL;
     return l && l->state == LINK_UP ? l : NULL;
 }
 
-/* The leader measures its own links under their real load. A link between two followers is idle, so
- * it counts with the worst delay that one of its ends has seen, or that a load test has caused. */
+/* Estimate the round trip between two voters. The leader's links are measured under their real
+ * load. A link between two followers is idle, so use the worst delay that either end has seen or
+ * that a load test has caused. */
 static uint64_t delay_us(const struct placement_view *view, const struct placement_voter *a,
                          const struct placement_voter *b)
 {
@@ -50,8 +51,9 @@ static uint64_t delay_us(const struct placement_view *view, const struct placeme
         return (a == leader ? forth : back)->rtt_high_us;
     uint64_t us = max_u64(forth->rtt_high_us, forth->rtt_peak_us);
     us = max_u64(us, back ? back->rtt_peak_us : 0);
-    /* A link that loses packets gets worse under load. It improves on the leader's link to the same
-     * member only if even its worst round trip is far below that link's median. */
+    /* A link that loses packets gets worse under load. Count it as better than the leader's link to
+     * the same member only if even its worst round trip is far below the median of the leader's
+     * link. */
     const struct condition_link *current = working_link(leader->condition, b->id);
     if (current && us >= (uint64_t)forth->rtt_us + PLACEMENT_LOSSY_US && 2 * us > current->rtt_us)
         return max_u64(us, current->rtt_high_us);
@@ -66,7 +68,8 @@ static bool lacks_reports(const struct placement_view *view)
     return false;
 }
 
-/* Without everyone's reports, all voters are assumed to reach those that the leader reaches. */
+/* Return true if `from` can reach `to`. If some reports are missing, assume that every voter
+ * reaches the same voters as the leader. */
 static bool reaches(const struct placement_view *view, const struct placement_voter *from,
                     const struct placement_voter *to)
 {
@@ -75,10 +78,10 @@ static bool reaches(const struct placement_view *view, const struct placement_vo
     return from == to || working_link(from->condition, to->id);
 }
 
-/* ---- The filter ---- */
+/* ---- Eligibility ---- */
 
-/* If the leader's WAL hangs and the voter's is no faster, as on overloaded shared storage, a
- * transfer would only add a pause. */
+/* Return true if the voter can become the leader now. If the leader's WAL hangs, the voter's WAL
+ * must be faster; otherwise, as on overloaded shared storage, a transfer would only add a pause. */
 static bool can_take_over(const struct placement_view *view, const struct rank *r)
 {
     const struct placement_voter *v = r->voter;
@@ -92,13 +95,14 @@ static bool can_take_over(const struct placement_view *view, const struct rank *
 
 /* ---- Ranking ---- */
 
-/* A disk that is using its reserve would soon be full too, and the leadership would circle. So it
- * counts as full, unless the leader's disk is in the same state. */
+/* Score the voter's disk and its quorum's disks. A disk that is using its reserve counts as full,
+ * because it would soon fill up and leadership would move again. The exception is when the leader's
+ * disk is also using its reserve but is not yet full. */
 static void rank_disks(const struct placement_view *view, struct rank *r)
 {
     const struct condition *leader = view->voters[0].condition;
     const struct condition *c = r->voter->condition;
-    size_t able[STORING_COUNT] = {0}; /* the voters that store at least this much */
+    size_t able[STORING_COUNT] = {0}; /* for each level, the reachable voters that can store it */
     for (const struct placement_voter *v = view->voters; v < view->voters + view->n; v++)
         for (enum storing s = STORES_NOTHING; s <= storing_of(view, v); s++)
             able[s] += reaches(view, r->voter, v);
@@ -110,8 +114,9 @@ static void rank_disks(const struct placement_view *view, struct rank *r)
         r->by[STORING]--;
 }
 
-/* A write travels from its member to the leader and back, and waits until a quorum has synced it.
- * It also waits for the leader's own disk and processor, which matters if one of them is slow. */
+/* Score the voter's links, and estimate the write latency with this voter as the leader. A write
+ * travels from its member to the leader and back, and waits until a quorum has synced it. It also
+ * waits for the leader's own disk and CPU, which matters if either is slow. */
 static void rank_links(const struct placement_view *view, struct rank *r)
 {
     const struct condition *own = r->voter->condition;
@@ -149,13 +154,13 @@ static struct rank rank_of(const struct placement_view *view, const struct place
     rank_links(view, &r);
     if (view->pinned && !view->leaving)
         r.latency_us = 0;
-    else /* no priority moves the leadership to a slow member from a fast one */
+    else /* a higher priority never moves leadership from a fast member to a slow one */
         r.by[PRIORITY] =
             is_slow(c) && !is_slow(view->voters[0].condition) ? INT32_MIN : c->priority;
     return r;
 }
 
-/* ---- The comparison ---- */
+/* ---- Comparing voters ---- */
 
 /* Return the criterion by which a outranks b, or NO_CRITERION if it does not. */
 static enum criterion advantage_of(const struct rank *a, const struct rank *b)
@@ -168,14 +173,15 @@ static enum criterion advantage_of(const struct rank *a, const struct rank *b)
     return faster ? LATENCY : NO_CRITERION;
 }
 
-/* Of two equal voters, the one with the longer log takes over sooner. */
+/* Return true if a is a better new leader than b. If they rank equally, prefer the longer log,
+ * because that voter can take over sooner. */
 static bool is_better_successor(const struct rank *a, const struct rank *b)
 {
     return advantage_of(a, b) != NO_CRITERION ||
            (advantage_of(b, a) == NO_CRITERION && a->voter->stored > b->voter->stored);
 }
 
-/* ---- The reason ---- */
+/* ---- Explaining the choice ---- */
 
 /* Return the member at the end of the leader's worst link, among those that `next` reaches. */
 static uint64_t worst_peer(const struct condition *leader, const struct placement_voter *next)
@@ -215,7 +221,7 @@ static struct leader_choice explain(const struct placement_view *view, const str
                               .patience_ms = PLACEMENT_PREFERENCE_MS};
     if (c.reason == MOVE_DISK_FULL || c.reason == MOVE_DISK_HUNG)
         c.patience_ms = 0;
-    /* If all links to one member lose packets, each of them is down now and then. */
+    /* Use the short wait only without packet loss, because lossy links are often down briefly. */
     if (c.reason == MOVE_LINK_DOWN && criterion != LEARNERS && !next->lossy)
         c.patience_ms = PLACEMENT_REACH_MS;
     if (c.reason == MOVE_LINK_DOWN || c.reason == MOVE_LINK_SLOW)
@@ -240,8 +246,9 @@ struct leader_choice placement_choose_leader(const struct placement_view *view)
     return explain(view, &best, advantage_of(&best, &leader));
 }
 
-/* A flapping link causes repeated moves only if the leadership returns to it. So the pause delays
- * the return, and never the escape from a failed link or a bad disk. */
+/* A flapping link causes repeated transfers only if leadership returns to the affected member. So
+ * the pause delays only such a return, and never a transfer away from a failed link or a bad
+ * disk. */
 uint32_t placement_pause_ms(enum move_reason reason, unsigned streak)
 {
     if (streak <= 1 || reason == MOVE_LINK_DOWN || move_reason_is_disk(reason))

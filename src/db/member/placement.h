@@ -1,50 +1,54 @@
-/* placement - decides which voter should lead. The functions are pure.
+/* placement - decides which voter should be the leader. The functions are pure.
  *
- * One filter removes the voters that cannot take over now. One comparison ranks the others and the
- * leader, and the first difference decides:
- * 1. what the voter's disk and its quorum's disks can store;
- * 2. the number of voters, and then of learners, that it reaches in both directions;
- * 3. whether its own disk has room;
- * 4. its priority;
- * 5. the latency of a write, averaged over the voters.
+ * Voters that cannot take over now are excluded. The others and the leader are compared by the
+ * following criteria, and the first difference decides:
+ *   1. which writes the voter's disk and its quorum's disks can store;
+ *   2. the number of voters, and then of learners, that it reaches in both directions;
+ *   3. whether its own disk has free space;
+ *   4. its priority;
+ *   5. the latency of a write, averaged over the voters.
  *
- * The leader is ranked by what is usual, and every other voter by its recent worst, so that equal
- * members never outrank the leader. Raft permits any leadership transfer, so a wrong decision costs
- * only time. */
+ * The leader is ranked by its usual delays, and every other voter by its worst recent delays, so
+ * that an equally good member never outranks the leader. Raft permits any leadership transfer, so a
+ * wrong decision costs only time. */
 #ifndef MOAT_DB_MEMBER_PLACEMENT_H
 #define MOAT_DB_MEMBER_PLACEMENT_H
 
 #include "db/member/condition.h"
 
-/* A latency is better only if it is at most half as long, and shorter by this much. */
+/* One latency counts as better than another only if it is at most half as long, and shorter by at
+ * least this much. */
 #define PLACEMENT_GAIN_US  10000u
 #define PLACEMENT_LOSSY_US 50000u /* a link is lossy if its round trips vary by this much */
 #define PLACEMENT_LATE_US  50000u /* a member that waits this long for a processor is slow */
-/* How long another voter must rank higher by the voters reached, or by a later criterion. */
+/* How long another voter must rank higher before a transfer: the first value if it reaches more
+ * voters, the second if it wins by a less important criterion. */
 #define PLACEMENT_REACH_MS      2000u
 #define PLACEMENT_PREFERENCE_MS 10000u
-/* After this many moves in a row, the leader moves only away from a bad disk or a failed link. */
+/* After this many consecutive transfers, leadership is transferred only because of a bad disk or a
+ * failed link. */
 #define PLACEMENT_STREAK_MAX 5u
-#define PLACEMENT_STREAK_MS  3600000u /* this time without a move ends a streak */
+/* the count of consecutive transfers is reset after this long without one */
+#define PLACEMENT_STREAK_MS 3600000u
 
 struct placement_voter {
     uint64_t id;
     const struct condition *condition; /* NULL if the voter is silent or `older` */
-    uint64_t stored;                   /* the last entry that is known to be on its disk */
-    bool older;                        /* it runs a release that sends no reports */
-    bool unreported; /* its messages arrive, but it does not report to this leader yet */
-    bool connected;  /* the leader can send to it */
-    bool lags;       /* it lacks entries that were committed some time ago */
-    bool removed;    /* it is about to lose its vote */
+    uint64_t stored;                   /* the last entry known to be on the voter's disk */
+    bool older;                        /* the voter's release sends no condition reports */
+    bool unreported; /* the voter's messages arrive, but no condition report has yet */
+    bool connected;  /* the leader can send to the voter */
+    bool lags;       /* the voter lacks entries that were committed some time ago */
+    bool removed;    /* the voter is about to be removed */
 };
 
-/* What the leader knows. voters[0] is the leader, whose condition is not NULL and holds the delays
- * that clients usually suffer: in rtt_high_us of each link, and in late_us. */
+/* The leader's view of the voters. voters[0] is the leader. Its condition is not NULL, and its
+ * late_us and each link's rtt_high_us hold the delays that clients usually experience. */
 struct placement_view {
     struct placement_voter voters[MEMBERS_MAX + 1];
     size_t n;
     uint64_t wal_hung_us; /* for how long the leader's WAL has hung, or 0 */
-    bool leaving;         /* the leader needs a successor in any case */
+    bool leaving;         /* the leader is leaving, so a successor must be chosen */
     bool pinned;          /* an operator has chosen the leader, so only criteria 1 to 3 apply */
 };
 
@@ -57,7 +61,8 @@ struct leader_choice {
 
 struct leader_choice placement_choose_leader(const struct placement_view *view);
 
-/* Return the time that must have passed since the last move of a streak of this length. */
+/* Return the minimum time since the last transfer before another may start, after `streak`
+ * consecutive transfers. */
 uint32_t placement_pause_ms(enum move_reason reason, unsigned streak);
 
 #endif

@@ -14,7 +14,7 @@ static struct member_proposal *proposal_of(struct waiter *waiter)
     return CONTAINER_OF(waiter, struct member_proposal, waiter);
 }
 
-/* Report the outcome. The proposal's memory may be gone afterwards. */
+/* Report a refusal to the proposer. The callback may free the proposal. */
 static void finish_refused(struct member_proposal *p, struct state_reply *reply,
                            enum member_why why)
 {
@@ -31,14 +31,14 @@ static void fail(struct member_proposal *p, enum etcd_error e, enum member_why w
     finish_refused(p, &(struct state_reply){.error = e}, why);
 }
 
-/* The proposal has left the log, or was applied. */
+/* Subtract a proposal from the pending totals, after it was applied or dropped from the log. */
 static void uncount(struct member *m, const struct member_proposal *p)
 {
     m->deletes -= p->deletes;
     m->new_bytes -= p->new_bytes;
 }
 
-/* ---- Time limits ---- */
+/* ---- Timeouts ---- */
 
 static bool is_overdue(void *arg, struct waiter *waiter)
 {
@@ -46,7 +46,8 @@ static bool is_overdue(void *arg, struct waiter *waiter)
     return proposal_of(waiter)->due_ns <= *now;
 }
 
-/* A large delete holds up all that comes after it, whatever else would. */
+/* Return MEMBER_WHY_MANY_KEYS instead of `why` while a large delete is being applied, because that
+ * delete blocks all later entries anyway. */
 static enum member_why or_many_keys(const struct member *m, enum member_why why)
 {
     return state_is_applying(m->state) ? MEMBER_WHY_MANY_KEYS : why;
@@ -71,7 +72,7 @@ static void give_up_proposed(struct member *m, uint64_t now)
         struct member_proposal *p = CONTAINER_OF(m->proposed.next, struct member_proposal, link);
         if (p->due_ns > now)
             break;
-        if (p->forwarded) { /* it may still take effect */
+        if (p->forwarded) { /* the proposal may still be committed */
             bool same = p->term == consensus_term(m->consensus);
             propose_refused(m, p, same ? ETCD_TIMEOUT : ETCD_TIMEOUT_DUE_TO_LEADER_FAIL,
                             MEMBER_WHY_VOTERS);
@@ -94,7 +95,7 @@ void propose_time_out(struct member *m, uint64_t now)
     give_up_proposed(m, now);
 }
 
-/* ---- On the way into the log ---- */
+/* ---- Proposing ---- */
 
 bool member_has_room(const struct member *m)
 {
@@ -107,7 +108,8 @@ static bool is_handing_over(const struct member *m)
     return !m->delegate && consensus_transferee(m->consensus) != 0;
 }
 
-/* A full member leaves the decision to a leader, or to its own successor, that has room. */
+/* Return true if the leader, or the target of a running transfer, has disk space. A member with a
+ * full disk then lets that member decide whether to accept a write. */
 static bool relies_on_leader(const struct member *m)
 {
     uint64_t leader = is_handing_over(m) ? consensus_transferee(m->consensus)
@@ -120,18 +122,22 @@ static bool lacks_room_for(const struct member *m, const struct member_proposal 
 {
     if (p->new_bytes == 0 || (member_has_room(m) && !m->monitor.quorum_full) || relies_on_leader(m))
         return false;
-    return !p->remote || !is_handing_over(m); /* the sender will ask the next leader */
+    /* During a transfer, do not refuse a forwarded write: its sender will resend it to the next
+     * leader. */
+    return !p->remote || !is_handing_over(m);
 }
 
-/* Only a state with every acknowledged write may refuse a request for its user's limits: the user
- * may just have deleted keys. On other members, the check when the entry is applied is enough. */
+/* Return true if this member has applied every acknowledged write. Only then may it refuse a
+ * request because of the user's limits, because the user may just have deleted keys. Otherwise the
+ * limits are checked when the entry is applied. */
 static bool has_all_writes(const struct member *m)
 {
     return consensus_is_caught_up_leader(m->consensus) &&
            state_applied(m->state) >= consensus_committed(m->consensus);
 }
 
-/* The reason for which the user's limits refuse a request, or MEMBER_WHY_ERROR if there is none. */
+/* Return the reason if the user's limits forbid the request, or MEMBER_WHY_ERROR if they allow
+ * it. */
 static enum member_why limit_refusal(struct member *m, const struct member_proposal *p,
                                      const struct raft_request *r)
 {
@@ -141,7 +147,7 @@ static enum member_why limit_refusal(struct member *m, const struct member_propo
         return MEMBER_WHY_ERROR;
     if (!r) {
         enum rc rc = raft_request_parse(buf_slice(&p->waiter.entry), &parsed);
-        must(rc == RC_OK); /* this member made the entry, or parsed it when it arrived */
+        must(rc == RC_OK); /* this member built the entry, or parsed it on arrival */
         r = &parsed;
     }
     if (has_all_writes(m) && account_refuses(m->state, r, p->new_bytes, &kind))
@@ -152,8 +158,8 @@ static enum member_why limit_refusal(struct member *m, const struct member_propo
                                                                          : MEMBER_WHY_ERROR;
 }
 
-/* Why a request cannot be proposed now. r describes the proposal's entry, which saves parsing it;
- * r may be NULL. */
+/* Return the error if the request cannot be proposed now, or ETCD_OK. r is the parsed entry of the
+ * proposal, or NULL if the caller has not parsed it. */
 static enum etcd_error refusal(struct member *m, const struct member_proposal *p,
                                const struct raft_request *r, enum member_why *why)
 {
@@ -175,7 +181,8 @@ static enum etcd_error refusal(struct member *m, const struct member_proposal *p
         return ETCD_NO_SPACE;
     }
     if (new_bytes > 0 && state_has_alarm(m->state, PB_ALARM_TYPE_NOSPACE)) {
-        /* The proposed alarm exists now; once disarmed, it may be raised again at once. */
+        /* The alarm is active now, so reset the rate limit: after a disarm, it may be raised again
+         * immediately. */
         m->next_alarm_ns = 0;
         *why = MEMBER_WHY_QUOTA;
         return ETCD_NO_SPACE;
@@ -189,12 +196,13 @@ static enum etcd_error refusal(struct member *m, const struct member_proposal *p
         return ETCD_NO_SPACE;
     }
     if (deletes > 0 && !state_can_delete(m->state, m->deletes + deletes)) {
-        state_request_sync(m->state); /* the next batch tells whether there is more room by now */
+        state_request_sync(m->state); /* the next commit updates the free space figure */
         *why = MEMBER_WHY_DELETES;
         return ETCD_NO_SPACE;
     }
-    /* While a timed-out proposal still waits, the log makes no progress, and more proposals would
-     * only pile up. Without a leader none gets into the log. */
+    /* While a timed-out proposal is still pending, the log is not making progress, and more
+     * proposals would only accumulate. This applies only to the leader, because other members add
+     * nothing to their own log. */
     if (!list_empty(&m->late) && consensus_is_leader(m->consensus)) {
         *why = or_many_keys(m, MEMBER_WHY_SLOW_DISK);
         return ETCD_REQUEST_TOO_MANY_REQUESTS;
@@ -204,12 +212,14 @@ static enum etcd_error refusal(struct member *m, const struct member_proposal *p
 
 static struct waiting_load load_of(const struct member *m)
 {
-    /* The buffers of a full member may never drain, so its clients must not wait for that. */
+    /* The buffers of a member with a full disk may never drain, so count only the forwarded
+     * bytes. */
     if (!member_has_room(m) && relies_on_leader(m))
         return (struct waiting_load){m->forwarded_bytes, 0};
     size_t withheld = state_is_tight(m->state) ? m->waiting.limits->withheld : 0;
-    /* What is accepted must fit into the reserve. One burst can reach the limits for a small
-     * reserve, so they leave half of it for the requests that cross them, and for deletes. */
+    /* Accepted writes must fit in the reserved disk space. For a small reserve, scale the load up
+     * so that only half of the reserve is used. The other half is for the requests that exceed the
+     * limits, and for deletes. */
     unsigned shift = state_reserve_shift(m->state);
     shift += shift > 0;
     return (struct waiting_load){(consensus_pending_bytes(m->consensus) + m->forwarded_bytes)
@@ -217,15 +227,16 @@ static struct waiting_load load_of(const struct member *m)
                                  (state_unflushed_bytes(m->state) << shift) + withheld};
 }
 
-/* May an entry be proposed now, here or by the leader? Without one it waits, as in etcd. */
+/* Return true if an entry of this size can be proposed or forwarded now. As in etcd, a proposal
+ * waits while there is no leader. */
 static bool may_pass(const struct member *m, size_t bytes)
 {
     return consensus_connected_leader(m->consensus) != 0 &&
            waiting_may_pass(&m->waiting, bytes, load_of(m));
 }
 
-/* Keep the list in order of time limits: a proposal that has waited may be older than others that
- * have not. */
+/* Add the proposal to the log, or forward it to the leader. m->proposed is kept sorted by deadline,
+ * because a proposal that has waited in the queue may be older than others that have not. */
 static void propose(struct member *m, struct member_proposal *p)
 {
     struct list *after = m->proposed.prev;
@@ -265,9 +276,9 @@ static void make_entry(struct member *m, struct member_proposal *p, const struct
     raft_request_embed(entry, field, body);
 }
 
-/*~ 4. The request becomes the body of a log entry, with its user's name. Whatever must be refused
- * is refused here. After this the proposal waits for its entry, in propose_applied or
- * propose_dropped. */
+/*~ 4. The request and its user's name become the body of a log entry. Requests that must be
+ * refused are refused here. The proposal then waits until propose_applied or propose_dropped is
+ * called for its entry. */
 bool member_propose(struct member *m, struct member_proposal *p, const struct member_request *r)
 {
     const struct auth_who author = {.user = r->author};
@@ -283,16 +294,17 @@ bool member_propose(struct member *m, struct member_proposal *p, const struct me
         reply.error = ETCD_REQUEST_TOO_LARGE;
         why = MEMBER_WHY_TOO_LARGE;
     } else if (authorizes && limits_version(m->state) != 0) {
-        /* A denied request must not raise the NOSPACE alarm or learn the size of others' keys. */
+        /* Authorize first: a denied request must not raise the NOSPACE alarm or reveal the size of
+         * other users' keys. */
         reply.error = auth_authorize(m->state, r->who, r->field, r->body, &reply.denial);
         authorizes = false;
     }
     if (reply.error == ETCD_OK)
         reply.error = refusal(m, p, &entry, &why);
-    /* As in etcd, whoever asks. */
+    /* As in etcd, an active alarm refuses the request for every user, before authorization. */
     if (reply.error == ETCD_OK && r->who)
         reply.error = alarm_refusal(m->state, r->field, 0);
-    if (reply.error == ETCD_OK && authorizes) /* and once more when it is applied */
+    if (reply.error == ETCD_OK && authorizes) /* checked again when the entry is applied */
         reply.error = auth_authorize(m->state, r->who, r->field, r->body, &reply.denial);
     if (reply.error != ETCD_OK) {
         finish_refused(p, &reply, why);
@@ -341,7 +353,8 @@ void propose_waiting(struct member *m)
     struct waiter *w;
     while (m->filled && !is_handing_over(m) && !relies_on_leader(m) &&
            (w = waiting_pick(&m->waiting, needs_room)))
-        fail(proposal_of(w), ETCD_NO_SPACE, MEMBER_WHY_DISK_FULL); /* it would wait in vain */
+        /* the disk is full, so waiting cannot help */
+        fail(proposal_of(w), ETCD_NO_SPACE, MEMBER_WHY_DISK_FULL);
     m->filled = false;
     while ((w = waiting_excess(&m->waiting)))
         fail(proposal_of(w), ETCD_REQUEST_TOO_MANY_REQUESTS, MEMBER_WHY_SLOW_DISK);
@@ -363,9 +376,9 @@ void propose_waiting(struct member *m)
     }
 }
 
-/* ---- Out of the log ---- */
+/* ---- Applying ---- */
 
-/* Must the answer to an applied entry wait for storage? */
+/* Return true if the reply to an applied entry must wait for a database write. */
 static bool must_wait_for_storage(const struct member *m, const struct state_reply *reply)
 {
     if (reply->v2.index != 0)
@@ -385,7 +398,8 @@ static void report_outcome(struct member *m, struct member_proposal *p, struct s
     p->ops->done(p, reply, MEMBER_WHY_ERROR);
 }
 
-/* The leader counts a promotion, whichever member was asked for it. Call before voters_follow. */
+/* Count a learner's promotion on the leader, whichever member received the request. Call this
+ * before voters_follow. */
 static void count_promotion(struct member *m, struct slice entry)
 {
     struct raft_request r;
@@ -394,7 +408,7 @@ static void count_promotion(struct member *m, struct slice entry)
         env_count(m->env, learner_promotions, 1);
 }
 
-/* Does anybody need the reply? */
+/* Return true if an observer needs the replies to applied entries. */
 static bool is_observed(const struct member *m)
 {
     list_each (item, &m->observers)
@@ -403,11 +417,12 @@ static bool is_observed(const struct member *m)
     return false;
 }
 
-/*~ 7. The entry is committed (db/raft/consensus.c, driver_apply): apply it, then
- * tell its proposer. p is NULL for entries that were in the log when the process started. */
+/*~ 7. The entry is committed (db/raft/consensus.c, driver_apply): apply it, then notify its
+ * proposer. p is NULL for entries that were in the log when the process started. */
 bool propose_applied(struct member *m, const struct wal_entry *e, struct member_proposal *p)
 {
-    if (m->stopped[0]) /* the state may lack an earlier entry; the log has all of them */
+    /* A stopped member may have skipped an entry, so apply no more. They all remain in the log. */
+    if (m->stopped[0])
         return true;
     if (repair_halt_if_damaged(m))
         return false;
@@ -461,7 +476,7 @@ void propose_again(struct member *m, struct member_proposal *p)
 
 void propose_dropped(struct member *m, struct member_proposal *p, struct buf *body, uint64_t term)
 {
-    if (!p) /* our own: an alarm or compaction, which is asked for again */
+    if (!p) /* a background entry (alarm or compaction), which is proposed again later */
         return;
     if (p->stays || p->late || m->stopped[0]) {
         propose_refused(m, p, ETCD_LEADER_CHANGED, MEMBER_WHY_ERROR);
@@ -485,7 +500,8 @@ void propose_refused(struct member *m, struct member_proposal *p, enum etcd_erro
 
 void propose_swept(struct member *m)
 {
-    bool damaged = kv_sweep_is_damaged(state_kv(m->state)); /* it will never end */
+    /* If so, the compaction will never finish. */
+    bool damaged = kv_sweep_is_damaged(state_kv(m->state));
     list_each (item, &m->sweeping) {
         struct member_proposal *p = CONTAINER_OF(item, struct member_proposal, link);
         struct state_reply reply = p->reply;

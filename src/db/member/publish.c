@@ -4,7 +4,7 @@
 #include "db/member/inner.h"
 #include "db/state/members.h"
 
-#define AGAIN_MS 1000u /* after one that did not get through */
+#define AGAIN_MS 1000u /* delay before another attempt to publish */
 
 bool publish_is_known(const struct member *m, const struct pb_member *noted)
 {

@@ -11,7 +11,8 @@ static void ready(struct read_waiter *w, enum rc rc)
     list_remove(&r->link);
     if (rc != RC_OK)
         env_count(r->member->env, read_indexes_failed, 1);
-    if (rc == RC_OK && *member_conflict(r->member)) /* a sole voter is its own quorum even then */
+    /* A sole voter confirms its own reads even during a history conflict, so fail the read here. */
+    if (rc == RC_OK && *member_conflict(r->member))
         r->done(r, RC_TIMEOUT);
     else
         r->done(r, rc == RC_OK && !storage_damage(r->member->storage) ? RC_OK : RC_CLOSED);
@@ -24,7 +25,7 @@ void member_read(struct member *m, struct member_read *r)
     r->due_ns = member_due(m);
     list_init(&r->link);
     list_add_tail(&m->reads, &r->link);
-    consensus_read(m->consensus, &r->waiter); /* r may be gone after */
+    consensus_read(m->consensus, &r->waiter); /* r may have been freed on return */
 }
 
 void member_read_cancel(struct member_read *r)

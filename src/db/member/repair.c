@@ -51,8 +51,9 @@ bool member_needs_snapshot(const struct member *m, uint64_t index)
     return m->opt.repairs ? index >= member_repair_index(m) : index > state_applied(m->state);
 }
 
-/* The member list was in the database. The record of runs takes its place: it lists only current
- * members, and proves that a peer still has the history that this member has shared with it. */
+/* The member list was lost with the database, so use the runs file (runs.h) instead. It lists only
+ * current members, and proves that the peer still has the history that it shared with this
+ * member. */
 bool member_can_repair_from(const struct member *m, uint64_t id)
 {
     const struct conflict *c = m->conflict;

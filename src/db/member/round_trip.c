@@ -4,7 +4,7 @@
 
 #define NS_PER_US       1000u
 #define HIGH_PERCENTILE 95u
-#define HIGH_PERIODS    4u /* a high round trip was reached in at least this many periods */
+#define HIGH_PERIODS    4u /* a delay must occur in this many periods to count as repeated */
 #define PEAK_PERIODS    2u
 
 uint32_t samples_us(uint64_t ns)
@@ -59,12 +59,14 @@ struct condition_ping round_trip_ping(struct round_trip *r, uint64_t now_ns)
 
 void round_trip_receive(struct round_trip *r, const struct condition_ping *ping, uint64_t now_ns)
 {
-    /* After a retransmission, several pings arrive together, and the oldest shows the delay. */
+    /* Echo only the oldest unanswered ping. After a retransmission, several pings arrive together,
+     * and only the oldest shows the full delay. */
     if (r->echo_ns == 0) {
         r->echo_ns = ping->sent_ns;
         r->arrived_ns = now_ns;
     }
-    /* An echo may also be meant for an earlier process, whose clock was different. */
+    /* Ignore an echo of a ping from before this process started, because that clock was
+     * different. */
     if (r->first_ns == 0 || ping->echo_ns < r->first_ns || ping->echo_ns > now_ns)
         return;
     uint32_t total_us = samples_us(now_ns - ping->echo_ns);
@@ -75,7 +77,7 @@ void round_trip_receive(struct round_trip *r, const struct condition_ping *ping,
     r->maxima_us[0] = (uint32_t)max_u64(r->maxima_us[0], us);
 }
 
-/* A period lasts until it has a sample. */
+/* A period without a sample is extended instead of ended. */
 void round_trip_end_period(struct round_trip *r)
 {
     if (r->maxima_us[0] == 0)
@@ -90,7 +92,8 @@ static uint32_t reached_in(const struct round_trip *r, size_t periods)
     return select_value(r->maxima_us, ROUND_TRIP_PERIODS, ROUND_TRIP_PERIODS - periods);
 }
 
-/* Each member may be late both when it sends and when it receives. */
+/* Subtract the members' scheduling delay twice, because each may be late both when it sends and
+ * when it receives. */
 static uint32_t without_lateness(const struct round_trip *r, uint64_t us, uint64_t late_us)
 {
     return (uint32_t)max_u64(r->base_us, us - min_u64(us, 2 * late_us));

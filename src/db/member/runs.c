@@ -156,7 +156,8 @@ static enum rc store(const struct runs *r)
     struct disk *disk = r->env->disk;
     struct file *file = NULL;
     runs_record_encode(&r->writing, &bytes);
-    /* After a failed sync, the pages of an old temporary file may look written and not be. */
+    /* Do not reuse an old temporary file: after a failed sync, its pages may look written although
+     * they are not on disk. */
     (void)disk_unlink(disk, temporary, NULL);
     enum rc rc = disk_open(disk, temporary, DISK_CREATE | DISK_EXCLUSIVE, &file, NULL);
     if (rc == RC_OK)

@@ -9,17 +9,17 @@
 
 #define TRIM_POLL_NS (100ull * NS_PER_MS)
 
-/* One scrub. It belongs to the worker while a step runs. */
+/* The state of one scrub pass. While a step is running, only the worker thread may use it. */
 struct pass {
     bool begun;
-    bool in_wal; /* the database is verified */
+    bool in_wal; /* the database is done, and the WAL is being verified */
     uint64_t begun_ns;
-    uint64_t safe_index;   /* of the database, at the beginning */
-    uint64_t unused_bytes; /* in the database file, at the beginning */
-    uint64_t damaged_seq;  /* the damaged WAL segment that was known at the beginning */
+    uint64_t safe_index;   /* the database's durable index when the pass began */
+    uint64_t unused_bytes; /* free space in the database file when the pass began */
+    uint64_t damaged_seq;  /* the damaged WAL segment that was known when the pass began */
     struct storage_check *database;
     struct wal_check wal;
-    enum rc rc; /* of the last step */
+    enum rc rc; /* result of the last step */
     uint64_t step_ns;
 };
 
@@ -30,11 +30,12 @@ struct scrub {
     struct job job;
     bool busy;
     bool yielding;        /* a defragmentation waits for the running step */
-    bool shrink_hindered; /* free pages were to be released while the scrub held them */
+    bool shrink_hindered; /* the scrub's view has prevented the release of free pages */
     uint64_t retry_ns;    /* no scrub begins before this time */
     struct timer trim;
     uint64_t damaged_seq; /* the damaged WAL segment that was reported, or 0 */
-    /* Entries up to this index were durable in a database that was verified after that report. */
+    /* Entries up to this index are durable in a database that was verified after the WAL damage was
+     * reported. */
     uint64_t verified_index;
 };
 
@@ -58,7 +59,8 @@ static void close_database(struct scrub *s)
 static void end_pass(struct scrub *s, uint64_t next_ns)
 {
     close_database(s);
-    /* On a full disk, the database keeps its free pages unless it is told otherwise. */
+    /* Release the free pages that the scrub was holding. On a nearly full disk, do so only if a
+     * defragmentation was requested. */
     if (s->yielding || (s->shrink_hindered && !state_is_tight(s->m->state)))
         state_shrink(s->m->state);
     s->shrink_hindered = s->yielding = false;
@@ -114,7 +116,8 @@ static uint64_t pause_ns(const struct scrub *s)
     struct storage_stats stats;
     storage_stats(s->m->storage, &stats);
     uint64_t allowed = s->pass.unused_bytes + SCRUB_GROWTH_BYTES + stats.used_bytes / 4;
-    /* A follower may be waiting for the entries of a damaged segment. */
+    /* Do not pause if the file is growing too much, or if a WAL segment is damaged: a follower may
+     * be waiting for its entries. */
     if (s->damaged_seq || unused_bytes(&stats) > allowed)
         return 0;
     uint64_t ms = s->pass.step_ns * SCRUB_PAUSE_FACTOR / NS_PER_MS;
@@ -123,7 +126,8 @@ static uint64_t pause_ns(const struct scrub *s)
     return (ms > SCRUB_PAUSE_MS_MIN ? ms : SCRUB_PAUSE_MS_MIN) * NS_PER_MS;
 }
 
-/* The next step always waits for a timer, so that draining the queue takes one step at most. */
+/* Start the next step from a timer, never directly, so that draining the worker queue waits for at
+ * most one step. */
 static void step_done(struct job *job)
 {
     struct scrub *s = CONTAINER_OF(job, struct scrub, job);
@@ -154,7 +158,8 @@ static void begin_step(struct timer *t)
                                 .safe_index = m->safe_index,
                                 .unused_bytes = unused_bytes(&stats),
                                 .damaged_seq = s->damaged_seq};
-    /* The scrub may hold half of the room. room_bytes counts the held pages as free. */
+    /* The scrub's view prevents the reuse of freed pages, and may hold at most half of the free
+     * space. room_bytes counts the held pages as free. */
     bool fills_disk = unused_bytes(&stats) > s->pass.unused_bytes + stats.room_bytes / 2;
     if (is_halted(m)) {
         abandon(s, "the member has stopped");
@@ -177,7 +182,7 @@ static void trim_damage(struct timer *t)
     env_after(m->env, t, TRIM_POLL_NS);
     if (d.trim_index == UINT64_MAX) {
         if (!wal_is_tight(m->wal) && wal_hard_is_durable(m->wal))
-            wal_repeat_hard_state(m->wal); /* that batch begins a new segment */
+            wal_repeat_hard_state(m->wal); /* this write starts a new segment */
     } else if (m->safe_index < d.trim_index) {
         state_request_sync(m->state);
     } else if (s->verified_index >= d.trim_index) {

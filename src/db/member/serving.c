@@ -4,21 +4,23 @@
 #include "db/member/inner.h"
 #include "db/state/members.h"
 
-/* Nothing is committed without the only voter, so its own log is complete. It must not wait for a
- * read or a publication: on a full disk neither would finish. */
+/* Return true if this member is the only voter. Its log is then complete, so it need not wait for a
+ * read or for publishing its URLs before it serves. On a full disk, neither would finish. */
 static bool is_only_voter(const struct member *m)
 {
     return consensus_is_leader(m->consensus) && consensus_quorum(m->consensus).voters == 1;
 }
 
-/* The first clients of a new server must not be served at the lowest cluster level. The wait is
- * limited, because on a full disk the raise may never be proposed. */
+/* Return true while a new cluster waits for its first feature level raise, so that the first
+ * clients are not served at the lowest level. The wait is limited, because on a full disk the raise
+ * may never be proposed. */
 static bool awaits_level(const struct member *m)
 {
     return env_now_ns(m->env) < m->serving.founding_until_ns && level_awaits_first_raise(m);
 }
 
-/* Test the client URLs, because a restore writes the members without them. */
+/* Return true if this member has published its client URLs. Being in the member list is not enough,
+ * because a restore adds members without client URLs. */
 static bool has_ever_published(const struct member *m)
 {
     const struct pb_member *self = members_find(state_members(m->state), m->id.member);
@@ -39,7 +41,7 @@ static void on_confirmed(struct read_waiter *w, enum rc rc)
 void serving_begin(struct member *m)
 {
     m->serving.leaderless_ns = env_now_ns(m->env);
-    if (is_only_voter(m)) { /* consensus_start has applied its whole log */
+    if (is_only_voter(m)) { /* consensus_start has already applied the whole log */
         m->serving.founding_until_ns =
             env_now_ns(m->env) + (uint64_t)MEMBER_WAIT_MS_MAX * NS_PER_MS;
         m->serving.all = !awaits_level(m);
@@ -75,7 +77,7 @@ static enum member_service possible_service(const struct member *m)
     if (storage_damage(m->storage) || (m->opt.repaired && !m->serving.all) ||
         member_is_suspended(m) || initial_auth_next(m))
         return MEMBER_SERVES_NOTHING;
-    /* A database that was built again from etcd's files may be weeks old. */
+    /* A database that was rebuilt from etcd's files may be weeks old. */
     if (m->delegate && !m->serving.all &&
         state_applied(m->state) < consensus_committed(m->consensus))
         return MEMBER_SERVES_NOTHING;
@@ -93,7 +95,7 @@ enum member_service member_service(const struct member *m)
     return m->serving.restricted && service > m->serving.most ? MEMBER_SERVES_NOTHING : service;
 }
 
-/* While there is no leader, a renewal waits for the next one. */
+/* During a leader election, renewals are accepted too, and wait for the next leader. */
 bool member_forwards_renewals(const struct member *m)
 {
     uint64_t leader = consensus_leader(m->consensus);

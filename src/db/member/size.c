@@ -5,7 +5,8 @@
 #include "wire/field.h"
 #include "wire/raft_request.h"
 
-/* etcd's request IDs have the low 16 bits of the member's ID above 48 bits of time. */
+/* Return a request ID of the size that etcd would use: the low 16 bits of the member ID, followed
+ * by 48 bits of time. */
 static uint64_t typical_id(uint64_t member)
 {
     return (member & UINT16_MAX) << 48 | 1ull << 47;
@@ -16,7 +17,8 @@ static size_t embedded_len(uint32_t field, size_t n)
     return varint_len(TAG_BYTES(field)) + varint_len(n) + n;
 }
 
-/* Some clients also send the fields that have their default value. etcd does not count those. */
+/* Return the request's size after re-encoding. Some clients send fields that have their default
+ * value, and etcd does not count those. */
 static size_t canonical_len(uint32_t field, struct slice request)
 {
     AUTO(arena_fini) struct arena arena = {0};

@@ -1,4 +1,4 @@
-/* Answers simple questions about a member. */
+/* Simple accessors for a member's state. */
 #include "db/member/inner.h"
 
 struct member_identity member_identity(const struct member *m)

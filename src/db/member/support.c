@@ -10,7 +10,8 @@ static size_t find_peer(const struct member *m, uint64_t id)
     return i;
 }
 
-/* The table is larger than a cluster can be, so it has an entry that is not a member's. */
+/* Find a slot whose peer is not a member. One exists, because the table has more slots than a
+ * cluster can have members. */
 static size_t find_unused(const struct member *m)
 {
     size_t i = 0;

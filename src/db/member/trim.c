@@ -1,8 +1,9 @@
 /* Decides when the log is trimmed, and how many entries it keeps.
  *
- * The log is limited both in entries and in bytes. A leader exceeds the byte limit for a follower
- * that would otherwise need a larger snapshot. Every member exceeds both limits for a member that
- * receives a snapshot, so that a leader change does not make another snapshot necessary. */
+ * The log is limited both in entries and in bytes. A leader exceeds the byte limit for a lagging
+ * follower if a snapshot would be larger than the missing entries. Every member exceeds both limits
+ * while a member receives a snapshot, so that a leader change does not make another snapshot
+ * necessary. */
 #include "core/base/compare.h"
 #include "core/env/metrics.h"
 #include "db/member/conflict_inner.h"
@@ -46,8 +47,8 @@ static uint64_t confirmed_since(const struct member *m, const struct log_hold *h
     return match > h->match ? match : 0;
 }
 
-/* Returns false if the hold has ended. A member that is slower than the writes would never catch
- * up, so its hold ends too. */
+/* Extend the hold on the log, or return false if it should end. It also ends if the member's lag is
+ * not decreasing, because the member would never catch up. */
 static bool renew_hold(const struct member *m, struct log_hold *h)
 {
     uint64_t confirmed = confirmed_since(m, h);
@@ -91,7 +92,8 @@ static uint64_t index_for_followers(const struct member *m, uint64_t limit)
     return index;
 }
 
-/* With large entries, trim_step alone would let the log take gigabytes. */
+/* Trim the log to its byte limit. With large entries, trim_step alone would let the log grow to
+ * gigabytes. */
 static void limit_log_bytes(struct member *m, uint64_t safe_index)
 {
     uint64_t steps = min_u64(max_u64(m->opt.trim_step / MEMBER_LOG_STEP, 1), UINT32_MAX);
@@ -100,7 +102,8 @@ static void limit_log_bytes(struct member *m, uint64_t safe_index)
     uint64_t confirmed = index_for_followers(m, limit);
     for (size_t i = 0; i < m->hold_n; i++)
         confirmed = min_u64(confirmed, confirmed_since(m, &m->holds[i]));
-    /* libraft continues after a follower's last entry only if that entry is still in the log. */
+    /* Keep the follower's last entry too: libraft can continue after it only if it is still in the
+     * log. */
     index = min_u64(index, confirmed > 0 ? confirmed - 1 : 0);
     bool promised = m->opt.keeps_trailing && state_members(m->state)->n > 1;
     uint64_t kept = max_u64(safe_index - index, promised ? m->opt.trailing : 0);
@@ -115,7 +118,8 @@ static bool is_trim_due(const struct member *m, uint64_t index)
 
 void trim_log(struct member *m, uint64_t safe_index)
 {
-    bool tight = wal_is_tight(m->wal) || state_is_tight(m->state); /* keep but what is lacking */
+    /* When disk space is low, keep only the entries that the database lacks. */
+    bool tight = wal_is_tight(m->wal) || state_is_tight(m->state);
     wal_set_lean(m->wal, state_is_tight(m->state));
     bool due = is_trim_due(m, safe_index);
     if (due)
@@ -130,8 +134,9 @@ void trim_log(struct member *m, uint64_t safe_index)
     limit_log_bytes(m, safe_index);
 }
 
-/* Nothing in the WAL shows that its newest segment is missing. A start notices the loss only if the
- * database has an entry of that segment, so the database stores one early. */
+/* Commit an entry of a new WAL segment to the database early. The WAL itself cannot show that its
+ * newest segment is missing; startup detects that only if the database has an entry from that
+ * segment. */
 static void record_new_segment(struct member *m)
 {
     uint64_t before = wal_index_beyond(m->wal, 0);
@@ -140,7 +145,8 @@ static void record_new_segment(struct member *m)
         state_flush_now(m->state);
     } else if (m->segment_unsynced) {
         m->segment_unsynced = false;
-        state_request_sync(m->state); /* a power failure could still undo that commit */
+        /* Sync the commit, because a power failure could still undo it. */
+        state_request_sync(m->state);
     }
 }
 
@@ -150,13 +156,16 @@ void trim_turn(struct member *m)
         return;
     renew_holds(m);
     record_new_segment(m);
-    /* The next commit waits for the WAL, so it cannot be the one that gives the WAL space. */
+    /* Trim now if the WAL is low on space. The next database commit waits for the WAL, so the WAL
+     * cannot wait for that commit to free space. */
     if (wal_is_tight(m->wal) && state_applied(m->state) > wal_durable_index(m->wal))
         trim_log(m, m->safe_index);
-    /* On a full disk, a commit may release the reserve. One segment must not take all of it. */
+    /* On a full disk, a commit may release the database's reserved space. Use small segments, so
+     * that one segment cannot take all of it. */
     wal_set_small(m->wal, state_reserve_shift(m->state) > 0);
     if (is_trim_due(m, state_applied(m->state)))
-        state_request_flush(m->state); /* --snapshot-count also holds for short bursts */
+        /* Commit now, so that --snapshot-count is also honored for short bursts. */
+        state_request_flush(m->state);
 }
 
 uint64_t trim_first_index(const struct member *m, uint64_t stored)

@@ -10,7 +10,7 @@
 #include "db/raft/consensus.h"
 
 struct unmarked {     /* {0} means that nothing is known about any entry */
-    uint64_t applied; /* index and term of the database */
+    uint64_t applied; /* index and term of the last entry applied to the database */
     uint64_t applied_term;
     uint64_t first; /* the entries from this index to `applied` have no term mark */
     /* The WAL contains the last applied entry, which proves that the WAL's earlier entries are the

@@ -6,8 +6,8 @@
 #include "db/state/alarm.h"
 #include "db/v2store/store.h"
 
-/* Counting a large directory takes long, and is needless while there is room to delete all nodes.
- */
+/* Return the number of nodes that the request deletes, or an upper bound. Counting a large
+ * directory is slow, and unnecessary while there is disk space to delete all nodes. */
 static uint64_t deletes_of(struct member *m, const struct v2_request *r)
 {
     const struct v2_store *s = state_v2(m->state);
@@ -63,7 +63,7 @@ static bool propose_expiry(struct member *m, int64_t now_ns)
     return member_propose_now(m, &m->expiry.proposal, RAFT_REQUEST_V2, buf_slice(&body));
 }
 
-/* The turn that follows the timer looks. */
+/* The timer only wakes the event loop, which then calls expiry_step. */
 static void wake(struct timer *t)
 {
     (void)t;
