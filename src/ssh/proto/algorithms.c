@@ -11,8 +11,8 @@
 static const struct algorithm {
     unsigned purposes;
     const char *name;
-    const char *plain; /* of a certificate's: the name of its signatures */
-    const char *blob;  /* the name in its blobs, where that is another (RFC 8332 3) */
+    const char *plain; /* for a certificate algorithm, the name used in signatures */
+    const char *blob;  /* key type name in the blob, if different (RFC 8332 section 3) */
 } algorithms[] = {
     {TO(SSH_FOR_KEX), "mlkem768x25519-sha256"},
     {TO(SSH_FOR_KEX), "curve25519-sha256"},
@@ -36,7 +36,8 @@ static const struct algorithm {
     {KEYS, "rsa-sha2-512", NULL, "ssh-rsa"},
     {KEYS, "rsa-sha2-256", NULL, "ssh-rsa"},
 
-    /* GCM first: processors do it themselves, and CVE-2023-48795 cannot touch it. */
+    /* AES-GCM comes first: CPUs accelerate it, and it is not affected by Terrapin
+     * (CVE-2023-48795). */
     {TO(SSH_FOR_CIPHER), "aes256-gcm" OPENSSH},
     {TO(SSH_FOR_CIPHER), "aes128-gcm" OPENSSH},
     {TO(SSH_FOR_CIPHER), "chacha20-poly1305" OPENSSH},
@@ -72,7 +73,8 @@ const char *ssh_algorithm_find(enum ssh_purpose purpose, struct slice name)
     return a ? a->name : NULL;
 }
 
-/* Append those that are not there yet, and that the patterns do or do not match. */
+/* Append the algorithms that match the patterns (or, if `matching` is false, that do not). Skip
+ * those already in `out`. */
 static void add(enum ssh_purpose purpose, struct slice patterns, bool matching, struct buf *out)
 {
     const char *name;
@@ -85,7 +87,7 @@ static void add(enum ssh_purpose purpose, struct slice patterns, bool matching, 
 char *ssh_algorithms_select(enum ssh_purpose purpose, const char *setting)
 {
     struct buf out = {0};
-    if (!setting || *setting == '+') /* there is nothing that is not offered anyway */
+    if (!setting || *setting == '+') /* "+" adds nothing: the default is all algorithms */
         setting = "*";
     struct slice list = slice_str(setting + (*setting == '-' || *setting == '^'));
     for (struct slice one; *setting != '-' && ssh_names_next(&list, &one);)

@@ -15,12 +15,11 @@
 #include "ssh/proto/inner.h"
 #include "ssh/proto/request.h"
 
-#define SLOWEST_BYTES_PER_S                                                                        \
-    640u                    /* the first checkpoints are close enough for a link of this rate */
-#define PACKET_MIN    1024u /* bytes of data that a packet may always have */
-#define SPACING_SHARE 32u   /* of the bytes that were confirmed in the last two intervals */
-#define BACKLOG_MIN   4096u /* fewer bytes do not delay a message noticeably */
-#define HEARTBEAT_NS  (500ull * NS_PER_MS)
+#define SLOWEST_BYTES_PER_S 640u  /* link speed assumed for the initial checkpoint spacing */
+#define PACKET_MIN          1024u /* checkpoints never limit a packet's data to less than this */
+#define SPACING_SHARE       32u   /* spacing grows by 1/32 of the recently confirmed bytes */
+#define BACKLOG_MIN         4096u /* fewer bytes do not delay a message noticeably */
+#define HEARTBEAT_NS        (500ull * NS_PER_MS)
 
 static uint64_t interval_ns(const struct ssh_alive *a)
 {
@@ -60,8 +59,10 @@ static void on_checkpoint(void *arg, enum rc rc, struct slice body)
     a->confirmed = position;
 }
 
-/* Go's library stops reading when 16 requests wait for their answers, and cannot answer until it
- * has read our part of its key exchange. Programs that use the library have names of their own. */
+/* Return the limit on unanswered checkpoints. Go's SSH library stops reading when 16 requests are
+ * unanswered, and during a key exchange it cannot answer until it has read our exchange messages.
+ * Programs that use that library set their own version strings, so every unknown peer gets the low
+ * limit. */
 static size_t checkpoints_max(const struct ssh_session *s)
 {
     static const char *const known[] = {"SSH-2.0-OpenSSH", "SSH-2.0-dropbear", SSH_PRODUCT};
@@ -71,7 +72,8 @@ static size_t checkpoints_max(const struct ssh_session *s)
     return SSH_CHECKPOINTS_FEW;
 }
 
-/* Bytes of data from one checkpoint to the next; UINT64_MAX: none is to be sent. */
+/* Return the number of data bytes between checkpoints, or UINT64_MAX if no checkpoint may be sent
+ * now. */
 static uint64_t spacing_of(const struct ssh_session *s)
 {
     const struct ssh_alive *a = &s->alive;
@@ -106,7 +108,7 @@ void alive_sent(struct ssh_session *s, size_t n)
     ssh_request_send(s, &(struct ssh_request){SSH_REQUEST_PROBE}, on_checkpoint, s);
 }
 
-/* ---- The transport ---- */
+/* ---- Delivery progress of the underlying connection ---- */
 
 static struct transit transit_of(const struct ssh_session *s)
 {
@@ -141,9 +143,10 @@ struct transit ssh_session_transit(const struct ssh_session *s)
     return t;
 }
 
-/* ---- Silence ---- */
+/* ---- Handling a silent peer ---- */
 
-/* Another moat, as a hub or a relay, resolves names on threads and goes on answering. */
+/* Record that the peer may block while it resolves this channel's host name. A moat peer is exempt:
+ * it resolves names on threads and keeps answering probes. */
 void alive_opening(struct ssh_channel *c, const struct ssh_open *open)
 {
     if (open->kind != SSH_CHANNEL_DIRECT || !address_needs_lookup(&open->addr) ||
@@ -153,9 +156,9 @@ void alive_opening(struct ssh_channel *c, const struct ssh_open *open)
     c->probes_before = c->session->alive.probes_sent;
 }
 
-/* A request that was sent after the first unanswered probe does not explain the silence. Neither
- * does one that was sent before an answered probe: the peer has finished that lookup. A name that
- * was resolved quickly before is no exception, because the name server may have failed since. */
+/* Return true if a pending DNS lookup at the peer may explain its silence. An open request counts
+ * only if it was sent before the first unanswered probe and after every answered probe. A name that
+ * resolved quickly earlier counts too, because the name server may have failed since. */
 static bool is_resolving(const struct ssh_session *s)
 {
     uint64_t probed_ns = s->alive.heard_ns + interval_ns(&s->alive);
@@ -168,7 +171,8 @@ static bool is_resolving(const struct ssh_session *s)
     return false;
 }
 
-/* Twice the time that the unconfirmed data needs at the rate seen so far. */
+/* Estimate the seconds needed to deliver the unconfirmed data: twice the time at the measured rate,
+ * or the time at SLOWEST_BYTES_PER_S if no rate is known. */
 static double backlog_s(const struct ssh_alive *a)
 {
     double waiting = (double)(a->sent - a->confirmed);
@@ -190,8 +194,8 @@ static bool is_excused(const struct ssh_session *s, uint64_t silent_ns)
            silent_s < SSH_BACKLOG_S;
 }
 
-/* Progress is dated at the previous poll, so that a link that breaks is noticed no later than
- * a silent peer. */
+/* Treat delivery progress as a sign of life. The progress is backdated to the previous poll, so
+ * that a broken link is detected as quickly as a silent peer. */
 static void poll_transport(struct ssh_session *s)
 {
     struct ssh_alive *a = &s->alive;
@@ -253,7 +257,8 @@ void ssh_session_keep_alive(struct ssh_session *s, uint32_t interval_ms, uint32_
 
 /* ---- Heartbeats ---- */
 
-/* It is sealed at once, because it is also needed during an exchange (RFC 4253 7.1 allows it). */
+/* The packet is encrypted directly instead of queued, because heartbeats are also needed during a
+ * key exchange (RFC 4253 section 7.1 allows this). */
 void ssh_session_send_ignore(struct ssh_session *s)
 {
     if (s->phase <= PHASE_KEYS || ssh_is_over(s) || s->sealed.n > 0)

@@ -11,12 +11,12 @@
 #include <openssl/sha.h>
 
 #define SUBKEYS     18
-#define BOX         256 /* words in each of the four */
+#define BOX         256 /* words in each of the four S-boxes */
 #define STATE_WORDS (SUBKEYS + 4 * BOX)
 #define KEY_WORDS   (SHA512_DIGEST_LENGTH / 4)
 #define HASH_LEN    32
 #define REPEATS     64
-#define GUARD_BITS  64 /* of pi, beyond those that we need: they take the errors of rounding */
+#define GUARD_BITS  64 /* extra bits of pi that absorb rounding errors */
 
 struct blowfish {
     uint32_t words[STATE_WORDS];
@@ -28,7 +28,7 @@ static void load_words(const uint8_t *bytes, uint32_t *out, size_t n)
         out[i] = __builtin_bswap32(load_u32(bytes + 4 * i));
 }
 
-/* ---- The first state: the digits of pi behind the point ---- */
+/* ---- The initial Blowfish state: the fractional digits of pi ---- */
 
 /* 2^scale * arctan(1/x), by Gregory's series. */
 static BIGNUM *arctan_of_inverse(BN_ULONG x, int scale)
@@ -47,7 +47,7 @@ static BIGNUM *arctan_of_inverse(BN_ULONG x, int scale)
     return sum;
 }
 
-/* Machin: pi = 16 arctan(1/5) - 4 arctan(1/239). */
+/* Compute pi with Machin's formula: pi = 16 arctan(1/5) - 4 arctan(1/239). */
 static void blowfish_init(struct blowfish *b)
 {
     const int scale = STATE_WORDS * 32 + GUARD_BITS;
@@ -95,9 +95,9 @@ static void expand_key(struct blowfish *b, const uint32_t *mixed_in, const uint3
     }
 }
 
-/* ---- The derivation ---- */
+/* ---- Key derivation ---- */
 
-struct derivation { /* all in one place, to be wiped */
+struct derivation { /* all secret state, in one struct so that it can be wiped */
     struct blowfish first;
     struct blowfish state;
     uint8_t digest[SHA512_DIGEST_LENGTH];
@@ -126,7 +126,8 @@ void ssh_bcrypt_pbkdf(struct slice passphrase, struct slice salt, uint32_t round
                       size_t n)
 {
     struct derivation d;
-    const struct slice last = slice_of(d.hash, HASH_LEN); /* little-endian, unlike bcrypt's own */
+    /* little-endian, unlike standard bcrypt */
+    const struct slice last = slice_of(d.hash, HASH_LEN);
     const size_t blocks = (n + HASH_LEN - 1) / HASH_LEN;
     must(rounds > 0);
     blowfish_init(&d.first);
@@ -138,7 +139,8 @@ void ssh_bcrypt_pbkdf(struct slice passphrase, struct slice salt, uint32_t round
         buf_append_u32_big(&counted, block + 1);
         for (uint32_t round = 0; round < rounds; round++) {
             hash(&d, round == 0 ? buf_slice(&counted) : last);
-            /* The blocks are interleaved: no part of the key can be had for less than the whole. */
+            /* Interleave the output blocks, so that computing part of the key costs as much as
+             * computing all of it. */
             for (size_t at = block; at < n; at += blocks)
                 out[at] ^= last.p[at / blocks];
         }

@@ -35,7 +35,8 @@ void ssh_cert_issue(const struct ssh_cert *cert, const struct pki_key *ca, struc
     ssh_wr_string(out, slice_str(cert->key.type->certified));
     ssh_wr_string(out, cert->nonce.n > 0 ? cert->nonce : slice_of(random.nonce, NONCE_BYTES));
     buf_append_slice(out, cert->key.fields);
-    buf_append_u64_big(out, cert->serial ? cert->serial : random.serial | 1); /* 0 means none */
+    /* never 0, which means "no serial" */
+    buf_append_u64_big(out, cert->serial ? cert->serial : random.serial | 1);
     buf_append_u32_big(out, cert->kind);
     ssh_wr_string(out, cert->id);
     ssh_wr_string(out, cert->principals);
@@ -98,7 +99,8 @@ enum rc ssh_cert_parse(struct slice blob, struct ssh_cert *out, struct err *err)
     return RC_OK;
 }
 
-/* A signature that cannot be verified need not be forged. */
+/* Explain why a certificate's signature was not verified. Besides forgery, the cause may be an
+ * unusable CA key or a SHA-1 signature. */
 static enum rc blame(struct slice ca, struct slice signature, enum rc rc, struct err *err)
 {
     struct ssh_key key;
@@ -159,9 +161,10 @@ enum rc ssh_key_claimed(struct slice blob, struct ssh_key *out, struct err *err)
     return rc;
 }
 
-/* ---- Judging ---- */
+/* ---- Validation ---- */
 
-/* flags: the names of options without data. once: of those that must not be repeated. */
+/* Validate a list of certificate options. `flags` names the options that must have no data, and
+ * `once` names those that must not be repeated. */
 static enum rc check_options(struct slice list, struct slice flags, struct slice once,
                              struct err *err)
 {

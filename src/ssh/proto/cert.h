@@ -16,13 +16,13 @@ struct ssh_cert { /* Unset fields are zero. All slices are borrowed. */
     struct ssh_key key;      /* the certified public key */
     uint64_t serial;         /* 0 means a random serial number when issuing */
     struct slice id;         /* the key ID, which sshd logs */
-    struct slice principals; /* the account or host names that it is valid for */
+    struct slice principals; /* the account or host names for which it is valid */
     uint64_t from_s;         /* start of validity, in Unix seconds */
     uint64_t until_s;        /* expiry time: the first second that is not valid */
     struct slice critical;   /* options that a verifier must understand */
     struct slice extensions; /* options that a verifier may ignore */
     struct slice signer;     /* the CA's public key blob; set only by parsing */
-    struct slice nonce;      /* for issuing; empty means a random one */
+    struct slice nonce;      /* used only for issuing; if empty, a random nonce is used */
 };
 
 /* Append a certificate option to `list`. Call this in order of option name. `value` is NULL for an

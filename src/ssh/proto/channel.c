@@ -11,12 +11,12 @@
 #define LOST     "the SSH session has ended"
 #define TOO_MANY "open failed: this session has reached its channel limit"
 
-/* RFC 4254 6.1 and 7.2, OpenSSH's PROTOCOL 2.4 */
+/* Channel types (RFC 4254 sections 6.1 and 7.2; OpenSSH PROTOCOL, section 2.4). */
 static const struct type {
     const char *name;
     enum ssh_channel_kind kind;
     bool is_path;
-    size_t reserved; /* zeros behind the path */
+    size_t reserved; /* number of zero bytes that follow the path in the open request */
 } types[] = {
     {"session", SSH_CHANNEL_SESSION},
     {"direct-tcpip", SSH_CHANNEL_DIRECT},
@@ -33,7 +33,7 @@ const char *ssh_refusal_text(enum ssh_refusal refusal)
     return texts[refusal];
 }
 
-/* ---- Life ---- */
+/* ---- Channel states ---- */
 
 static void channel_move(struct ssh_channel *c, enum ssh_channel_state next)
 {
@@ -87,8 +87,9 @@ static void close_layer(struct ssh_channel *c)
         layer->ops->close(layer, c->why);
 }
 
-/* Draw the consequences of what has happened; never within a call of the layer's. A close of the
- * peer's is answered when the layer has had all: until then the channel counts, and its memory. */
+/* Apply pending state changes. Never call this function from inside a call by the layer. The peer's
+ * CLOSE is answered only after the layer has received all data; until then, the channel and its
+ * memory count towards the limits. */
 static void advance_state(struct ssh_channel *c)
 {
     if (c->state == CHANNEL_OPEN && flow_feed(c, false) && c->close_received)
@@ -169,7 +170,7 @@ struct ssh_channel *ssh_channel_open(struct ssh_session *s, const struct ssh_ope
     if (open->kind != SSH_CHANNEL_SESSION)
         ssh_wr_address(&where, &open->addr);
     if (open->kind != SSH_CHANNEL_SESSION && !open->addr.is_path) {
-        /* Go's library refuses an origin that is no address with a port. */
+        /* Go's SSH library rejects an originator that is not an IP address with a nonzero port. */
         static const struct address unknown = {"127.0.0.1", UINT16_MAX};
         ssh_wr_address(&where, open->origin.port > 0 ? &open->origin : &unknown);
     }
@@ -266,7 +267,7 @@ void ssh_channel_accept(struct ssh_channel *c, struct layer *layer)
 void ssh_channel_refuse(struct ssh_channel *c, enum ssh_refusal refusal, const char *text)
 {
     must(c->state == CHANNEL_OFFERED);
-    if (refusal == SSH_REFUSAL_LOST) /* that of another session, passed on */
+    if (refusal == SSH_REFUSAL_LOST) /* not a protocol code; relayed from another session */
         refusal = SSH_REFUSAL_CONNECT_FAILED;
     if (c->session)
         ssh_send(c->session, MSG_CHANNEL_OPEN_FAILURE, "uust", c->peer_number, (uint32_t)refusal,
@@ -274,7 +275,7 @@ void ssh_channel_refuse(struct ssh_channel *c, enum ssh_refusal refusal, const c
     channel_free(c);
 }
 
-/* ---- While it is open ---- */
+/* ---- Open channels ---- */
 
 void ssh_channel_abort(struct ssh_channel *c, const char *why)
 {
@@ -282,7 +283,7 @@ void ssh_channel_abort(struct ssh_channel *c, const char *why)
         return;
     c->below.why = why;
     flow_close(c, RC_CLOSED);
-    c->why = RC_CLOSED; /* also if it was about to end well */
+    c->why = RC_CLOSED; /* override a clean result that was already set */
 }
 
 static void on_drain_timeout(struct timer *t)
@@ -310,7 +311,7 @@ void ssh_channel_request(struct ssh_channel *c, const char *name, struct slice b
 
 static enum rc take_data(struct ssh_channel *c, bool is_error, struct rd *r)
 {
-    (void)rd_bytes(r, is_error ? 4 : 0); /* of which kind: there is only one */
+    (void)rd_bytes(r, is_error ? 4 : 0); /* skip the data type; only stderr exists */
     struct slice bytes = ssh_rd_string(r);
     if (rd_done(r) != RC_OK)
         return RC_MALFORMED;
@@ -361,7 +362,7 @@ static enum rc take_while_open(struct ssh_channel *c, unsigned type, struct rd *
             c->output_state = OUTPUT_WAIT_DRAIN;
         return rd_done(r);
     case MSG_CHANNEL_CLOSE:
-        c->below.wake(&c->below); /* data that waits for the window can no longer be sent */
+        c->below.wake(&c->below); /* the layer's remaining data can no longer be sent */
         return rd_done(r);
     case MSG_CHANNEL_REQUEST:
         return take_request(c, r);
@@ -382,8 +383,9 @@ enum rc channels_handle(struct ssh_session *s, unsigned type, struct rd *r)
     uint32_t number = rd_u32_big(r);
     struct ssh_channel *c = !r->failed && number < s->channel_slots ? s->channels[number] : NULL;
     bool is_open = c && c->state == CHANNEL_OPEN;
-    /* After their close, threaded libraries may send window adjustments and replies, and sshd sends
-     * keepalives, which need replies until we close too. The number may already be reused. */
+    /* Tolerate late messages after the peer's CLOSE. Threaded libraries may still send window
+     * adjustments and replies, and sshd sends keepalives, which need a reply until we close too.
+     * The channel number may already have been reused. */
     if ((type == MSG_CHANNEL_WINDOW_ADJUST || type >= MSG_CHANNEL_REQUEST) &&
         (!is_open || c->close_received))
         return is_open && type == MSG_CHANNEL_REQUEST ? take_request(c, r) : RC_OK;

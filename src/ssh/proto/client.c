@@ -13,13 +13,13 @@ struct ssh_client {
     const struct ssh_client_ops *ops;
     char *user;
     struct buf host_key;
-    struct buf signatures;  /* the algorithms that the server takes (RFC 8308 3.1) */
-    size_t tried;           /* keys */
-    const char *offered;    /* the algorithm of the last key while its offer is open; else NULL */
-    bool proving;           /* its signature was sent */
+    struct buf signatures;  /* the server's server-sig-algs (RFC 8308 3.1) */
+    size_t tried;           /* number of keys tried so far */
+    const char *offered;    /* algorithm of the key whose offer awaits a reply, or NULL */
+    bool proving;           /* a signed request awaits its reply */
     const char *algorithms; /* PubkeyAcceptedAlgorithms */
-    bool unbound;           /* the user does not want the host-bound method */
-    bool has_hostbound;     /* the server has it */
+    bool unbound;           /* the user has disabled host-bound authentication */
+    bool has_hostbound;     /* the server supports host-bound authentication */
     char *methods;
     struct ssh_denial denial;
     uint64_t service_ns; /* when the service request was sent */
@@ -75,7 +75,8 @@ struct ssh_denial ssh_client_denial(struct ssh_session *s)
     return denial;
 }
 
-/* Servers do not name all that they take: so the list only chooses among a key's algorithms. */
+/* Choose the signature algorithm for a key, preferring one in server-sig-algs. A key is offered
+ * even if none is listed, because servers do not announce every algorithm that they accept. */
 static const char *algorithm_for(const struct ssh_client *c, struct slice blob)
 {
     AUTO(mem_free_at) char *allowed = ssh_algorithms_select(SSH_FOR_USERS, c->algorithms);
@@ -91,7 +92,8 @@ static const char *algorithm_for(const struct ssh_client *c, struct slice blob)
     return first;
 }
 
-/* Ask before signing: a passphrase, or a touch, is only for a key that will do. */
+/* Offer the next key without a signature. The user is then asked for a passphrase or a touch only
+ * for a key that the server would accept. */
 static bool offer_next(struct ssh_client *c)
 {
     struct ssh_session *s = &c->session;
@@ -193,7 +195,7 @@ static enum rc handle_message(struct ssh_session *s, unsigned type, struct rd *r
     case MSG_SERVICE_ACCEPT:
         s->rtt_ns = min_u64(s->rtt_ns, env_now_ns(s->env) - c->service_ns);
         ssh_set_phase(s, PHASE_LOGIN);
-        if (!offer_next(c)) /* to hear what it would take */
+        if (!offer_next(c)) /* no keys: ask which methods the server supports */
             ssh_send(s, MSG_USERAUTH_REQUEST, "ttt", c->user, "ssh-connection", "none");
         return RC_OK;
     case MSG_USERAUTH_BANNER:

@@ -19,23 +19,26 @@
 #define STRICT_CLIENT "kex-strict-c-v00@openssh.com"
 #define STRICT_SERVER "kex-strict-s-v00@openssh.com"
 #define EXT_INFO      "ext-info-c" /* RFC 8308 2.1 */
-/* Whatever the settings say, and whether or not the peer answers, no key sees 2^32 packets: their
- * numbers are nonces (RFC 4344 3.1). */
+/* Hard limit on the bytes sent under one key, even if RekeyLimit is higher or the peer does not
+ * rekey. It keeps the count below 2^32 packets, because sequence numbers serve as nonces (RFC 4344
+ * section 3.1). */
 #define KEY_BYTES_MAX (32ull << 30)
 
-/* The lists of a KEXINIT. Each from CIPHER on is there twice: to the server, and to the client. */
+/* Indexes of the name lists in a KEXINIT. From CIPHER on, each list occurs twice: client to server,
+ * then server to client. */
 enum { KEX, HOST_KEY, CIPHER, MAC = CIPHER + 2, COMPRESSION = MAC + 2, LISTS = COMPRESSION + 4 };
 
-/* What is awaited, in this order. */
+/* The steps of an exchange, in order. AWAIT_OWNER waits for the application to sign the hash or to
+ * trust the host key. */
 enum step { AWAIT_KEXINIT, AWAIT_SHARE, AWAIT_OWNER, AWAIT_NEWKEYS };
 
 struct ssh_exchange {
     enum step step;
-    struct buf kexinit; /* ours */
-    struct buf hashed;  /* all that the hash is of, but the secret */
-    struct buf share;   /* ours */
+    struct buf kexinit; /* our KEXINIT payload */
+    struct buf hashed;  /* input of the exchange hash, except the shared secret */
+    struct buf share;   /* our ephemeral public key */
     const char *agreed[COMPRESSION];
-    bool wrong_guess; /* the peer's next message is for another method */
+    bool wrong_guess; /* ignore the peer's next message: it guessed the method wrongly */
     bool ext_info;
     struct ssh_kex *kex;
     struct ssh_secret secret;
@@ -48,7 +51,7 @@ static bool is_first(const struct ssh_session *s)
     return s->facts.exchanges == 0;
 }
 
-/* ---- Beginning ---- */
+/* ---- Starting an exchange ---- */
 
 static void begin(struct ssh_session *s)
 {
@@ -62,7 +65,7 @@ static void begin(struct ssh_session *s)
                                    : s->role->is_server ? "," STRICT_SERVER
                                                         : "," EXT_INFO "," STRICT_CLIENT);
     struct buf waiting = {0};
-    ssh_flush(s, &waiting); /* goes first: such as the login's success */
+    ssh_flush(s, &waiting); /* queued messages must precede our KEXINIT */
     s->sealed = waiting;
     buf_append_u8(&x->kexinit, MSG_KEXINIT);
     must(RAND_bytes(buf_extend(&x->kexinit, COOKIE), COOKIE) == 1);
@@ -93,8 +96,9 @@ static void on_rekey(struct timer *t)
     exchange_if_due(CONTAINER_OF(t, struct ssh_session, rekey));
 }
 
-/* Each end chooses the cipher without regard to the MACs (RFC 4253 7.1). So if we have no MAC, we
- * must not offer a cipher that needs one, or the peer may prefer it to one that would work. */
+/* Return the ciphers to offer. Ciphers and MACs are negotiated independently (RFC 4253 section
+ * 7.1). So if no MAC is enabled, omit the ciphers that need one; otherwise the peer might choose
+ * one of them over a cipher that works. */
 static char *ciphers_for(const char *setting, const char *macs)
 {
     char *all = ssh_algorithms_select(SSH_FOR_CIPHER, setting);
@@ -156,13 +160,13 @@ void exchange_if_due(struct ssh_session *s)
     if (used >= KEY_BYTES_MAX)
         ssh_fail(s, RC_LIMIT, SSH_REASON_KEY_EXCHANGE,
                  "the session keys reached their usage limit, and rekeying did not complete");
-    /* Not before the last NEWKEYS is out, and with it a turn of the channels: under a small limit
-     * the peer's bytes would keep ours waiting for ever. */
+    /* Do not rekey again until the previous NEWKEYS has been sent, which also lets the channels
+     * send. Otherwise, with a small RekeyLimit, the peer's traffic could block our data forever. */
     if (s->phase == PHASE_READY && !s->exchange && s->sealed.n == 0)
         begin(s);
 }
 
-/* ---- Algorithms ---- */
+/* ---- Algorithm negotiation ---- */
 
 static enum rc read_kexinit(struct slice payload, struct slice lists[LISTS], bool *guessed)
 {
@@ -256,9 +260,9 @@ static enum rc take_kexinit(struct ssh_session *s, struct slice payload)
     return RC_OK;
 }
 
-/* ---- The secret, and the host's proof ---- */
+/* ---- The shared secret and the host key signature ---- */
 
-/* RFC 5656 4 */
+/* Compute the exchange hash (RFC 5656 section 4). The first hash also becomes the session ID. */
 static struct slice hash(struct ssh_session *s, struct slice host_key, struct slice of_client,
                          struct slice of_server)
 {

@@ -6,9 +6,10 @@
 #include "core/base/must.h"
 #include "ssh/proto/inner.h"
 
-#define FEED_MAX (64u << 10) /* of the backlog at once: the layer may have had enough then */
+/* backlog bytes per feed call, so that the layer can pause in between */
+#define FEED_MAX (64u << 10)
 
-/* ---- What the layer asks for ---- */
+/* ---- Functions that the layer calls (struct layer_below) ---- */
 
 static struct ssh_channel *channel_of(struct layer_below *b)
 {
@@ -47,7 +48,7 @@ static void restart_drain_timer(struct ssh_channel *c)
         env_after(c->env, &c->drain_timer, (uint64_t)c->drain_ms * NS_PER_MS);
 }
 
-/* Only the first reason is kept. */
+/* Start closing the channel. If this is called repeatedly, the first `why` is kept. */
 static void finish(struct ssh_channel *c, enum rc why)
 {
     if (c->finishing)
@@ -85,10 +86,11 @@ void flow_close(struct ssh_channel *c, enum rc why)
     env_after(c->env, &c->soon, 0);
 }
 
-/* ---- From the peer ---- */
+/* ---- Receiving ---- */
 
-/* By three times what has passed, which makes it fourfold in a round trip. No channel gets more
- * than half of what the others have left. */
+/* Grow the receive window by up to three times the consumed bytes (`passed`), so that it quadruples
+ * per round trip. A channel gets at most half of the session's growth budget that the other
+ * channels have left. Returns the increase. */
 static uint32_t grow(struct ssh_channel *c, uint32_t passed)
 {
     struct ssh_session *s = c->session;
@@ -153,7 +155,8 @@ static void deliver_eof(struct ssh_channel *c)
         finish(c, RC_END);
 }
 
-/* A program's exit status may come behind both ends of its streams: there the peer closes. */
+/* Return true if we should close the channel. After EOF in both directions, a "session" channel
+ * still waits for the peer's close, because the exit status may follow. */
 static bool is_finished(const struct ssh_channel *c)
 {
     return c->input_state == INPUT_CLOSED &&
@@ -180,10 +183,11 @@ bool flow_feed(struct ssh_channel *c, bool all)
     return c->backlog.n == 0;
 }
 
-/* ---- To the peer ---- */
+/* ---- Sending ---- */
 
-/* Append at most so many bytes of the stream. The layer writes where they are sealed. It is asked
- * also when there is no room: its end needs none, and shows by its having nothing. */
+/* Append at most `room` bytes from the layer directly to the packet buffer; any excess is kept in
+ * c->unsent. The layer is called even if room is 0, because EOF needs no window and is detected by
+ * the layer emitting nothing. */
 static size_t pull(struct ssh_channel *c, struct buf *out, size_t room)
 {
     size_t at = out->n;
@@ -207,7 +211,7 @@ static size_t pull(struct ssh_channel *c, struct buf *out, size_t room)
     return out->n - at;
 }
 
-/* One packet; then the others have their turn. */
+/* Send at most one data packet for this channel, so that the channels are served round-robin. */
 static void take_turn(struct ssh_channel *c, struct buf *out)
 {
     struct ssh_session *s = c->session;
@@ -237,8 +241,9 @@ static void take_turn(struct ssh_channel *c, struct buf *out)
         flow_close(c, RC_END);
 }
 
-/* The peer has closed, and takes no more. But a layer may not read on before it is rid of what it
- * has to say, as an echo does; and the channel stays until it has read all. */
+/* Drain and discard the layer's output after the peer has closed. Some layers, such as an echo
+ * service, stop reading until their output is consumed, and the channel stays open until the layer
+ * has read everything. */
 static void discard(struct ssh_channel *c, struct buf *out)
 {
     size_t n = pull(c, out, SSH_DATA_MAX);
@@ -249,7 +254,7 @@ static void discard(struct ssh_channel *c, struct buf *out)
 
 void flows_emit(struct ssh_session *s, struct buf *out, size_t until)
 {
-    struct list idle; /* woken by their own emit, which gave nothing: not again in this call */
+    struct list idle; /* channels that woke themselves but sent nothing; retried in the next call */
     list_init(&idle);
     while (s->phase == PHASE_READY && !s->muted && out->n < until && !list_empty(&s->sending)) {
         struct ssh_channel *c = CONTAINER_OF(s->sending.next, struct ssh_channel, in_sending);

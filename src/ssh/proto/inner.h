@@ -124,9 +124,9 @@ struct ssh_alive {
 struct ssh_nagle {
     struct timer ack_timer;
     struct timer fill_timer;
-    uint64_t filled;     /* value of alive.sent when the peer's segment was last filled */
-    unsigned unanswered; /* probes that were sent for that purpose */
-    unsigned ticks;      /* of fill_timer, since a channel last used up its window */
+    uint64_t filled;     /* value of alive.sent when filler was last sent */
+    unsigned unanswered; /* filler probes that have no reply yet */
+    unsigned ticks;      /* fill_timer ticks since a channel last used up its window */
     bool ack_due;        /* nothing was sent since bytes last arrived */
     bool had_data;       /* the last message that arrived was channel data */
 };
@@ -143,7 +143,7 @@ struct ssh_session {
 
     struct ssh_share *share; /* the time budget that this session uses; may be NULL */
     struct list in_share;    /* link in a queue of `share` while waiting for a time slice */
-    uint64_t turns;          /* number of packets, or pieces of them, that a share has allowed */
+    uint64_t turns;          /* number of packets or packet parts that `share` has allowed */
     uint64_t begun_ns;       /* start of the work that is next charged to the time budget `share` */
 
     struct ssh_packets in;
@@ -166,8 +166,9 @@ struct ssh_session {
     uint64_t rekey_bytes;
     uint32_t rekey_s;
     struct timer rekey;
-    /* The shortest round trip so far. That of the key exchange includes the peer's computation, and
-     * would make the windows too large, which slows sshd down. */
+    /* The shortest round-trip time so far. The key exchange's round trip alone would be too long,
+     * because it includes the peer's computation; windows would then grow too large, which slows
+     * sshd down. */
     uint64_t rtt_ns;
 
     struct timer alive_timer; /* the login timeout; after the login, the next keepalive probe */

@@ -12,7 +12,7 @@
 #include <openssl/evp.h>
 #include <openssl/rand.h>
 
-#define AGREED       32u /* bytes that either curve agrees on */
+#define AGREED       32u /* size of an X25519 or P-256 shared secret */
 #define POINT_MAX    65u
 #define UNCOMPRESSED 4
 
@@ -40,7 +40,8 @@ static EVP_PKEY *pair_new(const char *method, struct buf *share)
     return pair;
 }
 
-/* OpenSSL refuses points that are not on the curve, and a result of all zeros (RFC 8731 3). */
+/* Compute the ECDH shared secret. OpenSSL rejects points that are not on the curve, and an all-zero
+ * result (RFC 8731 section 3). */
 static bool agree(EVP_PKEY *pair, struct slice point, uint8_t out[AGREED])
 {
     if (point.n != AGREED && (point.n != POINT_MAX || point.p[0] != UNCOMPRESSED))
@@ -59,7 +60,8 @@ static bool agree(EVP_PKEY *pair, struct slice point, uint8_t out[AGREED])
     return ok;
 }
 
-/* Of a curve alone K is a number; of two methods it is a string, the hash of both results. */
+/* Compute and encode the shared secret K. For plain ECDH, K is an mpint. For the hybrid method, K
+ * is a string: the SHA-256 hash of both secrets. */
 static enum rc conclude(EVP_PKEY *pair, struct slice point, const uint8_t *of_mlkem,
                         struct ssh_secret *out)
 {
@@ -73,7 +75,7 @@ static enum rc conclude(EVP_PKEY *pair, struct slice point, const uint8_t *of_ml
     } else {
         while (at + 1 < sizeof(both) && both[at] == 0)
             at++;
-        at -= both[at] >> 7; /* a zero in front, or it would be negative */
+        at -= both[at] >> 7; /* keep a leading zero if the top bit is set */
         memcpy(out->bytes + 4, both + at, sizeof(both) - at);
     }
     store_u32_big(out->bytes, (uint32_t)(sizeof(both) - at));

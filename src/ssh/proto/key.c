@@ -13,9 +13,9 @@
 #include <openssl/param_build.h>
 
 #define CERTIFIED    "-cert-v01@openssh.com"
-#define UNCOMPRESSED 4 /* a point's first byte; OpenSSH knows no others */
-/* Bytes of RSA's. With a long one a peer's signature would take hundreds of times as long to
- * check. */
+#define UNCOMPRESSED 4 /* first byte of an uncompressed EC point, the only form in OpenSSH */
+/* Maximum size in bytes of an RSA public exponent. A huge exponent would make verifying a peer's
+ * signature hundreds of times slower. */
 #define EXPONENT_MAX 8
 
 static const struct ssh_key_type types[] = {
@@ -56,9 +56,9 @@ enum rc ssh_key_parse(struct slice blob, struct ssh_key *out, struct err *err)
     return RC_OK;
 }
 
-/* ---- OpenSSL's form ---- */
+/* ---- Conversion to and from OpenSSL keys ---- */
 
-/* RFC 5656 3.1: the curve's name, and a point on it. */
+/* Load an ECDSA key: the curve name and the public point (RFC 5656 section 3.1). */
 static EVP_PKEY *load_ecdsa(const struct ssh_key_type *type, struct rd *r)
 {
     struct slice curve = ssh_rd_string(r);
@@ -76,20 +76,20 @@ static EVP_PKEY *load_ecdsa(const struct ssh_key_type *type, struct rd *r)
     return key;
 }
 
-/* RFC 4251 5. With zeros in front one key would have many blobs, and slip past a list of revoked
- * ones. */
+/* Return true if an mpint has no redundant leading zeros (RFC 4251 section 5). Otherwise one key
+ * could have many encodings, and could evade a revocation list. */
 static bool is_shortest(struct slice number)
 {
     return number.p[0] != 0 || (number.n > 1 && number.p[1] & 0x80);
 }
 
-/* RFC 4253 6.6: exponent and modulus. */
+/* Load an RSA key: the exponent and the modulus (RFC 4253 section 6.6). */
 static EVP_PKEY *load_rsa(struct rd *r)
 {
     struct slice e = ssh_rd_string(r);
     struct slice n = ssh_rd_string(r);
     if (e.n == 0 || n.n == 0 || e.n > EXPONENT_MAX || n.n > PKI_RSA_BITS_MAX / 8 + 1 ||
-        !is_shortest(e) || !is_shortest(n) || (e.p[0] | n.p[0]) & 0x80) /* negative */
+        !is_shortest(e) || !is_shortest(n) || (e.p[0] | n.p[0]) & 0x80) /* negative mpint */
         return NULL;
     BIGNUM *exponent = BN_bin2bn(e.p, (int)e.n, NULL);
     BIGNUM *modulus = BN_bin2bn(n.p, (int)n.n, NULL);
@@ -146,7 +146,8 @@ const char *ssh_key_fingerprint(const struct ssh_key *key, char out[SSH_FINGERPR
     ssh_key_blob(key, &blob);
     digest_sha256(buf_slice(&blob), hash);
     base64_encode(slice_of(hash, sizeof(hash)), &text);
-    snprintf(out, SSH_FINGERPRINT_MAX, "SHA256:%.43s", (const char *)text.p); /* not padded */
+    /* omit the '=' padding */
+    snprintf(out, SSH_FINGERPRINT_MAX, "SHA256:%.43s", (const char *)text.p);
     return out;
 }
 
@@ -219,11 +220,11 @@ void ssh_key_write(const struct pki_key *key, struct buf *out)
                                        pki_evp(key), OSSL_PKEY_PARAM_PUB_KEY, raw, sizeof(raw), &n);
     must(ok == 1);
     if (kind == PKI_ECDSA)
-        ssh_wr_string(out, slice_str(strrchr(type->name, '-') + 1)); /* the curve */
+        ssh_wr_string(out, slice_str(strrchr(type->name, '-') + 1)); /* the curve name */
     ssh_wr_string(out, slice_of(raw, n));
 }
 
-/* ---- Lines ---- */
+/* ---- Public key lines ---- */
 
 static struct slice take_word(struct slice *line)
 {

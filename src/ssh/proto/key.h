@@ -48,7 +48,8 @@ bool ssh_key_is_on_token(const struct ssh_key *key);
 bool ssh_key_same(const struct ssh_key *a, const struct ssh_key *b);
 unsigned ssh_key_bits(const struct ssh_key *key); /* Return the size of an RSA key's modulus. */
 
-bool ssh_key_is_supported(const struct pki_key *key); /* by ssh_key_write */
+/* True if ssh_key_write can encode the key. */
+bool ssh_key_is_supported(const struct pki_key *key);
 /* Append the public key blob of an RSA, ECDSA or Ed25519 key. */
 void ssh_key_write(const struct pki_key *key, struct buf *out);
 

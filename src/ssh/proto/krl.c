@@ -18,7 +18,7 @@ enum {
     SECTION_SIGNATURE = 4,
     SECTION_SHA256 = 5,
     SECTION_EXTENSION = 255,
-    /* Within one of certificates: */
+    /* Subsections of SECTION_CERTIFICATES. */
     SECTION_SERIAL_LIST = 0x20,
     SECTION_SERIAL_RANGE = 0x21,
     SECTION_SERIAL_BITMAP = 0x22,
@@ -62,12 +62,12 @@ struct ssh_krl_entry {
 };
 
 struct search {
-    struct buf key;       /* the plain one's blob */
-    struct ssh_cert cert; /* {0}: it is none */
+    struct buf key;       /* blob of the plain key to look for */
+    struct ssh_cert cert; /* the certificate to look for; zero for a plain key */
     bool found;
     void (*visit)(void *arg, const struct ssh_key *key); /* may be NULL */
     void *arg;
-    struct buf *entries; /* collects those for an index; may be NULL */
+    struct buf *entries; /* if not NULL, collects struct ssh_krl_entry for an index */
 };
 
 static void search_fini(struct search *s)
@@ -75,7 +75,8 @@ static void search_fini(struct search *s)
     buf_fini(&s->key);
 }
 
-/* Read strings to the end. len: that of each; 0: any. */
+/* Read all remaining strings, and return true if one equals `wanted`. If len is not 0, a string of
+ * another length fails the reader. */
 static bool has_string(struct rd *r, struct slice wanted, size_t len)
 {
     bool found = false;
@@ -97,7 +98,7 @@ static bool has_key(struct rd *r, unsigned type, struct slice blob)
     return has_string(r, slice_of(hash, len), len) && blob.n > 0;
 }
 
-/* None is defined; so one that is critical cannot be obeyed. */
+/* Skip an extension. moat implements no KRL extensions, so a critical one is an error. */
 static void skip_extension(struct rd *r)
 {
     (void)ssh_rd_string(r);
@@ -120,7 +121,7 @@ static bool has_serial(struct rd *r, unsigned type, uint64_t serial)
         r->failed |= last < first;
         return first <= serial && serial <= last;
     }
-    struct slice bits = ssh_rd_string(r); /* a number: its lowest bit is in its last byte */
+    struct slice bits = ssh_rd_string(r); /* an mpint: bit 0 is in the last byte */
     if (serial < first || (serial - first) / 8 >= bits.n)
         return false;
     return bits.p[bits.n - 1 - (serial - first) / 8] >> (serial - first) % 8 & 1;
@@ -128,7 +129,7 @@ static bool has_serial(struct rd *r, unsigned type, uint64_t serial)
 
 static bool has_certificate(struct rd *r, const struct ssh_cert *cert)
 {
-    struct slice ca = ssh_rd_string(r); /* empty: any */
+    struct slice ca = ssh_rd_string(r); /* an empty CA key matches every CA */
     bool found = false;
     (void)ssh_rd_string(r); /* reserved */
     while (r->in.n > 0 && !r->failed) {
@@ -174,7 +175,7 @@ static void search_section(struct search *s, struct rd *r)
         s->found |= has_key(&section, type, buf_slice(&s->key));
         s->found |= has_key(&again, type, s->cert.signer);
         break;
-    case SECTION_SIGNATURE: /* it has a second string; OpenSSH does not check it either */
+    case SECTION_SIGNATURE: /* skip the signature unchecked, as OpenSSH does */
         (void)ssh_rd_string(r);
         return;
     case SECTION_EXTENSION:
@@ -192,7 +193,7 @@ static enum rc search_krl(struct search *s, struct slice file, struct err *err)
     size_t offset = 0;
     if (rd_u32_big(&r) != VERSION)
         r.failed = true;
-    (void)rd_bytes(&r, 3 * sizeof(uint64_t)); /* as ssh_krl_begin writes them */
+    (void)rd_bytes(&r, 3 * sizeof(uint64_t)); /* KRL version, creation time and flags */
     (void)ssh_rd_string(&r);
     (void)ssh_rd_string(&r);
     while (r.in.n > 0 && !r.failed) {
@@ -207,7 +208,8 @@ static enum rc search_krl(struct search *s, struct slice file, struct err *err)
                    offset);
 }
 
-/* False: the line has no key. */
+/* Compare the key on one line of a text file with the search's keys. Return false if the line has
+ * no valid key. */
 static bool search_line(struct search *s, struct slice line)
 {
     AUTO(buf_fini) struct buf blob = {0};
@@ -216,7 +218,7 @@ static bool search_line(struct search *s, struct slice line)
     if (ssh_line_read(line, &blob, NULL) != RC_OK)
         return false;
     enum rc rc = ssh_key_within(buf_slice(&blob), &key, NULL);
-    if (rc != RC_OK) /* a key of a type that we do not know is not taken anyway */
+    if (rc != RC_OK) /* ignore unsupported key types, which cannot log in anyway */
         return rc == RC_UNSUPPORTED && !ssh_is_cert(buf_slice(&blob));
     if (s->visit)
         s->visit(s->arg, &key);
@@ -231,7 +233,8 @@ static enum rc search_lines(struct search *s, struct slice text, struct err *err
     for (unsigned number = 1; text.n > 0; number++) {
         struct slice raw = slice_take_until(&text, '\n');
         struct slice line = text_trim_blanks(raw);
-        /* A crash leaves zeros; and behind a carriage return alone a key would be overlooked. */
+        /* Reject NUL bytes, which a crash can leave in the file, and bare CRs, which could hide a
+         * key that follows them. */
         if (slice_has_byte(raw, '\0') || slice_has_byte(line, '\r'))
             return err_set(err, RC_MALFORMED,
                            "line %u is not plain text; save the file as UTF-8 with LF line endings",

@@ -12,8 +12,9 @@
 #define K         3u
 #define D_U       10u
 #define D_V       4u
-#define BYTES(d)  ((size_t)32 * (d)) /* of a polynomial with d bits a coefficient */
-#define XOF_BYTES 840u /* 280 rounds of SampleNTT, which fail with 2^-261 (appendix B) */
+#define BYTES(d)  ((size_t)32 * (d)) /* size of a polynomial with d bits per coefficient */
+#define XOF_BYTES 840u /* 280 SampleNTT iterations; too few with probability 2^-261 (appendix B)   \
+                        */
 
 struct poly {
     uint16_t c[N];
@@ -36,7 +37,8 @@ static struct slice seed_of(const uint8_t *p)
 
 /* ---- Arithmetic ---- */
 
-/* x / Q, exact below 2^28, without the processor's division: its time would tell of x. */
+/* Return x / Q, exact for x < 2^28. Avoids the division instruction, whose timing would leak
+ * information about x. */
 static uint32_t over_q(uint32_t x)
 {
     return (uint32_t)(x * ((1ull << 40) / Q + 1) >> 40);
@@ -47,7 +49,7 @@ static uint16_t mod_q(uint32_t x)
     return (uint16_t)(x - over_q(x) * Q);
 }
 
-/* 17 to the power of i with its 7 bits reversed (appendix A). */
+/* zetas[i] = 17^BitRev7(i) mod Q (FIPS 203, appendix A). */
 static const uint16_t zetas[N / 2] = {
     1,    1729, 2580, 3289, 2642, 630,  1897, 848,  1062, 1919, 193,  797,  2786, 3260, 569,  1746,
     296,  2447, 1339, 1476, 3046, 56,   2240, 1333, 1426, 2094, 535,  2882, 2393, 2879, 1974, 821,
@@ -59,7 +61,7 @@ static const uint16_t zetas[N / 2] = {
     2804, 1092, 403,  1026, 1143, 2150, 2775, 886,  1722, 1212, 1874, 1029, 2110, 2935, 885,  2154,
 };
 
-/* Algorithm 9 */
+/* The number-theoretic transform (FIPS 203, algorithm 9). */
 static void ntt(struct poly *f)
 {
     const uint16_t *zeta = &zetas[1];
@@ -72,7 +74,7 @@ static void ntt(struct poly *f)
             }
 }
 
-/* Algorithm 10 */
+/* The inverse number-theoretic transform (FIPS 203, algorithm 10). */
 static void ntt_inverse(struct poly *f)
 {
     const uint16_t *zeta = &zetas[N / 2 - 1];
@@ -84,10 +86,10 @@ static void ntt_inverse(struct poly *f)
                 f->c[j + len] = mod_q(*zeta * (f->c[j + len] + Q - t));
             }
     for (size_t i = 0; i < N; i++)
-        f->c[i] = mod_q(f->c[i] * 3303u); /* 1/128 */
+        f->c[i] = mod_q(f->c[i] * 3303u); /* 3303 = 1/128 mod Q */
 }
 
-/* Algorithms 11 and 12: sum += f × g */
+/* Compute sum += f * g in the NTT domain (FIPS 203, algorithms 11 and 12). */
 static void add_product(struct poly *sum, const struct poly *f, const struct poly *g)
 {
     for (size_t i = 0; i < N; i += 2) {
@@ -100,9 +102,9 @@ static void add_product(struct poly *sum, const struct poly *f, const struct pol
     }
 }
 
-/* ---- Bytes ---- */
+/* ---- Encoding and sampling ---- */
 
-/* Algorithm 5, behind Compress (4.7) where d is below 12. */
+/* ByteEncode (FIPS 203, algorithm 5). If d < 12, apply Compress (equation 4.7) first. */
 static void encode(const struct poly *f, unsigned d, uint8_t *out)
 {
     uint32_t bits = 0;
@@ -115,10 +117,11 @@ static void encode(const struct poly *f, unsigned d, uint8_t *out)
     }
 }
 
-/* Algorithm 6, and Decompress (4.8) likewise. */
+/* ByteDecode (FIPS 203, algorithm 6). If d < 12, apply Decompress (equation 4.8) afterwards. */
 static void decode(const uint8_t *in, unsigned d, struct poly *f)
 {
-    /* Where it knows that d is 1, a compiler makes a branch of the product (CVE-2024-37880). */
+    /* `volatile` hides the mask from the compiler. If the compiler knew that d is 1, it could turn
+     * the multiplication into a secret-dependent branch (CVE-2024-37880). */
     static const volatile uint32_t one = 1;
     uint32_t mask = (one << d) - 1;
     uint32_t bits = 0;
@@ -131,14 +134,14 @@ static void decode(const uint8_t *in, unsigned d, struct poly *f)
     }
 }
 
-/* Algorithm 7: an element of the public matrix. */
+/* SampleNTT (FIPS 203, algorithm 7): generate one element of the public matrix. */
 static void sample_matrix(const uint8_t *rho, size_t row, size_t column, struct poly *a)
 {
     const uint8_t where[] = {(uint8_t)column, (uint8_t)row};
     uint8_t b[XOF_BYTES];
     hash(EVP_shake128(), seed_of(rho), slice_of(where, sizeof(where)), b, sizeof(b));
     for (size_t i = 0, n = 0; n < N; i++) {
-        size_t at = i * 3 / 2; /* 12 bits each */
+        size_t at = i * 3 / 2; /* each candidate has 12 bits */
         must(at + 1 < sizeof(b));
         unsigned d = (unsigned)(b[at] | b[at + 1] << 8) >> 4 * (i % 2) & 0xfff;
         if (d < Q)
@@ -146,7 +149,8 @@ static void sample_matrix(const uint8_t *rho, size_t row, size_t column, struct 
     }
 }
 
-/* Algorithm 8 with eta 2, of PRF(seed, number). */
+/* Add noise to f: SamplePolyCBD (FIPS 203, algorithm 8) with eta = 2, applied to PRF(seed,
+ * number). */
 static void add_noise(struct poly *f, const uint8_t *seed, size_t number)
 {
     uint8_t b[N / 2];
@@ -169,7 +173,7 @@ static void sample_vector(const uint8_t *seed, size_t first, struct poly v[K])
 
 /* ---- K-PKE ---- */
 
-/* Algorithm 14 */
+/* K-PKE.Encrypt (FIPS 203, algorithm 14). */
 static void pke_encrypt(const uint8_t *ek, const uint8_t *m, const uint8_t *r, uint8_t *out)
 {
     struct {
@@ -196,7 +200,7 @@ static void pke_encrypt(const uint8_t *ek, const uint8_t *m, const uint8_t *r, u
     secret_wipe(&x, sizeof(x));
 }
 
-/* Algorithm 15 */
+/* K-PKE.Decrypt (FIPS 203, algorithm 15). */
 static void pke_decrypt(const uint8_t *secret, const uint8_t *ciphertext, uint8_t *m)
 {
     struct {
@@ -218,7 +222,7 @@ static void pke_decrypt(const uint8_t *secret, const uint8_t *ciphertext, uint8_
 
 /* ---- ML-KEM ---- */
 
-/* Algorithms 13 and 16 */
+/* K-PKE.KeyGen and ML-KEM.KeyGen_internal (FIPS 203, algorithms 13 and 16). */
 void mlkem_generate(const uint8_t d[MLKEM_SEED], const uint8_t z[MLKEM_SEED], struct mlkem_key *out)
 {
     struct {
@@ -227,7 +231,7 @@ void mlkem_generate(const uint8_t d[MLKEM_SEED], const uint8_t z[MLKEM_SEED], st
     } x;
     hash(EVP_sha3_512(), seed_of(d), slice_of(&(uint8_t){K}, 1), x.rho_sigma, sizeof(x.rho_sigma));
     sample_vector(x.rho_sigma + MLKEM_SEED, 0, x.s);
-    sample_vector(x.rho_sigma + MLKEM_SEED, K, x.t); /* the error, to begin with */
+    sample_vector(x.rho_sigma + MLKEM_SEED, K, x.t); /* t = A*s + e starts as the error e */
     for (size_t i = 0; i < K; i++) {
         for (size_t j = 0; j < K; j++) {
             sample_matrix(x.rho_sigma, i, j, &x.a);
@@ -243,7 +247,7 @@ void mlkem_generate(const uint8_t d[MLKEM_SEED], const uint8_t z[MLKEM_SEED], st
     secret_wipe(&x, sizeof(x));
 }
 
-/* Algorithm 17 */
+/* ML-KEM.Encaps_internal (FIPS 203, algorithm 17). */
 static void encapsulate(const uint8_t *ek, const uint8_t *ek_hash, const uint8_t *m,
                         uint8_t *ciphertext, uint8_t *shared)
 {
@@ -271,7 +275,7 @@ bool mlkem_encapsulate(const uint8_t ek[MLKEM_PUBLIC], const uint8_t m[MLKEM_SEE
     return true;
 }
 
-/* Algorithm 18 */
+/* ML-KEM.Decaps_internal (FIPS 203, algorithm 18). */
 void mlkem_decapsulate(const struct mlkem_key *key, const uint8_t ciphertext[MLKEM_CIPHERTEXT],
                        uint8_t shared[MLKEM_SEED])
 {

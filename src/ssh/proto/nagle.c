@@ -13,15 +13,17 @@
 #include "ssh/proto/inner.h"
 #include "ssh/proto/request.h"
 
-/* After channel data, the application often sends its next request, which carries the
- * acknowledgement. A separate packet for each response would slow such an exchange down. */
+/* Delay before acknowledging channel data. The application often sends its next request within this
+ * time, which carries the acknowledgement. An extra packet for each response would slow such
+ * traffic down. */
 #define DATA_ACK_NS (1ull * NS_PER_MS)
 
 #define FILL_RTT_NS_MIN (10ull * NS_PER_MS)
 #define FILL_TICK_NS    (1ull * NS_PER_MS)
-#define FILL_TICKS      4u  /* the time that sshd gets to pass the last data on */
-#define FILL_PROBES     53u /* a reply has at least 28 bytes, and a segment usually at most 1,460 */
-#define FILL_SPACING    (1u << 20) /* bytes of data; the probes then add 0.3% */
+#define FILL_TICKS      4u /* ticks to wait for sshd to forward the last data */
+/* enough replies (at least 28 bytes each) to fill a 1,460-byte segment */
+#define FILL_PROBES  53u
+#define FILL_SPACING (1u << 20) /* minimum data bytes between fills; limits overhead to 0.3% */
 
 static void acknowledge(struct ssh_session *s)
 {
@@ -84,7 +86,8 @@ void nagle_received(struct ssh_session *s)
         env_after(s->env, &n->ack_timer, DATA_ACK_NS);
 }
 
-/* Other servers may not accept many probes at once (SSH_CHECKPOINTS_FEW). */
+/* Return true if the peer is an OpenSSH server before 10.1. Only these get filler probes, because
+ * other servers may not accept many probes at once (see SSH_CHECKPOINTS_FEW). */
 static bool is_sshd_with_nagle(const struct ssh_session *s)
 {
     return s->role && !s->role->is_server &&

@@ -8,12 +8,13 @@
 #include <openssl/core_names.h>
 #include <openssl/evp.h>
 
-#define LENGTH      4u /* bytes in front of a packet */
+#define LENGTH      4u /* size of the packet_length field */
 #define PADDING_MIN 4u
 #define AEAD_TAG    16u
 #define CHACHA_KEY  32u
 
-/* A packet is its length, n bytes, and a tag. */
+/* A cipher mode. `packet` is the length field, followed by n bytes of body and the authentication
+ * tag. */
 struct mode {
     size_t block;
     void (*seal)(struct ssh_cipher *c, uint32_t sequence, uint8_t *packet, size_t n);
@@ -24,16 +25,16 @@ struct mode {
 struct ssh_cipher {
     const struct mode *mode;
     EVP_CIPHER_CTX *body;
-    EVP_CIPHER_CTX *length; /* NULL: lengths are not encrypted */
+    EVP_CIPHER_CTX *length; /* encrypts the length field; only for chacha20-poly1305 */
     EVP_MAC_CTX *mac;
     size_t tag;
-    uint8_t nonce[12]; /* GCM's */
+    uint8_t nonce[12]; /* AES-GCM only */
     /* Encrypt-and-MAC: the decrypted length of the packet that is being read. */
     uint8_t head[LENGTH];
     bool has_head;
 };
 
-/* With the right sizes, OpenSSL fails only for want of memory. */
+/* Encrypt or decrypt n bytes. With valid sizes, OpenSSL can fail only by running out of memory. */
 static void apply(EVP_CIPHER_CTX *ctx, const uint8_t *in, size_t n, uint8_t *out)
 {
     int done;
@@ -66,7 +67,7 @@ static void chacha_seek(EVP_CIPHER_CTX *ctx, uint32_t sequence)
     must(EVP_CipherInit_ex2(ctx, NULL, NULL, counter_and_nonce, -1, NULL) == 1);
 }
 
-/* The first block of a packet's stream is the key of its MAC. */
+/* Key Poly1305 with the first block of this packet's key stream. */
 static void chacha_begin(struct ssh_cipher *c, uint32_t sequence)
 {
     uint8_t block[64] = {0};
@@ -94,7 +95,8 @@ static bool chacha_open(struct ssh_cipher *c, uint32_t sequence, const uint8_t *
 
 /* ---- AES-GCM ---- */
 
-/* RFC 5647 7.1: the nonce's last 8 bytes count the packets. */
+/* Encrypt or decrypt one packet. The last 8 bytes of the nonce are a packet counter (RFC 5647
+ * section 7.1). */
 static void gcm_apply(struct ssh_cipher *c, const uint8_t *packet, size_t n, uint8_t *out)
 {
     must(EVP_CipherInit_ex2(c->body, NULL, NULL, c->nonce, -1, NULL) == 1);
@@ -124,13 +126,13 @@ static bool gcm_open(struct ssh_cipher *c, uint32_t sequence, const uint8_t *pac
     return EVP_CipherFinal_ex(c->body, tag, &none) == 1;
 }
 
-/* ---- AES-CTR, then HMAC ---- */
+/* ---- AES-CTR with HMAC, encrypt-then-MAC ---- */
 
 static void hmac_begin(struct ssh_cipher *c, uint32_t sequence)
 {
     uint8_t number[4];
     store_u32_big(number, sequence);
-    must(EVP_MAC_init(c->mac, NULL, 0, NULL) == 1); /* with the key that it has */
+    must(EVP_MAC_init(c->mac, NULL, 0, NULL) == 1); /* NULL reuses the current key */
     must(EVP_MAC_update(c->mac, number, sizeof(number)) == 1);
 }
 
@@ -148,7 +150,7 @@ static bool ctr_open(struct ssh_cipher *c, uint32_t sequence, const uint8_t *pac
     return check_and_decrypt(c, packet, n, plain);
 }
 
-/* ---- AES-CTR, and HMAC of the plaintext ---- */
+/* ---- AES-CTR with HMAC, encrypt-and-MAC ---- */
 
 static void ctr_and_mac_seal(struct ssh_cipher *c, uint32_t sequence, uint8_t *packet, size_t n)
 {
@@ -157,7 +159,8 @@ static void ctr_and_mac_seal(struct ssh_cipher *c, uint32_t sequence, uint8_t *p
     apply(c->body, packet, LENGTH + n, packet);
 }
 
-/* Nothing depends on the plaintext until the tags have been compared, in constant time. */
+/* This mode must decrypt before it can verify. The payload is not interpreted until the tags have
+ * been compared in constant time. */
 static bool ctr_and_mac_open(struct ssh_cipher *c, uint32_t sequence, const uint8_t *packet,
                              size_t n, uint8_t *plain)
 {
@@ -221,7 +224,7 @@ static EVP_MAC_CTX *mac_new(const char *name)
     return ctx;
 }
 
-/* RFC 6668 2: the key is as long as the hash. */
+/* Set up HMAC. The key is as long as the hash output (RFC 6668 section 2). */
 static void key_hmac(struct ssh_cipher *c, const char *name, const uint8_t *key)
 {
     char digest[8];
@@ -271,8 +274,8 @@ void ssh_packets_fini(struct ssh_packets *p)
 
 /* ---- Framing ---- */
 
-/* The bytes that n lack of whole blocks. The length counts among them only without a cipher
- * and with encrypt-and-MAC. */
+/* Return how many bytes must be added to n to reach a multiple of the block size. The length field
+ * is counted only for unencrypted packets and in encrypt-and-MAC mode. */
 static size_t lacking(const struct ssh_cipher *c, size_t n)
 {
     if (!c)
@@ -287,7 +290,7 @@ size_t ssh_packet_begin(struct buf *out)
     return begun;
 }
 
-/* The padding is zeros. Random bytes would hide nothing that these ciphers do not. */
+/* The padding is zeros. Random padding would add no security with the supported ciphers. */
 void ssh_packet_seal(struct ssh_packets *p, struct buf *out, size_t begun)
 {
     struct ssh_cipher *c = p->cipher;
@@ -302,8 +305,8 @@ void ssh_packet_seal(struct ssh_packets *p, struct buf *out, size_t begun)
     p->sequence++;
 }
 
-/* The first n bytes of the packet, in one piece; NULL: they are not here yet. A packet that has
- * come whole is not copied. */
+/* Return the first n bytes of the packet as contiguous memory, or NULL if they have not all
+ * arrived. A packet that arrives in one piece is not copied. */
 static const uint8_t *gather(struct ssh_packets *p, struct slice *in, size_t n)
 {
     if (p->partial.n == 0 && in->n >= n)
@@ -325,7 +328,7 @@ static size_t length_of(const struct ssh_packets *p, const uint8_t *packet)
         packet = plain;
     }
     if (p->cipher && p->cipher->mode == &ctr_and_mac) {
-        if (!p->cipher->has_head) /* the key stream cannot go back */
+        if (!p->cipher->has_head) /* decrypt only once: the CTR stream cannot rewind */
             apply(p->cipher->body, packet, LENGTH, p->cipher->head);
         p->cipher->has_head = true;
         packet = p->cipher->head;
@@ -341,7 +344,8 @@ enum rc ssh_packet_open(struct ssh_packets *p, struct slice *in, uint8_t plain[S
     if (!packet)
         return RC_AGAIN;
     size_t n = length_of(p, packet);
-    /* Failing at once would reveal plaintext only with CBC (CVE-2008-5161), which moat lacks. */
+    /* Rejecting a bad length immediately is safe. It leaks plaintext only with CBC ciphers
+     * (CVE-2008-5161), which moat does not support. */
     if (n < 2 + PADDING_MIN || n > SSH_PACKET_MAX || lacking(c, n) != 0)
         return RC_MALFORMED;
     size_t whole = LENGTH + n + (c ? c->tag : 0);

@@ -13,7 +13,8 @@
 #define ED25519_LEN ((size_t)32)
 #define NUMBER_MAX  (PKI_RSA_BITS_MAX / 8 + 1) /* bytes */
 
-/* SSH sends those before DP, in this order. */
+/* The components of an RSA private key. The SSH format contains N to Q in this order; DP and DQ are
+ * computed. */
 enum { N, E, D, Q_INVERSE, P, Q, DP, DQ, RSA_NUMBERS };
 static const char *const rsa_names[RSA_NUMBERS] = {
     OSSL_PKEY_PARAM_RSA_N,         OSSL_PKEY_PARAM_RSA_E,
@@ -48,7 +49,7 @@ static EVP_PKEY *read_rsa(struct rd *r, BN_CTX *pool, OSSL_PARAM_BLD *of)
     for (size_t i = 0; i < RSA_NUMBERS; i++)
         v[i] = i < DP ? read_number(r, pool) : secret_number(pool);
     bool ok = !r->failed;
-    for (size_t i = 0; ok && i < 2; i++) /* RFC 8017 3.2 */
+    for (size_t i = 0; ok && i < 2; i++) /* CRT exponents (RFC 8017 3.2) */
         ok = BN_sub(order, v[P + i], BN_value_one()) && BN_mod(v[DP + i], v[D], order, pool);
     for (size_t i = 0; ok && i < RSA_NUMBERS; i++)
         ok = OSSL_PARAM_BLD_push_BN(of, rsa_names[i], v[i]);
@@ -58,7 +59,7 @@ static EVP_PKEY *read_rsa(struct rd *r, BN_CTX *pool, OSSL_PARAM_BLD *of)
 static EVP_PKEY *read_ecdsa(struct rd *r, unsigned bits, BN_CTX *pool, OSSL_PARAM_BLD *of)
 {
     AUTO(mem_free_at) char *curve = mem_printf("P-%u", bits);
-    (void)ssh_rd_string(r); /* the curve once more */
+    (void)ssh_rd_string(r); /* skip the curve name, which the key type implies */
     struct slice point = ssh_rd_string(r);
     BIGNUM *scalar = read_number(r, pool);
     bool ok = !r->failed &&
@@ -68,7 +69,8 @@ static EVP_PKEY *read_ecdsa(struct rd *r, unsigned bits, BN_CTX *pool, OSSL_PARA
     return ok ? pki_evp_build("EC", of, EVP_PKEY_KEYPAIR) : NULL;
 }
 
-/* The public half; and then the seed, with the public half again. */
+/* Read an Ed25519 key pair: one string with the public key, then one with the seed followed by the
+ * public key. */
 static EVP_PKEY *read_ed25519(struct rd *r)
 {
     (void)ssh_rd_string(r);
@@ -100,7 +102,8 @@ struct pki_key *ssh_pair_read(struct rd *r)
 
 /* ---- Checking ---- */
 
-/* OpenSSL's own check would test RSA's factors for primality, which takes longer than a login. */
+/* Check a key pair by signing and verifying. OpenSSL's own check would test the RSA factors for
+ * primality, which takes longer than a login. */
 static bool signs_well(EVP_PKEY *key)
 {
     static const uint8_t data[1];
@@ -137,7 +140,7 @@ enum rc ssh_pair_check(struct pki_key *key, struct err *err)
                        "Invalid key length: RSA keys must have %u to %u bits, but this key has %u; "
                        "create a new key with `ssh-keygen -t ed25519`",
                        PKI_RSA_BITS_MIN, PKI_RSA_BITS_MAX, bits);
-    /* Ed25519's public half is computed from the other. */
+    /* Ed25519 needs no check, because its public key is derived from the private key. */
     if (kind != PKI_ED25519 && !signs_well(pki_evp(key)))
         return err_set(err, RC_MALFORMED,
                        "the key is corrupt: its public and private parts do not match");
@@ -151,7 +154,7 @@ static void write_number(const struct pki_key *key, const char *name, struct buf
     BIGNUM *number = NULL;
     int ok = EVP_PKEY_get_bn_param(pki_evp(key), name, &number);
     must(ok == 1);
-    size_t n = (size_t)BN_bn2mpi(number, NULL); /* which is the form of RFC 4251 5 */
+    size_t n = (size_t)BN_bn2mpi(number, NULL); /* OpenSSL's MPI format is SSH's mpint */
     secret_buf_reserve(out, n);
     BN_bn2mpi(number, buf_extend(out, n));
     BN_clear_free(number);

@@ -25,7 +25,7 @@ bool ssh_pattern_matches(struct slice pattern, struct slice name, bool fold_case
 {
     size_t p = 0;
     size_t n = 0;
-    size_t star = SIZE_MAX; /* the last one, which takes more letters if the rest does not fit */
+    size_t star = SIZE_MAX; /* position of the last '*', for backtracking */
     size_t from = 0;
     while (n < name.n) {
         if (p < pattern.n && pattern.p[p] == '*') {
@@ -70,7 +70,7 @@ struct network {
     uint8_t bytes[16];
     size_t n;
     size_t bits;
-    char zone[IF_NAMESIZE]; /* an interface's name or number; "": none */
+    char zone[IF_NAMESIZE]; /* IPv6 zone: an interface name or index, or "" */
 };
 
 static bool contains(const struct network *net, const uint8_t *bytes)
@@ -100,7 +100,7 @@ static bool is_same_zone(const char *a, const char *b)
     return (*a ? zone_index(a) : 0) == (*b ? zone_index(b) : 0);
 }
 
-/* ADDRESS[%ZONE][/BITS], whatever the number of bits. */
+/* Parse ADDRESS[%ZONE][/BITS], without checking that BITS is in range. */
 static bool parse_address(struct slice pattern, struct network *out)
 {
     char text[IP_TEXT_MAX + IF_NAMESIZE + 4];
@@ -120,7 +120,7 @@ static bool parse_address(struct slice pattern, struct network *out)
     return true;
 }
 
-/* An address alone is a network, too; one with bits of a host in it is none. */
+/* Parse a network in CIDR notation, or a single address. Fail if any host bits are set. */
 static bool parse_network(struct slice pattern, struct network *out)
 {
     return parse_address(pattern, out) && out->bits <= 8 * out->n && contains(out, out->bytes);
@@ -177,11 +177,12 @@ bool ssh_networks_contain(struct slice list, const char *address)
     return found;
 }
 
-/* OpenSSH takes 127.1, 127.000.000.001 and 0x7f.0.0.1 for addresses. As patterns they would exclude
- * nobody. */
+/* Return true if the pattern is apparently meant as an address or network. OpenSSH accepts 127.1,
+ * 127.000.000.001 and 0x7f.0.0.1 as addresses; if moat treated them as text patterns, they would
+ * never match, and would exclude no client. */
 static bool looks_like_network(struct slice pattern)
 {
-    char text[64]; /* OpenSSH reads no longer address */
+    char text[64]; /* OpenSSH's limit for an address */
     size_t n = 0;
     while (n < pattern.n && strchr("0123456789.", pattern.p[n]))
         n++;
@@ -211,7 +212,8 @@ bool ssh_patterns_fail_in_sshd(struct slice list)
     for (struct slice one; ssh_names_next(&list, &one);) {
         struct network net;
         (void)take_negation(&one);
-        /* sshd takes a network with more than 128 bits for a pattern. */
+        /* sshd treats a network with a prefix length above 128 as a text pattern, not as an
+         * error. */
         if (one.n == 0 || (parse_address(one, &net) && net.bits <= 128 && !*net.zone &&
                            !parse_network(one, &net)))
             return true;

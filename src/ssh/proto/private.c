@@ -16,8 +16,8 @@
 #define COLUMNS     70
 #define PLAIN_BLOCK 8
 
-/* Tags are not looked at: all that we take from a file is a key, and that is held against its
- * public half. */
+/* Ciphers for encrypted private keys. AEAD tags are not verified: only the private key is used from
+ * the plaintext, and it is checked against the file's public key. */
 static const struct cipher {
     const char *name;
     const EVP_CIPHER *(*evp)(void);
@@ -37,12 +37,12 @@ static const struct cipher {
 };
 
 struct envelope {
-    struct buf bytes; /* the others point into it */
+    struct buf bytes; /* the decoded file; the slices below point into it */
     struct slice cipher;
     struct slice kdf;
     struct slice kdf_options;
     struct slice blob;
-    struct ssh_key key; /* that blob */
+    struct ssh_key key; /* `blob`, parsed */
     struct slice sealed;
 };
 
@@ -96,7 +96,7 @@ static enum rc envelope_read(struct slice text, struct envelope *e, struct err *
 
 static void decipher(const struct cipher *by, const uint8_t *key, struct slice in, struct buf *out)
 {
-    static const uint8_t second_block[16] = {1}; /* ChaCha20's first is for Poly1305 */
+    static const uint8_t second_block[16] = {1}; /* ChaCha20 block 0 is for the Poly1305 key */
     EVP_CIPHER_CTX *ctx = EVP_CIPHER_CTX_new();
     int n = 0;
     buf_reserve(out, in.n + EVP_MAX_BLOCK_LENGTH);
@@ -132,7 +132,7 @@ static enum rc unseal(const struct envelope *e, const char *passphrase, struct b
     return RC_OK;
 }
 
-/* *key may be set after a failure, too. */
+/* Read a private key in OpenSSH's format. The caller must free *key even after a failure. */
 static enum rc read_openssh(struct slice text, const char *passphrase, struct pki_key **key,
                             struct err *err)
 {
@@ -163,7 +163,7 @@ static enum rc read_openssh(struct slice text, const char *passphrase, struct pk
 
 /* ---- Other formats ---- */
 
-/* Each line without blanks at its ends, and with a line feed. */
+/* Normalize PEM text: trim the blanks around each line, and end each line with LF. */
 static void tidy(struct slice text, struct buf *out)
 {
     uint8_t line_end = find_text(text, "\n") ? '\n' : '\r';
@@ -215,7 +215,7 @@ static enum rc read_pem(struct slice text, const char *passphrase, struct pki_ke
     return rc == RC_OK ? ssh_pair_check(*key, err) : damaged(err);
 }
 
-/* ---- Any of them ---- */
+/* ---- Entry points ---- */
 
 enum rc ssh_private_read(struct slice text, const char *passphrase, struct pki_key **out,
                          struct err *err)
@@ -255,9 +255,9 @@ void ssh_private_write(const struct pki_key *key, const char *comment, struct bu
     ssh_wr_string(&bytes, (struct slice){0});
     buf_append_u32_big(&bytes, 1);
     ssh_wr_string(&bytes, buf_slice(&blob));
-    buf_append_u32_big(&bytes, 0); /* the length of the rest: set below */
+    buf_append_u32_big(&bytes, 0); /* length of the private section; set below */
     size_t sealed = bytes.n;
-    buf_append_u64(&bytes, 0); /* two equal numbers, by which a passphrase would be checked */
+    buf_append_u64(&bytes, 0); /* the two equal checkint values */
     ssh_pair_write(key, comment, &bytes);
     secret_buf_reserve(&bytes, PLAIN_BLOCK);
     for (uint8_t pad = 1; (bytes.n - sealed) % PLAIN_BLOCK != 0; pad++)

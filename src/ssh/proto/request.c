@@ -31,11 +31,11 @@ static bool has_address(enum ssh_request_kind kind)
     return kind == SSH_REQUEST_LISTEN || kind == SSH_REQUEST_CANCEL;
 }
 
-/* ---- Ours ---- */
+/* ---- Requests that we send ---- */
 
 struct asked {
     struct list link;
-    ssh_answered_fn *answered; /* NULL: forgotten */
+    ssh_answered_fn *answered; /* NULL after ssh_request_forget */
     void *arg;
     uint64_t sent_ns;
 };
@@ -88,9 +88,10 @@ void requests_end(struct ssh_session *s)
         (void)answer_oldest(s, RC_CLOSED, (struct slice){0});
 }
 
-/* ---- The peer's ---- */
+/* ---- Requests from the peer ---- */
 
-/* False: it is none for the owner. */
+/* Parse a global request. Return false if the application should not see it: it is unknown,
+ * malformed or a keepalive probe. */
 static bool parse(struct slice name, struct rd *r, struct ssh_request *out)
 {
     for (size_t i = 0; i < ARRAY_LEN(names); i++) {

@@ -11,8 +11,8 @@
 /* maximum total bytes of the peer's global requests that wait to be handled */
 #define SSH_REQUESTS_BYTES_MAX (256u << 10)
 
-/* SSH cannot revoke a granted LISTEN, so the hub sends these notices. Each continues with the
- * address as it was requested, ": " and the cause. */
+/* SSH cannot revoke a granted LISTEN, so the hub sends these notices instead. Each prefix is
+ * followed by the address as it was requested, ": " and the cause. */
 #define SSH_NOTICE_STOPPED "stopped forwarding "
 #define SSH_NOTICE_RESUMED "resumed forwarding "
 

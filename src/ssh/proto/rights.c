@@ -18,7 +18,8 @@ struct ssh_forward ssh_forward_read(struct rd *r)
     struct ssh_forward f = {.listens = rd_u8(r)};
     bool is_path = rd_u8(r);
     f.addr = ssh_rd_address(r, is_path);
-    struct address account = ssh_rd_address(r, true); /* any printable name */
+    /* read as a path, which allows any printable text */
+    struct address account = ssh_rd_address(r, true);
     memcpy(f.account, account.name, sizeof(f.account));
     return f;
 }

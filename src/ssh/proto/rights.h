@@ -25,7 +25,7 @@ struct ssh_forward {
 };
 
 struct ssh_forward_answer {
-    bool allowed;   /* by the hub's rules */
+    bool allowed;   /* the hub's rules allow the forward */
     bool taken;     /* the rules allow the listener, but another key owns its name */
     bool published; /* the listener would be a real port or socket */
     bool exposed;   /* the listener would be bound to an address other than loopback */

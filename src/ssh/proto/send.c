@@ -32,8 +32,9 @@ void ssh_pack(struct buf *out, const char *form, ...)
     va_end(fields);
 }
 
-/* What belongs to an exchange is sealed at once, with the keys of this moment. All else waits as it
- * is, so that it can be said at any time: during an exchange, or while another packet is made. */
+/* Key exchange messages are encrypted immediately, with the current keys. All other messages are
+ * queued as plaintext, so they can be sent at any time: during a key exchange, or while another
+ * packet is being built. */
 void ssh_send(struct ssh_session *s, enum ssh_message type, const char *form, ...)
 {
     bool at_once = type >= MSG_EXT_INFO && type <= MSG_KEX_REPLY;
@@ -91,7 +92,7 @@ void ssh_set_phase(struct ssh_session *s, enum ssh_phase next)
         [PHASE_READY] = TO(PHASE_ENDING),
         [PHASE_ENDING] = TO(PHASE_CLOSED),
     };
-    if (ssh_is_over(s) && next < PHASE_ENDING) /* any message sent, and any callback, may end it */
+    if (ssh_is_over(s) && next < PHASE_ENDING) /* a send or callback may have ended the session */
         return;
     must(moves[s->phase] & TO(next));
     s->phase = next;
@@ -131,7 +132,8 @@ const char *ssh_escape_text(struct slice text, char out[SSH_TEXT_MAX])
 struct slice ssh_truncate_text(const char *text)
 {
     size_t n = strnlen(text, SSH_TEXT_MAX - 1);
-    while (n > 0 && (text[n] & 0xc0) == 0x80) /* not within a character: peers insist on UTF-8 */
+    /* do not split a UTF-8 character; peers reject that */
+    while (n > 0 && (text[n] & 0xc0) == 0x80)
         n--;
     return slice_of(text, n);
 }

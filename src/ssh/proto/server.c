@@ -10,20 +10,21 @@
 
 #include <stdlib.h>
 
-/* For each try that may be refused: a service, "none", a question and a proof. */
+/* Messages allowed per authentication attempt: a service request, a "none" request, a key offer and
+ * a signed request. */
 #define MESSAGES_PER_TRY 4u
 
 struct ssh_server {
     struct ssh_session session;
     const struct ssh_server_ops *ops;
-    char *user;       /* NULL: there was no try yet */
-    struct buf first; /* try, while the owner is told of its user */
+    char *user;       /* NULL before the first authentication request */
+    struct buf first; /* the first request, saved during the `user` callback */
     unsigned tries_left;
     bool has_tried;
     uint64_t messages_left;
-    bool proved;       /* the key that the owner is asked about has signed */
-    struct buf offer;  /* algorithm and blob of a key that is only offered; a yes repeats them */
-    bool awaits_proof; /* of a key that the owner would accept */
+    bool proved;       /* the key passed to the `login` callback came with a valid signature */
+    struct buf offer;  /* algorithm and blob of an offered key, echoed in PK_OK */
+    bool awaits_proof; /* PK_OK was sent, but no signature has followed */
     struct err failure;
 };
 
@@ -32,9 +33,10 @@ static struct ssh_server *server_of(struct ssh_session *s)
     return CONTAINER_OF(s, struct ssh_server, session);
 }
 
-/* ---- The host ---- */
+/* ---- Host authentication ---- */
 
-/* Where none fits: the number behind the last. */
+/* Return the index of the first host key for this algorithm, or the number of keys if there is
+ * none. */
 static size_t key_for(struct ssh_session *s, const char *algorithm)
 {
     for (size_t i = 0;; i++) {
@@ -61,7 +63,7 @@ void ssh_server_signed(struct ssh_session *s, struct slice signature)
     exchange_prove(s, signature);
 }
 
-/* ---- The user ---- */
+/* ---- User authentication ---- */
 
 static enum rc too_many(struct ssh_session *s)
 {
@@ -101,7 +103,8 @@ const char *ssh_server_failure(struct ssh_session *s)
     return server_of(s)->failure.rc != RC_OK ? server_of(s)->failure.text : NULL;
 }
 
-/* A try that the owner is not asked about. name is the client's text, and may be empty. */
+/* Refuse an attempt without asking the application, and record why. `name` is untrusted text from
+ * the client, and may be empty. */
 static enum rc refuse_because(struct ssh_session *s, const char *why, struct slice name)
 {
     char quoted[TEXT_QUOTED_MAX];
@@ -111,7 +114,7 @@ static enum rc refuse_because(struct ssh_session *s, const char *why, struct sli
     return refuse_attempt(s, true);
 }
 
-/* request: all of it but the signature. */
+/* Verify the signature of a login request. `request` is the request without its signature field. */
 static bool is_proof(const struct ssh_session *s, const struct ssh_key *key, const char *algorithm,
                      struct slice request, struct slice signature)
 {
@@ -195,7 +198,8 @@ static enum rc take_request(struct ssh_session *s, struct rd *r)
     if (!slice_eq(user, slice_str(server->user)) || !slice_eq(service, SLICE_LIT("ssh-connection")))
         return ssh_fail(s, RC_PROTOCOL, SSH_REASON_PROTOCOL,
                         "Change of username or service not allowed");
-    /* As in sshd, only a first "none", which asks for the methods, is free. */
+    /* As in sshd, every attempt counts towards the limit, except an initial "none" request, which
+     * only asks for the list of methods. */
     bool counts = server->has_tried || !slice_eq(method, SLICE_LIT("none"));
     server->has_tried = true;
     bool bound = slice_eq(method, SLICE_LIT(HOSTBOUND_METHOD));
@@ -232,7 +236,7 @@ static enum rc handle_message(struct ssh_session *s, unsigned type, struct rd *r
         return take_request(s, r);
     if (type != MSG_SERVICE_REQUEST || !slice_eq(ssh_rd_string(r), SLICE_LIT("ssh-userauth")))
         return RC_PROTOCOL;
-    if (s->phase == PHASE_SERVICE) /* paramiko asks again before each try */
+    if (s->phase == PHASE_SERVICE) /* paramiko repeats the service request before each attempt */
         ssh_set_phase(s, PHASE_LOGIN);
     ssh_send(s, MSG_SERVICE_ACCEPT, "t", "ssh-userauth");
     return rd_done(r);

@@ -8,7 +8,8 @@
 #include <stdlib.h>
 
 #define BARE_VERSION "SSH-bare-1"
-#define BULK_MIN     1024u       /* bytes of a message with data that is not charged to the share */
+/* data messages of at least this size are not charged to the time budget */
+#define BULK_MIN     1024u
 #define PREAMBLE_MAX (64u << 10) /* bytes that a server may send before its version */
 
 static struct ssh_session *session_of(struct layer *l)
@@ -27,7 +28,7 @@ static void on_alive_timer(struct timer *t)
                                            : "Timeout before authentication");
 }
 
-/* ---- What comes ---- */
+/* ---- Input ---- */
 
 static bool is_printable(struct slice line)
 {
@@ -46,7 +47,8 @@ static bool is_our_version(const struct ssh_session *s, struct slice line)
             slice_has_prefix(line, SLICE_LIT("SSH-1.99-")));
 }
 
-/* RFC 4253 4.2. Other lines may come first, but not from a client. */
+/* Read the peer's version line (RFC 4253 section 4.2). A server may send other lines before it; a
+ * client may not. */
 static void take_line(struct ssh_session *s, struct slice *in)
 {
     char shown[SSH_TEXT_MAX];
@@ -88,12 +90,14 @@ static enum rc take_debug(struct ssh_session *s, struct rd *r)
     bool show = rd_u8(r);
     struct slice text = ssh_rd_string(r);
     if (s->ops->notice &&
-        s->phase > PHASE_KEYS) /* before that anybody on the way may have said it */
+        /* Ignore debug messages before the first key exchange ends, because an attacker could have
+         * injected them. */
+        s->phase > PHASE_KEYS)
         s->ops->notice(s->arg, ssh_escape_text(text, shown), show);
     return r->failed ? RC_MALFORMED : RC_OK;
 }
 
-/* Is it a message of the transport or of the login that some phase accepts? */
+/* Return true if this is a transport or authentication message that is valid in some phase. */
 static bool is_known(unsigned type)
 {
     return (type >= MSG_DISCONNECT && type <= MSG_EXT_INFO) ||
@@ -103,7 +107,7 @@ static bool is_known(unsigned type)
            type == MSG_USERAUTH_PK_OK;
 }
 
-/* RFC 4253 11.4 */
+/* Answer an unknown message with UNIMPLEMENTED (RFC 4253 section 11.4). */
 static enum rc take_unknown(struct ssh_session *s)
 {
     if (s->phase != PHASE_READY && s->unknown++ == SSH_UNKNOWN_MAX)
@@ -112,9 +116,12 @@ static enum rc take_unknown(struct ssh_session *s)
     return RC_OK;
 }
 
-/* Which message belongs where. The order of these questions is the guard: nothing but an exchange
- * during the first (CVE-2023-48795), nothing but a login before one (CVE-2018-10933). Within later
- * exchanges asyncssh and paramiko go on, against RFC 4253 7.1; the old keys vouch for that. */
+/* Route a message according to the session's phase. The order of the checks is security-critical. A
+ * strict initial key exchange allows only key exchange messages (CVE-2023-48795), and channels and
+ * global requests are accepted only after the login (CVE-2018-10933).
+ *
+ * Other messages are accepted during rekeying, because asyncssh and paramiko send them despite RFC
+ * 4253 section 7.1. The old keys authenticate those messages. */
 static enum rc dispatch(struct ssh_session *s, struct slice payload)
 {
     struct rd r = {.in = payload};
@@ -129,7 +136,8 @@ static enum rc dispatch(struct ssh_session *s, struct slice payload)
         return RC_OK;
     if (type == MSG_DEBUG)
         return take_debug(s, &r);
-    if (type < MSG_GLOBAL_REQUEST && !is_known(type)) /* for later types see RFC 4252 6 */
+    /* higher types are errors before the login (RFC 4252 6) */
+    if (type < MSG_GLOBAL_REQUEST && !is_known(type))
         return take_unknown(s);
     if (s->phase == PHASE_KEYS)
         return RC_PROTOCOL;
@@ -139,7 +147,7 @@ static enum rc dispatch(struct ssh_session *s, struct slice payload)
         return channels_handle(s, type, &r);
     if (type >= MSG_GLOBAL_REQUEST && type <= MSG_REQUEST_FAILURE)
         return requests_handle(s, type, &r);
-    if (type == MSG_USERAUTH_REQUEST) /* RFC 4252 5.1: tries that were under way */
+    if (type == MSG_USERAUTH_REQUEST) /* ignored after the login (RFC 4252 5.1) */
         return RC_OK;
     return take_unknown(s);
 }
@@ -186,11 +194,12 @@ static void handle_input(struct ssh_session *s, struct slice in)
     exchange_if_due(s);
 }
 
-/* ---- The end ---- */
+/* ---- Shutdown ---- */
 
 static void report_closed(struct ssh_session *s)
 {
-    while (s->facts.channels > 0 || !list_empty(&s->asked)) { /* who is told may ask for more */
+    /* callbacks may start new channels or requests */
+    while (s->facts.channels > 0 || !list_empty(&s->asked)) {
         channels_end(s);
         requests_end(s);
     }
@@ -221,7 +230,7 @@ static void on_soon(struct timer *t)
     report_closed(s);
 }
 
-/* ---- The layer ---- */
+/* ---- Protocol layer callbacks ---- */
 
 static enum rc layer_feed(struct layer *l, struct slice in)
 {
@@ -297,7 +306,7 @@ static void layer_close(struct layer *l, enum rc why)
     free(s);
 }
 
-/* ---- From outside ---- */
+/* ---- Entry points ---- */
 
 struct ssh_session *session_new(const struct ssh_session_options *opt, const struct ssh_role *role,
                                 size_t size)

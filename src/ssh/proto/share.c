@@ -3,7 +3,7 @@
 #include "ssh/proto/inner.h"
 
 #define SLICE_NS (SSH_SLICE_US * 1000ull)
-#define REST_NS  NS_PER_MS /* after so long without work a new slice begins */
+#define REST_NS  NS_PER_MS /* a new time slice begins after this much idle time */
 
 static void await_slice(struct ssh_share *share)
 {
@@ -30,7 +30,7 @@ static void on_next_slice(struct timer *t)
         struct ssh_session *s = CONTAINER_OF(queue->next, struct ssh_session, in_share);
         list_remove(&s->in_share);
         share->serving = s;
-        s->soon.fire(&s->soon); /* now, while it is the one that is served */
+        s->soon.fire(&s->soon); /* resume the session now, while `serving` points to it */
     }
     share->serving = NULL;
     if (has_waiting(share))

@@ -9,14 +9,14 @@
 #include <openssl/err.h>
 
 #define SIGNATURE_MAX (PKI_RSA_BITS_MAX / 8)
-#define NUMBER_MAX    68 /* bytes of P-521's, with its sign */
-#define TOKEN_STATE   5  /* bytes of flags and counter */
+#define NUMBER_MAX    68 /* maximum bytes of an ECDSA r or s; fits P-521 */
+#define TOKEN_STATE   5  /* bytes of flags and counter in a FIDO signature */
 
 static const struct algorithm {
     const char *name;
     enum pki_key_type kind;
     unsigned bits;
-    const char *digest; /* NULL: it has its own */
+    const char *digest; /* NULL for Ed25519, which hashes internally */
     bool on_token;
 } algorithms[] = {
     {"ssh-ed25519", PKI_ED25519, 0, NULL},
@@ -37,7 +37,7 @@ static const struct algorithm *find_algorithm(struct slice name)
     return NULL;
 }
 
-/* RFC 5656 3.1.2: two numbers, where OpenSSL has them in DER. */
+/* Convert an ECDSA signature from OpenSSL's DER to SSH's two mpints (RFC 5656 section 3.1.2). */
 static void write_pair(struct slice der, struct buf *out)
 {
     const uint8_t *p = der.p;
@@ -139,7 +139,8 @@ static bool is_good(const struct pki_key *key, const struct algorithm *by, struc
     return good;
 }
 
-/* A token signs the hash of its application's name, its flags and counter, and the data's hash. */
+/* Build the message that a FIDO token signs: the hash of the application name, the flags and
+ * counter, and the hash of the data. */
 static struct slice as_token_signs(const struct ssh_key *key, struct slice state, struct slice data,
                                    struct buf *out)
 {
