@@ -6,9 +6,7 @@
 /* A brace that opens in one macro and closes in another confuses clang-format. */
 /* clang-format off */
 
-/*
- * Enums.
- */
+/* Tables of enum values. */
 #define ENUM(c, full)           static const struct wire_enum_value enum_##c##_values[] = {
 #define VALUE(prefix, name, no) {PB_##prefix##_##name, #name},
 #define END_ENUM(c)             };
@@ -19,9 +17,7 @@
                                               ARRAY_LEN(enum_##c##_values)};
 #include "wire/etcd.def"
 
-/*
- * Fields.
- */
+/* Tables of message fields. */
 #define BASIC(c, no, k, l, member, with, proto)                                                    \
     .number = (no), .kind = WIRE_##k, .label = WIRE_##l,                                           \
     .offset = offsetof(struct pb_##c, member), .beside = (with), .name = (proto)
@@ -47,7 +43,7 @@
     {BASIC(c, no, MESSAGE, ONEOF, member, CASE_OF(c, oneof), proto), .message = &wire_##type},
 #include "wire/etcd.def"
 
-/* How many fields of a message are repeated. */
+/* Count the repeated fields of each message. */
 #define MESSAGE(c, full)   enum { repeated_##c = 0
 #define REPEATED(...)      +1 /* NOLINT: a term of a sum */
 #define REPEATED_ENUM(...) +1 /* NOLINT: a term of a sum */
@@ -57,9 +53,7 @@
 
 /* clang-format on */
 
-/*
- * Messages.
- */
+/* Message descriptors. */
 #define MESSAGE(c, full)                                                                           \
     _Static_assert(ARRAY_LEN(fields_##c) <= WIRE_FIELDS_MAX, full);                                \
     const struct wire_message wire_##c = {.name = (full),                                          \

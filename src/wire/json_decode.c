@@ -11,7 +11,7 @@
 struct decoder {
     struct json_lex lex;
     struct buf *out;
-    struct buf scratch; /* a string with its escapes undone */
+    struct buf scratch; /* the current string, unescaped */
     unsigned depth;
 };
 
@@ -23,14 +23,15 @@ static void put_varint(struct buf *out, uint64_t v)
     buf_append(out, bytes, (size_t)(store_varint(bytes, v) - bytes));
 }
 
-/* A delimited field whose length is not known yet, with the position where its body begins. */
+/* Write the tag of a length-delimited field whose length is not known yet. Return the offset of its
+ * body, for end_delimited. */
 static size_t begin_delimited(struct buf *out, uint32_t number)
 {
     put_varint(out, SCAN_TAG(number, SCAN_BYTES));
     return out->n;
 }
 
-/* The body ends here: insert its length before it. */
+/* Finish a length-delimited field by inserting the body's length at offset `begin`. */
 static void end_delimited(struct buf *out, size_t begin)
 {
     size_t n = out->n - begin;
@@ -193,7 +194,7 @@ static void decode_list(struct decoder *d, const struct wire_field *f)
         end_delimited(d->out, begin);
 }
 
-/* Is it the field's JSON name: the .proto name in lowerCamelCase? */
+/* Return true if `name` is the field's JSON name, which is its .proto name in lowerCamelCase. */
 static bool is_json_name(const struct wire_field *f, struct slice name)
 {
     char own[WIRE_NAME_MAX];
@@ -209,7 +210,7 @@ static const struct wire_field *field_by_name(const struct wire_message *m, stru
     return NULL;
 }
 
-/* Is another member of the field's oneof among those that were set? */
+/* Return true if a member of this field's oneof is already set. `set` has one bit per field. */
 static bool oneof_is_set(const struct wire_message *m, const struct wire_field *f, uint64_t set)
 {
     for (size_t i = 0; i < m->fields_n; i++)
@@ -220,8 +221,8 @@ static bool oneof_is_set(const struct wire_message *m, const struct wire_field *
 
 _Static_assert(WIRE_FIELDS_MAX <= 64, "a set of fields is 64 bits");
 
-/* Decode a member whose name was read. seen and set have a bit for each field: its name was there;
- * it has a value. */
+/* Decode the value of a JSON member whose name has been read. seen_and_set holds two bit masks of
+ * fields: [0] those whose name has appeared, and [1] those that have a non-null value. */
 static void decode_member(struct decoder *d, const struct wire_message *m, size_t pos,
                           struct slice name, uint64_t seen_and_set[2])
 {
@@ -279,7 +280,7 @@ enum rc json_decode(const struct wire_message *m, struct slice in, struct buf *o
     if (slice_has_prefix(slice_skip(in, d.lex.at), SLICE_LIT(JSON_MARK)))
         d.lex = (struct json_lex){.all = slice_skip(in, d.lex.at + strlen(JSON_MARK))};
     decode_message(&d, m);
-    secret_buf_fini(&d.scratch); /* it may have had a password */
+    secret_buf_fini(&d.scratch); /* the buffer may contain a password */
     if (d.lex.failed == RC_OK)
         return RC_OK;
     out->n = before;

@@ -87,7 +87,7 @@ static enum rc append_field(struct json_encoder *e, const struct scan_field *ite
 {
     const struct wire_field *f = field_by_number(e->m, item->tag >> 3);
     bool scalar = f && f->kind < WIRE_BYTES;
-    /* Of a later version. */
+    /* Skip unknown fields and wire types, which a newer version may have added. */
     if (!f || (item->tag & 7) > SCAN_BYTES || (item->tag & 7) == SCAN_FIXED64)
         return RC_OK;
     if ((item->tag & 7) == SCAN_VARINT) {
@@ -145,7 +145,7 @@ static enum rc append_delimited(const struct wire_field *f, struct slice v, unsi
     return rc;
 }
 
-/* ---- In pieces ---- */
+/* ---- Incremental encoding ---- */
 
 void json_encoder_init(struct json_encoder *e, const struct wire_message *m, struct buf *out)
 {
@@ -158,8 +158,8 @@ void json_encoder_fini(struct json_encoder *e)
     buf_fini(&e->rest);
 }
 
-/* The length of the field at the front of in, which may be incomplete; 0 when it is not known
- * yet. */
+/* Return the total length of the first field in `in`, which may be incomplete. Return 0 if more
+ * bytes are needed to know the length. */
 static uint64_t extent(struct slice in)
 {
     struct slice rest = in;
@@ -175,7 +175,7 @@ static uint64_t extent(struct slice in)
     return (tag & 7) == SCAN_BYTES ? head + (n < UINT64_MAX - head ? n : UINT64_MAX - head) : head;
 }
 
-/* The length of the complete fields in `in`. */
+/* Return the total length of the complete fields at the start of `in`. */
 static size_t complete(struct slice in)
 {
     size_t n = 0;

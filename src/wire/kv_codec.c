@@ -14,7 +14,8 @@ static size_t header_body_len(const struct pb_response_header *h)
 
 size_t codec_header_len(const struct pb_response_header *h)
 {
-    return 2 + header_body_len(h); /* at most 44 bytes, so their length takes one byte */
+    /* tag and length take one byte each: the body is at most 44 bytes */
+    return 2 + header_body_len(h);
 }
 
 static uint8_t *header_store(uint8_t *p, const struct pb_response_header *h)

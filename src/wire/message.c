@@ -31,16 +31,15 @@ void wire_json_name(const struct wire_field *f, char out[WIRE_NAME_MAX])
     out[n] = 0;
 }
 
-/*
- * A field's place in a struct.
- */
+/* Access to a field's storage in a C struct. */
 
 static size_t value_size(const struct wire_field *f)
 {
 #define KIND_SIZE(name, type) [WIRE_##name] = sizeof(type),
     static const uint8_t sizes[] = {KIND_TABLE(KIND_SIZE)};
 #undef KIND_SIZE
-    /* Repeated sub-messages are stored in the array itself; a single one is behind a pointer. */
+    /* Repeated sub-messages are stored inline in their array; a single sub-message is stored as a
+     * pointer. */
     bool inlined = f->kind == WIRE_MESSAGE && f->label == WIRE_REPEATED;
     return inlined ? f->message->size : sizes[f->kind];
 }
@@ -75,7 +74,8 @@ static enum rc decode(struct decoder *d, const struct wire_message *m, struct sl
 static const struct wire_field *field_find(const struct wire_message *m, uint32_t number,
                                            size_t *hint)
 {
-    /* Usually it is the same field again, or the next one. */
+    /* Start the search at *hint, because the field is usually the same as the previous one, or the
+     * next in the table. */
     for (size_t i = 0; i < m->fields_n; i++) {
         if (*hint >= m->fields_n)
             *hint = 0;
@@ -86,7 +86,8 @@ static const struct wire_field *field_find(const struct wire_message *m, uint32_
     return NULL;
 }
 
-/* The table's row for the field; NULL when it is unknown, or has another wire type. */
+/* Return the table entry for an encoded field, or NULL if the field is unknown or has the wrong
+ * wire type. */
 static const struct wire_field *field_of(const struct wire_message *m, const struct scan_field *in,
                                          size_t *hint)
 {
@@ -99,7 +100,7 @@ static const struct wire_field *field_of(const struct wire_message *m, const str
     return taken ? f : NULL;
 }
 
-/* Zeroed memory; NULL when it would be over the limit. */
+/* Allocate zeroed memory, or return NULL if that would exceed the memory limit. */
 static void *decoder_alloc(struct decoder *d, size_t count, size_t size)
 {
     size_t align = alignof(max_align_t);
@@ -112,7 +113,7 @@ static void *decoder_alloc(struct decoder *d, size_t count, size_t size)
     return arena_zalloc(d->arena, n);
 }
 
-/* The number of elements in a field of a repeated scalar; several if it is packed. */
+/* Count the varints in a packed repeated field. */
 static size_t packed_count(const struct scan_field *in)
 {
     size_t n = 0;
@@ -121,8 +122,8 @@ static size_t packed_count(const struct scan_field *in)
     return n;
 }
 
-/* Count the elements of repeated fields, and allocate exactly that. Elements of an earlier
- * occurrence of this sub-message come first. */
+/* Count the elements of each repeated field, and allocate arrays of exactly that size. Elements
+ * from an earlier occurrence of this sub-message are kept at the front. */
 static enum rc reserve_repeated(struct decoder *d, const struct wire_message *m, struct slice in,
                                 uint8_t *out)
 {
@@ -158,12 +159,12 @@ static void store_scalar(const struct wire_field *f, uint64_t v, uint8_t *at)
         bool b = v != 0;
         memcpy(at, &b, sizeof(b));
     } else {
-        memcpy(at, &v, value_size(f)); /* little-endian: the low half of v, for 32 bits */
+        memcpy(at, &v, value_size(f)); /* little-endian: 32-bit fields get the low half of v */
     }
 }
 
-/* The place for the next value of the field. If another member of its oneof is set, that is cleared
- * first. */
+/* Return the address at which to store the field's next value. If another member of its oneof is
+ * set, clear that member first. */
 static uint8_t *value_place(const struct wire_message *m, const struct wire_field *f, uint8_t *out)
 {
     if (f->label == WIRE_REPEATED) {
@@ -256,8 +257,8 @@ enum rc wire_decode(const struct wire_message *m, struct slice in, struct arena 
     return wire_decode_limited(m, in, &limits, arena, out);
 }
 
-/* Encoding goes from the last byte to the first. So a sub-message's length is known when it is
- * needed, and lengths are computed only once, for the whole message. */
+/* Encoding writes backwards, from the last byte to the first. A sub-message's length is then known
+ * when its prefix is written, so only the total length must be computed in advance. */
 
 /* The values of a field that are to be written. */
 struct values {
@@ -271,7 +272,8 @@ static uint64_t load_scalar(const struct wire_field *f, const uint8_t *at)
     case WIRE_BOOL:
         return *at != 0;
     case WIRE_ENUM:
-        return (uint64_t)(int64_t)(int32_t)load_u32(at); /* ten bytes, when negative */
+        /* sign-extended: a negative enum takes ten bytes */
+        return (uint64_t)(int64_t)(int32_t)load_u32(at);
     case WIRE_U32:
         return load_u32(at);
     default:
@@ -341,7 +343,8 @@ static uint8_t *varint_before(uint8_t *end, uint64_t v)
     return p;
 }
 
-/* The head of a delimited field whose body goes from p to end. */
+/* Write the tag and length in front of a field whose body extends from p to end. Return the new
+ * start. */
 static uint8_t *head_before(uint8_t *p, const uint8_t *end, uint32_t number)
 {
     p = varint_before(p, (uint64_t)(end - p));
@@ -366,7 +369,7 @@ static uint8_t *field_before(uint8_t *end, const struct wire_field *f, struct va
     for (size_t i = v.n; i-- > 0;) {
         const uint8_t *value_end = p;
         if (f->kind == WIRE_MESSAGE) {
-            if (v.at) /* a oneof's member may be set and yet NULL: empty, as in Go */
+            if (v.at) /* as in Go, a set but NULL oneof member is an empty message */
                 p = message_before(p, f->message, v.at + i * f->message->size);
             p = head_before(p, value_end, f->number);
         } else if (is_scalar(f)) {

@@ -23,7 +23,7 @@ enum wire_guard {
 /* The messages of one call. */
 enum wire_call {
     CALL_UNARY,  /* one request and one response */
-    CALL_WAIT,   /* the same, but the response waits for another client, without a time limit */
+    CALL_WAIT,   /* like CALL_UNARY, but may wait indefinitely for another client */
     CALL_STREAM, /* one request, and a stream of responses */
     CALL_BIDI    /* a stream in each direction */
 };
@@ -32,18 +32,18 @@ enum wire_call {
 enum wire_namespace {
     NAMESPACE_REFUSE,  /* reject the call, because the response would expose other keys */
     NAMESPACE_REWRITE, /* add and strip the prefix (proxy/grpc/namespace.c) */
-    NAMESPACE_PASS     /* forward them unchanged, because they contain no keys */
+    NAMESPACE_PASS     /* forward the messages unchanged: they contain no keys */
 };
 
-/* What a request counts towards its user's limits. server/v3/request_cost.c refines this for
+/* How a request counts towards its user's limits. server/v3/request_cost.c refines this for
  * transactions, puts and watches. */
 enum wire_cost {
     COST_WRITE,     /* one write, and the request's bytes */
-    COST_ADD_DATA,  /* the same, and the limits on stored data apply */
+    COST_ADD_DATA,  /* like COST_WRITE, and the limits on stored data apply */
     COST_READ,      /* one read */
-    COST_ADD_WATCH, /* the same, and the limit on watches applies */
-    /* Nothing. A limit must not end a lease, fail a login or a health check, or prevent its own
-     * repair. */
+    COST_ADD_WATCH, /* like COST_READ, and the limit on watches applies */
+    /* Not counted. Limits must never cause a lease to expire, fail a login or a health check, or
+     * block the request that changes the limits. */
     COST_EXEMPT
 };
 
@@ -65,18 +65,19 @@ struct wire_method {
     bool leader;                           /* only the leader can answer */
     bool secret;                           /* the request contains a password */
 
-    /* These permit something for every request of the method. Conditions on a request's contents
-     * are in server/v3/access.c and server/v3/readiness.c. */
+    /* Each of the following flags applies to every request of the method. Conditions that depend on
+     * a request's contents are in server/v3/access.c and server/v3/readiness.c. */
     bool repeatable;  /* the method only reads, so it is safe to retry */
     bool keeps_cache; /* a gRPC proxy's cached ranges stay valid */
-    bool learner;     /* a learner serves it */
-    bool local;       /* a restarted member that finds no leader serves it from its own data */
+    bool learner;     /* a learner can serve this method */
+    bool local;       /* a restarted member without a leader serves it from local data */
     bool stateless;   /* it reads no replicated state, so it never waits for a member to catch up */
-    /* With `tenants`, WIRE_OPEN requires a user. The exceptions are the login, the health checks,
-     * and the calls that are refused anyway without a permission on a key. */
+    /* The method needs no user even when `tenants` is enabled, where WIRE_OPEN otherwise requires
+     * one. This is set for the login, the health checks, and calls that fail anyway without a
+     * permission on a key. */
     bool anonymous;
 
-    /* For clients. */
+    /* Flags that only clients use. */
     bool reconfigures; /* it adds, promotes or removes a member, so a retry could do that twice */
     bool raw_names;    /* etcd 3.4 may return names of users or roles that are not valid UTF-8 */
 };

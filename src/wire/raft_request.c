@@ -3,7 +3,7 @@
 #include "core/base/must.h"
 #include "wire/field.h"
 
-#define RAFT_REQUEST_ID 1 /* etcd's place for the id before there was a header */
+#define RAFT_REQUEST_ID 1 /* etcd's legacy ID field, superseded by the header */
 
 void raft_request_begin(struct buf *out, uint64_t id)
 {

@@ -7,7 +7,7 @@ bool scan_varint_long(struct slice *in, uint64_t *v)
     uint64_t sum = 0;
     for (size_t i = 0; i < VARINT_MAX && i < in->n; i++) {
         uint8_t b = in->p[i];
-        if (i == VARINT_MAX - 1 && b > 1) /* bits beyond the 64th */
+        if (i == VARINT_MAX - 1 && b > 1) /* the value overflows 64 bits */
             return false;
         sum |= (uint64_t)(b & 0x7f) << (7 * i);
         if (b < 0x80) {
@@ -27,7 +27,8 @@ static bool skip_bytes(struct slice *in, uint64_t n)
     return true;
 }
 
-/* A group ends with the number it began with; those inside are closed before it. */
+/* Skip a group, including nested groups. Each end tag must have the same field number as its start
+ * tag. */
 static enum rc skip_group(struct slice *in, uint32_t number)
 {
     uint32_t open[SCAN_GROUPS_MAX] = {number};
@@ -72,7 +73,7 @@ enum rc scan_skip(struct slice *in, uint32_t tag)
     case SCAN_FIXED32:
         ok = skip_bytes(in, 4);
         break;
-    default: /* the end of a group that was not begun, or the types 6 and 7, which do not exist */
+    default: /* an unmatched group end, or the undefined wire types 6 and 7 */
         break;
     }
     return ok ? RC_OK : RC_MALFORMED;

@@ -59,13 +59,13 @@ struct wire_message {
 extern const struct wire_message *const wire_messages[];
 extern const size_t wire_messages_n;
 
-#define WIRE_NAME_MAX 64 /* bytes of a field's name, terminating zero included */
+#define WIRE_NAME_MAX 64 /* maximum size of a field name, including the NUL */
 
 /* Write the field's JSON name, which is its .proto name in lowerCamelCase: "peer_urls" becomes
  * "peerUrls", and "ID" stays "ID". */
 void wire_json_name(const struct wire_field *f, char out[WIRE_NAME_MAX]);
 
-/* Access pointers to any struct type, and counts. */
+/* Read a pointer, a count or a slice from a struct field at an untyped address. */
 static inline void *load_pointer(const uint8_t *at)
 {
     void *p;
