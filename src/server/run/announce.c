@@ -10,8 +10,8 @@
 #include <inttypes.h>
 #include <stdio.h>
 
-/* A URL for the command to try: the listener's own, unless the certificate covers only an
- * advertised one. */
+/* Choose the URL for the example command in the startup banner. Use the listener's URL (`own`),
+ * unless the server's certificate covers only an advertised URL. */
 static const char *url_to_try(const struct conf *conf, const struct listening *at, const char *own)
 {
     const struct conf_urls *urls = &conf->advertise_client_urls;
@@ -59,8 +59,8 @@ static void announce_to_people(const struct announce *a)
     fflush(stdout);
 }
 
-/* Events are etcd 3.7's; "what" has the words of its older logs, for scripts that wait for those.
- */
+/* The event names match etcd 3.7. The "what" field repeats the message of older etcd versions, for
+ * scripts that wait for that text in the log. */
 void announce_published(const struct announce *a, struct log *log)
 {
     const struct conf_urls *urls = &a->conf->advertise_client_urls;

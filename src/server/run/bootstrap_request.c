@@ -5,7 +5,7 @@
 #include "server/reconcile/contacts.h"
 #include "server/reconcile/members_file.h"
 
-/* Return the ID of the server's cluster, or 0 with the reason. */
+/* Ask one server for its cluster ID. On failure, return 0 and put the reason in `why`. */
 static uint64_t ask(struct blocking_loop *loop, const struct members_file_entry *server,
                     const struct fetch_get_options *request, struct err *why)
 {
@@ -29,7 +29,8 @@ static uint64_t ask(struct blocking_loop *loop, const struct members_file_entry 
     return 0;
 }
 
-/* The file is read for each round, because the operator may correct it meanwhile. */
+/* Ask the servers in the members file for their cluster ID. The file is read again on every call,
+ * because the operator may correct it in the meantime. */
 static enum rc ask_all(const char *path, struct blocking_loop *loop, struct tls *tls,
                        uint64_t *cluster, struct err *why)
 {

@@ -25,7 +25,7 @@ static const char *sealed_path(struct ca_feed *f)
     return arena_printf(&f->arena, "%s/" SEALED_MEMBER_FILE, f->conf->data_dir);
 }
 
-/* ---- On the worker. RC_END means that the files are up to date. ---- */
+/* ---- Functions that run on the worker thread; RC_END means "already up to date" ---- */
 
 static struct slice value_of(const void *arg, const char *key)
 {
@@ -59,12 +59,14 @@ static enum rc apply_issuer(struct ca_feed *f)
                                        .server_certs = value_of(f, MAILBOX_SERVER_CERTS),
                                        .is_revoked = is_revoked,
                                        .arg = f->revocations->feeds[REVOCATIONS_PEERS].config->tls};
-    /* A rotation takes a new issuer as proof that the member has its new SSH certificate too. */
+    /* Install the SSH certificate first. A CA rotation treats a member's new issuer as proof that
+     * the member also has its new SSH certificate. */
     enum rc rc = route_files_follow(offer.dir, offer.issuers, &f->err);
     return rc == RC_OK ? issuer_adopt(&offer, &f->err) : rc;
 }
 
-/* A stored copy that is damaged, or is sealed to a replaced recovery key, counts as missing. */
+/* Save the sealed copy of the CA if it is newer than the stored copy. A stored copy that is
+ * damaged, or sealed to a recovery key that was replaced, counts as missing. */
 static enum rc apply_sealed(struct ca_feed *f)
 {
     const char *path = sealed_path(f);
@@ -95,7 +97,7 @@ static void apply(struct job *job)
     f->err.rc = by_subject[f->subject](f);
 }
 
-/* ---- On the event loop ---- */
+/* ---- Functions that run on the event loop ---- */
 
 static void schedule_check(struct ca_feed *f)
 {
@@ -103,7 +105,8 @@ static void schedule_check(struct ca_feed *f)
         env_after(f->revocations->env, &f->check, REVOCATIONS_DELAY_MS * (uint64_t)NS_PER_MS);
 }
 
-/* A value without a lease would never expire. */
+/* Report whether the CA's attendant is alive. Its heartbeat key counts only if it has a lease,
+ * because a key without a lease never expires. */
 static bool is_attended(const struct ca_feed *f)
 {
     struct pb_key_value pair = {0};
@@ -133,7 +136,7 @@ static void on_applied(struct job *job)
     if (f->err.rc == RC_OK)
         log_info(env->log, "pki.updated", "key", STR(k->name), "revision", U64((uint64_t)k->seen));
     if (f->err.rc != RC_OK && f->err.rc != RC_END) {
-        /* Each attempt copies all values, so wait longer for a long record. */
+        /* Each attempt copies all values, so the retry delay grows with their number. */
         k->retry_ns = env_now_ns(env) + f->values_n * CA_FEED_RETRY_MS * (uint64_t)NS_PER_MS;
         warn(env, k, f->err.text);
     } else if (f->subject == CA_FEED_SEALED) {
@@ -142,7 +145,8 @@ static void on_applied(struct job *job)
         const struct tls_config *clients = f->revocations->feeds[REVOCATIONS_CLIENTS].config;
         if (clients && f->subject == CA_FEED_TRUST)
             tls_set_drain(clients->tls, http_conn_drain);
-        /* After RC_END too, because `moat join --trust` may have installed the bundle. */
+        /* Rescan after RC_END too, because `moat join --trust` may have installed the trust
+         * bundle. */
         revocations_rescan(f->revocations);
     }
     arena_fini(&f->arena);
@@ -190,8 +194,8 @@ static void check_subject(struct ca_feed *f)
     worker_submit(env->workers, QUEUE_FILES, &f->job);
 }
 
-/* The subjects take turns, so that a key that keeps changing does not delay the others. An issuer
- * waits for the revocation lists that arrived with it. */
+/* Check the subjects in round-robin order, so that a key that keeps changing does not delay the
+ * others. A new issuer is applied only after the revocation lists that arrived with it. */
 static void on_check(struct timer *t)
 {
     struct ca_feed *f = CONTAINER_OF(t, struct ca_feed, check);

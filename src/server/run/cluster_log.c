@@ -70,7 +70,8 @@ static void log_members(struct cluster_log *c, const struct members *ms)
         if (!members_find(ms, c->members[i].id))
             log_change(c, "removed member", "removed-remote-peer-id", HEX64(c->members[i].id),
                        "removed-remote-peer-urls", STR(c->members[i].urls));
-    /* A single member is only recorded with the first change, but it is not added then. */
+    /* A single-member cluster stores its own member only at the first membership change. Do not log
+     * that member as "added". */
     bool alone = c->members_n == 0 && consensus_address(member_consensus(c->member), self(c)) &&
                  consensus_quorum(member_consensus(c->member)).voters == 1;
     for (size_t i = 0; i < ms->n; i++)
@@ -88,7 +89,7 @@ static void on_applied(struct member_observer *o, struct state *s, const struct 
     (void)p, (void)reply, (void)took_ns;
     if (ms->changes == c->changes)
         return;
-    /* --force-new-cluster has logged its removals when it proposed them. */
+    /* --force-new-cluster already logged its member removals when it proposed them. */
     if (raft_request_parse(e->body, &r) == RC_OK && r.field == RAFT_REQUEST_MEMBER_ALONE)
         remember_members(c, ms);
     else
@@ -116,7 +117,8 @@ static const char *why_lost(const struct cluster_log *c, const struct consensus 
                                 : "no heartbeat came from the leader within the election timeout";
 }
 
-/* "what" has the words of etcd's Raft library, which operators and scripts search for. */
+/* The "what" field repeats the message of etcd's Raft library, which operators and scripts search
+ * for. */
 static void log_lost(struct cluster_log *c, const struct consensus *q)
 {
     char what[96];
@@ -206,7 +208,7 @@ void cluster_log_follow(struct cluster_log *c, struct member *member, struct log
         remember_members(c, ms);
     else
         log_members(c, ms);
-    /* A member that was opened again has yet to hear from its leader, which is no loss. */
+    /* A reopened member has not heard from the leader yet. Do not log that as a lost leader. */
     c->leader = 0;
     c->why_lost = first ? NULL : "this member has replaced its database";
     c->term = consensus_term(member_consensus(member));

@@ -9,11 +9,13 @@
 
 #include <inttypes.h>
 
-#define ASK_MS 1000u /* for each URL; short, because it delays a restart */
+#define ASK_MS 1000u /* timeout per URL; short, because it delays a restart */
 
-/* ---- Another member's directory ---- */
+/* ---- The data directory belongs to another member ---- */
 
-/* A member that has moved to the address of a former member keeps its name, so both must differ. */
+/* Refuse a data directory that belongs to another member. Both the name and the peer URLs must
+ * differ from the flags, because a member that has moved to the address of a former member keeps
+ * its name. */
 static enum rc check_member(const struct conf *conf, const struct members *ms,
                             const struct pb_member *self, struct err *err)
 {
@@ -36,7 +38,7 @@ static enum rc check_member(const struct conf *conf, const struct members *ms,
     return RC_OK;
 }
 
-/* ---- Another cluster's directory ---- */
+/* ---- The data directory belongs to another cluster ---- */
 
 static bool lists_known_peer(const struct conf *conf, const struct members *ms, uint64_t self)
 {
@@ -48,7 +50,8 @@ static bool lists_known_peer(const struct conf *conf, const struct members *ms, 
     return false;
 }
 
-/* An ordinary restart must not wait for the other members, so ask them only if this is false. */
+/* Report whether the stored membership matches the flags. The server queries the other members only
+ * on a mismatch, because an ordinary restart must not wait for them. */
 static bool fits_flags(const struct conf *conf, const struct members *ms,
                        const struct pb_member *self)
 {
@@ -60,8 +63,10 @@ static bool fits_flags(const struct conf *conf, const struct members *ms,
            (conf->initial_cluster_state == CONF_CLUSTER_EXISTING || member == self->id);
 }
 
-/* Stop at this member's own cluster, or at a working cluster that has a member at this address. A
- * server always reports its own client URLs; those of a second member needed a quorum. */
+/* End the search if the response comes from this member's own cluster, or from a working cluster
+ * that has a member with this server's peer URLs. A cluster counts as working if two members have
+ * client URLs: a server always reports its own URLs, but publishing those of a second member
+ * required a quorum. */
 static bool is_decisive(void *arg, const struct remote_members *r)
 {
     const struct first_start *f = arg;
@@ -92,7 +97,7 @@ static enum rc check_cluster(struct first_start *f, struct err *err)
                    f->conf->data_dir, f->id->cluster_id, r.cluster, r.url, f->dir->home);
 }
 
-/* ---- A single member with the configuration of a cluster ---- */
+/* ---- A single member whose flags describe a larger cluster ---- */
 
 static bool is_single(const struct first_start *f, struct member *m)
 {
@@ -102,8 +107,8 @@ static bool is_single(const struct first_start *f, struct member *m)
            servers[0].id == f->id->member_id;
 }
 
-/* The advice is not `member add`: if the new member does not join, the only server that has the
- * data loses its quorum. */
+/* The message does not recommend `member add`: if the new member fails to join, the only server
+ * that has the data loses its quorum. */
 static void log_single(const struct first_start *f, struct slice other_urls)
 {
     AUTO(mem_free_at)
@@ -121,8 +126,10 @@ static void log_single(const struct first_start *f, struct slice other_urls)
     log_error(f->env->log, "server.cluster_conflict", "why", STR(why), "do", STR(fix));
 }
 
-/* Only members that were founded with this server's own flags derive these two IDs. A member that
- * is added later takes the ID of the cluster that it joins. */
+/* Handle a connection from another cluster. Report a split only if the peer's cluster ID and target
+ * member ID are the ones that this server's flags produce. A match means that the peer's cluster
+ * was bootstrapped with the same flags: a member that is added later gets its IDs from the cluster
+ * that it joins. */
 static void on_foreign(void *arg, uint64_t cluster, uint64_t to, struct slice urls)
 {
     struct first_start *f = arg;
@@ -172,7 +179,8 @@ static bool expects_others(const struct first_start *f)
     struct identity configured;
     if (!conf_discovers(conf) || conf->member_count > 1)
         return conf->member_count > 1;
-    /* Discovery may have found a cluster of one. Then the member's ID came from these flags. */
+    /* Discovery may have found a single-member cluster. In that case, the stored member ID equals
+     * the ID that the flags produce. */
     identity_of_flags(conf, &configured);
     identity_fini(&configured);
     return configured.member_id != f->id->member_id;

@@ -21,9 +21,9 @@
 #include "server/run/inner.h"
 #include "server/run/report_exchange.h"
 
-/* ---- The loop ---- */
+/* ---- Event loop ---- */
 
-/* Programs wait for these lines, so each is logged when it has become true, and only once. */
+/* Other programs wait for these log lines, so log each line only once, and only when it is true. */
 void server_announce(struct server *s)
 {
     if ((s->published && s->ready) || member_service(s->open.member) != MEMBER_SERVES_ALL)
@@ -41,7 +41,8 @@ void server_announce(struct server *s)
     s->ready = true;
 }
 
-/* After this io flushes every connection that has something to send, once. */
+/* Runs once per event loop iteration. Afterwards, the loop flushes each connection that has pending
+ * output. */
 static void on_turn(void *arg)
 {
     struct server *s = arg;
@@ -86,7 +87,7 @@ static void on_snapshot(void *arg, uint64_t leader, uint64_t index)
         peers_fetch(s->peer_transport.peers, leader, index);
 }
 
-/* ---- Start ---- */
+/* ---- Startup ---- */
 
 static enum rc open_store(struct server *s, struct err *err)
 {
@@ -119,8 +120,9 @@ static enum rc open_storage(void *arg, struct member_identity *id, struct storag
 static enum rc loaded(void *arg, enum rc rc, uint64_t index, struct err *err)
 {
     struct server *s = arg;
-    store_on_row(s->open.storage, NULL, NULL); /* from here on the member has timers */
-    /* Loading the revisions has mapped their pages. */
+    /* from now on the member has timers, so do not yield to the loop */
+    store_on_row(s->open.storage, NULL, NULL);
+    /* Loading the revisions made their pages resident. Release that memory. */
     if (rc == RC_OK && !s->conf->memory_mlock)
         store_trim_resident(s->open.storage);
     return rc == RC_OK && !s->switching.dir ? datadir_check_log(&s->dir, s->env->disk, index, err)
@@ -159,7 +161,7 @@ static enum rc open_member(struct server *s, struct err *err)
     return rc;
 }
 
-/* The stored data decide who this member is, whatever the flags say. */
+/* Set s->id from the stored data, which takes precedence over the flags. */
 static void resolve_identity(struct server *s)
 {
     const struct consensus *q = member_consensus(s->open.member);
@@ -168,7 +170,7 @@ static void resolve_identity(struct server *s)
     const struct members *members = state_members(member_state(s->open.member));
     size_t count = members->n ? members->n : consensus_servers(q, voters, MEMBERS_MAX);
     if (members->n && !members_find(members, id.member))
-        count = 0; /* unknown, because the data is older than this member */
+        count = 0; /* size unknown: the stored member list predates this member */
     s->id.cluster_id = id.cluster;
     s->id.member_id = id.member;
     identity_set_address(&s->id, id.address);
@@ -190,7 +192,8 @@ static void write_metrics(void *arg, struct buf *out)
     process_write_metrics(out);
 }
 
-/* For /health: a member that gets the leader's state serves old data meanwhile. */
+/* Return the reason why /health must fail, or NULL. A member that is fetching a snapshot is
+ * unhealthy because it serves stale data in the meantime. */
 static const char *unhealthy_reason(void *arg)
 {
     const struct server *s = arg;
@@ -260,7 +263,7 @@ static enum rc open_with_database(struct server *s, bool reconciles, struct err 
 {
     s->dir.request_bytes = s->conf->max_request_bytes;
     enum rc rc = s->switching.dir ? RC_OK : datadir_make(&s->dir, s->env->disk, err);
-    /* After the data directory exists, because the audit log may be in it. */
+    /* Open the audit log after creating the data directory, because the log may be inside it. */
     if (rc == RC_OK && !s->audit && s->conf->audit_log[0] &&
         (rc = audit_log_open(s->env, s->conf->audit_log, &s->audit, err)) != RC_OK)
         return rc;
@@ -358,7 +361,7 @@ static enum rc open_for_repair(struct server *s, bool reconciles, struct err *er
 
 /* ---- A snapshot from a peer ---- */
 
-/* In a worker: it takes long to remove a large file. */
+/* Runs on a worker thread, because removing a large file is slow. */
 static enum rc replace_store(void *arg, struct err *err)
 {
     struct server *s = arg;
@@ -384,7 +387,7 @@ enum rc server_open(struct server *s, const struct life_step *step, struct err *
         return open_for_repair(s, step->reconciles, err);
     bool installed = s->open.storage;
     enum rc rc = open_with_database(s, step->reconciles, err);
-    http_conns_shutdown(&s->conns); /* s->installing has answered these */
+    http_conns_shutdown(&s->conns); /* close the connections that s->installing has served */
     if (rc == RC_OK && installed)
         log_info(s->env->log, "server.state_installed", "revision",
                  I64(kv_revision(state_kv(member_state(s->open.member)))), "what",
@@ -399,8 +402,8 @@ void server_disconnect(struct server *s)
     standalone_end(&s->first_start.standalone);
     switching_disconnect(&s->switching);
     peers_free(s->peer_transport.peers);
-    s->peer_transport.peers = NULL; /* the member may still have something to say */
-    io_loop_close_conns(s->loop);   /* a client that leaves the queue for a lock deletes its key */
+    s->peer_transport.peers = NULL; /* the member's callbacks may still try to send */
+    io_loop_close_conns(s->loop);   /* a client that was waiting for a lock deletes its key now */
     resident_end(&s->open.resident);
     revocations_pause(&s->revocations);
 }
@@ -412,7 +415,7 @@ void server_close(struct server *s, const struct life_step *step)
         member_stop(s->open.member);
     io_loop_on_turn(s->loop, NULL, NULL);
     if (s->open.services.api) {
-        member_refuse_all(s->open.member); /* calls outlive their connections */
+        member_refuse_all(s->open.member); /* proposals can outlive their connections */
         services_close(&s->open.services);
         audit_log_pause(s->audit, consensus_applied(member_consensus(s->open.member)));
     }

@@ -8,8 +8,9 @@
 #define ASK_MS            3000
 #define VERSION_BYTES_MAX 4096
 
-/* An import has no peer certificate, so it always sends plain HTTP. At a TLS port, etcd then closes
- * the connection, whereas moat responds with an error. */
+/* Report whether etcd is listening at a peer URL. An import has no peer certificate, so the request
+ * always uses plain HTTP. On a TLS port, etcd then closes the connection, whereas moat responds
+ * with an error. */
 static bool is_etcd(struct blocking_loop *loop, struct slice url)
 {
     const struct fetch_request_options opt = {"GET", SLICE_INIT("/version"),
@@ -46,7 +47,7 @@ enum rc etcd_peers_check_stopped(const char *db, struct err *err)
     if (restore_open(db, false, &file, &(struct err){0}) != RC_OK ||
         bbolt_find(&file.bbolt, SLICE_LIT("members"), &bucket) != RC_OK ||
         bbolt_rows(&file.bbolt, &bucket, append_member, &list) != RC_OK)
-        return RC_OK; /* the import reports damaged data */
+        return RC_OK; /* the import itself will report the damaged data */
     buf_append_u8(&list, ']');
     if (!remote_members_parse(buf_slice(&list), &members) || members.n < 2)
         return RC_OK;

@@ -11,8 +11,9 @@ static bool joins(const struct conf *conf)
     return conf->initial_cluster_state == CONF_CLUSTER_EXISTING;
 }
 
-/* As in etcd, --initial-cluster may name this member's host while it advertises an address, or the
- * reverse. The other members know it by the URLs in --initial-cluster, so it takes those. */
+/* Validate the bootstrap flags. As in etcd, --initial-cluster may list this member by host name
+ * while the member advertises an IP address, or the reverse. The member then adopts the URLs from
+ * --initial-cluster, because the other members know it by those URLs. */
 static enum rc check_flags(struct first_start *f, struct err *err)
 {
     struct conf *conf = f->conf;
@@ -29,7 +30,8 @@ static enum rc check_flags(struct first_start *f, struct err *err)
     return conf_check_bootstrap(conf, err);
 }
 
-/* Ask the other members about a member without data, and update f->id if it joins them. */
+/* For a member without data, query the other members. Update f->id if this member is to join their
+ * cluster. */
 static enum rc ask_others(struct first_start *f, enum join_outcome *outcome, struct err *err)
 {
     const struct conf *conf = f->conf;
@@ -64,19 +66,20 @@ static enum rc check_with_cluster(struct first_start *f, struct err *err)
     return rc;
 }
 
-/* ---- A directory that has a store ---- */
+/* ---- A data directory that already has a database ---- */
 
 static bool has_stored_ids(const struct first_start *f)
 {
     return f->id->cluster_id == f->inspection.cluster && f->id->member_id == f->inspection.member;
 }
 
-/* With --initial-cluster-state=existing the flags are left over from joining an earlier cluster,
- * as in a manifest of kubeadm, and the restored member runs alone. */
+/* Plan the start for a restored database. With --initial-cluster-state=existing, the flags are left
+ * over from joining an earlier cluster (as in a kubeadm manifest), so the restored member runs
+ * alone. */
 static enum rc plan_restored(struct first_start *f, struct err *err)
 {
     const struct conf *conf = f->conf;
-    if (f->undiscovered) { /* a discovery token may be used up; SRV records can be read again */
+    if (f->undiscovered) { /* SRV records can be read again, but a discovery token may be used up */
         f->plan = *conf->discovery.domain && !joins(conf) ? FIRST_START_ADOPT : FIRST_START_OPEN;
         return RC_OK;
     }
@@ -89,7 +92,8 @@ static enum rc plan_restored(struct first_start *f, struct err *err)
     return rc;
 }
 
-/* A single server that was started, typically by its package, before it was configured. */
+/* Plan the start for a single server that already ran before it was configured, typically because
+ * its package started it. */
 static enum rc plan_single(struct first_start *f, struct err *err)
 {
     struct err why = {0};
@@ -101,14 +105,16 @@ static enum rc plan_single(struct first_start *f, struct err *err)
     enum rc rc = check_with_cluster(f, &why);
     if (rc == RC_OK)
         f->plan = FIRST_START_REPLACE;
-    /* If it is the configured member and has no cluster to join, the others may be added later. */
+    /* If the stored member is the configured member and there is no cluster to join, keep running
+     * alone. The other members may be added later. */
     if (rc == RC_OK || (same_member && rc != RC_FOREIGN && rc != RC_CANCELED))
         return RC_OK;
     return err_set(err, rc, "%s", why.text);
 }
 
-/* A member that never reached its cluster may have been started with wrong flags. It has promised
- * nothing, so it takes the identity that a running cluster confirms. */
+/* Plan the start for a member that has never reached its cluster, perhaps because its flags were
+ * wrong. Such a member has promised nothing to other members, so it can safely adopt the identity
+ * that a running cluster confirms. */
 static enum rc plan_isolated(struct first_start *f, struct err *err)
 {
     enum join_outcome outcome;
@@ -122,7 +128,8 @@ static enum rc plan_isolated(struct first_start *f, struct err *err)
         f->plan = FIRST_START_REPLACE;
         join_if_added(f, outcome);
     } else if (f->inspection.empty_log && !founded_so) {
-        /* It was about to join. It must not begin the log of a new cluster under those IDs. */
+        /* The member was about to join an existing cluster. It must not bootstrap a new cluster
+         * with that cluster's IDs. */
         f->conf->initial_cluster_state = CONF_CLUSTER_EXISTING;
     }
     return RC_OK;
@@ -132,11 +139,12 @@ static enum rc plan_stored(struct first_start *f, struct err *err)
 {
     const struct conf *conf = f->conf;
     const struct inspection *s = &f->inspection;
-    struct err unused = {0}; /* opening the member reports a damaged store, with advice */
+    struct err unused = {0}; /* opening the member later reports a damaged database */
     bool alone = conf->force_new_cluster || (conf->member_count < 2 && !f->undiscovered);
     if (alone && datadir_has_log(f->dir, f->env->disk))
         return RC_OK;
-    /* Restored data has no log yet, and first_start_prepare must inspect it in any case. */
+    /* Restored data has no WAL yet, and first_start_prepare always needs the inspection of such
+     * data. */
     if (inspect_open(&f->inspection, f->env, f->dir, f->dir->db, &unused) != RC_OK || alone)
         return RC_OK;
     if (s->unowned)
@@ -146,7 +154,8 @@ static enum rc plan_stored(struct first_start *f, struct err *err)
     return s->isolated && !f->undiscovered ? plan_isolated(f, err) : RC_OK;
 }
 
-/* With --members-file, the server asks the others later, when it is running. */
+/* With --members-file, only inspect the data directory. The server queries the other servers later,
+ * when it is running. */
 static enum rc inspect_only(struct first_start *f)
 {
     bool has_log = datadir_has_log(f->dir, f->env->disk);
@@ -184,7 +193,7 @@ enum rc first_start_inspect(struct first_start *f, struct err *err)
     return f->undiscovered ? RC_OK : check_with_cluster(f, err);
 }
 
-/* ---- Discovery, and carrying out the plan ---- */
+/* ---- Discovery, and executing the plan ---- */
 
 static enum rc discover(struct first_start *f, struct err *err)
 {
@@ -215,8 +224,9 @@ enum rc first_start_prepare(struct first_start *f, struct err *err)
     }
     if (rc == RC_OK && f->plan == FIRST_START_REPLACE)
         rc = replace(f, err);
-    /* Opening the store gives it its owner. A start that crashed before that may have left members,
-     * so they are also replaced if this start runs alone. */
+    /* Store the member list now, because opening the database assigns its owner. An earlier start
+     * may have crashed and left a member list behind, so replace the list even if this member will
+     * run alone. */
     if (rc == RC_OK && f->inspection.unowned)
         rc = bootstrap_store_members(f->plan == FIRST_START_ADOPT ? f->conf : NULL,
                                      f->inspection.storage, err);

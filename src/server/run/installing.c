@@ -4,9 +4,10 @@
 #include "core/text/json_write.h"
 #include "server/run/reconciling.h"
 
-/* ---- Answers ---- */
+/* ---- HTTP responses ---- */
 
-/* The other metrics may be reserved for the cluster's users, and nobody can log in now. */
+/* Write only the moat_database_* metrics. The other metrics may require authentication, which is
+ * impossible while the database is damaged. */
 static void write_damage_metrics(const struct metrics *m, struct buf *out)
 {
     AUTO(buf_fini) struct buf all = {0};
@@ -44,7 +45,7 @@ void installing_init(struct installing *i, struct io_loop *loop)
     fixed_page_init(&i->page, "text/plain; charset=utf-8", write_page, i);
 }
 
-/* ---- The loop ---- */
+/* ---- Event loop ---- */
 
 struct call {
     struct job job;

@@ -10,14 +10,14 @@
 
 #include <inttypes.h>
 
-#define ASK_MS   5000u /* for the answers of one URL */
+#define ASK_MS   5000u /* timeout for all requests to one URL */
 #define AGAIN_MS 250u
 
 struct starter {
     const struct conf *conf;
     const struct identity *id;
-    bool single; /* this server is an unused single server, as a package starts it */
-    const struct remote_members *awaited; /* the answer that has made this server wait */
+    bool single; /* this server is an unused single-member cluster, as started by its package */
+    const struct remote_members *awaited; /* the response that made this server wait */
 };
 
 static const struct pb_member *find_id(const struct remote_members *r, uint64_t id)
@@ -28,7 +28,8 @@ static const struct pb_member *find_id(const struct remote_members *r, uint64_t 
     return NULL;
 }
 
-/* A founder has the ID that the flags describe. A member that was added has only the same URLs. */
+/* Find this server in a member list. A founder (a member that bootstrapped the cluster) has the ID
+ * that the flags produce. A member that was added later matches only by its peer URLs. */
 static const struct pb_member *find_self(const struct starter *s, const struct remote_members *r)
 {
     const struct pb_member *self = find_id(r, s->id->member_id);
@@ -40,7 +41,8 @@ static bool has_run(const struct pb_member *m)
     return m && m->client_urls_n > 0;
 }
 
-/* A member that lost its data has forgotten its votes, so it must not vote again. */
+/* Refuse to start a member that has lost its data. Such a member has forgotten its Raft votes and
+ * could vote twice in one term. */
 static enum rc refuse_lost(const struct conf *conf, const struct remote_members *r,
                            const struct pb_member *self, struct identity *id, struct err *err)
 {
@@ -54,13 +56,14 @@ static enum rc refuse_lost(const struct conf *conf, const struct remote_members 
                    self->id, conf->data_dir, self->id);
 }
 
-/* ---- Joining ---- */
+/* ---- Joining an existing cluster ---- */
 
 static enum rc take_identity(const struct conf *conf, const struct remote_members *r,
                              struct identity *id, struct err *err)
 {
     bool matched[CONF_MEMBERS_MAX] = {0};
-    /* Members are added one at a time, so the flags of a new cluster may list further ones. */
+    /* Members are added one at a time, so with --initial-cluster-state=new the flags may list
+     * members that have not been added yet. */
     const struct pb_member *self = find_self(&(struct starter){conf, id}, r);
     bool grows = conf->initial_cluster_state == CONF_CLUSTER_NEW && self && !has_run(self) &&
                  self->id != id->member_id;
@@ -102,8 +105,9 @@ static bool lists_starter(void *arg, const struct remote_members *r)
     return r->cluster == s->cluster && find_self(s->starter, r);
 }
 
-/* A follower may not have applied `member add` yet, but the member that answered the command has.
- * Replace r with an answer from the same cluster that lists this member, if there is one. */
+/* A follower may not have applied `member add` yet, but the member that handled the command has.
+ * Replace r with a response from the same cluster that lists this member, if any server sends
+ * one. */
 static void ask_other_members(const struct starter *s, struct tls *tls, struct remote_members *r)
 {
     struct listing listing = {s, r->cluster};
@@ -144,9 +148,10 @@ enum rc join_ask(const struct conf *conf, struct tls *tls, struct identity *id, 
     return has_run(self) ? refuse_lost(conf, &r, self, id, err) : take_identity(conf, &r, id, err);
 }
 
-/* ---- Founding ---- */
+/* ---- Bootstrapping a new cluster ---- */
 
-/* A cluster's ID is computed from the IDs of its founders. */
+/* Report whether the cluster has exactly its original members. The cluster ID is computed from the
+ * IDs of those members. */
 static bool has_only_founders(const struct remote_members *r)
 {
     uint64_t ids[CONF_MEMBERS_MAX];
@@ -155,9 +160,10 @@ static bool has_only_founders(const struct remote_members *r)
     return ids_cluster(ids, r->n) == r->cluster;
 }
 
-/* Was the cluster founded with the configured token? Its ID differs from the configured one as soon
- * as --initial-cluster lists a member that was added later, but a founder's ID reveals the token.
- * The first member may have begun alone, with the default peer URL. */
+/* Report whether the cluster was bootstrapped with the configured --initial-cluster-token.
+ * Comparing cluster IDs does not work once --initial-cluster lists a member that was added later.
+ * Instead, look for a member whose ID was derived from the token. The first member may have started
+ * alone, with the default peer URL. */
 static bool has_same_token(const struct conf *conf, const struct remote_members *r)
 {
     struct arena arena = {0};
@@ -166,7 +172,7 @@ static bool has_same_token(const struct conf *conf, const struct remote_members 
     bool same = find_id(r, ids_member(&url, 1, conf_cluster_token(conf)));
     for (size_t i = 0; i < conf->member_count; i++)
         same = same || find_id(r, configured[i].id);
-    for (size_t i = 0; i < r->n; i++) { /* the flags may list a founder under another URL */
+    for (size_t i = 0; i < r->n; i++) { /* the flags may list a founder by another URL */
         url = r->v[i].peer_urls_n > 0 ? arena_string(&arena, r->v[i].peer_urls[0]) : "";
         same = same || r->v[i].id == ids_member(&url, 1, conf_cluster_token(conf));
     }
@@ -174,7 +180,8 @@ static bool has_same_token(const struct conf *conf, const struct remote_members 
     return same;
 }
 
-/* Skip servers of unrelated clusters, and of a cluster that is being rebuilt with a new token. */
+/* Report whether the response is relevant to a server that wants to bootstrap a cluster. Servers of
+ * unrelated clusters are ignored, and so is a cluster that is being rebuilt with a new token. */
 static bool concerns_founder(void *arg, const struct remote_members *r)
 {
     const struct starter *s = arg;
@@ -195,7 +202,7 @@ enum rc join_check_new(const struct conf *conf, struct tls *tls, struct identity
     *out = r.v ? JOIN_UNCONFIRMED : JOIN_UNANSWERED;
     if (rc == RC_FOREIGN)
         return err_set(err, rc, "%s", why.text);
-    if (rc != RC_OK) /* usual for the first founder */
+    if (rc != RC_OK) /* normal for the first member to start */
         return RC_OK;
     const struct pb_member *self = find_self(&s, &r);
     if (has_run(self))
@@ -219,17 +226,20 @@ static bool prevents_founding(void *arg, const struct remote_members *r)
     const struct starter *s = arg;
     if (find_self(s, r))
         return was_added(s, r) && concerns_founder(arg, r);
-    if (r->may_be_partial && r->n == 1 && r->cluster == s->id->cluster_id) /* a fellow founder */
+    /* it bootstraps the same cluster */
+    if (r->may_be_partial && r->n == 1 && r->cluster == s->id->cluster_id)
         return false;
-    /* Only the IDs of all founders can show that a cluster has another token. */
+    /* Once the membership has changed, the IDs cannot prove that the cluster has another token. */
     if (!has_only_founders(r))
         return true;
-    /* Unused single servers that get the configuration of a cluster restart one by one. */
+    /* Unused single servers are restarted one by one with the cluster's configuration, so they must
+     * not wait for each other. */
     bool both_unused = s->single && r->n == 1 && !r->has_keys;
     return has_same_token(s->conf, r) && !both_unused;
 }
 
-/* The awaited server has begun again with the configured cluster, or now lists this founder. */
+/* Report whether the wait can end: the awaited server has restarted as part of the configured
+ * cluster, or now lists this server as a member that has not run yet. */
 static bool permits_founding(void *arg, const struct remote_members *r)
 {
     const struct starter *s = arg;
@@ -264,7 +274,7 @@ enum rc join_await(struct first_start *f, enum join_outcome *out, struct err *er
              STR("a listed server runs in a cluster without this server; waiting to be added"),
              "do", STR(add));
 
-    /* Silence does not end the wait, because the other server may only be restarting. */
+    /* Keep waiting if no server responds, because the other server may only be restarting. */
     while (rc == RC_OK && (rc = search_sleep(&waiting, AGAIN_MS)) == RC_OK) {
         AUTO(remote_members_fini) struct remote_members r = {0};
         bool prevented = any_server(&prevents, &r);
@@ -284,7 +294,7 @@ static bool conflicts_with_restored(void *arg, const struct remote_members *r)
 {
     const struct starter *s = arg;
     const struct pb_member *self = find_self(s, r);
-    if (s->conf->initial_cluster_state == CONF_CLUSTER_EXISTING) /* it would run alone */
+    if (s->conf->initial_cluster_state == CONF_CLUSTER_EXISTING) /* this server would run alone */
         return self || r->cluster == s->id->cluster_id;
     if (r->cluster == s->id->cluster_id)
         return !self || has_run(self);

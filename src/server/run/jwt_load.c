@@ -6,7 +6,7 @@
 #include <errno.h>
 #include <stdio.h>
 
-/* "" or NULL: none was named. */
+/* Read a key file into `out`. An empty or NULL path means that no file is configured. */
 static enum rc read_key(const char *path, struct buf *out, struct err *err)
 {
     if (!path || !*path)
@@ -16,7 +16,7 @@ static enum rc read_key(const char *path, struct buf *out, struct err *err)
         return err_set(err, rc_of_errno(errno), "--auth-token: cannot open %s: %s", path,
                        rc_text(rc_of_errno(errno)));
     buf_reserve(out, JWT_KEY_FILE_MAX + 1);
-    setbuf(f, NULL); /* no copy is left in a buffer of its own */
+    setbuf(f, NULL); /* keep the key out of stdio's buffer */
     out->n = fread(out->p, 1, JWT_KEY_FILE_MAX + 1, f);
     bool failed = ferror(f) != 0;
     (void)fclose(f);
@@ -45,13 +45,13 @@ static enum rc check_pem(const char *path, enum file_role role, const struct buf
 static enum rc check_files(const struct conf_jwt *conf, const struct buf *public_key,
                            const struct buf *private_key, struct err *err)
 {
-    /* Otherwise the member would only verify tokens, and nobody could log in. */
+    /* With an empty private key, the member could not sign tokens, so nobody could log in. */
     if (conf->private_key && *conf->private_key && private_key->n == 0)
         return err_set(err, RC_INVALID,
                        "--auth-token: missing key data: the priv-key file %s is empty; write the "
                        "signing key to it",
                        conf->private_key);
-    if (strncmp(conf->sign_method, "HS", 2) == 0) /* the secret is any bytes, not PEM */
+    if (strncmp(conf->sign_method, "HS", 2) == 0) /* an HMAC secret is raw bytes, not PEM */
         return RC_OK;
     enum rc rc = check_pem(conf->private_key, ROLE_KEY, private_key, err);
     return rc == RC_OK ? check_pem(conf->public_key, ROLE_PUBLIC_KEY, public_key, err) : rc;

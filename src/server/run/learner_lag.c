@@ -25,7 +25,8 @@ static void on_read(struct read_waiter *w, enum rc rc)
         l->own.confirmed_ns = l->own.probe_ns;
 }
 
-/* The read has no timeout. It completes when the learner has a leader and has caught up. */
+/* On a learner, measure the lag with a linearizable read. The read has no timeout: it completes
+ * when the learner has a leader and has caught up. */
 static void measure_self(struct learner_lag *l, uint64_t now_ns)
 {
     if (l->reading || !find_learner(l, l->self))

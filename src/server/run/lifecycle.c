@@ -1,15 +1,17 @@
-/* Executes the steps that server/life decides. Nothing else opens or closes the member. */
+/* Executes the lifecycle steps that the state machine in server/life chooses. No other code opens
+ * or closes the member. */
 #include "core/base/mem.h"
 #include "db/member/conflict.h"
 #include "server/run/inner.h"
 
 #include <stdlib.h>
 
-#define REMOVED_MS 500u /* to answer the client that has removed this member */
+#define REMOVED_MS 500u /* time to answer the client that removed this member */
 
 /* ---- Events ---- */
 
-/* RC_FOREIGN can also mean that the files do not fit together, which waiting would not fix. */
+/* Map an error to a lifecycle event. RC_FOREIGN can also mean that the data files do not match each
+ * other. Waiting would not fix that, so it maps to LIFE_FAILED. */
 static enum life_event failure_event(const struct server *s, enum rc rc)
 {
     if (rc != RC_FOREIGN || !s->open.member)
@@ -56,10 +58,10 @@ void server_fail(void *arg, enum rc rc, const char *sentence)
     note_failure(s, rc);
     if (next_step(s).action == LIFE_EXIT)
         log_error(s->env->log, "server.stopping", "why", STR(sentence));
-    io_loop_stop(s->loop); /* also during a step, because nothing may be written any more */
+    io_loop_stop(s->loop); /* even during a step, because no further write is safe */
 }
 
-/* Copy the description now, because damage can be found while the member is being closed. */
+/* Copy the damage description now, because the member may be closing and about to be freed. */
 void server_on_damage(void *arg, bool midway)
 {
     struct server *s = arg;
@@ -67,7 +69,7 @@ void server_on_damage(void *arg, bool midway)
     note_damage(s, member_damage(s->open.member));
 }
 
-/* Nothing has failed, so the server exits with status 0 and is not restarted, like etcd. */
+/* Removal is not a failure. Like etcd, the server exits with status 0, so it is not restarted. */
 static void on_removal_answered(struct timer *t)
 {
     struct server *s = CONTAINER_OF(t, struct server, removed);
@@ -117,7 +119,8 @@ static bool has_no_clients(void *arg)
     return !s->conns.open.next || list_empty(&s->conns.open);
 }
 
-/* Let another member lead, so that the others need not find out that this one is gone. */
+/* Transfer the leadership before leaving, so that the other members do not have to wait for an
+ * election timeout. */
 static void transfer_leadership(struct server *s)
 {
     uint32_t timeout_ms = (uint32_t)s->conf->election_timeout_ms;
@@ -138,7 +141,7 @@ static void drain_clients(struct server *s)
     switching_flush(s);
 }
 
-/* Do the work that needs the member which the step closes. */
+/* Do the work that needs the open member, before the step closes it. */
 static void prepare(struct server *s, const struct life_step *step)
 {
     bool exits = step->action == LIFE_EXIT;
@@ -210,7 +213,8 @@ static void execute(struct server *s, const struct life_step *step)
     enum rc rc = act(s, step, s->err);
     if (rc == RC_OK)
         return;
-    /* An open that finds damage has not failed, because the next step replaces the database. */
+    /* Finding a damaged database during LIFE_OPEN is not a failure, because the next step replaces
+     * the database. */
     if (step->action == LIFE_OPEN && s->open.member && member_damage(s->open.member) &&
         !server_has_failed(s))
         *s->err = (struct err){0};

@@ -5,8 +5,8 @@
 
 #define REPAIR_IDLE_MS 200u
 
-/* etcd's client does not repeat a failed write, so it must not connect during a repair, or while
- * the server has no member. */
+/* Create the HTTP layer for a connection. During a repair, or while the server has no member, make
+ * gRPC clients use other endpoints, because etcd's client does not retry a failed write. */
 static struct layer *serve(struct server *s, struct http_handler *handler,
                            const struct http_peer *peer)
 {

@@ -1,5 +1,5 @@
-/* With --members-file, a server outlives its members. This file has the lifecycle's actions that
- * adopt a member and leave it. */
+/* With --members-file, one server process can run several members, one after another. This file
+ * implements the lifecycle actions that adopt a member and leave it. */
 #include "core/base/mem.h"
 #include "core/env/metrics.h"
 #include "core/os/clock.h"
@@ -15,7 +15,8 @@
 
 /* ---- Opening ---- */
 
-/* Data that was restored without member flags also gets its identity from here. */
+/* Set the member's identity from the reconciler. cluster_to_join is 0 for a new cluster. Data that
+ * was restored without member flags also gets its identity here. */
 static void take_identity(struct server *s, uint64_t cluster_to_join)
 {
     const struct reconciler *r = &s->reconciling.reconciler;
@@ -27,7 +28,8 @@ static void take_identity(struct server *s, uint64_t cluster_to_join)
     s->conf->initial_cluster_state = cluster_to_join ? CONF_CLUSTER_EXISTING : CONF_CLUSTER_NEW;
 }
 
-/* If a crash has left an empty log, only the cluster's founder may begin that log. */
+/* Set the identity for existing data. If a crash has left an empty WAL, only the member that
+ * created the cluster may write the initial entries. */
 static void take_stored_identity(struct server *s)
 {
     const struct inspection *found = &s->first_start.inspection;
@@ -42,8 +44,9 @@ static bool has_url(const struct identity *id, const char *url)
                          url);
 }
 
-/* A copy of another member's volume must not vote in that member's name. A mistake in the file must
- * not stop the right member, however, so the flags can also identify it. */
+/* Report whether the stored data belongs to this server. A copy of another member's volume must not
+ * vote as that member. The flags can also identify the member, so that a mistake in the members
+ * file does not stop the right member. */
 static bool is_own_data(const struct server *s, const char *listed)
 {
     const struct pb_member *self =
@@ -61,7 +64,8 @@ enum rc membership_check(struct server *s, struct err *err)
     const char *listed = members_file_url(&r->file, r->name);
     reconciler_set_member(r, s->open.member);
     reconciling_resume(&s->reconciling);
-    if (s->state == LIFE_REPAIRING || is_own_data(s, listed)) /* the URL is in the database */
+    /* a repair has no stored URL to check */
+    if (s->state == LIFE_REPAIRING || is_own_data(s, listed))
         return RC_OK;
     return err_set(err, RC_FOREIGN,
                    "%s belongs to member %" PRIx64 " of cluster %" PRIx64 ", whose peer URL is %s, "
@@ -92,7 +96,8 @@ void membership_leave(struct server *s, enum server_state waits_as)
     *s->err = (struct err){0};
 }
 
-/* One rename moves the database and the WAL, so a crash leaves both or neither. */
+/* Move a removed member's data aside. One rename moves both the database and the WAL, so a crash
+ * cannot separate them. */
 enum rc membership_retire(struct server *s, struct err *err)
 {
     struct reconciler *r = &s->reconciling.reconciler;
@@ -127,7 +132,8 @@ enum rc membership_start(struct server *s, struct err *err)
         return RC_OK;
     }
     reconciling_resume(&s->reconciling);
-    /* A server that cannot store data must fail now, and not each time that it was added. */
+    /* Check now that the data directory is usable. Otherwise the server would fail each time it is
+     * added to the cluster. */
     rc = os_disk_make_path(s->env->disk, s->dir.data, err);
     if (rc == RC_OK && access(s->dir.data, W_OK) != 0)
         rc = err_set(err, rc_of_errno(errno), "cannot write to %s", s->dir.data);
@@ -139,7 +145,8 @@ enum rc membership_start(struct server *s, struct err *err)
 
 enum rc membership_adopt(struct server *s, struct err *err)
 {
-    /* Another process may have restored a backup there while this server was waiting. */
+    /* Inspect the data directory again, because another process may have restored a backup into it
+     * while this server was waiting. */
     server_disconnect(s);
     datadir_fini(&s->dir);
     identity_fini(&s->id);

@@ -15,7 +15,7 @@
 
 #include <stdlib.h>
 
-/* ---- The way to them ---- */
+/* ---- Routes and TLS settings for outgoing peer connections ---- */
 
 static enum peers_identity identity_kind(const struct conf *c)
 {
@@ -46,14 +46,15 @@ enum rc peer_transport_init(struct peer_transport *o, struct io_loop *loop, cons
     return peer_route_set(loop, conf, err);
 }
 
-/* The direct connections are closed now, because a firewall would later cut them silently. */
+/* Switch to dialing peers through SSH. Close the direct connections now, because a firewall may
+ * later cut them silently. */
 void peer_transport_follow_route(struct peer_transport *o)
 {
     if (o->has_route || !peer_route_is_published(o->conf))
         return;
     o->has_route = true;
     enum rc rc = peer_route_set(o->loop, o->conf, &(struct err){0});
-    must(rc == RC_OK); /* the files are read only for a login */
+    must(rc == RC_OK); /* cannot fail: the files are read only at SSH login */
     log_info(
         io_loop_env(o->loop)->log, "peer.over_ssh", "what",
         STR("all members accept connections through SSH, so this member now dials them that way"));
@@ -87,9 +88,9 @@ enum rc peer_transport_check_switch(const struct conf *conf, struct err *err)
                    "all members have taken over");
 }
 
-/* ---- Connections to peer URLs ---- */
+/* ---- Incoming connections on the peer URLs ---- */
 
-/* Who has connected, until it is known whether it is a member. */
+/* An incoming connection, until its first bytes show whether it comes from a member. */
 struct caller {
     struct peer_transport *peer_transport;
     struct http_peer peer;
@@ -100,9 +101,11 @@ static struct layer *on_known(void *arg, bool member)
 {
     const struct caller *c = arg;
     struct peer_transport *o = c->peer_transport;
-    if (member && !o->peers) /* between two states; it will come again */
+    if (member && !o->peers) /* the peer layer is closed; the member will reconnect */
         return o->serve_probe ? o->serve_probe(o->arg) : NULL;
-    if (member && c->peer.conn) /* this end sends the renewals of leases, and no entries */
+    /* This direction carries only lease renewals and no log entries, so it can retransmit
+     * quickly. */
+    if (member && c->peer.conn)
         io_conn_limit_backoff(c->peer.conn);
     return member ? peers_accept(o->peers, c->peer.address, c->certificate)
                   : o->serve(o->arg, &c->peer);
@@ -119,13 +122,14 @@ struct layer *peer_transport_accept(struct peer_transport *o, const struct http_
 {
     struct caller *c = mem_alloc(sizeof(*c));
     *c = (struct caller){o, *peer, tls_certificate_keep(peer->certificate)};
-    c->peer.certificate = NULL; /* these borrow for this call, and nobody asks for them here */
+    /* Clear the fields that are valid only during this call. The peer handlers do not use them. */
+    c->peer.certificate = NULL;
     c->peer.name = (struct slice){0};
     return peer_sniff_new(&(struct peer_sniff_options){
         .arg = c, .next = on_known, .free_arg = on_gone, .env = io_loop_env(o->loop)});
 }
 
-/* ---- The links ---- */
+/* ---- Links to the other members ---- */
 
 static enum rc adopt(void *arg, const char *path, uint64_t *index, struct err *err)
 {
@@ -162,7 +166,9 @@ static void on_foreign(void *arg, uint64_t cluster, uint64_t to, struct slice ur
         o->on_foreign(o->foreign_arg, cluster, to, urls);
 }
 
-/* On a copy of the machine, a server that listens on its own IP address cannot start. */
+/* Choose the random number that lets peers distinguish this server from a clone of its machine
+ * (peers_options.instance). Return 0 if the server listens on a specific IP address, because it
+ * then cannot start on a clone. */
 static uint64_t choose_instance(const struct peer_transport *o)
 {
     const struct conf_urls *urls = &o->conf->listen_peer_urls;

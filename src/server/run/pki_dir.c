@@ -30,7 +30,8 @@ static bool lacks_file(const char *dir, const char *name)
     return access(path, F_OK) != 0 && (errno == ENOENT || errno == ENOTDIR);
 }
 
-/* A directory that lacks only its certificate is accepted: the server may have an earlier one. */
+/* Reject a --pki directory that was not issued to a member. A directory that lacks only cert.pem is
+ * accepted, because the server may still have an earlier certificate. */
 static enum rc check_is_issued(const struct conf *conf, struct err *err)
 {
     const char *dir = conf->pki;
@@ -68,7 +69,8 @@ static enum rc replace_urls(struct conf_urls *urls, const struct buf *list, stru
     return conf_urls_parse(buf_slice(list), urls, err);
 }
 
-/* Every member's certificate covers the domain of --discovery-srv, so it names none of them. */
+/* Report whether `host` is the --discovery-srv domain. Every member's certificate covers that
+ * domain, so the domain does not identify a member. */
 static bool is_srv_domain(const struct conf *conf, const char *host)
 {
     const char *domain = conf->discovery.domain;
@@ -81,7 +83,7 @@ static enum rc default_urls(struct conf *conf, const struct pki_list *hosts, str
     static const char *const loopback[] = {"localhost", "127.0.0.1", "::1"};
     AUTO(buf_fini) struct buf advertise = {0};
     AUTO(buf_fini) struct buf listen = {0};
-    /* The default is not opened to the network while it is usable on loopback. */
+    /* If the certificate covers a loopback host, listen only on loopback by default. */
     for (size_t i = 0; i < ARRAY_LEN(loopback); i++) {
         if (pki_list_contains(hosts, loopback[i])) {
             append_url(&advertise, loopback[i]);

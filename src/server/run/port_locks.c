@@ -10,7 +10,7 @@
 #include <fcntl.h>
 #include <unistd.h>
 
-#define LOCK_WAIT_MS 3000u /* each login takes the lock for a moment */
+#define LOCK_WAIT_MS 3000u /* each SSH login holds the lock briefly */
 
 static bool is_held(const struct port_locks *locks, uint16_t port)
 {
@@ -25,8 +25,9 @@ static bool demands_certificate(const struct listening *at)
     return at->tls && !at->mixed && text_is_set(at->tls->opt.tls.cacert);
 }
 
-/* Leaving an unprotected port unlocked would not be enough, because an SSH session keeps the
- * permissions that it got before the server was restarted. */
+/* Lock the file for one port. Fail if the port does not require mutual TLS. Only leaving the file
+ * unlocked would not be safe, because an SSH session keeps the permissions that it got before the
+ * server was restarted. */
 static enum rc take_one(struct port_locks *locks, const char *pki, const struct listening *at,
                         struct err *err)
 {

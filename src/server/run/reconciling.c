@@ -4,7 +4,7 @@
 #include "server/run/report_exchange.h"
 #include "ssh/client/url.h"
 
-/* ---- The file ---- */
+/* ---- Reading the members file ---- */
 
 static void read_file(struct job *job)
 {
@@ -15,7 +15,8 @@ static void read_file(struct job *job)
                                          &g->read.file, &g->read.error);
 }
 
-/* A file that is being written may be valid but incomplete, so a change must be read twice. */
+/* Accept new contents only after two identical reads, because a file that is still being written
+ * may be valid but incomplete. */
 static void on_file_read(struct job *job)
 {
     struct reconciling *g = CONTAINER_OF(job, struct reconciling, read.job);
@@ -27,7 +28,7 @@ static void on_file_read(struct job *job)
     env_after(g->reconciler.env, &g->read.timer, (uint64_t)RECONCILING_READ_MS * NS_PER_MS);
 }
 
-/* A worker reads the file, because its mount can hang. */
+/* A worker thread reads the file, because its file system can hang. */
 static void on_read_due(struct timer *t)
 {
     struct reconciling *g = CONTAINER_OF(t, struct reconciling, read.timer);
@@ -36,7 +37,8 @@ static void on_read_due(struct timer *t)
 
 /* ---- Steps ---- */
 
-/* Reasons change quickly while the cluster makes progress, so log only one that is seen twice. */
+/* Log why the reconciler is waiting. The reason changes quickly while the cluster makes progress,
+ * so log a new reason only if two samples in a row show it. */
 static void log_reason(struct reconciling *g)
 {
     const struct reconciler *r = &g->reconciler;

@@ -13,7 +13,7 @@
 
 /* ---- Parsing ---- */
 
-/* In the answer to a client the list is one field of several. */
+/* Skip to the "members" field. A client API response has other fields besides the list. */
 static void skip_to_members(struct json_lex *l)
 {
     AUTO(buf_fini) struct buf scratch = {0};
@@ -27,7 +27,7 @@ bool remote_members_parse(struct slice page, struct remote_members *out)
     struct json_lex l = {.all = page};
     bool first = true;
     out->v = arena_zalloc(&out->arena, CONF_MEMBERS_MAX * sizeof(*out->v));
-    out->n = 0; /* an earlier page may have been cut short */
+    out->n = 0; /* discard the entries of an earlier, truncated response */
     if (json_take(&l, '{'))
         skip_to_members(&l);
     if (!json_take(&l, '['))
@@ -37,7 +37,7 @@ bool remote_members_parse(struct slice page, struct remote_members *out)
     return l.failed == RC_OK && out->n > 0;
 }
 
-/* ---- Asking ---- */
+/* ---- Querying the servers ---- */
 
 struct asking {
     struct blocking_loop loop;
@@ -60,7 +60,8 @@ static enum rc get(struct asking *a, const char *url, struct fetch_get_options p
     return rc;
 }
 
-/* The cluster's ID is in /version, which an etcd does not say there. 0: it is none of ours. */
+/* Return the cluster ID from a /version response. Return 0 if the server is not moat; etcd does not
+ * report its cluster ID there. */
 static uint64_t cluster_in(struct buf *version)
 {
     static const char name[] = "\"moat_cluster\":\"";
@@ -98,7 +99,7 @@ static enum rc ask_one(struct asking *a, const char *url, struct remote_members 
     rc = get(a, url, (struct fetch_get_options){path}, &page, err);
     if (rc != RC_OK || remote_members_parse(buf_slice(&page), out))
         return rc;
-    /* A seed may be a URL for clients. */
+    /* A seed may be a client URL, so try the client API too. */
     rc = get(a, url, (struct fetch_get_options){"/v3/cluster/member/list", SLICE_INIT("{}")}, &page,
              err);
     if (rc == RC_OK && !remote_members_parse(buf_slice(&page), out))
@@ -106,7 +107,8 @@ static enum rc ask_one(struct asking *a, const char *url, struct remote_members 
     return rc;
 }
 
-/* RC_END: the server answered, but the caller wants to hear the next one. */
+/* Query one server. Return RC_END if it responded but the query's `accept` callback rejected the
+ * response. */
 static enum rc consult(struct asking *a, const char *url, struct remote_members *out,
                        struct err *why)
 {
@@ -175,7 +177,7 @@ void remote_members_fini(struct remote_members *r)
 const struct pb_member *remote_members_find(const struct remote_members *r,
                                             const struct conf_urls *urls)
 {
-    /* Compare the texts first, so that the usual case needs no name server. */
+    /* Compare the URLs as strings first, so that the usual case needs no DNS lookup. */
     for (size_t i = 0; i < r->n; i++)
         if (peer_urls_equal(urls, &r->v[i]))
             return &r->v[i];

@@ -42,7 +42,8 @@ static enum rc check_room(const struct datadir *d, struct err *err)
                    damaged_path(d));
 }
 
-/* Make the name free for the next damaged file, unless the last repair was recent. */
+/* Fail if the last repair was recent. Otherwise rename the previous damaged file, so that its name
+ * is free for the new one. */
 static enum rc check_recurrence(const struct repair *r, struct err *err)
 {
     const struct datadir *d = r->dir;
@@ -70,7 +71,7 @@ static enum rc set_aside(const struct repair *r, struct err *err)
         rc = disk_rename(r->env->disk, d->db, d->damaged, err);
     if (rc != RC_OK)
         return rc;
-    (void)utimensat(AT_FDCWD, d->damaged, NULL, 0); /* for check_recurrence */
+    (void)utimensat(AT_FDCWD, d->damaged, NULL, 0); /* check_recurrence reads this mtime */
     return disk_sync_dir(r->env->disk, d->root, err);
 }
 
@@ -84,7 +85,8 @@ static enum rc mark_outdated(struct repair *r, struct err *err)
     return rc == RC_OK ? disk_sync_dir(r->env->disk, r->dir->root, err) : rc;
 }
 
-/* The new database needs the space that the damaged one has reserved beyond its end. */
+/* Free the disk space that the damaged database has preallocated beyond its end. The new database
+ * needs that space. */
 static void release_reserve(const char *path)
 {
     struct stat st;
@@ -140,7 +142,7 @@ static enum rc fail_without_source(const struct repair *r, const char *why, stru
                           : "Put the file back");
 }
 
-/* ---- Asking peers ---- */
+/* ---- Fetching a database from peers ---- */
 
 static void complain_after(struct repair *r, uint64_t seconds)
 {
@@ -184,7 +186,7 @@ static void on_poll(struct timer *t)
                "is damaged, stop all members and restore a backup, or salvage one database");
 }
 
-/* ---- The steps ---- */
+/* ---- Repair steps ---- */
 
 void repair_init(struct repair *r, struct env *env, const struct datadir *dir,
                  const struct peer_transport *transport)
@@ -207,7 +209,8 @@ void repair_begin(struct repair *r, struct storage *storage, const char *what)
 {
     struct meta meta;
     struct slice row;
-    /* Only a database that was just installed may be ahead of its WAL. */
+    /* Record the applied index, to check later that the WAL is complete. Skip this for a database
+     * that was just installed from a snapshot, which may be ahead of its WAL. */
     bool known = storage && meta_load(storage, &meta, NULL) == RC_OK &&
                  storage_get(storage, TABLE_META, SLICE_LIT(META_INSTALLED), &row) == RC_NOT_FOUND;
     r->damaged_index = known ? meta.applied_index : 0;
@@ -223,7 +226,8 @@ enum rc repair_prepare(struct repair *r, const struct member *m, enum repair_sou
                        struct err *err)
 {
     const struct datadir *d = r->dir;
-    /* If the damaged file stays, the next start must verify all rows instead of serving it. */
+    /* Delete the index checkpoint. If the damaged database stays in place, the next start then
+     * verifies all rows instead of serving them. */
     (void)disk_unlink(r->env->disk, d->index, NULL);
     release_reserve(d->db);
     if (!m || consensus_last_index(member_consensus(m)) < r->damaged_index)
@@ -268,8 +272,9 @@ void repair_end(struct repair *r)
              STR(data_bytes(r->dir->damaged) > 0 ? todo : "check the disk"));
 }
 
-/* A deleted file stays intact while it is open. It may be the only copy, because the same mistake
- * can hit every member, so the server must not close it to begin a repair. */
+/* Log an error if the database file was deleted. The file stays intact while it is open, and it may
+ * be the only copy, because the same mistake can affect every member. The server therefore must not
+ * close the file to begin a repair. */
 static void report_deleted_file(struct repair *r)
 {
     uint64_t now = env_now_ns(r->env);

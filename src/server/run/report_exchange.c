@@ -11,10 +11,10 @@
 #include <stdlib.h>
 
 struct route {
-    struct list idle; /* the connection for the next request */
+    struct list idle; /* idle connection, kept for the next request */
     char *source;     /* an IP address to dial instead of the host name, or NULL */
-    bool tried;       /* the last request has used this route */
-    uint64_t hint_ns; /* further sources are ignored until then, so that DNS gets its turn */
+    bool tried;       /* the last request used this route */
+    uint64_t hint_ns; /* ignore new source addresses until this time, so that DNS is tried too */
 };
 
 static struct reconciling *owner_of(const struct server_contact *c)
@@ -37,7 +37,7 @@ static void set_source(struct route *route, const char *source)
     route->source = source ? mem_strdup(source) : NULL;
 }
 
-/* Begin with the address from which the member at this URL is connected. */
+/* Create a route. If the member with this URL is connected, start with its source address. */
 static struct route *route_new(const struct peer_transport *t, const char *url)
 {
     struct route *route = mem_zalloc(sizeof(*route));
@@ -58,7 +58,8 @@ static void route_free(void *route)
     free(route);
 }
 
-/* An outdated address may lead to another listed server. */
+/* Report whether the last request reached the intended server. An outdated IP address may lead to
+ * another listed server. */
 static bool has_reached(const struct server_contact *c)
 {
     if (c->outcome.rc != RC_OK)
@@ -78,7 +79,8 @@ static struct route *update_route(struct server_contact *c)
     return route;
 }
 
-/* The server that claims c's URL and this member ID has sent a request from the address. */
+/* Record that a request came from `address`, sent by a server that claims to have c's URL and the
+ * ID `member`. */
 static void note_source(struct server_contact *c, uint64_t member, struct slice address)
 {
     const struct peer_transport *t = owner_of(c)->transport;
@@ -86,18 +88,20 @@ static void note_source(struct server_contact *c, uint64_t member, struct slice 
     struct route *route = c->route;
     const char *source = arena_string(&arena, url_split_host(address).name);
     uint64_t now_ns = env_now_ns(c->all->env);
-    /* A server closes its connections when it joins, and the next attempt would use DNS. */
+    /* A server closes its connections when it joins. Report its address again, or the next
+     * connection attempt would use DNS. */
     const char *known = t->peers ? peers_source(t->peers, member) : NULL;
     if (known && strcmp(known, source) == 0 && !member_reaches(t->member, member))
         peers_note_source(t->peers, member, address);
     if (has_reached(c) && c->report.member == member) {
-        /* A new learner knows no member that it could dial. */
+        /* A new learner knows no member to dial, so this member must dial the learner. */
         if (t->peers && !peers_source(t->peers, member) &&
             members_find(state_members(member_state(t->member)), member))
             peers_note_source(t->peers, member, address);
         return;
     }
-    /* A connection from this machine may have come through a proxy. */
+    /* Ignore a source address on this machine, because the connection may have come through a
+     * proxy. */
     if (now_ns < route->hint_ns || *t->conf->ssh_url || !ip_is_address(source) ||
         io_host_is_own(source))
         return;
@@ -189,7 +193,7 @@ void report_exchange_serve(void *reconciling, struct rpc_http_request *req)
         reconciler_permit(&g->reconciler);
     if (timer_active(&g->step))
         reconciler_report(&g->reconciler, q, &out.body);
-    else /* a lifecycle event is pending, so the report would be false in a moment */
+    else /* a lifecycle event is pending, so a report would be outdated immediately */
         out.status = 503;
     rpc_http_answer(req, &out);
 }

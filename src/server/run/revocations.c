@@ -116,7 +116,7 @@ static void log_rejected(struct revocation_feed *f)
                                               WARNING_EVERY_MS, WARNINGS_BURST))
         return;
     f->logged = hash;
-    if (f->err.rc == RC_EXISTS) /* normal after a newer file was copied by hand */
+    if (f->err.rc == RC_EXISTS) /* normal if a newer CRL file was installed by hand */
         log_info(env->log, "tls.crl_ignored", "key", BYTES(f->key), "why", STR(f->err.text));
     else
         log_warn(env->log, "tls.crl_ignored", "key", BYTES(f->key), "why", STR(f->err.text),
@@ -128,7 +128,7 @@ static void on_merged(struct job *job)
     struct revocation_feed *f = CONTAINER_OF(job, struct revocation_feed, job);
     f->busy = false;
     f->untrusted = f->err.rc == RC_PERMISSION;
-    /* A bundle that arrived with the list may be about to add the list's CA. */
+    /* Do not warn yet if a new trust bundle is pending, because it may add the CRL's CA. */
     bool early = f->untrusted && revocations_read(f->owner, MAILBOX_TRUST, NULL) > f->owner->bundle;
     if (f->err.rc != RC_OK && !early)
         log_rejected(f);
@@ -182,12 +182,12 @@ static size_t copy_value(struct revocation_feed *f, struct revision put)
 
 static uint64_t count_revisions(const struct revocation_feed *f)
 {
-    /* The key is a string literal, so the byte after it is the NUL that ends its range. */
+    /* The key is a string literal, so including its NUL gives the end of a single-key range. */
     return kv_revisions(f->owner->kv, f->key, slice_of(f->key.p, f->key.n + 1));
 }
 
-/* Read every value since the last check. Otherwise a user could escape a revocation by deleting the
- * list as soon as it appears. */
+/* Read every value that the key has had since the last check. Otherwise a user could escape a
+ * revocation by deleting the CRL as soon as it appears. */
 static void check_feed(struct revocation_feed *f)
 {
     struct kv *kv = f->owner->kv;
@@ -221,7 +221,7 @@ static void check_server_certs(struct revocations *r, struct tls_config *clients
         tls_config_offer(clients, pair.value);
 }
 
-/* A busy feed is checked when its job is done. */
+/* Check the idle feeds. A busy feed is checked when its job finishes. */
 static void on_check(struct timer *t)
 {
     struct revocations *r = CONTAINER_OF(t, struct revocations, check);
@@ -248,7 +248,7 @@ static void on_retry(struct timer *t)
         f->values_n = 0;
 }
 
-/* ---- The module ---- */
+/* ---- Public functions ---- */
 
 static void merge_copy(struct revocation_feed *f)
 {
@@ -327,7 +327,7 @@ void revocations_pause(struct revocations *r)
     if (!r->kv)
         return;
     drain(r);
-    on_check(&r->check); /* for a list that has just arrived */
+    on_check(&r->check); /* process a CRL that has just arrived */
     drain(r);
     r->kv = NULL;
     timer_stop(r->env->timers, &r->check);

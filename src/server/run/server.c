@@ -13,7 +13,7 @@
 
 #include <stdlib.h>
 
-#define HTTP_BUDGET (512ull << 20) /* bytes that may wait in connections */
+#define HTTP_BUDGET (512ull << 20) /* total bytes that connections may buffer */
 
 static void on_hangup(void *arg)
 {
@@ -23,11 +23,13 @@ static void on_hangup(void *arg)
     audit_log_reopen(s->audit);
 }
 
-/* Does not wait for a quorum: `systemctl start` of a cluster's first member must return. */
+/* Start the server without waiting for a quorum, because `systemctl start` must return on a
+ * cluster's first member. */
 static enum rc start(void *arg, struct err *err)
 {
     struct server *s = arg;
-    /* Under the name etcd, accept world-readable keys, because Kubernetes mounts them that way. */
+    /* When invoked as "etcd", accept world-readable keys, because Kubernetes mounts keys that
+     * way. */
     bool strict = s->program && !s->conf->allow_loose_keys;
     const struct tls_config_options clients = conf_options_client_tls(s->conf, strict);
     const struct tls_config_options peers = conf_options_peer_tls(s->conf, strict);
@@ -51,13 +53,13 @@ static enum rc start(void *arg, struct err *err)
     if (rc == RC_OK)
         examiner_start(&s->examiner, s->env, &s->peer_transport, &s->clients, &s->peers,
                        &s->open.services);
-    if (rc == RC_OK) /* before the ports are open, so that clients use other members meanwhile */
+    if (rc == RC_OK) /* before listening, so that clients use other members meanwhile */
         rc = switching_begin(s, err);
     if (rc == RC_OK && !s->switching.dir)
         rc = first_start_inspect(&s->first_start, err);
-    if (rc == RC_OK) /* before data are created: a failed first start leaves nothing behind */
+    if (rc == RC_OK) /* before creating data, so that a failed first start leaves no files */
         rc = server_listen(s, err);
-    if (rc == RC_OK) /* only a member that can listen takes a place */
+    if (rc == RC_OK) /* after listening, so that only a usable member registers with discovery */
         rc = first_start_prepare(&s->first_start, err);
     if (rc == RC_OK && *s->conf->members_file)
         rc = membership_start(s, err);
@@ -65,7 +67,7 @@ static enum rc start(void *arg, struct err *err)
         server_adopt_data(s);
     if (rc == RC_OK)
         rc = server_advance(s);
-    if (rc == RC_OK) /* before anybody can know that we run, and stop us */
+    if (rc == RC_OK) /* before announcing readiness, after which a stop signal may come */
         rc = daemon_catch_signals(&s->daemon, err);
     if (rc == RC_OK)
         rc = listeners_begin(&s->listeners, err);
@@ -77,11 +79,11 @@ static enum rc start(void *arg, struct err *err)
 
 static enum rc run(void *arg, struct err *err)
 {
-    (void)err; /* it is s->err */
+    (void)err; /* the same as s->err */
     return server_advance(arg);
 }
 
-/* Finish what is in flight, so that the next start has nothing to replay. */
+/* Finish the writes in progress, so that the next start has no WAL entries to replay. */
 static enum rc stop(void *arg, enum rc rc)
 {
     struct server *s = arg;
@@ -104,7 +106,7 @@ static enum rc stop(void *arg, enum rc rc)
     datadir_fini(&s->dir);
     identity_fini(&s->id);
     free(s->client_urls);
-    if (rc == RC_OK && s->failure != RC_CANCELED) /* finishing what is in flight may fail, too */
+    if (rc == RC_OK && s->failure != RC_CANCELED) /* the shutdown itself may have failed */
         rc = s->failure;
     if (rc == RC_OK)
         log_info(s->env->log, "server.stopped");

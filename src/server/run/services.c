@@ -23,7 +23,7 @@ void services_close(struct services *s)
     if (!s->api)
         return;
     learner_lag_stop(&s->lag);
-    api_free(s->api); /* the requests that it fails still use v2 and web */
+    api_free(s->api); /* first, because the requests that it fails still use s->v2 and s->web */
     s->api = NULL;
     web_fini(&s->web);
     v2_api_fini(&s->v2);

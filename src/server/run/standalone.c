@@ -5,7 +5,7 @@
 
 #define ANSWER_MAX (64u << 10)
 
-/* A member's URLs take turns. */
+/* Choose the member's peer URL for this round, in round-robin order. */
 static const struct conf_url *url_of(const struct standalone *s, const struct conf_member *m)
 {
     return &m->peer_urls.v[s->round % m->peer_urls.n];
@@ -30,8 +30,9 @@ static struct fetch_request *request_members(const struct standalone *s,
     return x;
 }
 
-/* The name is compared, because servers that were started with default flags have equal IDs, and
- * because the URL may lead back to this server. */
+/* Report whether the response shows that `m` runs as a single-member cluster. Compare names rather
+ * than IDs, because servers started with default flags have equal IDs, and because the URL may lead
+ * back to this server. */
 static bool is_single(const struct fetch_request *x, const struct conf_member *m)
 {
     AUTO(remote_members_fini) struct remote_members r = {0};

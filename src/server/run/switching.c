@@ -51,7 +51,8 @@ static enum rc check_flags(const struct server *s, struct err *err)
                    s->conf->data_dir);
 }
 
-/* The operator expects etcd's data, so a server that would start empty may have the wrong path. */
+/* Handle a data directory without etcd data. The operator asked for a switch from etcd, so an empty
+ * directory suggests a wrong --data-dir. */
 static enum rc check_missing_data(const struct server *s, struct err *err)
 {
     const struct conf *c = s->conf;
@@ -123,7 +124,7 @@ static enum rc clean_up(struct server *s, struct err *err)
     return RC_OK;
 }
 
-/* ---- The lifecycle's actions ---- */
+/* ---- Lifecycle actions ---- */
 
 enum life_switch switching_progress(const struct server *s)
 {
@@ -158,7 +159,7 @@ enum rc switching_end(struct server *s, struct err *err)
     switching_release_member(&s->switching);
     if (!s->open.member)
         return clean_up(s, err);
-    if (clean_up(s, &why) != RC_OK) /* a running member does not need the clean-up */
+    if (clean_up(s, &why) != RC_OK) /* not fatal: the member can run without the clean-up */
         log_warn(s->env->log, "switch.clean_up_failed", "why", STR(why.text), "note",
                  STR("the next start of this member moves etcd's remaining files"));
     return RC_OK;
@@ -171,7 +172,7 @@ enum rc switching_give_up(struct server *s, struct err *err)
                    s->damage, locked ? "replace this member" : "start moat or etcd again");
 }
 
-/* ---- The engine's callbacks ---- */
+/* ---- Callbacks of the switch engine ---- */
 
 static struct rafthttp *transport_of(const struct server *s)
 {
@@ -205,7 +206,8 @@ static void on_probed(void *arg, uint64_t id, enum probe_result result, const ch
                                                 [PROBE_CLOSED] = SWITCH_PROBE_CLOSED,
                                                 [PROBE_ANSWERED] = SWITCH_PROBE_ANSWERED};
     const struct server *s = arg;
-    /* A TCP proxy also closes the connection if the member is not behind it. */
+    /* A closed connection proves nothing if the member is unreachable: a TCP proxy also closes the
+     * connection when the member behind it is down. */
     if (result == PROBE_CLOSED && !rafthttp_reaches(transport_of(s), id))
         result = PROBE_FAILED;
     switch_probed(s->switching.engine, id, results[result], why);
@@ -227,7 +229,8 @@ static void end_checkpoints(struct switching *w)
 static enum rc lock_out(void *arg, struct err *err)
 {
     struct server *s = arg;
-    enum rc rc = volume_check_log(s->dir.wal, err); /* later, a full disk would stop the member */
+    /* Check the free space now, because after the lock-out a full disk would stop the member. */
+    enum rc rc = volume_check_log(s->dir.wal, err);
     if (rc != RC_OK)
         return rc;
     end_checkpoints(&s->switching);
@@ -334,7 +337,8 @@ void switching_after_turn(struct server *s)
     }
     if (suspended || member_service(s->open.member) != MEMBER_SERVES_NOTHING)
         daemon_notify_ready(&s->daemon);
-    /* Open watches would silently miss all later events. */
+    /* When the member becomes suspended, reopen it to end its watches. They would otherwise
+     * silently miss all later events. */
     if (suspended && !w->suspended)
         events_add(&s->events, LIFE_REOPEN);
     w->suspended = suspended;

@@ -39,7 +39,8 @@ static enum rc use_private_sockets(const struct temp_server *s, struct conf *con
     return rc;
 }
 
-/* The child. If the pipe ends without a byte, it is not needed. */
+/* The child process. Wait for a byte on the pipe `go`, then run the server. If the pipe closes
+ * first, the server is not needed. */
 static NORETURN void serve(const struct temp_server *s, struct conf *conf, int go)
 {
     struct err err = {0};
