@@ -5,13 +5,14 @@
 enum v2_switch v2_accounts_switch(const struct v2_store *s)
 {
     struct v2_node node;
-    bool untouched = v2_admin_index(s) == V2_FIRST_INDEX; /* every request asks, and most so */
+    bool untouched = v2_admin_index(s) == V2_FIRST_INDEX; /* fast path for most requests */
     if (untouched || !v2_find(s, V2_ADMIN, SLICE_LIT(V2_ACCOUNTS_SWITCH), &node))
         return V2_SWITCH_OFF;
     return slice_eq(node.value, SLICE_LIT(V2_ACCOUNTS_OPENED)) ? V2_SWITCH_OPENED : V2_SWITCH_ON;
 }
 
-/* The store cleans paths: a certificate for "x/../root" must not be root's. */
+/* Reject names that path cleaning would change. Otherwise a certificate for "x/../root" would
+ * authenticate as root. */
 struct slice v2_accounts_path(const char *dir, struct slice name, struct arena *arena)
 {
     struct slice above = slice_str(dir);

@@ -9,7 +9,8 @@ static struct v2_api *v2_of(struct api_hooks *h)
     return CONTAINER_OF(h, struct v2_api, hooks);
 }
 
-/* A waiter that has lost its permission must not see the event of the next entry. */
+/* Reauthorize the watches now, so that a watcher that has lost its permission does not see the next
+ * entry's event. */
 static void on_applied(struct api_hooks *h)
 {
     if (v2_rights_changed(v2_of(h)))

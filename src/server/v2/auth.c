@@ -12,14 +12,14 @@
 
 #include <stdio.h>
 
-/* In its call's arena. The records borrow from the request: they are for while the client is there.
- */
+/* A request that changes a user, a role or the auth setting; allocated in the call's arena. `user`
+ * and `role` point into the HTTP request, so they are valid only while the client is connected. */
 struct auth_request {
     struct v2_change change;
-    struct slice name; /* in the path */
+    struct slice name; /* the user or role name from the URL path */
     struct v2_user user;
     struct v2_role role;
-    /* While a password is hashed: */
+    /* The following fields are used while a password is being hashed. */
     struct password_job job;
     struct secret password;
     uint8_t salt[PASSWORD_SALT_LEN];
@@ -42,7 +42,7 @@ static bool is_root(struct slice name)
     return slice_eq(name, SLICE_LIT("root"));
 }
 
-/* ---- Answers ---- */
+/* ---- Responses ---- */
 
 static bool reject(struct v2_call *call, unsigned status, const char *message)
 {
@@ -50,7 +50,8 @@ static bool reject(struct v2_call *call, unsigned status, const char *message)
     return false;
 }
 
-/* etcd's sentence around a name, which may have any bytes. */
+/* Refuse with etcd's error message "auth: " + before + name + after. The name may contain any
+ * bytes. */
 static bool refuse_name(struct v2_call *call, unsigned status, const char *before,
                         struct slice name, const char *after)
 {
@@ -87,8 +88,8 @@ struct listing {
     struct v2_call *call;
     struct buf body;
     size_t room;
-    struct json_writer json; /* appends a list to body */
-    bool has_root;           /* of roles: that one is in its place */
+    struct json_writer json; /* writes the JSON array to `body` */
+    bool has_root;           /* role listings: the role "root" has been written */
 };
 
 static struct listing listing_for(struct v2_call *call)
@@ -107,7 +108,8 @@ static void answer_listing(struct listing *l)
                    "this member does not have enough free memory for the response");
 }
 
-/* A user with its roles spelled out. Returns the first role that does not exist; NULL: none. */
+/* Append a user with the full JSON of its roles. Return the name of the first role that does not
+ * exist, or NULL. */
 static const struct slice *append_user(struct listing *l, const struct v2_user *u,
                                        struct arena *arena)
 {
@@ -211,7 +213,7 @@ static void get_role(struct v2_call *call, struct slice name)
         refuse_name(call, 404, "Role ", name, " does not exist.");
 }
 
-/* ---- Plans (v2_change.plan) ---- */
+/* ---- Callbacks for v2_change.plan ---- */
 
 static bool plan_delete(struct v2_change *c, struct slice path, struct v2_request *write)
 {
@@ -221,7 +223,7 @@ static bool plan_delete(struct v2_change *c, struct slice path, struct v2_reques
     return true;
 }
 
-/* Write the record's JSON in the place of so many bytes. */
+/* Plan a write of the record's JSON. `before` is the size of the record that it replaces. */
 static bool plan_put(struct v2_change *c, struct slice path, const struct buf *json, size_t before,
                      struct arena *scratch, struct v2_request *write)
 {
@@ -238,7 +240,7 @@ static void plan_answer(struct v2_change *c, unsigned status, struct buf *json)
 {
     c->status = status;
     buf_append_u8(json, '\n');
-    if (!slice_eq(c->body, buf_slice(json))) /* it is planned again and again under contention */
+    if (!slice_eq(c->body, buf_slice(json))) /* do not grow the arena on each retry */
         c->body = arena_copy(&c->call->arena, buf_slice(json));
 }
 
@@ -278,7 +280,7 @@ static bool plan_user(struct v2_change *c, struct arena *scratch, struct v2_requ
     buf_clear(&json);
     user.password.n = 0;
     v2_user_json(&json, &user);
-    plan_answer(c, updates || request->roles.n > 0 ? 200 : 201, &json); /* as etcd has it */
+    plan_answer(c, updates || request->roles.n > 0 ? 200 : 201, &json); /* same status as etcd */
     return true;
 }
 
@@ -346,8 +348,9 @@ static bool plan_no_role(struct v2_change *c, struct arena *scratch, struct v2_r
     return plan_delete(c, v2_accounts_path(V2_ACCOUNTS_ROLES, name, scratch), write);
 }
 
-/* First the role guest, then the switch. etcd gives a new guest everything; behind v3's
- * authentication it has nothing, whatever it had. */
+/* Enable authentication in two writes: first the role "guest", then the auth setting. As in etcd, a
+ * new guest role gets all permissions. If v3 authentication is enabled, the guest role is instead
+ * reset to no permissions. */
 static bool plan_on(struct v2_change *c, struct arena *scratch, struct v2_request *write)
 {
     static const char all[] =
@@ -381,7 +384,7 @@ static bool plan_off(struct v2_change *c, struct arena *scratch, struct v2_reque
     return plan_delete(c, SLICE_LIT(V2_ACCOUNTS_SWITCH), write);
 }
 
-/* ---- A new password ---- */
+/* ---- Hashing a new password ---- */
 
 static struct auth_request *of_job(struct password_job *j)
 {
@@ -426,7 +429,8 @@ static void password_hashed(struct password_job *j)
                        "the system's libcrypt does not support bcrypt");
 }
 
-/* etcd 3.4 takes a password of any length, and bcrypt sees its beginning. */
+/* Queue the password for hashing. etcd 3.4 accepts a password of any length, and bcrypt uses only
+ * its first bytes, so truncate it. */
 static void take_password(struct auth_request *q)
 {
     static const struct password_job_ops ops = {.gone = job_is_gone, .reject = job_refused};
@@ -505,7 +509,8 @@ void v2_auth_enable(struct v2_call *call)
     }
 }
 
-/* The name in the path; empty: all are meant. False: the call was refused. */
+/* Validate the path and method, and require root. Set *name to the name in the path; an empty name
+ * means all users or roles. Return false if the call was refused. */
 static bool admit(struct v2_call *call, struct slice *name)
 {
     AUTO(buf_fini) struct buf scratch = {0};

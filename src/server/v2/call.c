@@ -5,8 +5,8 @@
 
 #include <stdlib.h>
 
-#define NUMBERS_MAX 4u  /* headers of a reply that are numbers */
-#define DIGITS_MAX  20u /* of 2^64 */
+#define NUMBERS_MAX 4u  /* maximum number of numeric headers in a reply */
+#define DIGITS_MAX  20u /* decimal digits of a 64-bit number */
 
 struct numbers {
     struct http_header headers[NUMBERS_MAX];
@@ -44,7 +44,7 @@ static inline void add_number(struct numbers *to, struct slice name, uint64_t v,
     to->headers[to->n++] = (struct http_header){name, slice_of(p, (size_t)(end - p))};
 }
 
-/* Takes the body over; the result borrows from numbers. */
+/* Build the HTTP reply. The result takes ownership of reply->body and points into `numbers`. */
 static struct rpc_http_reply http_reply(const struct api *a, struct v2_reply *reply,
                                         struct numbers *numbers)
 {
@@ -61,7 +61,8 @@ static struct rpc_http_reply http_reply(const struct api *a, struct v2_reply *re
                                  .content_type = reply->type ? reply->type : "application/json",
                                  .headers = numbers->headers,
                                  .header_count = numbers->n,
-                                 .verbatim = reply->status != 405, /* that is Go's http.Error */
+                                 /* a 405 imitates Go's http.Error */
+                                 .verbatim = reply->status != 405,
                                  .body = reply->body};
     reply->body = (struct buf){0};
     return out;

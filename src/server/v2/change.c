@@ -42,7 +42,7 @@ bool v2_change_may_continue(struct v2_call *call, enum rc read)
     return false;
 }
 
-/* ---- One after another ---- */
+/* ---- The queue of changes, which run one at a time ---- */
 
 static struct v2_change *change_of(struct member_proposal *p)
 {
@@ -81,7 +81,7 @@ static void written(struct member_proposal *p, struct state_reply *reply, enum m
     if (e != ETCD_OK) {
         v2_change_fail(c->call, e, api_explain_refusal(v2->api, NULL, why));
     } else if (reply->v2.code == V2_TEST_FAILED || (reply->v2.code == V2_OK && c->status == 0)) {
-        list_add_tail(v2->changes.waiting.next, &c->link); /* it keeps its turn */
+        list_add_tail(v2->changes.waiting.next, &c->link); /* back to the front of the queue */
         v2->changes.n++;
     } else if (reply->v2.code == V2_OK) {
         answer(c);
@@ -130,7 +130,8 @@ static void take_turn(struct v2_api *v2, struct v2_change *c)
     (void)member_propose_v2(a->member, &c->proposal, &write, c->call->origin);
 }
 
-/* A proposal may end at once, and come back here. */
+/* Run the queued changes. `running` prevents recursion, because a proposal may complete immediately
+ * and call this function again. */
 static void run_queue(struct v2_api *v2)
 {
     if (v2->changes.running)
@@ -141,7 +142,8 @@ static void run_queue(struct v2_api *v2)
     v2->changes.running = false;
 }
 
-/* A refusal writes nothing, so only this read makes it one of the present. */
+/* Queue the change after its linearizable read. A refused change writes nothing to the Raft log, so
+ * only this read ensures that the refusal is based on current data. */
 static void read_done(struct member_read *read, enum rc rc)
 {
     struct v2_change *c = CONTAINER_OF(read, struct v2_change, read);

@@ -6,7 +6,7 @@
 
 static const char *const methods[V2_COUNTED_KINDS] = {"DELETE", "GET", "HEAD",
                                                       "POST",   "PUT", "QGET"};
-/* The last one stands for all others, too. */
+/* HTTP statuses that are counted separately. All other failures count as the last one. */
 static const unsigned statuses[V2_COUNTED_STATUSES] = {400, 401, 403, 404, 412, 500};
 
 /* clang-format off */
@@ -41,7 +41,7 @@ static const char *label(size_t kind, char out[LABELS_MAX])
     return out;
 }
 
-/* As in etcd, a series begins when what it counts has happened. */
+/* As in etcd, a time series appears only after its first event. */
 static void write_requests(const struct v2_counts *c, struct buf *out)
 {
     char labels[LABELS_MAX];

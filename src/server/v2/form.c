@@ -5,7 +5,7 @@
 
 #define INVALID(name) "invalid value for \"" name "\""
 
-/* The first refusal sticks. */
+/* State of the form parser. `no` keeps the first error. */
 struct reader {
     struct form form;
     struct v2_refusal no;
@@ -17,7 +17,7 @@ static void note_error(struct reader *r, enum v2_code code, const char *cause, c
         r->no = (struct v2_refusal){code, cause, explain};
 }
 
-/* As Go's strconv.ParseUint. */
+/* Parse a numeric field like Go's strconv.ParseUint. */
 static uint64_t number(struct reader *r, const char *name, enum v2_code code, const char *cause)
 {
     struct slice text = form_value(&r->form, name);
@@ -27,7 +27,7 @@ static uint64_t number(struct reader *r, const char *name, enum v2_code code, co
     return v;
 }
 
-/* As Go's strconv.ParseBool. */
+/* Parse a boolean field like Go's strconv.ParseBool. */
 static bool read_bool(struct reader *r, const char *name, const char *cause)
 {
     struct slice text = form_value(&r->form, name);
@@ -43,7 +43,7 @@ static void read_fields(struct reader *r, enum v2_call_method method, struct v2_
     q->prev_index = number(r, "prevIndex", V2_INDEX_NAN, INVALID("prevIndex"));
     out->wait_index = number(r, "waitIndex", V2_INDEX_NAN, INVALID("waitIndex"));
     q->recursive = read_bool(r, "recursive", INVALID("recursive"));
-    (void)read_bool(r, "sorted", INVALID("sorted")); /* listings always are */
+    (void)read_bool(r, "sorted", INVALID("sorted")); /* listings are always sorted */
     out->wait = read_bool(r, "wait", INVALID("wait"));
     q->dir = read_bool(r, "dir", INVALID("dir"));
     out->quorum = read_bool(r, "quorum", INVALID("quorum"));
@@ -84,7 +84,7 @@ struct v2_refusal v2_form_read(const struct rpc_http_request *http, enum v2_call
         return (struct v2_refusal){V2_INVALID_FORM, r.form.error, r.form.explain};
     if (r.form.n > 0)
         read_fields(&r, method, out);
-    /* As in etcd: only a GET asks the quorum, and then it does not wait. */
+    /* As in etcd, `quorum` applies only to GET, and it overrides `wait`. */
     out->quorum = out->quorum && method == V2_CALL_GET;
     out->wait = out->wait && !out->quorum;
     return r.no;

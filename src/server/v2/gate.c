@@ -9,8 +9,8 @@
 
 struct v2_route {
     const char *path;
-    bool below;          /* what is below the path belongs to it, too */
-    const char *methods; /* as the header Allow has them */
+    bool below;          /* the route also matches all paths below `path` */
+    const char *methods; /* allowed methods, in the format of the Allow header */
     void (*serve)(struct v2_call *call);
 };
 
@@ -27,7 +27,7 @@ static const struct v2_route routes[] = {
     {"/v2/auth/roles", true, "GET,PUT,DELETE", v2_auth_roles},
     {"/v2/auth/users", false, "GET", v2_auth_users},
     {"/v2/auth/users", true, "GET,PUT,DELETE", v2_auth_users},
-    /* What auth was called before etcd 2.1. */
+    /* Before etcd 2.1, /v2/auth was called /v2/security. */
     {"/v2/security/enable", false, "GET,PUT,DELETE", v2_auth_enable},
     {"/v2/security/roles", false, "GET", v2_auth_roles},
     {"/v2/security/roles", true, "GET,PUT,DELETE", v2_auth_roles},
@@ -68,8 +68,8 @@ static bool is_on(const struct v2_api *v2, const struct http_peer *peer)
     return v2->listeners & (peer->local ? V2_ON_LOCAL : peer->tls ? V2_ON_TLS : V2_ON_PLAIN);
 }
 
-/* The status and the first line are those of an etcd without v2: clients fall back to v3 on them.
- */
+/* Refuse a request because the v2 API is disabled. The status and first line match those of an etcd
+ * without v2, because clients recognize them and fall back to v3. */
 static void refuse_off(struct v2_call *call)
 {
     v2_call_refuse_text(call, 404,
@@ -83,7 +83,8 @@ static void refuse_off(struct v2_call *call)
                         NULL);
 }
 
-/* The one request that a closed v2 API takes, from a root of v3. */
+/* Report whether the request enables v2 authentication. While v3 authentication blocks the v2 API,
+ * only this request is accepted, and only from a v3 root user. */
 static bool opens(const struct v2_call *call)
 {
     return call->route->serve == v2_auth_enable && call->method == V2_CALL_PUT;
@@ -105,9 +106,9 @@ static void admit(struct v2_call *call, const struct v2_route *route)
              logged_in);
 }
 
-/* ---- A member that has just started ---- */
+/* ---- Holding requests until a newly started member is ready ---- */
 
-struct held { /* in its call's arena */
+struct held { /* allocated in the call's arena */
     struct readiness_waiter waiter;
     struct v2_call *call;
 };
@@ -135,7 +136,8 @@ static void held_closed(struct v2_call *call)
     v2_call_end(call, false);
 }
 
-/* Waits and quorum reads count as local, because they are authorized again when rights change. */
+/* Admit the call now, or hold it until the member is ready. Watches and quorum reads count as local
+ * reads, because they are authorized again when permissions change. */
 static void admit_when_ready(struct v2_call *call, const struct v2_route *route)
 {
     bool local = call->method == V2_CALL_GET || call->method == V2_CALL_HEAD;
@@ -153,7 +155,7 @@ static void admit_when_ready(struct v2_call *call, const struct v2_route *route)
     readiness_wait(call->api, &h->waiter);
 }
 
-/* ---- The way in ---- */
+/* ---- Entry points ---- */
 
 void v2_gate_serve(struct v2_api *v2, struct rpc_http_request *req)
 {
@@ -190,12 +192,12 @@ void v2_gate_drained(void *arg, struct rpc_http_request *req)
         call->drained(call);
 }
 
-/* ---- A member that may lag ---- */
+/* ---- Waiting for a lagging member to catch up ---- */
 
-struct catch_up { /* in its call's arena */
+struct catch_up { /* allocated in the call's arena */
     struct member_read read;
     struct v2_call *call;
-    void *user; /* the call's own */
+    void *user; /* saved value of call->user */
     void (*fail)(struct v2_call *call, enum etcd_error e, const char *explain);
 };
 

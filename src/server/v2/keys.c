@@ -9,7 +9,7 @@
 #include "server/v2/rights.h"
 #include "server/v2/stream.h"
 
-struct keys_request { /* in its call's arena */
+struct keys_request { /* allocated in the call's arena */
     struct v2_call *call;
     struct v2_form form;
     enum v2_counted kind;
@@ -20,7 +20,7 @@ struct keys_request { /* in its call's arena */
     };
 };
 
-/* ---- Answers ---- */
+/* ---- Responses ---- */
 
 static struct v2_reply refusal(struct v2_refusal no)
 {
@@ -43,7 +43,7 @@ void v2_keys_refuse(struct v2_call *call, struct v2_refusal no)
     v2_call_answer(call, &reply);
 }
 
-/* False: the call has ended. */
+/* Authorize the request. On denial, end the call and return false. */
 static bool is_allowed(const struct keys_request *q)
 {
     if (v2_rights_key(q->call, q->form.request.recursive))
@@ -74,10 +74,10 @@ static void answer(struct keys_request *q, const struct v2_outcome *outcome, str
 
 static struct v2_refusal of_member(enum etcd_error e, const char *explain)
 {
-    /* Clients try a 500 again at each member, which would be of no use here. */
+    /* Avoid status 500 here: clients would retry the oversized request on every member. */
     if (e == ETCD_REQUEST_TOO_LARGE)
         return (struct v2_refusal){V2_INVALID_FORM, etcd_error_text(e), explain};
-    if (e == ETCD_NOT_PROPOSED) /* etcd's v2 has no other word for it */
+    if (e == ETCD_NOT_PROPOSED) /* etcd's v2 API has no such error */
         e = ETCD_TIMEOUT;
     return (struct v2_refusal){V2_RAFT_INTERNAL, etcd_error_text(e), explain};
 }
@@ -89,7 +89,8 @@ static void fail(struct keys_request *q, enum etcd_error e, const char *explain)
     v2_call_answer(q->call, &reply);
 }
 
-/* Requests that came while there was memory can fall due all at once, each for a large value. */
+/* Check the memory again before building a response. Many requests that were admitted earlier can
+ * become ready at once, each for a large value. */
 static bool is_short_of_memory(const struct api *a)
 {
     return api_reply_room(a) <= API_WHOLE_BYTES_MAX;
@@ -102,7 +103,8 @@ static int64_t wall_ns(const struct api *a)
 
 /* ---- Reads ---- */
 
-/* Its JSON would be made for nobody. As in etcd, the head of a long answer has no length. */
+/* Answer a HEAD request for a large value without building the JSON body. As in etcd, the response
+ * has no Content-Length. Return false for any other request. */
 static bool answers_long_head(struct keys_request *q, const struct v2_query *query)
 {
     struct v2_call *call = q->call;
@@ -151,7 +153,7 @@ static void get(struct keys_request *q)
 static void read_done(struct member_read *read, enum rc rc)
 {
     struct keys_request *q = CONTAINER_OF(read, struct keys_request, read);
-    if (rc == RC_OK && !is_allowed(q)) /* by what this member has learned meanwhile */
+    if (rc == RC_OK && !is_allowed(q)) /* permissions may have changed during the read */
         return;
     if (rc == RC_OK)
         get(q);
@@ -191,7 +193,7 @@ static void write_done(struct member_proposal *p, struct state_reply *reply, enu
         (reply->body.n > API_WHOLE_BYTES_MAX && is_short_of_memory(q->call->api))) {
         buf_fini(&reply->body);
         count_end(q, v2_status(&reply->v2));
-        v2_call_end(q->call, false); /* an error would deny what has happened */
+        v2_call_end(q->call, false); /* disconnect: an error would claim that the write failed */
         return;
     }
     if (reply->error == ETCD_OK) {
@@ -231,7 +233,7 @@ static void propose(struct keys_request *q, enum v2_method method)
     (void)member_propose_v2(call->api->member, &q->proposal, r, call->origin);
 }
 
-/* ---- The way in ---- */
+/* ---- Entry point ---- */
 
 static enum v2_counted kind_of(const struct keys_request *q)
 {
@@ -252,7 +254,9 @@ static void count_begin(struct api *a, struct keys_request *q)
     v2_counts_begin(&q->call->v2->counts, q->kind);
 }
 
-/* A member that has just joined would also tell a reader that there are no keys. */
+/* Report whether the member must catch up before it serves the call. Reads wait only while the v2
+ * store is empty, because a member that has just joined would wrongly report that there are no
+ * keys. */
 static bool must_catch_up(const struct v2_call *call)
 {
     bool reads = call->method == V2_CALL_GET || call->method == V2_CALL_HEAD;
@@ -266,12 +270,12 @@ static void not_caught_up(struct v2_call *call, enum etcd_error e, const char *e
     fail(call->user, e, explain);
 }
 
-/* The caller may do what it asks for. */
+/* Execute a request that has been authorized. */
 static void dispatch_request(struct v2_call *call)
 {
     struct keys_request *q = call->user;
     struct api *a = call->api;
-    if (!call->http) { /* and with it the form */
+    if (!call->http) { /* the client is gone, and the form pointed into its request */
         v2_call_end(call, false);
         return;
     }

@@ -1,9 +1,9 @@
 #include "server/v2/list.h"
 
-struct lister { /* in its call's arena */
+struct lister { /* allocated in the call's arena */
     struct v2_call *call;
     struct v2_listing *listing;
-    struct timer soon; /* go on, although the client has not taken anything */
+    struct timer soon; /* continues the listing without waiting for the client to read */
 };
 
 static void end(struct lister *l, bool complete)
@@ -58,7 +58,9 @@ void v2_list_answer(struct v2_call *call, struct v2_listing *listing)
     struct lister *l = arena_alloc(&call->arena, sizeof(*l));
     *l = (struct lister){.call = call, .listing = listing, .soon.fire = on_soon};
     v2_listing_on_lost(listing, schedule_next_part,
-                       l); /* what waits for its client is given back */
+                       /* If the listing becomes invalid, end it without waiting for the client, to
+                        * free its memory. */
+                       l);
     call->user = l;
     call->closed = on_closed;
     call->drained = send_next_part;

@@ -14,20 +14,21 @@
 
 enum api_version { OF_V2, OF_V3, VERSIONS };
 
-/* What is compared. It has no padding, and is zeroed first: its digest is its name. */
+/* The input of a password check. Its SHA-256 digest is the key in the login cache, so the struct
+ * must have no padding and must be zeroed before use. */
 struct question {
     uint8_t secret[DIGEST_SHA256_LEN];
-    uint8_t hash[VERSIONS][PASSWORD_HASH_LEN]; /* zeros: there is no such user */
+    uint8_t hash[VERSIONS][PASSWORD_HASH_LEN]; /* all zeros if there is no such user */
     uint8_t password[PASSWORD_BYTES_MAX];
     uint8_t password_n;
 };
 
 struct login {
     struct map_node node;
-    struct list link; /* among the known, once it is */
+    struct list link; /* in v2_logins.known after a successful check */
     uint8_t digest[DIGEST_SHA256_LEN];
     bool matches[VERSIONS];
-    struct check *check; /* NULL: it is known */
+    struct check *check; /* the check in progress, or NULL if the result is cached */
 };
 
 struct check {
@@ -38,10 +39,10 @@ struct check {
     struct buf user;
     struct buf peer; /* the address of the first client that sent this password */
     struct list waiters;
-    bool matches[VERSIONS]; /* the worker's */
+    bool matches[VERSIONS]; /* the result, written by the worker thread */
 };
 
-struct waiter_for_check { /* in its call's arena */
+struct waiter_for_check { /* allocated in the call's arena */
     struct list link;
     struct v2_call *call;
     void (*then)(struct v2_call *call);
@@ -50,12 +51,12 @@ struct waiter_for_check { /* in its call's arena */
 struct v2_logins {
     uint8_t secret[DIGEST_SHA256_LEN];
     struct map all;
-    struct list known; /* used longest ago first */
+    struct list known; /* cached logins, least recently used first */
     size_t known_n;
     size_t known_max;
 };
 
-/* ---- What is remembered ---- */
+/* ---- The login cache ---- */
 
 static struct v2_logins *logins_of(struct v2_api *v2)
 {
@@ -126,7 +127,7 @@ void v2_logins_free(struct v2_api *v2)
     free(v2->logins);
 }
 
-/* ---- A comparison ---- */
+/* ---- Checking a password ---- */
 
 static struct check *check_of(struct password_job *j)
 {
@@ -177,7 +178,8 @@ static void log_failure(struct api *a, struct slice user, struct slice peer)
                  STR(V2_RIGHTS_METHOD), "peer", BYTES(peer));
 }
 
-/* A wrong password is not remembered: it would push out the right ones. */
+/* Handle the result of a password check. Failed logins are not cached, because they would evict
+ * successful ones. */
 static void compared(struct password_job *j)
 {
     struct check *c = check_of(j);
@@ -249,9 +251,10 @@ static void begin_check(struct v2_call *call, const struct question *q, const ui
     password_job_wait(&c->job, buf_slice(&c->user), call->origin, compare, compared);
 }
 
-/* ---- A request ---- */
+/* ---- Authenticating a request ---- */
 
-/* False: nobody has that name, and a password. */
+/* Copy the user's v2 and v3 password hashes into *q. Return false if no user with that name has a
+ * password. */
 static bool find_hashes(struct v2_call *call, struct question *q)
 {
     struct api *a = call->api;
@@ -272,7 +275,7 @@ static bool find_hashes(struct v2_call *call, struct question *q)
     return found;
 }
 
-/* Take NAME:PASSWORD out of base64. */
+/* Decode the base64 NAME:PASSWORD pair of HTTP Basic authentication. */
 static bool read_basic(struct v2_call *call, struct slice encoded, struct question *q)
 {
     AUTO(secret_buf_fini) struct buf pair = {0};

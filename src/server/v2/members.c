@@ -15,9 +15,9 @@
 #include <stdarg.h>
 #include <stdio.h>
 
-#define MESSAGE_MAX 512 /* bytes of a refusal; what it repeats of the request is cut */
+#define MESSAGE_MAX 512 /* maximum size of an error message; longer ones are truncated */
 
-/* For "%.*s". */
+/* Expands a slice to the two arguments of "%.*s". */
 #define SHOWN(s) (int)(s).n, (s).n > 0 ? (const char *)(s).p : ""
 
 PRINTF(3, 4) static bool refuse(struct v2_call *call, unsigned status, const char *fmt, ...)
@@ -110,7 +110,7 @@ void v2_members_machines(struct v2_call *call)
     v2_call_answer(call, &reply);
 }
 
-/* ---- What a change asks for. The texts are those of Go's library. ---- */
+/* ---- Parsing a change request; the error texts match Go's standard library ---- */
 
 static bool read_type(struct v2_call *call)
 {
@@ -160,7 +160,7 @@ static bool refuse_url(struct v2_call *call, struct slice url)
     return refuse(call, 400, "URL address does not have the form \"host:port\": %.*s", SHOWN(url));
 }
 
-/* They are copies in the call's arena then. */
+/* Parse the peer URLs of the request into *m. The URLs are copied to the call's arena. */
 static bool read_urls(struct v2_call *call, struct pb_member *m)
 {
     struct v2_names urls = {0};
@@ -200,7 +200,7 @@ static bool read_id(struct v2_call *call, struct slice text, uint64_t *out)
 
 /* ---- Changes ---- */
 
-struct change { /* in its call's arena */
+struct change { /* allocated in the call's arena */
     struct v2_call *call;
     uint32_t field;
     struct pb_member member;
@@ -224,7 +224,9 @@ static void refuse_change(const struct change *c, enum etcd_error e, const char 
         refuse(call, 409, "membership: peerURL exists");
     else if (e != ETCD_MEMBER_NOT_FOUND)
         v2_change_fail(call, e, explain);
-    else if (c->field == RAFT_REQUEST_MEMBER_ADD) /* a new ID is made of URLs and the second */
+    /* A new member's ID is derived from its URLs and the time in seconds, so it can equal the ID of
+     * a member that was just removed. */
+    else if (c->field == RAFT_REQUEST_MEMBER_ADD)
         v2_change_fail(
             call, ETCD_ERROR_COUNT,
             "a member with these peer URLs was removed less than a second ago: try again");
@@ -263,8 +265,8 @@ static bool is_gone(struct member_proposal *p)
     return !change_of(p)->call->http;
 }
 
-/* The right is judged again after a linearizable read: a member that lags may not know yet that
- * authentication is on. */
+/* Propose the change after a linearizable read. Check the permission again, because a lagging
+ * member may not have known that authentication is enabled. */
 static void propose(struct member_read *read, enum rc rc)
 {
     static const struct member_proposal_ops ops = {.done = changed, .late = late, .gone = is_gone};

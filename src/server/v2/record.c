@@ -12,13 +12,13 @@ struct reader {
     struct json_lex lex;
     struct arena *arena;
     struct buf scratch;
-    struct slice member; /* the name that was read last */
+    struct slice member; /* name of the JSON object member that was read last */
 };
 
-/* null leaves it as it is, as in Go. */
+/* Read a JSON string into *out. As in Go, null leaves *out unchanged. */
 static void read_string(struct json_lex *l, struct arena *arena, struct slice *out)
 {
-    struct buf scratch = {0}; /* perhaps of a password */
+    struct buf scratch = {0}; /* may hold a password */
     if (json_take_word(l, "null"))
         return;
     struct slice s = json_text(l, &scratch);
@@ -26,7 +26,7 @@ static void read_string(struct json_lex *l, struct arena *arena, struct slice *o
     secret_buf_fini(&scratch);
 }
 
-/* A copy with room for so many more. */
+/* Replace names->v with a copy that has room for `more` additional names. */
 static void make_room(struct v2_names *names, size_t more, struct arena *arena)
 {
     struct slice *v = arena_alloc(arena, (names->n + more + 1) * sizeof(*v));
@@ -217,7 +217,7 @@ void v2_names_sort(struct v2_names *names)
     qsort(names->v, names->n, sizeof(*names->v), compare_slices);
 }
 
-/* Sort them, and keep each once. */
+/* Sort the names and remove duplicates. */
 static void make_set(struct v2_names *names)
 {
     size_t n = 0;
@@ -228,7 +228,8 @@ static void make_set(struct v2_names *names)
     names->n = n;
 }
 
-/* Returns the first that was there already; NULL: none. */
+/* Add the names in `more` to `to`. Stop at the first name that is already present and return it.
+ * Return NULL on success. */
 static const struct slice *add_all(struct v2_names *to, const struct v2_names *more,
                                    struct arena *arena)
 {
@@ -242,7 +243,7 @@ static const struct slice *add_all(struct v2_names *to, const struct v2_names *m
     return NULL;
 }
 
-/* Returns the first that was not there; NULL: none. */
+/* Remove the names in `less` from `from`. Return the first name that was missing, or NULL. */
 static const struct slice *remove_all(struct v2_names *from, const struct v2_names *less,
                                       struct arena *arena)
 {

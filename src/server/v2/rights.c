@@ -6,7 +6,7 @@
 #include "server/v3/access.h"
 
 #define NO_RIGHTS     "Insufficient credentials"
-#define SCRATCH_BYTES 1024 /* enough to judge a usual user without the heap */
+#define SCRATCH_BYTES 1024 /* enough to authorize a typical user without heap allocation */
 
 bool v2_rights_auth_enabled(struct api *a)
 {
@@ -35,7 +35,7 @@ bool v2_rights_lapsed(struct api *a, struct v2_request *out)
     return true;
 }
 
-/* ---- Who ---- */
+/* ---- Identifying the caller ---- */
 
 bool v2_rights_in_v3(const struct v2_call *call, enum auth_need need)
 {
@@ -59,7 +59,8 @@ static bool is_v3_root(const struct v2_call *call)
     return access_has_users(call->api) && v2_rights_in_v3(call, AUTH_ROOT);
 }
 
-/* False: the caller is no user of v2, or has proved a password that is no longer the user's. */
+/* Look up the caller's v2 user. Return false if there is none, or if the user's password has
+ * changed since it was verified. */
 static bool find_user(const struct v2_call *call, struct arena *arena, struct v2_user *out)
 {
     const struct v2_who *proved = &call->who;
@@ -84,9 +85,9 @@ static bool writes(const struct v2_call *call)
     return call->method != V2_CALL_GET && call->method != V2_CALL_HEAD;
 }
 
-/* The key that the store will use, whatever dots were escaped in the path. A slash at the end
- * stays, as in etcd, where it decides whether a pattern for what is in a directory covers the
- * directory. */
+/* Return the key as the store will use it, with "." and ".." resolved even if they were
+ * percent-encoded. A trailing slash is kept, as in etcd, because it decides whether a pattern for a
+ * directory's contents also covers the directory. */
 static struct slice key_of(const struct v2_call *call, struct arena *arena)
 {
     AUTO(buf_fini) struct buf scratch = {0};

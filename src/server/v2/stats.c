@@ -9,7 +9,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 
-/* As Go's time.ParseDuration reads it, to the millisecond. */
+/* Append a duration in the format of Go's time.ParseDuration, with millisecond precision. */
 static void append_uptime(struct buf *out, uint64_t ns)
 {
     uint64_t s = ns / NS_PER_S;

@@ -3,7 +3,7 @@
 #include "db/v2store/wait.h"
 #include "server/v2/rights.h"
 
-struct stream { /* in its call's arena */
+struct stream { /* allocated in the call's arena */
     struct v2_waiter waiter;
     struct v2_call *call;
     struct list link;
@@ -17,7 +17,8 @@ static void end(struct stream *s, bool complete)
     v2_call_end(s->call, complete);
 }
 
-/* Each waiter gets a copy, so a large event for many could take any amount of memory. */
+/* Check the memory budget before sending an event. Each watcher gets its own copy, so a large event
+ * with many watchers could otherwise use unlimited memory. */
 static bool has_room(const struct api *a, size_t bytes)
 {
     const struct http_budget *budget = a->opt.budget;
@@ -48,7 +49,7 @@ static void resume_stream(struct v2_call *call)
 {
     struct stream *s = call->user;
     if (!v2_wait_resume(&s->waiter))
-        end(s, true); /* as in etcd; asked again from its index, it is told error 401 */
+        end(s, true); /* as in etcd; a retry from the same index gets v2 error 401 */
 }
 
 void v2_stream_begin(struct v2_call *call, const struct v2_form *form)

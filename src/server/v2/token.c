@@ -18,11 +18,11 @@
 #define REGISTRY "/_etcd/registry"
 #define FAILED   "Unable to generate token"
 
-struct token { /* in its call's arena; the call's path is its directory */
+struct token { /* allocated in the call's arena; call->path is the token's directory */
     struct v2_call *call;
     struct slice origin; /* "https://host:port" */
     char size[4];
-    struct member_proposal steps[2]; /* the directory, and then the size in it */
+    struct member_proposal steps[2]; /* two writes: the directory, then its size key */
 };
 
 static void reject_token_request(struct v2_call *call, unsigned status, const char *why)
@@ -31,9 +31,9 @@ static void reject_token_request(struct v2_call *call, unsigned status, const ch
     v2_call_refuse_text(call, status, text, NULL);
 }
 
-/* ---- Writing it. The directory comes first: it expires, also if the size never follows. ---- */
+/* ---- Writing the token: the directory first, so that it expires even without a size ---- */
 
-/* False: the call has ended. */
+/* Check the result of a write. On failure, end the call and return false. */
 static bool is_done(struct token *t, struct state_reply *reply)
 {
     buf_fini(&reply->body);
@@ -54,7 +54,7 @@ static void propose(struct token *t, struct member_proposal *p, struct v2_reques
     r.user = t->call->http ? v2_login_user(t->call) : (struct slice){0};
     r.now_ns = (int64_t)a->opt.env->clock->wall_ns(a->opt.env->clock);
     r.expiration_ns = r.dir ? v2_expiration(r.now_ns, V2_TOKEN_TTL_S) : 0;
-    if (r.dir) /* the size belongs to what was allowed then */
+    if (r.dir) /* the first write's authorization also covers the size key */
         state_v2_note_rights(a->state, &r);
     (void)member_propose_v2(a->member, p, &r, t->call->origin);
 }
@@ -105,7 +105,7 @@ static void on_directory(struct member_proposal *p, struct state_reply *reply, e
     }
     if (!is_done(t, reply))
         return;
-    if (!t->call->http) { /* nobody will hear of it */
+    if (!t->call->http) { /* the client is gone, so nobody will use the token */
         v2_call_end(t->call, false);
         return;
     }
@@ -135,20 +135,22 @@ static bool read_size(struct v2_call *call, struct token *t)
     return size > 0;
 }
 
-/* A browser sends no Origin for an image or a link, but says whose page has caused the request
- * (Fetch Metadata; over plain HTTP only for loopback, so elsewhere a Referer must do). */
+/* Report whether another site's web page caused this request. A browser sends no Origin for an
+ * image or a link, but it sends Sec-Fetch-Site (Fetch Metadata). Over plain HTTP it sends that
+ * header only to loopback addresses, so fall back to Referer. */
 static bool is_of_another_page(const struct http_request *head)
 {
     struct slice site = http_request_header(head, "sec-fetch-site");
     if (http_request_header(head, "origin").p)
-        return false; /* --cors decides */
+        return false; /* requests with an Origin are checked against --cors */
     if (site.p)
         return !slice_eq(site, SLICE_LIT("none")) && !slice_eq(site, SLICE_LIT("same-origin"));
     return http_request_header(head, "referer").p;
 }
 
-/* Anybody is believed that it came by https: it changes no more than its own answer, and never to
- * less. Of several proxies the first has met the client. */
+/* Report whether the client used HTTPS. X-Forwarded-Proto is trusted from any sender, because it
+ * affects only that sender's response and cannot downgrade it to HTTP. With several proxies, the
+ * first value comes from the proxy nearest to the client. */
 static bool came_by_https(const struct rpc_http_request *http)
 {
     struct slice said = http_request_header(http->head, "x-forwarded-proto");
@@ -156,7 +158,8 @@ static bool came_by_https(const struct rpc_http_request *http)
            slice_eq_fold(text_trim_blanks(slice_before(said, ',')), SLICE_LIT("https"));
 }
 
-/* The answer is pasted into command lines: so nothing but a host and a port is repeated. */
+/* Build t->origin from the Host header. Allow only the characters of a host and port, because users
+ * paste the response into command lines. */
 static bool read_origin(struct v2_call *call, struct token *t)
 {
     static const char allowed[] = "abcdefghijklmnopqrstuvwxyz0123456789.-_:[]";
@@ -205,7 +208,7 @@ void v2_token_serve(struct v2_call *call)
     t->steps[0].ops = &ops;
     bool sized = read_size(call, t);
     choose_path(call);
-    call->method = V2_CALL_PUT; /* for the rights: a GET writes, too */
+    call->method = V2_CALL_PUT; /* authorize as a write, because even a GET creates a token */
     if (call->http->foreign) {
         reject_token_request(call, 403, "the request's origin is not allowed by --cors");
     } else if (is_of_another_page(call->http->head)) {
