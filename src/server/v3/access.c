@@ -7,11 +7,11 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#define SHOWN_MAX 64u /* bytes of a name or key that an explanation shows */
+#define SHOWN_MAX 64u /* maximum bytes of a name or key to show in an error */
 
 static const struct slice none = {0};
 
-/* ---- Who ---- */
+/* ---- Identifying the caller ---- */
 
 enum etcd_error access_identify(struct api *a, struct slice token, struct slice name,
                                 struct auth_who *out)
@@ -47,15 +47,17 @@ void access_describe_caller(struct api *a, struct rpc_call *call, struct buf *us
     } else if (simple_token_index(call->token) != 0) {
         out->token_index = simple_token_index(call->token);
         (void)simple_token_digest(slice_of(call->token.p, SIMPLE_TOKEN_LETTERS), out->token_digest);
-        (void)!auth_find_token(state_auth(a->state), call->token, &who); /* keeps it valid here */
+        /* The lookup renews the token's TTL on this member. */
+        (void)!auth_find_token(state_auth(a->state), call->token, &who);
         return;
     }
     buf_append_slice(user, who.user);
     out->who = (struct auth_who){buf_slice(user), who.revision};
 }
 
-/* This member may not have applied the caller's login or creation yet, and need not wait for that.
- */
+/* Report whether the leader, rather than this member, authenticates this LeaseKeepAlive call. This
+ * member may not have applied the caller's login or user creation yet, and need not wait for
+ * that. */
 static bool is_left_to_leader(struct api *a, const struct rpc_call *call)
 {
     struct auth_who who;
@@ -72,7 +74,7 @@ bool access_awaits_login(struct api *a, const struct rpc_call *call, uint64_t wa
     if (!call->token.p || is_left_to_leader(a, call))
         return false;
     uint64_t login = simple_token_index(call->token);
-    /* etcd's token may name the entry before the login. */
+    /* A token that etcd issued may contain the index of the entry just before the login. */
     if (login == state_applied(a->state) && state_etcd_version(a->state) >= 5 &&
         !auth_find_token(state_auth(a->state), call->token, &(struct auth_who){0}))
         login++;
@@ -88,7 +90,7 @@ bool access_has_users(void *arg)
     return auth_is_enabled(state_auth(a->state));
 }
 
-/* ---- What a refusal says ---- */
+/* ---- Error messages for denied requests ---- */
 
 void access_append_quoted(struct buf *out, struct slice s)
 {
@@ -171,7 +173,7 @@ void access_log_denial(struct api *a, struct rpc_call *call, const struct auth_d
     buf_fini(&keys);
 }
 
-/* Tokens expire in normal use, so this is no warning. */
+/* Log at info level, because tokens expire in normal use. */
 static void log_invalid_token(struct api *a, const struct rpc_call *call, enum etcd_error e)
 {
     if (e != ETCD_INVALID_AUTH_TOKEN)
@@ -198,7 +200,7 @@ void access_deny(struct api *a, struct rpc_call *call, enum etcd_error e,
     buf_fini(&text);
 }
 
-/* ---- May he ---- */
+/* ---- Authorization ---- */
 
 static enum etcd_error authorize_keys(struct api *a, struct rpc_call *call, enum auth_need need,
                                       struct slice key, struct slice range_end,
@@ -304,9 +306,10 @@ bool access_still_allows(struct api *a, struct slice user, enum auth_need need, 
 
 /* ---- Methods ---- */
 
-/* With `tenants`, a method that etcd opens to everybody is only for users, unless it is marked
- * `anonymous`. A watch with an expired token is refused within its stream, where clients expect
- * that. Patroni lists the members through the JSON gateway before it sends its password. */
+/* Report whether the call is admitted without a login while `tenants` is set. In that mode, methods
+ * that etcd opens to everybody require a user, unless they are marked `anonymous`. A watch with an
+ * expired token is rejected later, within its stream, where clients expect the error. MemberList is
+ * allowed through the JSON gateway, because Patroni calls it before logging in. */
 static bool is_for_strangers(const struct rpc_call *call)
 {
     if (call_is_method(call, METHOD_MEMBER_LIST))
@@ -340,8 +343,9 @@ static enum auth_need need_of(const struct api *a, struct rpc_call *call, struct
     return AUTH_ROOT;
 }
 
-/* A learner may lag, so it serves only what may be stale on a follower too. Unlike etcd's, it also
- * serves watches, and the login that a reader with a password needs. */
+/* Report whether a learner serves this call. A learner may lag, so it serves only requests that may
+ * also return stale data on a follower. Unlike an etcd learner, it also serves watches and
+ * Authenticate, which readers with a password need. */
 static bool is_for_learners(struct rpc_call *call, struct slice message)
 {
     struct pb_range_request range;
@@ -361,8 +365,9 @@ bool access_admit(void *arg, struct rpc_call *call, struct slice message)
         rpc_fail_etcd(call, ETCD_NO_LEADER, api_explain_voters(a));
         return false;
     }
-    call->needs_leader = false; /* checked when a stream opens, as in etcd; later the leader may be
-                                   missing for some time */
+    /* As in etcd, require a leader only when a stream opens. An open stream tolerates a missing
+     * leader for some time. */
+    call->needs_leader = false;
     if (!readiness_admit(a, call, message))
         return false;
     if (api_is_learner(a) && !is_for_learners(call, message)) {

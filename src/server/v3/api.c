@@ -13,8 +13,9 @@
 
 #include <stdlib.h>
 
-/* End a download or a wait whose user has lost the right to it. Watches and observers check their
- * keys before each event, but by then a deleted user's name may belong to somebody else. */
+/* End a streaming or waiting call if its user has lost the permission for it. Watch and Observe
+ * calls check their keys before each event, but they are checked here too, because by the next
+ * event a deleted user's name may belong to a new user. */
 static void recheck_stream(void *arg, struct rpc_call *call)
 {
     static const struct slice none = {0};

@@ -20,9 +20,9 @@
 
 #include <stdlib.h>
 
-#define LOGGED_NAME_MAX 256u /* anybody can send a name of any length */
+#define LOGGED_NAME_MAX 256u /* limits the logged user name, which the client controls */
 
-/* ---- What needs no password ---- */
+/* ---- Requests that contain no password ---- */
 
 struct auth_read {
     uint32_t field;
@@ -52,7 +52,8 @@ static void read_now(struct api *a, struct rpc_call *call, void *request)
         buf_fini(&reply.body);
 }
 
-/* They are kept in memory, and no quota counts them. */
+/* Enforce API_AUTH_BYTES_MAX. Users and roles are kept in memory, and no other quota covers
+ * them. */
 static bool has_room(struct api *a, struct rpc_call *call, uint32_t field)
 {
     bool grows = field == RAFT_REQUEST_AUTH_USER_ADD || field == RAFT_REQUEST_AUTH_ROLE_ADD ||
@@ -65,8 +66,8 @@ static bool has_room(struct api *a, struct rpc_call *call, uint32_t field)
     return false;
 }
 
-/* AuthEnable closes the v2 API even if that was opened under an earlier one. In its call's arena.
- */
+/* State of an AuthEnable call, allocated in the call's arena. AuthEnable blocks the v2 API again,
+ * even if root unblocked it when authentication was last enabled. */
 struct enabling {
     struct member_proposal proposal;
     struct api *api;
@@ -127,10 +128,10 @@ void serve_auth(void *arg, struct rpc_call *call, struct slice message)
     api_read(arg, call, false, read_now, r);
 }
 
-/* ---- The pool ---- */
+/* ---- Jobs for the worker pool ---- */
 
-/* A job: a password to hash or compare, or a token to sign. It has its own memory, because that of
- * the call is not wiped. */
+/* A worker job that hashes or verifies a password, or signs a token. The job is allocated
+ * separately because the call's memory is not wiped. */
 struct pool_work {
     struct password_job job;
     struct rpc_call *call;
@@ -139,13 +140,13 @@ struct pool_work {
     uint32_t field;
     bool no_password;
     enum rc rc;
-    struct secret hash; /* to compare with */
-    uint64_t revision;  /* of auth, when that was taken */
+    struct secret hash; /* the stored hash to verify the password against */
+    uint64_t revision;  /* the auth revision at which `hash` was read */
     uint8_t salt[PASSWORD_SALT_LEN];
     char made[PASSWORD_HASH_LEN + 1];
-    struct secret letters; /* of a simple token, if the entry has only their digest */
+    struct secret letters; /* a simple token's random part, if the log has only its digest */
     uint64_t now_s;
-    struct buf body; /* an answer that waits for its token */
+    struct buf body; /* the response, until the token is appended */
 };
 
 static struct pool_work *work_of(struct password_job *j)
@@ -190,7 +191,7 @@ static struct pool_work *pool_work_new(struct api *a, struct rpc_call *call, str
     w->call = call;
     w->name = secret_copy(name);
     w->password = secret_copy(password);
-    rpc_message_done(call); /* wiped */
+    rpc_message_done(call); /* wipes the request, which contains the password */
     return w;
 }
 
@@ -203,7 +204,7 @@ static void hash_password(struct password_job *j)
         password_hash(secret_slice(&w->password), w->job.api->opt.bcrypt_cost, w->salt, w->made);
 }
 
-/* The request for the log: with a hash, in base64, instead of the password. */
+/* Propose the request with the base64-encoded hash in place of the password. */
 static void propose_hashed(struct pool_work *w)
 {
     struct pb_user_add_options options = {.no_password = w->no_password};
@@ -248,8 +249,8 @@ static void password_hashed(struct password_job *j)
     pool_work_free(w);
 }
 
-/* Check the permission before hashing, which takes long, and not only when the entry is proposed. A
- * password that is too long is refused before that, as in etcd. */
+/* Check the permission before the slow hashing, not only when the entry is proposed. An overlong
+ * password skips this check, because etcd reports that error first. */
 static bool may_set_passwords(struct api *a, struct rpc_call *call, struct slice password)
 {
     static const struct slice none = {0};
@@ -273,19 +274,19 @@ static void take_password(struct api *a, struct rpc_call *call, uint32_t field, 
     struct pool_work *w = pool_work_new(a, call, name, password);
     w->field = field;
     a->opt.random(w->salt, sizeof(w->salt));
-    /* All of them count as one user: an administrator could otherwise take turns under any number
-     * of names. */
+    /* Queue all new passwords under one empty user name. Otherwise an administrator could get an
+     * unfair share of the workers by using many names. */
     password_job_wait(&w->job, (struct slice){0}, rpc_call_origin(call), hash_password,
                       password_hashed);
 }
 
-/* The hash has the usual form and cost, so a failed login takes as long as for any other user. Its
- * digest is random, and so matches no password that anybody can find. */
+/* Add a user with a random hash that no known password matches. The hash has the usual format and
+ * cost, so a failed login takes as long as for any other user. */
 static void add_with_unset_password(struct api *a, struct rpc_call *call, struct slice name)
 {
     static const char letters[] =
         "./ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789";
-    enum { SALT_END = 28 }; /* the salt's last letter holds only two bits */
+    enum { SALT_END = 28 }; /* the salt's last character holds only two bits */
     AUTO(buf_fini) struct buf hash = {0};
     AUTO(buf_fini) struct buf encoded = {0};
     AUTO(buf_fini) struct buf request = {0};
@@ -317,7 +318,7 @@ void serve_user_add(void *arg, struct rpc_call *call, struct slice message)
             take_password(a, call, RAFT_REQUEST_AUTH_USER_ADD, r.name, r.password);
         return;
     }
-    r.password = r.hashed_password = (struct slice){0}; /* it has none, the log neither */
+    r.password = r.hashed_password = (struct slice){0}; /* keep any password out of the log */
     struct buf request = {0};
     wire_encode(&wire_auth_user_add_request, &r, &request);
     api_propose(a, call, RAFT_REQUEST_AUTH_USER_ADD, buf_slice(&request), 0);
@@ -331,12 +332,14 @@ void serve_user_change_password(void *arg, struct rpc_call *call, struct slice m
         return;
     if (r.password.n > 0)
         take_password(arg, call, RAFT_REQUEST_AUTH_USER_CHANGE_PASSWORD, r.name, r.password);
-    else /* etcd: a hash of the client's own, or none: then no password matches any more */
+    else /* as in etcd, store the client's own hash; without one, no password matches */
         api_propose(arg, call, RAFT_REQUEST_AUTH_USER_CHANGE_PASSWORD, message, 0);
 }
 
-/* ---- Login. The password is checked against the hash of one moment; if the auth revision is
- * another when the entry is applied, that is done again (etcd's Authenticate). ---- */
+/* ---- Login ----
+ *
+ * If the auth revision changes between reading the password hash and applying the login entry, the
+ * password is checked again, as in etcd's Authenticate. */
 
 static void compare_password(struct password_job *j)
 {
@@ -347,7 +350,7 @@ static void compare_password(struct password_job *j)
 
 static void check_password(struct pool_work *w);
 
-/* Complete an AuthenticateResponse. The token is wiped. */
+/* Append the token field to an encoded AuthenticateResponse, then wipe and free `token`. */
 static void append_token(struct buf *body, struct buf *token)
 {
     buf_append_varint(body, 2 << 3 | 2); /* AuthenticateResponse.token */
@@ -407,8 +410,9 @@ static void logged_in(void *arg, struct state_reply *reply)
         pool_refuse(w, ETCD_TOKEN_VERIFY_ONLY, NULL);
 }
 
-/* Draw a simple token, and append what the log gets of it. Below cluster level 4 that is the
- * letters themselves, because a member may run moat 0.2, which cannot use their digest. */
+/* Generate a simple token, and append its digest to `out` for the Raft log. Below cluster feature
+ * level 4, append the token's letters instead, because a member may run moat 0.2, which cannot use
+ * the digest. */
 static void draw_token(struct pool_work *w, struct buf *out)
 {
     struct api *a = w->job.api;

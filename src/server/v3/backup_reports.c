@@ -17,11 +17,11 @@ struct backup_reports {
     struct env *env;
     const char *path;
     struct buf encoded;                  /* a BackupListResponse, as in the file */
-    struct arena arena;                  /* of list */
+    struct arena arena;                  /* holds the memory of `list` */
     struct pb_backup_list_response list; /* decoded from `encoded` */
     bool dirty;                          /* the file is out of date */
-    bool saving;                         /* the job is running; it owns the fields below */
-    bool failing;                        /* the last save has failed, which has been logged */
+    bool saving;                         /* a save job is running and owns `file`, `rc` and `err` */
+    bool failing;                        /* the last save failed, and the failure was logged */
     struct timer due;
     struct job job;
     struct buf file;
@@ -34,7 +34,8 @@ static int64_t wall_ms(const struct backup_reports *b)
     return (int64_t)(b->env->clock->wall_ns(b->env->clock) / NS_PER_MS);
 }
 
-/* Take over *encoded as the new list. If it is not valid, the list is empty afterwards. */
+/* Take ownership of *encoded and decode it as the new list. If it is invalid, empty the list and
+ * return false. */
 static bool adopt(struct backup_reports *b, struct buf *encoded)
 {
     buf_fini(&b->encoded);
@@ -141,7 +142,7 @@ void backup_reports_close(struct backup_reports *b)
 
 /* ---- Changes ---- */
 
-/* The reports may point into the current list. */
+/* Replace the list with `reports`, which may point into the current list. */
 static void replace_all(struct backup_reports *b, struct pb_backup_report *reports, size_t n)
 {
     const struct pb_backup_list_response list = {.reports = reports, .reports_n = n};
@@ -151,8 +152,9 @@ static void replace_all(struct backup_reports *b, struct pb_backup_report *repor
     adopt(b, &encoded);
 }
 
-/* A writer that could never read the bucket is known only by its host. If it has ended, as a pod
- * does when it is replaced, the next writer for that URL is taken to be its successor. */
+/* Report whether `next` replaces `old`. A backup writer that could never read the bucket is
+ * identified only by its host. If that writer has stopped, as when its pod is replaced, the next
+ * writer for the same URL counts as its successor. */
 static bool is_succeeded(const struct pb_backup_report *old, const struct pb_backup_report *next)
 {
     return old->marker_id == 0 && slice_eq(old->target, next->target) &&
@@ -170,7 +172,7 @@ bool backup_reports_put(struct backup_reports *b, const struct pb_backup_report 
         bool same = backup_report_same(old, report);
         if (!same && !is_succeeded(old, &stamped))
             kept[n++] = *old;
-        if (same && stamped.marker_id == 0) /* it has restarted, and cannot read the bucket */
+        if (same && stamped.marker_id == 0) /* the writer restarted and cannot read the bucket */
             stamped.marker_id = old->marker_id;
     }
     if (n == BACKUP_REPORTS_MAX)

@@ -13,7 +13,7 @@
 #include <inttypes.h>
 #include <stdlib.h>
 
-/* This member: its record in the state, completed with its own settings. */
+/* Describe this member: its stored record, completed with its own settings. */
 static struct pb_member own_member(const struct api *a, struct arena *arena)
 {
     const struct api_member *m = &a->opt.self;
@@ -45,7 +45,7 @@ struct pb_member *api_members(const struct api *a, struct arena *arena, size_t *
     return out;
 }
 
-/* etcd's cluster service does not say the revision. */
+/* As in etcd, responses of the Cluster service have revision 0 in their header. */
 static struct pb_response_header cluster_header(const struct api *a)
 {
     struct pb_response_header header = api_header(a);
@@ -53,7 +53,9 @@ static struct pb_response_header cluster_header(const struct api *a)
     return header;
 }
 
-/* Clients ask for the members before they log in, to know where (Patroni). */
+/* Authenticate a MemberList caller; on failure, fail the call and return false. Set *stranger if
+ * the caller is anonymous and may see only part of the list. Clients such as Patroni list the
+ * members before they log in, to find the endpoints. */
 static bool knows_caller(struct api *a, struct rpc_call *call, bool *stranger)
 {
     struct auth_who who;
@@ -67,7 +69,7 @@ static bool knows_caller(struct api *a, struct rpc_call *call, bool *stranger)
     return e == ETCD_OK;
 }
 
-/* With `tenants`, a stranger learns only where to reach the member that it has already reached. */
+/* With `tenants`, an anonymous caller gets only the client URLs of this member. */
 static void reply_own_urls(struct api *a, struct rpc_call *call, const struct pb_member *members,
                            size_t n)
 {
@@ -93,7 +95,7 @@ static void member_list_now(struct api *a, struct rpc_call *call, void *request)
         reply_own_urls(a, call, out.members, out.members_n);
         return;
     }
-    for (size_t i = 0; stranger && i < out.members_n; i++) { /* enough to log in elsewhere */
+    for (size_t i = 0; stranger && i < out.members_n; i++) { /* keep only IDs and client URLs */
         out.members[i].name = (struct slice){0};
         out.members[i].peer_urls_n = 0;
     }
@@ -109,7 +111,7 @@ void serve_member_list(void *arg, struct rpc_call *call, struct slice message)
 
 /* ---- Changes ---- */
 
-/* A proposed change; in its call's arena. */
+/* A proposed membership change, allocated in the call's arena. */
 struct change {
     struct api *api;
     struct rpc_call *call;
@@ -134,7 +136,7 @@ static void count_promotion_failure(struct api *a, enum etcd_error e)
     env_count(a->opt.env, promotion_failures[reason], 1);
 }
 
-/* Answers with the members as the entry left them. */
+/* Answer the call with the member list as it is after the change. */
 static void changed(void *arg, struct state_reply *reply)
 {
     const struct change *c = arg;
@@ -218,7 +220,8 @@ bool cluster_read_urls(struct slice *urls, size_t n, struct arena *arena,
     return good || refused(why, ETCD_MEMBER_BAD_URLS, NULL);
 }
 
-/* etcd's: the first 8 bytes of SHA-1 over the peer URLs and the second. */
+/* Compute a new member's ID as etcd does: the first 8 bytes of the SHA-1 of the peer URLs and the
+ * Unix time in seconds. */
 static uint64_t new_id(const struct api *a, const struct slice *urls, size_t n)
 {
     struct clock *clock = a->opt.env->clock;
@@ -232,10 +235,10 @@ static uint64_t new_id(const struct api *a, const struct slice *urls, size_t n)
     return load_u64_big(sum);
 }
 
-/* ---- --strict-reconfig-check: etcd's, before anything is proposed ---- */
+/* ---- etcd's --strict-reconfig-check, which runs before the change is proposed ---- */
 
-/* The voters without one of them: how many there are, how many were started (these have told their
- * name), and how many are connected. */
+/* Counts of the voting members, optionally excluding one. A member counts as started once it has
+ * published its name. */
 struct electorate {
     size_t voters;
     size_t started;
@@ -261,7 +264,7 @@ static size_t majority_of(size_t voters)
     return voters / 2 + 1;
 }
 
-/* Say what the change would leave. */
+/* Return an error text that explains how the change would lose the quorum. */
 static const char *explain_loss(struct api *a, size_t voters, size_t left)
 {
     buf_clear(&a->missing);
@@ -283,8 +286,9 @@ static bool has_room(struct api *a, struct cluster_refusal *why)
     return refused(why, ETCD_ERROR_COUNT, (const char *)a->missing.p);
 }
 
-/* One voter may become two, although nothing commits until the second one is started: that is how a
- * cluster grows from one member. */
+/* Check that adding a member keeps the quorum. A single voter may always add a second one, although
+ * nothing commits until the second voter starts. Otherwise a single-member cluster could not
+ * grow. */
 static bool may_add(struct api *a, struct arena *arena, bool learner, struct cluster_refusal *why)
 {
     size_t n;
@@ -296,8 +300,8 @@ static bool may_add(struct api *a, struct arena *arena, bool learner, struct clu
     if (!learner && e.started < majority_of(e.voters + 1))
         return refused(why, ETCD_MEMBER_NOT_ENOUGH_STARTED,
                        explain_loss(a, e.voters + 1, e.started));
-    /* Not all voters are needed (etcd#21667). As in etcd 3.7, a learner counts as the voter that it
-     * is going to be. */
+    /* A quorum of connected voters is enough; not all are needed (etcd#21667). As in etcd 3.7, a
+     * new learner counts as a future voter. */
     if (e.connected >= majority_of(e.voters + 1) || (learner && e.voters == 1))
         return true;
     return refused(why, ETCD_UNHEALTHY,
@@ -305,7 +309,8 @@ static bool may_add(struct api *a, struct arena *arena, bool learner, struct clu
                                                         : api_explain_voters(a));
 }
 
-/* Who is not there can always go. */
+/* Check that removing a member keeps the quorum. Removing an unreachable member does not require a
+ * connected quorum of the others. */
 static bool may_remove(struct api *a, struct arena *arena, uint64_t id, struct cluster_refusal *why)
 {
     size_t n;
@@ -320,7 +325,8 @@ static bool may_remove(struct api *a, struct arena *arena, uint64_t id, struct c
            refused(why, ETCD_UNHEALTHY, explain_loss(a, e.voters, e.connected));
 }
 
-/* This member would never dial such a peer, so the change could only cost the quorum. */
+/* Reject peer URLs without TLS if this member requires TLS. It would never dial such a peer, so the
+ * change could only endanger the quorum. */
 static bool is_dialable(const struct api *a, const struct pb_member *m, struct cluster_refusal *why)
 {
     for (size_t i = 0; i < m->peer_urls_n; i++)
@@ -343,7 +349,8 @@ static bool refuse_manual_change(struct api *a, struct cluster_refusal *why)
     return refused(why, ETCD_ERROR_COUNT, (const char *)a->missing.p);
 }
 
-/* The limit of learners is a flag of this server, so it is part of the entry. */
+/* The log entry includes max_learners, because that limit is a flag of this server and may differ
+ * on other members. */
 bool cluster_change(struct api *a, uint32_t field, struct pb_member *member, struct buf *request,
                     struct cluster_refusal *why)
 {
@@ -390,7 +397,7 @@ void serve_member_remove(void *arg, struct rpc_call *call, struct slice message)
         propose(arg, call, RAFT_REQUEST_MEMBER_REMOVE, &(struct pb_member){.id = r.id});
 }
 
-/* The URLs are taken as they come, as etcd does. */
+/* As in etcd, the URLs of an update are not parsed or normalized. */
 void serve_member_update(void *arg, struct rpc_call *call, struct slice message)
 {
     struct pb_member_update_request r;
@@ -400,8 +407,7 @@ void serve_member_update(void *arg, struct rpc_call *call, struct slice message)
     propose(arg, call, RAFT_REQUEST_MEMBER_UPDATE, &member);
 }
 
-/* A learner that has nine tenths of the log is as good as level, as in etcd; in its call's arena.
- */
+/* As in etcd, a learner can be promoted once it has 90% of the leader's log. */
 #define READY_PERMILLE 900
 
 struct promotion {

@@ -32,7 +32,8 @@ static void reply(struct api *a, struct rpc_call *call, const struct rule_report
     api_reply(call, &wire_diagnose_response, &out);
 }
 
-/* The role moat:inspect is not enough to learn the other users' addresses and certificates. */
+/* List the client connections. This requires root, because the role moat:inspect must not see other
+ * users' addresses and certificates. */
 static void reply_clients(struct api *a, struct rpc_call *call, struct slice ca_key_id)
 {
     if (!access_allows(a, call, AUTH_ROOT, (struct slice){0}, (struct slice){0}))

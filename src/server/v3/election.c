@@ -42,7 +42,7 @@ void serve_campaign(void *arg, struct rpc_call *call, struct slice message)
     lock_waiter_begin(c);
 }
 
-/* ---- Proclaim, resign, leader: one call, after a lease for a session that has none ---- */
+/* ---- Proclaim, Resign and Leader, which use internal calls to the KV service ---- */
 
 struct election_call {
     struct internal_call internal_call;
@@ -62,7 +62,8 @@ static struct election_call *new_election_call(struct api *a, struct rpc_call *c
     return k;
 }
 
-/* A transaction that carries out op if the leader's key is still the same one. */
+/* Start a transaction that executes `op` only if the leader's key still has the same create
+ * revision. */
 static void ask_leader(struct election_call *k, const struct pb_leader_key *leader,
                        struct pb_request_op *op)
 {
@@ -75,7 +76,7 @@ static void ask_leader(struct election_call *k, const struct pb_leader_key *lead
     internal_call_begin(&k->internal_call, k->api, k->call, PATH_TXN, &wire_txn_request, &txn);
 }
 
-/* Decode the answer. False: it was an error, and the call was refused. */
+/* Decode the response to an internal call. On an error, fail the client's call and return false. */
 static bool answered(const struct election_call *k, const struct internal_answer *answer,
                      const struct wire_message *m, void *out)
 {
@@ -193,15 +194,16 @@ struct observer {
     struct rpc_call *call;
     struct internal_call internal_call;
     struct user_load *user;   /* the user for whom the stream counts as a watch; may be NULL */
-    struct listener listener; /* of all keys of the election */
+    struct listener listener; /* watches all keys of the election */
     struct buf prefix;
     struct buf end;
-    struct buf leader; /* its key; empty: there is none */
+    struct buf leader; /* the leader's key; empty if there is no leader */
     struct user_share_charge charged;
-    int64_t shown;     /* revision of the last range; it may be later than changes that the listener
-                          reports */
-    struct buf caller; /* see access_note_user */
-    bool behind;       /* the client reads slowly; the latest leader is read when it continues */
+    /* Revision of the last response sent. The listener may still report older changes, which are
+     * ignored. */
+    int64_t shown;
+    struct buf caller; /* the caller's user name (access_note_user) */
+    bool behind;       /* the client is slow; read the leader again when its queue drains */
 };
 
 static void free_state(struct observer *o)
@@ -249,7 +251,8 @@ static void on_change(struct listener *l, const struct change *change)
     if (o->internal_call.call || o->behind || (o->leader.n > 0 && !of_leader) ||
         change->rev.main <= o->shown)
         return;
-    /* Without permission or memory, the range fails and ends the stream. */
+    /* Read the leader again. If the caller lacks permission or memory, that read fails and ends the
+     * stream. */
     if (change->deleted || user_share_room(o->api, o->call, SHARE_EVENTS) == 0 ||
         !access_still_allows(o->api, buf_slice(&o->caller), AUTH_READ, buf_slice(&o->prefix),
                              buf_slice(&o->end))) {
@@ -279,7 +282,7 @@ static void first_seen(struct internal_call *e, const struct internal_answer *an
     if (fine)
         return;
     free_state(o);
-    rpc_end(call); /* as etcd does, which does not say why */
+    rpc_end(call); /* like etcd, end the stream without an error */
 }
 
 void serve_observe(void *arg, struct rpc_call *call, struct slice message)
@@ -300,7 +303,7 @@ void serve_observe(void *arg, struct rpc_call *call, struct slice message)
     o->listener.changed = on_change;
     lock_waiter_prefix(r.name, &o->prefix, &o->end);
     access_note_user(a, call, &o->caller);
-    /* The listener has copies of the keys. */
+    /* Count the prefix and range end twice, because the listener keeps copies. */
     user_share_hold(a, call, &o->charged, sizeof(*o) + 2 * (o->prefix.n + o->end.n));
     rpc_message_done(call);
     call->user = o;

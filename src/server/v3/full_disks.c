@@ -5,7 +5,8 @@
 
 #include <inttypes.h>
 
-/* With authentication on, only MemberList names the members (--auth-member-list). */
+/* Append a member's ID and name. Omit the name if authentication is enabled, because then only
+ * MemberList may reveal names (--auth-member-list). */
 static void append_member(const struct api *a, const struct pb_member *m, struct buf *out)
 {
     buf_printf(out, "%s%" PRIx64, out->n > 0 ? ", " : "", m->id);

@@ -49,7 +49,7 @@ void serve_health_watch(void *arg, struct rpc_call *call, struct slice message)
 static void watch_closed(void *arg, struct rpc_call *call)
 {
     (void)arg;
-    (void)call; /* it holds nothing */
+    (void)call; /* no state to free */
 }
 
 const struct rpc_stream_ops health_watch_ops = {.closed = watch_closed};

@@ -89,7 +89,7 @@ MUST_USE bool api_decode(struct rpc_call *call, const struct wire_message *m, st
 /* Return the maximum bytes of key-value pairs that a response may hold at present, if the response
  * is built in memory and not streamed. */
 size_t api_reply_room(const struct api *a);
-/* Like api_reply_room, within the share of the call's user. */
+/* Like api_reply_room, but also limited by the memory share of the call's user. */
 size_t api_call_room(const struct api *a, const struct rpc_call *call);
 /* Return true if the memory budget allows a response of this size; small responses are always
  * allowed. Otherwise fail the call and return false. */

@@ -19,7 +19,7 @@
 #define GROUPS_DEFAULT 1000
 #define TOP_DEFAULT    10
 #define TOP_KEY_MAX    1024u /* bytes shown of a watcher's key and range_end */
-#define TOP_MAX        100u  /* of each list */
+#define TOP_MAX        100u  /* maximum number of entries in each list */
 #define EXPLAIN_GROUPS 3u
 #define EXPLAIN_PREFIX 64 /* bytes shown of a prefix */
 #define EXPLAIN_NS     NS_PER_S
@@ -72,7 +72,8 @@ static bool may_read_below(struct api *a, struct rpc_call *call, struct slice pr
     return may;
 }
 
-/* Sizes reveal which keys exist, so this needs read permission for everything below the prefix. */
+/* Require read permission for all keys below the prefix, because sizes reveal which keys exist. On
+ * denial, fail the call. */
 static bool may_see(struct api *a, struct rpc_call *call, struct slice prefix)
 {
     struct buf end = {0};
@@ -113,9 +114,9 @@ void serve_usage(void *arg, struct rpc_call *call, struct slice message)
     usage_fini(&u);
 }
 
-/* ---- What is busy ---- */
+/* ---- Top: busy prefixes, slow watchers and large leases ---- */
 
-/* Like find_slow, this omits what the caller may not read. */
+/* List the most frequently changed prefixes, omitting those that the caller may not read. */
 static void find_hottest(struct api *a, struct rpc_call *call, size_t max,
                          struct pb_top_response *out)
 {
@@ -169,7 +170,7 @@ static void find_biggest(struct api *a, struct arena *arena, size_t max,
     }
 }
 
-/* Reads since the start; the rest as it is now. */
+/* Fill in the totals. `reads` counts since the server started; the other values are current. */
 static void count_all(struct api *a, struct pb_top_response *out)
 {
     const struct metrics *m = a->opt.env->metrics;
@@ -206,7 +207,7 @@ void serve_top(void *arg, struct rpc_call *call, struct slice message)
     api_reply(call, &wire_top_response, &out);
 }
 
-/* ---- What fills it, told to who is refused ---- */
+/* ---- Explaining an exceeded quota to the client ---- */
 
 static void list_one(const char *before, struct slice prefix, const struct index_weight *w,
                      struct buf *out)
@@ -218,7 +219,7 @@ static void list_one(const char *before, struct slice prefix, const struct index
                w->bytes, w->revisions);
 }
 
-/* The largest groups first, without empty ones. */
+/* Append the largest prefixes in descending order of size, skipping empty ones. */
 static void list_largest(const struct usage *u, struct buf *out)
 {
     bool direct = u->n == 0 || u->direct.bytes > u->groups[0].weight.bytes;
@@ -243,9 +244,9 @@ const char *api_explain_space(struct api *a, struct rpc_call *call)
         return QUOTA_USED_UP;
     uint64_t now = env_now_ns(a->opt.env);
     if (a->space.text.n > 0 && now - a->space.computed_ns < EXPLAIN_NS)
-        return (const char *)a->space.text.p; /* refusals may come by the thousand */
+        return (const char *)a->space.text.p; /* cached, because refusals can be frequent */
     struct usage u = {0};
-    if (!kv_is_deferring(state_kv(a->state))) /* the totals would block the event loop */
+    if (!kv_is_deferring(state_kv(a->state))) /* otherwise this would block the event loop */
         usage_find(state_kv(a->state),
                    &(struct usage_request){
                        .delimiter = '/', .descend = true, .groups_max = GROUPS_DEFAULT},

@@ -7,7 +7,7 @@
 
 #include <stdlib.h>
 
-/* The call is over, on this side too. */
+/* Close the underlying RPC call, if there is one. */
 static void hang_up(struct internal_call *e, enum grpc_code code)
 {
     void *call = e->call;
@@ -42,14 +42,15 @@ static void on_message(void *transport, struct buf *body, bool last)
 static void on_end(void *transport, enum grpc_code code, const char *text, const char *explain)
 {
     struct internal_call *e = transport;
-    if (e->parts.n > 0) { /* it was cut short */
+    if (e->parts.n > 0) { /* the response was truncated */
         code = GRPC_DATA_LOSS;
         text = etcd_error_text(ETCD_CORRUPT);
     }
     finish(e, &(struct internal_answer){.code = code, .text = text, .explain = explain});
 }
 
-/* Collect the parts of an answer, which are few: internal calls read only a pair or two. */
+/* Prepare to collect a response that arrives in parts. There are few parts, because internal calls
+ * read only one or two key-value pairs. */
 static void on_begin(void *transport, uint64_t len)
 {
     struct internal_call *e = transport;
@@ -86,7 +87,7 @@ void internal_call_begin(struct internal_call *e, struct api *a, const struct rp
                                       .peer = rpc_call_peer(client),
                                       .origin = (uintptr_t)e,
                                       .internal = true});
-    rpc_calls.message(call, &body); /* e may be gone after */
+    rpc_calls.message(call, &body); /* may free e */
 }
 
 void internal_call_cancel(struct internal_call *e)

@@ -16,11 +16,13 @@
 
 #include <stdlib.h>
 
-#define API_TXN_MEMORY_MAX (8u << 20) /* bytes of decoded txn: some 50,000 nested operations */
+/* maximum size of a decoded transaction: about 50,000 nested operations */
+#define API_TXN_MEMORY_MAX (8u << 20)
 
 /* ---- Range ---- */
 
-/* An answer that is too large to build in one piece: it is encoded as its client takes it. */
+/* A Range response that is too large to build in one piece. It is encoded as the client reads
+ * it. */
 struct lazy_range {
     struct rpc_source source;
     struct range_cursor cursor;
@@ -50,7 +52,7 @@ static void range_ready(struct range_cursor *a)
     rpc_source_resume(&lazy_of(a)->source);
 }
 
-/* Release its place and its bytes of the budget. May be repeated. */
+/* Release the response's range slot and its share of the memory budget. Safe to call twice. */
 static void vacate(struct lazy_range *l)
 {
     if (l->charged.bytes == 0)
@@ -60,8 +62,8 @@ static void vacate(struct lazy_range *l)
     api_release_range_slot(l->api, &l->charged);
 }
 
-/* Half of a message is out, so the stream must end with an error. Its source may live on for a
- * while, but the place is released now. */
+/* Abort the stream with an error, because part of the message has already been sent. The rpc_source
+ * may be freed later, but the range slot is released now. */
 static void range_lost(struct range_cursor *a, const char *explain)
 {
     struct lazy_range *l = lazy_of(a);
@@ -96,7 +98,7 @@ bool api_acquire_range_slot(struct api *a, struct rpc_call *call, struct user_sh
                             size_t bytes)
 {
     const struct http_budget *budget = a->opt.budget;
-    if (!user_share_admit_bytes(a, call, bytes + API_WHOLE_BYTES_MAX)) /* with the first part */
+    if (!user_share_admit_bytes(a, call, bytes + API_WHOLE_BYTES_MAX)) /* includes the first part */
         return false;
     if (a->lazy_ranges >= API_LAZY_RANGES_MAX)
         range_cursors_make_room(&a->cursors);
@@ -142,13 +144,15 @@ static void reply_lazily(struct api *a, struct rpc_call *call, struct kv_range *
     rpc_reply_source(call, &l->source, l->header.n + l->range.body_len);
 }
 
-/* Returns RC_AGAIN if the call has not been answered because the values noted in `load` are not in
- * memory, and RC_INVALID if the call was refused. Without a load, the disk is read at once. */
+/* Answer a Range call. Returns RC_AGAIN, without answering, if the values recorded in `load` must
+ * first be loaded into memory. Returns RC_INVALID if the call was refused. If `load` is NULL,
+ * values are read from disk synchronously. */
 static enum rc answer_range(struct api *a, struct rpc_call *call,
                             const struct pb_range_request *request, struct kv_load *load)
 {
     struct kv_range range;
-    /* These requests read values already to sort and size the response. */
+    /* For these requests, kv_range_open already reads the values to sort or size the response, so
+     * load them first. */
     if (load && (request->sort_target == PB_SORT_TARGET_VALUE || request->keys_only)) {
         kv_load_check_range(state_kv(a->state), load, request);
         if (kv_load_is_needed(load))
@@ -188,7 +192,7 @@ static enum rc answer_range(struct api *a, struct rpc_call *call,
 static void try_range(struct api *a, struct rpc_call *call, void *request, struct kv_load *load)
 {
     const struct pb_range_request *r = request;
-    uint64_t begun_ns = call->in.begun_ns; /* the call is gone after its answer */
+    uint64_t begun_ns = call->in.begun_ns; /* copied, because answering frees the call */
     if (!access_allows(a, call, AUTH_READ, r->key, r->range_end)) {
         latency_read(a, &wire_methods[METHOD_RANGE], begun_ns, false);
         return;
@@ -225,8 +229,9 @@ void serve_range(void *arg, struct rpc_call *call, struct slice message)
 
 /* ---- Writes ---- */
 
-/* etcd counts no value for a put with ignore_value, although the put stores the old value again. A
- * limited user is charged the largest possible values, because writes in flight may change them. */
+/* Return the extra bytes to charge for `puts` puts with ignore_value. etcd counts no value for such
+ * a put, although it stores the old value again. A user with limits is charged for the largest
+ * possible values, because writes in progress may change them. */
 static size_t kept_cost(struct api *a, struct rpc_call *call, size_t puts)
 {
     struct auth_who who;
@@ -237,7 +242,7 @@ static size_t kept_cost(struct api *a, struct rpc_call *call, size_t puts)
     if (!limits_bound_writes(&l))
         return 0;
     uint64_t stored = l.max[PB_LIMIT_KIND_BYTES];
-    if (stored < most) { /* the values may be older than the limit, or written by another user */
+    if (stored < most) { /* existing values may predate the limit, or come from another user */
         uint64_t used = limits_usage(a->state, who.user).bytes;
         stored = used > stored ? used : stored;
     }
@@ -280,7 +285,8 @@ static void try_write(struct api *a, struct rpc_call *call, void *request, struc
         if (access_caller(a, call, &who) == ETCD_OK &&
             auth_authorize(a->state, &who, w->field, w->message, &why) == ETCD_OK)
             return;
-        /* Nothing is loaded for a caller without permission. The log entry decides the answer. */
+        /* Do not load values for a caller without permission. The request is authorized again when
+         * its log entry is applied. */
         kv_load_cancel(load);
     }
     propose_write(a, call, w);
@@ -364,7 +370,8 @@ static void read_txn_now(struct api *a, struct rpc_call *call, void *request)
         preload_run(a, call, try_read_txn, request);
 }
 
-/* The largest of a txn's lists: comparisons, or the operations of one branch. */
+/* Return the length of a transaction's longest list: its comparisons, or the operations of one
+ * branch. */
 static size_t txn_width(struct slice txn)
 {
     size_t counts[3] = {0};
@@ -377,8 +384,9 @@ static size_t txn_width(struct slice txn)
     return most > counts[2] ? most : counts[2];
 }
 
-/* 1.5 MB can hold 700,000 operations, so they are counted before they are decoded. Whatever passes
- * here can also be decoded when the entry is applied. */
+/* Decode a transaction with limits. Count the operations first, because a 1.5 MB request can hold
+ * 700,000 of them. A request that passes here is also guaranteed to decode when its entry is
+ * applied. */
 static bool decode_txn(struct api *a, struct rpc_call *call, struct slice message,
                        struct pb_txn_request *out)
 {
@@ -406,7 +414,7 @@ void serve_txn(void *arg, struct rpc_call *call, struct slice message)
     if (e != ETCD_OK) {
         rpc_fail_etcd(call, e, NULL);
     } else if (!work_is_within_limit(state_kv(a->state), r)) {
-        if (access_allows_txn(a, call, r)) /* the refusal reveals how many keys the ranges have */
+        if (access_allows_txn(a, call, r)) /* authorize first: the error reveals key counts */
             rpc_fail_etcd(call, ETCD_REQUEST_TOO_MANY_REQUESTS,
                           "the transaction would scan too many keys because its ranges overlap; "
                           "split the transaction, or set a limit on its ranges");

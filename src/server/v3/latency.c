@@ -58,7 +58,7 @@ void latency_write(struct api *a, uint32_t field, uint64_t begun_ns, bool succes
 void latency_read(struct api *a, const struct wire_method *method, uint64_t begun_ns, bool success)
 {
     bool is_txn = method == &wire_methods[METHOD_TXN];
-    if (method->entry && method->repeatable) /* etcd reads users and roles through its log */
+    if (method->entry && method->repeatable) /* etcd reads users and roles through the Raft log */
         latency_write(a, method->entry, begun_ns, success);
     else if (is_txn || method == &wire_methods[METHOD_RANGE])
         observe(a, is_txn ? TYPE_READONLY_TXN : TYPE_RANGE, env_now_ns(a->opt.env) - begun_ns,
@@ -72,7 +72,8 @@ void latency_range(struct api *a, uint64_t begun_ns, uint64_t reading_ns, bool s
     env_observe_ns(a->opt.env, ranges[success], now_ns - reading_ns);
 }
 
-/* type is NULL for a family without that label. */
+/* Write the failure and success histograms. `type` is NULL for a metric without the "type"
+ * label. */
 static void write_pair(struct buf *out, const char *name, const char *type,
                        const struct metric_histogram pair[2])
 {
@@ -136,7 +137,7 @@ void latency_apply_metrics(const struct api *a, struct buf *out)
             char labels[96];
             snprintf(labels, sizeof(labels), "op=\"%s\",success=\"%s\",version=\"v3\"", ops[i],
                      success ? "true" : "false");
-            if (h->buckets) /* as in etcd: only what has happened */
+            if (h->buckets) /* as in etcd, omit series without samples */
                 metric_sample_histogram(out, name, labels, h);
         }
     }

@@ -9,7 +9,8 @@
 
 /* ---- Grant, revoke ---- */
 
-/* A positive one, as etcd makes them: some clients take a negative number for an error. */
+/* Choose an unused lease ID. As in etcd, it is positive, because some clients treat a negative
+ * number as an error. */
 static int64_t free_id(struct api *a)
 {
     int64_t id = 0;
@@ -52,7 +53,7 @@ void serve_lease_revoke(void *arg, struct rpc_call *call, struct slice message)
 
 /* ---- Time to live, list ---- */
 
-/* What the leader knows is still to come; in its call's arena. */
+/* A LeaseTimeToLive call that waits for the leader's response; allocated in the call's arena. */
 struct time_to_live {
     struct leader_rpc ask;
     struct api *api;
@@ -68,7 +69,7 @@ static void time_to_live_known(struct leader_rpc *ask, enum rc rc, int64_t left_
         rpc_fail_etcd(t->call, rc == RC_TIMEOUT ? ETCD_TIMEOUT : ETCD_STOPPED, NULL);
         return;
     }
-    if (!access_allows_lease(t->api, t->call, l)) /* it may have been granted meanwhile */
+    if (!access_allows_lease(t->api, t->call, l)) /* the lease may have been granted meanwhile */
         return;
     struct pb_response_header header = api_header(t->api);
     struct pb_lease_time_to_live_response out = {
@@ -90,7 +91,7 @@ static void time_to_live_now(struct api *a, struct rpc_call *call, void *request
     if (!access_allows_lease(a, call, l))
         return;
     enum etcd_error e = r->keys ? access_to_lease(a, call, AUTH_READ, l) : ETCD_OK;
-    if (e != ETCD_OK) { /* etcd#15814 */
+    if (e != ETCD_OK) { /* listing keys needs read permission (etcd#15814) */
         access_deny(a, call, e, NULL);
         return;
     }
@@ -123,8 +124,9 @@ static int compare_ends(const void *a, const void *b)
     return (x->id > y->id) - (x->id < y->id);
 }
 
-/* IDs and times in the arena: sorting a million of them takes a fifth of the time of sorting
- * pointers. An empty owner selects all leases. */
+/* List the leases of `owner`, or all leases if `owner` is empty, sorted by expiry. The function
+ * sorts copies of the IDs and deadlines, which is five times faster than sorting pointers for a
+ * million leases. */
 static struct pb_lease_status *list_by_end(const struct leases *all, struct slice owner,
                                            struct arena *arena, size_t *count)
 {
@@ -160,7 +162,7 @@ static enum etcd_error choose_owner(struct api *a, struct rpc_call *call, struct
     return e;
 }
 
-/* Those that end first come first, as etcd has it. */
+/* As in etcd, the leases that expire first are listed first. */
 void serve_lease_leases(void *arg, struct rpc_call *call, struct slice message)
 {
     struct api *a = arg;
@@ -182,7 +184,7 @@ void serve_lease_leases(void *arg, struct rpc_call *call, struct slice message)
         api_reply(call, &wire_lease_leases_response, &out);
 }
 
-/* ---- Keep-alive: a stream; its requests are answered one after the other ---- */
+/* ---- LeaseKeepAlive: a stream whose requests are answered one at a time ---- */
 
 struct keepalive_stream {
     struct api *api;
@@ -209,9 +211,9 @@ static void fail(struct keepalive_stream *k, enum etcd_error e, const char *expl
     rpc_fail_etcd(call, e, explain);
 }
 
-/* If the leader cannot authorize renewals, this member decides after a read. It also does so if
- * only the leader rejects the token: below feature level 4, a token that is in use here can have
- * expired on the leader. */
+/* Handle a renewal that the leader refused. If the leader cannot authorize renewals, this member
+ * authorizes it after a linearizable read. The same happens if only the leader rejects the token:
+ * below feature level 4, a token that is in use here may have expired on the leader. */
 static void denied(struct keepalive_stream *k, enum etcd_error e)
 {
     struct api *a = k->api;
@@ -225,7 +227,7 @@ static void denied(struct keepalive_stream *k, enum etcd_error e)
     }
     struct lease *l = leases_find(state_leases(a->state), k->id);
     bool logged = e == ETCD_PERMISSION_DENIED && access_to_lease(a, call, AUTH_WRITE, l) == e;
-    if (e == ETCD_PERMISSION_DENIED && !logged) /* this member does not know the reason yet */
+    if (e == ETCD_PERMISSION_DENIED && !logged) /* this member lags and cannot name the reason */
         access_log_denial(a, call, &(struct auth_denial){.need = AUTH_LOGIN, .user = who.user});
     forget(k);
     access_deny(a, call, e == ETCD_USER_EMPTY && call->token.p ? ETCD_INVALID_AUTH_TOKEN : e, NULL);
@@ -258,11 +260,11 @@ static void renewed(struct leader_rpc *ask, enum rc rc, int64_t ttl)
     rpc_body_begin(&body);
     wire_encode(&wire_lease_keep_alive_response, &out, &body);
     rpc_send(k->call, &body);
-    rpc_unhold(k->call); /* perhaps the next request is answered within, or the client ends */
+    rpc_unhold(k->call); /* may process the next request or close the stream */
 }
 
-/* Everything that was committed when the request came is applied now, so the permissions are
- * current. */
+/* Authorize the renewal on this member. The linearizable read has applied all entries committed
+ * before the request, so the permissions are current. */
 static void may_renew(struct member_read *r, enum rc rc)
 {
     struct keepalive_stream *k = CONTAINER_OF(r, struct keepalive_stream, leading);
@@ -280,8 +282,8 @@ static void may_renew(struct member_read *r, enum rc rc)
         fail(k, e, NULL);
 }
 
-/* The header has the revision before the renewal: a client must not be told that its lease is alive
- * at a revision at which it was revoked. */
+/* Handle one renewal request. Take the response header before the renewal, so that the response
+ * never shows the lease alive at a revision at which it was already revoked. */
 static void keep_alive_message(void *arg, struct rpc_call *call, struct slice message)
 {
     struct keepalive_stream *k = call->user;

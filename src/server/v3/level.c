@@ -16,7 +16,8 @@ static const struct pb_level_feature features[] = {
     {LEVEL_5, SLICE_INIT("checksums also detect damaged revision numbers and outdated pages")},
 };
 
-/* Empty for a level that is newer than this program. */
+/* Return the release that introduced a feature level, or "" if the level is newer than this
+ * program. */
 static struct slice release_of(unsigned level)
 {
     const char *release = level_release(level);
@@ -30,7 +31,7 @@ static void describe_switch(const struct switch_status *status, struct pb_level_
     out->switching = true;
     out->blocker = slice_str(status->blocker);
     out->suspension = slice_str(status->suspension);
-    out->waiting_n = 0; /* the takeover raises the level */
+    out->waiting_n = 0; /* the takeover raises the feature level automatically */
     for (size_t i = 0; i < out->members_n; i++) {
         struct pb_level_member *m = &out->members[i];
         for (size_t k = 0; k < status->member_n; k++) {
@@ -77,15 +78,16 @@ void serve_level_get(void *arg, struct rpc_call *call, struct slice message)
     struct pb_level_request r;
     if (!api_decode(call, &wire_level_request, message, &r))
         return;
-    if (state_etcd_version(a->state) != 0) /* the state of a switch matters most without a quorum */
+    /* the status of a switch must be readable without a quorum */
+    if (state_etcd_version(a->state) != 0)
         reply_level(a, call, NULL);
     else
         api_read(a, call, false, reply_level, NULL);
 }
 
-/* ---- Raise ---- */
+/* ---- Raising the feature level ---- */
 
-struct raise { /* in its call's arena */
+struct raise { /* allocated in the call's arena */
     struct member_proposal proposal;
     struct api *api;
     struct rpc_call *call;

@@ -24,9 +24,9 @@ void serve_limits_get(void *arg, struct rpc_call *call, struct slice message)
         api_read(arg, call, false, reply_limits, NULL);
 }
 
-/* ---- Set ---- */
+/* ---- Setting the limits ---- */
 
-struct setting { /* in its call's arena */
+struct setting { /* allocated in the call's arena */
     struct member_proposal proposal;
     struct api *api;
     struct rpc_call *call;
@@ -88,7 +88,8 @@ static void propose(struct api *a, struct rpc_call *call, const struct pb_limits
                                                   .who = &who});
 }
 
-/* Emptying an empty document needs no entry, and therefore no feature level. */
+/* Set the limits. Setting an empty document when none is stored changes nothing, so it needs no log
+ * entry and works at any feature level. */
 static void set_now(struct api *a, struct rpc_call *call, void *request)
 {
     const struct pb_limits_set_request *r = request;

@@ -6,7 +6,8 @@
 #define PATH_RANGE "/etcdserverpb.KV/Range"
 #define PATH_TXN   "/etcdserverpb.KV/Txn"
 
-/* Copies of the name that a waiter holds: prefix, its end, and watched keys. */
+/* Number of copies of the lock's name that a waiter holds: in the prefix, the range end and the
+ * watched keys. */
 #define NAME_COPIES 5u
 
 void lock_waiter_prefix(struct slice name, struct buf *prefix, struct buf *end)
@@ -39,7 +40,7 @@ static void stop_listening(struct lock_waiter *c)
     listener_end(&c->own);
 }
 
-/* Delete the key, if it is still the one that we have put or found. */
+/* Delete the waiter's key, unless it has been deleted and created again since. */
 void lock_waiter_withdraw(struct lock_waiter *c)
 {
     if (c->revision == 0)
@@ -81,7 +82,7 @@ static const char *lost_text(const struct lock_waiter *c)
     return etcd_error_text(c->proclaim ? ETCD_ELECTION_NOT_LEADER : ETCD_LOCK_SESSION_EXPIRED);
 }
 
-/* Decode the answer to an internal call. */
+/* Decode the response to an internal call. On an error, fail the waiter and return false. */
 static bool decode(struct lock_waiter *c, const struct wire_message *m, struct slice in,
                    struct arena *a, void *out)
 {
@@ -152,8 +153,8 @@ static void before_seen(struct lock_waiter *c, struct slice message)
     read_own_key(c);
 }
 
-/* Find the newest key that was created before ours. No further one can be created before it, so the
- * state of this member is enough: the read is serializable. */
+/* Find the newest key that was created before the waiter's key. A serializable read is enough,
+ * because no key with an older create revision can appear later. */
 static void find_predecessor(struct lock_waiter *c)
 {
     struct pb_range_request r = lock_waiter_first(&c->prefix, &c->prefix_end);
@@ -164,7 +165,7 @@ static void find_predecessor(struct lock_waiter *c)
     call_kv(c, PATH_RANGE, &wire_range_request, &r, before_seen);
 }
 
-/* ---- Joining ---- */
+/* ---- Joining the queue ---- */
 
 static void proclaimed(struct lock_waiter *c, struct slice message)
 {
@@ -193,8 +194,9 @@ static void proclaim(struct lock_waiter *c)
     call_kv(c, PATH_TXN, &wire_txn_request, &txn, proclaimed);
 }
 
-/* The key exists, put now or earlier by the same session. If it is also the oldest, we have won:
- * the transaction has read both. */
+/* Handle the result of the transaction in join(). The waiter's key now exists, created now or
+ * earlier by the same session. The transaction also read the oldest key; if that is the waiter's
+ * key, the waiter has won. */
 static void joined(struct lock_waiter *c, struct slice message)
 {
     struct arena a = {0};
@@ -222,7 +224,7 @@ static void joined(struct lock_waiter *c, struct slice message)
 
 static void join(struct lock_waiter *c)
 {
-    bool negative = c->lease < 0; /* as Go prints it */
+    bool negative = c->lease < 0; /* Go prints a negative ID as "-" and its magnitude */
     uint64_t id = negative ? -(uint64_t)c->lease : (uint64_t)c->lease;
     buf_append_slice(&c->key, buf_slice(&c->prefix));
     buf_printf(&c->key, "%s%llx", negative ? "-" : "", (unsigned long long)id);

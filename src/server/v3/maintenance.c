@@ -23,7 +23,7 @@ const char *api_cluster_version(const struct api *a)
 
 /* ---- Status ---- */
 
-/* An alarm as Go prints an AlarmMember. */
+/* Format an alarm the way Go prints an AlarmMember. */
 static struct slice alarm_text(struct rpc_call *call, const struct pb_alarm_member *m)
 {
     static const char *const names[] = {"NONE", "NOSPACE", "CORRUPT"};
@@ -86,7 +86,8 @@ void serve_status(void *arg, struct rpc_call *call, struct slice message)
 
 /* ---- Alarms ---- */
 
-/* Listing them goes through the log too, as in etcd: so it shows what was raised before. */
+/* As in etcd, listing alarms also goes through the Raft log, so the result includes all alarms
+ * raised earlier. */
 void serve_alarm(void *arg, struct rpc_call *call, struct slice message)
 {
     struct pb_alarm_request r;
@@ -97,12 +98,13 @@ void serve_alarm(void *arg, struct rpc_call *call, struct slice message)
 /* ---- Defragment ---- */
 
 struct defrag_call {
-    struct list link; /* in defrags */
+    struct list link; /* in api.defrags */
     struct rpc_call *call;
     uint64_t begun_ns;
 };
 
-/* Free pages are given back to the disk in the background: only the caller waits for it. */
+/* Return free pages to the file system in the background. Only this call waits; other requests
+ * continue. */
 void serve_defragment(void *arg, struct rpc_call *call, struct slice message)
 {
     struct pb_defragment_request r;
@@ -138,7 +140,7 @@ void api_end_defrags(struct api *a, bool stopped)
 
 struct hash_call {
     struct kv_hash hash;
-    struct list link; /* in hashing */
+    struct list link; /* in api.hashing */
     struct api *api;
     struct rpc_call *call;
     uint64_t begun_ns;
@@ -199,9 +201,9 @@ void serve_hash_kv(void *arg, struct rpc_call *call, struct slice message)
 
 /* ---- MoveLeader ---- */
 
-/* In its call's arena. */
+/* A MoveLeader call in progress, allocated in the call's arena. */
 struct move {
-    struct list link; /* in moving */
+    struct list link; /* in api.moving */
     struct timer poll_timer;
     struct api *api;
     struct rpc_call *call;
@@ -217,7 +219,7 @@ static void schedule_move_poll(struct move *m)
     env_after(m->api->opt.env, &m->poll_timer, (uint64_t)MOVE_POLL_MS * NS_PER_MS);
 }
 
-/* Answered when the other one leads. */
+/* Poll until the target member is the leader, then answer the call. */
 static void on_move_poll(struct timer *t)
 {
     struct move *m = CONTAINER_OF(t, struct move, poll_timer);
@@ -268,7 +270,8 @@ void serve_move_leader(void *arg, struct rpc_call *call, struct slice message)
 
 /* ---- Downgrade ---- */
 
-/* "3.7": how etcd names a cluster's version here. */
+/* Return the cluster version without its patch number, such as "3.7", as in etcd's
+ * DowngradeResponse. */
 static struct slice cluster_version(const struct api *a)
 {
     const char *full = api_cluster_version(a);
@@ -300,7 +303,7 @@ static void downgrade_now(struct api *a, struct rpc_call *call, void *request)
     if (r->action == PB_DOWNGRADE_ACTION_CANCEL) {
         if (in_progress)
             propose_downgrade(a, call, (struct slice){0});
-        /* Etcd does not say that there was nothing to cancel. */
+        /* Like etcd, report success if there is nothing to cancel. */
         else
             reply_downgrade(a, call);
         return;
@@ -330,7 +333,7 @@ void serve_downgrade(void *arg, struct rpc_call *call, struct slice message)
         api_read(a, call, false, downgrade_now, r);
 }
 
-/* ---- The end ---- */
+/* ---- Shutdown ---- */
 
 void api_stop_maintenance(struct api *a)
 {

@@ -30,7 +30,7 @@ static void hash_next(struct api *a)
         if (!item)
             return;
         struct password_job *j = job_of(item);
-        if (j->ops->gone(j)) { /* nobody waits for what it costs */
+        if (j->ops->gone(j)) { /* the client is gone, so skip the hashing */
             reject(j, ETCD_CANCELED, NULL);
             continue;
         }
@@ -72,7 +72,7 @@ void password_job_wait(struct password_job *j, struct slice user, uint64_t origi
 static void pool_run(struct job *job)
 {
     struct password_job *j = CONTAINER_OF(job, struct password_job, job);
-    if (!atomic_load(&j->api->closing)) /* nobody waits for what may take minutes */
+    if (!atomic_load(&j->api->closing)) /* skip at shutdown: hashing may take minutes */
         j->work(j);
 }
 

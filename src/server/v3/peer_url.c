@@ -20,7 +20,8 @@ static bool is_port(struct slice s)
     return s.n > 0 && s.p[0] == ':';
 }
 
-/* An IPv6 address, perhaps with a zone (%25 and a name). */
+/* Validate the text between the brackets: an IPv6 address, optionally followed by a zone ("%25" and
+ * a name). */
 static bool is_bracketed(struct slice s)
 {
     size_t colons = 0;

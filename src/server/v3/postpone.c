@@ -1,6 +1,6 @@
 #include "server/v3/postpone.h"
 
-struct postponed_call { /* in its call's arena */
+struct postponed_call { /* allocated in the call's arena */
     struct postponed waiting;
     struct api *api;
     struct rpc_call *call;

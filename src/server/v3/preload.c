@@ -1,6 +1,6 @@
 #include "server/v3/preload.h"
 
-struct preload { /* in its call's arena */
+struct preload { /* allocated in the call's arena */
     struct kv_load load;
     struct list link; /* in api.preloads */
     struct api *api;
@@ -47,7 +47,7 @@ static void begin_waiting(struct preload *p, const struct kv_load *noted)
 static void loaded(struct kv_load *load)
 {
     struct preload *p = CONTAINER_OF(load, struct preload, load);
-    struct kv_load next = {0}; /* not in p, which is freed when the call is answered */
+    struct kv_load next = {0}; /* on the stack, because answering the call frees p */
     end_waiting(p);
     if (rpc_gone(p->call)) {
         rpc_fail_etcd(p->call, ETCD_STOPPED, NULL); /* frees the call; nobody receives the error */
@@ -76,7 +76,7 @@ void preload_run(struct api *a, struct rpc_call *call, preload_attempt *attempt,
     begin_waiting(p, &load);
 }
 
-/* ---- What a request reads ---- */
+/* ---- Finding the values that a request reads ---- */
 
 static void check_keys(struct kv *kv, struct kv_load *load, struct slice key,
                        struct slice range_end)
@@ -100,7 +100,8 @@ void preload_check_txn(struct kv *kv, struct kv_load *load, const struct pb_txn_
 {
     for (size_t i = 0; i < r->compare_n; i++) {
         const struct pb_compare *c = &r->compare[i];
-        /* The index has the revisions and the version, which the other comparisons need. */
+        /* Only value and lease comparisons read the stored value. The index has the revisions and
+         * the version. */
         if (c->target == PB_COMPARE_TARGET_VALUE || c->target == PB_COMPARE_TARGET_LEASE)
             check_keys(kv, load, c->key, c->range_end);
     }

@@ -46,8 +46,8 @@ static void on_limit(struct timer *t)
         env_after(a->opt.env, t, oldest(a)->due_ns - now);
 }
 
-/* A read that times out may be older than the requests that wait now. They get a new one in the
- * next turn. */
+/* Answer all waiting requests, unless the read timed out. That read may be older than the waiting
+ * requests, so probes_turn starts a new one for them. */
 static void on_read(struct member_read *read, enum rc rc)
 {
     struct api *a = CONTAINER_OF(read, struct api, probes.read);

@@ -9,7 +9,7 @@ static struct env *env_of(const struct range_cursors *all)
     return all->spools.env;
 }
 
-/* Reading the range is over, successfully or not. */
+/* Stop reading the range, after success or failure, and unpin its revision. */
 static void finish_reading(struct range_cursor *a, enum rc end)
 {
     a->end = end;
@@ -19,13 +19,14 @@ static void finish_reading(struct range_cursor *a, enum rc end)
     a->ops->unpin(a);
 }
 
-/* Drop the rest of the range. limit: the name of the limit's constant, or another cause. */
+/* Abort the response. `limit` is logged: the name of the exceeded limit's constant, or another
+ * cause. */
 static void lose(struct range_cursor *a, const char *limit, const char *explain)
 {
     log_info(env_of(a->all)->log, "api.slow_reader_ended", "limit", STR(limit), "revision",
              I64(a->revision), "why", STR(explain));
     log_debug(env_of(a->all)->log, "api.slow_range", "revision",
-              I64(a->revision)); /* release 0.1 */
+              I64(a->revision)); /* the event's name in moat 0.1 */
     if (a->end == RC_OK)
         finish_reading(a, RC_CANCELED);
     a->end = RC_CANCELED;
@@ -82,7 +83,7 @@ static enum rc read_range(struct range_cursor *a, struct buf *out, size_t max)
 
 /* ---- Spooling ---- */
 
-/* Spool one piece. The cursor may be gone afterwards. */
+/* Copy one piece of the range to the spool. This may free the cursor. */
 static void spool_piece(struct range_cursor *a)
 {
     static const struct spool_ops ops = {on_ready, on_lost};
@@ -97,8 +98,8 @@ static void spool_piece(struct range_cursor *a)
         (void)!spool_add(a->spool, &piece);
 }
 
-/* Find a cursor that reads below the last compaction, and so holds up its sweep. One that has just
- * begun gets some time to finish by itself. */
+/* Find a cursor whose revision is older than the last compaction, and which therefore blocks the
+ * deletion of old revisions. A new cursor gets one poll interval to finish without spooling. */
 static struct range_cursor *next_to_spool(const struct range_cursors *all, uint64_t now)
 {
     list_each (item, &all->pinned) {
@@ -131,7 +132,7 @@ static void spool_slice(struct timer *t)
     }
 }
 
-/* ---- Looking after them ---- */
+/* ---- Aborting idle cursors ---- */
 
 static void end_stopped(const struct list *cursors, uint64_t now)
 {

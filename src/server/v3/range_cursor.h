@@ -60,7 +60,7 @@ struct range_cursor { /* a zeroed cursor has not been started */
     const struct range_cursor_ops *ops;
     /* buffer with the rest of the response; NULL if nothing has been buffered */
     struct spool *spool;
-    struct kv_load load; /* for kv_range.load */
+    struct kv_load load; /* assign its address to kv_range.load */
     bool awaits_load;    /* call ops->ready when the load ends */
     int64_t revision;
     uint64_t begun_ns;

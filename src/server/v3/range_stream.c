@@ -13,19 +13,19 @@
 
 #include <stdlib.h>
 
-/* The next message is made when no more than this waits to be sent. */
+/* The next message is built when fewer than this many bytes wait to be sent. */
 #define QUEUED_FEW (32u << 10)
 
 struct range_stream {
     struct member_read waiting;
     struct postponed postponed;
-    struct list link; /* in range_streams */
+    struct list link; /* in api.range_streams */
     struct api *api;
     struct rpc_call *call;
-    struct pb_range_request request; /* borrows from the message */
+    struct pb_range_request request; /* points into the request message */
     struct kv_range range;
     struct range_cursor cursor;
-    bool open; /* range is, and holds a place */
+    bool open; /* `range` is open and holds a range slot */
     struct user_share_charge charged;
 };
 
@@ -49,7 +49,8 @@ static void fail(struct range_stream *s, enum etcd_error e, const char *explain)
     rpc_fail_etcd(call, e, explain);
 }
 
-/* RangeStreamResponse has one field, the RangeResponse. */
+/* Send one RangeStreamResponse. Its only field is a RangeResponse, which consists of the three
+ * encoded parts. */
 static void send_part(struct range_stream *s, struct slice header, struct slice pairs,
                       struct slice tail)
 {
@@ -109,7 +110,7 @@ static struct range_stream *stream_of(struct range_cursor *a)
 
 static enum rc read_pairs(struct range_cursor *a, struct buf *out, size_t max)
 {
-    (void)max; /* a message keeps its size, wherever it waits */
+    (void)max; /* messages have the same size, whether they are sent or spooled */
     return kv_range_read_pairs(&stream_of(a)->range, out, API_RANGE_PART_BYTES);
 }
 
@@ -222,7 +223,7 @@ void serve_range_stream(void *arg, struct rpc_call *call, struct slice message)
     list_add_tail(&a->range_streams, &s->link);
     if (r.serializable)
         open_range(s);
-    /* S may be gone after. */
+    /* Either call may free s. */
     else
         member_read(a->member, &s->waiting);
 }

@@ -3,7 +3,7 @@
 #include "server/v3/inner.h"
 #include "server/v3/latency.h"
 
-struct read { /* in its call's arena */
+struct read { /* allocated in the call's arena */
     struct member_read waiting;
     struct api *api;
     struct rpc_call *call;
@@ -15,9 +15,11 @@ static void read_done(struct member_read *waiting, enum rc rc)
 {
     struct read *r = CONTAINER_OF(waiting, struct read, waiting);
     bool leaderless = r->call->method->spec->leader && consensus_leader(r->api->consensus) == 0;
-    if (rc != RC_OK || r->call->method->spec->entry) /* Range and Txn count their own success */
+    /* Range and Txn record their own latency on success */
+    if (rc != RC_OK || r->call->method->spec->entry)
         latency_read(r->api, r->call->method->spec, r->call->in.begun_ns, rc == RC_OK);
-    /* Many reads fall due at once, and none had a response when it was admitted. */
+    /* Check the user's memory share again. Many reads can complete at once, and none had a response
+     * yet when it was admitted. */
     if (rc == RC_OK && r->api->throttle.by_user &&
         !request_cost_estimate(r->call->method->spec, 0).exempt &&
         !user_share_admit_bytes(r->api, r->call, 0))

@@ -7,10 +7,11 @@
 #include "server/v3/inner.h"
 
 #define WAIT_NS_MAX ((uint64_t)MEMBER_WAIT_MS_MAX * NS_PER_MS)
-/* Every founder writes them itself: the first configuration, and the first members. */
+/* Number of log entries that each initial member of a new cluster writes by itself: the first Raft
+ * configuration and the first member list. */
 #define FOUNDING_ENTRIES 2u
 
-/* ---- What may be served ---- */
+/* ---- Which requests may be served ---- */
 
 bool readiness_allows(const struct api *a, bool local)
 {
@@ -54,8 +55,9 @@ static bool is_local_read(const struct rpc_call *call, struct slice message)
     return call->method->spec->local;
 }
 
-/* Status shows operators how far a restarted member has come, that a new cluster has no leader, and
- * why a member is in conflict. Diagnose says why the members of a new cluster cannot connect. */
+/* Report whether the call is served even though the member is not ready. Status lets operators see
+ * a restarted member's progress, a new cluster without a leader, or the reason for a conflict.
+ * Diagnose explains why the members of a new cluster cannot connect. */
 static bool is_exempt(const struct api *a, const struct rpc_call *call)
 {
     /* During a switch, Status must not report a lower revision than etcd did. */
@@ -66,7 +68,7 @@ static bool is_exempt(const struct api *a, const struct rpc_call *call)
                *member_conflict(a->member);
     if (call_is_method(call, METHOD_DEFRAGMENT) || call_is_method(call, METHOD_MOVE_LEADER))
         return member_is_stalled(a->member) &&
-               !*member_conflict(a->member); /* these may end the stall */
+               !*member_conflict(a->member); /* these calls may end the stall */
     if (call_is_method(call, METHOD_LEASE_KEEP_ALIVE))
         return member_forwards_renewals(a->member);
     if (call_is_method(call, METHOD_LEVEL_GET)) /* reports the state of a switch from etcd */
@@ -81,9 +83,10 @@ static bool allows_call(const struct api *a, const struct rpc_call *call, struct
 {
     enum member_service service = member_service(a->member);
     if (readiness_is_suspended(a) &&
-        call_is_method(call, METHOD_MEMBER_LIST)) /* leads to the other members */
+        call_is_method(call, METHOD_MEMBER_LIST)) /* lets clients find the other members */
         service = MEMBER_SERVES_LOCAL_READS;
-    /* Patroni's reads are serializable, so it would stay with this member's stale data. */
+    /* Refuse JSON ranges on a stalled member. Patroni's reads are serializable, so it would
+     * otherwise keep reading stale data here. */
     if (call->json && call_is_method(call, METHOD_RANGE) && readiness_disconnects(a))
         return false;
     return service == MEMBER_SERVES_ALL || is_exempt(a, call) ||
@@ -104,7 +107,8 @@ const char *readiness_explain(struct api *a)
 
 /* ---- Waiting ---- */
 
-/* Waiting would not help, so the client should try another member at once. */
+/* Report whether waiting would not help, so that the client should try another member
+ * immediately. */
 static bool refuses_at_once(const struct api *a)
 {
     return *member_conflict(a->member) || member_is_stalled(a->member);
@@ -116,11 +120,13 @@ static void retry_later(struct api *a)
         env_after(a->opt.env, &a->readiness.retry, (uint64_t)READINESS_RETRY_MS * NS_PER_MS);
 }
 
-/* etcd's followers believe in a dead leader for at least one election timeout, so clients that
- * reconnect at once do not expect "no leader". moat notices the loss sooner. */
+/* Report whether a call that requires a leader should wait for the election. An etcd follower keeps
+ * reporting a dead leader for at least one election timeout, so clients that reconnect immediately
+ * do not expect "no leader". moat notices the loss sooner. */
 static bool awaits_election(const struct api *a, const struct rpc_call *call, uint64_t waited_ns)
 {
-    bool just_lost = a->readiness.has_leader && waited_ns == 0; /* api_led runs later in the turn */
+    /* api_led runs later in this iteration */
+    bool just_lost = a->readiness.has_leader && waited_ns == 0;
     return call->needs_leader && consensus_leader(a->consensus) == 0 &&
            (just_lost || env_now_ns(a->opt.env) < a->readiness.election_until_ns);
 }
@@ -142,7 +148,7 @@ bool readiness_defers(void *arg, struct rpc_call *call, struct slice message, ui
     return true;
 }
 
-/* The errors are those that the same call gets from a running member without a quorum. */
+/* Choose the error that the same call would get from a running member without a quorum. */
 static enum etcd_error error_for(const struct api *a, const struct rpc_call *call,
                                  struct slice message)
 {
@@ -159,7 +165,9 @@ bool readiness_admit(struct api *a, struct rpc_call *call, struct slice message)
         return true;
     if (a->readiness.stopping)
         rpc_fail_etcd(call, ETCD_STOPPED, NULL);
-    else if (readiness_is_suspended(a)) /* etcd's clients do not show the trailer */
+    /* Put the reason in the error text, because etcd's clients do not show the explanation
+     * trailer. */
+    else if (readiness_is_suspended(a))
         rpc_fail(call, GRPC_UNAVAILABLE, member_conflict(a->member), NULL);
     else if (readiness_disconnects(a))
         rpc_fail_or_reset(call, ETCD_NO_CONNECTION, readiness_explain(a));
@@ -223,7 +231,8 @@ void readiness_turn(struct api *a)
     a->readiness.all = member_service(a->member) == MEMBER_SERVES_ALL;
     if (a->readiness.all && !before)
         retry_all(a);
-    /* Otherwise its watches would silently miss all events. */
+    /* End the streams when the member becomes suspended or stalled. Otherwise its watches would
+     * silently miss all events. */
     if (before && (readiness_is_suspended(a) || member_is_stalled(a->member)))
         rpc_end_streams(a->rpc, ETCD_STOPPED,
                         member_forwards_renewals(a->member) ? &lease_keep_alive : NULL);

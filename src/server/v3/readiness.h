@@ -59,10 +59,11 @@ const char *readiness_explain(struct api *a);
  * entry from a leader. The responses to MemberList and Status then come from the flags, not from a
  * partly replayed log. */
 bool readiness_is_founding(const struct api *a);
-bool readiness_is_suspended(const struct api *a); /* during a switch from etcd */
-/* Return true if a refused JSON or v2 request should lose its connection, because this member's
- * disk has stalled it while another member leads. Patroni and python-etcd change their endpoint
- * only after a connection error. */
+/* the member is suspended during a switch from etcd */
+bool readiness_is_suspended(const struct api *a);
+/* Return true if the connection of a refused JSON or v2 request should be closed. This is the case
+ * when this member's disk is stalled and another member is the leader. Patroni and python-etcd
+ * change their endpoint only after a connection error. */
 bool readiness_disconnects(const struct api *a);
 
 #endif

@@ -18,7 +18,7 @@ void api_reply(struct rpc_call *call, const struct wire_message *m, const void *
     rpc_reply(call, &body);
 }
 
-/* As grpc-go answers it: streaming methods have a text of their own. */
+/* The error texts match grpc-go, which uses a different text for streaming methods. */
 void api_bad_message(struct rpc_call *call, enum rc rc)
 {
     char text[128];
@@ -67,13 +67,13 @@ bool api_has_room(struct api *a, struct rpc_call *call, size_t bytes)
 
 void api_refuse_reply(struct api *a, struct rpc_call *call, struct state_reply *reply)
 {
-    call->gated.sent += reply->body.n; /* building it was work, too */
+    call->gated.sent += reply->body.n; /* charge the user for building the response */
     buf_fini(&reply->body);
-    if (reply->error == ETCD_NO_SPACE) /* the alarm was on its way when this was proposed */
+    if (reply->error == ETCD_NO_SPACE) /* the NOSPACE alarm was raised after the proposal */
         rpc_fail_etcd(call, reply->error, api_explain_space(a, call));
     else if (reply->error != ETCD_OK)
         access_deny(a, call, reply->error, &reply->denial);
-    else /* the text is that of ranges beyond 4 GiB (rpc_reply_source) */
+    else /* same text as for ranges over 4 GiB (rpc_reply_source) */
         rpc_fail(call, GRPC_RESOURCE_EXHAUSTED, "etcdserver: response is too large",
                  "the request's writes were applied, but its response is too large; request less "
                  "data at once");

@@ -96,7 +96,8 @@ static void add_txn(struct slice txn, const struct stored_sizes *stored, unsigne
     sum->nested = sum->nested || success.nested || failure.nested;
 }
 
-/* A nested transaction goes through the log even if it only reads (txn_is_read_only). */
+/* Compute the cost of a transaction. A nested transaction counts as a write, because it goes
+ * through the Raft log even if it only reads (txn_is_read_only). */
 static struct request_cost cost_of_txn(struct slice txn, const struct stored_sizes *stored)
 {
     struct operations ops = {0};

@@ -7,17 +7,19 @@
 
 #include "wire/method.h"
 
-/* In the order of the kinds of limits, from PB_LIMIT_KIND_WRITES on. */
+/* The rates, in the same order as the limit kinds that start at PB_LIMIT_KIND_WRITES. */
 enum rate { RATE_WRITES, RATE_WRITE_BYTES, RATE_READS, RATE_COUNT };
 
-/* What a request may create, and so which limits other than rates can refuse it. */
+/* The resource that a request may create. This determines which limits, other than rates, apply to
+ * the request. */
 enum request_adds { ADDS_NOTHING, ADDS_DATA, ADDS_WATCH, ADDS_COUNT };
 
 struct request_cost {
     uint64_t amount[RATE_COUNT];
     enum request_adds adds;
-    bool exempt;        /* no limit may delay or refuse the request */
-    uint64_t rewritten; /* the part of the bytes that is for stored values (ignore_value) */
+    bool exempt; /* no limit may delay or refuse the request */
+    /* bytes of stored values that ignore_value puts write again; included in `amount` */
+    uint64_t rewritten;
 };
 
 /* Finds the size of the value that a put with ignore_value would write again. */
@@ -28,7 +30,7 @@ struct stored_sizes {
 
 struct request_cost request_cost_of(const struct wire_method *method, struct slice request,
                                     const struct stored_sizes *stored);
-/* Return the likely cost of a request of which only the size is known. */
+/* Estimate the cost of a request from its size alone. */
 struct request_cost request_cost_estimate(const struct wire_method *method, size_t bytes);
 
 #endif

@@ -19,36 +19,38 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#define BLOB_BYTES (32u << 10) /* in one message, as etcd */
-#define QUEUED_FEW (32u << 10) /* the next piece is sent when no more than this waits */
+#define BLOB_BYTES (32u << 10) /* snapshot bytes per message, as in etcd */
+#define QUEUED_FEW (32u << 10) /* send the next piece when at most this much is queued */
 
 enum view_kind { VIEW_SNAPSHOT, VIEW_META, VIEW_HASH };
 
 struct view_call {
     struct job job;
-    struct list link; /* in views */
+    struct list link; /* in api.views */
     struct api *api;
-    struct rpc_call *call; /* NULL: the client is gone */
-    uint64_t index;        /* storage must have this entry */
+    struct rpc_call *call; /* NULL if the client has disconnected */
+    uint64_t index;        /* the log entry that must be in the database first */
     uint64_t begun_ns;
     enum view_kind kind;
     uint8_t known[DIGEST_SHA256_LEN]; /* VIEW_META: the digest that the client has, or zeros */
     bool begun;
-    bool busy; /* the job is on its way */
+    bool busy; /* a worker job is running */
     enum rc rc;
     struct err err;
     char version[DOWNGRADE_VERSION_MAX];
     uint32_t hash;
     struct kv_hold hold_sweep;
     bool held;
-    int64_t after; /* a compaction whose sweep was held up too long: no hold until it is swept */
+    /* Revision of a compaction that has been delayed too long. This snapshot waits until that
+     * compaction has deleted its old revisions. */
+    int64_t after;
     struct snapshot_stream *stream;
     struct digest *digest;
-    struct buf piece;   /* made, but not sent until the client has taken the last one … */
-    struct timer stall; /* … at most until then */
+    struct buf piece;   /* the next data to send, once the client has read the previous piece */
+    struct timer stall; /* fires if the client does not read the previous piece in time */
     uint64_t sent;
-    struct timer overdue; /* time limit for holding up a sweep; starts once the size is known */
-    /* Size of storage when this one began, or an earlier one that it overlaps. */
+    struct timer overdue; /* limits how long compaction is delayed; starts once the size is known */
+    /* Database size when this snapshot began, or when an earlier, overlapping snapshot began. */
     uint64_t used_at_begin;
 };
 
@@ -67,7 +69,7 @@ static void free_view(struct view_call *v)
     free(v);
 }
 
-/* ---- In the worker ---- */
+/* ---- Functions that run on a worker thread ---- */
 
 static struct snapshot_source source_of(const struct view_call *v)
 {
@@ -99,7 +101,7 @@ static void make_piece(struct job *job)
     digest_add(v->digest, buf_slice(&v->piece));
 }
 
-/* ---- On the loop ---- */
+/* ---- Functions that run on the event loop ---- */
 
 static void submit(struct view_call *v, void (*run)(struct job *), void (*done)(struct job *))
 {
@@ -142,14 +144,16 @@ static void cut_off(struct view_call *v, const char *limit, const char *explain)
 {
     log_info(v->api->opt.env->log, "api.slow_snapshot_ended", "limit", STR(limit), "sent",
              U64(v->sent), "why", STR(explain));
-    log_debug(v->api->opt.env->log, "api.slow_snapshot", "sent", U64(v->sent)); /* release 0.1 */
+    /* the event's name in moat 0.1 */
+    log_debug(v->api->opt.env->log, "api.slow_snapshot", "sent", U64(v->sent));
     rpc_fail_etcd(v->call, ETCD_TIMEOUT, explain);
     v->call = NULL;
     if (!v->busy)
         free_view(v);
 }
 
-/* A client that reads nothing would keep one of the few places. */
+/* Abort a download whose client has stopped reading, because it occupies one of the few
+ * API_VIEWS_MAX slots. */
 static void stalled(struct timer *t)
 {
     cut_off(CONTAINER_OF(t, struct view_call, stall), "API_VIEW_STALL_MS",
@@ -163,7 +167,8 @@ static uint64_t bytes_used(const struct api *a)
     return stats.used_bytes;
 }
 
-/* The size of storage from which on a waiting sweep must go first. */
+/* Return the name of the exceeded limit if the database has grown too much to delay a compaction
+ * any longer. Otherwise return NULL. */
 static const char *outgrown(const struct view_call *v)
 {
     if (bytes_used(v->api) > v->used_at_begin + v->api->view_growth_max)
@@ -171,11 +176,12 @@ static const char *outgrown(const struct view_call *v)
     return state_over_quota(v->api->state, API_VIEW_QUOTA_LEFT) ? "API_VIEW_QUOTA_LEFT" : NULL;
 }
 
-/* A slow reader costs nothing while there is nothing to sweep. */
+/* Abort a slow download only if it blocks a compaction and the database has grown too much.
+ * Otherwise check again in a second. */
 static void overdue(struct timer *t)
 {
     struct view_call *v = CONTAINER_OF(t, struct view_call, overdue);
-    if (!v->call) /* its client has gone: it ends with its job */
+    if (!v->call) /* the client is gone; the running job will free v */
         return;
     const char *limit = kv_sweep_waits(state_kv(v->api->state)) ? outgrown(v) : NULL;
     if (limit)
@@ -214,7 +220,8 @@ static void send_end(struct view_call *v)
 
 static void piece_made(struct job *job);
 
-/* A piece lies there, or the first is to be made. */
+/* Send the finished piece, if any, once the client is ready for it. Then start producing the next
+ * piece. */
 static void continue_snapshot(struct view_call *v)
 {
     struct env *env = v->api->opt.env;
@@ -230,7 +237,8 @@ static void continue_snapshot(struct view_call *v)
         submit(v, make_piece, piece_made);
 }
 
-/* The size is known, and with it how long the snapshot may hold up a sweep. */
+/* Once the snapshot's size is known, start the timer that limits how long it may delay a
+ * compaction. */
 static void set_limit(struct view_call *v)
 {
     uint64_t size = snapshot_stream_size(v->stream);
@@ -321,9 +329,9 @@ void api_begin_views(struct api *a)
         begin_if_stored(CONTAINER_OF(item, struct view_call, link));
 }
 
-/* Hold up sweeps, unless one has waited for too long already: then that one goes first. Growth
- * counts from the first of several overlapping snapshots; otherwise an endless chain of them could
- * hold up a sweep for ever. */
+/* Block the deletion of compacted revisions (the sweep) for this snapshot. If a sweep has already
+ * waited too long, let it run first. Growth is measured from the first of several overlapping
+ * snapshots; otherwise a chain of snapshots could block a sweep forever. */
 static void hold_sweep_if_allowed(struct view_call *v)
 {
     struct kv *kv = state_kv(v->api->state);
@@ -408,7 +416,7 @@ static void drained(void *arg, struct rpc_call *call)
 {
     struct view_call *v = call->user;
     (void)arg;
-    if (v && !v->busy && v->piece.n > 0) /* the piece is the worker's while busy */
+    if (v && !v->busy && v->piece.n > 0) /* while busy, the worker owns v->piece */
         continue_snapshot(v);
 }
 

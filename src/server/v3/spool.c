@@ -6,31 +6,31 @@
 
 #include <stdlib.h>
 
-/* HERE (in memory) → LEAVING → AWAY (in the file) → COMING → HERE. While a piece moves, the worker
- * owns its bytes. */
+/* Location of a piece: HERE (in memory) -> LEAVING (being written) -> AWAY (in the file) -> COMING
+ * (being read) -> HERE. A worker owns the piece's bytes during the write or read. */
 enum place { HERE, LEAVING, AWAY, COMING };
 
 struct piece {
     struct list link;
-    struct list to_file; /* HERE, and to be written */
+    struct list to_file; /* in spool.to_file while the piece waits to be written */
     enum place place;
     struct buf bytes;
     size_t n;
     size_t taken;
-    uint64_t at; /* in the file */
+    uint64_t at; /* offset in the file */
     uint32_t crc;
 };
 
 struct spool {
     struct job job;
-    struct list link; /* in all */
+    struct list link; /* in spools.all */
     struct spools *all;
     const struct spool_ops *ops;
     void *arg;
     struct list pieces;
     struct list to_file;
-    struct piece *moving; /* by the job on its way */
-    enum rc rc;           /* how the last one ended */
+    struct piece *moving; /* the piece that the running job reads or writes */
+    enum rc rc;           /* result of the last job */
     struct file *file;
     uint64_t filed;
     unsigned number;
@@ -103,14 +103,15 @@ static void drop(struct spools *all, struct piece *p)
     free(p);
 }
 
-/* ---- In the worker ---- */
+/* ---- Functions that run on a worker thread ---- */
 
-/* Nobody else can open it, and it is gone with the process. */
+/* Create the temporary file and unlink it immediately, so that no other process can open it and it
+ * disappears when this process exits. */
 static enum rc make_file(struct spool *s)
 {
     struct disk *disk = s->all->env->disk;
     AUTO(mem_free_at) char *path = mem_printf("%s-%u", s->all->path, s->number);
-    (void)!disk_unlink(disk, path, NULL); /* left by a process that was killed in between */
+    (void)!disk_unlink(disk, path, NULL); /* a killed process may have left the file */
     enum rc rc = disk_open(disk, path, DISK_CREATE | DISK_EXCLUSIVE, &s->file, NULL);
     return rc == RC_OK ? disk_unlink(disk, path, NULL) : rc;
 }
@@ -141,7 +142,7 @@ static void close_file(struct job *job)
     file_close(CONTAINER_OF(job, struct spool, job)->file);
 }
 
-/* ---- On the loop ---- */
+/* ---- Functions that run on the event loop ---- */
 
 static void submit(struct spool *s, void (*run)(struct job *), void (*done)(struct job *))
 {
@@ -160,7 +161,8 @@ static void closed(struct job *job)
 static void written(struct job *job);
 static void on_piece_read(struct job *job);
 
-/* First read what a client waits for. */
+/* Start the spool's next job. Reading a piece that the client waits for has priority over
+ * writing. */
 static void start_next_job(struct spool *s)
 {
     struct piece *p = first(s);
@@ -249,7 +251,8 @@ static struct spool *fullest(struct spool *most)
     return most;
 }
 
-/* Find room for the piece in the file. False: there is none, and s was lost. */
+/* Queue the piece for writing to the file. Return false if there is no room and the data of s was
+ * discarded. */
 static bool file_piece(struct spool *s, struct piece *p)
 {
     struct spools *all = s->all;

@@ -10,24 +10,26 @@
 #define DELAY_NS     ((uint64_t)THROTTLE_DELAY_MS * NS_PER_MS)
 #define EXPIRY_NS    (NS_PER_S / THROTTLE_EXPIRIES_PER_S)
 #define PAUSE_NS_MAX ((uint64_t)THROTTLE_PAUSE_MS_MAX * NS_PER_MS)
-/* The cost of a response may delay the user's next read, but must not cause its refusal. */
+/* Maximum delay that a large response adds to the user's next read. It is below DELAY_NS, so that
+ * the read is not refused. */
 #define RESPONSE_DELAY_NS (DELAY_NS / 10 * 9)
 #define AUTH_SERVICE      "/etcdserverpb.Auth/"
 #define PASSED            LANE_COUNT
 
 enum ticket_state {
     TICKET_WAITING,
-    TICKET_PREPAID, /* a large request has passed by its estimated cost, and is arriving */
+    TICKET_PREPAID, /* a large request has paid its estimated cost, and its body is arriving */
     TICKET_REFUSED, /* the request creates a watch; throttle_watch_begin reports the refusal */
 };
 
-/* Exists only for a request that cannot simply pass (rpc_gated.ticket). */
+/* Throttling state of a request (rpc_gated.ticket). A request that passes immediately at its real
+ * cost has no ticket. */
 struct ticket {
     enum ticket_state state;
-    struct list link; /* in a lane, while waiting */
+    struct list link; /* in a lane (one of the user's queues), while waiting */
     struct rpc_call *call;
     struct request_cost cost;
-    bool estimated; /* the request has not arrived yet */
+    bool estimated; /* `cost` is an estimate, because the body has not arrived yet */
     size_t bytes;   /* the memory that the request holds while it waits */
     uint64_t since_ns;
     enum pb_limit_kind cause; /* set in TICKET_REFUSED */
@@ -38,7 +40,7 @@ static struct throttle *throttle_of(const struct user_load *u)
     return CONTAINER_OF(u->all, struct throttle, users);
 }
 
-/* ---- The caller ---- */
+/* ---- Identifying the caller ---- */
 
 static bool is_last_caller(const struct throttle *t, const struct user_conn *c,
                            const struct rpc_call *call)
@@ -88,7 +90,8 @@ static struct user_load *owner_of(struct throttle *t, struct rpc_call *call)
 
 /* ---- Refusals by any limit ---- */
 
-/* Observes limits_report, which the state machine also calls for its own limits. */
+/* Callback for limits_report. The state machine also calls limits_report for the limits that it
+ * enforces. */
 static void on_excess(void *arg, const struct limit_excess *e)
 {
     struct throttle *t = arg;
@@ -113,7 +116,8 @@ static bool limits_rate(const struct user_load *u, size_t rate)
     return u->limits.max[PB_LIMIT_KIND_WRITES + rate] != LIMIT_NONE;
 }
 
-/* Return how long the buckets need until they allow the cost. *cause is set if that is not 0. */
+/* Return the time until the user's token buckets can cover the cost. If the result is not 0, set
+ * *cause to the limit with the longest wait. */
 static uint64_t rate_wait_ns(struct user_load *u, const struct request_cost *cost, uint64_t now,
                              enum pb_limit_kind *cause)
 {
@@ -151,7 +155,8 @@ static bool pay(struct user_load *u, const struct request_cost *cost, enum user_
     return true;
 }
 
-/* Count the call's connection for its user and return true, or return false if there is no room. */
+/* Count the call's connection for its user and return true. Return false if the user's connection
+ * limit is reached. */
 static bool join(struct user_load *u, const struct rpc_call *call, bool exempt)
 {
     if (!call->gated.conn)
@@ -167,12 +172,14 @@ static bool join(struct user_load *u, const struct rpc_call *call, bool exempt)
     }
     if (!counts)
         user_conn_add(c, u);
-    /* Otherwise the first renewal could arrive while the connection is paused. */
+    /* Mark the connection already at LeaseGrant, so that it is not paused when the first renewal
+     * arrives. */
     c->renews = c->renews || call_is_method(call, METHOD_LEASE_GRANT);
     return true;
 }
 
-/* Check a request from the given lane on. Returns the lane in which it must wait, or PASSED. */
+/* Check a request against the limits, starting at lane `first`. Returns the lane in which the
+ * request must wait, or PASSED. */
 static enum user_lane check_from(enum user_lane first, struct rpc_call *call,
                                  const struct request_cost *cost, uint64_t now)
 {
@@ -249,7 +256,7 @@ static void let_pass(struct ticket *k, uint64_t now)
     rpc_gate_release(call);
 }
 
-/* ---- The lanes ---- */
+/* ---- The lanes (per-user queues of waiting requests) ---- */
 
 static struct ticket *first_of(struct user_load *u, enum user_lane lane)
 {
@@ -264,7 +271,7 @@ static void wake_by(struct user_load *u, uint64_t due_ns)
         timer_start(u->all->env->timers, wake, due_ns);
 }
 
-/* Return when the first request of a lane can pass, as far as that is known, or expires. */
+/* Return the time at which the first request of a lane is expected to pass, or else to time out. */
 static uint64_t due_ns_of(const struct ticket *k, enum user_lane lane, uint64_t now)
 {
     struct user_load *u = k->call->gated.owner;
@@ -307,7 +314,8 @@ static bool expires(struct user_load *u, const struct ticket *k, uint64_t now)
     return true;
 }
 
-/* A paced request is never refused here, because it may be within the user's limits. */
+/* Report whether the first request in LANE_RETRY may continue. This lane only delays requests and
+ * never refuses one, because the request may be within the user's limits. */
 static bool may_retry(struct user_load *u, const struct ticket *k, uint64_t now)
 {
     struct user_queues *q = &u->queues;
@@ -342,7 +350,7 @@ static bool serve_first(struct user_load *u, enum user_lane lane, struct ticket 
 static void on_wake(struct timer *t)
 {
     struct user_load *u = CONTAINER_OF(t, struct user_load, queues.wake);
-    u->calls++; /* serving a request can end the user's last call */
+    u->calls++; /* keep u alive: serving a request can end the user's last call */
     for (enum user_lane lane = 0; lane < LANE_COUNT; lane++) {
         struct ticket *k;
         uint64_t now;
@@ -385,7 +393,7 @@ static void pause_connection(struct user_load *u, struct http_conn *conn, uint64
     http_conn_pause_for(conn, half_ns + rng_below(u->all->env->rng, half_ns));
 }
 
-/* Returns true if the request is held or was refused. */
+/* Check a newly arrived request. Returns true if it was queued or refused. */
 static bool arrive(struct rpc_call *call, const struct request_cost *cost, size_t bytes,
                    bool estimated)
 {
@@ -426,7 +434,7 @@ static bool settle(struct ticket *k, const struct request_cost *cost, size_t byt
         k->estimated = false;
         return true;
     }
-    /* The estimate of a transaction has no reads, so the request has yet to wait for them. */
+    /* A transaction's estimate includes no reads, so its reads must still pass the read limit. */
     struct request_cost paid = *cost;
     struct request_cost owed = {0};
     if (k->cost.amount[RATE_READS] == 0) {
@@ -442,9 +450,11 @@ static bool settle(struct ticket *k, const struct request_cost *cost, size_t byt
     return owed.amount[RATE_READS] > 0 && arrive(call, &owed, bytes, false);
 }
 
-/* The internal calls of a lock or an election are covered by the client's request. */
-/* Limits on a root user are for its keys. They must not stop `moat access apply`, which makes many
- * requests about users and roles, and is the command that repairs a wrong limit. */
+/* Report whether root is calling the Auth service. Such calls are exempt from limits, because `moat
+ * access apply` makes many of them and is the command that corrects a wrong limit.
+ *
+ * holds() also skips the internal calls of a lock or an election, because the client's own request
+ * has already been charged. */
 static bool is_administration(struct throttle *t, struct rpc_call *call)
 {
     return t->by_user &&
@@ -491,7 +501,7 @@ static void closed(struct rpc_gate *gate, struct rpc_call *call)
     struct user_load *u = call->gated.owner;
     const struct ticket *k = call->gated.ticket;
     (void)gate;
-    if (k && k->state == TICKET_WAITING) /* the request behind this one may cost less */
+    if (k && k->state == TICKET_WAITING) /* the next request in the lane may cost less */
         wake_by(u, env_now_ns(u->all->env) + NS_PER_MS);
     drop_ticket(call);
     if (call->gated.sent >= THROTTLE_READ_BYTES)
@@ -517,7 +527,8 @@ static void read_settings(struct throttle *t)
     t->counting = auth_is_enabled(state_auth(s));
     t->by_user = t->counting && sets_limits(limits_document(s));
     t->gate.wants_sizes = t->by_user;
-    /* No share covers incomplete requests, or anonymous and exempt calls. */
+    /* With tenants, let the memory budget evict connections, because no user's share covers
+     * incomplete requests or anonymous and exempt calls. */
     if (t->api->opt.budget)
         t->api->opt.budget->evicts = limits_has_tenants(s);
 }

@@ -8,7 +8,7 @@
 
 #include <inttypes.h>
 
-/* The same estimate as in `moat access plan` (access/rights/quota.h). */
+/* Estimated size of a lease, the same as in `moat access plan` (access/rights/quota.h). */
 #define LEASE_BYTES 80u
 
 static void add_warning(struct pb_diagnose_response *out, const char *id, const char *cause,
@@ -24,8 +24,8 @@ static void add_warning(struct pb_diagnose_response *out, const char *id, const 
 
 /* ---- Refusals ---- */
 
-/* An access file cannot set limits for a deleted user, or for the temporary user of an invitation.
- */
+/* Report whether an access file can set limits for this user. It cannot for a deleted user, or for
+ * the temporary user of an invitation. */
 static bool is_permanent_user(struct api *a, struct slice name)
 {
     return auth_has_user(state_auth(a->state), name) &&
@@ -86,7 +86,8 @@ static const char *size_text(struct arena *arena, double bytes)
     return arena_string(arena, buf_slice(&text));
 }
 
-/* The sum is about what the limits allow, so a missing limit counts as 0. */
+/* Warn if the users' limits together allow more data than the quota. Only limits that are set are
+ * added up; a missing limit counts as 0. */
 static void add_overcommitment(struct api *a, struct arena *arena, struct pb_diagnose_response *out)
 {
     double bytes = 0;

@@ -35,7 +35,8 @@ static enum etcd_error check_root(struct state *s, struct slice name)
     return auth_may(state_auth(s), &who, AUTH_ROOT, (struct slice){0}, (struct slice){0}, &why);
 }
 
-/* Certificates can have any name, and users are deleted, so the map would grow for ever. */
+/* Free the idle entries of users that do not exist. Otherwise the map would grow forever, because
+ * certificates can have any name and users can be deleted. */
 static void sweep(struct user_loads *all)
 {
     for (struct user_load *u = user_load_after(all, NULL), *next; u; u = next) {

@@ -17,14 +17,15 @@
 /* Recent rates are measured over one to two periods of this length. */
 #define USER_LOAD_PERIOD_MS 5000u
 #define USER_LOAD_TEXT_MAX  400u /* buffer size for an explanation */
-/* The name of the share of memory in logs and metrics. It is not a setting. */
+/* The limit name that logs and metrics use for a user's memory share. This limit is not
+ * configurable. */
 #define USER_LOAD_MEMORY "memory"
 
 /* What happened to a request beyond a limit. A delayed request may also be refused later. */
 enum limit_outcome { OUTCOME_DELAYED, OUTCOME_REFUSED, OUTCOME_REPORTED, OUTCOME_COUNT };
 
-/* The queues in which a user's requests wait, in the order in which a request passes them. A
- * request passes only one of the last two. */
+/* The queues ("lanes") in which a user's requests wait, in the order in which a request passes
+ * them. A request passes either LANE_WRITE or LANE_READ, never both. */
 enum user_lane { LANE_CONNECTION, LANE_RETRY, LANE_WRITE, LANE_READ, LANE_COUNT };
 
 struct user_load {
@@ -32,7 +33,7 @@ struct user_load {
     struct user_loads *all;
     struct slice name;
     uint64_t origin; /* identifies the user in fair queues */
-    /* The struct is freed only while these four are 0. */
+    /* The struct may be freed only when the following four counters are 0. */
     uint64_t calls;
     uint64_t watches;
     uint64_t connections;
@@ -43,15 +44,16 @@ struct user_load {
     bool root;
     bool rated;                              /* at least one rate is limited */
     struct token_bucket buckets[RATE_COUNT]; /* valid for the rates that are limited */
-    struct token_bucket visits;              /* like that of the reads, for visited keys only */
-    struct token_bucket replays;             /* likewise, for the history that watches read */
+    struct token_bucket visits; /* refills at the read rate; charged for visited keys */
+    /* refills at the read rate; charged for the history that watches read */
+    struct token_bucket replays;
 
-    uint64_t total[RATE_COUNT]; /* since the member started */
+    uint64_t total[RATE_COUNT]; /* amounts since the member started */
     uint64_t rewrites_paid;     /* request_cost.rewritten of the puts that were not applied yet */
     struct {
         uint64_t begun_ns;
         uint64_t at_begin[RATE_COUNT]; /* `total` when the current period began */
-        uint64_t previous[RATE_COUNT]; /* the amounts of the period before */
+        uint64_t previous[RATE_COUNT]; /* the amounts of the previous period */
         bool has_previous;
     } period;
     uint64_t outcomes[OUTCOME_COUNT];
@@ -84,7 +86,8 @@ struct user_conn {
     struct user_load **users; /* the users for which the connection counts */
     size_t users_n;
     bool renews; /* a lease has been granted or renewed on this connection */
-    /* The most recent caller, who is one of `users`, so that a request needs no lookup. */
+    /* The connection's most recent caller, cached to avoid a lookup per request. It is one of
+     * `users`. */
     struct user_load *last;
     struct secret last_token; /* p is NULL if the caller sent no token */
     uint64_t last_generation;
@@ -95,9 +98,9 @@ struct user_loads {
     struct state *state;
     uint64_t generation; /* limits_generation, as of the last applied entry */
     struct map by_name;
-    size_t sweep_at; /* when the map has this size, the unused names without a user are removed */
+    size_t sweep_at; /* at this map size, remove the idle entries of users that do not exist */
     struct list conns;
-    uint64_t outcomes[LIMIT_KINDS + 1][OUTCOME_COUNT]; /* the last is for USER_LOAD_MEMORY */
+    uint64_t outcomes[LIMIT_KINDS + 1][OUTCOME_COUNT]; /* the last row is for USER_LOAD_MEMORY */
     struct log_limit memory_log;
 };
 
@@ -107,31 +110,31 @@ static inline bool limit_is_rate(enum pb_limit_kind kind)
 }
 
 void user_loads_init(struct user_loads *all, struct env *env, struct state *state);
-void user_loads_fini(struct user_loads *all); /* no call may be open */
+void user_loads_fini(struct user_loads *all); /* all calls must have ended */
 
 /* Return the load of a user, or NULL if none was counted. */
 struct user_load *user_load_find(const struct user_loads *all, struct slice name);
-/* Return the load of a user, and create it if necessary. This may free the loads of other names
- * that have no user, no calls, no watches and no connections. */
+/* Return the load of a user, and create it if necessary. This may free the idle entries of users
+ * that do not exist. */
 struct user_load *user_load_of(struct user_loads *all, struct slice name);
 /* Iterate in unspecified order. Pass NULL to get the first; returns NULL at the end. */
 struct user_load *user_load_after(const struct user_loads *all, const struct user_load *u);
 
 /* Bring u->limits up to date. The bucket of a rate that has changed is full afterwards. */
 void user_load_refresh(struct user_load *u);
-/* For struct stored_sizes; arg is a struct user_load. The size is 0 for a key that the user may not
- * write, because the user's usage would otherwise reveal that key. */
+/* Callback for struct stored_sizes; arg is a struct user_load. Returns 0 for a key that the user
+ * may not write, because the user's usage figures would otherwise reveal that key. */
 uint64_t user_load_stored_size(void *arg, struct slice key);
 void user_load_count(struct user_load *u, const struct request_cost *cost, uint64_t now_ns);
-/* Count the stored values that an applied request wrote again, as far as the request has not paid
- * for them. A write that was in flight when the request arrived may have enlarged the values. */
+/* Charge the user for stored values that an applied request wrote again, minus what the request has
+ * already paid. A concurrent write may have enlarged the values after the request arrived. */
 void user_load_count_rewritten(struct user_load *u, uint64_t bytes);
 void user_load_count_outcome(struct user_load *u, enum pb_limit_kind kind, enum limit_outcome o);
 /* Return the user's usage of bytes, keys or leases, or 0 for another kind. */
 uint64_t user_load_stored(const struct user_load *u, enum pb_limit_kind kind);
 void user_load_note_refusal(struct user_load *u, const struct limit_excess *e);
-/* Store the recent amounts in out. Returns the length of the time in which they were counted, in
- * milliseconds, but at least 1000. */
+/* Store the recent amounts in `out`. Returns the length of the measuring interval in milliseconds,
+ * at least 1000. */
 uint64_t user_load_recent(struct user_load *u, uint64_t now_ns, uint64_t out[RATE_COUNT]);
 
 /* Report a request beyond one of the user's limits (limits_report). */

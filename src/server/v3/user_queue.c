@@ -16,7 +16,8 @@ void user_queue_init(struct user_queue *t)
     t->served = 0;
 }
 
-/* A new user starts as if it had just had a turn, so it does not overtake those that wait. */
+/* A new user starts as if it had just been served, so that it does not overtake the waiting
+ * users. */
 void user_queue_add(struct user_queue *t, struct user_queue_item *item, struct slice user,
                     uint64_t origin)
 {

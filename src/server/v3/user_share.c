@@ -27,7 +27,7 @@ void user_share_release(struct api *a, struct user_share_charge *c)
     *c = (struct user_share_charge){0};
 }
 
-/* Return the call's user if a share applies to that user, and otherwise NULL. */
+/* Return the call's user if a memory share applies to that user. Otherwise return NULL. */
 static struct user_load *sharer_of(const struct api *a, const struct rpc_call *call)
 {
     struct user_load *u = call->gated.owner;
@@ -44,7 +44,8 @@ static uint64_t max_for(const struct http_budget *b, enum user_share_use use)
     return (is_short ? b->max / SHARE_DIVISOR_SHORT : b->max / SHARE_DIVISOR) / 2 * use;
 }
 
-/* What the call has reserved is available to the call itself. */
+/* Return the bytes that the call may still use: its own reservation plus the rest of its user's
+ * share. */
 static size_t room_of(const struct api *a, const struct rpc_call *call, const struct user_load *u,
                       enum user_share_use use)
 {
@@ -86,7 +87,7 @@ bool user_share_admit(struct api *a, struct rpc_call *call, struct slice message
     struct user_load *u = call->gated.owner;
     if (u || a->throttle.by_user)
         call->gated.account = u ? &u->held : &a->throttle.anonymous_held;
-    /* An internal call may be the one that releases a lock. */
+    /* Internal calls always pass, because one of them may release a lock. */
     bool passes = !a->throttle.by_user || call->gated.internal ||
                   (call->method->serve ? request_cost_estimate(call->method->spec, 0).exempt
                                        : rpc_queued(call) <= SHARE_UNREAD_FREE);
@@ -95,8 +96,9 @@ bool user_share_admit(struct api *a, struct rpc_call *call, struct slice message
 
 /* ---- Visited keys ---- */
 
-/* The debt delays the user's next reads. A write or a lock does not wait for that, so a second
- * bucket with only these charges decides whether a request may visit many keys. */
+/* Charge the visited keys to the user's read bucket, which delays the next reads. Writes and locks
+ * do not wait for that bucket, so a second bucket (u->visits) with only these charges decides
+ * whether a request may visit many keys. */
 bool user_share_admit_visits(struct rpc_call *call, uint64_t visits)
 {
     struct user_load *u = call->gated.owner;
@@ -122,7 +124,8 @@ bool user_share_admit_visits(struct rpc_call *call, uint64_t visits)
     return true;
 }
 
-/* Other users' writes lengthen the history, so this debt must not cause refusals. */
+/* History is charged to a separate bucket that only delays watches. It must not cause refusals,
+ * because other users' writes lengthen the history. */
 bool user_share_pay_replay(struct user_load *u, uint64_t reads)
 {
     uint64_t now = env_now_ns(u->all->env);
@@ -137,8 +140,9 @@ bool user_share_pay_replay(struct user_load *u, uint64_t reads)
     return true;
 }
 
-/* A charge or a refusal would reveal the size of keys that the caller may not read. Such a request
- * costs nothing, and is denied later. */
+/* Return the cost of an operation, or zero if an expensive operation is not authorized. A charge or
+ * refusal would reveal the size of keys that the caller may not read. The request is denied
+ * later. */
 static struct work_cost cost_of(struct api *a, struct rpc_call *call, struct pb_request_op op)
 {
     const struct pb_txn_request txn = {.success = &op, .success_n = 1};
@@ -165,7 +169,8 @@ bool user_share_admit_op(struct api *a, struct rpc_call *call, struct pb_request
         return true;
     const struct user_load *u = sharer_of(a, call);
     const struct work_cost cost = cost_of(a, call, op);
-    /* Unlike the limit of work_is_within_limit, this one does not grow with other users' keys. */
+    /* Unlike work_is_within_limit, this limit does not grow with the number of other users'
+     * keys. */
     if (u && u->limits.enforce && cost.visits > WORK_VISITS_MIN + cost.widest * WORK_VISITS_PER_KEY)
         return refuse(call, "the transaction would read too many keys or values; split it");
     if ((cost.response > 0 && !user_share_admit_bytes(a, call, cost.response)) ||

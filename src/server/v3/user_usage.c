@@ -10,7 +10,7 @@
 
 /* ---- One user ---- */
 
-/* Fill in what this member has counted, which is cheap. */
+/* Return the user's load as counted on this member. This is cheap, unlike add_state. */
 static struct pb_user_usage load_of(struct api *a, struct slice name)
 {
     struct user_load *u = user_load_find(&a->throttle.users, name);
@@ -52,7 +52,7 @@ static void add_state(struct api *a, struct arena *arena, struct pb_user_usage *
 
 /* ---- All users ---- */
 
-/* Return the sorted names of all users, and of the certificates without a user that are connected.
+/* Return the sorted names of all users, plus the names of connected certificates that have no user.
  * The caller frees the array. */
 static struct slice *list_names(struct api *a, size_t *n)
 {

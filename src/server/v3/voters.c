@@ -7,7 +7,8 @@
 
 #include <inttypes.h>
 
-/* Append who is missing, if names, and return how many are. */
+/* Return the number of unreachable voters. If `names` is true, also append their IDs, names and
+ * URLs to a->missing. */
 static size_t find_missing(struct api *a, bool names)
 {
     const struct members *ms = state_members(a->state);
@@ -30,13 +31,13 @@ static size_t find_missing(struct api *a, bool names)
     return missing;
 }
 
-/* NULL: it votes alone. */
+/* Explain why there is no quorum or leader. Return NULL if this member is the only voter. */
 static const char *explain(struct api *a, bool names)
 {
     struct consensus_quorum majority = consensus_quorum(a->consensus);
     if (*member_conflict(a->member))
         return member_conflict(a->member);
-    /* It has no log yet, or the leader's state of before it was added. */
+    /* This member has no log yet, or only a snapshot from before it was added. */
     if (!consensus_address(a->consensus, a->opt.self.id))
         return "this member has joined the cluster but has not heard from the leader yet";
     if (majority.needed == 1 && !api_is_learner(a))
@@ -60,7 +61,8 @@ static const char *explain(struct api *a, bool names)
     return (const char *)a->missing.p;
 }
 
-/* With authentication on, only MemberList names the members (--auth-member-list). */
+/* Omit the members' names if authentication is enabled, because then only MemberList may reveal
+ * them (--auth-member-list). */
 const char *api_explain_voters(struct api *a)
 {
     return explain(a, !auth_is_enabled(state_auth(a->state)));
@@ -74,7 +76,8 @@ bool api_lacks_quorum(struct api *a)
     return majority.voters - find_missing(a, false) < majority.needed;
 }
 
-/* etcd's monitorLeader. A new leader is found in less time, so it is not told of before. */
+/* Equivalent of etcd's monitorLeader. A normal election finishes before this timer fires, so
+ * clients see no error for it. */
 void api_leaderless(struct timer *t)
 {
     struct api *a = CONTAINER_OF(t, struct api, leaderless);

@@ -11,44 +11,45 @@
 #include <stdlib.h>
 
 #define RETRY_MS 100u
-#define NO_WATCH (-1) /* the watch_id of answers that concern no watch, or all of a stream */
+#define NO_WATCH (-1) /* watch_id of responses that concern no watch, or all watches of a stream   \
+                       */
 
 struct watch {
-    struct watcher watcher; /* closed after a cancel for compaction; its ID stays in use */
+    struct watcher watcher; /* closed after a cancel for compaction, but `id` stays in use */
     struct watch_stream *stream;
     struct user_load *user; /* the user for whom the watch counts; may be NULL */
     int64_t id;
-    int64_t start;   /* revision asked for */
-    int64_t created; /* the revision at its creation */
+    int64_t start;   /* the requested start revision */
+    int64_t created; /* the store's revision when the watch was created */
     int64_t sent;    /* all events up to this revision have been sent */
     bool scan_paid;
     struct user_share_charge charged;
     uint64_t authorized; /* the limits_generation at which its user was last allowed to read */
     bool denied; /* its user has lost the permission, and the watch is about to be canceled */
     bool progress_notify;
-    bool told; /* it had events since progress was last due */
+    bool told; /* events were sent since the last progress interval */
     bool fragment;
 };
 
 struct watch_stream {
     struct api *api;
     struct rpc_call *call;
-    struct watch **v; /* by ID */
+    struct watch **v; /* sorted by ID */
     size_t n;
     size_t cap;
     int64_t next_id;
-    int64_t current_at; /* the revision at which all watches were last found current; 0: none */
-    const struct watch *behind; /* a watch that was found not to be current; NULL: none */
+    int64_t current_at;         /* revision at which all watches were last found caught up, or 0 */
+    const struct watch *behind; /* a watch that was last found lagging, or NULL */
     struct timer progress;
     struct timer
-        retry;    /* restarts or revokes the stopped watches for which `drained` will not come */
+        retry;    /* resumes or revokes stopped watches when no `drained` callback will come */
     bool stopped; /* some watches are stopped and must be restarted */
     uint64_t interval_ns;
-    struct buf user; /* who opened the stream; its token may have expired since */
+    struct buf user; /* the user who opened the stream; the token may have expired since */
     bool on_learner; /* the member was a learner when a watch was created */
 };
 
-/* ---- What is sent ---- */
+/* ---- Responses ---- */
 
 static void respond_with(struct watch_stream *s, struct pb_response_header header,
                          struct pb_watch_response *msg)
@@ -57,7 +58,7 @@ static void respond_with(struct watch_stream *s, struct pb_response_header heade
     msg->header = &header;
     rpc_body_begin(&body);
     wire_encode(&wire_watch_response, msg, &body);
-    msg->header = NULL; /* it ends here */
+    msg->header = NULL; /* do not keep a pointer to the local variable */
     rpc_send(s->call, &body);
 }
 
@@ -66,8 +67,9 @@ static void respond(struct watch_stream *s, struct pb_watch_response *msg)
     respond_with(s, api_header(s->api), msg);
 }
 
-/* A create that failed is answered as created and canceled at once. Any token opens a stream, so
- * with `tenants` only a user is shown the revision and the IDs in the header. */
+/* Answer a failed create request with both `created` and `canceled` set. Anyone can open a stream
+ * with an invalid token, so with `tenants` only authenticated users see the revision and IDs in the
+ * header. */
 static void send_refusal(struct watch_stream *s, const char *reason)
 {
     bool stranger = limits_has_tenants(s->api->state) &&
@@ -79,7 +81,7 @@ static void send_refusal(struct watch_stream *s, const char *reason)
                                              .cancel_reason = slice_str(reason)});
 }
 
-/* The header has the last revision whose events were all sent. */
+/* Send a cancel response. Its header has the last revision whose events were all sent. */
 static void send_canceled(struct watch *w, struct slice reason)
 {
     struct pb_response_header header = api_header(w->stream->api);
@@ -89,7 +91,7 @@ static void send_canceled(struct watch *w, struct slice reason)
         &(struct pb_watch_response){.watch_id = w->id, .canceled = true, .cancel_reason = reason});
 }
 
-/* All of a WatchResponse but its events. */
+/* Append an encoded WatchResponse without its events. */
 static void append_head(const struct watch *w, int64_t revision, bool fragment, struct buf *out)
 {
     struct pb_response_header header = api_header(w->stream->api);
@@ -101,21 +103,22 @@ static void append_head(const struct watch *w, int64_t revision, bool fragment, 
 
 /* ---- Fragments ---- */
 
-/* The next event of the encoded ones. */
+/* Remove the first encoded event from *events and return it. */
 static struct slice next_event(struct slice *events)
 {
     struct slice rest = *events;
     uint64_t n = 0;
-    bool fine = scan_varint(&rest, &n); /* the tag; then the length */
+    bool fine = scan_varint(&rest, &n); /* skip the tag; the length follows */
     fine = fine && scan_varint(&rest, &n) && n <= rest.n;
-    must(fine); /* ours */
+    must(fine); /* this server encoded the events */
     size_t len = events->n - rest.n + (size_t)n;
     struct slice event = {events->p, len};
     *events = slice_skip(*events, len);
     return event;
 }
 
-/* etcd's rule: as many events as stay below the limit, at least one; all but the last say so. */
+/* Split the events into fragments as etcd does. Each fragment has as many events as fit below the
+ * limit, but at least one. All fragments except the last have `fragment` set. */
 static void send_fragments(struct watch *w, const struct watch_events *e, size_t limit)
 {
     struct slice events = blob_slice(e->encoded);
@@ -147,9 +150,9 @@ static struct watch *watch_of(struct watcher *w)
     return CONTAINER_OF(w, struct watch, watcher);
 }
 
-/* etcd checks the permission only when a watch is created. Here it is checked again after every
- * change of users or roles. A learner may have accepted an anonymous watch long after
- * authentication was enabled. */
+/* Check the watch's permission again if users or roles have changed. etcd checks it only when the
+ * watch is created. Anonymous watches on a learner are denied once authentication is on, because a
+ * lagging learner may have accepted them long after it was enabled. */
 static bool is_authorized(struct watch *w)
 {
     struct watch_stream *s = w->stream;
@@ -161,14 +164,15 @@ static bool is_authorized(struct watch *w)
     w->denied = (s->on_learner && s->user.n == 0 && access_has_users(s->api)) ||
                 !access_still_allows(s->api, buf_slice(&s->user), AUTH_READ, keys->from,
                                      keys->open_end ? SLICE_LIT("\0") : keys->to);
-    if (w->denied) { /* a watcher cannot be closed from its callback */
+    if (w->denied) { /* revoke later: a watcher cannot be closed from its own callback */
         s->stopped = true;
         env_after(s->api->opt.env, &s->retry, 0);
     }
     return !w->denied;
 }
 
-/* Each batch of past events counts as a read. The first one may scan all revisions. */
+/* Charge one read for each batch of past events. The first batch also pays for scanning all
+ * revisions. Return false if the watch must wait. */
 static bool pay_for_history(struct watch *w)
 {
     int64_t revisions = w->created + 1 - w->watcher.at.main;
@@ -204,7 +208,7 @@ static void events(struct watcher *watcher, const struct watch_events *e)
     struct watch *w = watch_of(watcher);
     struct buf head = {0};
     size_t limit = w->stream->api->opt.request_bytes_max + RPC_MESSAGE_OVERHEAD;
-    if (!is_authorized(w)) /* reading past events can take longer than a revocation */
+    if (!is_authorized(w)) /* the permission may have been revoked while past events were read */
         return;
     w->told = true;
     w->sent = e->revision;
@@ -216,7 +220,7 @@ static void events(struct watcher *watcher, const struct watch_events *e)
     buf_fini(&head);
 }
 
-/* etcd's header has no revision here. */
+/* Cancel a watch whose revision was compacted. As in etcd, the header has revision 0. */
 static void lost(struct watcher *watcher, int64_t compacted)
 {
     struct watch *w = watch_of(watcher);
@@ -265,7 +269,7 @@ void watch_describe(struct watcher *watcher, struct pb_slow_watcher *out)
 
 /* ---- The watches of a stream ---- */
 
-/* Where the ID is, or would be. */
+/* Return the index in s->v at which the ID is, or would be inserted. */
 static size_t find_watch(const struct watch_stream *s, int64_t id)
 {
     size_t lo = 0;
@@ -314,7 +318,7 @@ static void drop(struct watch *w)
 
 /* ---- Requests ---- */
 
-/* Why no further watch is accepted; NULL: it is. */
+/* Return the reason why the stream accepts no more watches, or NULL if it does. */
 static const char *refusal(const struct watch_stream *s)
 {
     const struct http_budget *budget = s->api->opt.budget;
@@ -342,8 +346,8 @@ static const char *describe_error(enum etcd_error e, char text[ERR_TEXT_MAX])
     return text;
 }
 
-/* Check a request in etcd's order: user, range, ID. NULL: the range may be watched; else the
- * reason. */
+/* Validate a create request in etcd's order: user, range, ID. Return the reason for rejecting it,
+ * or NULL if it is valid. */
 static const char *validate_create(struct watch_stream *s, const struct pb_watch_create_request *r,
                                    char text[ERR_TEXT_MAX])
 {
@@ -360,7 +364,8 @@ static const char *validate_create(struct watch_stream *s, const struct pb_watch
     return refusal(s);
 }
 
-/* A watch response has no trailer, so the explanation follows etcd's text. */
+/* Count the new watch towards the user's limits, or refuse it. A watch response has no trailer, so
+ * the explanation is appended to etcd's error text. */
 static bool count_watch(struct watch_stream *s, struct user_load **user)
 {
     char explain[USER_LOAD_TEXT_MAX];
@@ -375,7 +380,7 @@ static bool count_watch(struct watch_stream *s, struct user_load **user)
 static void create(struct watch_stream *s, struct pb_watch_create_request *r)
 {
     char text[ERR_TEXT_MAX];
-    /* The smallest there is. */
+    /* An empty key means the smallest possible key. */
     if (r->key.n == 0)
         r->key = SLICE_LIT("\0");
     const char *why = validate_create(s, r, text);
@@ -407,7 +412,8 @@ static void create(struct watch_stream *s, struct pb_watch_create_request *r)
     respond(s, &(struct pb_watch_response){.watch_id = id, .created = true});
 }
 
-/* Everything up to the current revision was told: no progress ahead of events (etcd#15220). */
+/* Report whether all events up to the current revision have been sent. A progress notification must
+ * not overtake events (etcd#15220). */
 static bool is_current(const struct watch *w)
 {
     return !w->denied && watcher_is_synced(&w->watcher) &&
@@ -422,7 +428,7 @@ static bool is_over(const struct watch *w)
 static void cancel(struct watch_stream *s, int64_t id)
 {
     size_t at = find_watch(s, id);
-    /* Etcd says nothing, too. */
+    /* Like etcd, ignore an unknown watch ID. */
     if (at == s->n || s->v[at]->id != id)
         return;
     struct watch *w = s->v[at];
@@ -452,9 +458,9 @@ static bool are_current(struct watch_stream *s)
     return alive > 0;
 }
 
-/* Send one progress notification for all watches, if all of them are current. A stream may have
- * 100,000 watches and thousands of such requests at once, so the result is reused until a change or
- * a new watch may have put one behind. */
+/* Send one progress notification for the whole stream if all its watches have caught up. A stream
+ * may have 100,000 watches and thousands of progress requests at once, so the result is cached
+ * until the revision or the set of watches changes. */
 static void send_progress(struct watch_stream *s)
 {
     int64_t revision = kv_revision(state_kv(s->api->state));
@@ -465,7 +471,8 @@ static void send_progress(struct watch_stream *s)
         respond(s, &msg);
 }
 
-/* Notify the watches that asked for it and had no events since the last time. */
+/* Send a progress notification to each watch that requested them and had no events in the last
+ * interval. */
 static void progress_due(struct timer *t)
 {
     struct watch_stream *s = CONTAINER_OF(t, struct watch_stream, progress);
@@ -480,7 +487,8 @@ static void progress_due(struct timer *t)
 
 /* ---- The stream ---- */
 
-/* The watch's ID stays in use, as after a cancel for compaction. */
+/* Cancel a watch whose user has lost the permission. Its ID stays in use, as after a cancel for
+ * compaction. */
 static void revoke(struct watch *w)
 {
     char text[ERR_TEXT_MAX];
@@ -526,7 +534,8 @@ static void watch_open(void *arg, struct rpc_call *call)
     s->call = call;
     s->progress.fire = progress_due;
     s->retry.fire = retry_due;
-    /* Add up to a tenth, so that streams that were opened together are not notified together. */
+    /* Add up to 10% of jitter, so that streams that were opened together are not notified
+     * together. */
     s->interval_ns =
         a->opt.watch_progress_ns + rng_below(a->opt.env->rng, a->opt.watch_progress_ns / 10 + 1);
     env_after(a->opt.env, &s->progress, s->interval_ns);

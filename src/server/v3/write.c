@@ -13,14 +13,14 @@
 #define OUTCOME_UNKNOWN                                                                            \
     "; a request that timed out may still take effect, so check its result on another member"
 
-struct write { /* in its call's arena */
+struct write { /* allocated in the call's arena */
     struct member_proposal proposal;
     struct api *api;
     struct rpc_call *call;
-    void (*then)(void *arg, struct state_reply *reply); /* NULL: the call is answered here */
+    void (*then)(void *arg, struct state_reply *reply); /* if NULL, write_done answers the call */
     void *arg;
     uint64_t begun_ns;
-    bool timed; /* its duration has been counted */
+    bool timed; /* the write's latency has been recorded */
 };
 
 const char *api_explain_refusal(struct api *a, struct rpc_call *call, enum member_why why)
@@ -96,7 +96,8 @@ static void write_late(struct member_proposal *p, enum member_why why)
     rpc_fail_early(w->call, ETCD_TIMEOUT, api_explain_late(w->api, why));
 }
 
-/* The leader sends only the kind of limit for which it refused to propose a request. */
+/* Reconstruct which limit was exceeded. When the leader refuses to propose a request, it reports
+ * only the kind of limit. */
 static struct limit_excess excess_of(const struct write *w, enum member_why why)
 {
     struct auth_who who;
@@ -131,7 +132,8 @@ static void refuse_excess(const struct write *w, const struct limit_excess *e)
     rpc_fail_etcd(w->call, ETCD_NO_SPACE, (const char *)text.p);
 }
 
-/* Report a write beyond its user's limits. Returns true if it was refused and is now answered. */
+/* Report a write that exceeded its user's limits. Returns true if the write was refused and the
+ * call has been answered. */
 static bool handle_excess(const struct write *w, struct state_reply *reply, enum member_why why)
 {
     bool early = why >= MEMBER_WHY_USER_BYTES && why <= MEMBER_WHY_USER_LEASES;
@@ -146,7 +148,8 @@ static bool handle_excess(const struct write *w, struct state_reply *reply, enum
     return true;
 }
 
-/* The client may be gone by now, so its user is looked up again. */
+/* Charge the user for stored values that the write wrote again. Look up the user again, because the
+ * client may have disconnected. */
 static void count_rewritten(const struct write *w, uint64_t bytes)
 {
     struct auth_who who;
@@ -196,7 +199,8 @@ static void propose(struct write *w, const struct auth_who *who, uint32_t field,
                     struct slice request, size_t new_bytes, uint64_t deletes)
 {
     struct auth_who caller = {0};
-    /* A login is not a change, and the token that it may carry must not be renewed. */
+    /* Do not identify the caller of a login: a login changes no data, and a token sent with it must
+     * not be renewed. */
     bool names_caller = !who && field != RAFT_REQUEST_AUTHENTICATE &&
                         access_caller(w->api, w->call, &caller) == ETCD_OK;
     const struct member_request r = {.field = field,
@@ -207,12 +211,14 @@ static void propose(struct write *w, const struct auth_who *who, uint32_t field,
                                      .deletes = deletes,
                                      .origin = rpc_call_origin(w->call)};
     struct rpc_call *call = w->call;
-    /* The entry has it. */
+    /* The proposal has copied the request, so free the message. On false, the call has already
+     * ended. */
     if (member_propose(w->api->member, &w->proposal, &r))
         rpc_message_done(call);
 }
 
-/* etcd counts the name in a client's certificate even while authentication is off. */
+/* Check the request's size including the user name. etcd counts the name from a client's
+ * certificate even while authentication is off. */
 static bool fits_with_name(struct api *a, const struct rpc_call *call, uint32_t field,
                            struct slice request)
 {
@@ -223,10 +229,11 @@ static bool fits_with_name(struct api *a, const struct rpc_call *call, uint32_t 
     return size_is_allowed(a->member, &who, field, request);
 }
 
-/* A write fails if any user or role changes before it is applied, so that the client logs in again.
- * A client with only a certificate has no login to repeat, and every invitation is such a change.
- * Its write is therefore never outdated; it is still checked against the permissions that are in
- * force when it is applied. Without --grpc-gateway-cert-auth, etcd's behaviour is kept. */
+/* Exempt a certificate-only client from the auth revision check. Normally a write fails if any user
+ * or role changes before it is applied, and the client logs in again. A client with only a
+ * certificate has no login to repeat, and every invitation changes the users. Its write is still
+ * checked against the permissions in force when it is applied. Without --grpc-gateway-cert-auth,
+ * moat behaves like etcd. */
 static void exempt_certificate(const struct api *a, const struct rpc_call *call,
                                struct auth_who *who)
 {
@@ -234,8 +241,7 @@ static void exempt_certificate(const struct api *a, const struct rpc_call *call,
         who->revision = UINT64_MAX;
 }
 
-/* Propose the client's request unchanged, in its user's name. The call then waits for
- * write_done. */
+/* Propose the client's request unchanged, as the call's user. write_done answers the call later. */
 void api_propose_deletes(struct api *a, struct rpc_call *call, uint32_t field, struct slice request,
                          size_t new_bytes, uint64_t deletes)
 {
