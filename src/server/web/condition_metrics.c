@@ -1,5 +1,6 @@
-/* The metrics about all members' disks and links, and about moves of the leader. Labels hold member
- * IDs, because a client that has not logged in may not learn the names (--auth-member-list). */
+/* Metrics about all members' disks and peer links, and about leadership transfers. Labels use
+ * member IDs, because unauthenticated clients must not learn the member names
+ * (--auth-member-list). */
 #include "core/base/mem.h"
 #include "core/base/metric.h"
 #include "db/member/monitor.h"
@@ -90,7 +91,8 @@ void condition_metrics(const struct api *a, struct buf *out)
     const struct members *ms = state_members(a->state);
     struct member_reports all = {.v = mem_zalloc((ms->n + 1) * sizeof(*all.v))};
     struct samples s = {0};
-    for (size_t i = 0; i == 0 || i < ms->n; i++) { /* a cluster of one may store no members */
+    /* a single-member cluster may have no stored members */
+    for (size_t i = 0; i == 0 || i < ms->n; i++) {
         struct member_report *r = &all.v[all.n];
         r->id = ms->n > 0 ? ms->v[i]->m.id : a->opt.self.id;
         if (!member_condition(a->member, r->id, &r->condition))

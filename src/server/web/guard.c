@@ -18,7 +18,7 @@ static void refuse(struct v2_call *call)
     rpc_http_answer(req, &out);
 }
 
-struct guarded { /* in its call's arena */
+struct guarded { /* allocated in the call's arena */
     struct web *web;
     void (*serve)(void *arg, struct rpc_http_request *req);
 };
@@ -46,6 +46,6 @@ void serve_to_users(struct web *w, struct rpc_http_request *req,
     struct v2_call *call = v2_call_new(w->v2, req);
     struct guarded *g = arena_alloc(&call->arena, sizeof(*g));
     *g = (struct guarded){w, serve};
-    call->earlier = g; /* the login uses call->user */
+    call->earlier = g; /* not call->user, which v2_login overwrites */
     v2_login(call, true, logged_in);
 }

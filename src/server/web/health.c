@@ -21,7 +21,7 @@ static bool is_corrupt(const struct api *a)
     return state_has_alarm(a->state, PB_ALARM_TYPE_CORRUPT);
 }
 
-/* NULL: none. */
+/* Return a moat-specific reason why this member is unhealthy, or NULL. */
 static const char *moat_reason(const struct web *w)
 {
     if (member_restriction(w->api->member))
@@ -38,7 +38,7 @@ static bool is_serializable(const struct rpc_http_request *req)
     return form_has(&req->form, "serializable", SLICE_LIT("true"));
 }
 
-/* Why /health fails, whatever a read would say. NULL: there is no such reason. */
+/* Return a reason why /health fails regardless of the linearizable read, or NULL. */
 static const char *known_reason(const struct web *w, const struct rpc_http_request *req)
 {
     const struct api *a = w->api;
@@ -65,7 +65,7 @@ static void answer_health(void *arg, struct rpc_http_request *req, enum etcd_err
     else if (read != ETCD_OK)
         buf_printf(&reason, "RANGE ERROR:%s", etcd_error_text(read));
     bool healthy = reason.n == 0;
-    if (*member_warning(a->member)) /* also on the side that has a quorum, and stays healthy */
+    if (*member_warning(a->member)) /* also shown on a member that has a quorum and is healthy */
         buf_printf(&reason, "%s%s", healthy ? "" : ": ", member_warning(a->member));
     out.status = healthy ? 200 : 503;
     JSON_WRITE(&out.body, JSON_PROTO, "health", STR(healthy ? "true" : "false"), "reason",
@@ -95,11 +95,12 @@ struct selection {
     enum health_type type;
     size_t first;
     size_t n;
-    bool all;             /* of the type: some may be excluded */
+    bool all;             /* the path selects all checks of the type, minus those in ?exclude */
     enum etcd_error read; /* the outcome of the linearizable read, if there was one */
 };
 
-/* Run a named check: NULL when it passes, else the reason. */
+/* A named health check. `run` returns NULL if the check passes, or else the reason for the
+ * failure. */
 struct check {
     const char *name;
     const char *(*run)(const struct web *w, const struct selection *selection);
@@ -148,9 +149,10 @@ static const struct check checks[] = {
 _Static_assert(ARRAY_LEN(checks) == HEALTH_CHECKS, "struct web counts each");
 
 #define LINEARIZABLE_CHECK 1u
-#define LIVEZ_FIRST        3u /* /livez has those from here on */
+#define LIVEZ_FIRST        3u /* /livez runs only the checks from this index on */
 
-/* "/readyz", "/livez", or a path of its own for each check, such as "/readyz/non_learner". */
+/* Select the checks for a path: "/readyz", "/livez", or a single check such as
+ * "/readyz/non_learner". */
 static struct selection selection_of(struct slice path)
 {
     bool live = slice_has_prefix(path, SLICE_LIT("/livez"));
@@ -213,7 +215,7 @@ void serve_checks(void *arg, struct rpc_http_request *req)
         answer_checks(w, req, ETCD_OK);
 }
 
-/* ---- Counted ---- */
+/* ---- Metrics ---- */
 
 static void labels_of(char *out, size_t cap, unsigned type, size_t check, const char *status)
 {

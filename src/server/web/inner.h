@@ -9,8 +9,8 @@
 void serve_health(void *arg, struct rpc_http_request *req);
 void serve_checks(void *arg, struct rpc_http_request *req); /* /livez, /readyz and their subpaths */
 void serve_metrics(void *arg, struct rpc_http_request *req);
-/* Call the handler, unless `tenants` is set and the caller is not a user. A route that calls this
- * needs v2_gate_closed as its `closed` callback. */
+/* Call the handler, unless `tenants` is set and the caller is not authenticated. A route that calls
+ * this function needs v2_gate_closed as its `closed` callback. */
 void serve_to_users(struct web *w, struct rpc_http_request *req,
                     void (*serve)(void *arg, struct rpc_http_request *req));
 
@@ -18,7 +18,7 @@ void serve_to_users(struct web *w, struct rpc_http_request *req,
 bool health_lacks_space(const struct api *a);
 /* Append the result counters of each health check in the Prometheus text format. */
 void health_metrics(const struct web *w, struct buf *out);
-/* Append the metrics about disks, links and moves of the leader. */
+/* Append the metrics about disks, peer links and leadership transfers. */
 void condition_metrics(const struct api *a, struct buf *out);
 
 #endif

@@ -52,14 +52,16 @@ struct link_health link_health_of(const struct member_reports *all, uint64_t a, 
         return (struct link_health){"one_way", h.to, h.from};
     forth = forth ? forth : back;
     back = back ? back : forth;
-    /* One report is older than a change, or has not arrived yet. */
+    /* Leave the state unknown if the two members' reports disagree or are missing. One of them may
+     * be outdated. */
     if (!forth || forth->state != back->state || forth->state == LINK_ONE_WAY)
         return h;
     if (forth->state == LINK_DOWN) {
         h.state = is_connected(all, a) && is_connected(all, b) ? "down" : NULL;
         return h;
     }
-    /* Both ends measure the same round trip, so a delay that only one sees is not the link's. */
+    /* Use the shorter time. Both ends measure the same round trip, so a delay that only one end
+     * sees is not caused by the link. */
     h.rtt_us = shorter(forth->rtt_us, back->rtt_us);
     h.rtt_high_us = shorter(forth->rtt_high_us, back->rtt_high_us);
     if (h.rtt_high_us > (uint64_t)h.rtt_us * 3 / 2 + LINK_LOSS_DELAY_US)

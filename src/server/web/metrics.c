@@ -34,7 +34,7 @@ static void set_storage(const struct api *a, struct metrics *m)
     m->auth_revision = auth_revision(state_auth(a->state));
     m->disk_defrag_inflight = !list_empty(&a->defrags);
     m->no_space = health_lacks_space(a);
-    m->quota_bytes = (uint64_t)a->opt.quota_bytes; /* negative: there is none */
+    m->quota_bytes = (uint64_t)a->opt.quota_bytes; /* a negative quota means no limit */
 }
 
 static void set_watches(const struct api *a, struct metrics *m)
@@ -43,7 +43,7 @@ static void set_watches(const struct api *a, struct metrics *m)
     watch_stats(state_kv(a->state), &stats);
     m->watchers = stats.watchers;
     m->slow_watchers = stats.slow;
-    m->events = stats.events; /* batches, mostly of one event */
+    m->events = stats.events; /* counts batches, which mostly hold one event */
     m->watch_streams = rpc_server_calls_of(a->rpc, SLICE_LIT("/etcdserverpb.Watch/Watch"));
 }
 
@@ -74,9 +74,9 @@ static void set_edge(const struct api *a, struct metrics *m)
     m->open_calls = rpc_server_calls(a->rpc);
 }
 
-/* ---- Text ---- */
+/* ---- Prometheus text output ---- */
 
-/* A gauge that is 1, and says something by its label. */
+/* Write an info-style gauge: its value is 1, and the information is in its label. */
 static void write_word(struct buf *out, const char *name, const char *label, const char *value,
                        const char *help)
 {
@@ -90,7 +90,7 @@ static void write_words(const struct api *a, struct buf *out)
 {
     char text[96];
     const char *v = api_cluster_version(a);
-    const char *dot = strrchr(v, '.'); /* "3.7" of "3.7.0" */
+    const char *dot = strrchr(v, '.'); /* shorten "3.7.0" to "3.7" */
     snprintf(text, sizeof(text), "%.*s", (int)(dot ? dot - v : 0), v);
     write_word(out, "etcd_cluster_version", "cluster_version", text,
                "Which version is running. 1 for 'cluster_version' label with current cluster "
@@ -109,7 +109,8 @@ static void write_known_peers(const struct api *a, struct buf *out)
     static const char name[] = "etcd_network_known_peers";
     const struct members *ms = state_members(a->state);
     metric_family(out, name, METRIC_GAUGE, "The current number of known peers.");
-    for (size_t i = 0; i == 0 || i < ms->n; i++) { /* a cluster of one may store no members */
+    /* a single-member cluster may have no stored members */
+    for (size_t i = 0; i == 0 || i < ms->n; i++) {
         char labels[64];
         snprintf(labels, sizeof(labels), "Local=\"%llx\",Remote=\"%llx\"",
                  (unsigned long long)a->opt.self.id,
@@ -142,7 +143,8 @@ static void write_flag(struct buf *out, const char *name, bool value, const char
     metric_sample(out, name, "", value);
 }
 
-/* These exist only until the takeover. `moat doctor` reads them, because they need no login. */
+/* Write the metrics of a switch from etcd, which exist only until the takeover. `moat doctor` uses
+ * them because reading them needs no login. */
 static void write_switch(const struct api *a, struct buf *out)
 {
     struct switch_status status;

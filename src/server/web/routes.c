@@ -24,12 +24,13 @@ static void serve_version(void *arg, struct rpc_http_request *req)
     const char *v = a->opt.etcd_version;
     const char *cluster = api_cluster_version(a);
     struct rpc_http_reply out = {.content_type = "application/json"};
-    /* Clients parse the first three members as plain versions; so our name has a member of its
-     * own. */
+    /* Clients parse the first three fields as plain version numbers, so moat's version goes into a
+     * separate field. */
     struct json_writer w = json_begin(&out.body, JSON_PROTO);
     JSON_PUT(&w, "etcdserver", STR(v), "etcdcluster", STR(cluster), "storage", STR(cluster), "moat",
              STR(MOAT_VERSION), "moat_cluster", HEX64(a->opt.cluster_id));
-    if (slice_is(req->query, "complete")) /* for a server that is about to found a cluster */
+    /* requested by a server that is about to bootstrap a cluster */
+    if (slice_is(req->query, "complete"))
         JSON_PUT(&w, "moat_has_keys", BOOL(state_had_keys(a->state)));
     if (rpc_http_trusts(req))
         buf_append_str(json_next(&w, NULL), ON_BEHALF_TRUSTED);
@@ -37,8 +38,9 @@ static void serve_version(void *arg, struct rpc_http_request *req)
     rpc_http_answer(req, &out);
 }
 
-/* A list from before this member was added would mislead a member that joins by it. A founder lists
- * only itself until its cluster has had a leader, which a caller can refuse with ?complete. */
+/* Report whether this member's list is reliable enough to serve. A list from before this member was
+ * added would mislead a joining server. An initial member lists only itself until the cluster has
+ * elected a leader; a caller can reject such a partial list with ?complete. */
 static bool knows_members(const struct api *a, struct slice query)
 {
     if (slice_eq(query, SLICE_LIT("complete")) && state_members(a->state)->n == 0 &&
@@ -72,7 +74,8 @@ static void serve_members(void *arg, struct rpc_http_request *req)
     rpc_http_answer(req, &out);
 }
 
-/* Of what Go's expvar shows there, the part that etcd's users look for: the state of raft. */
+/* Serve /debug/vars. Of the variables that etcd exports there through Go's expvar, moat provides
+ * only the Raft status, which is what users look for. */
 static void serve_vars(void *arg, struct rpc_http_request *req)
 {
     const struct api *a = api_of(arg);
@@ -96,8 +99,8 @@ static void serve_metrics_to_users(void *arg, struct rpc_http_request *req)
     serve_to_users(arg, req, serve_metrics);
 }
 
-/* An etcd that takes this member for one of its own. It logs what it makes of the answer, and tries
- * for ever. */
+/* Reject an etcd server that tries to connect as a Raft peer. etcd logs the response and retries
+ * forever, so warn only once. */
 static void serve_etcd(void *arg, struct rpc_http_request *req)
 {
     struct web *w = arg;
@@ -150,7 +153,7 @@ static const struct rpc_route peer_routes[] = {
     {"/readyz/serializable_read", serve_checks, "GET"}
 /* clang-format on */
 
-/* What --listen-metrics-urls serves, as in etcd. */
+/* The routes of --listen-metrics-urls, the same as in etcd. */
 static const struct rpc_route metrics_routes[] = {HEALTH_ROUTES, {"/metrics", serve_metrics}};
 
 const struct rpc_route web_routes[] = {
@@ -164,7 +167,7 @@ const struct rpc_route web_routes[] = {
 };
 const size_t web_route_count = ARRAY_LEN(web_routes);
 
-/* ---- Ports that have routes and nothing else ---- */
+/* ---- The metrics and peer ports, which serve only plain HTTP routes ---- */
 
 void web_init(struct web *w, struct api *api, struct v2_api *v2, const struct web_options *opt)
 {
