@@ -18,7 +18,7 @@ struct copying {
     struct env *env;
     struct disk *disk;
     struct datadir from;
-    char *work; /* the data directory of the copy, until that is complete */
+    char *work; /* temporary data directory of the copy, until the copy is complete */
     struct datadir to;
     struct err *err;
 };
@@ -37,7 +37,7 @@ static enum rc make_work(const struct copying *c)
     return rc;
 }
 
-/* ---- From a stopped server ---- */
+/* ---- Copying from a stopped server ---- */
 
 static enum rc copy_file(const struct copying *c, const char *from, const char *to)
 {
@@ -92,10 +92,11 @@ static enum rc copy_stopped(const struct copying *c)
     return rc == RC_OK ? recover_take(&place, &report, c->err) : rc;
 }
 
-/* ---- From a running one ---- */
+/* ---- Copying from a running server ---- */
 
-/* There are no default endpoints here: all servers with default flags have one cluster ID, so
- * another one could pass for this. */
+/* Verify that --endpoints leads to the cluster that owns the data directory. There is no default
+ * endpoint: all servers with default flags have the same cluster ID, so a wrong server could pass
+ * this check. */
 static enum rc check_server(const struct copying *c, const struct import_live_options *live)
 {
     struct pb_status_response status = {0};
@@ -130,7 +131,7 @@ static enum rc copy_running(const struct copying *c)
                                              .until_caught_up = true};
     AUTO(mem_free_at) char *data = mem_printf("--data-dir=%s", c->work);
     AUTO(mem_free_at)
-    char *token = /* of which the new cluster's ID is made */
+    char *token = /* the new cluster's ID is derived from this token */
         mem_printf("--initial-cluster-token=backup-%" PRIx64, rng_u64(c->env->rng));
     AUTO(conf_fini) struct conf conf = {0};
     enum conf_action action;
@@ -139,7 +140,8 @@ static enum rc copy_running(const struct copying *c)
     enum rc rc = check_server(c, &live);
     if (rc == RC_OK)
         rc = make_work(c);
-    /* The server's variables, such as ETCD_WAL_DIR, are not meant for the copy. */
+    /* Use an empty environment: the server's variables, such as ETCD_WAL_DIR, must not apply to the
+     * copy. */
     if (rc == RC_OK)
         rc = conf_load(2, (char *[]){data, token}, none, &conf, &action, c->err);
     if (rc == RC_OK)
@@ -147,7 +149,7 @@ static enum rc copy_running(const struct copying *c)
     return rc;
 }
 
-/* ---- Both ---- */
+/* ---- Steps common to both cases ---- */
 
 static enum rc check_unused(const struct copying *c, const char *dir)
 {
@@ -183,7 +185,8 @@ static enum rc find_places(struct copying *c)
     return rc == RC_OK ? check_unused(c, c->to.wal) : rc;
 }
 
-/* The lock keeps a server from starting on the files while they are read. */
+/* Copy the data. Locking the database keeps a server from starting while the files are read. If the
+ * lock is already held, a server is running. */
 static enum rc copy(const struct copying *c)
 {
     struct file *db = NULL;
@@ -229,7 +232,7 @@ enum rc backup_make(const struct backup_make_options *what, struct err *err)
         rc = copy(&c);
     if (rc == RC_OK)
         rc = publish(&c);
-    (void)rmdir(work); /* if it is empty */
+    (void)rmdir(work); /* fails harmlessly if the directory is not empty */
     if (rc == RC_OK)
         rc = disk_sync_dir(c.disk, what->backup_dir, err);
     datadir_fini(&c.from);

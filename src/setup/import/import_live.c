@@ -16,7 +16,7 @@
 #include <unistd.h>
 
 #define TICK_NS      UINT64_C(1000000000)
-#define REPORT_TICKS 10 /* between two lines, where nobody looks */
+#define REPORT_TICKS 10 /* ticks between progress lines if stderr is not a terminal */
 #define LEASES_MAX   1000000u
 
 struct live {
@@ -27,10 +27,10 @@ struct live {
     struct client_watch *watch;
     struct timer tick;
     unsigned ticks;
-    size_t leases; /* copied in the end */
-    int signals;   /* a descriptor */
-    bool talk;     /* somebody looks at the terminal */
-    enum rc rc;    /* of the tick */
+    size_t leases; /* number of leases copied at the end */
+    int signals;   /* signalfd for the stop signals */
+    bool talk;     /* stderr is a terminal */
+    enum rc rc;    /* first error from on_tick */
     struct err *err;
 };
 
@@ -62,8 +62,8 @@ static enum rc receive(struct live *v, int fd)
     return rc == RC_OK ? RC_OK : err_set(v->err, rc, "cannot save the snapshot: %s", rc_text(rc));
 }
 
-/* The temporary file is beside the future data directory. Its name is removed at once, so nothing
- * remains of it in any case. */
+/* Download and restore a snapshot. The temporary file is created next to the future data directory
+ * and unlinked immediately, so it never remains after a failure. */
 static enum rc copy_snapshot(struct live *v, struct import_result *out)
 {
     AUTO(mem_free_at) char *path = mem_printf("%s.snapshot.part", v->conf->data_dir);
@@ -86,7 +86,7 @@ static enum rc copy_snapshot(struct live *v, struct import_result *out)
     return rc;
 }
 
-/* ---- Following ---- */
+/* ---- Following the source's changes ---- */
 
 static void report(const struct live *v)
 {
@@ -129,7 +129,8 @@ static enum rc take_events(struct live *v, const struct pb_watch_response *r)
     return follow_apply(v->follow, r->events, r->events_n, v->err);
 }
 
-/* Follow up to that revision (0: until told to switch). */
+/* Apply the source's changes up to `revision`. If `revision` is 0, continue until a stop signal
+ * arrives. */
 static enum rc follow_until(struct live *v, int64_t revision)
 {
     enum rc rc = RC_OK;
@@ -153,7 +154,7 @@ static enum rc follow_until(struct live *v, int64_t revision)
     return rc;
 }
 
-/* ---- The end ---- */
+/* ---- Finishing the import ---- */
 
 static enum rc one_lease(struct live *v, int64_t id, struct pb_lease *out)
 {
@@ -165,13 +166,13 @@ static enum rc one_lease(struct live *v, int64_t id, struct pb_lease *out)
     if (rc != RC_OK)
         return connect_explain(&v->remote, rc, v->err);
     *out = (struct pb_lease){.id = r.ttl > 0 ? id : 0, .ttl = r.granted_ttl};
-    /* Never less than was promised. */
+    /* The reported TTL is rounded down. Add a second, so that the lease does not expire early. */
     if (r.ttl < r.granted_ttl)
         out->remaining_ttl = r.ttl + 1;
     return RC_OK;
 }
 
-/* Watches do not report leases, so ask for them. */
+/* Copy the leases with separate requests, because watches do not report them. */
 static enum rc copy_leases(struct live *v)
 {
     const struct pb_lease_leases_request ask = {0};
@@ -209,7 +210,7 @@ static enum rc replicate_changes(struct live *v)
     v->remote.loop.stop_fd = v->signals;
     enum rc rc = v->opt->until_caught_up ? RC_OK : follow_until(v, 0);
     (void)process_take_stop(v->signals); /* a second signal cancels the remaining requests */
-    /* Told to switch: first copy everything that the other server has by now. */
+    /* Before finishing, copy all changes up to the source's current revision. */
     struct pb_response_header last = {0};
     if (rc == RC_OK) {
         rc = calls_get_header(&v->remote.calls, (struct slice){0}, &last);

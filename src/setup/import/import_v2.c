@@ -12,11 +12,11 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-#define POLL_MS         20u /* between looks at a server that starts */
+#define POLL_MS         20u /* interval between polls of a starting server */
 #define PROGRESS_MS     200u
 #define IN_ORDER_DIGITS 20u
 
-/* A server, and the nodes that it has. */
+/* The source or destination server, and the v2 nodes read from it. */
 struct side {
     const char *urls;
     struct blocking_loop loop;
@@ -27,7 +27,7 @@ struct side {
     struct client_v2_node *nodes; /* sorted by key, without the root */
     size_t n;
     uint64_t index;
-    uint64_t read_ns; /* since when the times to live count */
+    uint64_t read_ns; /* when the nodes were read; their TTLs count from then */
 };
 
 struct copying {
@@ -36,8 +36,8 @@ struct copying {
     struct side to;
     struct conf *conf;
     struct temp_server server;
-    size_t expired;       /* keys whose time was over before they were written */
-    uint64_t progress_ns; /* when it is shown next; BLOCKING_FOREVER: there is no terminal */
+    size_t expired;       /* number of keys that expired before they were written */
+    uint64_t progress_ns; /* next progress update; BLOCKING_FOREVER without a terminal */
     struct err *err;
 };
 
@@ -113,7 +113,7 @@ static enum rc get_key(struct side *s, const char *key, bool recursive, struct c
     return client_v2_keys(s->client, &op, &s->arena, out, &s->failure);
 }
 
-/* NOLINTNEXTLINE(misc-no-recursion): CLIENT_V2_DEPTH_MAX bounds it */
+/* NOLINTNEXTLINE(misc-no-recursion): CLIENT_V2_DEPTH_MAX limits the depth */
 static void flatten(const struct client_v2_node *node, struct buf *out)
 {
     if (node->key.n > 1)
@@ -128,7 +128,7 @@ static int by_key(const void *a, const void *b)
                      ((const struct client_v2_node *)b)->key);
 }
 
-/* What the root lists, and the hidden nodes that are named. */
+/* Read all nodes below the root, plus the hidden nodes named in --v2-hidden. */
 static enum rc read_side(struct copying *c, struct side *s)
 {
     struct buf all = {0};
@@ -152,13 +152,13 @@ static enum rc read_side(struct copying *c, struct side *s)
     if (!s->nodes)
         return rc;
     qsort(s->nodes, n, sizeof(*s->nodes), by_key);
-    for (size_t i = 0; i < n; i++) /* a name may be of a node that is listed anyway */
+    for (size_t i = 0; i < n; i++) /* remove duplicates: --v2-hidden may name a visible node */
         if (s->n == 0 || by_key(&s->nodes[s->n - 1], &s->nodes[i]) != 0)
             s->nodes[s->n++] = s->nodes[i];
     return rc;
 }
 
-/* The index grows with each change of the store, also of a hidden key. */
+/* Read the store's index. It increases with every change, including changes to hidden keys. */
 static enum rc read_index(struct copying *c, struct side *s, uint64_t *out)
 {
     struct client_v2_event e;
@@ -194,14 +194,15 @@ static enum rc check_destination(struct copying *c)
 
 /* ---- Writing ---- */
 
-/* Seconds that a node has left, rounded up; 0: its time is over. */
+/* Return the node's remaining TTL in seconds, rounded up, or 0 if the node has expired. */
 static uint64_t ttl_left(const struct copying *c, const struct client_v2_node *node)
 {
     uint64_t gone_s = (blocking_now_ns() - c->from.read_ns) / NS_PER_S;
     return node->ttl_s > gone_s ? node->ttl_s - gone_s : 0;
 }
 
-/* Will what is in a directory bring it into being? A key with a time may be gone by its turn. */
+/* Report whether writing the directory's children will create it implicitly. Keys with a TTL do not
+ * count, because they may expire before they are written. */
 static bool is_implied(const struct client_v2_node *dir)
 {
     for (size_t i = 0; i < dir->nodes_n; i++)
@@ -210,7 +211,8 @@ static bool is_implied(const struct client_v2_node *dir)
     return false;
 }
 
-/* Keys, and the directories that nothing else makes. */
+/* Start writing a key, or a directory that is not created implicitly. Return NULL if nothing needs
+ * to be written. */
 static struct client_v2_call *write_leaf(struct copying *c, const struct client_v2_node *node)
 {
     const struct client_v2_op op = {.verb = CLIENT_V2_SET,
@@ -229,7 +231,8 @@ static struct client_v2_call *write_leaf(struct copying *c, const struct client_
     return client_v2_keys_begin(c->to.client, &op);
 }
 
-/* Directories get their times last: one that expired meanwhile would come back without. */
+/* Start setting a directory's TTL. This is done last, because a directory that expired during the
+ * import would be created again without a TTL. */
 static struct client_v2_call *write_time(struct copying *c, const struct client_v2_node *node)
 {
     uint64_t left_s = ttl_left(c, node);
@@ -247,7 +250,8 @@ struct slot {
     const struct client_v2_node *node;
 };
 
-/* RC_OK: the slot is free. */
+/* Collect the result of the slot's write. RC_OK means that the slot is free, and RC_AGAIN that the
+ * write is still running. */
 static enum rc finish_write(struct copying *c, struct slot *slot)
 {
     AUTO(arena_fini) struct arena arena = {0};
@@ -257,7 +261,8 @@ static enum rc finish_write(struct copying *c, struct slot *slot)
         return rc;
     client_v2_call_free(slot->call);
     slot->call = NULL;
-    /* A key has made the directory first; or it has gone with one above it. */
+    /* Ignore two errors for a directory: writing a key has already created it, or it has expired
+     * together with its parent. */
     unsigned code = rc == RC_INVALID && slot->node->dir ? c->to.failure.code : 0;
     if (rc == RC_OK || code == CLIENT_V2_NODE_EXISTS || code == CLIENT_V2_KEY_NOT_FOUND)
         return RC_OK;
@@ -272,7 +277,8 @@ static void show_progress(struct copying *c, size_t done)
     c->progress_ns = blocking_deadline(PROGRESS_MS);
 }
 
-/* Many at once, so that they share the server's syncs. */
+/* Call `write` for every node. Many writes run concurrently, so that they share the server's disk
+ * syncs. */
 static enum rc write_all(struct copying *c,
                          struct client_v2_call *(*write)(struct copying *c,
                                                          const struct client_v2_node *node))
@@ -313,7 +319,8 @@ static enum rc prepare_server(struct copying *c)
     return temp_server_open(&c->server, c->conf, c->err);
 }
 
-/* To read its data may take any time; then it listens. */
+/* Start the temporary server and wait until it responds. The timeout starts only once the server
+ * listens, because loading its data can take any time. */
 static enum rc await_server(struct copying *c)
 {
     uint64_t deadline_ns = blocking_deadline(IMPORT_V2_START_MS);
@@ -340,7 +347,8 @@ static enum rc await_server(struct copying *c)
 
 /* ---- The report ---- */
 
-/* Has the key a number that in-order keys of the copy have not reached yet? */
+/* Report whether this is an in-order (queue) key whose number is higher than the destination's
+ * index. */
 static bool is_ahead(struct slice key, uint64_t index)
 {
     char digits[IN_ORDER_DIGITS + 2];
