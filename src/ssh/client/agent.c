@@ -62,13 +62,14 @@ static bool exchange(int fd, struct slice request, struct buf *answer)
            recv(fd, buf_extend(answer, n), n, MSG_WAITALL) == (ssize_t)n;
 }
 
-/* answer gets what follows the expected type. */
+/* Send a request to the agent and check the response's type. `answer` receives the response without
+ * its type byte. */
 static enum rc call(int fd, struct slice request, unsigned expected, struct buf *answer,
                     struct err *err)
 {
     wait_at_most(fd, expected == SIGN_RESPONSE ? AGENT_SIGN_S : AGENT_LIST_S);
     if (!exchange(fd, request, answer)) {
-        shutdown(fd, SHUT_RDWR); /* a late answer must not pass for that to the next request */
+        shutdown(fd, SHUT_RDWR); /* a late response must not be mistaken for the next one */
         return err_set(err, RC_CLOSED, "communication with agent failed");
     }
     if (rd_u8(&(struct rd){.in = buf_slice(answer)}) != expected)
@@ -86,7 +87,7 @@ enum rc agent_bind(int fd, const struct ssh_binding *binding, struct err *err)
     ssh_wr_string(&request, binding->host_key);
     ssh_wr_string(&request, binding->session_id);
     ssh_wr_string(&request, binding->signature);
-    buf_append_u8(&request, false); /* it is for a login, not for agent forwarding */
+    buf_append_u8(&request, false); /* is_forwarding: false, because this binding is for a login */
     return call(fd, buf_slice(&request), SUCCESS, &answer, err);
 }
 
@@ -123,7 +124,7 @@ enum rc agent_sign(int fd, struct slice blob, const char *algorithm, struct slic
     if (rc != RC_OK)
         return rc;
     struct slice signature = ssh_rd_string(&(struct rd){.in = buf_slice(&answer)});
-    if (!ssh_signature_is_by(signature, algorithm)) /* old ones ignore the flags, and use SHA-1 */
+    if (!ssh_signature_is_by(signature, algorithm)) /* old agents ignore the flags and use SHA-1 */
         return err_set(err, RC_UNSUPPORTED, "the SSH agent cannot sign with the algorithm %s",
                        algorithm);
     buf_append_slice(out, signature);

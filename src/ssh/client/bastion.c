@@ -19,7 +19,8 @@ static struct layer *on_started(void *arg, struct io_conn *c)
     return bastion_dial_attach(arg);
 }
 
-/* The program does not report whether its channel was opened, so only one target can be tried. */
+/* Run --ssh-command for a dial. The command does not report whether its channel was opened, so only
+ * one target address can be tried. */
 static void run_command(struct bastion *b, struct bastion_dial *d)
 {
     char text[ADDRESS_TEXT_MAX];
@@ -56,7 +57,7 @@ static void on_soon(struct timer *t)
     }
 }
 
-/* ---- The route ---- */
+/* ---- The io_route callbacks ---- */
 
 static struct bastion *bastion_of(struct io_route *r)
 {
@@ -140,7 +141,8 @@ static const char *route_delay(const void *attempt)
                : "the SSH server has not answered, or the SSH login has not finished";
 }
 
-/* After this turn, in which the channels send their last words. */
+/* Close the sessions after this loop iteration, so that the channels can send their remaining data
+ * first. */
 static void route_drain(struct io_route *r)
 {
     bastion_of(r)->draining = true;
@@ -159,12 +161,13 @@ static void route_free(struct io_route *r)
     free(b);
 }
 
-/* ---- From outside ---- */
+/* ---- Public functions ---- */
 
 struct bastion_options bastion_options_of(const struct flag_values *flags)
 {
     const char *url = flag_string(flags, "ssh-url");
-    /* Who gives any of these expects SSH, and must not be connected without it. */
+    /* A user who passes any of these flags expects SSH, so never fall back to a direct
+     * connection. */
     bool wanted = *url || flag_changed(flags, "ssh-url") || flag_changed(flags, "ssh-hostkey") ||
                   flag_changed(flags, "ssh-id") || flag_changed(flags, "ssh-command");
     return (struct bastion_options){.url = {wanted ? url : NULL, flag_string(flags, "ssh-hostkey"),
@@ -181,7 +184,8 @@ static void add_pair(struct bastion *b, const char *name, const char *value)
     sshconf_texts_add(&b->command, &b->arena, value);
 }
 
-/* Only the command is read by the shell. What the URL leaves open, ssh's settings decide. */
+/* Build the argument list for --ssh-command. The shell interprets only the command, not the
+ * appended arguments. Settings that the URL omits come from ssh's own configuration. */
 static enum rc prepare_command(struct bastion *b, const char *command, const char *hostkey,
                                struct err *err)
 {
@@ -201,7 +205,7 @@ static enum rc prepare_command(struct bastion *b, const char *command, const cha
     return RC_OK;
 }
 
-/* Without any key no server need be troubled. */
+/* Fail early, without contacting a server, if no usable key exists. */
 static enum rc check_keys(struct bastion *b, struct sshconf_host *host, struct err *err)
 {
     AUTO(buf_fini) struct buf why = {0};
@@ -209,7 +213,8 @@ static enum rc check_keys(struct bastion *b, struct sshconf_host *host, struct e
         bastion_settings_unattend(host);
     struct keyring_offer *offer =
         keyring_offer_new(b->keyring, &(struct keyring_options){.host = host});
-    if (b->per_host && !b->unattended) /* the logins run against the deadlines of calls */
+    /* prompt now, before the logins count against RPC deadlines */
+    if (b->per_host && !b->unattended)
         keyring_offer_unlock_first(offer);
     if (keyring_offer_key(offer, 0).n == 0)
         keyring_offer_explain(offer, NULL, false, &why);
@@ -217,7 +222,8 @@ static enum rc check_keys(struct bastion *b, struct sshconf_host *host, struct e
     return why.n == 0 ? RC_OK : bastion_join_lines(err, RC_PERMISSION, buf_slice(&why));
 }
 
-/* The hosts are not known yet, and without --ssh-id each can have its own key in ssh_config. */
+/* With %h, check the key only if --ssh-id is given. The hosts are not known yet, and each may have
+ * its own key in ssh_config. */
 static enum rc prepare_per_host(struct bastion *b, struct err *err)
 {
     const struct tunnel_url any = {.url = "localhost", .id = b->url.id};
@@ -237,7 +243,7 @@ static enum rc prepare_one_host(struct bastion *b, struct err *err)
     enum rc rc = check_keys(b, h->settings.host, err);
     if (rc != RC_OK || b->unattended)
         return rc;
-    bastion_host_log_in(h); /* now, so that a passphrase is not typed against a call's deadline */
+    bastion_host_log_in(h); /* now, so that a passphrase prompt does not use up an RPC deadline */
     while (h->link && !link_session(h->link))
         (void)io_loop_wait(b->loop, TIMERS_NEVER, -1);
     return h->link ? RC_OK : err_set(err, h->failure.rc, "%s", h->failure.text);

@@ -1,8 +1,9 @@
-/* Opens the channel of one dial.
+/* Opens the SSH channel for one dial.
  *
- * With %h, the SSH host is the machine that was dialed, and the server may listen on loopback or
- * only on the dialed address. Loopback is tried first, because it needs no name lookup and no
- * firewall or NAT drops it silently. The choice is remembered, because sshd logs every refusal. */
+ * With %h, the SSH host is the machine that was dialed, and the server there may listen on loopback
+ * or only on the dialed address. Loopback is tried first, because it needs no name lookup and no
+ * firewall or NAT drops it silently. The working target is remembered, because sshd logs every
+ * refusal. */
 #include "core/base/mem.h"
 #include "ssh/client/bastion_inner.h"
 #include "ssh/client/direct.h"
@@ -31,7 +32,7 @@ struct layer *bastion_dial_attach(struct bastion_dial *d)
     return layer;
 }
 
-/* ---- The choice of the target ---- */
+/* ---- Choosing the target address ---- */
 
 static bool has_two_targets(const struct bastion_dial *d)
 {
@@ -70,7 +71,8 @@ static struct layer *on_opened(void *arg, struct ssh_channel *c, const struct ad
     if (d->opt.stall_ms != IO_STALL_NEVER)
         ssh_channel_limit_drain(c, d->opt.stall_ms ? d->opt.stall_ms : IO_WRITE_STALL_MS_MAX);
     if (has_two_targets(d)) {
-        remember_target(d, d->target); /* the user chose no loopback name, so there is no note */
+        /* no note, because the user did not choose the loopback name */
+        remember_target(d, d->target);
     } else if (note && !b->noted) {
         AUTO(mem_free_at) char *line = mem_printf("note: %s", note);
         bastion_notice(b, d->host->settings.host->hostname, line);
@@ -81,8 +83,8 @@ static struct layer *on_opened(void *arg, struct ssh_channel *c, const struct ad
 
 static void open_target(struct bastion_dial *d);
 
-/* Report the refusal that tells the user more. If one target was permitted, the SSH server's rules
- * may be right, and the usual cause is that the server behind it is not running. */
+/* Both targets were refused; report the more informative refusal. If sshd permitted one target, its
+ * rules are probably right, and the usual cause is that the server on that port is not running. */
 static void fail_both(struct bastion_dial *d, enum rc rc, const char *why)
 {
     char addr[ADDRESS_TEXT_MAX];
@@ -103,7 +105,8 @@ static void fail_both(struct bastion_dial *d, enum rc rc, const char *why)
     bastion_dial_fail(d, reports_last ? rc : d->failure.rc, (const char *)text.p);
 }
 
-/* With a list of hosts, either refusal usually means that the member's server is stopped. */
+/* Fail a dial to a listed host. Both "prohibited" and "connect failed" usually mean that the
+ * member's server is stopped. */
 static void fail_listed(struct bastion_dial *d, bool permitted)
 {
     AUTO(mem_free_at)
@@ -163,7 +166,7 @@ void bastion_dial_cancel(struct bastion_dial *d)
 {
     if (d->opening) {
         direct_cancel(d->opening);
-        remember_target(d, BASTION_LOOPBACK); /* the other target may be dropped silently */
+        remember_target(d, BASTION_LOOPBACK); /* a firewall may silently drop the other target */
     }
     list_remove(&d->item);
     free(d);

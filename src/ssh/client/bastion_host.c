@@ -1,5 +1,5 @@
-/* The session to one SSH host. It is opened when a dial needs it, and again after it is lost. Hosts
- * share nothing that can make one wait for another. */
+/* Maintains the session to one SSH host. The session is opened when a dial needs it, and again
+ * after it is lost. Hosts are independent, so a slow host never delays another. */
 #include "core/base/compare.h"
 #include "core/base/ip.h"
 #include "core/base/mem.h"
@@ -40,7 +40,7 @@ static void release(struct bastion_host *h)
 {
     struct list all;
     if (!h->link && h->failure.rc == RC_FOREIGN && bastion_refresh_begin(h->bastion))
-        return; /* the next list may have the host's key */
+        return; /* the refreshed list may contain the host's key */
     list_init(&all);
     list_move_all(&all, &h->waiting);
     for (struct list *item; (item = list_pop(&all));) {
@@ -54,16 +54,16 @@ static void release(struct bastion_host *h)
 
 /* ---- Failures ---- */
 
-/* An unattended program without a log, such as a server at its start, reports only the dial's
- * error.
- */
+/* Report whether to suppress notices. An unattended program without a log, such as a starting
+ * server, reports only the dial's error. */
 static bool is_quiet(const struct bastion_host *h)
 {
     const struct bastion *b = h->bastion;
     return b->per_host && (b->unattended || b->has_list) && !b->env->log;
 }
 
-/* A command prints the error of its dial, so it shows only what does not fit there, and once. */
+/* Log a failure, rate-limited. A command without a log already prints the dial's error, so it shows
+ * only host key failures, which are too long for that error, and shows them once. */
 static void log_failure(struct bastion_host *h, enum rc rc, const char *why)
 {
     bool has_log = h->bastion->env->log;
@@ -113,7 +113,8 @@ static void on_closed(void *arg, enum rc rc, const char *why)
     h->link = NULL;
     if (h->bastion->has_list)
         why = bastion_listed_closed(h, rc, why);
-    /* A session is also closed when the server restarts its connections after a snapshot. */
+    /* Do not log a normal close, which also happens when the server restarts its connections after
+     * a snapshot. */
     if (rc != RC_CANCELED && !(was_ready && rc == RC_CLOSED))
         log_failure(h, rc, why);
     note_failure(h, rc, why);
@@ -130,8 +131,9 @@ static void on_notice(void *arg, const char *line, bool show)
         bastion_notice(h->bastion, hostname_of(h), line);
 }
 
-/* TCP doubles the time between its retransmissions, so after an outage a new connection works
- * sooner than an old one. Name lookups and proxies keep their longer time limits. */
+/* Use short timeouts for peer connections. TCP doubles its retransmission interval, so after an
+ * outage a new connection works sooner than the old one. Name lookups and proxies keep their longer
+ * timeouts. */
 static void shorten_timeouts(struct sshconf_host *host, struct link_options *opt)
 {
     host->alive_interval_s = (uint32_t)min_u64(host->alive_interval_s, BASTION_PEER_PROBE_S);
@@ -167,19 +169,21 @@ static bool is_unlocked(const char *path)
 void bastion_settings_unattend(struct sshconf_host *host)
 {
     host->batch_mode = true;
-    /* The loop stands still while an agent is asked, so a server asks none without need. */
+    /* A request to the SSH agent blocks the event loop, so skip the agent if the key file needs no
+     * passphrase. */
     if (host->identities_only && host->identity_files.n > 0 &&
         is_unlocked(host->identity_files.at[0]))
         host->agent = NULL;
-    /* An interval that suits terminals would leave a member cut off for minutes. */
+    /* Limit the keepalive settings. Values that suit interactive sessions would leave a member
+     * disconnected for minutes. */
     if (host->alive_interval_s == 0 || host->alive_interval_s > BASTION_PROBE_S_MAX)
         host->alive_interval_s = BASTION_PROBE_S_MAX;
     if (host->alive_count_max == 0 || host->alive_count_max > BASTION_PROBES_MAX)
         host->alive_count_max = BASTION_PROBES_MAX;
 }
 
-/* ssh_config can run commands and look up names, so it is read on a lookup thread. The thread may
- * outlive the bastion, and has its own copy of everything that it uses. */
+/* A job that reads ssh_config on a lookup thread, because ssh_config can run commands and look up
+ * names. The thread may outlive the bastion, so the job has its own copy of everything it uses. */
 struct resolution {
     struct lookup lookup;
     struct bastion_host *owner;
@@ -252,7 +256,8 @@ static void resolve_settings(struct bastion_host *h)
     lookup_begin(b->loop, &r->lookup);
 }
 
-/* A corrected ssh_config takes effect without a restart. */
+/* Report whether to resolve the settings again before a login, so that a corrected ssh_config takes
+ * effect without a restart. */
 static bool needs_settings(const struct bastion_host *h)
 {
     return h->bastion->per_host &&
@@ -284,7 +289,8 @@ static void on_soon(struct timer *t)
     }
 }
 
-/* Nothing reports the removal of a member, but its connections are closed and no new ones come. */
+/* Close and free an idle host. The bastion is not notified when a member is removed; it only sees
+ * that the member's connections end and no new dials arrive. */
 static void on_idle(struct timer *t)
 {
     struct bastion_host *h = CONTAINER_OF(t, struct bastion_host, idle);
@@ -301,7 +307,7 @@ static void on_idle(struct timer *t)
     env_after(h->bastion->env, &h->idle, (uint64_t)BASTION_IDLE_MS * NS_PER_MS);
 }
 
-/* ---- From outside ---- */
+/* ---- Functions for the other bastion files ---- */
 
 struct bastion_host *bastion_host_new(struct bastion *b, const char *name)
 {

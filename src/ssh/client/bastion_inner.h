@@ -1,7 +1,8 @@
 /* bastion_inner - the definitions that the files of the bastion share. Private to this folder.
  *
- * bastion.c is the loop's route and chooses the SSH host for each dial. bastion_host.c keeps the
- * session to one SSH host. bastion_channel.c opens a dial's channel on that session. */
+ * A dial is one outgoing connection attempt (net/io/dial.h). bastion.c receives the event loop's
+ * dials and chooses the SSH host for each. bastion_host.c maintains the session to one SSH host.
+ * bastion_channel.c opens a dial's channel on that session. */
 #ifndef MOAT_SSH_CLIENT_BASTION_INNER_H
 #define MOAT_SSH_CLIENT_BASTION_INNER_H
 
@@ -13,14 +14,14 @@
 #include <pthread.h>
 
 struct bastion_refresh {
-    void (*call)(const char *dir); /* NULL if the list is never refreshed */
+    void (*call)(const char *dir); /* refreshes the host list; NULL if it is never refreshed */
     const char *dir;
     pthread_t thread;
-    bool running; /* the thread has to be joined */
+    bool running; /* the thread was started and has not been joined yet */
     _Atomic bool finished;
-    _Atomic bool ending;         /* the program waits for the thread */
+    _Atomic bool ending;         /* the program is exiting and waits for the thread */
     bool failed;                 /* set by the thread */
-    unsigned failures;           /* in a row */
+    unsigned failures;           /* number of consecutive failed refreshes */
     uint64_t grace_ns;           /* the call is not canceled before this time */
     uint64_t allowed_ns, due_ns; /* the earliest and the latest start of the next call */
     struct timer timer;
@@ -32,9 +33,9 @@ struct bastion {
     struct env *env;
     struct arena arena;
     struct tunnel_url url; /* the strings are in the arena */
-    struct host_url parts; /* of the URL */
+    struct host_url parts; /* the parsed URL */
     bool per_host;         /* the URL contains %h */
-    bool has_list;         /* see ssh/client/host_list.h */
+    bool has_list;         /* the hosts come from a list (ssh/client/host_list.h) */
     bool accepts_unlisted;
     bool fails_over;
     bool try_names;
@@ -52,27 +53,28 @@ struct bastion {
     struct timer soon;    /* handles the deferred dials */
 };
 
-/* The addresses that the SSH host can be asked to connect to for a dial with %h. */
+/* With %h, the address that the SSH server is asked to connect to: localhost, or the dialed host's
+ * own name. */
 enum bastion_target { BASTION_LOOPBACK, BASTION_OWN_NAME };
 
 struct bastion_dial {
-    struct list item; /* in the list where it waits, if any */
+    struct list item; /* in bastion.deferred or bastion_host.waiting, if waiting */
     struct io_dial_options opt;
     struct address addr;
     char ssh_host[ADDRESS_NAME_MAX];
     struct bastion_host *host; /* NULL for a deferred dial */
     struct direct *opening;
-    enum bastion_target target; /* that is being tried */
+    enum bastion_target target; /* the target that is being tried */
     /* Why the dial is impossible, or why its first target was refused. */
     struct err failure;
 };
 
 /* ---- bastion_channel.c ---- */
 
-/* Each of these two ends the dial and frees it. */
+/* Both of the following functions end the dial and free it. */
 void bastion_dial_fail(struct bastion_dial *d, enum rc rc, const char *why);
 struct layer *bastion_dial_attach(struct bastion_dial *d);
-/* Open the dial's channel on the ready session of its host. */
+/* Open the dial's channel. The session to its SSH host must be ready. */
 void bastion_dial_open(struct bastion_dial *d);
 void bastion_dial_cancel(struct bastion_dial *d);
 
@@ -92,7 +94,8 @@ struct bastion_host {
     struct bastion *bastion;
     char name[ADDRESS_NAME_MAX];
     struct bastion_settings settings;
-    /* The settings before. A link to a jump host ends a moment after the link that used it. */
+    /* The previous settings. They are kept because a link to a jump host still uses them briefly
+     * after the main link has closed. */
     struct bastion_settings previous;
     uint64_t resolved_ns;
     struct lookup *resolving;
@@ -100,36 +103,38 @@ struct bastion_host {
     struct list waiting; /* dials that wait for the session */
     struct timer soon;   /* handles the waiting dials */
     struct timer idle;
-    bool used;          /* since the idle timer was started */
-    struct err failure; /* of the last login */
-    bool rejected;      /* that failure lasts until somebody fixes it */
+    bool used;          /* a dial arrived since the idle timer was started */
+    struct err failure; /* why the last login failed or the last session ended */
+    bool rejected;      /* `failure` is permanent until an operator fixes its cause */
     struct backoff backoff;
     uint64_t retry_ns; /* no login starts before this time */
-    enum rc logged_rc; /* the last failure in the log */
+    enum rc logged_rc; /* the failure that was logged last */
     uint64_t logged_ns;
-    /* The ports for which BASTION_OWN_NAME worked last; a member has a client and a peer port. */
+    /* The ports for which BASTION_OWN_NAME worked last time. There are several because a member has
+     * a client port and a peer port. */
     uint16_t own_name_ports[4];
-    struct bastion_listed {   /* with a list of hosts */
-        uint64_t stamp;       /* of the settings for the last login */
-        struct err rejection; /* of that login, which is not repeated with the same settings */
+    struct bastion_listed { /* used only with a host list */
+        uint64_t stamp;     /* hash of the settings of the last login */
+        /* why that login was rejected; reused for a while with the same settings */
+        struct err rejection;
         uint64_t rejected_ns;
-        unsigned rejections;  /* in a row, with the same settings */
-        uint64_t unlisted_ns; /* since when the host is missing from the list, or 0 */
-        uint64_t relogin_ns;  /* when a session that may not forward is replaced, or 0 */
+        unsigned rejections;  /* consecutive rejections with the same settings */
+        uint64_t unlisted_ns; /* when the host was first missing from the list, or 0 */
+        uint64_t relogin_ns;  /* when to replace a session that may not forward, or 0 */
         unsigned relogins;
     } listed;
 };
 
-/* Add a host. With %h it frees itself once it is idle, and resolves its own settings; otherwise the
- * caller sets them. */
+/* Add an SSH host. With %h, the host resolves its own settings and frees itself once it is idle.
+ * Otherwise the caller provides the settings. */
 struct bastion_host *bastion_host_new(struct bastion *b, const char *name);
-void bastion_host_free(struct bastion_host *h); /* after its link has closed */
+void bastion_host_free(struct bastion_host *h); /* call after the host's link has closed */
 /* Queue a dial, which is handled in a later loop iteration. */
 void bastion_host_dial(struct bastion_host *h, struct bastion_dial *d);
 void bastion_host_log_in(struct bastion_host *h);
-/* Adapt resolved settings to a program that has no user and must not wait. */
+/* Adapt resolved settings to an unattended program, which cannot prompt and must not block. */
 void bastion_settings_unattend(struct sshconf_host *host);
-/* Set an error from a text of several lines. */
+/* Set `err` from a multi-line text, joined into one line. */
 enum rc bastion_join_lines(struct err *err, enum rc rc, struct slice lines);
 
 /* ---- bastion_listed.c ---- */
@@ -137,9 +142,10 @@ enum rc bastion_join_lines(struct err *err, enum rc rc, struct slice lines);
 /* Decide whether to log in with newly resolved settings. */
 MUST_USE enum rc bastion_listed_admit(struct bastion_host *h, struct sshconf_host *settings,
                                       uint64_t stamp, struct err *err);
-/* Note the end of a login or a session. Returns `why`, or a text that fits a cluster better. */
+/* Record the end of a login or session. Returns `why`, or a replacement text with advice for
+ * cluster members. */
 const char *bastion_listed_closed(struct bastion_host *h, enum rc rc, const char *why);
-/* Note whether the server has permitted a channel. */
+/* Record whether the SSH server permitted a channel. */
 void bastion_listed_note_channel(struct bastion_host *h, bool permitted);
 /* Return true if the host's ready session should be replaced. */
 bool bastion_listed_needs_login(const struct bastion_host *h);
@@ -148,10 +154,11 @@ bool bastion_listed_needs_login(const struct bastion_host *h);
 
 void bastion_refresh_init(struct bastion *b, const struct bastion_options *opt);
 void bastion_refresh_fini(struct bastion *b);
-/* Start a refresh, unless there was one recently. Returns true if one is running; every host then
- * handles its waiting dials afterwards. */
+/* Start a refresh of the host list, unless one ran recently. Returns true if a refresh is running.
+ * When it finishes, every host retries its waiting dials. */
 bool bastion_refresh_begin(struct bastion *b);
-/* After a successful login, a host that is in trouble may have left the list. */
+/* Call after a successful login. Starts a refresh if another host is failing, because that host may
+ * have been removed from the list. */
 void bastion_refresh_note_login(struct bastion *b);
 
 #endif

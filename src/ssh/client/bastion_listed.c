@@ -1,15 +1,17 @@
-/* Decides when to log in at a host from a list (ssh/client/host_list.h).
+/* Decides when to log in to a host from a host list (ssh/client/host_list.h).
  *
  * The list and the certificate can change at any moment, so they are read again soon after a
- * failure. sshd penalizes failed logins, so a rejected one is repeated early only after a change.
- */
+ * failure. sshd penalizes failed logins, so a rejected login is retried early only if one of them
+ * has changed. */
 #include "ssh/client/bastion_inner.h"
 
-/* The wait before a session is replaced grows by a step each time, up to the maximum. */
-#define RELOGIN_STEP_MS       100u
-#define RELOGIN_MS_MAX        3000u
-#define REJECTIONS_MAX        12u /* each rejection adds BASTION_BACKOFF_MS to the pause */
-#define MEMBER_REJECTIONS_MAX 3u  /* the quorum may depend on a member's next login */
+/* The delay before a session is replaced grows by RELOGIN_STEP_MS each time, up to
+ * RELOGIN_MS_MAX. */
+#define RELOGIN_STEP_MS 100u
+#define RELOGIN_MS_MAX  3000u
+#define REJECTIONS_MAX  12u /* each rejection adds BASTION_BACKOFF_MS to the pause */
+/* lower for members, because the quorum may depend on the next login */
+#define MEMBER_REJECTIONS_MAX 3u
 
 static uint64_t now_ns(const struct bastion_host *h)
 {
@@ -53,7 +55,8 @@ const char *bastion_listed_closed(struct bastion_host *h, enum rc rc, const char
     l->rejected_ns = now_ns(h);
     l->rejections +=
         l->rejections < (h->bastion->accepts_unlisted ? MEMBER_REJECTIONS_MAX : REJECTIONS_MAX);
-    if (rc == RC_INVALID || host->jump || host->proxy_url) /* another host may be the cause */
+    /* the jump host or proxy may be the cause */
+    if (rc == RC_INVALID || host->jump || host->proxy_url)
         bastion_join_lines(&l->rejection, rc, slice_str(why));
     else if (rc == RC_FOREIGN)
         err_set(&l->rejection, rc,
@@ -70,8 +73,9 @@ const char *bastion_listed_closed(struct bastion_host *h, enum rc rc, const char
     return l->rejection.text;
 }
 
-/* sshd decides at the login which ports a session may use, and permits none while the member's
- * server is stopped. Only a new login shows that the server has started. */
+/* Schedule a new login if a channel was prohibited. sshd decides at login which ports a session may
+ * use, and permits none while the member's server is stopped. Only a new session can reach the
+ * server once it has started. */
 void bastion_listed_note_channel(struct bastion_host *h, bool permitted)
 {
     struct bastion_listed *l = &h->listed;

@@ -1,6 +1,6 @@
-/* Calls bastion_options.refresh on a thread: periodically, and early when a host is in trouble.
+/* Calls bastion_options.refresh on a thread: periodically, and early when a host is failing.
  *
- * A program waits briefly for that thread at its end, because sshd penalizes abandoned logins. */
+ * At exit, the program waits briefly for that thread, because sshd penalizes abandoned logins. */
 #include "ssh/client/bastion_refresh.h"
 
 #include "core/base/compare.h"
@@ -10,8 +10,8 @@
 
 #define CHECK_MS      1000u /* how often the hosts are checked */
 #define JOIN_MS       20u   /* how often a running thread is checked */
-#define GRACE_MS      4000u /* the end of the program cancels a refresh at this age */
-#define DOUBLINGS_MAX 6u    /* of the pause after failures */
+#define GRACE_MS      4000u /* at exit, a refresh is canceled once it has run this long */
+#define DOUBLINGS_MAX 6u    /* the pause after failures doubles at most this many times */
 
 static _Thread_local struct bastion_refresh *current;
 
@@ -68,8 +68,9 @@ static void finish(struct bastion *b)
     }
 }
 
-/* If every host rejects the user, a refresh would only add failed logins. A slow login
- * counts only if a host that was dialed later already works, because the link may be slow. */
+/* Report whether a host's failure justifies an early refresh. If every host rejects the user, a
+ * refresh would only add failed logins. A slow login counts only if a host that was dialed later
+ * already works, because otherwise the network may just be slow. */
 static bool has_trouble(struct bastion *b)
 {
     bool works = false;

@@ -5,7 +5,8 @@
 #include "ssh/proto/client.h"
 #include "ssh/proto/pattern.h"
 
-/* Causes that no key of the user's would remove. */
+/* Append advice for denials that are caused by the server's settings rather than by the user's
+ * keys. */
 static void advise_on_server(const struct denial_facts *f, struct buf *out)
 {
     const struct ssh_denial *d = f->server;

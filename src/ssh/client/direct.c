@@ -5,7 +5,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#define NO_REASON "open failed" /* all that OpenSSH says */
+#define NO_REASON "open failed" /* the only reason text that OpenSSH sends */
 
 static const char *const loopback_names[] = {"localhost", "127.0.0.1", "::1"};
 
@@ -14,8 +14,8 @@ struct direct {
     struct ssh_session *session;
     struct ssh_channel *channel;
     struct address trying;
-    size_t next;       /* of loopback_names; 0 while the name that was given is tried */
-    char *prohibition; /* what the server has said to that name */
+    size_t next;       /* next index in loopback_names; 0 while the given name is tried */
+    char *prohibition; /* the server's refusal text for the given name */
 };
 
 static void open_channel(struct direct *d);
@@ -26,11 +26,12 @@ static void direct_free(struct direct *d)
     free(d);
 }
 
-/* Takes over `cause`, which may be NULL. */
+/* Report the refusal to the caller and free d. Takes ownership of `cause`, which may be NULL. */
 static void report_refusal(struct direct *d, enum ssh_refusal refusal, const char *text,
                            char *cause)
 {
-    /* What a hub adds to OpenSSH's words stands behind the bracket, for those who look for them. */
+    /* Put a hub's additional explanation after the closing parenthesis, so that scripts can still
+     * match OpenSSH's "(open failed)". */
     bool explained = slice_has_prefix(slice_str(text), SLICE_LIT(NO_REASON));
     int n = (int)strlen(explained ? NO_REASON : text);
     char *why = mem_printf("ssh: rejected: %s (%.*s)%s%s%s", ssh_refusal_text(refusal), n, text,
@@ -42,7 +43,7 @@ static void report_refusal(struct direct *d, enum ssh_refusal refusal, const cha
     direct_free(d);
 }
 
-/* The server has let another name pass than the one that was given. */
+/* Explain that the server permits another loopback name, but not the one that was given. */
 static char *of_other_name(const struct direct *d)
 {
     char given[ADDRESS_TEXT_MAX];
@@ -90,8 +91,8 @@ static struct layer *on_opened(void *arg, struct ssh_channel *c)
     return layer;
 }
 
-/* Only a hub gives these reasons, and they hold for all three names. Another try would only repeat
- * the line in its log. */
+/* Report whether the refusal applies to all three loopback names. Only a hub sends these reasons.
+ * Trying another name would only add a line to the hub's log. */
 static bool is_final(const char *prohibition)
 {
     return strstr(prohibition, "grants: [") || strstr(prohibition, "forwarding is disabled") ||
@@ -127,7 +128,8 @@ static void on_refused(void *arg, enum ssh_refusal refusal, const char *text)
         report_refusal(d, refusal, text, NULL);
     } else if (d->next > 0 && d->opt.names == DIRECT_EXPLAIN) {
         report_refusal(d, SSH_REFUSAL_PROHIBITED, d->prohibition, of_other_name(d));
-    } else if (d->trying.is_path && strcmp(text, NO_REASON) == 0) { /* sshd's answer to any cause */
+        /* sshd sends this text for every cause */
+    } else if (d->trying.is_path && strcmp(text, NO_REASON) == 0) {
         report_refusal(d, refusal, text,
                        mem_printf("the SSH server could not reach %s, or does not permit it "
                                   "(AllowStreamLocalForwarding, or the key's options)",

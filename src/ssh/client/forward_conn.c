@@ -16,13 +16,13 @@
 enum { FRONT, BACK };
 
 struct forward_conn {
-    struct layer greeter; /* stands before the front, if that speaks SOCKS */
+    struct layer greeter; /* handles the SOCKS handshake ahead of the splice's front */
     struct socks *socks;
-    bool is_asking; /* its SOCKS request is not complete */
+    bool is_asking; /* the SOCKS request is not complete yet */
     struct tunnel *tunnel;
     struct forward *forward;
     struct splice *splice;
-    struct ssh_channel *offered; /* a front that is accepted only once the target has answered */
+    struct ssh_channel *offered; /* incoming channel, accepted only once the target has connected */
     struct address origin;
     struct address target;
     uint64_t number;
@@ -58,7 +58,8 @@ static void reply(const struct forward_conn *p, enum socks_reply how)
     splice_inject(p->splice, FRONT, buf_slice(&bytes));
 }
 
-/* There will be no back. If the front has gone already, this frees the connection. */
+/* Refuse the connection because no target will be connected. If the front is already closed, this
+ * frees the connection. */
 PRINTF(3, 4) static void refuse(struct forward_conn *p, enum socks_reply how, const char *fmt, ...)
 {
     struct forward_failure failure = tunnel_failure(p->tunnel, "");
@@ -66,7 +67,7 @@ PRINTF(3, 4) static void refuse(struct forward_conn *p, enum socks_reply how, co
     va_start(args, fmt);
     vsnprintf(failure.text, sizeof(failure.text), fmt, args);
     va_end(args);
-    if (p->forward->listens) /* otherwise keep the reason why it does not */
+    if (p->forward->listens) /* otherwise keep the error that explains why it is not listening */
         p->forward->failure = failure;
     if (!p->socks)
         p->forward->failing = failure;
@@ -75,7 +76,7 @@ PRINTF(3, 4) static void refuse(struct forward_conn *p, enum socks_reply how, co
     if (!p->is_asking)
         reply(p, how);
     stop_waiting(p);
-    if (p->offered) { /* where the forward leads here is nothing that the server needs to know */
+    if (p->offered) { /* do not reveal the local target's address to the server */
         if (how == SOCKS_NOT_ALLOWED)
             ssh_channel_refuse(
                 p->offered, SSH_REFUSAL_PROHIBITED,
@@ -88,7 +89,7 @@ PRINTF(3, 4) static void refuse(struct forward_conn *p, enum socks_reply how, co
     close_end(p, BACK);
 }
 
-/* ---- To a target beyond a host ---- */
+/* ---- Local forwards: the target is reached through the SSH host ---- */
 
 static bool has_forward(const struct sshconf_host *host, const struct sshconf_forward *f)
 {
@@ -146,7 +147,7 @@ static struct layer *on_opened(void *arg, struct ssh_channel *c, const struct ad
 static void on_refused(void *arg, enum ssh_refusal refusal, const char *text, const char *why)
 {
     struct forward_conn *p = arg;
-    if (refusal == SSH_REFUSAL_LOST) { /* none of its bytes has left, so it can go another way */
+    if (refusal == SSH_REFUSAL_LOST) { /* no data was sent yet, so another session can be used */
         tunnel_changed(p->tunnel);
         wait_for_host(p);
         return;
@@ -175,7 +176,7 @@ static void open_channel(struct forward_conn *p)
         wait_for_host(p);
 }
 
-/* ---- To a target here ---- */
+/* ---- Remote forwards: the target is dialed from this machine ---- */
 
 static struct layer *on_connect(void *arg, struct io_conn *c, struct slice peer)
 {
@@ -200,8 +201,9 @@ static void on_no_connection(void *arg, enum rc rc, const char *why)
                p->target.port, why);
 }
 
-/* Permissions are compared with the normalized name, which may stand for more than they name. So
- * the address is made as specific as the permissions that fit it, if they agree. */
+/* Report whether the permissions allow *addr. They are compared with the normalized name, which may
+ * cover more addresses than a permission does. If all matching permissions narrow *addr to the same
+ * address, replace *addr with it. */
 static bool permits(const struct sshconf_texts *permissions, struct address *addr)
 {
     struct address agreed = *addr;
@@ -257,7 +259,7 @@ static void connect_target(struct forward_conn *p)
         open_channel(p);
 }
 
-/* ---- A front that speaks SOCKS ---- */
+/* ---- The SOCKS handshake ---- */
 
 static struct forward_conn *forward_conn_of(struct layer *l)
 {
@@ -329,13 +331,13 @@ static void greeter_close(struct layer *l, enum rc why)
     close_end(forward_conn_of(l), FRONT);
 }
 
-/* ---- Life ---- */
+/* ---- Creating and freeing connections ---- */
 
 static void on_timeout(struct timer *t)
 {
     struct forward_conn *p = CONTAINER_OF(t, struct forward_conn, timeout);
     if (p->is_asking) {
-        (void)front_of(&p->greeter); /* it may not have said a word */
+        (void)front_of(&p->greeter); /* attach the front, in case the client has sent nothing */
         refuse_request(p);
     } else {
         reject_conn(p);
@@ -355,7 +357,8 @@ static void on_done(void *arg, const struct splice *s, enum rc why)
     free(p);
 }
 
-/* HAProxy's "The PROXY protocol", 2.2. An origin that is no address is told as unknown. */
+/* Send a PROXY protocol version 2 header to the target (HAProxy's "The PROXY protocol", section
+ * 2.2). An origin that is not an IP address is sent as unknown. */
 static void announce(const struct forward_conn *p, const struct address *entrance)
 {
     enum { VERSION_2_PROXY = 0x21, UNKNOWN = 0, TCP_4 = 0x11, TCP_6 = 0x21 };

@@ -16,7 +16,7 @@ static struct forward *forward_of(struct list *item)
     return CONTAINER_OF(item, struct forward, item);
 }
 
-/* ---- Here ---- */
+/* ---- Local listeners ---- */
 
 static enum rc listen_at(struct forward *f, struct io_listener_options *opt, struct err *err)
 {
@@ -55,8 +55,9 @@ static void listen_on_path(struct forward *f, struct err *err)
                    path);
 }
 
-/* As with ssh it is enough that one of a name's addresses is free. But whoever has another gets
- * some of our visitors, so that is always told. A retry adds the missing address family. */
+/* Listen on the addresses of the forward's host name. As in ssh, one free address is enough. An
+ * address in use is still reported, because its owner would receive some of the forward's
+ * connections. A retry adds the missing address family. */
 static void listen_on_port(struct forward *f, enum sshconf_log level, struct err *err)
 {
     static const int families[] = {AF_UNSPEC, AF_INET, AF_INET6};
@@ -84,7 +85,8 @@ static void listen_on_port(struct forward *f, enum sshconf_log level, struct err
         if (listen_at(f, &opt, &why) == RC_OK)
             tunnel_log(t, SSHCONF_LOG_DEBUG, "Local forwarding listening on %s port %u.", host,
                        f->listen.port);
-        else if (err->rc == RC_OK || err->rc == RC_INVALID) /* that IPv6 is missing says least */
+        /* prefer any other error to "IPv6 is unavailable" */
+        else if (err->rc == RC_OK || err->rc == RC_INVALID)
             *err = why;
         f->has_family[is_6] |= why.rc == RC_OK;
         if (why.rc == RC_ADDR_IN_USE)
@@ -121,7 +123,7 @@ static void listen_here(struct timer *retry)
         tunnel_end(t, TUNNEL_FAILED);
 }
 
-/* ---- There ---- */
+/* ---- Remote listeners ---- */
 
 static struct address on_the_wire(const struct forward *f)
 {
@@ -169,7 +171,8 @@ static const char *reason_for_refusal(const struct forward *f)
            "this key may not listen on the port (permitlisten, or PermitListen in sshd_config).";
 }
 
-/* What we have had before is likely held by our own last session, which will not live long. */
+/* Handle a refused remote forward. If the forward worked before, this tunnel's previous session
+ * probably still holds the port and will time out soon, so retry quickly. */
 static void take_refusal(struct forward *f)
 {
     struct server_conn *u = f->server;
@@ -188,7 +191,7 @@ static void take_refusal(struct forward *f)
                                     : SSHCONF_LOG_INFO,
                "%s: remote port forwarding failed for listen %s\n%s: %s",
                is_fatal ? "Error" : "Warning", where, u->host->alias, f->failure.text);
-    f->listen.port = f->is->listen.port; /* if the server has chosen it, any other will do */
+    f->listen.port = f->is->listen.port; /* if the server allocated the port, accept any other */
     if (!f->has_listened)
         f->backoff.last_ms = TUNNEL_BACKOFF_MS_MAX;
     if (is_fatal)
@@ -224,14 +227,14 @@ static void request_remote_forward(struct timer *retry)
     struct ssh_session *s = server_conn_session(f->server);
     if (!s)
         return;
-    /* What the host says before it answers this probe is about the login, and explains no forward.
-     */
+    /* Send a probe first. Debug messages that arrive before its reply concern the login, and must
+     * not be taken as the reason for a refused forward. */
     if (f->server->asked++ == 0)
         ssh_request_send(s, &(struct ssh_request){SSH_REQUEST_PROBE}, on_caught_up, f->server);
     ssh_request_send(s, &(struct ssh_request){SSH_REQUEST_LISTEN, on_the_wire(f)}, on_answer, f);
 }
 
-/* ---- All of them ---- */
+/* ---- Operations on all forwards ---- */
 
 static bool listens_already(struct tunnel *t, const struct sshconf_forward *is)
 {
@@ -326,7 +329,8 @@ void forwards_on_notice(void *arg, const char *line, bool show)
         tunnel_log(u->tunnel, show ? SSHCONF_LOG_INFO : SSHCONF_LOG_DEBUG, "%s", line);
 }
 
-/* Some servers name the address that they have bound, and not the one that they were asked for. */
+/* Find the remote forward for an incoming channel. Fall back to matching only the port, because
+ * some servers report the bound address instead of the requested one. */
 static struct forward *find_granted(const struct server_conn *u, const struct address *addr)
 {
     struct forward *by_port = NULL;

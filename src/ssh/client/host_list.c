@@ -18,7 +18,8 @@ bool host_list_is_named(const struct tunnel_url *url)
     return url->url && url->hostkey && *url->hostkey == '/' && host_pattern_in_url(url->url);
 }
 
-/* A host that is not listed probably has the same port as the others. */
+/* Find a host's port and key in the list. An unlisted host gets the port of the last entry, because
+ * all hosts probably use the same port. */
 static struct entry find_entry(struct slice list, const char *name, struct arena *arena)
 {
     struct entry e = {SSH_PORT, NULL};

@@ -11,10 +11,11 @@
 #include <strings.h>
 #include <sys/stat.h>
 
-#define FAILED       "Host key verification failed.\n"
-#define CHANGED      USER_ALARM("    WARNING: REMOTE HOST IDENTIFICATION HAS CHANGED!     ")
-#define REVOKED      USER_ALARM("       WARNING: REVOKED HOST KEY DETECTED!               ")
-#define ANSWER_TRIES 10 /* a program that answers may never learn */
+#define FAILED  "Host key verification failed.\n"
+#define CHANGED USER_ALARM("    WARNING: REMOTE HOST IDENTIFICATION HAS CHANGED!     ")
+#define REVOKED USER_ALARM("       WARNING: REVOKED HOST KEY DETECTED!               ")
+/* limits the prompts, because an askpass program may repeat a bad answer forever */
+#define ANSWER_TRIES 10
 
 enum rc hostkey_pin_check(const char *pin, struct err *err)
 {
@@ -91,7 +92,8 @@ static bool refuse_changed(struct hostkey_verifier *t, const struct known_host *
                ssh_key_label(&t->key), t->fingerprint, ssh_key_label(&offending->key),
                offending->at.file, offending->at.line,
                ssh_key_fingerprint(&offending->key, fingerprint));
-    if (t->opt.host->strict_host_key_checking == SSHCONF_NO) /* ssh would go on, for a shell */
+    /* ssh would continue, but only for a shell */
+    if (t->opt.host->strict_host_key_checking == SSHCONF_NO)
         buf_append_str(&t->refusal,
                        "Port forwarding is disabled to avoid man-in-the-middle attacks.\n" FAILED);
     else
@@ -170,7 +172,7 @@ static bool refuse_swapped(struct hostkey_verifier *t)
     return false;
 }
 
-/* ---- What speaks against a key, whatever else is known ---- */
+/* ---- Checks that reject a key even if it is known ---- */
 
 const struct known_host *hostkey_revocation(const struct hostkey_verifier *t,
                                             const struct ssh_key *key)
@@ -213,7 +215,8 @@ static bool is_admissible(struct hostkey_verifier *t)
     return t->refusal.n == 0;
 }
 
-/* CheckHostIP: known_hosts must not have only other keys under the server's address. */
+/* Implement CheckHostIP: fail if known_hosts lists keys for the server's IP address, but not the
+ * presented key. */
 static bool fits_address(struct hostkey_verifier *t, enum hostkey_name name)
 {
     const struct known_hosts *known = &t->known[name];
@@ -234,11 +237,13 @@ static bool fits_address(struct hostkey_verifier *t, enum hostkey_name name)
     return false;
 }
 
-/* A line that moat cannot use, and by which the host has another key; NULL: there is none. */
+/* Return a known_hosts line that lists a different key for the host in a form that moat cannot use,
+ * or NULL. */
 static const struct known_host *find_unusable(const struct hostkey_verifier *t)
 {
     const struct known_hosts *known = &t->known[HOSTKEY_EXACT];
-    /* ssh reads these lines, and does not read a damaged one that has the server's key. */
+    /* Well-formed lines always count, because ssh can read them. Damaged lines do not count if one
+     * of them contains the server's key. */
     for (size_t i = 0; i < known->n; i++)
         if (known->at[i].kind == KNOWN_HOST_UNUSABLE && !known->at[i].is_bad)
             return &known->at[i];
@@ -247,7 +252,7 @@ static const struct known_host *find_unusable(const struct hostkey_verifier *t)
                : known_hosts_find(known, KNOWN_HOST_UNUSABLE, NULL);
 }
 
-/* ---- What speaks for it ---- */
+/* ---- Checks that accept a key ---- */
 
 static bool is_pinned(struct hostkey_verifier *t)
 {
@@ -265,7 +270,8 @@ static bool is_pinned(struct hostkey_verifier *t)
     return false;
 }
 
-/* The signature is a certificate's last string, behind its CA's key. */
+/* Check the certificate's signature algorithm against CASignatureAlgorithms. The signature is the
+ * certificate's last field, after the CA's key. */
 static bool is_signed_as_allowed(const struct hostkey_verifier *t)
 {
     const char *allowed = t->opt.host->ca_algorithms;
@@ -275,7 +281,8 @@ static bool is_signed_as_allowed(const struct hostkey_verifier *t)
            ssh_algorithms_agree(SSH_FOR_USERS, ssh_rd_string(&signature), slice_str(allowed));
 }
 
-/* The line of the CA that vouches for the key; NULL: none does, and the key stands for itself. */
+/* Return the @cert-authority line that validates the host certificate. If there is none, return
+ * NULL; the key is then checked as a plain key. */
 static const struct known_host *find_authority(struct hostkey_verifier *t)
 {
     struct clock *clock = io_loop_env(t->opt.loop)->clock;
@@ -305,7 +312,8 @@ static const struct known_host *find_authority(struct hostkey_verifier *t)
     return NULL;
 }
 
-/* A key that no file keeps is kept in memory, for the next logins of this process. */
+/* Add the key to known_hosts. If it cannot be saved in a regular file, remember it in memory for
+ * this process's later logins. */
 static bool remember(struct hostkey_verifier *t)
 {
     const struct sshconf_host *host = t->opt.host;
@@ -456,7 +464,8 @@ static void on_sshfp(void *arg, const struct dns_answer *answer)
     conclude(t, proved || check_known_hosts(t));
 }
 
-/* Behind a proxy, localhost is another machine. */
+/* Report whether the server is on this machine. Use the connected address, because through a proxy
+ * "localhost" is another machine. */
 static bool is_this_machine(const struct hostkey_verifier *t)
 {
     const char *peer = t->opt.peer;
@@ -464,8 +473,9 @@ static bool is_this_machine(const struct hostkey_verifier *t)
            (strncmp(peer, "127.", 4) == 0 || strncmp(peer, "[::1]:", 6) == 0);
 }
 
-/* A signature that moat does not verify (SHA-1, or by a short RSA key) vouches for nothing, but the
- * key may be known by itself. The CA is noted all the same, since it may be revoked. */
+/* Parse the host certificate, if there is one. A signature that moat does not verify (SHA-1, or a
+ * short RSA key) proves nothing, but the plain key may still be known. The CA is recorded anyway,
+ * because it may be revoked. */
 static void take_certificate(struct hostkey_verifier *t)
 {
     struct err err = {0};

@@ -38,7 +38,7 @@ struct hostkey_verifier {
     /* hints for the user about known_hosts lines that were not used but might have matched */
     struct buf hints;
 
-    /* KnownHostsCommand. */
+    /* State of the KnownHostsCommand. */
     struct io_capture *command; /* NULL while the command is not running */
     enum hostkey_name asked;
     void (*then)(struct hostkey_verifier *t);
@@ -57,7 +57,7 @@ struct hostkey_verifier {
     bool dns_validated;
     struct buf refusal;
 
-    /* UpdateHostKeys. */
+    /* State for UpdateHostKeys. */
     bool may_update;
     struct slice session_id;
     struct slice announced; /* the announced key blobs, as SSH strings */

@@ -13,9 +13,10 @@
 #include <stdlib.h>
 #include <sys/stat.h>
 
-#define REPORTS_MAX 10u /* bad lines that are reported for one login */
+#define REPORTS_MAX 10u /* maximum number of bad lines reported per login */
 
-/* CheckHostIP. As in ssh, it does not apply on this machine, or to a host given by its address. */
+/* Set the names under which CheckHostIP looks up the server's address. As in ssh, the check does
+ * not apply to loopback addresses, or to a host given by its address. */
 static void name_address(struct hostkey_verifier *t)
 {
     const char *peer = t->opt.peer;
@@ -42,8 +43,9 @@ static void name_host(struct hostkey_verifier *t)
     name_address(t);
 }
 
-/* A file that cannot be opened is skipped, as by ssh. One that ssh could read and moat cannot is
- * not skipped: a changed key would pass for a new one. */
+/* Read one known_hosts file. As in ssh, a file that cannot be opened is skipped. A file that ssh
+ * could read but moat cannot is an error, because a changed host key would otherwise look like a
+ * new one. */
 static void read_known(struct hostkey_verifier *t, const char *path)
 {
     AUTO(sshconf_files_fini) struct sshconf_files files = {0};
@@ -74,7 +76,8 @@ static struct slice read_revoked(struct hostkey_verifier *t, const char *path)
     return arena_copy(&t->arena, buf_slice(&text));
 }
 
-/* Before the server has shown its key, the key's tokens are "NONE". */
+/* Expand a KnownHostsCommand token that describes the host key. Before the server has sent its key,
+ * these tokens expand to "NONE". */
 static void append_token(const struct hostkey_verifier *t, char letter, struct buf *out)
 {
     if (letter == '%')
@@ -143,7 +146,8 @@ static void start_command(struct hostkey_verifier *t, const char *reason)
         err_set(&t->broken, err.rc, "KnownHostsCommand failed: %s", err.text);
 }
 
-/* `then` is called when the command has ended, or at once if it does not run. */
+/* Run KnownHostsCommand. `then` is called when the command has ended, or immediately if it does not
+ * run. */
 static void ask_command(struct hostkey_verifier *t, const char *reason, enum hostkey_name name,
                         void (*then)(struct hostkey_verifier *t))
 {
@@ -215,7 +219,8 @@ static bool is_certified(const char *algorithm)
     return strcmp(algorithm, ssh_algorithm_plain(algorithm)) != 0;
 }
 
-/* Would the server show a key of this type, maybe within a certificate? */
+/* Report whether this algorithm makes the server present a key of this type, possibly inside a
+ * certificate. */
 static bool brings(const char *algorithm, const struct ssh_key_type *type)
 {
     AUTO(buf_fini) struct buf blob = {0};
@@ -223,7 +228,8 @@ static bool brings(const char *algorithm, const struct ssh_key_type *type)
     return ssh_algorithm_fits(ssh_algorithm_plain(algorithm), buf_slice(&blob));
 }
 
-/* Lower is better: the first name under which something is known that this algorithm may bring. */
+/* Rank a host key algorithm; lower is better. The rank is the first of the host's names that has a
+ * known key or CA for this algorithm. */
 static enum hostkey_name rank(const struct hostkey_verifier *t, const char *algorithm)
 {
     enum hostkey_name otherwise = HOSTKEY_NAMES;
@@ -242,7 +248,8 @@ static enum hostkey_name rank(const struct hostkey_verifier *t, const char *algo
                 continue;
             if (!hostkey_revocation(t, &h->key) && !hostkey_is_too_short(t, &h->key))
                 return name;
-            otherwise = HOSTKEY_MISTAKE; /* it will be refused, but for the true reason */
+            /* still prefer it, so that the error names the real cause */
+            otherwise = HOSTKEY_MISTAKE;
         }
     return otherwise;
 }
@@ -276,7 +283,8 @@ void hostkey_read_known(struct hostkey_verifier *t)
     t->from_files = t->known[HOSTKEY_EXACT].n;
 }
 
-/* As in ssh, the command's first answer decides only the order. */
+/* As in ssh, the output of the first KnownHostsCommand run determines only the algorithm order, and
+ * is then discarded. */
 static void finish_order(struct hostkey_verifier *t)
 {
     t->algorithms = order_algorithms(t);

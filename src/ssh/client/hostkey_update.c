@@ -29,7 +29,8 @@ static bool is_the_user_s(const struct hostkey_verifier *t, const struct known_h
     return false;
 }
 
-/* Certificates, patterns and the system's files are somebody's plan, which we leave alone. */
+/* Report whether moat may update the host's entries. Certificates, patterns and system-wide files
+ * are managed by an administrator, so they are left alone. */
 static bool is_ours_to_keep(const struct hostkey_verifier *t)
 {
     const struct known_hosts *known = &t->known[HOSTKEY_EXACT];
@@ -65,7 +66,8 @@ static bool is_retired(const struct hostkey_verifier *t, const struct known_host
     return h->kind == KNOWN_HOST_KEY && !is_among(t->announced, &h->key);
 }
 
-/* False also if there is nothing to agree to. */
+/* Report the key changes and, with UpdateHostKeys=ask, ask the user. Return false if the user
+ * declines or nothing has changed. */
 static bool is_agreed(const struct hostkey_verifier *t)
 {
     const struct known_hosts *known = &t->known[HOSTKEY_EXACT];
@@ -126,7 +128,7 @@ static void on_proofs(void *arg, enum rc rc, struct slice body)
     }
     if (rc == RC_OK)
         write_down(t);
-    else if (rc != RC_CLOSED) /* old servers prove by SHA-1, which is worth no warning */
+    else if (rc != RC_CLOSED) /* no warning for old servers that sign the proof with SHA-1 */
         user_notify(&t->user, rc != RC_UNSUPPORTED,
                     "The known host keys of %s were not updated: the server did not prove that it "
                     "owns the new keys.",
@@ -138,7 +140,7 @@ void hostkey_update(struct hostkey_verifier *t, struct ssh_session *s, struct sl
     struct rd r = {.in = keys};
     if (!t->may_update || t->opt.host->update_host_keys == SSHCONF_NO || !is_ours_to_keep(t))
         return;
-    t->may_update = false; /* once in a session */
+    t->may_update = false; /* update at most once per session */
     for (unsigned i = 0; r.in.n > 0 && i < HOSTKEY_ANNOUNCED_MAX; i++) {
         struct slice blob = ssh_rd_string(&r);
         if (is_worth_learning(t, blob))

@@ -52,7 +52,7 @@ struct forward {
     struct address target;
     struct io_listener *listeners[FORWARD_LISTENERS];
     size_t n_listeners;
-    bool has_family[2]; /* it listens on IPv4, and on IPv6 */
+    bool has_family[2]; /* whether the forward listens on IPv4 [0] and on IPv6 [1] */
     struct timer retry;
     struct backoff backoff;
     bool listens;
@@ -141,7 +141,7 @@ bool report_is_healthy(const struct tunnel *t, bool strict);
 void report_as_text(const struct tunnel *t, bool only_problems, struct buf *out);
 void report_as_json(const struct tunnel *t, struct buf *out);
 
-/* ---- program.c: the command, or the shell, or -W ---- */
+/* ---- program.c: the remote command, the shell, or -W ---- */
 
 void program_start(struct server_conn *u);
 

@@ -27,19 +27,19 @@
 struct keyring {
     struct unlocked {
         struct unlocked *next;
-        uint8_t file[DIGEST_SHA256_LEN]; /* the hash of its bytes */
-        struct pki_key *key;             /* NULL: the user has passed it over */
+        uint8_t file[DIGEST_SHA256_LEN]; /* SHA-256 of the key file's contents */
+        struct pki_key *key;             /* NULL if the user skipped the passphrase prompt */
     } * unlocked;
 };
 
 struct identity {
     struct identity *next;
-    const char *name;   /* for people */
-    const char *path;   /* of the private key; NULL: the agent alone can have it */
-    struct slice blob;  /* a key or a certificate; empty: it is behind the passphrase */
-    struct ssh_key key; /* within that */
+    const char *name;   /* name shown in messages */
+    const char *path;   /* path of the private key; NULL if only the agent can sign */
+    struct slice blob;  /* public key or certificate; empty until the key is decrypted */
+    struct ssh_key key; /* the public key in `blob` */
     bool offered;
-    struct err flaw; /* why it is of no use */
+    struct err flaw; /* why the identity is unusable */
 };
 
 struct keyring_offer {
@@ -48,8 +48,8 @@ struct keyring_offer {
     struct user user;
     struct arena arena;
     struct identity *identities; /* in the order in which they are offered */
-    int agent;                   /* -1: there is none */
-    bool is_bound;               /* the agent knows the host */
+    int agent;                   /* socket to the SSH agent, or -1 */
+    bool is_bound;               /* the agent accepted the session binding */
     struct buf agent_keys;
     struct err agent_flaw;
 };
@@ -72,7 +72,8 @@ void keyring_free(struct keyring *k)
 
 /* ---- Private keys ---- */
 
-/* As with ssh, the modes of another user's file are that user's business. */
+/* Read a private key file and reject it if other users can access it. As in ssh, the mode of a file
+ * that another user owns is not checked. */
 static enum rc read_private(const struct keyring_offer *o, const char *path, struct buf *text,
                             struct err *err)
 {
@@ -95,7 +96,8 @@ static enum rc read_private(const struct keyring_offer *o, const char *path, str
                    path);
 }
 
-/* RC_OK without a key: the user passes it over, by an empty answer. */
+/* Prompt for the passphrase and decrypt the key. Returns RC_OK without a key if the user skips it
+ * with an empty answer. */
 static enum rc ask_passphrase(const struct keyring_offer *o, const char *path, struct slice text,
                               struct pki_key **key, struct err *err)
 {
@@ -128,7 +130,8 @@ static void give_to_agent(const struct keyring_offer *o, const char *path,
         user_notify(&o->user, true, "Could not add identity \"%s\": %s", path, err.text);
 }
 
-/* The key stays the keyring's. NULL: err says why. */
+/* Load a private key, prompting for its passphrase if necessary. The keyring owns the result. On
+ * failure, return NULL and set `err`. */
 static const struct pki_key *unlock(struct keyring_offer *o, const char *path, struct err *err)
 {
     AUTO(secret_buf_fini) struct buf text = {0};
@@ -157,9 +160,10 @@ static const struct pki_key *unlock(struct keyring_offer *o, const char *path, s
     return u->key;
 }
 
-/* ---- Which there are ---- */
+/* ---- Collecting the identities ---- */
 
-/* The blob by which the agent has this key: its own, or a certificate's. Empty: it has it not. */
+/* Return the blob under which the agent holds this key: the plain key or a certificate. Return an
+ * empty slice if the agent does not hold it. */
 static struct slice in_agent(const struct keyring_offer *o, const struct ssh_key *key)
 {
     for (struct rd r = {.in = buf_slice(&o->agent_keys)}; r.in.n > 0; (void)ssh_rd_string(&r)) {
@@ -196,7 +200,8 @@ static void identify(struct keyring_offer *o, struct identity *id, struct slice 
         err_set(&id->flaw, RC_INVALID, "the key type is not in PubkeyAcceptedAlgorithms");
 }
 
-/* A new one at the end; or the one that is this already, since a server allows few tries. */
+/* Append an identity, or return the existing one with the same blob. Duplicates would waste the
+ * server's few authentication attempts. */
 static struct identity *add(struct keyring_offer *o, const char *name, struct slice blob)
 {
     struct identity **at = &o->identities;
@@ -212,7 +217,7 @@ static struct identity *add(struct keyring_offer *o, const char *name, struct sl
 
 static bool read_public(const char *path, struct buf *blob, struct err *err)
 {
-    AUTO(secret_buf_fini) struct buf text = {0}; /* it may turn out to be a private one */
+    AUTO(secret_buf_fini) struct buf text = {0}; /* the file may contain a private key */
     struct stat st;
     if (stat(path, &st) == 0 && !S_ISREG(st.st_mode))
         return err_set(err, RC_INVALID, "not a regular file") == RC_OK;
@@ -220,7 +225,8 @@ static bool read_public(const char *path, struct buf *blob, struct err *err)
            ssh_line_read(text_trim_blanks(buf_slice(&text)), blob, err) == RC_OK;
 }
 
-/* key_path NULL: its private key is among the others. */
+/* Add a certificate. If key_path is NULL, its private key must belong to another identity or be in
+ * the agent. */
 static void add_certificate(struct keyring_offer *o, const char *path, const char *key_path)
 {
     AUTO(buf_fini) struct buf blob = {0};
@@ -238,7 +244,7 @@ static void add_certificate(struct keyring_offer *o, const char *path, const cha
                 "the matching private key is neither in an IdentityFile nor in the SSH agent");
 }
 
-/* A public key will do where the agent has the private one. */
+/* Add an identity file. A public key file is enough if the agent holds the private key. */
 static void add_file(struct keyring_offer *o, const char *path)
 {
     AUTO(mem_free_at) char *pub = mem_printf("%s.pub", path);
@@ -269,7 +275,8 @@ static void add_file(struct keyring_offer *o, const char *path)
         add_certificate(o, cert, id->path);
 }
 
-/* A certificate may be named in the place of the key beside it. */
+/* Add an IdentityFile. The path may name a certificate (KEY-cert.pub) instead of the key next to
+ * it. */
 static void add_named(struct keyring_offer *o, const char *path)
 {
     const char *suffix = strrchr(path, '-');
@@ -321,7 +328,7 @@ static enum rc ask_agent(struct keyring_offer *o, const struct ssh_binding *bind
     enum rc rc = agent_open(o->host->agent, &o->agent, &o->agent_flaw);
     enum rc bound = rc == RC_OK && binding ? agent_bind(o->agent, binding, NULL) : RC_UNSUPPORTED;
     o->is_bound = bound == RC_OK;
-    if (bound == RC_CLOSED) { /* some agents hang up on a request that they do not know */
+    if (bound == RC_CLOSED) { /* some agents disconnect on an unknown request */
         close(o->agent);
         o->agent = -1;
         rc = agent_open(o->host->agent, &o->agent, &o->agent_flaw);
@@ -340,8 +347,8 @@ struct keyring_offer *keyring_offer_new(struct keyring *k, const struct keyring_
     if (host->agent && ask_agent(o, opt->binding) != RC_OK)
         user_notify(&o->user, false, "Cannot use the SSH agent at %s: %s", host->agent,
                     o->agent_flaw.text);
-    /* Keys that were named come first: rights depend on the key, and a full agent would use up
-     * the server's tries. */
+    /* Offer explicitly named keys before the agent's keys. Permissions depend on the key, and an
+     * agent with many keys would use up the server's MaxAuthTries. */
     if (host->default_identities)
         add_the_agent_s(o);
     for (size_t i = 0; i < host->identity_files.n; i++)
@@ -368,7 +375,8 @@ void keyring_offer_free(struct keyring_offer *o)
 
 /* ---- Logging in ---- */
 
-/* One that was offered keeps its number, whatever becomes of it. */
+/* Return the usable identity with this index. An identity that was already offered keeps its index
+ * even if it later fails. */
 static struct identity *numbered(struct keyring_offer *o, size_t number)
 {
     for (struct identity *id = o->identities; id; id = id->next) {
@@ -388,7 +396,7 @@ static struct identity *numbered(struct keyring_offer *o, size_t number)
     return NULL;
 }
 
-/* To be freed. */
+/* Describe an identity for messages. The caller frees the result. */
 static char *describe(const struct identity *id)
 {
     char fingerprint[SSH_FINGERPRINT_MAX];
@@ -420,7 +428,7 @@ bool keyring_offer_sign(struct keyring_offer *o, size_t number, const char *algo
     AUTO(mem_free_at) char *described = describe(id);
     user_notify(&o->user, false, "Server accepts key: %s", described);
     struct slice held = in_agent(o, &id->key);
-    if (held.n > 0) /* its refusal may be the user's: the file does not overrule that */
+    if (held.n > 0) /* no fallback to the file, because the user may have refused in the agent */
         return agent_sign(o->agent, held, algorithm, data, out, &id->flaw) == RC_OK;
     const struct pki_key *key = unlock(o, id->path, &id->flaw);
     if (!key)
@@ -442,7 +450,8 @@ void keyring_offer_unlock_first(struct keyring_offer *o)
 
 /* ---- After a denial ---- */
 
-/* Returns whether the key has a fault that we can see ourselves. */
+/* Append a line about an offered key. Return true if it is a certificate that fails the local
+ * validity check. */
 static bool explain_offered(const struct keyring_offer *o, const struct identity *id, bool accepted,
                             struct buf *out)
 {
@@ -478,7 +487,8 @@ static void explain_keys(const struct keyring_offer *o, struct denial_facts *f, 
     }
 }
 
-/* A bound agent does not list the keys that `ssh-add -h` reserves for other hosts. */
+/* Report whether the agent hides keys. After a session binding, it does not list the keys that
+ * `ssh-add -h` restricts to other hosts. */
 static bool agent_withholds_keys(const struct keyring_offer *o)
 {
     AUTO(buf_fini) struct buf all = {0};
@@ -513,5 +523,5 @@ void keyring_offer_explain(const struct keyring_offer *o, const struct ssh_denia
     if (host->identities_only && o->agent_keys.n > 0)
         buf_append_str(out, "  not tried: the agent's other keys, because of IdentitiesOnly\n");
     if (!denial_advise(&facts, out))
-        out->n--; /* the last line's end */
+        out->n--; /* remove the last newline */
 }

@@ -18,29 +18,29 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#define LOOK_S 5u /* between two checks of a step that may take long */
+#define LOOK_S 5u /* interval between timeout checks during a step */
 
 struct link {
-    struct link_options opt; /* ops NULL: the link that went through this one is over */
+    struct link_options opt; /* opt.ops is NULL once the link that used this jump host has ended */
     struct env *env;
     struct address addr;
     struct proxy_connect_url proxy;
     char from[ADDRESS_NAME_MAX]; /* the address of BindInterface */
-    char peer[ADDRESS_TEXT_MAX]; /* the server's address and port; "": behind a proxy */
+    char peer[ADDRESS_TEXT_MAX]; /* the server's address and port; "" through a proxy */
     struct io_dial *dial;
     struct link *jump;
     struct direct *opening;
-    struct io_conn *conn; /* NULL on a channel */
+    struct io_conn *conn; /* NULL if the stream is a jump host's channel */
     struct ssh_session *session;
     struct hostkey_verifier *hostkey_verifier;
-    struct keyring_offer *offer; /* from the host key's verdict until it is ready */
-    struct buf user_key;         /* the last key that signed */
-    struct timer timer;          /* the end of a step's time; with a reason, of the link */
-    uint64_t step_ns;            /* when the step began */
-    bool greeted;                /* the server's version was there at the last check */
+    struct keyring_offer *offer; /* set from host key verification until the login completes */
+    struct buf user_key;         /* the public key that signed last */
+    struct timer timer; /* checks the step's timeout, or closes the link once `why` is set */
+    uint64_t step_ns;   /* when the step began */
+    bool greeted;       /* the server's version string had arrived at the last check */
     bool ready;
-    enum rc rc; /* the first reason to end, … */
-    char *why;  /* … or NULL */
+    enum rc rc; /* the first error that ended the link */
+    char *why;  /* text for `rc`; NULL while the link has not failed */
 };
 
 static uint32_t ms_of(uint32_t s)
@@ -55,14 +55,14 @@ static void on_notice(void *arg, const char *line, bool show)
         l->opt.ops->notice(l->opt.arg, line, show);
 }
 
-/* This and the next functions take over the text that they are given. */
+/* debug(), give_up() and finish() take ownership of the text passed to them. */
 static void debug(struct link *l, char *line)
 {
     on_notice(l, line, false);
     free(line);
 }
 
-/* ---- The end ---- */
+/* ---- Closing the link ---- */
 
 static void give_up(struct link *l, enum rc rc, char *why)
 {
@@ -75,7 +75,7 @@ static void give_up(struct link *l, enum rc rc, char *why)
     env_after(l->env, &l->timer, 0);
 }
 
-/* What it has waited for is gone. */
+/* Notify the owner and free the link. Call this only when the pending operation has ended. */
 static void finish(struct link *l, enum rc rc, char *why)
 {
     give_up(l, rc, why);
@@ -148,7 +148,7 @@ static void check_step_timeout(struct link *l)
     uint64_t now_ns = env_now_ns(l->env);
     const struct ssh_facts *facts = l->session ? ssh_session_facts(l->session) : NULL;
     if (facts && *facts->version && !l->greeted && l->opt.host->connect_timeout_s == 0) {
-        l->greeted = true; /* the key exchange gets its own time */
+        l->greeted = true; /* restart the timeout for the key exchange */
         l->step_ns = now_ns;
     }
     uint64_t until_ns = l->step_ns + (uint64_t)step_limit_s(l) * NS_PER_S;
@@ -225,7 +225,7 @@ static void on_host_key(void *arg, struct slice blob)
     debug(l, mem_printf("kex: host key algorithm: %s", facts->host_key));
     if (l->why)
         return;
-    timer_stop(l->env->timers, &l->timer); /* name servers and commands have their own limits */
+    timer_stop(l->env->timers, &l->timer); /* DNS lookups and commands have their own timeouts */
     hostkey_check(l->hostkey_verifier, blob, ssh_client_denial(l->session).is_hub);
 }
 
@@ -294,7 +294,7 @@ static char *with_keys(const struct link *l, enum rc rc, char *why)
     return (char *)text.p;
 }
 
-/* Why a session has ended, as ssh says it. */
+/* Describe why a session ended, with the same wording as ssh. */
 static char *in_words(const struct link *l, enum rc rc, const char *why)
 {
     const char *name = l->addr.name;
@@ -323,7 +323,8 @@ static char *in_words(const struct link *l, enum rc rc, const char *why)
                       port);
 }
 
-/* At MaxAuthTries sshd hangs up as for a protocol error: only its words tell the difference. */
+/* Report whether the login was denied. At MaxAuthTries, sshd disconnects as for a protocol error,
+ * so only the message text identifies that case. */
 static bool is_denial(enum rc rc, const char *why)
 {
     return rc == RC_PERMISSION || (rc == RC_END && strstr(why, "Too many authentication failures"));
@@ -332,7 +333,8 @@ static bool is_denial(enum rc rc, const char *why)
 static void on_closed(void *arg, enum rc rc, const char *why)
 {
     struct link *l = arg;
-    if (l->conn && (rc == RC_TIMEOUT || l->rc == RC_TIMEOUT)) /* nobody would take the rest */
+    /* do not wait to flush to a dead peer */
+    if (l->conn && (rc == RC_TIMEOUT || l->rc == RC_TIMEOUT))
         io_conn_abort(l->conn);
     if (l->offer && is_denial(rc, why))
         finish(l, RC_PERMISSION, with_keys(l, rc, in_words(l, rc, why)));
@@ -360,12 +362,12 @@ static struct layer *log_in(void *arg)
     ssh_client_sign_with(l->session, host->user_algorithms,
                          host->pubkey_authentication != SSHCONF_PUBKEY_UNBOUND);
     if (!l->why)
-        timer_stop(l->env->timers, &l->timer); /* KnownHostsCommand has its own limit */
+        timer_stop(l->env->timers, &l->timer); /* KnownHostsCommand has its own timeout */
     hostkey_order(l->hostkey_verifier);
     return ssh_session_layer(l->session);
 }
 
-/* ---- By a socket, to the host or a proxy ---- */
+/* ---- Connecting through a socket, to the host or a proxy ---- */
 
 static void on_no_way_out(void *arg, enum rc rc, const char *why)
 {
@@ -428,7 +430,7 @@ static void dial(struct link *l, const struct address *to)
                                                        .on_fail = on_no_connection});
 }
 
-/* ---- By another host ---- */
+/* ---- Connecting through a jump host ---- */
 
 static struct layer *on_jumped(void *arg, struct ssh_channel *c, const struct address *accepted,
                                const char *note)
@@ -460,7 +462,8 @@ static void on_jump_ready(void *arg)
     begin_step(l);
 }
 
-/* Only before it was ready: later its channel ends first, and this link with that. */
+/* Called only if the jump link closes before it is ready. Later, its channel closes first, which
+ * ends this link. */
 static void on_jump_closed(void *arg, enum rc rc, const char *why)
 {
     struct link *l = arg;
@@ -475,7 +478,7 @@ static void jump(struct link *l)
                                                l, l->opt.unsent_max});
 }
 
-/* ---- By a command ---- */
+/* ---- Connecting through a ProxyCommand ---- */
 
 static struct layer *on_started(void *arg, struct io_conn *c)
 {
@@ -492,7 +495,7 @@ static void run_command(struct link *l)
         give_up(l, RC_CLOSED, unreachable(l, err.text));
 }
 
-/* ---- From outside ---- */
+/* ---- Public functions ---- */
 
 struct link *link_open(const struct link_options *opt)
 {

@@ -7,12 +7,13 @@
 #define BLANKS  " \t\r\n"
 #define LETTERS "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/"
 #define SHA256  "SHA256:"
-#define SHOWN   12 /* bytes on each side of a bad one */
+#define SHOWN   12 /* bytes shown on each side of an invalid character */
 #define WANTED                                                                                     \
     "use the second field of the server's /etc/ssh/ssh_host_ed25519_key.pub, or of a hub's "       \
     "/etc/moat/hub/host_key.pub"
 
-/* The word behind the name of a type, cut off in its place; or else all. */
+/* Return the word after a key type name, and terminate it in place. If there is no type name,
+ * return the whole text. */
 static char *find_base64(char *text)
 {
     for (char *word = text; *word;) {
@@ -27,14 +28,14 @@ static char *find_base64(char *text)
     return text;
 }
 
-/* Padding may be left out. */
+/* Decode base64. The padding is optional. */
 static enum rc decode(const char *text, struct buf *out, struct err *err)
 {
     size_t at = strspn(text, LETTERS);
     if (text[at + strspn(text + at, "=")] == '\0') {
         if (base64_decode(slice_of(text, at), out) == RC_OK)
             return RC_OK;
-        at--; /* a letter alone, behind the last group */
+        at--; /* report the single character left after the last group */
     }
     size_t before = at < SHOWN ? at : SHOWN;
     return err_set(err, RC_MALFORMED,

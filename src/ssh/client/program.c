@@ -11,14 +11,14 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-/* It stands between the channel and the splice, which would hang up once both directions have
- * ended. But the exit status comes only after that. */
+/* A layer between the channel and the splice. The splice would close the channel once both
+ * directions have ended, but the exit status arrives only after that. */
 struct far_program {
     struct layer layer;
     struct layer_below below;
-    struct layer *above; /* NULL: there is no splice */
+    struct layer *above; /* NULL if there is no splice */
     struct server_conn *server;
-    bool has_ended; /* its output */
+    bool has_ended; /* the remote program's output has ended */
     int status;
 };
 
@@ -39,7 +39,7 @@ static void print(struct far_program *p, int fd, struct slice bytes)
         tunnel_end(p->server->tunnel, TUNNEL_FAILED);
 }
 
-/* ---- Towards the channel ---- */
+/* ---- Calls from the splice to the channel ---- */
 
 static struct layer_below *channel_of(struct layer_below *b)
 {
@@ -65,11 +65,11 @@ static void below_finish(struct layer_below *b)
 {
     if (CONTAINER_OF(b, struct far_program, below)->has_ended)
         below_end(b);
-    else /* nobody reads our output any more */
+    else /* nothing reads standard output any more */
         channel_of(b)->finish(channel_of(b));
 }
 
-/* ---- Towards the splice ---- */
+/* ---- Calls from the channel to the splice ---- */
 
 static struct far_program *program_of(struct layer *l)
 {
@@ -103,7 +103,8 @@ static void program_ended(struct layer *l)
     program_of(l)->has_ended = true;
     if (program_of(l)->above)
         program_of(l)->above->ops->ended(program_of(l)->above);
-    /* ssh -W ends here. A program's input is seen to its end, but a person's is not waited for. */
+    /* `ssh -W` exits at this point. moat does so only if standard input is a terminal; other input
+     * is forwarded until its end. */
     if (program_of(l)->server->tunnel->opt.stdio && isatty(STDIN_FILENO))
         l->below->finish(l->below);
 }
@@ -141,7 +142,7 @@ static void splice_to_stdio(struct far_program *p)
     io_stdio_start(t->loop, splice_end(s, 0), !p->server->host->stdin_null);
 }
 
-/* ---- A program ---- */
+/* ---- Running a remote command or shell ---- */
 
 static const char *kind_of(const struct sshconf_host *host)
 {
@@ -207,7 +208,7 @@ static void on_no_session(void *arg, enum ssh_refusal refusal, const char *text)
     on_refused(arg, refusal, text, "If you only need port forwarding, add -N.");
 }
 
-/* ---- An address (-W) ---- */
+/* ---- Forwarding standard I/O to an address (-W) ---- */
 
 static struct layer *on_stdio_channel(void *arg, struct ssh_channel *c,
                                       const struct address *accepted, const char *note)

@@ -22,15 +22,15 @@ struct relay {
     struct io_listener *listener;
     struct ssh_session *session;
     size_t streams;
-    bool met;      /* the other relay */
-    bool stopping; /* nothing is a failure any more */
+    bool met;      /* the session with the other relay was established */
+    bool stopping; /* the relay is shutting down, so errors are not reported */
     struct err err;
 };
 
 struct stream {
     struct relay *relay;
     struct splice *splice;
-    struct ssh_channel *offered; /* by the other relay, or NULL */
+    struct ssh_channel *offered; /* the channel that the other relay opened, or NULL */
 };
 
 PRINTF(1, 2) static void say(const char *fmt, ...)
@@ -84,7 +84,7 @@ static void close_end(struct splice *splice, unsigned end)
     layer->ops->close(layer, RC_CLOSED);
 }
 
-/* It has got nowhere. */
+/* Report that a stream could not be connected to its destination, and close it. */
 static void fail_stream(struct stream *s, const char *why)
 {
     struct relay *r = s->relay;
@@ -100,7 +100,7 @@ static void fail_stream(struct stream *s, const char *why)
     close_end(splice, TO);
 }
 
-/* ---- Where they go ---- */
+/* ---- Stream destinations ---- */
 
 static struct layer *on_connect(void *arg, struct io_conn *c, struct slice peer)
 {
@@ -157,7 +157,7 @@ static struct layer *on_program(void *arg, struct io_conn *c)
     return splice_end(((struct stream *)arg)->splice, TO);
 }
 
-/* ---- Where they come from ---- */
+/* ---- Stream sources ---- */
 
 static struct layer *on_accept(void *arg, struct io_conn *c, struct slice peer)
 {
@@ -193,7 +193,7 @@ static enum rc listen_at(struct relay *r, struct address at)
         .mode = r->opt.mode,
         .arg = r,
         .on_accept = on_accept};
-    if (at.is_path) /* one that is too long has no end there, and is refused */
+    if (at.is_path) /* an overlong path is left unterminated, which io_listener_bind rejects */
         memcpy(opt.address.path, at.name, sizeof(opt.address.path));
     else if (strcmp(at.name, "*") != 0)
         memcpy(opt.address.host, at.name, sizeof(opt.address.host));
@@ -208,7 +208,8 @@ static enum rc listen_at(struct relay *r, struct address at)
 
 /* ---- The other relay ---- */
 
-/* Each tells the other its part. */
+/* Return this relay's role. The relays exchange their roles to detect that both have the same
+ * one. */
 static const char *own_role(const struct relay *r)
 {
     return r->opt.listen ? "--listen" : "--connect";
@@ -248,8 +249,8 @@ static void on_channel(void *arg, struct ssh_channel *c, const struct ssh_open *
                            "the remote relay does not accept this kind of stream");
 }
 
-/* The relay that was started ends with the one that started it; the other way round is a failure.
- */
+/* Handle the end of the session. A relay started by another relay exits normally when its parent
+ * disconnects. For the parent, losing the child is an error. */
 static void on_closed(void *arg, enum rc rc, const char *why)
 {
     struct relay *r = arg;
@@ -279,7 +280,7 @@ static struct layer *start_session(void *arg, struct io_conn *c)
     return ssh_session_layer(r->session);
 }
 
-/* ---- Life ---- */
+/* ---- Start and stop ---- */
 
 static void on_signal(void *arg, int signum)
 {

@@ -13,7 +13,8 @@ static bool answers(const struct server_conn *u)
     return server_conn_session(u) && u->round_trip_ns > 0;
 }
 
-/* On a slow link the answer to the probe waits behind the data, but other bytes arrive. */
+/* A host also counts as responding if any bytes have arrived. On a slow link, the reply to the
+ * probe is queued behind other data. */
 static bool is_responding(const struct server_conn *u)
 {
     const struct ssh_session *s = server_conn_session(u);

@@ -13,7 +13,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#define LOOK_NS (5ull * NS_PER_MS) /* between two checks of the probes */
+#define LOOK_NS (5ull * NS_PER_MS) /* interval between checks for probe replies */
 #define ASKERS  16u
 #define FOLDERS 3u
 /* The control sockets of the packaged moat-tunnel@NAME services, and of root's `moat join`. */
@@ -21,8 +21,9 @@
 
 enum { AS_TEXT = 't', AS_JSON = 'j', AS_PROBLEMS = 'p', STRICT = 's', WELL = '+', UNWELL = '-' };
 
-/* Where such sockets are, best first; to be freed. NULL: there is no such folder that is the
- * user's alone. A service and a shell seldom have the same environment, so all are searched. */
+/* Return candidate directory `number` for status sockets, where 0 is the best. Return NULL if it is
+ * missing, belongs to another user, or is writable by others. The caller frees the result. Queries
+ * search all candidates, because a service and a shell often have different environments. */
 static char *folder_of(uid_t uid, const char *runtime, unsigned number, bool make)
 {
     AUTO(mem_free_at) char *usual = mem_printf("/run/user/%u", uid);
@@ -42,19 +43,19 @@ static char *folder_of(uid_t uid, const char *runtime, unsigned number, bool mak
 
 static char *folder_at(unsigned number, bool make)
 {
-    const char *runtime = getenv("XDG_RUNTIME_DIR"); /* NOLINT(concurrency-mt-unsafe): never set */
+    const char *runtime = getenv("XDG_RUNTIME_DIR"); /* NOLINT(concurrency-mt-unsafe): no setenv */
     return folder_of(geteuid(), runtime, number, make);
 }
 
-/* Either end of a connection to the socket. */
+/* The server or client end of a connection to the status socket. */
 struct talk {
     struct layer layer;
     struct buf unsent;
     struct buf heard;
-    struct tunnel *tunnel; /* the one that answers */
+    struct tunnel *tunnel; /* server end: the tunnel to report on */
     struct timer look;
     uint64_t until_ns;
-    struct err outcome; /* for the one that asks */
+    struct err outcome; /* client end: the result of the query */
     bool is_stale;
 };
 
@@ -76,7 +77,7 @@ static bool talk_pending(const struct layer *l)
     return ((const struct talk *)(const void *)l)->unsent.n > 0;
 }
 
-/* ---- Answering ---- */
+/* ---- Server end ---- */
 
 static void on_probed(void *arg, enum rc rc, struct slice body)
 {
@@ -87,7 +88,8 @@ static void on_probed(void *arg, enum rc rc, struct slice body)
     u->probed_ns = 0;
 }
 
-/* Has each host that is there answered since the question came? If not, it is being asked. */
+/* Return true if every connected host has answered a probe since the status request. Send a probe
+ * to each host that still needs one. */
 static bool probe(struct tunnel *t)
 {
     bool all = true;
@@ -180,7 +182,7 @@ enum rc status_listen(struct tunnel *t, struct err *err)
     return rc == RC_OK ? io_listener_begin(t->control, err) : rc;
 }
 
-/* ---- Asking ---- */
+/* ---- Client end ---- */
 
 static enum rc take_answer(struct layer *l, struct slice in)
 {
@@ -210,7 +212,7 @@ static void on_fail(void *arg, enum rc rc, const char *why)
     (void)err_set(&k->outcome, rc, "%s", why);
 }
 
-/* Its outcome is RC_END if there is a report. */
+/* Request a tunnel's report. k->outcome.rc is RC_END if a report was received. */
 static void query_tunnel(const char *path, uint8_t form, bool strict, struct talk *k)
 {
     static const struct layer_ops ops = {take_answer, talk_emit, talk_pending, on_hung_up};
@@ -261,7 +263,7 @@ enum rc tunnel_status(const char *control, bool json, bool strict, struct buf *o
             buf_append_str(out, reports++ == 0 ? "" : json ? "," : "\n");
             buf_append_slice(out, slice_skip(buf_slice(&k.heard), 1));
             *well &= k.heard.p[0] == WELL;
-        } else if (k.is_stale && !control) { /* of a tunnel that was killed */
+        } else if (k.is_stale && !control) { /* left by a tunnel that was killed */
             (void)unlink(path);
         } else {
             rc = err_set(err, k.outcome.rc, "cannot get the status of a tunnel at %s: %s", path,

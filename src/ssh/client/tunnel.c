@@ -9,8 +9,8 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-#define STEADY_NS (2ull * NS_PER_S)  /* a session that ends sooner does not end the backing off */
-#define LOOK_NS   (5ull * NS_PER_MS) /* between two checks of channels that are closing */
+#define STEADY_NS (2ull * NS_PER_S)  /* a shorter session does not reset the backoff */
+#define LOOK_NS   (5ull * NS_PER_MS) /* interval between checks of closing channels */
 
 static void notify(const struct tunnel *t, const char *state)
 {
@@ -20,7 +20,7 @@ static void notify(const struct tunnel *t, const char *state)
                    rc_text(rc));
 }
 
-/* ---- A host ---- */
+/* ---- The connection to one SSH host ---- */
 
 static void on_login(void *arg)
 {
@@ -38,7 +38,8 @@ static void on_login(void *arg)
     tunnel_changed(u->tunnel);
 }
 
-/* The host is there, and one of us does not want the other: a person has to look at that. */
+/* Report whether the host is reachable but one side rejects the other. Such an error needs an
+ * operator. */
 static bool is_refusal(enum rc rc)
 {
     return rc == RC_FOREIGN || rc == RC_PERMISSION || rc == RC_UNSUPPORTED || rc == RC_INVALID;
@@ -52,7 +53,8 @@ static bool tries_again(const struct server_conn *u, enum rc rc)
     return !is_refusal(rc) && u->failures != opt->first_attempts;
 }
 
-/* The host has disconnected with SSH_REASON_TOO_MANY. The text is OpenSSH's, and so is stable. */
+/* Report whether the host disconnected with SSH_REASON_TOO_MANY (12). The message has OpenSSH's
+ * format, so matching its text is reliable. */
 static bool is_overloaded(const struct server_conn *u, enum rc rc)
 {
     return rc == RC_END && strstr(u->failure, ":12: ");
@@ -114,7 +116,8 @@ static void connect_now(struct timer *retry)
             .loop = t->loop, .host = u->host, .keyring = t->keyring, .ops = &ops, .arg = u});
 }
 
-/* A command may count on the forwards, so it starts when they are answered. */
+/* Report readiness and start the remote command. This happens after all forward requests are
+ * answered, because the command may depend on the forwards. */
 static void begin(struct server_conn *u)
 {
     struct tunnel *t = u->tunnel;
@@ -130,7 +133,7 @@ static void begin(struct server_conn *u)
         program_start(u);
 }
 
-/* ---- The whole ---- */
+/* ---- The tunnel as a whole ---- */
 
 static void on_changed(struct timer *soon)
 {
@@ -144,9 +147,10 @@ static void on_changed(struct timer *soon)
         has_channels |=
             server_conn_session(u) && ssh_session_facts(server_conn_session(u))->channels > 0;
     }
-    /* As with ssh, connections that have come while the command ran are seen to their end. */
+    /* As in ssh, connections that were opened while the command ran are allowed to finish. */
     bool is_through = t->n_programs == 0 && (!has_hope || (t->is_done && t->n_conns == 0));
-    /* Until a host has closed a channel, too, it may hold bytes that our leaving would drop. */
+    /* Wait until the host has closed all channels too. Exiting earlier could lose data that the
+     * host has not delivered yet. */
     if (is_through && has_channels)
         env_after(t->env, soon, LOOK_NS);
     else if (is_through)
@@ -162,7 +166,8 @@ static void on_signal(void *arg, int signum)
         t, t->opt.reconnect || (t->opt.hosts[0]->no_session && !t->opt.stdio) ? 0 : TUNNEL_FAILED);
 }
 
-/* sd_watchdog_enabled(3). It tells that the loop turns: a restart would bring no host back. */
+/* Notify systemd's watchdog (sd_watchdog_enabled(3)). This shows only that the event loop runs, not
+ * that the hosts are connected, because a restart would not make a host reachable. */
 static void on_watchdog(struct timer *timer)
 {
     struct tunnel *t = CONTAINER_OF(timer, struct tunnel, watchdog);
@@ -193,7 +198,8 @@ static void start(struct tunnel *t)
         forwards_open(u);
         env_after(t->env, &u->retry, 0);
     }
-    /* A mere command, or another's ProxyCommand, is no service that anybody would ask about. */
+    /* Only a long-running tunnel needs a status socket. A plain remote command or a ProxyCommand
+     * does not. */
     t->is_service = t->opt.control || t->opt.reconnect || !list_empty(&t->forwards);
     if (t->is_service && status_listen(t, &err) != RC_OK) {
         tunnel_log(t, SSHCONF_LOG_ERROR,

@@ -44,7 +44,7 @@ struct tunnel_url tunnel_url_copy(const struct tunnel_url *url, struct arena *ar
                                .ignores_config = url->ignores_config};
 }
 
-/* The user name is percent-encoded, so %% becomes %25 there. */
+/* Parse the URL. The user name is percent-decoded, so first replace "%%" in it with "%25". */
 static enum rc split_url(const char *url, struct arena *arena, struct host_url *out,
                          struct err *err)
 {
@@ -63,7 +63,7 @@ static enum rc split_url(const char *url, struct arena *arena, struct host_url *
     return host_url_parse((const char *)text.p, arena, out, err);
 }
 
-/* Check the host's tokens, and replace them unless %h is among them. */
+/* Validate the % tokens in the host name. Expand them now, unless the name contains %h. */
 static enum rc take_tokens(struct address *addr, struct err *err)
 {
     char name[ADDRESS_NAME_MAX];
@@ -97,7 +97,8 @@ enum rc tunnel_url_parse(const struct tunnel_url *url, struct arena *arena, stru
     return RC_OK;
 }
 
-/* A path as it is, but for ~/: a shell leaves that alone behind "--ssh-id=". */
+/* Use only this identity file. Expand a leading "~/", because a shell does not expand it after
+ * "--ssh-id=". */
 void tunnel_use_identity(struct sshconf_host *host, const char *path, struct arena *arena)
 {
     bool at_home = slice_has_prefix(slice_str(path), SLICE_LIT("~/"));
@@ -183,7 +184,7 @@ enum rc tunnel_url_resolve_host(const struct tunnel_url *url, const char *name, 
     return RC_OK;
 }
 
-/* ---- The servers ---- */
+/* ---- Seed URLs (--seeds) ---- */
 
 static enum rc read_seed(const char *text, struct tunnel_seed *out, struct err *err)
 {

@@ -23,7 +23,7 @@ void user_notify(const struct user *u, bool show, const char *fmt, ...)
 
 static const char *variable(const char *name)
 {
-    const char *value = getenv(name); /* NOLINT(concurrency-mt-unsafe): nobody sets any */
+    const char *value = getenv(name); /* NOLINT(concurrency-mt-unsafe): no setenv */
     return value ? value : "";
 }
 
