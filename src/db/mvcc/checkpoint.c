@@ -11,7 +11,7 @@
 #define FORMAT         1u
 #define CRC_LEN        4
 #define BLOCK_HEAD_LEN 8                   /* length and checksum */
-#define VERSION_LIMIT  ((uint64_t)1 << 62) /* what a base record can hold */
+#define VERSION_LIMIT  ((uint64_t)1 << 62) /* a base record cannot hold a larger version */
 
 enum tag { TAG_END, TAG_KEY, TAG_PUT, TAG_LATER_PUT, TAG_TOMBSTONE, TAG_DISCARD };
 
@@ -64,7 +64,7 @@ static void encode_record(struct checkpoint_encoder *e, const struct record *r,
 
 struct step {
     struct checkpoint_encoder *e;
-    size_t left; /* revisions and skipped keys */
+    size_t left; /* revisions or skipped keys that this step may still process */
     size_t bytes;
     bool stopped;
 };
@@ -77,8 +77,8 @@ static bool stop_at(struct step *s, struct slice key)
     return false;
 }
 
-/* A compaction removed the revision at which the last step ended, and perhaps later ones. The
- * loader could not tell what is missing, so it must forget what it has of this key. */
+/* Tell the loader to discard the partly encoded key. A compaction has removed the revision at which
+ * the last step ended, and perhaps later ones, so the loader could not tell what is missing. */
 static void discard_key(struct checkpoint_encoder *e)
 {
     buf_append_u8(&e->out, TAG_DISCARD);
@@ -165,20 +165,21 @@ struct change {
 
 struct loader {
     struct kv *kv;
-    int64_t revision;  /* the checkpoint's */
-    int64_t compacted; /* the database's */
+    int64_t revision;  /* the checkpoint's revision */
+    int64_t compacted; /* the database's compaction revision */
     struct buf key;
     int64_t lease;
     bool in_key;
     struct history history;
-    /* The key's last revision so far, or zeros. Only the next one shows whether a compaction has
-     * removed it, so it is not in `history` yet. */
+    /* The key's most recently read revision, or zeros. It is not in `history` yet, because only the
+     * next revision shows whether a compaction has removed it. */
     struct change held;
     bool ended;
 };
 
-/* Keep the held revision unless a compaction may drop it (index_sweep). The database may still
- * have dropped revisions; the sweep deletes rows that the index does not know. */
+/* Add the held revision to the history, unless a compaction may drop it (index_sweep). The database
+ * may still contain such revisions; the sweep deletes rows that are not in the index. Returns false
+ * if the revision contradicts the history. */
 static bool keep_held(struct loader *l, const struct change *next)
 {
     const struct change *c = &l->held;

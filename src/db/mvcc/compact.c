@@ -3,10 +3,10 @@
  * twenty times as much). One pass over storage deletes the revisions and removes them from the
  * index. A second compaction that arrives meanwhile waits until the pass ends.
  *
- * While clients write, the sweep is gentle, because each write waits for the event loop and for the
- * disk: the slices are shorter, the deletes go into the regular flushes, and rows that are not in
- * memory are read in small parts with pauses. The sweep runs at full speed again if it would
- * otherwise fall behind the writes. */
+ * While clients write, the sweep is throttled ("gentle"), because writes compete with it for the
+ * event loop and the disk. The slices are then shorter, the deletes go into the regular flushes,
+ * and rows that are not in memory are read in small parts with pauses. The sweep returns to full
+ * speed if it would otherwise not keep up with the writes. */
 #include "core/base/compare.h"
 #include "core/base/must.h"
 #include "core/env/metrics.h"
@@ -14,16 +14,16 @@
 #include "db/mvcc/range.h"
 #include "db/mvcc/watch.h"
 
-#define SWEEP_CLOCK_EVERY   64u /* revisions between looks at the clock */
+#define SWEEP_CLOCK_EVERY   64u /* revisions between checks of the clock */
 #define GENTLE_SLICE_NS     (KV_SWEEP_SLICE_NS / 10)
-#define GENTLE_AFTER_NS     NS_PER_S /* how long after a write the sweep stays gentle */
-#define GENTLE_LEAD         4u       /* rows that a gentle sweep must visit for each row written */
+#define GENTLE_AFTER_NS     NS_PER_S /* how long after a write the sweep stays throttled */
+#define GENTLE_LEAD         4u       /* rows that a throttled sweep must visit per row written */
 #define GENTLE_PAUSE_FACTOR 2u /* a pause lasts this many times as long as the load before it */
 
 /* When the database deletes a large value, it may move the large values that remain next to it.
  * Their bytes therefore count as additional deletes, which keeps commits short. */
 #define LARGE_ROW_BYTES  1024u
-#define MOVED_BYTES_MAX  (32u << 10) /* the estimate for an isolated delete */
+#define MOVED_BYTES_MAX  (32u << 10) /* the most bytes that one delete is assumed to move */
 #define BYTES_PER_DELETE 4096u
 
 void kv_sweep_note_writes(struct kv *kv, size_t rows)
@@ -45,12 +45,13 @@ bool kv_sweep_needs_flush(const struct kv *kv)
 {
     if (kv->sweep.delete_n == 0)
         return kv->sweep.state == SWEEP_SCANNED;
-    /* A hold takes effect only when the deletes so far are in storage. */
+    /* Flush at once if there is a kv_hold, which takes effect only after the pending deletes are
+     * stored. */
     return kv->sweep.delete_n >= KV_SWEEP_DELETES_MAX || kv->sweep.state != SWEEP_SCANNING ||
            !list_empty(&kv->holds) || !is_gentle(kv);
 }
 
-/* The end of the pause only has to start a turn of the event loop. */
+/* The timer only wakes the event loop, which then continues the sweep. */
 static void on_pause_end(struct timer *t)
 {
     (void)t;
@@ -98,8 +99,9 @@ static void note_delete(struct kv *kv, struct slice key)
     env_count(kv->env, compacted_keys, 1);
 }
 
-/* A plain checksum does not cover the sub-revision. If that number is damaged, the index does not
- * know the row, although reads need it. Deleting the row would lose the key and hide the damage. */
+/* Return true if the row is a live value stored under a damaged sub-revision, which a plain
+ * checksum does not cover. The index does not know such a row, although reads need it. Deleting the
+ * row would lose the key and hide the damage. */
 static bool is_misplaced(const struct kv *kv, const struct scanned_row *row)
 {
     struct index_hit hit;
@@ -119,8 +121,8 @@ static bool sweep_one(void *arg, struct slice key, struct slice stored)
     struct kv *kv = p->kv;
     struct row_scan scan = {kv->storage, kv->sweep.next, kv->compacted, kv->revision};
     struct scanned_row row;
-    /* The key of a damaged revision is unknown. No later revision may be dropped before it, so the
-     * sweep stops. */
+    /* Stop the sweep at a damaged revision. Its key is unknown, so any later revision could belong
+     * to the same key and must not be dropped before it. */
     p->damaged = row_scan_next(&scan, key, stored, &row) != RC_OK;
     if (p->damaged || row.rev.main > kv->sweep.target)
         return false;
@@ -146,8 +148,7 @@ static bool sweep_one(void *arg, struct slice key, struct slice stored)
     return !p->more;
 }
 
-/* A reader of a revision below the compaction may need what the sweep deletes; a reader at or above
- * it does not. */
+/* Only readers of a revision below the sweep's target can need the rows that the sweep deletes. */
 bool kv_sweep_is_pinned(const struct kv *kv)
 {
     if (!list_empty(&kv->holds) || watches_need_before(&kv->watches, kv->sweep.target))
@@ -168,8 +169,8 @@ bool kv_sweep(struct kv *kv)
     if (kv->watches.postponed_n > 0 &&
         env_now_ns(kv->env) - kv->sweep.begun_ns >= (uint64_t)WATCH_SWEEP_HOLD_S * NS_PER_S)
         watches_abandon_before(&kv->watches, kv->sweep.target);
-    /* The scan must see every revision up to the target; and no key may be removed during a planned
-     * delete. */
+    /* Wait until every revision up to the target is in storage, where the scan can see it. Also
+     * wait during a planned delete, because no key may be removed from the index then. */
     if (kv->flushed < kv->sweep.target || kv_sweep_is_pinned(kv) || kv_is_planned(kv))
         return false;
     if (kv->sweep.delete_n >= KV_SWEEP_DELETES_MAX)
@@ -187,11 +188,11 @@ bool kv_sweep(struct kv *kv)
     enum rc rc =
         kv_scan_cached(kv, &kv->sweep.load, slice_of(from, REVISION_KEY_LEN), sweep_one, &p);
     kv->sweep.scanned += p.visited;
-    if (rc == RC_AGAIN) { /* the end of the load brings the next turn */
+    if (rc == RC_AGAIN) { /* the sweep continues when the load finishes */
         kv->sweep.load_ns = env_now_ns(kv->env);
         return false;
     }
-    if (rc != RC_OK) { /* storage is broken, which reads will report */
+    if (rc != RC_OK) { /* storage has failed; reads will report the error */
         if (rc == RC_CORRUPT)
             stop_at_damage(kv);
         return rc == RC_CORRUPT;
@@ -201,7 +202,8 @@ bool kv_sweep(struct kv *kv)
         stop_at_damage(kv);
     else if (!p.more)
         kv->sweep.state = SWEEP_SCANNED;
-    return p.more || p.damaged; /* those who wait for the sweep are told in the next turn */
+    /* After damage, ask for another call, so that requests waiting for the sweep are notified. */
+    return p.more || p.damaged;
 }
 
 /* A compaction to revision 0 is valid, as in etcd. It removes nothing and starts no sweep. */

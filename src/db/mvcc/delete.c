@@ -17,7 +17,7 @@ static bool delete_one(struct kv *kv, struct slice key)
 {
     struct revision rev = {kv->revision + 1, kv->sub};
     must(kv->open && kv->plan.n == 0);
-    /* It is not there. */
+    /* Return false if the key does not exist. */
     if (index_tombstone(kv->index, key, rev) != RC_OK)
         return false;
     kv->sub++;
@@ -41,11 +41,12 @@ static void deletion_begin(struct kv *kv, struct deletion *d, int64_t sub)
     index_iter_init(&d->walk, kv->index, &d->range, d->first.main);
 }
 
-/* Look at up to *max more keys, and write tombstones for those alive. True: the range is done. */
+/* Examine up to *max more keys, and write a tombstone for each that exists. Returns true when the
+ * range is finished. */
 static bool stage_tombstones(struct kv *kv, struct deletion *d, size_t *max)
 {
     struct slice keys[KEYS_AT_ONCE];
-    int64_t next = kv->open ? kv->sub : 0; /* the write buffer's next entry */
+    int64_t next = kv->open ? kv->sub : 0; /* sub-revision of the write buffer's next entry */
     while (*max > 0) {
         unsigned want = *max < KEYS_AT_ONCE ? (unsigned)*max : KEYS_AT_ONCE;
         struct revision rev = {d->first.main, d->first.sub + d->n};
@@ -118,7 +119,7 @@ int64_t kv_delete(struct kv *kv, struct slice key, struct slice range_end)
     return n;
 }
 
-/* ---- Ahead of the transaction ---- */
+/* ---- Deletes prepared before their transaction ---- */
 
 static struct deletion *add_deletion(struct kv *kv, size_t puts)
 {
@@ -138,7 +139,7 @@ void kv_plan_delete(struct kv *kv, size_t puts, struct slice key, struct slice r
     buf_append_slice(&d->bounds, key);
     if (kv_range_is_point(range_end)) {
         buf_append_slice(&d->bounds, key);
-        buf_append_u8(&d->bounds, 0); /* the key behind this one */
+        buf_append_u8(&d->bounds, 0); /* the range ends at the next possible key */
     } else {
         buf_append_slice(&d->bounds, range_end);
     }
@@ -207,7 +208,7 @@ const struct deletion *kv_deletion_of(const struct kv *kv, int64_t sub)
 {
     size_t lo = 0;
     size_t hi = kv->plan.n;
-    while (lo < hi) { /* the first that begins behind it */
+    while (lo < hi) { /* find the first deletion that begins after `sub` */
         size_t mid = lo + (hi - lo) / 2;
         if (kv->plan.v[mid].first.sub <= sub)
             lo = mid + 1;
@@ -230,7 +231,7 @@ void kv_drop_plan(struct kv *kv)
     memset(&kv->plan, 0, sizeof(kv->plan));
 }
 
-/* ---- After the transaction ---- */
+/* ---- Deferred deletes ---- */
 
 static void free_deferred_range(struct kv *kv)
 {

@@ -9,7 +9,7 @@
 
 void row_hash_init(struct row_hash *h, int64_t compacted, int64_t revision)
 {
-    uint32_t name = crc32c(0, SLICE_LIT("key")); /* etcd's bucket */
+    uint32_t name = crc32c(0, SLICE_LIT("key")); /* etcd starts the hash with the bucket's name */
     *h = (struct row_hash){
         .compacted = compacted, .revision = revision, .of_all = name, .of_kept = name};
 }
@@ -21,7 +21,8 @@ void row_hash_add(struct row_hash *h, struct slice key, struct slice encoded, bo
     enum rc rc = revision_key_parse(key, &rev, &tombstone);
     must(rc == RC_OK && rev.main <= h->revision);
     h->any_kept = h->any_kept || kept;
-    /* etcd before 3.5.16 removed a tombstone at exactly the compaction, later ones keep it. */
+    /* Skip a tombstone at exactly the compaction revision: etcd before 3.5.16 removed it, while
+     * later versions keep it. */
     if (rev.main == h->compacted && tombstone)
         return;
     h->of_all = crc32c(crc32c(h->of_all, key), encoded);
@@ -38,7 +39,8 @@ void kv_hash_remember(struct kv *kv, struct kv_hash_value value)
 {
     if (kv->hash_n == KV_HASHES_MAX)
         memmove(kv->hashes, kv->hashes + 1, --kv->hash_n * sizeof(kv->hashes[0]));
-    kv->hashes[kv->hash_n++] = value; /* compactions only go up */
+    /* compaction revisions only increase, so the array stays sorted */
+    kv->hashes[kv->hash_n++] = value;
 }
 
 enum etcd_error kv_hash_begin(struct kv *kv, int64_t rev, struct kv_hash *h, bool *known)
@@ -86,7 +88,7 @@ struct slice_of_work {
     size_t bytes;
 };
 
-/* Would a read of the key at the hash's revision return this row? */
+/* Return true if a read of the key at the hash's revision would return this row. */
 static bool is_kept(struct kv *kv, const struct kv_hash *h, const struct scanned_row *row)
 {
     struct index_hit hit;
@@ -118,7 +120,7 @@ bool kv_hash_turn(struct kv *kv)
     if (list_empty(&kv->hashing))
         return false;
     struct kv_hash *h = CONTAINER_OF(kv->hashing.next, struct kv_hash, link);
-    /* kv_flush_urgent asks for it */
+    /* Wait until the revision is in storage; kv_flush_urgent requests the flush. */
     if (kv->flushed < h->rows.revision)
         return false;
     struct slice_of_work w = {
@@ -126,11 +128,11 @@ bool kv_hash_turn(struct kv *kv)
     uint8_t from[REVISION_TOMBSTONE_LEN];
     revision_key_store(from, h->scan.next, false);
     enum rc rc = kv_scan_cached(kv, &kv->hash_load, slice_of(from, REVISION_KEY_LEN), hash_row, &w);
-    if (rc == RC_AGAIN) /* the end of the load brings the next turn */
+    if (rc == RC_AGAIN) /* hashing continues when the load finishes */
         return false;
     if (rc != RC_OK)
         h->rc = rc;
-    if (h->rc == RC_OK && !h->ended && w.rows > 0) /* the last scan has no row left to give */
+    if (h->rc == RC_OK && !h->ended && w.rows > 0) /* continue until a scan finds no more rows */
         return true;
     if (h->rc == RC_OK)
         h->rc = row_scan_end(&h->scan, h->rows.revision);

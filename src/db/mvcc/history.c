@@ -11,17 +11,18 @@
 
 _Static_assert(NOTE_MAX >> NOTE_BITS == 0, "a put's size is its note");
 
-/* Records r[head … head + n - 1]. head increases when compaction drops the oldest. */
+/* A heap array of a key's records, which are r[head] to r[head + n - 1]. head increases when
+ * compaction drops the oldest record. */
 struct history_run {
     uint32_t head;
     uint32_t n;
     uint32_t cap;
-    uint32_t newest; /* where the newest generation begins */
-    uint32_t bases;  /* records that are one */
+    uint32_t newest; /* index in r of the newest generation's first record */
+    uint32_t bases;  /* number of base records */
     struct record r[];
 };
 
-/* The records of one generation: [begin, end) of a run. */
+/* The records of one generation: indexes [begin, end) in a history_run. */
 struct generation {
     uint32_t begin;
     uint32_t end;
@@ -118,7 +119,7 @@ size_t history_heap(const struct history *h)
     return is_inline(h) || !h->run ? 0 : heap_cost(run_bytes(h->run->cap));
 }
 
-/* Replace the content with a run of the given capacity; the records go to its front. */
+/* Move the records to the front of a new array with this capacity. */
 static void run_resize(struct history *h, uint32_t cap)
 {
     struct history_run *run = mem_alloc(run_bytes(cap));
@@ -139,7 +140,7 @@ static void run_resize(struct history *h, uint32_t cap)
     h->run = run;
 }
 
-/* The run, with room for `more` records at its end. */
+/* Return the history's record array, with space for `more` additional records at its end. */
 static struct history_run *run_room(struct history *h, uint32_t more)
 {
     const struct history_run *run = is_inline(h) ? NULL : h->run;
@@ -147,7 +148,8 @@ static struct history_run *run_room(struct history *h, uint32_t more)
         run_resize(h, is_inline(h) ? more + 1 : RUN_CAP_MIN);
     } else if (run->cap - run_end(run) < more) {
         must(run->cap <= NOTE_MAX / 2);
-        /* Dropped records leave room at the front: reuse it if it is at least half of the run. */
+        /* Dropped records leave space at the front. If that is at least half of the array, reuse it
+         * instead of growing. */
         run_resize(h, run->head >= run->cap / 2 && run->head >= more ? run->cap : run->cap * 2);
     }
     return h->run;
@@ -216,7 +218,8 @@ enum rc history_restore_put(struct history *h, struct revision rev, int64_t crea
     return RC_OK;
 }
 
-/* The generation before one that begins at `begin`, which is not the oldest. */
+/* Return the generation before the one that starts at index `begin`, which must not be the
+ * oldest. */
 static struct generation generation_before(const struct history_run *run, uint32_t begin)
 {
     must(begin > run->head);
@@ -231,12 +234,13 @@ static struct generation generation_newest(const struct history_run *run)
     return (struct generation){run->newest, run_end(run)};
 }
 
-/* The last record in [g.begin, g.end) with main <= at; the first has one. */
+/* Return the index of the last record in g with main <= at. The first record of g must satisfy
+ * this. */
 static uint32_t last_at(const struct history_run *run, struct generation g, int64_t at)
 {
     uint32_t lo = g.begin;
     uint32_t hi = g.end;
-    if (run->r[hi - 1].main <= at) /* the present, mostly */
+    if (run->r[hi - 1].main <= at) /* fast path: most reads are at the current revision */
         return hi - 1;
     while (hi - lo > 1) {
         uint32_t mid = lo + (hi - lo) / 2;
@@ -275,7 +279,8 @@ enum rc history_at(const struct history *h, int64_t at, struct index_hit *hit)
     const struct record *first = &run->r[g.begin];
     bool based = first->kind == RECORD_BASE;
     hit->mod = record_rev(r);
-    /* The stored KeyValue has only the main revision of the creation, so a base has no more. */
+    /* A base record has no sub-revision, because the stored KeyValue has only the main revision of
+     * the creation. */
     hit->create = based ? (struct revision){first->main, 0} : record_rev(first);
     hit->version = (int64_t)((based ? history_base_puts(first) - 1 : 0) + (i - g.begin) + 1);
     hit->size = r->note;
@@ -296,7 +301,8 @@ void history_prefetch_ends(const struct history *h)
     __builtin_prefetch(&h->run->r[run_end(h->run) - 1]);
 }
 
-/* The position of rev in the run, or the run's end. Few records share a main revision. */
+/* Return the index of rev in the array, or run_end if it is missing. Few records share a main
+ * revision, so those are searched linearly. */
 static uint32_t run_find(const struct history_run *run, struct revision rev)
 {
     struct generation all = {run->head, run_end(run)};
@@ -355,8 +361,9 @@ bool history_may_drop(const struct history *h, struct revision rev, int64_t c)
     size_t n = 0;
     const struct record *r = history_records(h, &n);
     size_t older = count_older(r, n, rev);
-    /* The sweep has passed the previous put. If that put is still here, its row is damaged or
-     * missing, and rev may be that row under another number. */
+    /* The sweep has already passed the previous put. If that put is still in the history, its row
+     * is damaged or missing, and rev may be that same row with a damaged revision number, so keep
+     * it. */
     if (rev.main > c || (older > 0 && r[older - 1].kind == RECORD_PUT))
         return false;
     size_t i = older + (older < n && r[older].kind == RECORD_BASE);
@@ -369,7 +376,7 @@ bool history_may_drop(const struct history *h, struct revision rev, int64_t c)
     return i + 1 < n && r[i + 1].main <= c;
 }
 
-/* Remove record i by moving the earlier ones up; later ones keep their positions. */
+/* Remove record i by shifting the earlier records forward. Later records keep their indexes. */
 static void run_remove(struct history_run *run, uint32_t i)
 {
     must(i >= run->head && i < run_end(run));
@@ -379,11 +386,12 @@ static void run_remove(struct history_run *run, uint32_t i)
     run->n--;
 }
 
-/* The generation whose oldest record is the put at i. For the run's oldest generation, `end` is not
- * computed. */
+/* Return the generation whose oldest put is at index i. For the oldest generation, the returned
+ * `end` is not valid. */
 static struct generation generation_led_by(const struct history_run *run, uint32_t i)
 {
-    /* Compaction removes from the front, and must not walk all generations each time. */
+    /* Fast path: compaction removes the oldest records, and must not walk all generations each
+     * time. */
     bool oldest = i == run->head || (i == run->head + 1 && run->r[run->head].kind == RECORD_BASE);
     struct generation g = generation_newest(run);
     while (!oldest && g.begin > i)
@@ -405,7 +413,7 @@ static void drop_put(struct history_run *run, uint32_t i)
                           : base_of(run->r[i].main, 1);
         run->bases++;
     } else {
-        /* The last revision of a living key may only go with the key. */
+        /* The newest put of an existing key may be removed only if no older generation remains. */
         must(!ends || g.begin == run->head);
         run_remove(run, i);
         removed++;
@@ -420,7 +428,7 @@ static void drop_put(struct history_run *run, uint32_t i)
         last->note = (last->note - removed) & NOTE_MAX;
 }
 
-/* Shrink to the smallest form that holds the remaining records. */
+/* Shrink to the smallest representation that holds the remaining records. */
 static void run_shrink(struct history *h)
 {
     struct history_run *run = h->run;
@@ -449,7 +457,7 @@ bool history_drop(struct history *h, struct revision rev)
     if (!run || i == run_end(run))
         return false;
     if (run->r[i].kind == RECORD_TOMBSTONE) {
-        /* The sweep goes in order of revisions, so all earlier ones are gone. */
+        /* The sweep proceeds in revision order, so all earlier records are already removed. */
         must(i == run->head && i < run->newest);
         run_remove(run, i);
     } else {
@@ -459,7 +467,8 @@ bool history_drop(struct history *h, struct revision rev)
     return true;
 }
 
-/* Records of one generation: a base or not, puts, a tombstone unless it is the newest. */
+/* Check one generation: an optional base record, then puts, then a tombstone, which only the newest
+ * generation may lack. */
 static void generation_check(const struct history_run *run, struct generation g)
 {
     must(g.begin < g.end && g.begin >= run->head && g.end <= run_end(run));

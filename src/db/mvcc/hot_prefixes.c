@@ -59,7 +59,8 @@ void hot_prefixes_rotate(struct hot_prefixes *h, uint64_t now_ns)
         h->window_ns = now_ns;
     if (now_ns - h->window_ns < HOT_PREFIXES_WINDOW_NS)
         return;
-    bool next = now_ns - h->window_ns < 2 * HOT_PREFIXES_WINDOW_NS; /* else a whole one was quiet */
+    /* False if a whole window has passed without changes. */
+    bool next = now_ns - h->window_ns < 2 * HOT_PREFIXES_WINDOW_NS;
     unsigned kept = 0;
     for (unsigned i = 0; i < h->n; i++) {
         struct hot_prefixes_slot *slot = &h->slots[i];
@@ -86,7 +87,7 @@ static int compare(const void *left, const void *right)
     return slice_cmp(a->prefix, b->prefix);
 }
 
-/* Were there changes in the last complete window? If not, the current one is reported. */
+/* Return true if the last complete window had changes. Otherwise the current window is reported. */
 static bool reports_previous(const struct hot_prefixes *h)
 {
     for (unsigned i = 0; i < h->n; i++)

@@ -6,12 +6,12 @@
 
 #include <stdlib.h>
 
-#define ITER_AHEAD 12 /* entries that a walk prefetches */
+#define ITER_AHEAD 12 /* how many entries ahead an iterator prefetches */
 
 struct index {
     struct tree tree;
-    struct tree_path recent; /* where the last tombstone was set; valid while … */
-    uint64_t changes;        /* … the tree's changes are still these */
+    struct tree_path recent; /* the path to the key that got the last tombstone */
+    uint64_t changes;        /* `recent` is valid only while tree.changes equals this */
     struct index_deferred deferred;
 };
 
@@ -41,13 +41,13 @@ static bool is_pending(const struct index *x, const struct entry *e)
     return d->left > 0 && history_alive(&e->history) && d->has(d->arg, entry_key(e));
 }
 
-/* --- Changes --- */
+/* ---- Changes ---- */
 
-/* What happens to a key's history. */
+/* A change to a key's history. */
 struct change {
     struct revision rev;
     enum { CHANGE_PUT, CHANGE_TOMBSTONE, CHANGE_RESTORE_PUT } what;
-    int64_t create_main; /* the rest as in index_restore_put */
+    int64_t create_main; /* this field and the following ones are as in index_restore_put */
     int64_t version;
     uint32_t size;
 };
@@ -97,8 +97,8 @@ void index_put(struct index *x, struct slice key, struct revision rev, uint32_t 
     must(rc == RC_OK);
 }
 
-/* Prefetch what a visit needs: the entry, its run and the run's ends, each of which is found
- * through the one before. */
+/* Prefetch for upcoming entries in three stages: the entry, its record array, and the array's first
+ * and last records. Each address is known only after the previous stage has loaded. */
 static void prefetch_ahead(const struct leaf *leaf, unsigned slot)
 {
     struct entry *const *of = leaf->keys.of;
@@ -110,8 +110,8 @@ static void prefetch_ahead(const struct leaf *leaf, unsigned slot)
         history_prefetch_ends(&of[slot + ITER_AHEAD / 3]->history);
 }
 
-/* Keys are often deleted in order, by a range or with their lease. Then the next key is right
- * behind the last one, and no search is needed. */
+/* Find the key, and store its path in x->recent. Keys are often deleted in order, by a range or
+ * with their lease, so first try the entry after the previous one, which needs no search. */
 static bool find_next(struct index *x, struct slice key)
 {
     struct tree_path *p = &x->recent;
@@ -183,9 +183,10 @@ bool index_sweep(struct index *x, struct slice key, struct revision rev, int64_t
     return true;
 }
 
-/* --- Looking --- */
+/* ---- Lookups ---- */
 
-/* The entry as of a revision, or as shown. */
+/* Look up an entry as of revision `at`. Pending keys count as deleted, and hidden tombstones are
+ * ignored. */
 static enum rc entry_at(const struct index *x, const struct entry *e, int64_t at,
                         struct index_hit *hit)
 {
@@ -207,7 +208,8 @@ enum rc index_get(const struct index *x, struct slice key, int64_t at, struct in
 
 static struct weight pending_weight(const struct index *x, const struct index_range *r);
 
-/* The weights of all keys before the range, and before its end. Pending keys count as existing. */
+/* Compute the totals of all keys before the range's start, and of all keys before its end. Pending
+ * keys count as existing. */
 static void range_ranks(const struct index *x, const struct index_range *r, struct weight *from,
                         struct weight *to)
 {
@@ -280,7 +282,7 @@ enum rc index_nth(const struct index *x, const struct index_range *r, uint64_t i
     return RC_OK;
 }
 
-/* --- Walking --- */
+/* ---- Iteration ---- */
 
 void index_iter_init(struct index_iter *it, const struct index *x, const struct index_range *r,
                      int64_t at)
@@ -293,7 +295,7 @@ void index_iter_fini(struct index_iter *it)
     buf_fini(&it->last);
 }
 
-/* Enter a leaf, and find out which of its entries are in the range. */
+/* Move the iterator to a leaf, and find which of its entries are in the range. */
 static void iter_enter(struct index_iter *it, const struct leaf *leaf, unsigned slot)
 {
     bool found;
@@ -304,7 +306,7 @@ static void iter_enter(struct index_iter *it, const struct leaf *leaf, unsigned 
         it->end = keys_find(&leaf->keys, it->r.to, &found);
 }
 
-/* Find the position again, from the last key that was returned. */
+/* Find the iterator's position again, starting from the last key that it returned. */
 static void iter_seek(struct index_iter *it)
 {
     struct tree_path p;
@@ -313,7 +315,7 @@ static void iter_seek(struct index_iter *it)
     it->changes = it->x->tree.changes;
 }
 
-/* The next entry, alive or not; NULL at the end. */
+/* Return the next entry, even if its key is deleted, or NULL at the end of the range. */
 static struct entry *iter_on(struct index_iter *it)
 {
     while (it->leaf) {
@@ -368,7 +370,7 @@ void index_walk(const struct index *x, struct slice from,
     index_iter_fini(&it);
 }
 
-/* --- Ending many --- */
+/* ---- Deleting many keys ---- */
 
 void index_set_visible(struct index *x, struct revision upto)
 {
@@ -403,14 +405,14 @@ void index_commit_deletes(struct index *x, const struct index_range *r)
         tree_recount(&x->tree, &r->from, r->open_end ? NULL : &r->to);
 }
 
-/* A change to the weight of one node that has not been made yet. */
+/* A pending change to the totals of one tree node. */
 struct recount {
     struct weight *weight;
     struct weight change;
 };
 
-/* The buffer begins with one open recount for each level, which sums up consecutive keys below the
- * same node. Finished recounts follow. */
+/* Record a pending change to a node's totals. The buffer begins with one open recount for each tree
+ * level, which accumulates consecutive keys under the same node. Finished recounts follow. */
 static void defer_recount(struct buf *recounts, unsigned level, struct weight *weight,
                           struct weight change)
 {
@@ -450,7 +452,7 @@ void index_commit_staged(const struct buf *recounts)
         weight_add(all[i].weight, all[i].change);
 }
 
-/* --- Deferred tombstones --- */
+/* ---- Deferred tombstones ---- */
 
 void index_defer(struct index *x, const struct index_deferred *d)
 {
@@ -530,7 +532,7 @@ uint64_t index_count_at_most(const struct index *x, const struct index_range *r)
     return range_weight(x, r).keys;
 }
 
-/* --- State --- */
+/* ---- Statistics and checks ---- */
 
 void index_stats(const struct index *x, struct index_stats *out)
 {

@@ -145,8 +145,8 @@ unsigned index_tombstone_next(struct index_iter *it, struct index *x, struct rev
 /* Count the keys of the range as deleted from now on. Every key of the range must already have a
  * tombstone. */
 void index_commit_deletes(struct index *x, const struct index_range *r);
-/* For keys that do not form a range: write a tombstone for a key that exists, and add its effect on
- * the counts to `recounts`, which starts empty. Keys in ascending order are fastest. */
+/* Write a tombstone for one existing key, for deletes whose keys do not form a range. Its effect on
+ * the counts is added to `recounts`, which starts empty. Keys in ascending order are fastest. */
 void index_stage_tombstone(struct index *x, struct slice key, struct revision rev,
                            struct buf *recounts);
 /* Count the keys of index_stage_tombstone as deleted from now on. This takes one addition for each
@@ -185,8 +185,9 @@ uint64_t index_count_at_most(const struct index *x, const struct index_range *r)
  * keeps a tombstone at exactly c (etcd#19179). A revision that is not in the index may also be
  * dropped, because no read can find it. The key is removed with its last revision.
  *
- * Call this in revision order. A revision that remains in the index because its row is damaged
- * keeps the rest of its generation, later tombstones, and the unknown revisions that follow it. */
+ * Call this in revision order. If a revision stays in the index because its row is damaged, the
+ * rest of its generation, later tombstones and following unknown revisions are not dropped
+ * either. */
 bool index_sweep(struct index *x, struct slice key, struct revision rev, int64_t c);
 
 /* Find the i-th existing key of the range at the current revision, in O(log n). Returns

@@ -4,8 +4,8 @@
 
 struct checker {
     const struct tree *tree;
-    const struct leaf *previous; /* leaf met before */
-    struct slice below;          /* key met before, once any was */
+    const struct leaf *previous; /* the previously visited leaf */
+    struct slice below;          /* the previously visited key; valid if `any` is set */
     bool any;
     uint64_t keys;
 };
@@ -35,7 +35,8 @@ static struct weight check_leaf(struct checker *k, const struct leaf *leaf, stru
     return w;
 }
 
-/* `edge`: the node stands at the right edge and may be short. */
+/* Check a subtree, and return its totals. `edge` means that the node is on the tree's right edge,
+ * where it may have fewer than NODE_MIN items. */
 static struct weight check_node(struct checker *k, union child node, unsigned depth,
                                 struct slice low, bool edge)
 {
@@ -68,6 +69,6 @@ void tree_check(const struct tree *t)
     must(same(w, t->total));
     must(k.keys == t->keys);
     must(k.previous == t->last && !t->last->next);
-    /* An empty tree is one empty leaf; any other has no empty node. */
+    /* Only an empty tree has an empty node, which is its single leaf. */
     must(t->last->keys.n > 0 || t->depth == 0);
 }

@@ -15,7 +15,7 @@ _Static_assert(NODE_JOIN_MAX < NODE_CAP && NODE_MIN * 2 <= NODE_JOIN_MAX, "joins
 struct split {
     union child child;
     struct weight weight;
-    struct entry *bound; /* between the two; passes to the parent */
+    struct entry *bound; /* separates the two halves; the parent takes ownership */
 };
 
 static struct slice leaf_key(const struct leaf *leaf, unsigned i)
@@ -79,7 +79,7 @@ void tree_fini(struct tree *t)
     *t = (struct tree){0};
 }
 
-/* --- Nodes --- */
+/* ---- Nodes ---- */
 
 struct weight tree_weigh(const struct tree *t, const struct entry *e)
 {
@@ -123,7 +123,7 @@ static void leaf_free(struct tree *t, struct leaf *leaf)
     free(leaf);
 }
 
-/* The index of the child that covers key. */
+/* Return the index of the child whose range contains key. */
 static unsigned inner_find(const struct inner *inner, struct slice key)
 {
     bool found;
@@ -168,12 +168,12 @@ static struct weight inner_weight(const struct inner *inner, unsigned n)
     return w;
 }
 
-/* --- Ways --- */
+/* ---- Searching ---- */
 
-/* Prefetch everything that a search reads of a node. */
+/* Prefetch the parts of a node that a search reads. */
 static void prefetch(union child node)
 {
-    const char *p = (const char *)node.leaf; /* an inner node begins with its keys as well */
+    const char *p = (const char *)node.leaf; /* inner nodes also begin with struct keys */
     for (size_t i = 0; i < offsetof(struct keys, of); i += CACHE_LINE)
         __builtin_prefetch(p + i);
 }
@@ -250,15 +250,16 @@ const struct entry *tree_select(const struct tree *t, uint64_t rank)
     return k->of[i];
 }
 
-/* --- Ending many --- */
+/* ---- Deleting many keys ---- */
 
-/* Recompute the weight of a node after all keys in [from, to) were deleted; NULL: no bound. */
+/* Recompute the weight of a node after all keys in [from, to) were deleted. A NULL bound means
+ * unbounded. */
 static struct weight recount(struct tree *t, union child node, unsigned depth, struct weight before,
                              const struct slice *from, const struct slice *to)
 {
     if (depth == 0 && (from || to))
         return leaf_weight(t, node.leaf, node.leaf->keys.n);
-    if (depth == 0) /* each key that was alive has one more revision, its tombstone */
+    if (depth == 0) /* all keys of this leaf were deleted, and each gained a tombstone */
         return (struct weight){.revisions = before.revisions + before.keys};
     struct inner *inner = node.inner;
     unsigned first = from ? inner_find(inner, *from) : 0;
@@ -274,9 +275,9 @@ void tree_recount(struct tree *t, const struct slice *from, const struct slice *
     t->total = recount(t, t->root, t->depth, t->total, from, to);
 }
 
-/* --- Growing --- */
+/* ---- Insertion ---- */
 
-/* Split a full leaf for an entry that belongs at `at`. */
+/* Split a full leaf, and insert entry e at position `at`. */
 static struct split leaf_split(struct tree *t, struct leaf *leaf, unsigned at, struct entry *e)
 {
     bool edge = leaf == t->last && at == leaf->keys.n;
@@ -293,7 +294,7 @@ static struct split leaf_split(struct tree *t, struct leaf *leaf, unsigned at, s
                           .bound = bound_new(t, leaf, right)};
 }
 
-/* Split a full inner node for a child that belongs at `at`. */
+/* Split a full inner node, and insert the child in s at position `at`. */
 static struct split inner_split(struct tree *t, struct inner *inner, unsigned at,
                                 const struct split *s, bool edge)
 {
@@ -358,15 +359,16 @@ void tree_insert(struct tree *t, const struct tree_path *p, struct slice key,
     grow_root(t, &s);
 }
 
-/* --- Shrinking --- */
+/* ---- Removal ---- */
 
-/* How many of n items the left one of two joined nodes gets. */
+/* Return how many of the n items of two siblings go to the left one: all if they can be merged,
+ * otherwise half. */
 static unsigned left_share(unsigned n)
 {
     return n <= NODE_JOIN_MAX ? n : n / 2;
 }
 
-/* Join children i and i + 1, leaves, of which one has too few keys. */
+/* Merge or rebalance the leaves i and i + 1 of parent, one of which has too few keys. */
 static void join_leaves(struct tree *t, struct inner *parent, unsigned i)
 {
     struct leaf *left = parent->child[i].leaf;
@@ -386,7 +388,7 @@ static void join_leaves(struct tree *t, struct inner *parent, unsigned i)
     inner_put(parent, i + 1, &s);
 }
 
-/* The same for inner nodes. */
+/* Like join_leaves, for inner nodes. */
 static void join_inners(struct tree *t, struct inner *parent, unsigned i)
 {
     struct inner *left = parent->child[i].inner;
@@ -428,7 +430,8 @@ static void drop_empty(struct tree *t, struct inner *parent, unsigned i, unsigne
         free_entry(t, bound);
 }
 
-/* Child i of parent lost an item. It has `depth` inner nodes from itself down. */
+/* Restore the minimum size of child i of parent after it has lost an item. `depth` is the child's
+ * height; 0 means a leaf. */
 static void rebalance(struct tree *t, struct inner *parent, unsigned i, unsigned depth)
 {
     union child node = parent->child[i];

@@ -108,8 +108,8 @@ static inline bool tree_hides_tombstone(const struct tree *t, const struct entry
            revision_cmp(history_newest(&e->history), t->visible) > 0;
 }
 
-/* Return an entry's contribution to the totals of keys, bytes and revisions, taking into account a
- * tombstone that readers cannot see yet. */
+/* Return an entry's contribution to the totals of keys, bytes and revisions. Unlike tree_weigh,
+ * this also counts a tombstone that readers cannot see yet. */
 static inline struct weight entry_weight(const struct entry *e)
 {
     return (struct weight){history_alive(&e->history), history_size(&e->history),

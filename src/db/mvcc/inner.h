@@ -34,7 +34,7 @@ struct watches {
         int64_t last;            /* the last revision in the batch */
         struct kv_load scan;     /* loads the history that the watcher reads next */
         struct kv_load previous; /* loads the previous values of its events */
-        bool waited;             /* a load for this batch has ended */
+        bool waited;             /* a disk load for this batch has finished */
     } batch;
 };
 
@@ -51,7 +51,8 @@ struct deletion {
     size_t puts;
     /* If the deletion is prepared in advance, the bytes that `range` points to. */
     struct buf bounds;
-    struct buf recounts; /* for kv_plan_keys, which has no range: see index_stage_tombstone */
+    /* deferred count updates, used with kv_plan_keys (index_stage_tombstone) */
+    struct buf recounts;
 };
 
 /* The progress of the sweep, which deletes compacted revisions from storage. */
@@ -104,8 +105,8 @@ struct kv {
         struct revision next; /* the scan continues at this revision */
         enum sweep_state state;
         struct buf deletes;   /* storage keys to delete, each preceded by a length byte */
-        size_t delete_n;      /* their number, in which some count several times */
-        size_t kept_bytes;    /* in large rows, since the last large row that was deleted */
+        size_t delete_n;      /* number of deletes; one that may move large values counts extra */
+        size_t kept_bytes;    /* bytes of large rows kept since the last deleted large row */
         struct buf out;       /* the deletes that are being flushed */
         struct row_hash hash; /* running hash over the rows that the sweep scans */
         /* True if `hash` is valid: the scan began at the first row, and the previous compaction was
@@ -113,7 +114,7 @@ struct kv {
         bool hashed;
         struct kv_load load;
         uint64_t load_ns;    /* when the load began */
-        struct timer pause;  /* active while the sweep leaves the disk to the clients */
+        struct timer pause;  /* active while the sweep pauses to leave disk time to clients */
         uint64_t written_ns; /* when a flush last stored new revisions; 0 if none has */
         size_t written;      /* rows that clients have written during this sweep */
         size_t scanned;      /* rows that this sweep has visited */
@@ -135,15 +136,16 @@ bool kv_sweep_needs_flush(const struct kv *kv);
 
 /* Return true if a postponed watcher (struct watcher) still needs events before this revision. */
 bool watches_need_before(const struct watches *all, int64_t revision);
-/* Treat those watchers as not postponed, so that each is canceled in its next turn. */
+/* Clear the `postponed` flag of the watchers that need events before this revision, so that each is
+ * canceled when it is next served. */
 void watches_abandon_before(struct watches *all, int64_t revision);
 
 /* Return true if the deletion of compacted revisions must wait, because a reader (struct kv_hold),
  * a postponed watcher or an unfinished range response still needs them. */
 bool kv_sweep_is_pinned(const struct kv *kv);
 
-/* Like kv_restore, for an index that has the revisions up to `after` already. Stores the size of
- * the revisions that it has read in *bytes. */
+/* Like kv_restore, for an index that already has the revisions up to `after`. Stores the size of
+ * the revisions that it read in *bytes. */
 MUST_USE enum rc kv_restore_after(struct kv *kv, const struct kv_marks *marks, int64_t after,
                                   uint64_t *bytes);
 
@@ -184,7 +186,7 @@ MUST_USE enum rc kv_find_stored(struct kv *kv, struct revision rev, struct slice
 void kv_loads_fini(struct kv *kv);
 /* Call this before a series of calls to kv_find_cached. */
 void kv_cached_begin(struct kv *kv);
-/* The part of kv_find_cached for a revision that is in storage. */
+/* Like kv_find_cached, for a revision that is already in storage. */
 MUST_USE enum rc kv_find_flushed(struct kv *kv, struct revision rev, struct slice *stored);
 
 /* Like kv_find_stored, but return RC_AGAIN if the value is not in memory. */

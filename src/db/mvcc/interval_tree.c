@@ -18,7 +18,7 @@ void interval_tree_fini(struct interval_tree *s)
 
 /* ---- Ranges ---- */
 
-/* Is key before the interval's end? */
+/* Return true if key sorts before the interval's end. */
 static bool before_end(struct slice key, const struct interval *interval)
 {
     if (interval->open_end)
@@ -32,7 +32,7 @@ bool interval_has(const struct interval *interval, struct slice key)
     return slice_cmp(interval->from, key) <= 0 && before_end(key, interval);
 }
 
-/* Compare the ends of two intervals. That of a single key lies just behind the key. */
+/* Compare the ends of two intervals. A single-key interval ends just after its key. */
 static int compare_ends(const struct interval *a, const struct interval *b)
 {
     if (a->open_end || b->open_end)
@@ -64,7 +64,7 @@ static void update(struct interval *n)
                                 n->in.right ? n->in.right->in.last : NULL));
 }
 
-/* Split into what is before x and what is behind it; x is not in the tree. */
+/* Split subtree n into the intervals before x and those after x. x must not be in the tree. */
 static void split(struct interval *n, const struct interval *x, struct interval **left,
                   struct interval **right)
 {

@@ -41,7 +41,7 @@ void entry_free(struct entry *e)
     free(e);
 }
 
-/* Four bytes of key from skip on, as a number with the same order. */
+/* Return the four bytes of key at offset `skip` as a number that sorts like the bytes. */
 static uint32_t head_of(struct slice key, uint32_t skip)
 {
     uint8_t bytes[4] = {0};
@@ -60,7 +60,7 @@ static void set_skip(struct keys *k, size_t skip)
         k->head[i] = head_of(entry_key(k->of[i]), k->skip);
 }
 
-/* The first slot whose head is not below head. */
+/* Return the first slot whose head value is at least `head`. */
 static unsigned find_head(const struct keys *k, uint32_t head)
 {
     unsigned lo = 0;
@@ -83,8 +83,8 @@ unsigned keys_find(const struct keys *k, struct slice key, bool *found)
     bool reaches = key.n >= k->skip;
     uint32_t head = reaches ? head_of(key, k->skip) : 0;
     unsigned lo = reaches ? find_head(k, head) : 0;
-    /* Comparing heads is valid only if the key has the common prefix of the node's keys: compare
-     * that with one of them. */
+    /* Comparing heads is valid only if the key has the node's common prefix, so check that prefix
+     * against one of the node's keys. */
     const struct entry *near = k->of[lo < k->n ? lo : lo - 1];
     struct slice front = {key.p, reaches ? k->skip : key.n};
     int c = slice_cmp(front, slice_of(near->key, k->skip));
@@ -114,7 +114,7 @@ void keys_put(struct keys *k, unsigned at, struct entry *e)
     struct slice key = entry_key(e);
     if (k->n == 0)
         k->skip = e->key_len;
-    /* Any key will do; the previous search has this one in the cache. */
+    /* Any key has the common prefix; this one is in the CPU cache from the preceding search. */
     const struct entry *near = k->n ? k->of[at < k->n ? at : at - 1] : e;
     size_t common = common_len(key, slice_of(near->key, k->skip));
     if (common < k->skip)
@@ -141,7 +141,7 @@ static void keys_set(struct keys *k, struct entry *const *e, unsigned n)
     must(n <= NODE_CAP);
     memcpy(k->of, e, n * sizeof(struct entry *));
     k->n = n;
-    /* The common prefix of the first and the last key is common to all. */
+    /* The keys are sorted, so all of them share the common prefix of the first and the last. */
     if (n > 0)
         set_skip(k, common_len(entry_key(e[0]), entry_key(e[n - 1])));
 }

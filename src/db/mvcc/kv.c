@@ -66,18 +66,18 @@ void kv_on_lease(struct kv *kv, const struct kv_lease_ops *ops, void *arg)
 
 struct restore {
     struct kv *kv;
-    int64_t last; /* no revision is above it */
+    int64_t last; /* the highest valid main revision */
     enum rc rc;
     struct row_scan scan;
     uint64_t bytes;
 };
 
-/* The index counts the size that a pair takes in an answer. So the size of an answer is known
- * without a walk over its keys. */
+/* Return the size that a key-value pair takes in a range response. The index stores this size, so
+ * the size of a response is known without visiting its keys. */
 static uint32_t size_in_answer(size_t encoded_len)
 {
     size_t size = codec_range_prefix_len(encoded_len) + encoded_len;
-    must(size <= INDEX_SIZE_MAX); /* max-request-bytes is far below */
+    must(size <= INDEX_SIZE_MAX); /* --max-request-bytes keeps pairs far smaller */
     return (uint32_t)size;
 }
 
@@ -113,7 +113,7 @@ static enum rc restore_from(struct restore *r, const struct kv_marks *marks, str
     kv->revision = kv->flushed = marks->revision;
     kv->compacted = marks->compacted;
     kv->swept = marks->swept;
-    if (kv->compacted > kv->swept) { /* interrupted by a crash: sweep again from the start */
+    if (kv->compacted > kv->swept) { /* a sweep was interrupted, so start it again */
         kv->sweep.begun_ns = env_now_ns(kv->env);
         kv->sweep.target = kv->compacted;
     }
@@ -126,7 +126,8 @@ enum rc kv_restore(struct kv *kv, const struct kv_marks *marks, struct err *err)
     struct restore r = {.kv = kv, .last = marks->revision};
     r.scan = (struct row_scan){kv->storage, {0}, marks->compacted, marks->revision};
     enum rc rc = restore_from(&r, marks, (struct slice){0});
-    /* kv_restore_after does not report a contradiction, because the checkpoint may be its cause. */
+    /* Report a contradiction between revisions as damage. kv_restore_after does not, because there
+     * the checkpoint may be the cause. */
     if (rc == RC_CORRUPT)
         storage_report_damage(kv->storage, "revision %lld contradicts the other revisions",
                               (long long)r.scan.next.main);
@@ -185,8 +186,9 @@ void kv_end(struct kv *kv)
     kv->revision = kv_open_revision(kv);
     kv->open = false;
     if (kv->plan.done < kv->plan.n) {
-        /* The remaining deletes stay planned, and so hidden, until kv_free. That function finds
-         * their tombstones by the distance from the end of the write buffer. */
+        /* Storage damage has aborted the transaction. The remaining deletes stay planned, and
+         * therefore hidden, until kv_free. Adjust their positions, because kv_free locates their
+         * tombstones relative to the end of the write buffer. */
         must(storage_damage(kv->storage) != NULL);
         for (size_t i = kv->plan.done; i < kv->plan.n; i++)
             kv->plan.v[i].first.sub -= kv->sub;
@@ -218,8 +220,8 @@ static struct revision next_revision(struct kv *kv)
     return next;
 }
 
-/*~ 9. A new revision: its bytes go into the write buffer, and its key into the index. Reads see it
- * from now on. The log keeps it safe until storage has it. */
+/*~ 9. Create a revision: its bytes go into the write buffer, and its key into the index. Reads see
+ * it from now on. Until it is written to storage, the WAL makes it durable. */
 void kv_put(struct kv *kv, struct slice key, struct slice value, int64_t lease)
 {
     struct index_hit before;

@@ -53,7 +53,8 @@ struct kv_marks {
 };
 /* Rebuild the index from storage, and verify every row. */
 MUST_USE enum rc kv_restore(struct kv *kv, const struct kv_marks *marks, struct err *err);
-/* Make the checksums of all further rows cover their revisions. This needs feature level 5. */
+/* Make the checksums of all rows written from now on also cover their revisions. This needs feature
+ * level 5. */
 void kv_checksum_revisions(struct kv *kv);
 /* Get the metadata to store with the flush that has just begun. */
 void kv_marks(const struct kv *kv, struct kv_marks *out);
@@ -105,12 +106,12 @@ bool kv_is_planned(const struct kv *kv);
 /* ---- Deferred deletes ----
  *
  * A known set of keys can also be deleted first, in constant time, and get its tombstones
- * afterwards, while other transactions go on. A deleted key without a tombstone is "pending"
- * (db/mvcc/index.h). All reads give the same results as if the tombstones existed. While keys are
- * pending:
- * - no pending key may be put or deleted, no delete may be planned, and no flush may begin;
- * - watchers that may be concerned, and unsynced watchers, receive no events;
- * - counting a range takes time proportional to kv_deferred_overlap. */
+ * afterwards, while other transactions continue. A deleted key without a tombstone is "pending"
+ * (db/mvcc/index.h). All reads give the same results as if the tombstones existed.
+ *
+ * While keys are pending, no pending key may be put or deleted, no delete may be planned, and no
+ * flush may begin. Affected watchers and unsynced watchers receive no events. Counting a range
+ * takes time proportional to kv_deferred_overlap. */
 
 struct kv_key_set {
     /* All keys are in [from, to). An empty `to` means no upper bound. The slices are copied. */
@@ -122,7 +123,8 @@ struct kv_key_set {
     const void *arg;
 };
 /* Delete the keys in a transaction of their own, without calling the lease callbacks. Returns false
- * and changes nothing if a listener may be concerned, because listeners are called at once. */
+ * and changes nothing if the delete may affect a listener, because listeners must be called
+ * immediately. */
 MUST_USE bool kv_delete_deferred(struct kv *kv, const struct kv_key_set *keys);
 /* Write the tombstone of a pending key. Call this for each key, in ascending order. */
 void kv_write_deferred(struct kv *kv, struct slice key);

@@ -19,13 +19,13 @@ struct loader {
 struct load_job {
     struct job job;
     struct list link;   /* in loader.waiting, or in another job's `merged` */
-    struct list merged; /* jobs whose values this job reads, too; not used by the worker */
+    struct list merged; /* jobs that were merged into this one; not used by the worker */
     struct loader *loader;
     struct kv_load *load; /* NULL if canceled; not used by the worker */
-    struct buf revisions; /* the values to read; if empty, the rows that begin at `from` */
+    struct buf revisions; /* the values to read; if empty, scan the rows from the key `from` */
     struct buf from;
     bool small;
-    size_t bytes; /* of the values to read, or of the rows that a scan has read so far */
+    size_t bytes; /* size of the values to read, or of the rows scanned so far */
 };
 
 void kv_loads_enable(struct kv *kv)
@@ -51,7 +51,7 @@ void kv_loads_fini(struct kv *kv)
     kv->loader = NULL;
 }
 
-/* ---- In the worker ---- */
+/* ---- Functions that run on the worker thread ---- */
 
 static void read_values(const struct storage_ops *ops, struct storage_view *view,
                         const struct buf *revisions)
@@ -114,8 +114,8 @@ static bool may_merge(const struct load_job *j, const struct load_job *next)
            j->bytes + next->bytes <= LOAD_BYTES_MAX;
 }
 
-/* Waking a thread costs more than requesting a page, and one job requests its pages in parallel. So
- * a few threads that read for many requests leave more processor time to the event loop. */
+/* Merge waiting jobs into j. Waking a thread costs more than requesting a page, and one job
+ * requests its pages in parallel, so fewer, larger jobs leave more CPU time to the event loop. */
 static void merge_waiting(struct loader *all, struct load_job *j)
 {
     while (!list_empty(&all->waiting)) {
@@ -228,8 +228,8 @@ bool kv_load_note(struct kv *kv, struct kv_load *l, struct revision rev, size_t 
     return !is_full(l);
 }
 
-/* Finding that a value is missing takes a system call, so the values after the first missing one
- * are noted without a test. */
+/* Add the value to the load if it is not in memory. That test takes a system call, so all values
+ * after the first missing one are added without it. Returns false if the load is full. */
 static bool check_value(struct kv *kv, struct kv_load *l, const struct index_hit *hit)
 {
     struct slice stored;
@@ -252,7 +252,7 @@ void kv_load_check_range(struct kv *kv, struct kv_load *l, const struct pb_range
             (void)check_value(kv, l, &hit);
         return;
     }
-    /* Which pairs a sorted range with a limit returns is not known before the sort. */
+    /* With both a sort and a limit, the returned pairs are unknown until the sort is done. */
     if (sorted && r->limit > 0 && r->sort_target != PB_SORT_TARGET_VALUE)
         return;
     struct index_range range = kv_index_range(r->key, r->range_end);
@@ -307,7 +307,7 @@ enum rc kv_scan_cached(struct kv *kv, struct kv_load *l, struct slice from,
     AUTO(buf_fini) struct buf first = {0};
     AUTO(buf_fini) struct buf key = {0};
     struct scanning s = {.fn = fn, .arg = arg, .one_row = l->waited};
-    buf_append_slice(&first, from); /* fn may change the caller's cursor */
+    buf_append_slice(&first, from); /* copy the key, because fn may change the caller's buffer */
     from = buf_slice(&first);
     l->waited = false;
     if (s.one_row) {

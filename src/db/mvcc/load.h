@@ -1,10 +1,10 @@
-/* load - lets the event loop avoid values that are not in memory, and has worker threads
- * (QUEUE_READ) read them into the page cache.
+/* load - keeps the event loop from blocking on values that are not in memory. Worker threads
+ * (QUEUE_READ) read such values into the page cache.
  *
- * A reader notes the values that it lacks in a struct kv_load, starts the load, and reads again
- * when `done` is called. A load returns no data and pins nothing, so it cannot affect what the
- * reader sees. The pages may be evicted again before `done`. To guarantee progress, the first read
- * after a load blocks if it must.
+ * A reader records ("notes") the missing values in a struct kv_load, starts the load, and reads
+ * again when `done` is called. A load returns no data and pins nothing, so it cannot affect what
+ * the reader sees. The pages may be evicted again before `done`. To guarantee progress, the first
+ * read after a load blocks if necessary.
  *
  * Until kv_loads_enable is called, every read blocks and nothing is noted. */
 #ifndef MOAT_DB_MVCC_LOAD_H
@@ -12,10 +12,11 @@
 
 #include "db/mvcc/kv.h"
 
-#define LOAD_VALUES_MAX  1024u      /* values in one load */
-#define LOAD_BYTES_MAX   (1u << 20) /* bytes of values in one load; the last value may exceed it */
-#define LOAD_RUNNING_MAX 2u         /* jobs in the worker threads; waiting loads are merged */
-/* Bytes that a small load of a scan reads. A sync of the WAL may have to wait for one such read. */
+#define LOAD_VALUES_MAX  1024u      /* maximum number of values in one load */
+#define LOAD_BYTES_MAX   (1u << 20) /* limit on one load's bytes; the last value may exceed it */
+#define LOAD_RUNNING_MAX 2u         /* maximum concurrent jobs; waiting loads are merged */
+/* Bytes that a throttled scan (kv_load.small) loads at a time. A WAL sync may have to wait for one
+ * such read. */
 #define LOAD_SMALL_BYTES (32u << 10)
 /* Keys that kv_load_check_range examines for one load. Further keys are assumed to be in memory. */
 #define LOAD_CHECKS_MAX 16384u
@@ -34,8 +35,8 @@ struct kv_load {                     /* a zeroed load is idle and empty */
  * that have a load (kv_range.load). The caller must run the completions of env->workers. */
 void kv_loads_enable(struct kv *kv);
 
-/* Note the values of the request's range, starting at the first value that is not in memory. The
- * request need not be valid. */
+/* Add the values of the request's range to the load, starting at the first value that is not in
+ * memory. The request need not be valid. */
 void kv_load_check_range(struct kv *kv, struct kv_load *l, const struct pb_range_request *r);
 
 static inline bool kv_load_is_needed(const struct kv_load *l)
@@ -50,7 +51,8 @@ static inline bool kv_load_is_running(const struct kv_load *l)
 
 /* Start to read the noted values, unless there are none. l must not move until the load ends. */
 void kv_load_start(struct kv *kv, struct kv_load *l);
-/* Forget the noted values. If the load is running, `done` is not called. May be repeated. */
+/* Cancel the load and clear its list of values. `done` is not called. Calling this again is
+ * harmless. */
 void kv_load_cancel(struct kv_load *l);
 
 #endif

@@ -9,10 +9,10 @@
 
 #define PAGE_BYTES   4096
 #define PAGES_FIXED  2  /* LMDB's header pages */
-#define PAIR_BYTES   10 /* a page's overhead for each pair */
+#define PAIR_BYTES   10 /* per-row overhead in a page */
 #define ROWS_CAP_MIN 8
 
-/* A row, shared by all images that have it. */
+/* A reference-counted row, shared by all images (snapshots of the tables) that contain it. */
 struct row {
     unsigned refs;
     uint32_t key_n;
@@ -21,7 +21,8 @@ struct row {
     uint8_t bytes[];
 };
 
-/* A table, sorted by key, that images may share. It is changed only while it is not shared. */
+/* A reference-counted table, sorted by key. It is copied before a change if several images share
+ * it. */
 struct rows {
     unsigned refs;
     size_t n;
@@ -37,14 +38,14 @@ struct image {
 
 struct map_storage {
     struct storage storage;
-    struct image *seen; /* by the loop */
+    struct image *seen; /* the image that the event loop reads */
     struct image *last;
-    struct image *safe; /* from a loss of power */
+    struct image *safe; /* the image that survives a power loss */
     uint64_t capacity;
-    uint64_t file_bytes; /* the most used since it shrank */
+    uint64_t file_bytes; /* the peak size since the last shrink */
     unsigned holders;
     unsigned views;
-    enum rc fail; /* of the next commit; RC_OK: none */
+    enum rc fail; /* the error for the next commit, or RC_OK */
     bool dead;
     bool low;
     uint32_t eviction_ppm;
@@ -60,7 +61,7 @@ struct storage_view {
 
 struct storage_check {
     struct storage_view *view;
-    size_t next; /* row of TABLE_KEY; the other tables have no checksums here */
+    size_t next; /* next row of TABLE_KEY to verify; other tables have no checksums here */
 };
 
 static const struct storage_ops map_storage_ops;
@@ -71,7 +72,7 @@ static struct map_storage *map_storage_of(struct storage *s)
     return CONTAINER_OF(s, struct map_storage, storage);
 }
 
-/* --- Rows --- */
+/* ---- Rows ---- */
 
 static struct slice row_key(const struct row *r)
 {
@@ -115,7 +116,7 @@ static void rows_release(struct rows *t)
     free(t);
 }
 
-/* The first row whose key is not below key. */
+/* Return the position of the first row whose key is at least `key`. */
 static size_t rows_find(const struct rows *t, struct slice key, bool *found)
 {
     size_t lo = 0;
@@ -175,7 +176,7 @@ static void rows_remove(struct rows *t, size_t at)
     row_release(r);
 }
 
-/* --- Images --- */
+/* ---- Images ---- */
 
 static struct image *image_new(void)
 {
@@ -211,7 +212,7 @@ static void image_set(struct image **to, struct image *i)
     image_release(old);
 }
 
-/* One that shares all tables with i, and can be changed. */
+/* Return a new image that can be changed. It shares all tables with i until they are written. */
 static struct image *image_copy(const struct image *i)
 {
     struct image *copy = mem_alloc(sizeof(*copy));
@@ -222,7 +223,7 @@ static struct image *image_copy(const struct image *i)
     return copy;
 }
 
-/* As if each table were packed into pages of its own. */
+/* Estimate the used bytes, as if each table completely filled its own pages. */
 static uint64_t image_used(const struct image *i)
 {
     uint64_t pages = PAGES_FIXED;
@@ -283,7 +284,7 @@ static enum rc image_scan(const struct image *i, enum table table, struct slice 
     return RC_OK;
 }
 
-/* --- The contract --- */
+/* ---- The storage_ops functions ---- */
 
 /* Apply all ops to next, a copy of the last image. */
 static enum rc commit_to(struct map_storage *m, struct image *next, const struct storage_op *ops,
@@ -308,7 +309,9 @@ static enum rc map_commit(struct storage *s, const struct storage_op *ops, size_
     struct map_storage *m = map_storage_of(s);
     if (m->dead)
         return RC_IO;
-    if (n == 0) /* writes no header page, so the last commit can still be undone */
+    /* As in LMDB, an empty commit writes nothing, so a power loss can still undo the last
+     * commit. */
+    if (n == 0)
         return RC_OK;
     struct image *next = image_copy(m->last);
     enum rc rc = commit_to(m, next, ops, n);
@@ -515,7 +518,7 @@ static const struct storage_ops map_storage_ops = {
     .close = map_close,
 };
 
-/* --- What a file would not let one do --- */
+/* ---- Creation, and fault injection for tests ---- */
 
 struct storage *map_storage_new(void)
 {

@@ -8,7 +8,7 @@
 #include <stdlib.h>
 
 #define CACHE_LINE   64
-#define PREFETCH_MAX 512 /* bytes of a value; the hardware goes on by itself */
+#define PREFETCH_MAX 512 /* bytes per value; the CPU prefetches the rest itself */
 /* How many values are prefetched ahead of the one being copied. The processor can wait for only
  * a few dozen cache lines at once. */
 #define PREFETCH_PAIRS 4
@@ -26,8 +26,7 @@ static bool passes(const struct kv_range *r, const struct index_hit *hit)
            (r->min_create == 0 || hit->create.main >= r->min_create);
 }
 
-/* Build the pair without its value; and without its lease, as in etcd's answer from the index
- * alone. */
+/* Build a keys_only pair from the index. As in etcd, it has neither a value nor a lease. */
 static struct pb_key_value bare_pair(const struct index_hit *hit)
 {
     return (struct pb_key_value){.key = hit->key,
@@ -36,7 +35,7 @@ static struct pb_key_value bare_pair(const struct index_hit *hit)
                                  .version = hit->version};
 }
 
-/* The size of the pair in the answer, which is also what the index counts. */
+/* Return the size of the pair in the response. */
 static size_t pair_len(const struct kv_range *r, const struct index_hit *hit)
 {
     if (!r->keys_only)
@@ -46,7 +45,7 @@ static size_t pair_len(const struct kv_range *r, const struct index_hit *hit)
     return codec_range_prefix_len(len) + len;
 }
 
-/* Return the next selected key in key order, for a single key or a range. */
+/* An iterator over the selected keys in key order, for a single key or a range. */
 struct scan {
     struct index_iter it;
     bool point;
@@ -113,7 +112,8 @@ static void count_all(struct kv_range *r, int64_t at)
         r->count = (int64_t)index_count(r->kv->index, &r->range, at, NULL);
 }
 
-/* A plain range at the current revision: the index's counts are enough. */
+/* Compute the size of an unfiltered range at the current revision, using only the index's
+ * counts. */
 static void size_span(struct kv_range *r, int64_t limit)
 {
     struct index_range span = r->range;
@@ -132,7 +132,7 @@ static void size_span(struct kv_range *r, int64_t limit)
     r->body_len += bytes;
 }
 
-/* A single key is looked up only once: its revision at `at` does not change. */
+/* Size a single-key result, and save it in r->only: the key cannot change at revision `at`. */
 static void size_point(struct kv_range *r, int64_t at)
 {
     struct index_hit hit;
@@ -144,7 +144,7 @@ static void size_point(struct kv_range *r, int64_t at)
     r->only.key = r->range.from;
 }
 
-/* Key order: how many pairs, how many bytes. */
+/* Count the selected pairs and their bytes by iterating in key order. */
 static void size_walk(struct kv_range *r, int64_t at, int64_t limit)
 {
     struct scan s;
@@ -173,8 +173,8 @@ static int64_t sort_number(int32_t target, const struct index_hit *hit)
     }
 }
 
-/* How many pairs are collected before sorting; 0: all. Without a sort order etcd first cuts the
- * list one pair after the limit, and sorts the rest. */
+/* Return how many pairs to collect before sorting, or 0 for all. If the request has no sort order,
+ * etcd first truncates the list to limit + 1 pairs and sorts only those. */
 static uint64_t collect_max(const struct kv_range *r, const struct pb_range_request *req)
 {
     bool cut = req->sort_order == PB_SORT_ORDER_NONE && req->limit > 0 && !has_filters(r);
@@ -193,7 +193,7 @@ static enum rc find_value(struct kv *kv, struct revision rev, struct slice *valu
     return rc;
 }
 
-/* Collect the selected pairs with their sort keys. RC_CORRUPT: a value cannot be read. */
+/* Collect the selected pairs with their sort keys. Returns RC_CORRUPT if a value cannot be read. */
 static enum rc collect(struct kv_range *r, int64_t at, const struct pb_range_request *req,
                        struct range_sort *sort)
 {
@@ -217,7 +217,7 @@ static enum rc collect(struct kv_range *r, int64_t at, const struct pb_range_req
     return rc;
 }
 
-/* keys_only out of key order: the pair is read back and written again without its value. */
+/* For a sorted keys_only response, encode the stored pair into r->built without its value. */
 static enum rc build_bare(struct kv_range *r, struct revision rev)
 {
     struct slice encoded;
@@ -250,8 +250,7 @@ static enum rc size_rows(struct kv_range *r)
     return rc;
 }
 
-/* If only the last keys of a range are wanted, at the current revision, let the index find where
- * they begin. */
+/* If only the last `limit` current keys are wanted, move the range's start to the first of them. */
 static void narrow_to_last(struct kv_range *r, const struct pb_range_request *req, int64_t at)
 {
     struct index_hit first;
@@ -340,7 +339,7 @@ static void prefetch(struct slice bytes)
         __builtin_prefetch(bytes.p + i);
 }
 
-/* Find the values of the pairs ahead, up to the first one that is not in memory. */
+/* Look up the values of the pairs in r->ahead, up to the first one that is not in memory. */
 static enum rc find_ahead(struct kv_range *r)
 {
     enum rc rc = RC_OK;
@@ -352,7 +351,7 @@ static enum rc find_ahead(struct kv_range *r)
     return rc == RC_AGAIN ? RC_OK : rc;
 }
 
-/* Note the current value and those that follow it. */
+/* Add the current value and the following ones to the load. */
 static void note_next_values(struct kv_range *r)
 {
     uint64_t left = r->left;
@@ -402,7 +401,7 @@ static enum rc begin_reading(struct kv_range *r)
     return find_ahead(r);
 }
 
-/* Get the next pairs of the walk that pass the filters, at most max. */
+/* Get the next max pairs that pass the filters. Returns RC_CORRUPT if the index has too few. */
 static enum rc walk_on(struct kv_range *r, struct index_hit *hits, unsigned max)
 {
     if (!r->walking)
@@ -433,7 +432,7 @@ static enum rc look_ahead(struct kv_range *r)
     return find_ahead(r);
 }
 
-/* Start with the next pair of the walk. */
+/* Advance to the next pair of a range in key order, using the values in r->ahead. */
 static enum rc next_stored(struct kv_range *r)
 {
     enum rc rc = r->ahead_next < r->ahead_end ? RC_OK : look_ahead(r);
@@ -448,7 +447,6 @@ static enum rc next_stored(struct kv_range *r)
     return RC_OK;
 }
 
-/* Start with the next pair: find its bytes. */
 static enum rc next_pair(struct kv_range *r)
 {
     struct index_hit hit = {0};
@@ -493,13 +491,14 @@ static void append_from(struct kv_range *r, struct slice part, size_t part_at, s
     r->offset += n;
 }
 
-/* Prefix and pair, from offset on. */
+/* Append the current pair and its field prefix, starting at r->offset, until out->n reaches
+ * room_end. */
 static enum rc read_pair(struct kv_range *r, struct buf *out, size_t room_end)
 {
     struct slice pair = buf_slice(&r->built);
     if (r->source != RANGE_BUILT) {
         enum rc rc = r->stored.p ? RC_OK : find_current(r);
-        if (rc == RC_OK && r->source == RANGE_VERIFIED) /* a pair may be read in pieces */
+        if (rc == RC_OK && r->source == RANGE_VERIFIED) /* already verified with an earlier piece */
             pair = slice_of(r->stored.p, r->stored.n - STORED_CRC_LEN);
         else if (rc == RC_OK)
             rc = stored_put(r->kv->storage, r->current, r->stored, &pair);

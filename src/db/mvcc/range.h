@@ -32,9 +32,9 @@ enum range_source {
 
 struct kv_range {
     struct kv *kv;
-    /* The caller may set this after kv_range_open. Reading then stops at a value that is not in
-     * memory: it notes the next values here and returns RC_AGAIN, possibly after appending some
-     * bytes. Start the load, and read again when it has ended. */
+    /* Optional; the caller may set this after kv_range_open. Reading then stops at a value that is
+     * not in memory, adds the next values to this load, and returns RC_AGAIN, possibly after
+     * appending some bytes. Start the load, and read again when it has finished. */
     struct kv_load *load;
     struct list pin;
     bool pinned;

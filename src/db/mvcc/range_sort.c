@@ -5,8 +5,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* Rows with equal sort keys stay in the order of their keys, ascending or descending, as in etcd.
- */
+/* Return true if a may come before b. As in etcd, rows with equal sort keys stay in key order, for
+ * both ascending and descending sorts. */
 static bool may_precede(const struct range_sort *p, const struct range_row *a,
                         const struct range_row *b)
 {

@@ -42,12 +42,12 @@ struct storage_op {
     enum storage_change change;
     struct slice key;
     struct slice value;
-    /* Used only inside db/lmdb. If set, the value is these parts, which have value.n bytes in all.
-     */
+    /* Used only inside db/lmdb. If set, the value is the concatenation of these parts, whose total
+     * size is value.n. */
     const struct slice *parts;
 };
 
-/* What a storage should read from the disk before it is asked for it. */
+/* What the storage should read ahead from the disk. */
 enum read_ahead {
     READ_AHEAD_NONE,
     READ_AHEAD_NEARBY, /* the neighbors of each page that is read, for a scan of recent revisions */
@@ -89,8 +89,8 @@ struct storage_ops {
     enum rc (*scan)(struct storage *s, enum table t, struct slice from,
                     bool (*fn)(void *arg, struct slice key, struct slice value), void *arg);
     /* get_cached and scan_cached work like get and scan on TABLE_KEY, but return RC_AGAIN instead
-     * of waiting for the disk. What is known about the page cache gets outdated, so call
-     * begin_cached with the monotonic time before each series of these reads. */
+     * of waiting for the disk. They use cached information about the page cache, which expires, so
+     * call begin_cached with the monotonic time before each series of these reads. */
     void (*begin_cached)(struct storage *s, uint64_t now_ns);
     enum rc (*get_cached)(struct storage *s, struct slice key, struct slice *value);
     enum rc (*scan_cached)(struct storage *s, struct slice from,
@@ -125,7 +125,8 @@ struct storage_ops {
      * more remain. Call this on the thread that commits. Pages that the last commit freed, or that
      * a view may still read, are returned later. */
     bool (*shrink)(struct storage *s);
-    /* Prepare for a scan at startup, or end that with READ_AHEAD_NONE. May be NULL. */
+    /* Set the read-ahead mode for a scan at startup. Pass READ_AHEAD_NONE after the scan. May be
+     * NULL. */
     void (*read_ahead)(struct storage *s, enum read_ahead what);
     /* Get the statistics as of the last commit. May be called from any thread. */
     void (*stats)(struct storage *s, struct storage_stats *out);

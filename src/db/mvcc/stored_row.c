@@ -26,7 +26,8 @@ enum rc revision_key_parse(struct slice key, struct revision *rev, bool *tombsto
     return RC_OK;
 }
 
-/* A range verifies every row that it returns, and this is much faster than a second CRC. */
+/* A multiplicative hash is much faster than a second CRC, which matters because a range verifies
+ * every row that it returns. */
 uint32_t revision_hash(struct revision rev, bool tombstone)
 {
     uint64_t sub = (uint64_t)rev.sub * 2 + tombstone;
@@ -46,7 +47,8 @@ static inline enum checksum checksum_of(struct revision rev, bool tombstone, str
     return rest == revision_hash(rev, tombstone) ? CHECKSUM_WITH_REVISION : CHECKSUM_WRONG;
 }
 
-/* A put's KeyValue repeats the main revision, and a tombstone's KeyValue has only a key. */
+/* Verify the checksum, and decode the row. A put's mod_revision must match the row's revision, and
+ * a tombstone's KeyValue must have no version. */
 static bool decode(struct slice stored, struct scanned_row *row)
 {
     enum checksum kind = checksum_of(row->rev, row->tombstone, stored);
@@ -83,7 +85,8 @@ enum rc stored_row_report(struct storage *s, struct revision rev, const char *wh
     return RC_CORRUPT;
 }
 
-/* Revision 1 is the empty store, and has no row. */
+/* Return true if the scan has seen revision `main`, or needs no row for it. Revision 1 is the empty
+ * store and has no row. */
 static bool has_reached(const struct row_scan *s, int64_t main)
 {
     return main <= 1 || main <= s->compacted ||

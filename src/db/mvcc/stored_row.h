@@ -16,7 +16,8 @@
 
 void revision_key_store(uint8_t out[REVISION_TOMBSTONE_LEN], struct revision rev, bool tombstone);
 MUST_USE enum rc revision_key_parse(struct slice key, struct revision *rev, bool *tombstone);
-/* A checksum that covers the revision is the KeyValue's CRC32C, XOR this number. */
+/* Return a hash of the revision. A checksum that covers the revision is the KeyValue's CRC32C XORed
+ * with this hash. */
 uint32_t revision_hash(struct revision rev, bool tombstone);
 
 /* Verify a row, and set *encoded to its KeyValue. Returns RC_CORRUPT, which the caller reports. */
@@ -27,9 +28,9 @@ MUST_USE enum rc stored_put(struct storage *s, struct revision rev, struct slice
 /* Report to s that the row of rev is `what`, such as "missing". Returns RC_CORRUPT. */
 enum rc stored_row_report(struct storage *s, struct revision rev, const char *what);
 
-/* Verifies the rows of a scan, and their sequence. Above the compaction, moat writes consecutive
- * revisions. An imported snapshot may have been edited, so a gap is damage only before a row that
- * moat has certainly written. */
+/* Verifies the rows of a scan, and their sequence. Above the compaction revision, moat writes
+ * consecutive revisions. An imported snapshot may have been edited, so a gap counts as damage only
+ * before a row that moat has certainly written. */
 struct row_scan {
     struct storage *storage;
     struct revision next; /* the lowest revision that the next row may have */

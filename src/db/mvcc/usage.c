@@ -6,7 +6,8 @@
 
 #include <stdlib.h>
 
-/* All keys that begin with prefix: [prefix, end), or up to the end of all when end is empty. */
+/* The range of all keys that begin with prefix: [prefix, end). An empty `end` means no upper
+ * bound. */
 struct below {
     struct slice prefix;
     struct buf end;
@@ -48,7 +49,8 @@ static void add(struct index_weight *sum, struct index_weight w)
     sum->revisions += w.revisions;
 }
 
-/* Find the group of key; false: the key is directly below the prefix. */
+/* Find the group that key belongs to. Returns false if the key has no further delimiter after the
+ * prefix. */
 static bool group_of(const struct usage_request *r, struct slice prefix, struct slice key,
                      struct slice *group)
 {
@@ -61,7 +63,7 @@ static bool group_of(const struct usage_request *r, struct slice prefix, struct 
 
 static void add_group(struct usage *u, struct slice prefix, struct index_weight weight)
 {
-    if ((u->n & (u->n - 1)) == 0) /* full at each power of two */
+    if ((u->n & (u->n - 1)) == 0) /* the array is full when n is 0 or a power of two */
         u->groups = mem_realloc(u->groups, (u->n ? u->n * 2 : 1) * sizeof(*u->groups));
     u->groups[u->n] = (struct usage_group){.weight = weight};
     buf_append_slice(&u->groups[u->n++].prefix, prefix);
@@ -110,7 +112,7 @@ static void clear(struct usage *u)
     *u = (struct usage){.prefix = u->prefix};
 }
 
-/* Is everything below the prefix in one group? */
+/* Return true if all keys under the prefix are in a single group. */
 static bool is_one_group(const struct usage *u)
 {
     return u->n == 1 && u->groups[0].weight.revisions == u->total.revisions;
@@ -166,13 +168,14 @@ static uint64_t size_of(const struct pb_key_value *pair)
     return codec_range_prefix_len(len) + len;
 }
 
-/* Return the size of a stored pair after its numbers have changed from those of `old` to those of
- * `pair`. Its value is not read. */
+/* Return the size of a stored pair after its metadata changes from that of `old` to that of `pair`,
+ * without reading its value. */
 static uint64_t size_with_kept_value(uint64_t size, const struct pb_key_value *old,
                                      const struct pb_key_value *pair)
 {
     size_t len = size - codec_range_prefix_len(size);
-    len += codec_range_prefix_len(len) + len < size; /* the length's prefix was a byte shorter */
+    /* Add one if the real length prefix is a byte shorter than assumed above. */
+    len += codec_range_prefix_len(len) + len < size;
     len = len - codec_key_value_len(old) + codec_key_value_len(pair);
     return codec_range_prefix_len(len) + len;
 }

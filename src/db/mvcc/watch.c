@@ -8,13 +8,14 @@
 
 #include <stdlib.h>
 
-/* How much faster it is to pass an interval on a walk than to search one. */
+/* Visiting an interval in a full traversal is about this many times faster than searching for
+ * one. */
 #define WALK_GAIN  8u
-#define SHARED_MAX 8u /* encoded sets of events of one transaction that are kept for sharing */
+#define SHARED_MAX 8u /* maximum encoded event sets per transaction that are cached for reuse */
 
 _Static_assert(WATCH_LIVE_CHANGES_MAX % 64 == 0, "sets of changes are words of bits");
 
-/* A set of a transaction's changes, by their number in it. */
+/* A bit set of a transaction's changes, indexed by their position in the transaction. */
 struct change_set {
     uint64_t bits[WATCH_LIVE_CHANGES_MAX / 64];
 };
@@ -51,8 +52,8 @@ bool change_is_filtered(const struct change *c, unsigned kind)
     return kind & (c->deleted ? WATCH_NO_DELETE : WATCH_NO_PUT);
 }
 
-/* The pair before the transaction. There is none if the transaction created the key, or if
- * compaction has removed the pair. */
+/* Find the key's pair from before the transaction, for WATCH_PREV_KV. Returns false if the
+ * transaction created the key, or if the pair was compacted. */
 static bool find_previous(struct kv *kv, const struct change *c, unsigned kind,
                           struct index_hit *hit)
 {
@@ -87,7 +88,7 @@ void event_note_previous(struct kv *kv, const struct change *c, unsigned kind, s
         (void)kv_load_note(kv, l, hit.mod, hit.size);
 }
 
-/* ---- From within ---- */
+/* ---- Listeners ---- */
 
 void listener_begin(struct listener *l, struct kv *kv, struct slice key, struct slice range_end)
 {
@@ -115,8 +116,8 @@ static void note_listeners(void *arg, struct interval *interval)
     }
 }
 
-/* Call the listeners for a change. They may begin and end other listeners; so those to be called
- * are first moved to a list of their own. False: there were none. */
+/* Call the listeners for a change, and return false if there were none. A callback may add or
+ * remove listeners, so the ones to be called are first moved to a separate list. */
 static bool notify_listeners(struct watches *w, const struct change *c)
 {
     interval_tree_find(&w->listeners, c->key, note_listeners, w);
@@ -142,7 +143,7 @@ void watcher_open(struct watcher *w, struct kv *kv, struct slice key, struct sli
     list_init(&w->turn);
     list_add_tail(&w->interval->members, &w->member);
     all->watcher_n++;
-    /* Which may be a future revision. */
+    /* A watcher that starts at the next or a future revision has no past events to read. */
     if (from == 0 || from > kv->revision)
         w->state = WATCHER_SYNCED;
     else
@@ -184,16 +185,16 @@ void watch_stats(const struct kv *kv, struct watch_stats *out)
         (struct watch_stats){.watchers = all->watcher_n, .slow = all->slow_n, .events = all->given};
 }
 
-/* ---- A transaction has ended ---- */
+/* ---- Notification at the end of a transaction ---- */
 
-/* The changes at hand: the last n entries of the write buffer. */
+/* The changes of the finished transaction, which are the last n entries of the write buffer. */
 struct live {
     struct kv *kv;
     size_t n;
-    size_t at; /* the one looked at */
+    size_t at; /* position of the change being examined */
     struct {
         struct change_set set;
-        unsigned kind; /* of it, what decides about the bytes */
+        unsigned kind; /* the WATCH_* flags with which the events were encoded */
         struct blob *encoded;
     } shared[SHARED_MAX];
     size_t shared_n;
@@ -204,8 +205,8 @@ static struct change live_change(const struct live *l, size_t i)
     return change_of(write_buffer_at(&l->kv->write_buffer, l->kv->write_buffer.n - l->n + i));
 }
 
-/* The first of the changes [from, end), sorted by key, whose key is >= key. It is probably near the
- * beginning. */
+/* Return the first change in [from, end) whose key is >= key. The changes must be sorted by key.
+ * The search is exponential, because the result is usually near `from`. */
 static size_t find_change(const struct live *l, size_t from, size_t end, struct slice key)
 {
     size_t lo = from;
@@ -241,8 +242,8 @@ static void touch(void *arg, struct interval *interval)
         w->touched[interval->slot].set.bits[l->at / 64] |= (uint64_t)1 << l->at % 64;
 }
 
-/* For many changes in the order of their keys: walk them and the intervals, which are sorted by
- * their beginnings, in parallel. */
+/* State for matching many changes against the intervals in a single pass. Both are sorted by
+ * key. */
 struct touching {
     struct live *live;
     size_t end;
@@ -257,8 +258,8 @@ static void touch_if_changed(void *arg, struct interval *interval)
         touch(l, interval);
 }
 
-/* The deletion that brought the change at l->at, if a walk takes less time than a search for each
- * of its keys. */
+/* Return the deletion that contains the change at l->at, if one pass over all intervals is faster
+ * than a search for each of its keys. Otherwise return NULL. */
 static const struct deletion *worth_a_walk(const struct live *l)
 {
     const struct deletion *d =
@@ -281,7 +282,8 @@ static void touch_all(struct live *l)
     }
 }
 
-/* Encode the set's changes that pass the filters. NULL: none are left, or one cannot be read. */
+/* Encode the set's changes that pass the filters. Returns NULL if none pass, or if a read fails,
+ * which sets *rc. */
 static struct blob *encode(const struct live *l, const struct change_set *set, unsigned kind,
                            enum rc *rc)
 {
@@ -300,7 +302,7 @@ static struct blob *encode(const struct live *l, const struct change_set *set, u
     return NULL;
 }
 
-/* Different intervals may have the same changes: encode them only once. */
+/* Like `encode`, but reuse the result for intervals with the same changes and flags. */
 static struct blob *encode_shared(struct live *l, const struct touched *t, enum rc *rc)
 {
     for (size_t i = 0; i < l->shared_n; i++)
@@ -340,8 +342,8 @@ static void notify_members(struct kv *kv, struct interval *interval, struct blob
 static void notify_interval(struct live *l, const struct touched *t)
 {
     enum rc rc = RC_OK;
-    /* If the events cannot be read, need the disk, or are very large, the watchers get them later
-     * as history, in turns. */
+    /* If the events cannot be read, need a disk read, or are too many, postpone the watchers. They
+     * then get the events later, like past revisions. */
     struct blob *b = l->n <= WATCH_LIVE_CHANGES_MAX ? encode_shared(l, t, &rc) : NULL;
     if (b || rc != RC_OK || l->n > WATCH_LIVE_CHANGES_MAX)
         notify_members(l->kv, t->interval, b);
@@ -360,7 +362,8 @@ static void notify_watchers(struct kv *kv, size_t changes)
         blob_release(l.shared[i].encoded);
 }
 
-/* The next change after i that may concern a listener. */
+/* Return the next change after i that may affect a listener. `heard` means that change i had a
+ * listener. */
 static size_t next_change(const struct live *l, size_t i, bool heard)
 {
     const struct deletion *d = heard ? NULL : kv_deletion_of(l->kv, (int64_t)i);
@@ -431,7 +434,8 @@ void watches_hold(struct kv *kv, const struct index_deferred *d)
                        &(struct deferring){.kv = kv, .d = d});
 }
 
-/* A watcher whose range has none of the deleted keys skips the revision instead of scanning it. */
+/* A watcher whose range contains none of the deleted keys skips the revision instead of scanning
+ * it. */
 void watches_release(struct kv *kv, struct revision last)
 {
     const struct revision first = {last.main, 0};

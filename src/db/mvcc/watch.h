@@ -100,9 +100,9 @@ struct watcher {
     struct list turn;   /* node in the list of unsynced or paused watchers */
     struct revision at; /* all events before this revision have been delivered */
     enum watcher_state state;
-    /* Unsynced only because the server postponed its events, for example to read the disk. The
-     * client has kept up, so a compaction does not cancel the watcher; the sweep waits for it, for
-     * up to WATCH_SWEEP_HOLD_S. */
+    /* The watcher is unsynced only because the server postponed its events, for example to read
+     * from disk. The client has kept up, so a compaction does not cancel the watcher; the sweep
+     * waits for it, for up to WATCH_SWEEP_HOLD_S. */
     bool postponed;
 };
 
@@ -129,7 +129,7 @@ struct watch_stats {
 };
 void watch_stats(const struct kv *kv, struct watch_stats *out);
 
-/* Store up to max unsynced or paused watchers in out, the one furthest behind first, and return
+/* Store up to max unsynced or paused watchers in out, the one that lags most first, and return
  * their number. Only the first WATCH_LOOK_MAX watchers are examined. The pointers are valid until a
  * watcher is closed. */
 size_t watch_slowest(const struct kv *kv, struct watcher **out, size_t max);

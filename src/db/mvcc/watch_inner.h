@@ -23,11 +23,12 @@ void watches_fini(struct watches *w); /* All listeners and watchers must have be
  * entries of the write buffer. */
 void watches_notify(struct kv *kv, size_t changes);
 
-/* Return true if a listener may be concerned by a deferred delete. */
+/* Return true if a deferred delete may affect a listener's keys. */
 bool listeners_may_hear(const struct kv *kv, const struct index_deferred *d);
-/* A deferred delete has taken effect: make the watchers that may be concerned unsynced. */
+/* Call this when a deferred delete takes effect. Watchers that it may affect become unsynced. */
 void watches_hold(struct kv *kv, const struct index_deferred *d);
-/* The last tombstone of a deferred delete has been written: serve unsynced watchers again. */
+/* Call this when the last tombstone of a deferred delete is written. Unsynced watchers are then
+ * served again. */
 void watches_release(struct kv *kv, struct revision last);
 
 void watcher_deliver(struct watcher *w, int64_t revision, struct blob *encoded);

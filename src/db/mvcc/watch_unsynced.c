@@ -7,10 +7,10 @@
 #include "db/mvcc/watch.h"
 #include "db/mvcc/watch_inner.h"
 
-/* Changes found in one scan before they are encoded, as storage must not be called during the
- * scan. */
+/* Maximum changes that one scan collects. They are encoded afterwards, because encoding reads
+ * storage, which is not allowed during a scan. */
 #define FOUND_MAX   64u
-#define CLOCK_EVERY 64u /* revisions between looks at the clock */
+#define CLOCK_EVERY 64u /* revisions between checks of the clock */
 
 static void on_timer(struct timer *t);
 static void scan_loaded(struct kv_load *l);
@@ -110,7 +110,7 @@ void unsynced_remove(struct watcher *w)
     struct watches *all = &w->kv->watches;
     if (all->batch.of == w) {
         drop_batch(all);
-        wake(w->kv); /* the others may have waited for this watcher's load */
+        wake(w->kv); /* other watchers may have been waiting for this watcher's load */
     }
     list_remove(&w->turn);
     all->slow_n--;
@@ -126,8 +126,8 @@ void unsynced_resume(struct kv *kv)
         wake(kv);
 }
 
-/* Insert into the sorted list of the slowest watchers; one that is not among them costs one
- * comparison. */
+/* Insert w into the sorted array of the slowest watchers, and return the new count. A watcher that
+ * is not among them costs only one comparison. */
 static size_t insert(struct watcher **out, size_t n, size_t max, struct watcher *w)
 {
     if (n == max && (max == 0 || revision_cmp(out[n - 1]->at, w->at) <= 0))
@@ -151,7 +151,7 @@ size_t watch_slowest(const struct kv *kv, struct watcher **out, size_t max)
     return n;
 }
 
-/* ---- Reading on ---- */
+/* ---- Reading past revisions ---- */
 
 struct reading {
     struct kv *kv;
@@ -159,11 +159,11 @@ struct reading {
     uint64_t until_ns;
     struct change found[FOUND_MAX];
     size_t found_n;
-    size_t bytes; /* of the batch, about */
+    size_t bytes; /* approximate size of the batch */
     unsigned visited;
     enum { READ_ON, READ_FULL, READ_LATER, READ_LOADING, READ_BAD } state;
     enum rc rc;
-    int64_t compacted; /* if READ_BAD without an error: where the history continues */
+    int64_t compacted; /* for READ_BAD with rc == RC_OK: the first revision after the gap */
 };
 
 static void fail(struct reading *r, enum rc rc)
@@ -172,7 +172,8 @@ static void fail(struct reading *r, enum rc rc)
     r->rc = rc;
 }
 
-/* Add a change that the watcher wants. False: it belongs to the next batch. */
+/* Add a matching change to the batch. Returns false if the batch is full, so the change belongs to
+ * the next batch. */
 static bool admit(struct reading *r, const struct change *c)
 {
     struct watches *all = &r->kv->watches;
@@ -188,7 +189,8 @@ static bool admit(struct reading *r, const struct change *c)
     return true;
 }
 
-/* Handle a revision. False: stop for now; w->at has the position. */
+/* Process one change. Returns false if the scan must stop for now; w->at is then the position to
+ * continue from. */
 static bool visit_change(struct reading *r, const struct change *c)
 {
     const struct interval *interval = r->w->interval;
@@ -215,7 +217,7 @@ static bool visit_stored(void *arg, struct slice key, struct slice stored)
     struct scanned_row row;
     enum rc rc = row_scan_next(&scan, key, stored, &row);
     if (rc != RC_OK || row.after_gap) {
-        /* To the client, a gap in imported history is like a compaction. */
+        /* Report a gap in imported history to the client as a compaction. */
         r->compacted = rc == RC_OK ? row.rev.main + (row.rev.sub > 0) : 0;
         fail(r, rc);
         return false;
@@ -243,7 +245,8 @@ static void find_in_storage(struct reading *r)
     else if (rc != RC_OK)
         fail(r, rc);
     else if (ended)
-        r->w->at = (struct revision){.main = r->kv->flushed + 1}; /* nothing more is there */
+        /* Storage has no more rows, so continue in the write buffer. */
+        r->w->at = (struct revision){.main = r->kv->flushed + 1};
 }
 
 static void find_in_ring(struct reading *r)
@@ -257,9 +260,9 @@ static void find_in_ring(struct reading *r)
     r->w->at = (struct revision){.main = r->kv->revision + 1};
 }
 
-/* Found change i needs a previous value from the disk. Take this change and the later ones out of
- * the batch, so that they are found again after the load. `last` is the batch's last revision
- * before these changes were found. */
+/* Start loading the previous value that found[i] needs from disk. Remove this change and the later
+ * ones from the batch, so that they are found again after the load. `last` is the batch's last
+ * revision before these changes were found. */
 static void load_previous(struct reading *r, size_t i, int64_t last)
 {
     struct watches *all = &r->kv->watches;
@@ -274,11 +277,14 @@ static void load_previous(struct reading *r, size_t i, int64_t last)
     }
     kv_load_cancel(&all->batch.scan);
     all->batch.scan.waited =
-        true; /* the scan must reach that change again, even if it is evicted */
+        /* The next scan may block, so that it reaches this change again even if its row was
+         * evicted. */
+        true;
     kv_load_start(r->kv, &all->batch.previous);
 }
 
-/* Encode the changes that were found, now that storage can be asked for previous pairs. */
+/* Encode the changes that were found. The scan has ended, so previous values can now be read from
+ * storage. */
 static void encode_found(struct reading *r, int64_t last)
 {
     struct watches *all = &r->kv->watches;
@@ -302,7 +308,8 @@ static void encode_found(struct reading *r, int64_t last)
     r->bytes = out->n;
 }
 
-/* Fill the batch of the current watcher. READ_FULL: it is ready to be delivered. */
+/* Fill the batch of the current watcher. The state becomes READ_FULL when the batch is ready to be
+ * delivered. */
 static void read_on(struct reading *r)
 {
     while (r->state == READ_ON) {
@@ -320,7 +327,7 @@ static void read_on(struct reading *r)
     }
 }
 
-/* ---- Turns ---- */
+/* ---- Serving the watchers in turn ---- */
 
 static void end(struct watcher *w, int64_t compacted, enum rc rc)
 {
@@ -331,7 +338,8 @@ static void end(struct watcher *w, int64_t compacted, enum rc rc)
         w->ops->failed(w, rc);
 }
 
-/* Deliver the batch. The watcher is current now, or moves to the end of the queue. */
+/* End the watcher's turn. The watcher becomes synced if it has caught up, and otherwise moves to
+ * the end of the queue. */
 static void next_turn(struct watcher *w)
 {
     bool postponed = w->postponed;
@@ -353,8 +361,8 @@ static bool pause_unless_ready(struct watcher *w)
     return false;
 }
 
-/* Other watchers of the same range may be at the same position, as when many clients have
- * reconnected: give them the same batch. */
+/* Deliver the batch to w, and to other watchers of the same range that are at the same position.
+ * That is common after many clients have reconnected. */
 static void give_batch(struct watcher *w)
 {
     struct watches *all = &w->kv->watches;
@@ -375,7 +383,7 @@ static void give_batch(struct watcher *w)
     blob_release(b);
 }
 
-/* Serve the first in turn. */
+/* Serve w, the first watcher in the queue, until its batch is ready or the time is up. */
 static void serve(struct kv *kv, struct watcher *w, uint64_t until_ns)
 {
     struct watches *all = &kv->watches;
@@ -395,8 +403,8 @@ static void serve(struct kv *kv, struct watcher *w, uint64_t until_ns)
     if (storage_damage(kv->storage)) /* the last transaction may be incomplete (kv_end) */
         fail(&r, RC_CORRUPT);
     read_on(&r);
-    /* A long read from the disk must not hold up the other watchers. But a batch can end only
-     * between revisions. */
+    /* Deliver a partial batch, so that a long series of disk reads does not block the other
+     * watchers. A batch can end only between revisions. */
     bool yields = r.state == READ_LOADING && all->batch.waited && w->at.main > all->batch.last &&
                   revision_cmp(w->at, all->batch.from) > 0 && all->unsynced.prev != &w->turn;
     if (r.state == READ_BAD)

@@ -13,7 +13,7 @@
 struct write_buffer_chunk {
     size_t used;
     size_t size;
-    size_t entries; /* that live in it */
+    size_t entries; /* number of entries whose bytes are in this chunk */
     uint8_t bytes[];
 };
 
@@ -52,7 +52,7 @@ static struct revision revision_at(const struct write_buffer *r, size_t i)
     return (struct revision){first.main, first.sub + (int64_t)(r->head + i - r->reserved.next)};
 }
 
-/* Room for more blocks: each stays where it is. */
+/* Grow the array of block pointers. The blocks themselves do not move. */
 static void grow(struct write_buffer *r, size_t blocks)
 {
     struct write_buffer old = *r;
@@ -66,7 +66,7 @@ static void grow(struct write_buffer *r, size_t blocks)
     free(old.blocks);
 }
 
-/* The i-th slot, which has not been written yet. */
+/* Return slot i for a new entry, and allocate its block if necessary. */
 static struct write_buffer_entry *new_slot(struct write_buffer *r, size_t i)
 {
     size_t blocks = (r->head + i) / WRITE_BUFFER_BLOCK - r->head / WRITE_BUFFER_BLOCK + 1;
@@ -101,7 +101,7 @@ static struct write_buffer_chunk *chunk_with_room(struct write_buffer *r, size_t
         return c;
     if (c && c->entries == 0)
         free(c);
-    r->filling = NULL; /* a chunk with entries is freed with the last of them */
+    r->filling = NULL; /* the old chunk is freed when its last entry is released */
     if (n <= WRITE_BUFFER_CHUNK_BYTES && r->spare) {
         c = r->spare;
         r->spare = NULL;

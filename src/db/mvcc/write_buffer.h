@@ -39,7 +39,7 @@ struct write_buffer {
     struct write_buffer_entry *spare_block; /* an empty block kept for reuse */
     struct {
         size_t next;         /* sequence number of the first entry */
-        size_t n;            /* number of entries, which count in write_buffer.n */
+        size_t n;            /* number of reserved entries; they are included in write_buffer.n */
         struct revision rev; /* revision of the first entry */
     } reserved;              /* the entries that are reserved and not yet written */
 };
