@@ -24,7 +24,6 @@ static struct contact *evict(struct conflict *c)
     return oldest;
 }
 
-/* Find or create the contact for a peer. Returns NULL if the table is full. */
 static struct contact *contact_of(struct conflict *c, uint64_t id)
 {
     struct contact *p = find_contact(c, id);
@@ -67,8 +66,7 @@ static void describe(const struct conflict *c, struct lineage *out)
                             .raise = state_level_mark(c->member->state).mark,
                             .history = c->history,
                             .runs = c->runs.durable.own};
-    /* the history was stored in the damaged database, so claim none */
-    if (c->member->opt.repairs) {
+    if (c->member->opt.repairs) { /* the damaged database held the history */
         out->unused = true;
         return;
     }
@@ -181,8 +179,7 @@ static bool has_unsaved_sightings(const struct conflict *c)
 static bool has_seen_more(const struct conflict *c, const struct contact *p)
 {
     bool member = state_members(c->member->state)->n == 0 || is_listed(c->member, p->id);
-    /* The member list is lost, so a peer counts as a member if the runs file lists it. */
-    if (c->member->opt.repairs)
+    if (c->member->opt.repairs) /* no member list, so use the runs file instead */
         member = !p->lost && runs_sighting(&c->runs.now, p->id).number != 0;
     return member && p->reported && !run_list_contains(&c->runs.durable.own, p->report.seen);
 }
@@ -227,7 +224,7 @@ static void advise_self(const struct conflict *c, struct err *out)
 {
     const struct member *m = c->member;
     enum loss loss = LOSS_OLDER;
-    /* At most two runs are recorded, which is too few for an old copy of the data directory. */
+    /* too few runs for an old copy */
     bool first_run = c->runs.now.own.first + c->runs.now.own.n <= 2;
     if (first_run || c->runs.now.seen_n == 0 ||
         consensus_last_index(m->consensus) <= LINEAGE_FOUNDING_ENTRIES)
@@ -246,8 +243,7 @@ static void on_stopping(struct timer *t)
 static void admit_loss(struct conflict *c, uint64_t witness)
 {
     struct member *m = c->member;
-    /* A sole voter would keep committing, so it stops immediately. */
-    bool alone = consensus_quorum(m->consensus).voters == 1;
+    bool alone = consensus_quorum(m->consensus).voters == 1; /* a sole voter must stop at once */
     c->runs.now.witness = witness;
     c->isolated = c->blocked = true;
     c->warning = (struct err){0};
@@ -315,7 +311,6 @@ static void update_status(struct conflict *c)
     c->blocked = c->isolated || (excluded > 0 && excluded + majority.needed > majority.voters);
 }
 
-/* Check every peer again. Returns true if a result has changed. */
 static bool check_all(struct conflict *c)
 {
     struct lineage own;
@@ -340,8 +335,7 @@ static void forget_former_members(struct conflict *c)
     for (size_t i = seen_n; i-- > 0;)
         if (is_outsider(m, c->runs.now.seen[i].member))
             runs_note(&c->runs.now, (struct sighting){.member = c->runs.now.seen[i].member});
-    /* Save now, so that a repair does not use a former member as its source (repair.h). */
-    if (c->runs.now.seen_n < seen_n)
+    if (c->runs.now.seen_n < seen_n) /* save now, so that no repair uses a former member */
         save(c);
     for (size_t i = c->n; i-- > 0;) {
         struct contact *p = c->contacts[i];
@@ -512,8 +506,7 @@ enum rc conflict_start(struct conflict *c, struct err *err)
         advise_self(c, err);
         return RC_FOREIGN;
     }
-    /* Clear the data loss flag: the operator has chosen this data and removed the other members. */
-    c->runs.now.witness = 0;
+    c->runs.now.witness = 0; /* the operator chose this data and removed the other members */
     if (c->runs.durable.own.n > 0)
         save(c);
     c->started = true;

@@ -81,7 +81,7 @@ struct member {
     uint64_t leader;
     uint64_t last_leader; /* the last known leader; not reset while there is none */
     bool expires_leases;  /* this member's clock decides when leases expire */
-    /* a read that confirms leadership before leases expire (lessor_ops.confirm) */
+    /* a read that orders pending renewals before lease expiry (lessor_ops.confirm) */
     struct member_read before_expiry;
     struct lease_handover lease_handover;
     /* Publishes this member's name and client URLs. */

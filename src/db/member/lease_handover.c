@@ -6,8 +6,8 @@
 #include "db/member/inner.h"
 #include "db/member/lease_messages.h"
 
-/* Minimum time that a lease has left after a transfer. A client whose renewal failed during the
- * fault or the transfer retries within a second. */
+/* Minimum grace period for a lease that is about to expire after a transfer. A client whose renewal
+ * failed during the fault or the transfer retries within a second. */
 #define GRACE_MIN_NS (1500ull * NS_PER_MS)
 
 struct kept_deadline {

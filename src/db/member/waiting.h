@@ -2,9 +2,9 @@
  *
  * The number of bytes in flight is limited. This keeps WAL and database batches short, so that a
  * client that writes little is not delayed by one that writes a lot. Writes over the limit wait
- * here, in a fair queue. A write is rejected only when this queue is also full: the newest write of
- * the connection with the most queued bytes. Small writes have their own queue, which is served
- * first and may use capacity that large writes must leave free. */
+ * here, in a fair queue. Only when this queue is also full is a write rejected, namely the newest
+ * write of the connection with the most queued bytes. Small writes have their own queue, which is
+ * served first and may use capacity that large writes must leave free. */
 #ifndef MOAT_DB_MEMBER_WAITING_H
 #define MOAT_DB_MEMBER_WAITING_H
 
