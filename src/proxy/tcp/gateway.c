@@ -99,7 +99,7 @@ bool tcp_gateway_is_own(const struct io_address *listen, const struct io_sockadd
         return is_local(at);
     io_sockaddr_host(at, to.host);
     if (io_address_is_any(&to)) /* the kernel connects a wildcard address to loopback */
-        /* NOLINT: to.host is big enough */
+        /* NOLINTNEXTLINE: to.host is large enough */
         strcpy(to.host, strchr(to.host, ':') ? "::1" : "127.0.0.1");
     return io_address_covers(listen, &to);
 }
