@@ -1,8 +1,8 @@
-/* fuzz: setup/invite */
+/* fuzz: setup/mailbox */
 /* Any bytes in a mailbox: from a user who lacks the token, and from one who has it. */
 #include "core/base/must.h"
 #include "core/crypto/digest.h"
-#include "setup/invite/message.h"
+#include "setup/mailbox/message.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

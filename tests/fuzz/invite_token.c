@@ -1,10 +1,10 @@
-/* fuzz: setup/invite */
+/* fuzz: setup/mailbox */
 /* Any text as a pasted token, and any bytes as the fields of a token with a correct checksum. */
 #include "core/base/base64.h"
 #include "core/base/crc32c.h"
 #include "core/base/must.h"
 #include "core/base/wr.h"
-#include "setup/invite/token.h"
+#include "setup/mailbox/token.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

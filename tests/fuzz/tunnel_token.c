@@ -2,7 +2,7 @@
 /* Any text as a tunnel's token, and as the body of one with a correct checksum: what is accepted is
  * plain text in paths, units and ssh_config. */
 #include "core/base/must.h"
-#include "setup/invite/token.h"
+#include "setup/mailbox/token.h"
 #include "setup/tunnel/token.h"
 
 #include <ctype.h>

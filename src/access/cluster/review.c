@@ -9,7 +9,7 @@
 #include "core/env/env.h"
 #include "core/text/gotext.h"
 #include "core/text/utf8.h"
-#include "setup/invite/authority.h"
+#include "setup/authority/authority.h"
 
 #include <inttypes.h>
 

@@ -2,8 +2,8 @@
 
 #include "access/cluster/limits.h"
 #include "core/base/buf.h"
-#include "setup/invite/accounts.h"
-#include "setup/invite/authority.h"
+#include "setup/authority/accounts.h"
+#include "setup/authority/authority.h"
 #include "wire/mailbox.h"
 
 #include <stdlib.h>

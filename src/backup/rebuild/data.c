@@ -4,9 +4,9 @@
 #include "pki/ca/issue.h"
 #include "pki/ca/machines.h"
 #include "pki/ca/owner.h"
+#include "setup/authority/accounts.h"
+#include "setup/authority/authority.h"
 #include "setup/connect/connection.h"
-#include "setup/invite/accounts.h"
-#include "setup/invite/authority.h"
 #include "wire/mailbox.h"
 
 #include <inttypes.h>

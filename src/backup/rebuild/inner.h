@@ -4,7 +4,7 @@
 
 #include "backup/rebuild/rebuild.h"
 #include "server/datadir/restore.h"
-#include "setup/invite/refound.h"
+#include "setup/authority/refound.h"
 #include "setup/node/init_steps.h"
 
 struct rebuild {

@@ -2,8 +2,8 @@
 
 #include "backup/rebuild/inner.h"
 #include "core/base/mem.h"
-#include "setup/invite/authority.h"
-#include "setup/invite/issuers.h"
+#include "setup/authority/authority.h"
+#include "setup/authority/issuers.h"
 #include "setup/node/init_key.h"
 #include "setup/node/leftovers.h"
 #include "setup/node/recover.h"

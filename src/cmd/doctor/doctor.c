@@ -11,9 +11,9 @@
 #include "doctor/machine/empty_store.h"
 #include "pki/ca/ca.h"
 #include "pki/doctor/report.h"
+#include "setup/attendant/invitation.h"
 #include "setup/connect/connection.h"
 #include "setup/connect/flags.h"
-#include "setup/invite/invitation.h"
 
 #include <stdlib.h>
 #include <unistd.h>

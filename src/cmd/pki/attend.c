@@ -1,9 +1,9 @@
 /* attend - `moat pki attend`, which runs the CA's attendant as a service. The attendant answers
- * join requests and renews certificates (setup/invite/attendant.h). */
+ * join requests and renews certificates (setup/attendant/attendant.h). */
 #include "cmd/pki/pki.h"
 #include "core/os/process.h"
 #include "daemon/life/daemon.h"
-#include "setup/invite/attendant.h"
+#include "setup/attendant/attendant.h"
 #include "setup/node/ca_ssh.h"
 
 #include <sys/prctl.h>

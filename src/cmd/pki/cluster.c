@@ -3,8 +3,8 @@
 #include "cmd/pki/pki.h"
 #include "core/base/mem.h"
 #include "core/text/shell_quote.h"
-#include "setup/invite/attendant.h"
-#include "setup/invite/authority.h"
+#include "setup/attendant/attendant.h"
+#include "setup/authority/authority.h"
 #include "setup/profile/places.h"
 
 #include <fcntl.h>

@@ -3,7 +3,7 @@
 #define MOAT_CMD_PKI_INVITATIONS_H
 
 #include "cmd/pki/pki.h"
-#include "setup/invite/invitation.h"
+#include "setup/attendant/invitation.h"
 
 /* Append what an invitation is for, such as "a new member at 10.0.0.4". */
 void invitations_describe(const struct invitation_terms *terms, struct buf *out);

@@ -1,6 +1,7 @@
 /* names - the command line of `moat pki names`. */
 #include "cmd/pki/pki.h"
-#include "setup/invite/issuers.h"
+#include "setup/attendant/change_names.h"
+#include "setup/authority/issuers.h"
 
 #include <stdio.h>
 

@@ -8,7 +8,7 @@
 #include "core/text/json_write.h"
 #include "pki/ca/create.h"
 #include "pki/ca/names.h"
-#include "setup/invite/authority.h"
+#include "setup/authority/authority.h"
 #include "setup/profile/profile.h"
 
 #include <stdio.h>

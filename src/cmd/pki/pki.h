@@ -7,7 +7,7 @@
 #include "core/text/json_write.h"
 #include "pki/ca/machines.h"
 #include "pki/ca/owner.h"
-#include "setup/invite/request.h"
+#include "setup/mailbox/request.h"
 
 /* what a passphrase protects, for the prompt of pki_passphrase */
 #define PKI_CA_KEY "the CA's key"

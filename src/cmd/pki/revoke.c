@@ -6,7 +6,7 @@
 #include "core/text/json_write.h"
 #include "core/text/shell_quote.h"
 #include "pki/trust/bundle.h"
-#include "setup/invite/dismiss.h"
+#include "setup/attendant/dismiss.h"
 #include "setup/tunnel/client_invite.h"
 
 #include <stdio.h>

@@ -5,8 +5,8 @@
 #include "pki/ca/revoke.h"
 #include "pki/doctor/rotation.h"
 #include "pki/trust/bundle.h"
-#include "setup/invite/authority.h"
-#include "setup/invite/rotation.h"
+#include "setup/attendant/rotation.h"
+#include "setup/authority/authority.h"
 
 #include <stdio.h>
 #include <unistd.h>

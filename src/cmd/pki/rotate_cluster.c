@@ -4,7 +4,7 @@
 #include "core/cli/prompt.h"
 #include "core/text/shell_quote.h"
 #include "pki/trust/bundle.h"
-#include "setup/invite/rotation.h"
+#include "setup/attendant/rotation.h"
 
 #include <stdio.h>
 

@@ -1,10 +1,10 @@
 /* seal - `moat pki seal`, which stores a copy of the CA in the cluster, encrypted for the recovery
- * key (setup/invite/upgrade.h). */
+ * key (setup/attendant/upgrade.h). */
 #include "cmd/pki/pki.h"
 #include "core/base/mem.h"
 #include "core/cli/prompt.h"
 #include "core/text/shell_quote.h"
-#include "setup/invite/upgrade.h"
+#include "setup/attendant/upgrade.h"
 
 #include <inttypes.h>
 #include <stdio.h>

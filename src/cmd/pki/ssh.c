@@ -5,7 +5,7 @@
 #include "core/os/atomic_file.h"
 #include "core/text/json_write.h"
 #include "pki/ca/revoke.h"
-#include "setup/invite/authority.h"
+#include "setup/authority/authority.h"
 #include "ssh/proto/wire.h"
 
 #include <stdio.h>

@@ -3,7 +3,7 @@
 #include "cmd/pki/pki.h"
 #include "cmd/setup/commands.h"
 #include "doctor/machine/empty_store.h"
-#include "setup/invite/invitation.h"
+#include "setup/attendant/invitation.h"
 #include "setup/node/install.h"
 
 enum rc setup_read_passphrase(struct setup *s, bool fresh, struct buf *out)

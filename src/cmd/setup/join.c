@@ -5,7 +5,7 @@
 #include "core/base/secret.h"
 #include "core/base/text.h"
 #include "core/cli/input.h"
-#include "setup/invite/hub_members.h"
+#include "setup/attendant/hub_members.h"
 #include "setup/listen/forwarder.h"
 #include "setup/node/joining.h"
 #include "setup/profile/places.h"

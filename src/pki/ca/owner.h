@@ -11,7 +11,7 @@
 #include <stdbool.h>
 #include <sys/types.h>
 
-/* The file that marks the CA directory of a cluster (setup/invite/authority.h). */
+/* The file that marks the CA directory of a cluster (setup/authority/authority.h). */
 #define CA_CLUSTER_FILE "cluster"
 
 struct ca_owner { /* {0} has not entered */

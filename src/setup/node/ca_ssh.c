@@ -4,7 +4,7 @@
 #include "core/os/atomic_file.h"
 #include "core/text/host_pattern.h"
 #include "pki/ca/owner.h"
-#include "setup/invite/attendant.h"
+#include "setup/attendant/attendant.h"
 #include "setup/node/config.h"
 #include "ssh/client/url.h"
 

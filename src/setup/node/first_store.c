@@ -1,7 +1,7 @@
 #include "setup/node/first_store.h"
 
+#include "setup/authority/accounts.h"
 #include "setup/connect/connection.h"
-#include "setup/invite/accounts.h"
 #include "setup/node/preflight.h"
 #include "setup/node/store.h"
 

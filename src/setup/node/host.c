@@ -5,8 +5,8 @@
 #include "core/os/nss.h"
 #include "net/io/address.h"
 #include "pki/ca/names.h"
+#include "setup/authority/authority.h"
 #include "setup/command/setup.h"
-#include "setup/invite/authority.h"
 
 #include <ctype.h>
 #include <ifaddrs.h>

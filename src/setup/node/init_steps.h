@@ -2,7 +2,7 @@
 #ifndef MOAT_SETUP_NODE_INIT_STEPS_H
 #define MOAT_SETUP_NODE_INIT_STEPS_H
 
-#include "setup/invite/attendant.h"
+#include "setup/attendant/attendant.h"
 #include "setup/node/first_store.h"
 #include "setup/node/init.h"
 #include "setup/node/steps.h"

@@ -4,8 +4,8 @@
 
 #include "setup/command/account.h"
 #include "setup/command/setup.h"
-#include "setup/invite/identity.h"
-#include "setup/invite/newcomer.h"
+#include "setup/mailbox/identity.h"
+#include "setup/mailbox/newcomer.h"
 #include "setup/profile/profile.h"
 
 struct joining { /* {0} apart from s.options and s.cli is empty */

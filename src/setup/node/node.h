@@ -6,7 +6,7 @@
 #include "core/x509/key.h"
 #include "setup/command/account.h"
 #include "setup/command/setup.h"
-#include "setup/invite/message.h"
+#include "setup/mailbox/message.h"
 #include "setup/node/plan.h"
 #include "setup/profile/places.h"
 #include "setup/service/service.h"

@@ -1,7 +1,7 @@
 #include "setup/node/placement.h"
 
 #include "core/text/url_split.h"
-#include "setup/invite/attendant.h"
+#include "setup/attendant/attendant.h"
 #include "setup/node/config.h"
 #include "setup/node/host.h"
 #include "setup/node/leftovers.h"

@@ -2,7 +2,7 @@
 
 #include "core/base/text.h"
 #include "core/os/atomic_file.h"
-#include "setup/invite/newcomer.h"
+#include "setup/mailbox/newcomer.h"
 #include "setup/profile/profile.h"
 #include "wire/mailbox.h"
 

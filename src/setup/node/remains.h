@@ -2,8 +2,8 @@
 #ifndef MOAT_SETUP_NODE_REMAINS_H
 #define MOAT_SETUP_NODE_REMAINS_H
 
+#include "setup/authority/lost_ca.h"
 #include "setup/connect/connection.h"
-#include "setup/invite/lost_ca.h"
 #include "setup/node/node.h"
 
 struct remains { /* {0} apart from n is empty; its texts are in the setup's arena */

@@ -2,7 +2,7 @@
 #ifndef MOAT_SETUP_NODE_SERVER_H
 #define MOAT_SETUP_NODE_SERVER_H
 
-#include "setup/invite/attendant.h"
+#include "setup/attendant/attendant.h"
 #include "setup/node/node.h"
 
 #define NODE_POLL_MS 250u /* how often a waiting command checks the server */

@@ -3,7 +3,7 @@
 #include "core/os/atomic_file.h"
 #include "core/text/url_split.h"
 #include "pki/trust/route_files.h"
-#include "setup/invite/ssh_host.h"
+#include "setup/attendant/ssh_host.h"
 #include "setup/node/host.h"
 #include "setup/node/membership.h"
 #include "setup/node/ports.h"

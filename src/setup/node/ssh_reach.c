@@ -4,7 +4,7 @@
 #include "core/os/atomic_file.h"
 #include "pki/doctor/dial.h"
 #include "setup/connect/connection.h"
-#include "setup/invite/identity.h"
+#include "setup/mailbox/identity.h"
 #include "setup/node/ssh.h"
 
 #define REACH_MS 10000u /* includes the time that a member needs to apply the route */

@@ -1,6 +1,6 @@
 #include "setup/node/whereabouts.h"
 
-#include "setup/invite/attendant.h"
+#include "setup/attendant/attendant.h"
 #include "setup/node/host.h"
 #include "setup/node/membership.h"
 #include "setup/node/store.h"

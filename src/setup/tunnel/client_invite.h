@@ -5,7 +5,7 @@
 #ifndef MOAT_SETUP_TUNNEL_CLIENT_INVITE_H
 #define MOAT_SETUP_TUNNEL_CLIENT_INVITE_H
 
-#include "setup/invite/attendant.h"
+#include "setup/attendant/attendant.h"
 #include "setup/tunnel/inviter.h"
 
 /* `hub` is a configuration file, a state directory, or NULL for the default hub. */

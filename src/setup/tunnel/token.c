@@ -5,7 +5,7 @@
 #include "core/base/text.h"
 #include "core/base/value.h"
 #include "core/os/random.h"
-#include "setup/invite/token.h"
+#include "setup/mailbox/token.h"
 #include "ssh/proto/key.h"
 
 #define AT(field)         offsetof(struct tunnel_token, field)

@@ -35,7 +35,7 @@ struct tunnel_token { /* No string of a parsed token is NULL. */
     const char *client_dir; /* only in a copy: the client directory that the tunnel belongs to */
 };
 
-/* Parse a token as people paste it (setup/invite/token.h). Wipe the arena after use. */
+/* Parse a token as people paste it (setup/mailbox/token.h). Wipe the arena after use. */
 MUST_USE enum rc tunnel_token_parse(struct slice text, struct arena *arena,
                                     struct tunnel_token *out, struct err *err);
 const char *tunnel_token_text(const struct tunnel_token *t, struct arena *arena);

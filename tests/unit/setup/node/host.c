@@ -1,8 +1,8 @@
 /* Every host name gives a valid member name. */
 #include "setup/node/host.h"
 
+#include "setup/authority/authority.h"
 #include "setup/command/setup.h"
-#include "setup/invite/authority.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

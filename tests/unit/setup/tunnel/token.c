@@ -1,7 +1,7 @@
 /* Anybody can compute a token's checksum, so the parser must check every name and address. */
 #include "setup/tunnel/token.h"
 
-#include "setup/invite/token.h"
+#include "setup/mailbox/token.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -1,0 +1,13 @@
+/* hub_members - lets the clients from `moat invite --ssh` reach the current members through their
+ * hub, and no former member.
+ *
+ * The attendant updates the hub's records if it may write them. moat-ca.service may not. It writes
+ * a file instead, for which moat-renew.path runs root's `moat join --renew`. */
+#ifndef MOAT_SETUP_ATTENDANT_HUB_MEMBERS_H
+#define MOAT_SETUP_ATTENDANT_HUB_MEMBERS_H
+
+/* As root, update the default hub for the cluster of the default client directory. A failure is
+ * printed on standard error. */
+void hub_members_renew(void);
+
+#endif

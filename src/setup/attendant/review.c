@@ -1,0 +1,345 @@
+/* review - decides whether an invitation may be created, and whether a request is granted. */
+#include "core/base/mem.h"
+#include "core/base/text.h"
+#include "core/text/utf8.h"
+#include "pki/ca/names.h"
+#include "pki/ca/revoke.h"
+#include "setup/attendant/inner.h"
+#include "setup/authority/issuers.h"
+
+#include <inttypes.h>
+
+#define FROM_MAX    128u
+#define PATTERN_MAX 1024u
+
+static bool is_in_progress(const struct invitation *i)
+{
+    return i->state > INVITATION_OPEN && i->state < INVITATION_USED;
+}
+
+/* ---- Requests ---- */
+
+/* A key belongs to one machine, and anybody who can read a mailbox can copy a request from it. */
+static enum rc check_key(const struct ca_dir *ca, const char *csr, struct err *refusal)
+{
+    struct pki_key *key = message_csr_key(csr);
+    bool proven = key;
+    bool strong = key && pki_key_type(key) != PKI_OTHER_KEY &&
+                  (pki_key_type(key) == PKI_ED25519 ||
+                   pki_key_bits(key) >= (pki_key_type(key) == PKI_RSA ? PKI_RSA_BITS_MIN : 256));
+    const struct ca_key *known = strong ? ca_key_of(ca, key) : NULL;
+    pki_key_free(key);
+    if (known && (known->revoked || ca_key_is_in_use(known)))
+        return err_set(
+            refusal, RC_INVALID,
+            "the request has a key that %s: run `moat leave`, or use a new --dir, and join again",
+            known->revoked ? "was revoked" : "is already enrolled");
+    if (strong)
+        return RC_OK;
+    return err_set(refusal, RC_INVALID, "the request %s: run `moat join` again with a new --dir",
+                   proven ? "has a key that is too weak"
+                          : "is not signed with the key that it wants a certificate for");
+}
+
+static enum rc check_inviter(struct ca_dir *ca, const char *id, struct err *refusal)
+{
+    const struct machine *m = NULL;
+    if (*id && machines_find(machines_list(ca, &ca->arena), id, &m, NULL) == RC_OK && m->revoked)
+        return err_set(refusal, RC_INVALID,
+                       "the machine that created the token was revoked: ask for a new token");
+    return RC_OK;
+}
+
+static bool is_promised(const struct step *s, const struct invitation *own, const char *name,
+                        const char *admin)
+{
+    for (size_t k = 0; k < s->list.n; k++) {
+        const struct invitation *i = &s->list.v[k];
+        if (i == own || i->state >= INVITATION_USED)
+            continue;
+        if ((is_in_progress(i) && strcmp(i->request.name, name) == 0) ||
+            strcmp(i->terms.user, name) == 0 || strcmp(i->terms.user, admin) == 0)
+            return true;
+    }
+    return false;
+}
+
+/* A member's name is also the name of its certificates, and part of its user's name. */
+static enum rc check_name_is_free(struct step *s, const struct ca_dir *ca,
+                                  const struct invitation *i, const char *name, struct err *refusal)
+{
+    const char *admin = step_printf(s, "%s" AUTHORITY_ADMIN_SUFFIX, name);
+    bool certified = ca_find_valid(ca, &ca->issued, name) || ca_find_valid(ca, &ca->issued, admin);
+    bool is_user = false;
+    if (members_with_name(s, name) || is_promised(s, i, name, admin))
+        return err_set(refusal, RC_EXISTS,
+                       "the name %s is taken in this cluster: run `moat join` again with another "
+                       "--name. To replace a lost member, run on the CA's machine: moat invite "
+                       "--member --replace %s",
+                       name, name);
+    enum rc rc = accounts_find(s->calls.client, name, &is_user, s->err);
+    if (rc == RC_OK && !is_user)
+        rc = accounts_find(s->calls.client, admin, &is_user, s->err);
+    if (rc != RC_OK || (!is_user && !certified))
+        return rc;
+    return err_set(
+        refusal, RC_EXISTS,
+        "the name %s is taken by a user or by an earlier member's certificate: run `moat "
+        "join` again with another --name. To reuse an earlier member's name, run on the "
+        "CA's machine: moat invite --member --replace %s",
+        name, name);
+}
+
+static enum rc check_url_is_free(struct step *s, const struct invitation *own, const char *url,
+                                 struct err *refusal)
+{
+    const struct pb_member *m = members_with_url(s, url);
+    const char *holder = !m              ? NULL
+                         : m->name.n > 0 ? arena_string(&s->calls.arena, m->name)
+                                         : step_printf(s, "%" PRIx64, m->id);
+    for (size_t k = 0; k < s->list.n; k++) {
+        const struct invitation *i = &s->list.v[k];
+        if (i != own && is_in_progress(i) && strcasecmp(i->request.peer_url, url) == 0)
+            holder = i->request.name;
+    }
+    if (!holder)
+        return RC_OK;
+    return err_set(
+        refusal, RC_INVALID,
+        "the member %s already has the peer URL %s: run `moat join` again with another "
+        "--address or --peer-port. If that member is lost, run on the CA's machine: moat "
+        "invite --member --replace %s",
+        holder, url, holder);
+}
+
+static enum rc check_ssh_host(struct ca_dir *ca, const struct message_request *r,
+                              struct err *refusal)
+{
+    if (*r->ssh_host)
+        return forwarding_check_host(ca, r->name, r->peer_url, r->ssh_host, refusal);
+    if (!route_read(ca->dir, &ca->arena).active)
+        return RC_OK;
+    return err_set(refusal, RC_INVALID,
+                   "the members of this cluster connect through SSH: install moat 0.5.0 or later, "
+                   "and join with a new token from `moat invite --member`");
+}
+
+enum rc review_request(struct step *s, const struct invitation *i, const struct message_request *r,
+                       struct err *refusal)
+{
+    if (strlen(r->from) > FROM_MAX || (i->terms.kind == TOKEN_USER && (*r->name || *r->issuer_csr)))
+        return err_set(refusal, RC_INVALID,
+                       "the request does not fit the invitation: use the same release of moat on "
+                       "both machines");
+    AUTO(ca_close) struct ca_dir ca;
+    enum rc rc = step_read_ca(s, &ca);
+    if (rc == RC_OK)
+        rc = check_inviter(&ca, i->terms.inviter, refusal);
+    if (rc == RC_OK)
+        rc = check_key(&ca, r->client_csr, refusal);
+    if (rc != RC_OK || i->terms.kind == TOKEN_USER)
+        return rc;
+    rc = check_key(&ca, r->issuer_csr, refusal);
+    if (rc == RC_OK)
+        rc = authority_check_name(TOKEN_MEMBER, r->name, refusal);
+    if (rc == RC_OK)
+        rc = grant_check_urls(r->peer_url, r->client_url, i->terms.host, refusal);
+    if (rc == RC_OK)
+        rc = issuers_check_peer_url(&ca, r->peer_url, refusal);
+    if (rc == RC_OK)
+        rc = check_url_is_free(s, i, r->peer_url, refusal);
+    if (rc == RC_OK)
+        rc = check_ssh_host(&ca, r, refusal);
+    return rc == RC_OK ? check_name_is_free(s, &ca, i, r->name, refusal) : rc;
+}
+
+/* ---- New invitations ---- */
+
+static enum rc check_patterns(struct texts patterns, struct err *err)
+{
+    char quoted[TEXT_QUOTED_MAX];
+    if (patterns.n > TEXTS_MAX)
+        return err_set(err, RC_LIMIT, "an invitation can have at most %u patterns of each kind",
+                       TEXTS_MAX);
+    for (size_t i = 0; i < patterns.n; i++) {
+        struct slice pattern = slice_str(patterns.v[i]);
+        const char *star = strchr(patterns.v[i], '*');
+        struct err why = {0};
+        if (pattern.n == 0 || pattern.n > PATTERN_MAX || !utf8_valid(pattern))
+            err_set(&why, RC_INVALID, "it must have 1 to %u bytes of UTF-8", PATTERN_MAX);
+        else if (star && star[1])
+            err_set(&why, RC_INVALID, "\"*\" is allowed only at the end, as in '/service/*'");
+        else
+            (void)!text_check(pattern, &why);
+        if (*why.text)
+            return err_set(err, RC_INVALID, "%s is not a valid key pattern: %s",
+                           text_quote(pattern, quoted), why.text);
+    }
+    return RC_OK;
+}
+
+/* Certificates from `moat pki issue` have their keys in the CA directory, where they may be in use.
+ */
+static enum rc check_user_certificates(struct step *s, const char *user, bool *certified)
+{
+    struct ca_dir ca;
+    enum rc rc = step_read_ca(s, &ca);
+    const struct issued *is = rc == RC_OK ? ca_find(&ca, user) : NULL;
+    *certified = ca_find_valid(&ca, &ca.issued, user);
+    if (members_with_name(s, user))
+        rc = err_set(s->err, RC_EXISTS, "%s is the name of a member: choose another user name",
+                     user);
+    else if (is && ca_is_valid(&ca, is) && strcmp(is->profile, RULES_ENROLLED) != 0)
+        rc = err_set(s->err, RC_EXISTS,
+                     "%s already has a certificate with the profile %s: choose another user name, "
+                     "or first run: moat pki revoke %s",
+                     user, is->profile, user);
+    ca_close(&ca);
+    return rc;
+}
+
+/* A user keeps its roles, so the token would grant more than its patterns say. */
+static enum rc check_not_root(struct step *s, const char *user)
+{
+    bool root = false;
+    enum rc rc = accounts_is_root(s->calls.client, user, &root, s->err);
+    for (size_t k = 0; k < s->list.n; k++) {
+        const struct invitation *i = &s->list.v[k];
+        root = root ||
+               (is_in_progress(i) && i->terms.kind == TOKEN_MEMBER &&
+                strcmp(step_printf(s, "%s" AUTHORITY_ADMIN_SUFFIX, i->request.name), user) == 0);
+    }
+    if (rc != RC_OK || !root)
+        return rc;
+    return err_set(
+        s->err, RC_EXISTS,
+        "the user %s has the role root, so --read, --write and --may would not limit the token: "
+        "choose another user name, or run: moat invite --user %s --root",
+        user, user);
+}
+
+static void warn(const struct step *s, const char *text)
+{
+    if (s->a->opt.report)
+        s->a->opt.report(s->a->opt.arg, &(struct attendant_event){ATTENDANT_TROUBLE, "", text});
+}
+
+static enum rc review_user(struct step *s, const struct invitation_terms *t)
+{
+    bool limited = t->rights.read.n + t->rights.write.n + t->rights.may.n > 0;
+    bool certified = false;
+    bool exists = false;
+    enum rc rc = authority_check_name(TOKEN_USER, t->user, s->err);
+    if (rc == RC_OK)
+        rc = check_patterns(t->rights.read, s->err);
+    if (rc == RC_OK)
+        rc = check_patterns(t->rights.write, s->err);
+    if (rc == RC_OK)
+        rc = check_user_certificates(s, t->user, &certified);
+    if (rc == RC_OK && limited)
+        rc = check_not_root(s, t->user);
+    if (rc == RC_OK)
+        rc = accounts_find(s->calls.client, t->user, &exists, s->err);
+    if (rc == RC_OK && !exists)
+        rc = accounts_clear_role(s->calls.client, t->user, s->err);
+    if (rc != RC_OK || exists)
+        return rc;
+    if (certified)
+        warn(s, step_printf(
+                    s,
+                    "warning: a deleted user %s still has a valid certificate, which will get the "
+                    "new user's rights. To prevent that, run before the token is used: moat pki "
+                    "revoke %s",
+                    t->user, t->user));
+    /* This suits Prometheus or a proxy, but is often an oversight. */
+    if (!t->rights.root && !limited)
+        warn(s,
+             step_printf(s,
+                         "warning: the new user %s will have no rights on keys, and can read only "
+                         "metrics. To grant rights, use --read, --write or --root, as in: moat "
+                         "invite --user %s --write '/%s/*'",
+                         t->user, t->user, t->user));
+    return RC_OK;
+}
+
+static enum rc explain_unknown_member(struct step *s, const char *name)
+{
+    AUTO(buf_fini) struct buf names = {0};
+    char quoted[TEXT_QUOTED_MAX];
+    for (size_t i = 0; i < s->members.members_n; i++) {
+        struct slice known = s->members.members[i].name;
+        buf_append_str(&names, i ? ", " : "");
+        if (known.n > 0)
+            buf_append_slice(&names, known);
+        else
+            buf_printf(&names, "%" PRIx64, s->members.members[i].id);
+    }
+    return err_set(s->err, RC_NOT_FOUND, "there is no member %s to replace; the members are %.*s",
+                   text_quote(slice_str(name), quoted), (int)names.n, (const char *)names.p);
+}
+
+/* The member may have been removed already, by hand or by an invitation that was not used. */
+static enum rc review_replacement(struct step *s, const char *name)
+{
+    struct ca_dir ca;
+    for (size_t k = 0; k < s->list.n; k++) {
+        const struct invitation *i = &s->list.v[k];
+        if (is_in_progress(i) && i->state != INVITATION_HELD && strcmp(i->request.name, name) == 0)
+            return err_set(s->err, RC_EXISTS,
+                           "%s is still joining. To remove it, run: moat invite --cancel %s", name,
+                           i->id);
+    }
+    if (members_find_replaced(s, name))
+        return members_check_lost(s, name);
+    enum rc rc = step_read_ca(s, &ca);
+    const struct issued *is = rc == RC_OK ? ca_find(&ca, name) : NULL;
+    if (rc == RC_OK && (!is || ca_issuer_of(&ca, is)->role != CA_ROLE_MEMBERS))
+        rc = explain_unknown_member(s, name);
+    ca_close(&ca);
+    return rc;
+}
+
+static enum rc check_host(struct step *s, const char *host)
+{
+    struct address address;
+    char quoted[TEXT_QUOTED_MAX];
+    const char *url = strchr(host, ':') ? step_printf(s, "https://[%s]:1", host)
+                                        : step_printf(s, "https://%s:1", host);
+    if (grant_parse_url(url, &address, NULL) == RC_OK)
+        return RC_OK;
+    return err_set(s->err, RC_INVALID, "--host %s is not the address or name of one machine: %s",
+                   text_quote(slice_str(host), quoted), names_host_hint(host));
+}
+
+/* A voter in a distant site would slow down writes and change the quorum. */
+enum rc review_keep_standby(struct step *s, struct invitation_terms *t)
+{
+    enum members_past past = PAST_OTHER;
+    if (!*t->replace || t->standby || t->voter)
+        return RC_OK;
+    enum rc rc = members_find_past(s, t->replace, &past);
+    t->standby = past == PAST_STANDBY;
+    if (past == PAST_STANDBY)
+        warn(s, step_printf(s,
+                            "%s was a standby, so the new member will be a standby too. To invite "
+                            "a voting member instead, add --standby=false",
+                            t->replace));
+    else if (past == PAST_MAYBE_STANDBY)
+        warn(s, step_printf(s,
+                            "warning: the new member will vote, but the cluster had a standby that "
+                            "is no longer a member. If that standby was %s, do not use this token, "
+                            "and run: moat invite --member --standby --replace %s",
+                            t->replace, t->replace));
+    return rc;
+}
+
+enum rc review_terms(struct step *s, const struct invitation_terms *t)
+{
+    if (t->valid_s < 1 || t->valid_s > INVITATION_VALID_S_MAX)
+        return err_set(s->err, RC_INVALID, "a token must be valid for 1 s to %ld days",
+                       INVITATION_VALID_S_MAX / 86400);
+    if (t->kind == TOKEN_USER)
+        return review_user(s, t);
+    enum rc rc = *t->host ? check_host(s, t->host) : RC_OK;
+    return rc == RC_OK && *t->replace ? review_replacement(s, t->replace) : rc;
+}

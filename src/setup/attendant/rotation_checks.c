@@ -1,0 +1,199 @@
+/* rotation_checks - finds out whether the members and the clients have followed a rotation. */
+#include "core/x509/signed_text.h"
+#include "pki/ca/machines.h"
+#include "pki/ca/rotate.h"
+#include "pki/doctor/dial.h"
+#include "pki/doctor/trust.h"
+#include "setup/attendant/inner.h"
+#include "setup/mailbox/newcomer.h"
+#include "setup/profile/renew.h"
+#include "wire/mailbox.h"
+
+#include <inttypes.h>
+#include <stdlib.h>
+
+#define DIAGNOSE_MS 1000u
+
+/* ---- Members ---- */
+
+static enum rc diagnose_through(struct step *s, struct blocking_loop *loop,
+                                const struct pb_member *m, struct slice clients_of_ca,
+                                struct pb_diagnose_response *out)
+{
+    const struct tls_options files = identity_options(&s->a->identity);
+    AUTO(calls_fini) struct calls c = {.timeout_ms = DIAGNOSE_MS};
+    struct tls *tls = m->client_urls_n > 0 ? client_tls_new(&files, &(struct err){0}) : NULL;
+    if (!tls)
+        return RC_NOT_FOUND;
+    c.client = client_new(
+        loop, &(struct client_options){.endpoints = m->client_urls, .endpoints_n = 1, .tls = tls});
+    enum rc rc = calls_run_in(&c, METHOD_DIAGNOSE, &(struct pb_diagnose_request){clients_of_ca},
+                              &s->calls.arena, out);
+    client_free(c.client);
+    return rc;
+}
+
+/* A member whose host key is unknown here may have an open port. */
+enum rc rotation_diagnose(struct step *s, const struct pb_member *m, struct slice clients_of_ca,
+                          struct pb_diagnose_response *out)
+{
+    CA_CALLER_SCOPE;
+    struct blocking_loop *loop = route_loop(s);
+    enum rc rc = diagnose_through(s, loop, m, clients_of_ca, out);
+    return rc == RC_OK || loop == &s->a->loop
+               ? rc
+               : diagnose_through(s, &s->a->loop, m, clients_of_ca, out);
+}
+
+/* Returns 0 if the member does not answer. */
+static int64_t clock_offset_s(struct step *s, const struct pb_member *m)
+{
+    struct pb_diagnose_response seen;
+    enum rc rc = rotation_diagnose(s, m, SLICE_LIT(""), &seen);
+    return rc == RC_OK ? calls_now_s() - seen.time_ns / (int64_t)NS_PER_S : 0;
+}
+
+/* A member that is down can be waited for. A member that only its peers can reach
+ * would block the rotation for ever. */
+static const char *explain_silence(struct step *s, const struct pb_member *m, unsigned phase,
+                                   struct slice url)
+{
+    bool runs = false;
+    if (phase != ROTATION_PREPARE)
+        return step_printf(
+            s, "does not answer at %.*s: start or remove it%s", (int)url.n, url.p,
+            s->a->ssh.io ? ". If it runs, restart moat-ca.service, to copy its SSH host key" : "");
+    if (members_is_connected(s, m->id, &runs) != RC_OK || !runs)
+        return NULL;
+    return step_printf(
+        s,
+        "is connected to the cluster, but does not answer this machine at %.*s: "
+        "open its peer and client ports, or fix the SSH login and restart moat-ca.service",
+        (int)url.n, url.p);
+}
+
+/* Check the URL that verifies its clients with the CAs of this role. */
+static const char *check_url(struct step *s, const struct ca_dir *ca, const struct pb_member *m,
+                             unsigned phase, enum ca_role role)
+{
+    AUTO(probe_fini) struct probe seen = {0};
+    AUTO(fetch_endpoint_fini) struct fetch_endpoint to = {0};
+    const struct slice url = role == CA_ROLE_MEMBERS ? m->peer_urls[0] : m->client_urls[0];
+    fetch_endpoint_parse(url, &to);
+    if (!to.tls)
+        return NULL;
+    const struct probe_options opt = {.host = to.host, .out = &seen};
+    struct blocking_loop *loop = route_loop(s);
+    probe_server(loop, &to, &opt);
+    if (!seen.handshake_done && loop != &s->a->loop) {
+        probe_fini(&seen);
+        seen = (struct probe){0};
+        probe_server(&s->a->loop, &to, &opt);
+    }
+    if (!seen.handshake_done)
+        return explain_silence(s, m, phase, url);
+    if (phase == ROTATION_PREPARE)
+        return NULL;
+    for (const struct ca *one = ca->cas; one < ca->cas + ca->cas_n; one++) {
+        enum trust trust = trust_in(&seen, slice_str(one->pem));
+        bool old = rotation_is_old(ca, one);
+        if (!old && one->role == role && trust != TRUST_YES && trust != TRUST_NO_CLIENT_AUTH)
+            return "does not trust the new CAs yet: upgrade it, or see its log";
+        if (old && phase >= ROTATION_ISSUERS && trust_is_issuer(&seen, slice_str(one->pem)))
+            return "does not present its new certificate yet: see its log, and use --keep if it "
+                   "was adopted";
+        if (old && phase == ROTATION_RETIRE && trust == TRUST_YES)
+            return "still trusts the old CAs: see its log";
+    }
+    return NULL;
+}
+
+static const char *check_member(struct step *s, const struct ca_dir *ca, const struct pb_member *m,
+                                unsigned phase)
+{
+    CA_CALLER_SCOPE;
+    const char *why = m->peer_urls_n > 0 ? check_url(s, ca, m, phase, CA_ROLE_MEMBERS) : NULL;
+    if (!why && m->client_urls_n > 0)
+        why = check_url(s, ca, m, phase, CA_ROLE_TLS);
+    if (!why && phase != ROTATION_RETIRE && llabs(clock_offset_s(s, m)) > NEWCOMER_CLOCK_S_MAX)
+        why = step_printf(s,
+                          "and the CA's machine have clocks that differ by more than %d s: correct "
+                          "the wrong clock",
+                          NEWCOMER_CLOCK_S_MAX);
+    return why;
+}
+
+static bool is_recorded(struct machines list, const struct pb_member *member)
+{
+    for (const struct machine *m = list.v; m < list.v + list.n; m++)
+        if (m->member_id == member->id && !m->adopted && !m->revoked)
+            return true;
+    return false;
+}
+
+/* A thief of the old CA can add members. --force does not wait for those, as long as the recorded
+ * members are a quorum. */
+const char *rotation_check_members(struct step *s, const struct ca_dir *ca,
+                                   const struct rotation_file *f)
+{
+    const struct machines list = machines_list(ca, &s->calls.arena);
+    const struct pb_member *end = s->members.members + s->members.members_n;
+    const char *all = "";
+    size_t voters = 0;
+    for (const struct pb_member *m = s->members.members; m < end; m++)
+        voters += !m->is_learner && is_recorded(list, m);
+    for (const struct pb_member *m = s->members.members; m < end; m++) {
+        if (f->force && 2 * voters > s->a->voters && !is_recorded(list, m))
+            continue;
+        const char *why = check_member(s, ca, m, f->phase);
+        const char *name = m->name.n > 0 ? arena_string(&s->calls.arena, m->name)
+                                         : step_printf(s, "%" PRIx64, m->id);
+        if (why)
+            all = step_printf(s, "%s%sthe member %s %s", all, *all ? "; " : "", name, why);
+    }
+    return all;
+}
+
+/* ---- Clients ---- */
+
+/* A confirmation from an earlier rotation names a certificate of an old CA. */
+static bool is_confirmation(const struct ca_dir *ca, const struct issued *own, struct slice text)
+{
+    for (const struct issued *i = own; i < ca->issued.v + ca->issued.n; i++)
+        if (i->key == own->key && !rotation_is_old(ca, ca_issuer_of(ca, i)) &&
+            slice_has_prefix(signed_text_body(text), slice_str(i->cert)))
+            return signed_text_verify_any(RENEW_CONFIRM_LABEL, slice_str(i->cert), text);
+    return false;
+}
+
+enum rc rotation_check_clients(struct step *s, const struct ca_dir *ca, struct rotation_file *f)
+{
+    const struct rotation_clients list = rotation_list(ca, f, (struct texts){0}, &s->calls.arena);
+    struct pb_range_response keys = {0};
+    enum rc rc = calls_get_prefix(&s->calls, MAILBOX_RENEWED_PREFIX, false, &keys);
+    for (const struct rotation_client *c = list.v; c < list.v + list.n && rc == RC_OK; c++) {
+        if (c->confirmed || (c->fate != ROTATION_UNCONFIRMED && c->fate != ROTATION_MISSED))
+            continue;
+        const char *key = step_printf(s, MAILBOX_RENEWED_PREFIX "%.*s", MACHINE_ID_LEN, c->id);
+        struct slice text = calls_find(&keys, key).value;
+        bool confirmed = text.n > 0 && is_confirmation(ca, c->cert, text);
+        rc = accounts_lend_key(&s->calls, c->user, key, !confirmed);
+        if (rc == RC_OK && confirmed)
+            f->confirmed = step_printf(s, "%s%s ", f->confirmed, c->cert->key->hash);
+    }
+    return calls_explain(&s->calls, rc, "collect the clients' confirmations", s->err);
+}
+
+enum rc rotation_forget_clients(struct step *s, const struct ca_dir *ca)
+{
+    const struct machines list = machines_list(ca, &s->calls.arena);
+    enum rc rc = RC_OK;
+    for (const struct machine *m = list.v; m < list.v + list.n && rc == RC_OK; m++)
+        if (m->client)
+            rc = accounts_lend_key(
+                &s->calls, m->user,
+                step_printf(s, MAILBOX_RENEWED_PREFIX "%.*s", MACHINE_ID_LEN, m->id), false);
+    if (rc == RC_OK)
+        rc = calls_delete(&s->calls, MAILBOX_RENEWED_PREFIX, true);
+    return calls_explain(&s->calls, rc, "delete the clients' confirmations", s->err);
+}

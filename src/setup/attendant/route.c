@@ -1,0 +1,84 @@
+/* route - reaches the members of a cluster that was set up with --ssh-url. A command uses the
+ * settings of its account's client directory, and moat-ca.service uses those of the member. */
+#include "core/cli/environment.h"
+#include "core/os/atomic_file.h"
+#include "pki/doctor/dial.h"
+#include "setup/attendant/inner.h"
+#include "setup/profile/profile.h"
+#include "ssh/client/bastion.h"
+
+#define RETRY_MS_MIN 2000u
+#define RETRY_MS_MAX 300000u
+
+const struct field attendant_ssh_fields[] = {
+    {"url", FIELD_TEXT, offsetof(struct tunnel_url, url)},
+    {"hostkey", FIELD_TEXT, offsetof(struct tunnel_url, hostkey)},
+    {"id", FIELD_TEXT, offsetof(struct tunnel_url, id)},
+    {0},
+};
+
+static bool is_service(void)
+{
+    const char *home = environment_get("HOME");
+    return home && strcmp(home, ATTENDANT_HOME) == 0;
+}
+
+static bool find_url(struct step *s, struct tunnel_url *out)
+{
+    AUTO(profile_fini) struct profile p = {0};
+    AUTO(buf_fini) struct buf text = {0};
+    if (is_service())
+        return atomic_file_read(ATTENDANT_SSH_FILE, &text, NULL) == RC_OK &&
+               fields_read(attendant_ssh_fields, buf_slice(&text), &s->calls.arena, out) == RC_OK;
+    if (profile_read(&p, NULL, NULL) != RC_OK || !*p.settings.ssh_url ||
+        strcmp(p.settings.cluster, s->cluster.id) != 0)
+        return false;
+    *out = tunnel_url_copy(
+        &(struct tunnel_url){p.settings.ssh_url, p.settings.ssh_hostkey, p.settings.ssh_id},
+        &s->calls.arena);
+    return true;
+}
+
+static bool open_ssh(struct step *s)
+{
+    struct blocking_loop *loop = &s->a->ssh;
+    struct bastion_options ssh = {.try_names = true, .unattended = true};
+    struct err why = {0};
+    if (loop->io || !find_url(s, &ssh.url))
+        return loop->io;
+    if (blocking_loop_init(loop, &why) != RC_OK || bastion_open(loop->io, &ssh, &why) != RC_OK) {
+        blocking_loop_fini(loop);
+        loop->io = NULL;
+    }
+    loop->stop_fd = s->a->loop.stop_fd;
+    return loop->io;
+}
+
+/* The copied files may not suffice, for example if an agent has the member's key. The service then
+ * keeps connecting directly, which works while the ports are open. */
+static bool ssh_has_worked(struct step *s)
+{
+    struct attendant *a = s->a;
+    if (a->ssh_has_worked || blocking_now_ns() < a->ssh_retry_ns)
+        return a->ssh_has_worked;
+    for (size_t i = 0; i < s->cluster.endpoints.n && !a->ssh_has_worked; i++) {
+        AUTO(probe_fini) struct probe seen = {0};
+        AUTO(fetch_endpoint_fini) struct fetch_endpoint to = {0};
+        fetch_endpoint_parse(slice_str(s->cluster.endpoints.v[i]), &to);
+        probe_server(&a->ssh, &to, &(struct probe_options){.host = to.host, .out = &seen});
+        a->ssh_has_worked = seen.handshake_done;
+    }
+    /* Each attempt may be a failed login, which tools such as fail2ban count. */
+    a->ssh_retry_ns = blocking_deadline(backoff_next(&a->ssh_backoff, RETRY_MS_MIN, RETRY_MS_MAX));
+    return a->ssh_has_worked;
+}
+
+struct blocking_loop *route_loop(struct step *s)
+{
+    return open_ssh(s) && (!is_service() || ssh_has_worked(s)) ? &s->a->ssh : &s->a->loop;
+}
+
+struct blocking_loop *route_cluster_loop(struct step *s)
+{
+    return is_service() && s->a->first_endpoint % 2 == 1 ? route_loop(s) : &s->a->loop;
+}

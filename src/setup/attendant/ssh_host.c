@@ -1,0 +1,190 @@
+#include "setup/attendant/ssh_host.h"
+
+#include "core/base/fd.h"
+#include "core/base/secret.h"
+#include "core/os/atomic_file.h"
+#include "pki/ca/machines.h"
+#include "pki/doctor/dial.h"
+#include "setup/attendant/inner.h"
+#include "ssh/client/bastion.h"
+
+#define TRIAL_MS       10000u /* includes the time that a member needs to apply the route */
+#define TRIAL_PAUSE_MS 250u
+
+/* The record decides which host a member has, because a member can change the member list. */
+static const struct issued *find_issuer(const struct ca_dir *ca, const char *member,
+                                        const char *host)
+{
+    for (size_t k = ca->issued.n; k-- > 0;) {
+        const struct issued *i = &ca->issued.v[k];
+        if (ca_key_is_in_use(i->key) && i->key->is_issuer && ca_is_valid(ca, i) &&
+            strcmp(i->name, member) == 0 && reissue_covers(i, host))
+            return i;
+    }
+    return NULL;
+}
+
+static bool lists_all_members(struct step *s, const struct route *r)
+{
+    struct arena *arena = &s->calls.arena;
+    for (size_t k = 0; k < s->members.members_n; k++) {
+        const struct pb_member *m = &s->members.members[k];
+        struct address peer;
+        if (m->peer_urls_n == 0 ||
+            grant_parse_url(arena_string(arena, m->peer_urls[0]), &peer, NULL) != RC_OK ||
+            !route_find_host(r, peer.name, arena, &(struct route_host){0}))
+            return false;
+    }
+    return true;
+}
+
+/* A member that is about to be added has no entry yet. */
+static bool is_adding_member(const struct step *s)
+{
+    for (size_t k = 0; k < s->list.n; k++)
+        if (s->list.v[k].state == INVITATION_ADDING && s->list.v[k].terms.kind == TOKEN_MEMBER)
+            return true;
+    return false;
+}
+
+static size_t count_voters(const struct step *s)
+{
+    size_t voters = 0;
+    for (size_t k = 0; k < s->members.members_n; k++)
+        voters += !s->members.members[k].is_learner;
+    return voters;
+}
+
+static enum rc open_identity(struct step *s, struct ca_dir *ca, const struct route *route,
+                             struct identity *out)
+{
+    AUTO(buf_fini) struct buf cert = {0};
+    AUTO(secret_buf_fini) struct buf key = {0};
+    if (ca_find(ca, AUTHORITY_USER))
+        forwarding_certify(ca, ca_find(ca, AUTHORITY_USER), &cert);
+    enum rc rc = atomic_file_read(step_printf(s, "%s/issued/" AUTHORITY_USER "/key.pem", ca->dir),
+                                  &key, s->err);
+    return rc == RC_OK ? identity_set_ssh(out, buf_slice(&cert), buf_slice(&key),
+                                          route_hosts_text(route, &s->calls.arena), s->err)
+                       : rc;
+}
+
+static enum rc await_handshake(struct step *s, struct blocking_loop *loop, const char *peer_url)
+{
+    AUTO(fetch_endpoint_fini) struct fetch_endpoint to = {0};
+    const uint64_t deadline_ns = blocking_deadline(TRIAL_MS);
+    fetch_endpoint_parse(slice_str(peer_url), &to);
+    for (;;) {
+        AUTO(probe_fini) struct probe seen = {0};
+        probe_server(loop, &to, &(struct probe_options){.host = to.host, .out = &seen});
+        if (seen.handshake_done)
+            return RC_OK;
+        if (blocking_now_ns() >= deadline_ns ||
+            calls_pause(loop, blocking_deadline(TRIAL_PAUSE_MS)) != RC_OK)
+            return err_set(s->err, RC_TIMEOUT,
+                           "the CA's machine cannot reach %s through SSH (%s): let all members "
+                           "connect to this machine's sshd",
+                           peer_url, seen.why);
+    }
+}
+
+/* Each member has tried the members that were prepared before it. A firewall or NAT may still keep
+ * the others from the last one, whose own trial did not leave its machine. */
+static enum rc try_last_member(struct step *s, struct ca_dir *ca, const struct route *route,
+                               const char *peer_url)
+{
+    AUTO(identity_close) struct identity own = {0};
+    struct blocking_loop loop = {.stop_fd = -1};
+    enum rc rc = open_identity(s, ca, route, &own);
+    const struct bastion_options ssh = {.url = identity_member_url(&own), .unattended = true};
+    if (rc == RC_OK)
+        rc = blocking_loop_init(&loop, s->err);
+    if (rc == RC_OK)
+        rc = bastion_open(loop.io, &ssh, s->err);
+    if (rc == RC_OK)
+        rc = await_handshake(s, &loop, peer_url);
+    blocking_loop_fini(&loop);
+    return rc;
+}
+
+/* They have no route, so the CA would refuse their members. */
+static enum rc cancel_member_tokens(struct step *s)
+{
+    enum rc rc = RC_OK;
+    for (size_t k = 0; k < s->list.n && rc == RC_OK; k++) {
+        struct invitation *i = &s->list.v[k];
+        if (i->state != INVITATION_OPEN || i->cancelled || i->terms.kind != TOKEN_MEMBER)
+            continue;
+        i->cancelled = true;
+        rc = step_note(s, i, "The token %s is from before the move to SSH: create another.", i->id);
+    }
+    return rc;
+}
+
+static enum rc update(struct step *s, struct ca_dir *ca, const char *member,
+                      const struct request *r, struct request_answer *out)
+{
+    struct address peer = {0};
+    struct route route = {0};
+    enum rc rc = forwarding_check_host(ca, member, r->subject, r->ssh_host, s->err);
+    if (rc != RC_OK || grant_parse_url(r->subject, &peer, s->err) != RC_OK)
+        return RC_INVALID;
+    const struct issued *issuer = find_issuer(ca, member, peer.name);
+    if (!issuer)
+        return err_set(s->err, RC_INVALID,
+                       "the member %s has no valid certificate for %s. To add the machine again, "
+                       "run: moat invite --member --replace %s",
+                       member, peer.name, member);
+    /* Without a key, the lost CA cannot give its members an SSH certificate. */
+    if (ca_issuer_of(ca, issuer)->last_crl && !route_read(ca->dir, &ca->arena).active)
+        return err_set(s->err, RC_INVALID,
+                       "the member %s still has a certificate from the lost CA: finish `moat pki "
+                       "rotate-ca` before you move the cluster to SSH",
+                       member);
+    struct forwarding_change change = {
+        .ssh_host = r->ssh_host, .peer_url = r->subject, .owner = issuer->key->hash};
+    rc = forwarding_update(ca, &change, &route, s->err);
+    /* The CA's machine cannot try its own sshd from outside. With two voters, the quorum depends
+     * on that connection, so only the other voter may finish the move. */
+    change.activates = r->activate && lists_all_members(s, &route) && !is_adding_member(s) &&
+                       !(r->local && count_voters(s) == 2);
+    if (rc == RC_OK && change.activates && !route.active && !r->local)
+        rc = try_last_member(s, ca, &route, r->subject);
+    if (rc == RC_OK && change.activates && !route.active)
+        rc = cancel_member_tokens(s);
+    if (rc == RC_OK && change.activates)
+        rc = forwarding_update(ca, &change, &route, s->err);
+    const struct machine *m = machines_with_key(machines_list(ca, &s->calls.arena), issuer->key);
+    out->route = forwarding_offer(ca, issuer, m ? m->client : NULL, &s->a->kept);
+    return rc;
+}
+
+enum rc ssh_host_grant(struct step *s, const char *member, const struct request *r,
+                       struct request_answer *out)
+{
+    struct ca_dir ca = {.record.fd = -1};
+    invitations_fini(&s->list);
+    enum rc rc = step_lock(s, true); /* no member may be added meanwhile */
+    if (rc == RC_OK)
+        rc = step_list_members(s);
+    if (rc == RC_OK) /* an older copy of the directory learns the current route */
+        rc = publish_all(s);
+    if (rc == RC_OK)
+        rc = step_open_ca(s, &ca);
+    if (rc == RC_OK)
+        rc = update(s, &ca, member, r, out);
+    ca_close(&ca);
+    fd_close_at(&s->lock_fd);
+    s->lock_fd = -1;
+    return rc == RC_OK ? publish_all(s) : rc;
+}
+
+enum rc ssh_host_locally(struct attendant *a, const char *member, const struct request *r,
+                         struct request_answer *out, struct err *err)
+{
+    struct step s;
+    enum rc rc = step_begin(&s, a, err);
+    if (rc == RC_OK)
+        rc = step_connect(&s);
+    return step_end(&s, rc == RC_OK ? ssh_host_grant(&s, member, r, out) : rc);
+}
