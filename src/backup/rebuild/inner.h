@@ -4,7 +4,7 @@
 
 #include "backup/rebuild/rebuild.h"
 #include "server/datadir/restore.h"
-#include "setup/authority/refound.h"
+#include "setup/authority/restore_ca.h"
 #include "setup/node/init_steps.h"
 
 struct rebuild {
@@ -13,7 +13,7 @@ struct rebuild {
     struct rebuild_backup backup; /* for a snapshot, only `bump` is set */
     struct restore_file file;     /* for a backup, it has no keys */
     struct recovery_key key;      /* its path is NULL if there is no key yet */
-    struct refound ca;
+    struct restore_ca ca;
     struct arena copy; /* holds ca.from.copy */
 };
 

@@ -5,10 +5,10 @@
 #include "setup/authority/authority.h"
 #include "setup/authority/issuers.h"
 #include "setup/node/init_key.h"
-#include "setup/node/leftovers.h"
+#include "setup/node/leave_marker.h"
+#include "setup/node/paths.h"
 #include "setup/node/recover.h"
 #include "setup/node/ssh.h"
-#include "setup/node/store.h"
 
 #include <sys/stat.h>
 
@@ -46,7 +46,7 @@ static void close_source(struct rebuild *r)
     r->backup.handle = NULL;
     restore_close(&r->file);
     arena_fini(&r->copy);
-    ca_remains_fini(&r->ca.from);
+    recovery_input_fini(&r->ca.from);
     recovery_key_fini(&r->key);
 }
 
@@ -81,7 +81,7 @@ static enum rc check_ca_in(struct rebuild *r, const char *dir)
     r->ca.passphrase = (const char *)c->passphrase.p;
     if (rc == RC_OK)
         rc = issuers_require_names(dir, c->opt->names, &c->s.err);
-    return rc == RC_OK ? refound_check(&r->ca, dir, &c->s.arena, &c->s.err) : rc;
+    return rc == RC_OK ? restore_ca_check(&r->ca, dir, &c->s.arena, &c->s.err) : rc;
 }
 
 /* The copy is tried in a scratch directory, so that a refusal changes nothing. */
@@ -92,7 +92,7 @@ static enum rc check_sealed_ca(struct rebuild *r)
     enum rc rc = sealed_unpack(&r->ca.from.copy, r->ca.key, dir, &s->err);
     if (rc == RC_OK)
         rc = check_ca_in(r, dir);
-    store_remove_tree(dir);
+    path_remove_tree(dir);
     if (rc != RC_OK && rc != RC_EXISTS)
         setup_advise(s, "If the sealed CA is unusable, add --new-ca, and enrol all clients again.");
     return rc;
@@ -102,7 +102,7 @@ static enum rc check_ca(struct rebuild *r)
 {
     struct setup *s = &r->init.s;
     r->ca.unpacks = r->init.replaces_ca; /* the directory will be empty by then */
-    enum rc rc = r->ca.unpacks ? RC_OK : refound_choose(&r->ca, &s->err);
+    enum rc rc = r->ca.unpacks ? RC_OK : restore_ca_choose(&r->ca, &s->err);
     if (rc != RC_OK || r->ca.unpacks)
         return rc == RC_OK ? check_sealed_ca(r) : rc;
     if (authority_exists(r->ca.dir))
@@ -143,7 +143,7 @@ static enum rc verify(void *arg)
         rc = rebuild_search(r);
     c->replaces_ca = rc == RC_OK && r->ca.from.copy.bundle.pem &&
                      !authority_is_of(dir, r->ca.from.copy.bundle.cluster) &&
-                     leftovers_name_ca(&c->n, dir);
+                     leave_marker_names_ca(&c->n, dir);
     if (rc == RC_OK && !r->opt->new_ca)
         rc = check_ca(r);
     if (rc == RC_OK && r->ca.clock_doubt)
@@ -165,11 +165,11 @@ static enum rc take_over_ca(void *arg)
     r->ca.is_snapshot = !r->backup.image;
     enum rc rc = r->key.path ? RC_OK : init_key_open(n, r->init.opt->recovery_key, &r->key);
     if (rc == RC_OK)
-        rc = refound_take_over(&r->ca, n->plan.name, plan_url(n->s, &n->plan, n->plan.client_port),
-                               &n->s->err);
+        rc = restore_ca_take_over(&r->ca, n->plan.name,
+                                  plan_url(n->s, &n->plan, n->plan.client_port), &n->s->err);
     if (rc != RC_OK)
         return rc;
-    store_remove_tree(setup_text(n->s, "%s/invitations", r->ca.dir));
+    path_remove_tree(setup_text(n->s, "%s/invitations", r->ca.dir));
     setup_say("The CA is restored, and all former members are revoked.");
     recover_explain_theft(n->s, r->ca.dir);
     if (r->backup.image)
@@ -203,7 +203,7 @@ static enum rc restore_data(void *arg)
 
 static const struct node_step steps[] = {
     {"verify", verify, .always = true},
-    {"plan", init_settle_plan, PLAN_BEGUN, .always = true},
+    {"plan", init_plan, PLAN_BEGUN, .always = true},
     {"take-over-ca", take_over_ca},
     {"certificates", init_create_certificates, PLAN_ADOPTING},
     {"restore-data", restore_data, PLAN_STAGED},

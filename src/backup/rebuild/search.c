@@ -45,14 +45,14 @@ static struct slice value_of(const void *arg, const char *key)
 static const char *consider(struct search *f)
 {
     AUTO(arena_fini) struct arena arena = {0};
-    struct refound *ca = &f->r->ca;
+    struct restore_ca *ca = &f->r->ca;
     const struct trust_bundle *best = &ca->from.copy.bundle;
     struct sealed_copy c;
     struct err why = {0};
     enum rc rc = sealed_fetch((struct sealed_source){value_of, f}, &arena, &c, NULL);
     if (rc != RC_OK)
         return rc == RC_NOT_FOUND ? "was deleted" : "is damaged or forged";
-    if (refound_check_key(ca, &c.bundle, &why) != RC_OK) {
+    if (restore_ca_check_key(ca, &c.bundle, &why) != RC_OK) {
         /* After `moat pki seal --new-key`, the CA has signed a later bundle for another key. */
         if (!best->pem || (c.bundle.number > best->number &&
                            trust_check_next(&(struct trust_bundle){0}, slice_str(best->ca),
@@ -93,7 +93,7 @@ static void note_change(void *arg, int64_t revision, int64_t time_ms, const stru
         buf_append_slice(slot, e->value);
         f->changed = true;
     }
-    ca_remains_add(&f->r->ca.from, e->key, e->value);
+    recovery_input_add(&f->r->ca.from, e->key, e->value);
 }
 
 /* The import reports a damaged row. */

@@ -1,5 +1,5 @@
 /* apply - `moat access apply`, which gives a cluster the users and rights of an access file. */
-#include "access/cluster/remains.h"
+#include "access/cluster/prune_advice.h"
 #include "access/cluster/tracking.h"
 #include "cmd/access/access.h"
 #include "cmd/access/proposal.h"
@@ -42,8 +42,8 @@ const struct flag access_apply_flags[] = {
 struct outcome {
     int status;
     size_t steps_done;
-    struct access_remarks error;   /* lines */
-    struct access_remarks remains; /* lines */
+    struct access_remarks error;        /* lines */
+    struct access_remarks prune_advice; /* lines */
 };
 
 static void show_progress(const struct access_execution *e)
@@ -114,7 +114,7 @@ static void run(struct access_proposal *p, const struct cli *cli, struct outcome
         fputc('\n', stderr);
     o->steps_done = e.done;
     if (e.done > 0) /* also after a failure, because the next run does not see a deleted user */
-        access_remains(p, &o->remains);
+        access_prune_advice(p, &o->prune_advice);
     if (rc == RC_OK && !p->connection.cluster.auth_enabled)
         explain_disabled(p, cli, o);
     else if (rc == RC_OK)
@@ -176,9 +176,9 @@ static void print_outcome(struct access_proposal *p, const struct outcome *o)
         printf("Ended %zu password%s.\n", p->passwords_ended, p->passwords_ended == 1 ? "" : "s");
     if (o->status == 0 && changed)
         print_advice(p);
-    if (o->status == 0 && o->remains.n == 0) /* a removed `ssh` entry leaves no trace */
+    if (o->status == 0 && o->prune_advice.n == 0) /* a removed `ssh` entry leaves no trace */
         puts("The cluster does not store SSH rights. If they changed, run `moat access ssh`.");
-    access_print_remarks(&o->remains, "", stdout);
+    access_print_remarks(&o->prune_advice, "", stdout);
     fflush(stdout);
     if (o->steps_done > 0) /* the limits are the first step */
         warn_of_lifted(p);
@@ -198,7 +198,7 @@ static void print_json(const struct access_proposal *p, const struct outcome *o)
     if (p->connection.link.calls.client)
         JSON_PUT(&w, "auth_enabled", BOOL(p->connection.cluster.auth_enabled));
     access_put_remarks(&w, "error", &o->error);
-    access_put_remarks(&w, "remains", &o->remains);
+    access_put_remarks(&w, "remains", &o->prune_advice);
     json_finish_line(&w);
     cli_print(&out, stdout);
 }
@@ -248,6 +248,6 @@ int moat_access_apply(struct cli *cli)
         print_outcome(&p, &o);
     }
     access_remarks_fini(&o.error);
-    access_remarks_fini(&o.remains);
+    access_remarks_fini(&o.prune_advice);
     return o.status;
 }

@@ -6,7 +6,7 @@
 #include "core/text/json_write.h"
 #include "core/text/shell_quote.h"
 #include "pki/trust/bundle.h"
-#include "setup/attendant/dismiss.h"
+#include "setup/attendant/revocation.h"
 #include "setup/tunnel/client_invite.h"
 
 #include <stdio.h>
@@ -21,7 +21,7 @@ static bool shares_record(const struct pki *p)
 }
 
 /* Print the result of the revocation, and the revocation lists that this command generated. */
-static void print_lists(const struct pki *p, const struct dismissal *d, const char *what)
+static void print_lists(const struct pki *p, const struct revocation *d, const char *what)
 {
     struct buf out = {0};
     struct json_writer w = {&out, JSON_PROTO};
@@ -103,14 +103,14 @@ void pki_print_scope(const struct pki *p, bool compared)
                p->dir);
 }
 
-static enum rc revoke_in_cluster(struct pki *p, struct dismissal *d)
+static enum rc revoke_in_cluster(struct pki *p, struct revocation *d)
 {
     const struct attendant_options opt = {.dir = p->dir,
                                           .passphrase = (const char *)p->passphrase.p,
                                           .verified = true,
                                           .stop_fd = -1};
     ca_close(&p->a);
-    enum rc rc = dismiss(&opt, d, &p->err);
+    enum rc rc = revocation_run(&opt, d, &p->err);
     int output = pki_pause(p);
     for (size_t k = 0; k < d->with_ssh.n; k++) /* a failure here must not prevent publishing */
         p->exit_status |= client_revoke(&opt, d->with_ssh.v[k]);
@@ -118,7 +118,7 @@ static enum rc revoke_in_cluster(struct pki *p, struct dismissal *d)
     return rc == RC_OK ? pki_open(p, CHAIN_LOG_READ) : rc;
 }
 
-static enum rc revoke_any(struct pki *p, struct dismissal *d)
+static enum rc revoke_any(struct pki *p, struct revocation *d)
 {
     enum rc rc = pki_unlock(p);
     if (rc != RC_OK)
@@ -129,7 +129,7 @@ static enum rc revoke_any(struct pki *p, struct dismissal *d)
                      : ca_revoke(&p->a, d->name, &d->revoked, &p->err);
 }
 
-static void print_revoked(const struct pki *p, const struct dismissal *d, const char *what)
+static void print_revoked(const struct pki *p, const struct revocation *d, const char *what)
 {
     const struct issued *known = d->serial ? ca_find_serial(&p->a, d->serial) : NULL;
     bool listed = true;
@@ -150,11 +150,11 @@ static void print_revoked(const struct pki *p, const struct dismissal *d, const 
 int moat_pki_revoke(struct cli *cli)
 {
     AUTO(arena_fini) struct arena arena = {0};
-    struct dismissal d = {.name = cli->args.n > 0 ? cli->args.v[0] : NULL,
-                          .machine = flag_given(&cli->flags, "machine"),
-                          .serial = flag_given(&cli->flags, "serial"),
-                          .force = flag_bool(&cli->flags, "force"),
-                          .arena = &arena};
+    struct revocation d = {.name = cli->args.n > 0 ? cli->args.v[0] : NULL,
+                           .machine = flag_given(&cli->flags, "machine"),
+                           .serial = flag_given(&cli->flags, "serial"),
+                           .force = flag_bool(&cli->flags, "force"),
+                           .arena = &arena};
     const char *what = d.serial ? d.serial : d.machine ? d.machine : d.name;
     size_t args = d.serial || d.machine ? 0 : 1;
     struct pki p;
@@ -193,6 +193,6 @@ int moat_pki_crl(struct cli *cli)
         rc = ca_renew_crls(&p.a, &p.err);
     p.publish = true;
     if (rc == RC_OK)
-        print_lists(&p, &(struct dismissal){0}, NULL);
+        print_lists(&p, &(struct revocation){0}, NULL);
     return pki_end(&p, rc);
 }

@@ -6,7 +6,7 @@
 #include "server/run/pki_dir.h"
 #include "server/run/server.h"
 #include "setup/node/image.h"
-#include "setup/node/siblings.h"
+#include "setup/node/user_members.h"
 #include "switch/datadir/datadir.h"
 
 #include <errno.h>
@@ -56,7 +56,7 @@ static enum rc run(struct conf *conf, const char *called, bool only_proxy, struc
                   asked ? "member" : "proxy", asked ? "member" : "proxy", conf->data_dir);
     if (dir == PROXY_DIR_PROXY || (asked && dir == PROXY_DIR_NEW))
         return proxy_run(conf, called, err);
-    rc = dir == PROXY_DIR_NEW ? siblings_check_new_data_dir(conf->data_dir, err) : RC_OK;
+    rc = dir == PROXY_DIR_NEW ? user_members_check_new_data_dir(conf->data_dir, err) : RC_OK;
     if (rc == RC_OK)
         rc = image_check_volumes(conf->data_dir, dir == PROXY_DIR_NEW, err);
     if (rc == RC_OK)

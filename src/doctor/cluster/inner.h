@@ -59,7 +59,7 @@ void examine_endpoints(struct exam *e);    /* access_rules.c */
 void examine_learners(struct exam *e);     /* learner_rules.c */
 void examine_data(struct exam *e);         /* data_rules.c */
 void examine_security(struct exam *e);     /* security_rules.c */
-void examine_custody(struct exam *e);      /* custody_rules.c */
+void examine_ca_copies(struct exam *e);    /* ca_copy_rules.c */
 
 /* Return the member whose swap would start the takeover, or NULL. level may be NULL. */
 const struct pb_level_member *switch_last_etcd(const struct pb_level_response *level);

@@ -189,7 +189,7 @@ void cluster_examine(const struct survey_result *r, const struct cluster_context
     for (size_t i = 0; i < r->members_n; i++)
         add_own_findings(&e, &r->members[i]);
     examine_security(&e);
-    examine_custody(&e);
+    examine_ca_copies(&e);
     if (r->depth == SURVEY_THOROUGH)
         record_scope(&e);
 }

@@ -3,8 +3,8 @@
 #include "core/base/mem.h"
 #include "doctor/machine/local_member.h"
 #include "doctor/machine/machine.h"
+#include "setup/node/data.h"
 #include "setup/node/ports.h"
-#include "setup/node/store.h"
 
 #include <errno.h>
 #include <unistd.h>
@@ -59,7 +59,7 @@ enum rc empty_store_check_service(struct err *err)
     struct err found = {0};
     AUTO(conf_fini) struct conf conf = {0};
     struct err unused = {0}; /* the server itself reports invalid settings and unreadable data */
-    enum store_state state = STORE_NONE;
+    enum node_data_state state = NODE_DATA_NONE;
     AUTO(local_member_fini) struct local_member member = {0};
     if (!find_etcd(&found))
         return RC_OK;
@@ -69,8 +69,8 @@ enum rc empty_store_check_service(struct err *err)
     /* Joining members and proxies serve a cluster's data, but a store overrides both settings. */
     bool joins =
         conf.initial_cluster_state != CONF_CLUSTER_NEW || conf.proxy.mode != CONF_PROXY_OFF;
-    if (store_examine_dir(conf.data_dir, conf.wal_dir, &state, &unused) != RC_OK ||
-        state > STORE_UNWRITTEN || (joins && state == STORE_NONE))
+    if (node_data_examine_dir(conf.data_dir, conf.wal_dir, &state, &unused) != RC_OK ||
+        state > NODE_DATA_UNWRITTEN || (joins && state == NODE_DATA_NONE))
         return RC_OK;
     AUTO(mem_free_at)
     char *detail =

@@ -6,7 +6,7 @@
 
 #include <stdlib.h>
 
-/* The pause between steps: for BUSY_S after a request, while a token is open, and otherwise. */
+/* The pause between turns: for BUSY_S after a request, while a token is open, and otherwise. */
 #define BUSY_S  5
 #define BUSY_MS 50u
 #define OPEN_MS 200u
@@ -24,17 +24,17 @@ static void report(const struct attendant *a, enum attendant_event_kind kind, co
 
 static enum rc check_directory(struct attendant *a, struct err *err)
 {
-    struct step s;
+    struct turn t;
     struct ca_dir ca = {.record.fd = -1};
-    enum rc rc = step_begin(&s, a, err);
+    enum rc rc = turn_begin(&t, a, err);
     if (rc == RC_OK)
-        rc = step_read_ca(&s, &ca);
+        rc = turn_read_ca(&t, &ca);
     if (rc == RC_OK && !a->opt.verified)
-        rc = step_unlock_ca(&s, &ca);
+        rc = turn_unlock_ca(&t, &ca);
     ca_close(&ca);
     if (rc == RC_OK && !a->opt.verified) /* a damaged invitation must not hold up a revocation */
         rc = invitations_load(a->opt.dir, &a->known, err);
-    return step_end(&s, rc);
+    return turn_end(&t, rc);
 }
 
 enum rc attendant_new(const struct attendant_options *opt, struct attendant **out, struct err *err)
@@ -93,58 +93,58 @@ enum rc attendant_report_progress(struct attendant *a, struct err *err)
 
 enum rc attendant_publish(struct attendant *a, struct err *err)
 {
-    struct step s;
-    enum rc rc = step_begin(&s, a, err);
+    struct turn t;
+    enum rc rc = turn_begin(&t, a, err);
     if (rc == RC_OK)
-        rc = step_connect(&s);
+        rc = turn_connect(&t);
     if (rc == RC_OK)
-        rc = publish_all(&s);
+        rc = publish_all(&t);
     if (rc == RC_OK)
-        rc = crl_numbers_await(&s);
+        rc = crl_numbers_await(&t);
     if (rc == RC_OK && a->unsealed)
         rc = err_set(err, RC_NOT_FOUND,
                      "cannot update the sealed copy, because the key of its CA is gone. Run: moat "
                      "pki seal --recovery-key FILE");
-    return step_end(&s, rc);
+    return turn_end(&t, rc);
 }
 
 /* The members are listed again under the lock, because another attendant may have changed them. */
-static enum rc serve_invitations(struct step *s)
+static enum rc serve_invitations(struct turn *t)
 {
-    enum rc rc = step_lock(s, false);
+    enum rc rc = turn_lock(t, false);
     bool any = false;
     if (rc == RC_LOCKED)
         return RC_OK;
-    for (size_t k = 0; k < s->list.n; k++)
-        any = any || !invitation_is_finished(&s->list.v[k]);
+    for (size_t k = 0; k < t->list.n; k++)
+        any = any || !invitation_is_finished(&t->list.v[k]);
     if (rc == RC_OK && any)
-        rc = step_list_members(s);
+        rc = turn_list_members(t);
     if (rc == RC_OK)
-        rc = admit_all(s);
-    enum rc checked = rc == RC_TIMEOUT || rc == RC_CANCELED ? rc : departures_check(s);
+        rc = admit_all(t);
+    enum rc checked = rc == RC_TIMEOUT || rc == RC_CANCELED ? rc : removed_members_check(t);
     return rc == RC_OK ? checked : rc;
 }
 
-enum rc attendant_step(struct attendant *a, struct err *err)
+enum rc attendant_run_once(struct attendant *a, struct err *err)
 {
-    struct step s;
-    enum rc rc = step_begin(&s, a, err);
+    struct turn t;
+    enum rc rc = turn_begin(&t, a, err);
     if (rc == RC_OK)
-        rc = step_connect(&s);
+        rc = turn_connect(&t);
     if (rc == RC_OK) {
-        hub_members_attend(&s);
-        rc = serve_invitations(&s);
-        enum rc published = rc == RC_TIMEOUT || rc == RC_CANCELED ? rc : publish_all(&s);
-        published = published == RC_OK ? heartbeat_send(&s) : published;
+        hub_members_attend(&t);
+        rc = serve_invitations(&t);
+        enum rc published = rc == RC_TIMEOUT || rc == RC_CANCELED ? rc : publish_all(&t);
+        published = published == RC_OK ? heartbeat_send(&t) : published;
         /* A client that keeps overwriting a published key must not hold up its own lock-out. */
         enum rc rotated =
-            published == RC_OK || published == RC_LOCKED ? rotation_attend(&s) : RC_OK;
+            published == RC_OK || published == RC_LOCKED ? rotation_attend(&t) : RC_OK;
         published = published == RC_OK ? rotated : published;
-        published = published == RC_OK ? reissue_settle(&s) : published;
-        published = published == RC_OK && a->opt.resident ? respond_all(&s) : published;
+        published = published == RC_OK ? reissue_settle(&t) : published;
+        published = published == RC_OK && a->opt.resident ? respond_all(&t) : published;
         rc = rc == RC_OK ? published : rc;
     }
-    rc = step_end(&s, rc);
+    rc = turn_end(&t, rc);
     enum rc reported = attendant_report_progress(a, err);
     return rc == RC_OK ? reported : rc;
 }
@@ -234,7 +234,7 @@ enum rc attendant_run(struct attendant *a, struct texts ids, uint64_t deadline_n
     a->opt.resident = a->opt.resident || ids.n == 0;
     for (;;) {
         struct err why = {0};
-        enum rc rc = attendant_step(a, &why);
+        enum rc rc = attendant_run_once(a, &why);
         if (rc == RC_CANCELED)
             return rc;
         report_trouble(a, rc, &why);

@@ -3,7 +3,7 @@
  *
  * All state is in the CA directory and in the cluster, so an attendant can be killed at any time,
  * and several can run on one directory. They take turns, and each reports the progress of all. No
- * lock is held between steps. All functions block. */
+ * lock is held between turns. All functions block. */
 #ifndef MOAT_SETUP_ATTENDANT_ATTENDANT_H
 #define MOAT_SETUP_ATTENDANT_ATTENDANT_H
 
@@ -21,7 +21,7 @@ extern const struct field attendant_ssh_fields[];
 enum attendant_event_kind {
     ATTENDANT_PROGRESS,  /* an invitation has advanced */
     ATTENDANT_PUBLISHED, /* a certificate or a revocation list was renewed or published */
-    ATTENDANT_TROUBLE,   /* a step failed and will be retried; reported once per cause */
+    ATTENDANT_TROUBLE,   /* a turn failed and will be retried; reported once per cause */
     ATTENDANT_RECOVERED
 };
 
@@ -69,16 +69,16 @@ MUST_USE enum rc attendant_invite_founders(struct attendant *a, unsigned members
 MUST_USE enum rc attendant_cancel(struct attendant *a, const char *id, bool *published,
                                   struct err *err);
 
-/* Report the progress that has not been reported yet. attendant_step also does this. */
+/* Report the progress that has not been reported yet. attendant_run_once also does this. */
 MUST_USE enum rc attendant_report_progress(struct attendant *a, struct err *err);
 
 /* Only renew and publish revocation lists and certificates, and serve no invitation. */
 MUST_USE enum rc attendant_publish(struct attendant *a, struct err *err);
 
 /* Do everything that is due, once. A failure is returned, and not reported as an event. */
-MUST_USE enum rc attendant_step(struct attendant *a, struct err *err);
+MUST_USE enum rc attendant_run_once(struct attendant *a, struct err *err);
 
-/* Repeat attendant_step, and report failures as events. Returns:
+/* Repeat attendant_run_once, and report failures as events. Returns:
  *
  * RC_OK        the invitations with these IDs were used, and are finished; never if ids is empty
  * RC_END       they need no more waiting, but one has expired or was cancelled; err says what to do
@@ -88,7 +88,7 @@ MUST_USE enum rc attendant_step(struct attendant *a, struct err *err);
 MUST_USE enum rc attendant_run(struct attendant *a, struct texts ids, uint64_t deadline_ns,
                                struct err *err);
 
-/* Count the cluster's members as of the last step. */
+/* Count the cluster's members as of the last turn. */
 void attendant_count_members(const struct attendant *a, size_t *voters, size_t *learners);
 
 /* Return whether the member that has sent `level` is connected to the member with this ID or,

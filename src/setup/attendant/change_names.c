@@ -5,76 +5,76 @@
 #include "setup/authority/issuers.h"
 
 /* An issuer's first host also counts, because the member may be moving there. */
-static enum rc check_members(struct step *s, const struct ca_dir *ca, struct texts names)
+static enum rc check_members(struct turn *t, const struct ca_dir *ca, struct texts names)
 {
-    enum rc rc = issuers_check_names(names, "", s->err);
-    for (size_t k = 0; k < s->members.members_n; k++) {
-        const struct pb_member *m = &s->members.members[k];
+    enum rc rc = issuers_check_names(names, "", t->err);
+    for (size_t k = 0; k < t->members.members_n; k++) {
+        const struct pb_member *m = &t->members.members[k];
         struct address peer;
         for (size_t i = 0; i < m->peer_urls_n && rc == RC_OK; i++)
-            if (grant_parse_url(arena_string(&s->calls.arena, m->peer_urls[i]), &peer, NULL) ==
+            if (grant_parse_url(arena_string(&t->calls.arena, m->peer_urls[i]), &peer, NULL) ==
                 RC_OK)
-                rc = issuers_check_names(names, peer.name, s->err);
+                rc = issuers_check_names(names, peer.name, t->err);
     }
     for (size_t k = 0; k < ca->issued.n && rc == RC_OK; k++) {
-        AUTO(pki_template_fini) struct pki_template t = {0};
+        AUTO(pki_template_fini) struct pki_template template = {0};
         AUTO(pki_list_fini) struct pki_list hosts = {0};
         const struct issued *i = &ca->issued.v[k];
-        if (i->replaced || !issuers_read(ca, i, &t))
+        if (i->replaced || !issuers_read(ca, i, &template))
             continue;
         if (ca_issuer_of(ca, i) != ca_signer(ca, CA_ROLE_MEMBERS))
-            return err_set(s->err, RC_INVALID,
+            return err_set(t->err, RC_INVALID,
                            "the CA of %s is being rotated: repeat the command after the rotation",
                            i->name);
-        pki_member_hosts(&t, &hosts);
-        rc = hosts.n > 0 ? issuers_check_names(names, hosts.v[0].text, s->err) : RC_OK;
+        pki_member_hosts(&template, &hosts);
+        rc = hosts.n > 0 ? issuers_check_names(names, hosts.v[0].text, t->err) : RC_OK;
     }
     return rc;
 }
 
-static void keep_names(struct step *s, struct texts from, struct names_change *c)
+static void keep_names(struct turn *t, struct texts from, struct names_change *c)
 {
     for (size_t i = 0; i < from.n; i++)
         if (!issuers_has_host(c->remove, from.v[i]) && !issuers_has_host(c->names, from.v[i]))
-            texts_add(&c->names, &s->a->kept, from.v[i]);
+            texts_add(&c->names, &t->a->kept, from.v[i]);
 }
 
-static enum rc store_names(struct step *s, struct ca_dir *ca, struct names_change *c)
+static enum rc store_names(struct turn *t, struct ca_dir *ca, struct names_change *c)
 {
     for (size_t i = 0; i < c->add.n; i++)
         if (issuers_has_host(c->remove, c->add.v[i]))
-            return err_set(s->err, RC_INVALID, "--san and --remove have the same name: omit one");
-    enum rc rc = cluster_file_read(ca->dir, &s->calls.arena, &s->cluster, s->err);
+            return err_set(t->err, RC_INVALID, "--san and --remove have the same name: omit one");
+    enum rc rc = cluster_file_read(ca->dir, &t->calls.arena, &t->cluster, t->err);
     if (rc != RC_OK)
         return rc;
-    keep_names(s, s->cluster.names, c);
-    keep_names(s, c->add, c);
-    rc = check_members(s, ca, c->names);
+    keep_names(t, t->cluster.names, c);
+    keep_names(t, c->add, c);
+    rc = check_members(t, ca, c->names);
     if (rc != RC_OK)
         return rc;
-    s->cluster.names = c->names;
-    return cluster_file_write(ca, &s->cluster, s->err);
+    t->cluster.names = c->names;
+    return cluster_file_write(ca, &t->cluster, t->err);
 }
 
-static enum rc change_names(struct step *s, struct names_change *c)
+static enum rc change_names(struct turn *t, struct names_change *c)
 {
     struct ca_dir ca;
-    enum rc rc = step_open_ca(s, &ca);
+    enum rc rc = turn_open_ca(t, &ca);
     if (rc == RC_OK)
-        rc = store_names(s, &ca, c);
+        rc = store_names(t, &ca, c);
     if (rc == RC_OK)
-        rc = issuers_update(&ca, &c->changed, s->err);
-    rc = step_close_ca(s, &ca, rc);
-    return rc == RC_OK ? publish_all(s) : rc;
+        rc = issuers_update(&ca, &c->changed, t->err);
+    rc = turn_close_ca(t, &ca, rc);
+    return rc == RC_OK ? publish_all(t) : rc;
 }
 
 enum rc attendant_change_names(struct attendant *a, struct names_change *c, struct err *err)
 {
-    struct step s;
-    enum rc rc = step_begin(&s, a, err);
+    struct turn t;
+    enum rc rc = turn_begin(&t, a, err);
     if (rc == RC_OK && c->add.n + c->remove.n == 0)
-        keep_names(&s, s.cluster.names, c);
-    else if (rc == RC_OK && (rc = step_connect(&s)) == RC_OK)
-        rc = change_names(&s, c);
-    return step_end(&s, rc);
+        keep_names(&t, t.cluster.names, c);
+    else if (rc == RC_OK && (rc = turn_connect(&t)) == RC_OK)
+        rc = change_names(&t, c);
+    return turn_end(&t, rc);
 }

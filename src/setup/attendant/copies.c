@@ -8,26 +8,26 @@
 
 /* A directory with certificates that the other copy lacks is the one that the other copy's message
  * sends the operator to, so it does not inherit the doubt. */
-enum rc copies_merge(struct step *s, struct merge *m, struct slice record, bool *complete)
+enum rc copies_merge(struct turn *t, struct merge *m, struct slice record, bool *complete)
 {
     struct merge trial = {.ca = m->ca};
     enum rc rc = RC_OK;
     (void)merge_record(&trial, record, AUTHORITY_USER);
     if (trial.has_gap && foreign_record_is_complete(m->ca, record))
-        rc = foreign_note_doubt(m->ca->dir, CUSTODY_RECORD_LOST, s->err);
+        rc = foreign_note_doubt(m->ca->dir, TRUST_UPDATE_RECORD_LOST, t->err);
     if (rc != RC_OK)
         return rc;
     *complete = merge_record(m, record, AUTHORITY_USER);
     return m->rc;
 }
 
-enum rc copies_check_current(struct step *s, struct err *err)
+enum rc copies_check_current(struct turn *t, struct err *err)
 {
-    const char *dir = s->a->opt.dir;
-    const char *path = step_printf(s, "%s/" FOREIGN_DOUBT_FILE, dir);
+    const char *dir = t->a->opt.dir;
+    const char *path = turn_printf(t, "%s/" FOREIGN_DOUBT_FILE, dir);
     static const char newer[] = "the members use a newer revocation list";
     AUTO(buf_fini) struct buf text = {0};
-    if (!crl_numbers_are_known(s)) {
+    if (!crl_numbers_are_known(t)) {
         (void)!foreign_note_doubt(dir, newer, NULL);
         return err_set(err, RC_FOREIGN,
                        "the revocation may be incomplete, because %s is an outdated copy: %s. "
@@ -44,5 +44,5 @@ enum rc copies_check_current(struct step *s, struct err *err)
                    "the revocation may be incomplete, because %s may be an outdated copy: it has "
                    "found that %s. Switch to the current CA directory, or rotate the CAs. After a "
                    "rotation, or if no other copy has issued certificates, run `rm %s`",
-                   dir, arena_string(&s->calls.arena, cause), word);
+                   dir, arena_string(&t->calls.arena, cause), word);
 }

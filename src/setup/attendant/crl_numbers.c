@@ -11,73 +11,73 @@
 #define POLL_MS 20u
 
 /* Returns "" if the voter does not answer. */
-static const char *fetch_metrics(struct step *s, const char *url, uint64_t deadline_ns)
+static const char *fetch_metrics(struct turn *t, const char *url, uint64_t deadline_ns)
 {
     AUTO(fetch_endpoint_fini) struct fetch_endpoint at = {0};
     AUTO(buf_fini) struct buf page = {0};
     struct err ignored = {0};
-    const struct tls_options files = identity_options(&s->a->identity);
+    const struct tls_options files = identity_options(&t->a->identity);
     const struct fetch_get_options get = {"/metrics", .tls = tls_new(&files, &ignored)};
     fetch_endpoint_parse(slice_str(url), &at);
-    (void)!fetch_get(&s->a->loop, &at, &get, deadline_ns, &page, &ignored);
+    (void)!fetch_get(&t->a->loop, &at, &get, deadline_ns, &page, &ignored);
     tls_destroy(get.tls);
-    return arena_string(&s->calls.arena, buf_slice(&page));
+    return arena_string(&t->calls.arena, buf_slice(&page));
 }
 
 /* A page that does not mention the CA counts as agreeing with it. */
-static uint64_t number_in_use(struct step *s, const char *page, const struct ca *ca)
+static uint64_t number_in_use(struct turn *t, const char *page, const struct ca *ca)
 {
-    AUTO(pki_template_fini) struct pki_template t = {0};
-    (void)!pki_cert_template(ca->chain.v[0], &t, NULL);
-    const char *name = pki_list_find(&t.subject, PKI_COMMON_NAME);
-    const char *series = step_printf(s, "moat_tls_crl_number{endpoint=\"%s\",issuer=\"CN=%s\"}",
+    AUTO(pki_template_fini) struct pki_template template = {0};
+    (void)!pki_cert_template(ca->chain.v[0], &template, NULL);
+    const char *name = pki_list_find(&template.subject, PKI_COMMON_NAME);
+    const char *series = turn_printf(t, "moat_tls_crl_number{endpoint=\"%s\",issuer=\"CN=%s\"}",
                                      ca->role == CA_ROLE_TLS ? "client" : "peer", name ? name : "");
     const char *at = ca->retired || ca->last_crl ? NULL : strstr(page, series);
     return at ? strtoull(at + strlen(series), NULL, 10) : ca->crl_number;
 }
 
 /* The directory does not record the number of a published list that suffices (pki/ca/merge.h). */
-static bool is_known(struct step *s, const struct ca *ca, uint64_t number)
+static bool is_known(struct turn *t, const struct ca *ca, uint64_t number)
 {
     const char *key = ca->role == CA_ROLE_TLS ? MAILBOX_CRL_CLIENTS : MAILBOX_CRL_MEMBERS;
     struct pb_range_response keys = {0};
     uint64_t known = ca->crl_number;
-    if (number > known && calls_get_prefix(&s->calls, key, false, &keys) == RC_OK)
+    if (number > known && calls_get_prefix(&t->calls, key, false, &keys) == RC_OK)
         (void)!pki_crl_number(calls_find(&keys, key).value, true, ca->chain.v[0], &known, NULL);
     return number <= known;
 }
 
 /* The directory is read after each page, because another attendant may publish meanwhile. */
-bool crl_numbers_are_known(struct step *s)
+bool crl_numbers_are_known(struct turn *t)
 {
-    for (size_t k = 0; k < s->cluster.endpoints.n; k++) {
-        const char *page = fetch_metrics(s, s->cluster.endpoints.v[k], blocking_deadline(ASK_MS));
+    for (size_t k = 0; k < t->cluster.endpoints.n; k++) {
+        const char *page = fetch_metrics(t, t->cluster.endpoints.v[k], blocking_deadline(ASK_MS));
         AUTO(ca_close) struct ca_dir ca;
-        enum rc rc = step_read_ca(s, &ca);
+        enum rc rc = turn_read_ca(t, &ca);
         for (size_t i = 0; i < ca.cas_n && rc == RC_OK; i++)
-            if (!is_known(s, &ca.cas[i], number_in_use(s, page, &ca.cas[i])))
+            if (!is_known(t, &ca.cas[i], number_in_use(t, page, &ca.cas[i])))
                 return false;
     }
     return true;
 }
 
-static bool is_behind(struct step *s, const struct ca_dir *ca, const char *page)
+static bool is_behind(struct turn *t, const struct ca_dir *ca, const char *page)
 {
     for (size_t i = 0; i < ca->cas_n; i++)
-        if (number_in_use(s, page, &ca->cas[i]) < ca->cas[i].crl_number)
+        if (number_in_use(t, page, &ca->cas[i]) < ca->cas[i].crl_number)
             return true;
     return false;
 }
 
-enum rc crl_numbers_await(struct step *s)
+enum rc crl_numbers_await(struct turn *t)
 {
     AUTO(ca_close) struct ca_dir ca;
-    enum rc rc = step_read_ca(s, &ca);
-    for (size_t k = 0; k < s->cluster.endpoints.n; k++) {
+    enum rc rc = turn_read_ca(t, &ca);
+    for (size_t k = 0; k < t->cluster.endpoints.n; k++) {
         uint64_t deadline_ns = blocking_deadline(ASK_MS);
         while (rc == RC_OK && blocking_now_ns() < deadline_ns &&
-               is_behind(s, &ca, fetch_metrics(s, s->cluster.endpoints.v[k], deadline_ns)))
-            rc = calls_pause(&s->a->loop, blocking_deadline(POLL_MS));
+               is_behind(t, &ca, fetch_metrics(t, t->cluster.endpoints.v[k], deadline_ns)))
+            rc = calls_pause(&t->a->loop, blocking_deadline(POLL_MS));
     }
     return rc;
 }

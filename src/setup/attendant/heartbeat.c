@@ -8,27 +8,27 @@
 #define LEASE_S  60
 #define RENEW_MS 5000u
 
-enum rc heartbeat_send(struct step *s)
+enum rc heartbeat_send(struct turn *t)
 {
     struct pb_range_response keys = {0};
     struct pb_lease_keep_alive_response renewed = {0};
     struct pb_lease_grant_response granted = {0};
     struct utsname host;
-    if (!s->a->opt.resident || blocking_now_ns() < s->a->heartbeat_ns || uname(&host) != 0)
+    if (!t->a->opt.resident || blocking_now_ns() < t->a->heartbeat_ns || uname(&host) != 0)
         return RC_OK;
-    enum rc rc = calls_get_prefix(&s->calls, MAILBOX_ALIVE, false, &keys);
+    enum rc rc = calls_get_prefix(&t->calls, MAILBOX_ALIVE, false, &keys);
     struct pb_key_value alive = calls_find(&keys, MAILBOX_ALIVE);
     if (alive.lease && slice_is(alive.value, host.nodename))
-        rc = calls_run(&s->calls, METHOD_LEASE_KEEP_ALIVE,
+        rc = calls_run(&t->calls, METHOD_LEASE_KEEP_ALIVE,
                        &(struct pb_lease_keep_alive_request){alive.lease}, &renewed);
     if (rc == RC_OK && renewed.ttl != LEASE_S)
-        rc = calls_run(&s->calls, METHOD_LEASE_GRANT,
+        rc = calls_run(&t->calls, METHOD_LEASE_GRANT,
                        &(struct pb_lease_grant_request){.ttl = LEASE_S}, &granted);
     const struct pb_put_request put = {
         .key = SLICE_LIT(MAILBOX_ALIVE), .value = slice_str(host.nodename), .lease = granted.id};
     if (rc == RC_OK && granted.id)
-        rc = calls_run(&s->calls, METHOD_PUT, &put, NULL);
+        rc = calls_run(&t->calls, METHOD_PUT, &put, NULL);
     if (rc == RC_OK)
-        s->a->heartbeat_ns = blocking_deadline(RENEW_MS);
-    return calls_explain(&s->calls, rc, "write " MAILBOX_ALIVE, s->err);
+        t->a->heartbeat_ns = blocking_deadline(RENEW_MS);
+    return calls_explain(&t->calls, rc, "write " MAILBOX_ALIVE, t->err);
 }

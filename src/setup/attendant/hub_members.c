@@ -98,40 +98,40 @@ void hub_members_renew(void)
 
 /* ---- In the attendant ---- */
 
-static void add_hub(struct step *s, struct texts *hubs, const char *hub_key)
+static void add_hub(struct turn *t, struct texts *hubs, const char *hub_key)
 {
     const char *dir = strchr(hub_key, '/');
     if (dir && !texts_contain(*hubs, dir))
-        texts_add(hubs, &s->calls.arena, dir);
+        texts_add(hubs, &t->calls.arena, dir);
 }
 
 /* The CA's account can store any path, so root uses its own rights only for the default hub. */
-static enum rc update_or_signal(struct step *s, const char *dir, struct texts addresses,
+static enum rc update_or_signal(struct turn *t, const char *dir, struct texts addresses,
                                 struct err *err)
 {
     if (strcmp(dir, ENROL_SYSTEM_HUB) != 0)
-        return update_hub(dir, s->cluster.id, addresses, err);
+        return update_hub(dir, t->cluster.id, addresses, err);
     if (getuid() != 0)
-        return atomic_file_write(step_printf(s, "%s/" SIGNAL_FILE, s->a->opt.dir), SLICE_LIT(""),
+        return atomic_file_write(turn_printf(t, "%s/" SIGNAL_FILE, t->a->opt.dir), SLICE_LIT(""),
                                  ATOMIC_FILE_SECRET, err);
     CA_CALLER_SCOPE;
-    return update_hub(dir, s->cluster.id, addresses, err);
+    return update_hub(dir, t->cluster.id, addresses, err);
 }
 
-void hub_members_attend(struct step *s)
+void hub_members_attend(struct turn *t)
 {
-    struct attendant *a = s->a;
+    struct attendant *a = t->a;
     struct texts addresses = {0};
     struct texts hubs = {0};
     uint64_t seen = FNV_SEED;
-    for (size_t i = 0; i < s->members.members_n; i++)
-        for (size_t k = 0; k < s->members.members[i].client_urls_n; k++)
-            add_url(&addresses, s->members.members[i].client_urls[k], &s->calls.arena);
+    for (size_t i = 0; i < t->members.members_n; i++)
+        for (size_t k = 0; k < t->members.members[i].client_urls_n; k++)
+            add_url(&addresses, t->members.members[i].client_urls[k], &t->calls.arena);
     for (size_t i = 0; i < addresses.n; i++)
         seen = fnv_hash(seen, slice_str(addresses.v[i]));
     for (size_t i = 0; i < a->known.n; i++) {
         seen = fnv_hash(seen, slice_str(a->known.v[i].hub_key));
-        add_hub(s, &hubs, a->known.v[i].hub_key);
+        add_hub(t, &hubs, a->known.v[i].hub_key);
     }
     if (seen != a->hubs_seen)
         backoff_reset(&a->hubs_backoff);
@@ -141,16 +141,16 @@ void hub_members_attend(struct step *s)
     a->hubs_due_ns =
         blocking_deadline(backoff_next(&a->hubs_backoff, REPEAT_MS_MIN, REPEAT_MS_MAX));
     struct ca_dir ca;
-    if (step_read_ca(s, &ca) == RC_OK) { /* a restored CA has no invitations */
-        const struct machines all = machines_list(&ca, &s->calls.arena);
+    if (turn_read_ca(t, &ca) == RC_OK) { /* a restored CA has no invitations */
+        const struct machines all = machines_list(&ca, &t->calls.arena);
         for (size_t i = 0; i < all.n; i++)
-            add_hub(s, &hubs, all.v[i].revoked ? "" : all.v[i].hub_key);
+            add_hub(t, &hubs, all.v[i].revoked ? "" : all.v[i].hub_key);
     }
     ca_close(&ca);
     for (size_t i = 0; i < hubs.n; i++) {
         struct err why = {0};
-        if (update_or_signal(s, hubs.v[i], addresses, &why) != RC_OK)
-            step_report(s,
+        if (update_or_signal(t, hubs.v[i], addresses, &why) != RC_OK)
+            turn_report(t,
                         "warning: cannot update the members' addresses at the hub: %s. After a "
                         "change of members, run for each client: moat hub invite NAME --state-dir "
                         "%s --reach HOST:PORT,...",

@@ -13,28 +13,28 @@
 
 #define MARK_PREFIX MAILBOX_PREFIX "learner/"
 
-const struct pb_member *members_with_id(const struct step *s, uint64_t id)
+const struct pb_member *members_with_id(const struct turn *t, uint64_t id)
 {
-    for (size_t i = 0; i < s->members.members_n; i++)
-        if (s->members.members[i].id == id)
-            return &s->members.members[i];
+    for (size_t i = 0; i < t->members.members_n; i++)
+        if (t->members.members[i].id == id)
+            return &t->members.members[i];
     return NULL;
 }
 
-const struct pb_member *members_with_name(const struct step *s, const char *name)
+const struct pb_member *members_with_name(const struct turn *t, const char *name)
 {
-    for (size_t i = 0; i < s->members.members_n; i++)
-        if (slice_is(s->members.members[i].name, name))
-            return &s->members.members[i];
+    for (size_t i = 0; i < t->members.members_n; i++)
+        if (slice_is(t->members.members[i].name, name))
+            return &t->members.members[i];
     return NULL;
 }
 
-const struct pb_member *members_with_url(const struct step *s, const char *peer_url)
+const struct pb_member *members_with_url(const struct turn *t, const char *peer_url)
 {
-    for (size_t i = 0; i < s->members.members_n; i++)
-        for (size_t k = 0; k < s->members.members[i].peer_urls_n; k++)
-            if (slice_eq_fold(s->members.members[i].peer_urls[k], slice_str(peer_url)))
-                return &s->members.members[i];
+    for (size_t i = 0; i < t->members.members_n; i++)
+        for (size_t k = 0; k < t->members.members[i].peer_urls_n; k++)
+            if (slice_eq_fold(t->members.members[i].peer_urls[k], slice_str(peer_url)))
+                return &t->members.members[i];
     return NULL;
 }
 
@@ -48,106 +48,106 @@ bool attendant_sees_member(const struct pb_level_response *level, uint64_t id, c
     return false;
 }
 
-enum rc members_is_connected(struct step *s, uint64_t id, bool *out)
+enum rc members_is_connected(struct turn *t, uint64_t id, bool *out)
 {
     struct pb_level_response level = {0};
-    enum rc rc = calls_run(&s->calls, METHOD_LEVEL_GET, &(struct pb_level_request){0}, &level);
+    enum rc rc = calls_run(&t->calls, METHOD_LEVEL_GET, &(struct pb_level_request){0}, &level);
     *out = rc == RC_OK && attendant_sees_member(&level, id, NULL);
-    return calls_explain(&s->calls, rc, "ask which members are connected", s->err);
+    return calls_explain(&t->calls, rc, "ask which members are connected", t->err);
 }
 
-const char *members_link_error(struct step *s, uint64_t id)
+const char *members_link_error(struct turn *t, uint64_t id)
 {
     struct pb_diagnose_response seen = {0};
-    if (calls_run(&s->calls, METHOD_DIAGNOSE, &(struct pb_diagnose_request){0}, &seen) != RC_OK)
+    if (calls_run(&t->calls, METHOD_DIAGNOSE, &(struct pb_diagnose_request){0}, &seen) != RC_OK)
         return "";
     for (size_t i = 0; i < seen.peers_n; i++)
         if (seen.peers[i].id == id)
-            return arena_string(&s->calls.arena, seen.peers[i].error);
+            return arena_string(&t->calls.arena, seen.peers[i].error);
     return "";
 }
 
 /* A member that has not started has no name yet, and any name will do for it. */
-const char *members_initial_cluster(struct step *s, const struct invitation *newcomer)
+const char *members_initial_cluster(struct turn *t, const struct invitation *newcomer)
 {
     AUTO(buf_fini) struct buf text = {0};
-    for (size_t i = 0; i < s->members.members_n; i++) {
-        const struct pb_member *m = &s->members.members[i];
+    for (size_t i = 0; i < t->members.members_n; i++) {
+        const struct pb_member *m = &t->members.members[i];
         const char *name = m->id == newcomer->member_id ? newcomer->request.name
-                           : m->name.n > 0              ? arena_string(&s->calls.arena, m->name)
-                                                        : step_printf(s, "%" PRIx64, m->id);
+                           : m->name.n > 0              ? arena_string(&t->calls.arena, m->name)
+                                                        : turn_printf(t, "%" PRIx64, m->id);
         for (size_t k = 0; k < m->peer_urls_n; k++)
             buf_printf(&text, "%s%s=%.*s", text.n ? "," : "", name, (int)m->peer_urls[k].n,
                        (const char *)m->peer_urls[k].p);
     }
-    return arena_string(&s->calls.arena, buf_slice(&text));
+    return arena_string(&t->calls.arena, buf_slice(&text));
 }
 
 /* ---- Adding and removing ---- */
 
 /* The key that tells `moat doctor` that a member is a learner on purpose. */
-static const char *mark_of(struct step *s, uint64_t id)
+static const char *mark_of(struct turn *t, uint64_t id)
 {
-    return step_printf(s, MARK_PREFIX "%" PRIx64, id);
+    return turn_printf(t, MARK_PREFIX "%" PRIx64, id);
 }
 
-enum rc members_unmark(struct step *s, uint64_t id)
+enum rc members_unmark(struct turn *t, uint64_t id)
 {
-    enum rc rc = calls_delete(&s->calls, mark_of(s, id), false);
-    return calls_explain(&s->calls, rc, "delete a learner's mark", s->err);
+    enum rc rc = calls_delete(&t->calls, mark_of(t, id), false);
+    return calls_explain(&t->calls, rc, "delete a learner's mark", t->err);
 }
 
 /* A member's first start fails if the membership differs from its initial-cluster, so newcomers
  * start one after another. */
-static const struct invitation *find_starting(const struct step *s)
+static const struct invitation *find_starting(const struct turn *t)
 {
-    for (size_t i = 0; i < s->list.n; i++) {
-        const struct invitation *other = &s->list.v[i];
-        const struct pb_member *m = members_with_id(s, other->member_id);
+    for (size_t i = 0; i < t->list.n; i++) {
+        const struct invitation *other = &t->list.v[i];
+        const struct pb_member *m = members_with_id(t, other->member_id);
         if (other->state == INVITATION_JOINING && m && m->name.n == 0)
             return other;
     }
     return NULL;
 }
 
-static const char *explain_refused_add(struct step *s)
+static const char *explain_refused_add(struct turn *t)
 {
     struct err why = {0};
-    if (calls_failed_with(&s->calls, ETCD_TOO_MANY_LEARNERS))
+    if (calls_failed_with(&t->calls, ETCD_TOO_MANY_LEARNERS))
         return "the cluster has as many learners as its setting max-learners allows: promote or "
                "remove a learner, or raise that setting on the members";
-    (void)calls_explain(&s->calls, RC_INVALID, "add a member", &why);
-    return step_printf(s, "the cluster %s%s", why.text,
-                       calls_failed_with(&s->calls, ETCD_UNHEALTHY)
+    (void)calls_explain(&t->calls, RC_INVALID, "add a member", &why);
+    return turn_printf(t, "the cluster %s%s", why.text,
+                       calls_failed_with(&t->calls, ETCD_UNHEALTHY)
                            ? ". If a member is lost, run: moat invite --member --replace NAME"
                            : "");
 }
 
-static enum rc add(struct step *s, const struct invitation *i, const char **waits_for)
+static enum rc add(struct turn *t, const struct invitation *i, const char **waits_for)
 {
     struct slice url = slice_str(i->request.peer_url);
     const struct pb_member_add_request r = {
         .peer_urls = &url, .peer_urls_n = 1, .is_learner = true};
-    const struct invitation *starting = find_starting(s);
+    const struct invitation *starting = find_starting(t);
     if (starting) {
-        *waits_for = step_printf(s, "%s must start first", starting->request.name);
+        *waits_for = turn_printf(t, "%s must start first", starting->request.name);
         return RC_AGAIN;
     }
-    enum rc rc = calls_run(&s->calls, METHOD_MEMBER_ADD, &r, NULL);
+    enum rc rc = calls_run(&t->calls, METHOD_MEMBER_ADD, &r, NULL);
     if (rc == RC_INVALID) {
-        *waits_for = explain_refused_add(s);
+        *waits_for = explain_refused_add(t);
         return RC_AGAIN;
     }
-    return rc == RC_OK ? step_list_members(s)
-                       : calls_explain(&s->calls, rc, "add a member", s->err);
+    return rc == RC_OK ? turn_list_members(t)
+                       : calls_explain(&t->calls, rc, "add a member", t->err);
 }
 
 /* No member had the peer URL when the request was accepted, so a member that has it now was added
  * by an attendant that was interrupted. */
-enum rc members_add_learner(struct step *s, struct invitation *i, const char **waits_for)
+enum rc members_add_learner(struct turn *t, struct invitation *i, const char **waits_for)
 {
-    enum rc rc = members_with_url(s, i->request.peer_url) ? RC_OK : add(s, i, waits_for);
-    const struct pb_member *m = members_with_url(s, i->request.peer_url);
+    enum rc rc = members_with_url(t, i->request.peer_url) ? RC_OK : add(t, i, waits_for);
+    const struct pb_member *m = members_with_url(t, i->request.peer_url);
     if (rc != RC_OK)
         return rc;
     if (!m) {
@@ -155,137 +155,137 @@ enum rc members_add_learner(struct step *s, struct invitation *i, const char **w
         return RC_AGAIN;
     }
     i->member_id = m->id;
-    rc = calls_put(&s->calls, mark_of(s, m->id),
+    rc = calls_put(&t->calls, mark_of(t, m->id),
                    slice_str(i->terms.standby ? "standby" : "waiting"));
-    return calls_explain(&s->calls, rc, "mark the learner", s->err);
+    return calls_explain(&t->calls, rc, "mark the learner", t->err);
 }
 
-enum rc members_remove(struct step *s, uint64_t id)
+enum rc members_remove(struct turn *t, uint64_t id)
 {
-    enum rc rc = calls_ensure(&s->calls, METHOD_MEMBER_REMOVE,
+    enum rc rc = calls_ensure(&t->calls, METHOD_MEMBER_REMOVE,
                               &(struct pb_member_remove_request){id}, ETCD_MEMBER_NOT_FOUND);
     if (rc != RC_OK)
-        return calls_explain(&s->calls, rc, step_printf(s, "remove the member %" PRIx64, id),
-                             s->err);
-    rc = members_unmark(s, id);
-    return rc == RC_OK ? step_list_members(s) : rc;
+        return calls_explain(&t->calls, rc, turn_printf(t, "remove the member %" PRIx64, id),
+                             t->err);
+    rc = members_unmark(t, id);
+    return rc == RC_OK ? turn_list_members(t) : rc;
 }
 
 /* ---- Promoting ---- */
 
 /* A member publishes its name only after it has applied the entry that added it. */
-static enum rc has_caught_up(struct step *s, const struct invitation *i, bool *out)
+static enum rc has_caught_up(struct turn *t, const struct invitation *i, bool *out)
 {
-    const struct pb_member *m = members_with_id(s, i->member_id);
+    const struct pb_member *m = members_with_id(t, i->member_id);
     *out = false;
     if ((i->state != INVITATION_JOINING && i->state != INVITATION_HELD) || i->cancelled || !m ||
         !m->is_learner || m->name.n == 0)
         return RC_OK;
-    return members_is_connected(s, m->id, out);
+    return members_is_connected(t, m->id, out);
 }
 
-static enum rc promote(struct step *s, struct invitation *i)
+static enum rc promote(struct turn *t, struct invitation *i)
 {
-    enum rc rc = calls_run(&s->calls, METHOD_MEMBER_PROMOTE,
+    enum rc rc = calls_run(&t->calls, METHOD_MEMBER_PROMOTE,
                            &(struct pb_member_promote_request){i->member_id}, NULL);
-    if (rc == RC_INVALID) /* it is behind again; the next step tries again */
+    if (rc == RC_INVALID) /* it is behind again; the next turn tries again */
         return RC_OK;
-    return rc == RC_OK ? step_list_members(s)
-                       : calls_explain(&s->calls, rc, "promote a learner", s->err);
+    return rc == RC_OK ? turn_list_members(t)
+                       : calls_explain(&t->calls, rc, "promote a learner", t->err);
 }
 
-static enum rc hold(struct step *s, struct invitation *i)
+static enum rc hold(struct turn *t, struct invitation *i)
 {
-    for (size_t k = 0; k < s->list.n; k++) {
-        const struct invitation *other = &s->list.v[k];
+    for (size_t k = 0; k < t->list.n; k++) {
+        const struct invitation *other = &t->list.v[k];
         if (other != i && other->terms.kind == TOKEN_MEMBER &&
             (other->state == INVITATION_ADDING || other->state == INVITATION_JOINING) &&
-            s->now_s - other->used_s < PARTNER_S)
+            t->now_s - other->used_s < PARTNER_S)
             return RC_OK;
     }
     if (i->state == INVITATION_HELD)
         return RC_OK;
     i->state = INVITATION_HELD;
-    return step_note(
-        s, i,
+    return turn_note(
+        t, i,
         "%s has caught up. It stays a learner until one more member has joined, because "
         "an even number of voters adds no fault tolerance.",
         i->request.name);
 }
 
-static enum rc keep_as_standby(struct step *s, struct invitation *i)
+static enum rc keep_as_standby(struct turn *t, struct invitation *i)
 {
     i->state = INVITATION_USED;
-    return step_note(s, i,
+    return turn_note(t, i,
                      "%s has caught up, and stays a learner as a standby. To make it a voter, run: "
                      "moat ctl member promote %" PRIx64,
                      i->request.name, i->member_id);
 }
 
-enum rc members_promote(struct step *s)
+enum rc members_promote(struct turn *t)
 {
-    struct invitation **ready = arena_alloc(&s->calls.arena, (s->list.n + 1) * sizeof(void *));
+    struct invitation **ready = arena_alloc(&t->calls.arena, (t->list.n + 1) * sizeof(void *));
     size_t ready_n = 0;
     int64_t wanted = 0;
     enum rc rc = RC_OK;
-    for (size_t k = 0; k < s->list.n && rc == RC_OK; k++) {
-        struct invitation *i = &s->list.v[k];
+    for (size_t k = 0; k < t->list.n && rc == RC_OK; k++) {
+        struct invitation *i = &t->list.v[k];
         bool caught_up = false;
-        rc = has_caught_up(s, i, &caught_up);
+        rc = has_caught_up(t, i, &caught_up);
         if (caught_up && i->terms.standby)
-            rc = keep_as_standby(s, i);
+            rc = keep_as_standby(t, i);
         else if (caught_up)
             ready[ready_n++] = i;
         if (i->state < INVITATION_USED && i->terms.members > wanted)
             wanted = i->terms.members;
     }
-    int64_t total = (int64_t)(s->a->voters + ready_n);
+    int64_t total = (int64_t)(t->a->voters + ready_n);
     if (rc == RC_OK && ready_n > 0 && total < wanted && total % 2 == 0)
-        rc = hold(s, ready[--ready_n]);
+        rc = hold(t, ready[--ready_n]);
     for (size_t k = 0; k < ready_n && rc == RC_OK; k++)
-        rc = promote(s, ready[k]);
-    if (rc == RC_OK && wanted > 0 && (int64_t)s->a->voters >= wanted && !s->cluster.founded) {
-        s->cluster.founded = true;
-        rc = step_save_cluster(s);
+        rc = promote(t, ready[k]);
+    if (rc == RC_OK && wanted > 0 && (int64_t)t->a->voters >= wanted && !t->cluster.founded) {
+        t->cluster.founded = true;
+        rc = turn_save_cluster(t);
     }
     return rc;
 }
 
 /* ---- Replacing ---- */
 
-const struct pb_member *members_find_replaced(struct step *s, const char *name)
+const struct pb_member *members_find_replaced(struct turn *t, const char *name)
 {
-    const struct pb_member *named = members_with_name(s, name);
+    const struct pb_member *named = members_with_name(t, name);
     char *end = NULL;
     uint64_t id = strtoull(name, &end, 16);
-    return named || *end ? named : members_with_id(s, id);
+    return named || *end ? named : members_with_id(t, id);
 }
 
-enum rc members_check_lost(struct step *s, const char *name)
+enum rc members_check_lost(struct turn *t, const char *name)
 {
-    const struct pb_member *m = members_find_replaced(s, name);
+    const struct pb_member *m = members_find_replaced(t, name);
     bool alive = false;
-    enum rc rc = m ? members_is_connected(s, m->id, &alive) : RC_OK;
+    enum rc rc = m ? members_is_connected(t, m->id, &alive) : RC_OK;
     const uint64_t deadline_ns = blocking_deadline(STALE_CONNECTION_MS);
     while (rc == RC_OK && alive && blocking_now_ns() < deadline_ns &&
-           rotation_diagnose(s, m, SLICE_LIT(""), &(struct pb_diagnose_response){0}) != RC_OK) {
-        rc = calls_pause(&s->a->loop, blocking_deadline(POLL_MS));
+           rotation_diagnose(t, m, SLICE_LIT(""), &(struct pb_diagnose_response){0}) != RC_OK) {
+        rc = calls_pause(&t->a->loop, blocking_deadline(POLL_MS));
         if (rc == RC_OK)
-            rc = members_is_connected(s, m->id, &alive);
+            rc = members_is_connected(t, m->id, &alive);
     }
     if (rc != RC_OK || !alive)
         return rc;
-    return err_set(s->err, RC_EXISTS,
+    return err_set(t->err, RC_EXISTS,
                    "the member %s is alive, so it was not removed: stop it and run this command "
                    "again, or add a member without --replace",
                    name);
 }
 
 /* Return the newest invitation that has brought or replaced a member with this name, or NULL. */
-static const struct invitation *find_last_invitation(const struct step *s, const char *name)
+static const struct invitation *find_last_invitation(const struct turn *t, const char *name)
 {
-    for (size_t k = s->list.n; k-- > 0;) {
-        const struct invitation *i = &s->list.v[k];
+    for (size_t k = t->list.n; k-- > 0;) {
+        const struct invitation *i = &t->list.v[k];
         if (i->terms.kind == TOKEN_MEMBER &&
             (strcmp(i->request.name, name) == 0 || strcmp(i->terms.replace, name) == 0))
             return i;
@@ -294,21 +294,21 @@ static const struct invitation *find_last_invitation(const struct step *s, const
 }
 
 /* A mark outlasts a promotion by hand and a restore, and has only the member's ID. */
-enum rc members_find_past(struct step *s, const char *name, enum members_past *out)
+enum rc members_find_past(struct turn *t, const char *name, enum members_past *out)
 {
-    const struct pb_member *m = members_find_replaced(s, name);
-    const struct invitation *last = find_last_invitation(s, name);
+    const struct pb_member *m = members_find_replaced(t, name);
+    const struct invitation *last = find_last_invitation(t, name);
     struct pb_range_response marks = {0};
     *out = !m && last && last->terms.standby ? PAST_STANDBY : PAST_OTHER;
     if (m ? !m->is_learner : last != NULL)
         return RC_OK;
-    enum rc rc = calls_get_prefix(&s->calls, MARK_PREFIX, false, &marks);
+    enum rc rc = calls_get_prefix(&t->calls, MARK_PREFIX, false, &marks);
     for (size_t k = 0; rc == RC_OK && k < marks.kvs_n; k++) {
-        const char *key = arena_string(&s->calls.arena, marks.kvs[k].key);
+        const char *key = arena_string(&t->calls.arena, marks.kvs[k].key);
         const struct pb_member *owner =
-            members_with_id(s, strtoull(key + strlen(MARK_PREFIX), NULL, 16));
+            members_with_id(t, strtoull(key + strlen(MARK_PREFIX), NULL, 16));
         if (owner == m && slice_is(marks.kvs[k].value, "standby"))
             *out = m ? PAST_STANDBY : PAST_MAYBE_STANDBY;
     }
-    return calls_explain(&s->calls, rc, "read the learners' marks", s->err);
+    return calls_explain(&t->calls, rc, "read the learners' marks", t->err);
 }

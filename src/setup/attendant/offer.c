@@ -37,25 +37,27 @@ static enum rc add_anchors(const struct ca_dir *ca, struct token *t, struct err 
     return rc;
 }
 
-static enum rc add_certificate(struct step *s, struct ca_dir *ca, int64_t valid_s, struct token *t)
+static enum rc add_certificate(struct turn *t, struct ca_dir *ca, int64_t valid_s,
+                               struct token *token)
 {
     AUTO(secret_buf_fini) struct buf pem = {0};
     AUTO(buf_fini) struct buf der = {0};
-    const struct issue_request r = {.name = step_printf(s, ACCOUNTS_INVITATION_PREFIX "%s", t->id),
+    const struct issue_request r = {.name =
+                                        turn_printf(t, ACCOUNTS_INVITATION_PREFIX "%s", token->id),
                                     .profile = RULES_INVITATION};
     struct pki_key *key = NULL;
     struct pki_cert *cert = NULL;
-    token_write_key(t, &pem);
-    enum rc rc = pki_key_read(buf_slice(&pem), NULL, &key, s->err);
+    token_write_key(token, &pem);
+    enum rc rc = pki_key_read(buf_slice(&pem), NULL, &key, t->err);
     if (rc == RC_OK)
-        rc = ca_issue_for_key(ca, &r, key, valid_s, s->err);
+        rc = ca_issue_for_key(ca, &r, key, valid_s, t->err);
     if (rc == RC_OK)
-        rc = pki_cert_read(slice_str(ca_find(ca, r.name)->cert), &cert, s->err);
+        rc = pki_cert_read(slice_str(ca_find(ca, r.name)->cert), &cert, t->err);
     if (rc == RC_OK) {
         pki_der_write_cert(cert, &der);
-        t->cert = arena_copy(&t->arena, buf_slice(&der));
-        t->created_s = ca->now_s;
-        t->expires_s = pki_cert_not_after_s(cert);
+        token->cert = arena_copy(&token->arena, buf_slice(&der));
+        token->created_s = ca->now_s;
+        token->expires_s = pki_cert_not_after_s(cert);
     }
     pki_cert_free(cert);
     pki_key_free(key);
@@ -63,14 +65,14 @@ static enum rc add_certificate(struct step *s, struct ca_dir *ca, int64_t valid_
 }
 
 /* The member that is replaced is not worth the newcomer's attempt. */
-static void add_endpoints(struct step *s, const char *replaced, struct token *t)
+static void add_endpoints(struct turn *t, const char *replaced, struct token *token)
 {
-    const struct pb_member *lost = *replaced ? members_find_replaced(s, replaced) : NULL;
-    const struct texts *urls = &s->cluster.endpoints;
-    for (size_t i = 0; i < urls->n && t->endpoints_n < TOKEN_ENDPOINTS_MAX; i++)
+    const struct pb_member *lost = *replaced ? members_find_replaced(t, replaced) : NULL;
+    const struct texts *urls = &t->cluster.endpoints;
+    for (size_t i = 0; i < urls->n && token->endpoints_n < TOKEN_ENDPOINTS_MAX; i++)
         if (urls->n == 1 || !lost || lost->client_urls_n == 0 ||
             !slice_is(lost->client_urls[0], urls->v[i]))
-            t->endpoints[t->endpoints_n++] = urls->v[i];
+            token->endpoints[token->endpoints_n++] = urls->v[i];
 }
 
 static bool has_endpoint_on(const struct token *t, const char *host)
@@ -82,158 +84,158 @@ static bool has_endpoint_on(const struct token *t, const char *host)
     return false;
 }
 
-static void add_route(struct step *s, const struct ca_dir *ca, struct token *t)
+static void add_route(struct turn *t, const struct ca_dir *ca, struct token *token)
 {
     AUTO(buf_fini) struct buf cert = {0};
-    const struct route all = route_read(ca->dir, &t->arena);
+    const struct route all = route_read(ca->dir, &token->arena);
     struct route needed = {0};
     struct route_host h;
     if (!all.active)
         return;
     for (size_t i = 0; i < all.hosts.n; i++)
-        if (route_host_parse(all.hosts.v[i], &t->arena, &h) && has_endpoint_on(t, h.name))
-            texts_add(&needed.hosts, &t->arena, all.hosts.v[i]);
-    forwarding_certify(ca, ca_find(ca, step_printf(s, ACCOUNTS_INVITATION_PREFIX "%s", t->id)),
+        if (route_host_parse(all.hosts.v[i], &token->arena, &h) && has_endpoint_on(token, h.name))
+            texts_add(&needed.hosts, &token->arena, all.hosts.v[i]);
+    forwarding_certify(ca, ca_find(ca, turn_printf(t, ACCOUNTS_INVITATION_PREFIX "%s", token->id)),
                        &cert);
-    t->ssh_cert = arena_copy(&t->arena, buf_slice(&cert));
-    t->ssh_hosts = slice_str(route_hosts_text(&needed, &t->arena));
-    if (t->kind == TOKEN_MEMBER)
-        t->ssh_authorities = slice_str(route_authorities_text(&all, &t->arena));
+    token->ssh_cert = arena_copy(&token->arena, buf_slice(&cert));
+    token->ssh_hosts = slice_str(route_hosts_text(&needed, &token->arena));
+    if (token->kind == TOKEN_MEMBER)
+        token->ssh_authorities = slice_str(route_authorities_text(&all, &token->arena));
 }
 
-static enum rc make_token(struct step *s, struct invitation *i)
+static enum rc make_token(struct turn *t, struct invitation *i)
 {
     const struct invitation_terms *terms = &i->terms;
-    AUTO(token_fini) struct token t = {.kind = terms->kind, .standby = terms->standby};
+    AUTO(token_fini) struct token token = {.kind = terms->kind, .standby = terms->standby};
     AUTO(secret_buf_fini) struct buf text = {0};
     struct ca_dir ca;
-    t.name = terms->kind == TOKEN_USER ? terms->user : terms->replace;
-    t.name = authority_check_name(t.kind, t.name, NULL) == RC_OK ? t.name : "";
-    t.host = terms->host;
-    snprintf(t.cluster, sizeof(t.cluster), "%s", s->cluster.id);
-    add_endpoints(s, terms->replace, &t);
+    token.name = terms->kind == TOKEN_USER ? terms->user : terms->replace;
+    token.name = authority_check_name(token.kind, token.name, NULL) == RC_OK ? token.name : "";
+    token.host = terms->host;
+    snprintf(token.cluster, sizeof(token.cluster), "%s", t->cluster.id);
+    add_endpoints(t, terms->replace, &token);
     do {
-        os_random(t.seed, sizeof(t.seed));
-        token_derive_id(&t);
-    } while (invitations_find(&s->list, t.id));
-    enum rc rc = step_open_ca(s, &ca);
+        os_random(token.seed, sizeof(token.seed));
+        token_derive_id(&token);
+    } while (invitations_find(&t->list, token.id));
+    enum rc rc = turn_open_ca(t, &ca);
     if (rc == RC_OK)
-        rc = add_anchors(&ca, &t, s->err);
+        rc = add_anchors(&ca, &token, t->err);
     if (rc == RC_OK)
-        rc = add_certificate(s, &ca, terms->valid_s, &t);
+        rc = add_certificate(t, &ca, terms->valid_s, &token);
     if (rc == RC_OK)
-        add_route(s, &ca, &t);
-    rc = step_close_ca(s, &ca, rc);
+        add_route(t, &ca, &token);
+    rc = turn_close_ca(t, &ca, rc);
     if (rc != RC_OK)
         return rc;
-    token_write(&t, &text);
-    i->id = step_printf(s, "%s", t.id);
-    i->token = arena_string(&s->calls.arena, buf_slice(&text));
-    i->created_s = t.created_s;
-    i->expires_s = t.expires_s;
+    token_write(&token, &text);
+    i->id = turn_printf(t, "%s", token.id);
+    i->token = arena_string(&t->calls.arena, buf_slice(&text));
+    i->created_s = token.created_s;
+    i->expires_s = token.expires_s;
     return RC_OK;
 }
 
 /* ---- Creating ---- */
 
-static struct invitation_terms complete_terms(struct step *s, const struct invitation_terms *given)
+static struct invitation_terms complete_terms(struct turn *t, const struct invitation_terms *given)
 {
-    struct invitation_terms t = *given;
-    t.user = t.user ? t.user : "";
-    t.host = t.host ? t.host : "";
-    t.replace = t.replace ? t.replace : "";
-    t.rights.root = t.rights.root || strcmp(t.user, "root") == 0;
-    const struct pb_member *m = *t.replace ? members_find_replaced(s, t.replace) : NULL;
+    struct invitation_terms terms = *given;
+    terms.user = terms.user ? terms.user : "";
+    terms.host = terms.host ? terms.host : "";
+    terms.replace = terms.replace ? terms.replace : "";
+    terms.rights.root = terms.rights.root || strcmp(terms.user, "root") == 0;
+    const struct pb_member *m = *terms.replace ? members_find_replaced(t, terms.replace) : NULL;
     if (m && m->name.n > 0)
-        t.replace = arena_string(&s->calls.arena, m->name);
-    return t;
+        terms.replace = arena_string(&t->calls.arena, m->name);
+    return terms;
 }
 
 /* A token that is never shown must not act later, so a failure cancels the invitation. */
-static enum rc create(struct step *s, const struct invitation_terms *terms, const char **id)
+static enum rc create(struct turn *t, const struct invitation_terms *terms, const char **id)
 {
     struct invitation i = {.terms = *terms};
-    enum rc rc = review_terms(s, terms);
+    enum rc rc = review_terms(t, terms);
     if (rc == RC_OK)
-        rc = make_token(s, &i);
+        rc = make_token(t, &i);
     if (rc == RC_OK)
-        rc = invitation_save(s->a->opt.dir, &i, s->err);
+        rc = invitation_save(t->a->opt.dir, &i, t->err);
     if (rc != RC_OK)
         return rc;
     *id = i.id;
-    rc = admit_prepare(s, &i);
+    rc = admit_prepare(t, &i);
     i.cancelled = rc != RC_OK;
     if (i.cancelled)
-        (void)!invitation_save(s->a->opt.dir, &i, NULL);
+        (void)!invitation_save(t->a->opt.dir, &i, NULL);
     return rc;
 }
 
-static bool is_open(const struct step *s, const struct invitation *i)
+static bool is_open(const struct turn *t, const struct invitation *i)
 {
-    return i->state == INVITATION_OPEN && *i->token && !i->cancelled && s->now_s < i->expires_s;
+    return i->state == INVITATION_OPEN && *i->token && !i->cancelled && t->now_s < i->expires_s;
 }
 
 /* A member can be replaced only once, so repeating the command gives the same token. */
-static struct invitation *find_same_replacement(const struct step *s,
-                                                const struct invitation_terms *t)
+static struct invitation *find_same_replacement(const struct turn *t,
+                                                const struct invitation_terms *terms)
 {
-    for (size_t k = 0; k < s->list.n && *t->replace; k++) {
-        struct invitation *i = &s->list.v[k];
-        if (is_open(s, i) && strcmp(i->terms.replace, t->replace) == 0 &&
-            strcmp(i->terms.host, t->host) == 0 && i->terms.standby == t->standby &&
-            !(i->prepared && members_with_name(s, t->replace)))
+    for (size_t k = 0; k < t->list.n && *terms->replace; k++) {
+        struct invitation *i = &t->list.v[k];
+        if (is_open(t, i) && strcmp(i->terms.replace, terms->replace) == 0 &&
+            strcmp(i->terms.host, terms->host) == 0 && i->terms.standby == terms->standby &&
+            !(i->prepared && members_with_name(t, terms->replace)))
             return i;
     }
     return NULL;
 }
 
-static enum rc begin_locked(struct step *s, struct attendant *a, struct err *err)
+static enum rc begin_locked(struct turn *t, struct attendant *a, struct err *err)
 {
-    enum rc rc = step_begin(s, a, err);
+    enum rc rc = turn_begin(t, a, err);
     if (rc == RC_OK)
-        rc = step_connect(s);
+        rc = turn_connect(t);
     if (rc == RC_OK)
-        rc = step_lock(s, true);
-    return rc == RC_OK ? step_list_members(s) : rc;
+        rc = turn_lock(t, true);
+    return rc == RC_OK ? turn_list_members(t) : rc;
 }
 
-static struct texts list_addresses(struct step *s)
+static struct texts list_addresses(struct turn *t)
 {
-    struct texts urls = s->cluster.endpoints;
+    struct texts urls = t->cluster.endpoints;
     struct texts addresses = {0};
-    for (size_t k = 0; k < s->members.members_n; k++) {
-        const struct pb_member *m = &s->members.members[k];
+    for (size_t k = 0; k < t->members.members_n; k++) {
+        const struct pb_member *m = &t->members.members[k];
         if (m->is_learner && m->client_urls_n > 0)
-            texts_add(&urls, &s->calls.arena, arena_string(&s->calls.arena, m->client_urls[0]));
+            texts_add(&urls, &t->calls.arena, arena_string(&t->calls.arena, m->client_urls[0]));
     }
     for (size_t k = 0; k < urls.n; k++)
         if (grant_parse_url(urls.v[k], &(struct address){0}, NULL) == RC_OK)
-            texts_add(&addresses, &s->a->kept, urls.v[k] + strlen("https://"));
+            texts_add(&addresses, &t->a->kept, urls.v[k] + strlen("https://"));
     return addresses;
 }
 
-static enum rc invite(struct step *s, const struct invitation_terms *given, struct invitation *out)
+static enum rc invite(struct turn *t, const struct invitation_terms *given, struct invitation *out)
 {
-    struct invitation_terms terms = complete_terms(s, given);
-    enum rc rc = review_keep_standby(s, &terms);
+    struct invitation_terms terms = complete_terms(t, given);
+    enum rc rc = review_keep_standby(t, &terms);
     if (rc != RC_OK)
         return rc;
-    struct invitation *same = find_same_replacement(s, &terms);
+    struct invitation *same = find_same_replacement(t, &terms);
     const char *id = same ? same->id : NULL;
     struct invitations now = {0};
-    rc = !same ? create(s, &terms, &id) : same->prepared ? RC_OK : admit_prepare(s, same);
+    rc = !same ? create(t, &terms, &id) : same->prepared ? RC_OK : admit_prepare(t, same);
     if (rc == RC_OK)
-        rc = publish_all(s);
+        rc = publish_all(t);
     if (rc == RC_OK && *terms.replace)
-        rc = crl_numbers_await(s);
+        rc = crl_numbers_await(t);
     if (rc == RC_OK)
-        rc = invitations_load(s->a->opt.dir, &now, s->err);
+        rc = invitations_load(t->a->opt.dir, &now, t->err);
     const struct invitation *made = rc == RC_OK ? invitations_find(&now, id) : NULL;
     if (made)
-        invitation_copy(made, &s->a->kept, out);
+        invitation_copy(made, &t->a->kept, out);
     else if (rc == RC_OK)
-        rc = err_set(s->err, RC_IO, "the invitation %s was deleted from %s", id, s->a->opt.dir);
-    out->addresses = list_addresses(s);
+        rc = err_set(t->err, RC_IO, "the invitation %s was deleted from %s", id, t->a->opt.dir);
+    out->addresses = list_addresses(t);
     invitations_fini(&now);
     return rc;
 }
@@ -241,29 +243,29 @@ static enum rc invite(struct step *s, const struct invitation_terms *given, stru
 enum rc attendant_invite(struct attendant *a, const struct invitation_terms *terms,
                          struct invitation *out, struct err *err)
 {
-    struct step s;
-    enum rc rc = begin_locked(&s, a, err);
-    return step_end(&s, rc == RC_OK ? invite(&s, terms, out) : rc);
+    struct turn t;
+    enum rc rc = begin_locked(&t, a, err);
+    return turn_end(&t, rc == RC_OK ? invite(&t, terms, out) : rc);
 }
 
 enum rc attendant_note_hub(const struct attendant_options *opt, const char *id, const char *hub_key,
                            struct err *err)
 {
     struct attendant *a = NULL;
-    struct step s;
+    struct turn t;
     if (attendant_new(opt, &a, err) != RC_OK)
         return err->rc;
-    enum rc rc = step_begin(&s, a, err);
+    enum rc rc = turn_begin(&t, a, err);
     if (rc == RC_OK)
-        rc = step_lock(&s, true);
-    struct invitation *i = rc == RC_OK ? invitations_find(&s.list, id) : NULL;
+        rc = turn_lock(&t, true);
+    struct invitation *i = rc == RC_OK ? invitations_find(&t.list, id) : NULL;
     if (i && !(i->cancelled && *hub_key)) {
         i->hub_key = hub_key;
         rc = invitation_save(opt->dir, i, err);
     } else {
         rc = err_set(err, RC_END, "the invitation %s was cancelled", id);
     }
-    step_end(&s, rc);
+    turn_end(&t, rc);
     attendant_free(a);
     return rc;
 }
@@ -277,102 +279,102 @@ static bool is_pending_founder(const struct invitation *i, int64_t now_s)
            (!ended || i->state == INVITATION_JOINING || i->state == INVITATION_HELD);
 }
 
-static enum rc invite_founders(struct step *s, unsigned members, int64_t valid_s)
+static enum rc invite_founders(struct turn *t, unsigned members, int64_t valid_s)
 {
     const struct invitation_terms given = {.valid_s = valid_s, .members = members};
-    const struct invitation_terms terms = complete_terms(s, &given);
-    size_t expected = s->members.members_n;
+    const struct invitation_terms terms = complete_terms(t, &given);
+    size_t expected = t->members.members_n;
     enum rc rc = RC_OK;
-    if (s->a->voters >= members) {
-        s->cluster.founded = true;
-        return step_save_cluster(s);
+    if (t->a->voters >= members) {
+        t->cluster.founded = true;
+        return turn_save_cluster(t);
     }
-    for (size_t k = 0; k < s->list.n && rc == RC_OK; k++) {
-        struct invitation *i = &s->list.v[k];
-        if (!is_pending_founder(i, s->now_s))
+    for (size_t k = 0; k < t->list.n && rc == RC_OK; k++) {
+        struct invitation *i = &t->list.v[k];
+        if (!is_pending_founder(i, t->now_s))
             continue;
-        expected += !members_with_url(s, i->request.peer_url);
-        rc = i->prepared ? RC_OK : admit_prepare(s, i);
+        expected += !members_with_url(t, i->request.peer_url);
+        rc = i->prepared ? RC_OK : admit_prepare(t, i);
     }
     for (const char *id = NULL; expected < members && rc == RC_OK; expected++)
-        rc = create(s, &terms, &id);
-    return rc == RC_OK ? publish_all(s) : rc;
+        rc = create(t, &terms, &id);
+    return rc == RC_OK ? publish_all(t) : rc;
 }
 
 enum rc attendant_invite_founders(struct attendant *a, unsigned members, int64_t valid_s,
                                   struct invitations *out, struct err *err)
 {
-    struct step s;
+    struct turn t;
     *out = (struct invitations){0};
-    enum rc rc = step_begin(&s, a, err);
-    bool needed = rc == RC_OK && members > 1 && !s.cluster.founded;
-    if (step_end(&s, rc) != RC_OK || !needed)
+    enum rc rc = turn_begin(&t, a, err);
+    bool needed = rc == RC_OK && members > 1 && !t.cluster.founded;
+    if (turn_end(&t, rc) != RC_OK || !needed)
         return rc;
-    rc = begin_locked(&s, a, err);
+    rc = begin_locked(&t, a, err);
     if (rc == RC_OK)
-        rc = invite_founders(&s, members, valid_s);
-    if (rc == RC_OK && !s.cluster.founded)
+        rc = invite_founders(&t, members, valid_s);
+    if (rc == RC_OK && !t.cluster.founded)
         rc = invitations_load(a->opt.dir, out, err);
     size_t n = 0;
     for (size_t k = 0; k < out->n; k++)
-        if (is_pending_founder(&out->v[k], s.now_s))
+        if (is_pending_founder(&out->v[k], t.now_s))
             out->v[n++] = out->v[k];
     out->n = n;
-    return step_end(&s, rc);
+    return turn_end(&t, rc);
 }
 
 /* ---- Cancelling ---- */
 
-static enum rc explain_used(struct step *s, const struct invitation *i)
+static enum rc explain_used(struct turn *t, const struct invitation *i)
 {
     char at[EVENT_TIME_LEN + 1];
     event_time(i->used_s, at);
     if (i->terms.kind == TOKEN_USER)
-        return err_set(s->err, RC_EXISTS,
+        return err_set(t->err, RC_EXISTS,
                        "the invitation %s was already used by %s at %s. To end that user's access, "
                        "run: moat pki revoke %s",
                        i->id, i->request.from, at, i->terms.user);
-    return err_set(s->err, RC_EXISTS,
+    return err_set(t->err, RC_EXISTS,
                    "the invitation %s was already used by %s at %s, for the member %s. To end that "
                    "member's access, run: moat ctl member remove %" PRIx64 " && moat pki revoke %s",
                    i->id, i->request.from, at, i->request.name, i->member_id, i->request.name);
 }
 
-static enum rc mark_cancelled(struct step *s, const char *id)
+static enum rc mark_cancelled(struct turn *t, const char *id)
 {
     char quoted[TEXT_QUOTED_MAX];
-    struct invitation *i = invitations_find(&s->list, id);
+    struct invitation *i = invitations_find(&t->list, id);
     if (!i)
-        return err_set(s->err, RC_NOT_FOUND,
+        return err_set(t->err, RC_NOT_FOUND,
                        "there is no invitation %s: `moat invite --list` shows all IDs",
                        text_quote(slice_str(id), quoted));
     if (i->state == INVITATION_HELD || i->state == INVITATION_USED)
-        return explain_used(s, i);
+        return explain_used(t, i);
     if (invitation_is_finished(i))
         return RC_OK;
     i->cancelled = true;
-    return invitation_save(s->a->opt.dir, i, s->err);
+    return invitation_save(t->a->opt.dir, i, t->err);
 }
 
 enum rc attendant_cancel(struct attendant *a, const char *id, bool *published, struct err *err)
 {
-    struct step s;
+    struct turn t;
     struct err why = {0};
     *published = false;
-    enum rc rc = step_begin(&s, a, err);
+    enum rc rc = turn_begin(&t, a, err);
     if (rc == RC_OK)
-        rc = step_lock(&s, true);
+        rc = turn_lock(&t, true);
     if (rc == RC_OK)
-        rc = mark_cancelled(&s, id);
+        rc = mark_cancelled(&t, id);
     if (rc != RC_OK)
-        return step_end(&s, rc);
-    s.err = &why;
-    rc = step_connect(&s);
+        return turn_end(&t, rc);
+    t.err = &why;
+    rc = turn_connect(&t);
     if (rc == RC_OK)
-        rc = admit_one(&s, invitations_find(&s.list, id));
-    s.err = err;
-    if (invitations_find(&s.list, id)->state == INVITATION_USED) /* it had become a voter */
-        return step_end(&s, explain_used(&s, invitations_find(&s.list, id)));
-    *published = step_end(&s, rc) == RC_OK;
+        rc = admit_one(&t, invitations_find(&t.list, id));
+    t.err = err;
+    if (invitations_find(&t.list, id)->state == INVITATION_USED) /* it had become a voter */
+        return turn_end(&t, explain_used(&t, invitations_find(&t.list, id)));
+    *published = turn_end(&t, rc) == RC_OK;
     return rc == RC_OK || rc == RC_TIMEOUT ? RC_OK : err_set(err, rc, "%s", why.text);
 }

@@ -21,10 +21,10 @@
 static const char *const crl_keys[CA_ROLE_COUNT] = {MAILBOX_CRL_CLIENTS, MAILBOX_CRL_MEMBERS};
 
 /* The record only grows, so its size identifies its contents. */
-static off_t record_bytes(struct step *s)
+static off_t record_bytes(struct turn *t)
 {
     struct stat st;
-    return stat(step_printf(s, "%s/record", s->a->opt.dir), &st) == 0 ? st.st_size : 0;
+    return stat(turn_printf(t, "%s/record", t->a->opt.dir), &st) == 0 ? st.st_size : 0;
 }
 
 static bool has_profile(const struct issued *i, const char *profile)
@@ -70,30 +70,30 @@ static const struct issued *find_due(const struct ca_dir *ca, size_t from)
 }
 
 /* A certificate that should still work is tried first, because the cluster may have revoked it. */
-static bool own_is_due(struct step *s, const struct ca_dir *ca)
+static bool own_is_due(struct turn *t, const struct ca_dir *ca)
 {
     const struct issued *own = ca_find(ca, AUTHORITY_USER);
     struct stat st;
     return !ca_is_valid(ca, own) ||
-           ((s->a->admitted || own->at_s > ca->now_s || ca_issuer_of(ca, own)->retired) &&
+           ((t->a->admitted || own->at_s > ca->now_s || ca_issuer_of(ca, own)->retired) &&
             is_due(ca, own)) ||
-           stat(step_printf(s, "%s/issued/" AUTHORITY_USER "/key.pem", ca->dir), &st) != 0;
+           stat(turn_printf(t, "%s/issued/" AUTHORITY_USER "/key.pem", ca->dir), &st) != 0;
 }
 
-static enum rc renew_own(struct step *s, struct ca_dir *ca)
+static enum rc renew_own(struct turn *t, struct ca_dir *ca)
 {
     const struct issue_request r = {
         .name = AUTHORITY_USER, .profile = RULES_ENROLLED, .replace = true};
     bool made = false;
-    enum rc rc = ca_issue(ca, &r, &made, s->err);
+    enum rc rc = ca_issue(ca, &r, &made, t->err);
     if (rc == RC_OK)
-        step_report(s, "Renewed the attendant's own certificate.");
+        turn_report(t, "Renewed the attendant's own certificate.");
     return rc;
 }
 
 /* Each renewal moves later certificates up, never down, so the search can continue from the same
  * position. `left` ends the loop even if a new certificate is due at once. */
-static enum rc renew_clients(struct step *s, struct ca_dir *ca)
+static enum rc renew_clients(struct turn *t, struct ca_dir *ca)
 {
     enum rc rc = RC_OK;
     const struct issued *i = find_due(ca, 0);
@@ -101,35 +101,35 @@ static enum rc renew_clients(struct step *s, struct ca_dir *ca)
         const struct issue_request r = {.name = i->name, .profile = RULES_ENROLLED};
         size_t next = (size_t)(i - ca->issued.v) + 1;
         struct pki_key *key = issued_key(i);
-        rc = key ? ca_issue_for_key(ca, &r, key, 0, s->err) : RC_OK;
+        rc = key ? ca_issue_for_key(ca, &r, key, 0, t->err) : RC_OK;
         pki_key_free(key);
         if (rc == RC_OK)
-            step_report(s, "Renewed the certificate of %s.", r.name);
+            turn_report(t, "Renewed the certificate of %s.", r.name);
         i = find_due(ca, next);
     }
     return rc;
 }
 
-enum rc publish_renew(struct step *s)
+enum rc publish_renew(struct turn *t)
 {
-    struct attendant *a = s->a;
+    struct attendant *a = t->a;
     struct ca_dir ca;
-    off_t bytes = record_bytes(s);
-    if (bytes == a->renewed_bytes && s->now_s >= a->renewed_s && s->now_s < a->renewed_s + CHECK_S)
+    off_t bytes = record_bytes(t);
+    if (bytes == a->renewed_bytes && t->now_s >= a->renewed_s && t->now_s < a->renewed_s + CHECK_S)
         return RC_OK;
-    enum rc rc = step_read_ca(s, &ca);
-    bool due = rc == RC_OK && (ca_crls_are_due(&ca) || own_is_due(s, &ca) || find_due(&ca, 0));
+    enum rc rc = turn_read_ca(t, &ca);
+    bool due = rc == RC_OK && (ca_crls_are_due(&ca) || own_is_due(t, &ca) || find_due(&ca, 0));
     ca_close(&ca);
     if (due) {
-        rc = step_open_ca(s, &ca);
-        if (rc == RC_OK && own_is_due(s, &ca))
-            rc = renew_own(s, &ca);
+        rc = turn_open_ca(t, &ca);
+        if (rc == RC_OK && own_is_due(t, &ca))
+            rc = renew_own(t, &ca);
         if (rc == RC_OK)
-            rc = renew_clients(s, &ca);
-        rc = step_close_ca(s, &ca, rc);
+            rc = renew_clients(t, &ca);
+        rc = turn_close_ca(t, &ca, rc);
     }
     if (rc == RC_OK) {
-        a->renewed_s = s->now_s;
+        a->renewed_s = t->now_s;
         a->renewed_bytes = bytes;
     }
     return rc;
@@ -143,16 +143,16 @@ struct change {
     struct pb_key_value old;
 };
 
-static void want(struct step *s, const struct pb_range_response *keys, const char *key,
+static void want(struct turn *t, const struct pb_range_response *keys, const char *key,
                  struct slice value, struct buf *changes)
 {
-    struct change c = {key, arena_copy(&s->calls.arena, value), calls_find(keys, key)};
+    struct change c = {key, arena_copy(&t->calls.arena, value), calls_find(keys, key)};
     if (!slice_eq(c.old.value, value))
         buf_append(changes, &c, sizeof(c));
 }
 
 /* A user may read only its own key, so each key also has the bundle and the route. */
-static void want_certificates(struct step *s, const struct ca_dir *ca, const char *bundle,
+static void want_certificates(struct turn *t, const struct ca_dir *ca, const char *bundle,
                               const char *route, const struct pb_range_response *keys,
                               struct buf *changes)
 {
@@ -170,13 +170,13 @@ static void want_certificates(struct step *s, const struct ca_dir *ca, const cha
         if (route && pem.n > 0)
             buf_append_str(&pem, route);
         if (!has_profile(i, RULES_INVITATION))
-            want(s, keys, step_printf(s, MAILBOX_CERT_PREFIX "%s", i->name), buf_slice(&pem),
+            want(t, keys, turn_printf(t, MAILBOX_CERT_PREFIX "%s", i->name), buf_slice(&pem),
                  changes);
         buf_clear(&pem);
     }
 }
 
-static void want_server_certs(struct step *s, const struct ca_dir *ca,
+static void want_server_certs(struct turn *t, const struct ca_dir *ca,
                               const struct pb_range_response *keys, struct buf *changes)
 {
     AUTO(buf_fini) struct buf pem = {0};
@@ -184,35 +184,35 @@ static void want_server_certs(struct step *s, const struct ca_dir *ca,
     for (size_t k = 0; k < ca->issued.n; k++)
         server_certs_append(ca, &ca->issued.v[k], &pem);
     if (!slice_eq(published, buf_slice(&pem)) && !server_certs_suffice(ca, published))
-        want(s, keys, MAILBOX_SERVER_CERTS, buf_slice(&pem), changes);
+        want(t, keys, MAILBOX_SERVER_CERTS, buf_slice(&pem), changes);
 }
 
-static enum rc find_changes(struct step *s, const struct ca_dir *ca, const char *bundle,
+static enum rc find_changes(struct turn *t, const struct ca_dir *ca, const char *bundle,
                             const char *route, const struct pb_range_response *keys,
                             struct buf *changes)
 {
     enum rc rc = RC_OK;
     for (enum ca_role r = 0; r < CA_ROLE_COUNT && rc == RC_OK; r++) {
         AUTO(buf_fini) struct buf pem = {0};
-        rc = ca_append_crls(ca, r, &pem, s->err);
+        rc = ca_append_crls(ca, r, &pem, t->err);
         if (rc == RC_OK && !merge_crl_suffices(ca, r, calls_find(keys, crl_keys[r]).value))
-            want(s, keys, crl_keys[r], buf_slice(&pem), changes);
+            want(t, keys, crl_keys[r], buf_slice(&pem), changes);
     }
-    want_server_certs(s, ca, keys, changes); /* a member needs them to adopt its issuer */
+    want_server_certs(t, ca, keys, changes); /* a member needs them to adopt its issuer */
     if (route)
-        want(s, keys, MAILBOX_ROUTE, slice_str(route), changes);
-    want_certificates(s, ca, bundle, route, keys, changes);
+        want(t, keys, MAILBOX_ROUTE, slice_str(route), changes);
+    want_certificates(t, ca, bundle, route, keys, changes);
     return rc;
 }
 
 /* The directory may be an older copy, which lacks what the cluster has from the original. With
  * `write` unset, only find out whether that is so. */
-static enum rc merge(struct step *s, struct ca_dir *ca, const struct pb_range_response *keys,
+static enum rc merge(struct turn *t, struct ca_dir *ca, const struct pb_range_response *keys,
                      struct seal *seal, bool write, bool *lacks)
 {
-    struct merge m = {.ca = ca, .write = write, .err = s->err};
+    struct merge m = {.ca = ca, .write = write, .err = t->err};
     const struct slice prefix = SLICE_LIT(MAILBOX_CERT_PREFIX);
-    m.rc = seal_merge(s, seal, &m);
+    m.rc = seal_merge(t, seal, &m);
     for (size_t k = 0; k < keys->kvs_n; k++) {
         const struct pb_key_value *kv = &keys->kvs[k];
         if (slice_has_prefix(kv->key, prefix) &&
@@ -225,83 +225,83 @@ static enum rc merge(struct step *s, struct ca_dir *ca, const struct pb_range_re
     return m.rc;
 }
 
-static enum rc update_route(struct step *s, struct ca_dir *ca, const struct pb_range_response *keys,
+static enum rc update_route(struct turn *t, struct ca_dir *ca, const struct pb_range_response *keys,
                             struct route *out)
 {
     const struct forwarding_change change = {.published = calls_find(keys, MAILBOX_ROUTE).value};
     if (change.published.n == 0 && !route_read(ca->dir, &ca->arena).pem)
         return RC_OK;
-    enum rc rc = ca->record.fd < 0 ? step_unlock_ca(s, ca) : RC_OK;
-    return rc == RC_OK ? forwarding_update(ca, &change, out, s->err) : rc;
+    enum rc rc = ca->record.fd < 0 ? turn_unlock_ca(t, ca) : RC_OK;
+    return rc == RC_OK ? forwarding_update(ca, &change, out, t->err) : rc;
 }
 
-static enum rc plan(struct step *s, const struct pb_range_response *keys, struct seal *seal,
+static enum rc plan(struct turn *t, const struct pb_range_response *keys, struct seal *seal,
                     struct buf *changes)
 {
     struct ca_dir ca;
     bool lacks = false;
     struct route route = {0};
-    enum rc rc = step_read_ca(s, &ca);
+    enum rc rc = turn_read_ca(t, &ca);
     if (rc == RC_OK)
-        rc = merge(s, &ca, keys, seal, false, &lacks);
+        rc = merge(t, &ca, keys, seal, false, &lacks);
     if (rc == RC_OK)
         rc = lacks || ca_crls_are_due(&ca) || server_certs_are_due(&ca) ? RC_AGAIN
-                                                                        : seal_update(s, &ca, seal);
+                                                                        : seal_update(t, &ca, seal);
     if (rc == RC_OK)
-        rc = update_route(s, &ca, keys, &route);
+        rc = update_route(t, &ca, keys, &route);
     if (rc == RC_AGAIN) {
         ca_close(&ca);
-        rc = step_open_ca(s, &ca);
+        rc = turn_open_ca(t, &ca);
         if (rc == RC_OK)
-            rc = merge(s, &ca, keys, seal, true, &lacks);
+            rc = merge(t, &ca, keys, seal, true, &lacks);
         if (rc == RC_OK)
-            rc = ca_finish(&ca, s->err);
+            rc = ca_finish(&ca, t->err);
         if (rc == RC_OK)
-            rc = seal_update(s, &ca, seal);
+            rc = seal_update(t, &ca, seal);
         if (rc == RC_OK)
-            rc = update_route(s, &ca, keys, &route);
+            rc = update_route(t, &ca, keys, &route);
         if (rc == RC_OK && lacks)
-            step_report(s, "%s was an older copy, and was updated from the cluster.", ca.dir);
+            turn_report(t, "%s was an older copy, and was updated from the cluster.", ca.dir);
     }
     if (rc == RC_OK)
-        rc = find_changes(s, &ca, seal->own.bundle.pem, route.pem, keys, changes);
+        rc = find_changes(t, &ca, seal->own.bundle.pem, route.pem, keys, changes);
     ca_close(&ca);
     return rc;
 }
 
 /* ---- Publishing ---- */
 
-static enum rc apply(struct step *s, const struct change *c, bool *written)
+static enum rc apply(struct turn *t, const struct change *c, bool *written)
 {
     enum rc rc = RC_OK;
     if (c->value.n == 0)
-        rc = calls_delete(&s->calls, c->key, false);
+        rc = calls_delete(&t->calls, c->key, false);
     else
-        rc = calls_put_if(&s->calls, c->key, c->value, c->old.mod_revision, written);
+        rc = calls_put_if(&t->calls, c->key, c->value, c->old.mod_revision, written);
     if (rc == RC_OK && *written && c->value.n > 0)
-        step_report(s, "Published %s.", c->key);
-    return calls_explain(&s->calls, rc, step_printf(s, "write %s", c->key), s->err);
+        turn_report(t, "Published %s.", c->key);
+    return calls_explain(&t->calls, rc, turn_printf(t, "write %s", c->key), t->err);
 }
 
 /* Returns RC_AGAIN if a key has changed since it was read. */
-static enum rc publish_once(struct step *s, bool *changed)
+static enum rc publish_once(struct turn *t, bool *changed)
 {
     AUTO(buf_fini) struct buf changes = {0};
     struct pb_range_response keys = {0};
     struct seal seal;
     bool complete = true;
-    enum rc rc = calls_get_prefix(&s->calls, PUBLISHED, false, &keys);
-    rc = rc == RC_OK ? seal_fetch(s, &seal)
-                     : calls_explain(&s->calls, rc, "read the published certificates", s->err);
+    enum rc rc = calls_get_prefix(&t->calls, PUBLISHED, false, &keys);
+    rc = rc == RC_OK ? seal_fetch(t, &seal)
+                     : calls_explain(&t->calls, rc, "read the published certificates", t->err);
     if (rc == RC_OK)
-        rc = plan(s, &keys, &seal, &changes);
+        rc = plan(t, &keys, &seal, &changes);
     if (rc == RC_OK) /* first, because a new CA may have signed the other changes */
-        rc = seal_publish(s, &seal, changed);
+        rc = seal_publish(t, &seal, changed);
     for (size_t at = 0; at < changes.n && rc == RC_OK; at += sizeof(struct change)) {
         struct change c;
         bool written = true;
         memcpy(&c, changes.p + at, sizeof(c));
-        rc = apply(s, &c, &written);
+        rc = apply(t, &c, &written);
         complete = complete && written;
     }
     *changed = *changed || changes.n > 0;
@@ -309,42 +309,42 @@ static enum rc publish_once(struct step *s, bool *changed)
 }
 
 /* One range covers the sealed copy and the certificates, but not the heartbeat. */
-static enum rc describe_state(struct step *s, struct buf *out)
+static enum rc describe_state(struct turn *t, struct buf *out)
 {
     struct pb_range_response keys = {0};
     const struct pb_range_request both = {
         .key = SLICE_LIT(MAILBOX_RECORD_PREFIX),
-        .range_end = calls_prefix_end(&s->calls.arena, SLICE_LIT(PUBLISHED)),
+        .range_end = calls_prefix_end(&t->calls.arena, SLICE_LIT(PUBLISHED)),
         .keys_only = true};
-    enum rc rc = calls_run(&s->calls, METHOD_RANGE, &both, &keys);
+    enum rc rc = calls_run(&t->calls, METHOD_RANGE, &both, &keys);
     for (size_t i = 0; i <= SEALED_FILES; i++)
-        (void)!sealed_add_file(s->a->opt.dir, i < SEALED_FILES ? sealed_files[i] : TRUST_FILE, out,
+        (void)!sealed_add_file(t->a->opt.dir, i < SEALED_FILES ? sealed_files[i] : TRUST_FILE, out,
                                NULL);
-    (void)!sealed_add_file(s->a->opt.dir, ROUTE_FILE, out, NULL);
-    buf_append_u8(out, s->a->opt.resident);
-    buf_append_u64(out, (uint64_t)record_bytes(s));
-    buf_append_u64(out, (uint64_t)s->a->renewed_s);
+    (void)!sealed_add_file(t->a->opt.dir, ROUTE_FILE, out, NULL);
+    buf_append_u8(out, t->a->opt.resident);
+    buf_append_u64(out, (uint64_t)record_bytes(t));
+    buf_append_u64(out, (uint64_t)t->a->renewed_s);
     for (size_t k = 0; k < keys.kvs_n && rc == RC_OK; k++)
         buf_append_u64(out, (uint64_t)keys.kvs[k].mod_revision);
-    return calls_explain(&s->calls, rc, "read the published certificates", s->err);
+    return calls_explain(&t->calls, rc, "read the published certificates", t->err);
 }
 
-enum rc publish_all(struct step *s)
+enum rc publish_all(struct turn *t)
 {
     AUTO(buf_fini) struct buf state = {0};
     bool changed = false;
-    enum rc rc = describe_state(s, &state);
-    if (rc != RC_OK || slice_eq(buf_slice(&state), buf_slice(&s->a->published)))
+    enum rc rc = describe_state(t, &state);
+    if (rc != RC_OK || slice_eq(buf_slice(&state), buf_slice(&t->a->published)))
         return rc;
-    buf_clear(&s->a->published);
+    buf_clear(&t->a->published);
     rc = RC_AGAIN;
     for (unsigned i = 0; i < ATTEMPTS_MAX && rc == RC_AGAIN; i++)
-        rc = publish_once(s, &changed);
+        rc = publish_once(t, &changed);
     if (rc == RC_OK && !changed)
-        buf_append_slice(&s->a->published, buf_slice(&state));
+        buf_append_slice(&t->a->published, buf_slice(&state));
     if (rc != RC_AGAIN)
         return rc;
-    return err_set(s->err, RC_LOCKED,
+    return err_set(t->err, RC_LOCKED,
                    "cannot publish, because another client keeps changing the keys below "
                    "%s: stop that client",
                    MAILBOX_PREFIX);

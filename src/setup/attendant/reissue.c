@@ -15,7 +15,7 @@
 /* ---- Revoking ---- */
 
 /* Return a key that the move with the issuer i has made useless, or NULL. */
-static const struct ca_key *find_useless(struct step *s, const struct ca_dir *ca,
+static const struct ca_key *find_useless(struct turn *t, const struct ca_dir *ca,
                                          const struct issued *i, const char *restarts)
 {
     const struct ca_key *key = i->key;
@@ -30,48 +30,48 @@ static const struct ca_key *find_useless(struct step *s, const struct ca_dir *ca
     }
     if (!old)
         return NULL;
-    s->a->moves_checked = 0;
-    const struct pb_member *m = members_with_name(s, key->name);
-    if (m && m == members_with_url(s, key->note.peer_url))
+    t->a->moves_checked = 0;
+    const struct pb_member *m = members_with_name(t, key->name);
+    if (m && m == members_with_url(t, key->note.peer_url))
         return old;
     /* The only voter already serves with its new issuer before it updates its peer URL. */
-    bool alone = m && !m->is_learner && s->a->voters == 1;
-    bool abandoned = !alone && s->now_s - i->at_s > ABANDONED_S;
+    bool alone = m && !m->is_learner && t->a->voters == 1;
+    bool abandoned = !alone && t->now_s - i->at_s > ABANDONED_S;
     return abandoned || strcmp(restarts, key->name) == 0 ? key : NULL;
 }
 
 /* `restarts` is "" or a member that gives up its unfinished move. */
-static enum rc revoke_useless(struct step *s, const char *restarts)
+static enum rc revoke_useless(struct turn *t, const char *restarts)
 {
     for (;;) {
         struct ca_dir ca;
         const struct ca_key *key = NULL;
         size_t count = 0;
-        enum rc rc = step_read_ca(s, &ca);
+        enum rc rc = turn_read_ca(t, &ca);
         for (size_t k = 0; rc == RC_OK && k < ca.issued.n && !key; k++)
-            key = find_useless(s, &ca, &ca.issued.v[k], restarts);
-        const char *hash = key ? step_printf(s, "%s", key->hash) : NULL;
+            key = find_useless(t, &ca, &ca.issued.v[k], restarts);
+        const char *hash = key ? turn_printf(t, "%s", key->hash) : NULL;
         if (key)
-            step_report(s, "Revoking the issuer that %s does not use after a move.", key->name);
+            turn_report(t, "Revoking the issuer that %s does not use after a move.", key->name);
         ca_close(&ca);
         if (!hash)
             return rc;
-        rc = step_open_ca(s, &ca);
+        rc = turn_open_ca(t, &ca);
         if (rc == RC_OK)
-            rc = ca_revoke_forever(&ca, ca_key_find(&ca, hash), &count, s->err);
-        rc = step_close_ca(s, &ca, rc);
+            rc = ca_revoke_forever(&ca, ca_key_find(&ca, hash), &count, t->err);
+        rc = turn_close_ca(t, &ca, rc);
         if (rc != RC_OK || count == 0)
             return rc;
     }
 }
 
-enum rc reissue_settle(struct step *s)
+enum rc reissue_settle(struct turn *t)
 {
-    int64_t checked = s->a->renewed_s + s->a->renewed_bytes;
-    if (s->a->moves_checked == checked)
+    int64_t checked = t->a->renewed_s + t->a->renewed_bytes;
+    if (t->a->moves_checked == checked)
         return RC_OK;
-    s->a->moves_checked = checked;
-    return revoke_useless(s, "");
+    t->a->moves_checked = checked;
+    return revoke_useless(t, "");
 }
 
 /* ---- Issuing ---- */
@@ -89,7 +89,7 @@ bool reissue_covers(const struct issued *issuer, const char *host)
 }
 
 /* The record decides, because a member can change the member list. */
-static enum rc check_host(struct step *s, const struct ca_dir *ca, const char *member,
+static enum rc check_host(struct turn *t, const struct ca_dir *ca, const char *member,
                           const char *host)
 {
     for (size_t k = 0; k < ca->issued.n; k++) {
@@ -97,7 +97,7 @@ static enum rc check_host(struct step *s, const struct ca_dir *ca, const char *m
         if (i->cert && ca_is_valid(ca, i) && ca_issuer_of(ca, i)->role == CA_ROLE_MEMBERS &&
             !ca_issuer_of(ca, i)->retired && strcmp(i->name, member) != 0 &&
             reissue_covers(i, host))
-            return err_set(s->err, RC_INVALID,
+            return err_set(t->err, RC_INVALID,
                            "%s belongs to the member %s: choose another --address, or first move "
                            "that member. If it is no longer a member, run: moat pki revoke %s",
                            host, i->name, i->name);
@@ -105,9 +105,9 @@ static enum rc check_host(struct step *s, const struct ca_dir *ca, const char *m
     return RC_OK;
 }
 
-static enum rc issue(struct step *s, struct ca_dir *ca, struct grant g, struct request_answer *out)
+static enum rc issue(struct turn *t, struct ca_dir *ca, struct grant g, struct request_answer *out)
 {
-    const struct machines all = machines_list(ca, &s->calls.arena);
+    const struct machines all = machines_list(ca, &t->calls.arena);
     const struct machine *m = NULL;
     char hash[CA_KEY_HASH_LEN + 1];
     AUTO(buf_fini) struct buf pem = {0};
@@ -116,52 +116,52 @@ static enum rc issue(struct step *s, struct ca_dir *ca, struct grant g, struct r
             (!m || m->adopted))
             m = &all.v[k];
     if (!m || ca_key_of(ca, g.issuer_key))
-        return err_set(s->err, RC_INVALID,
+        return err_set(t->err, RC_INVALID,
                        "the member %s is revoked, or its key is not new. To add the machine again, "
                        "run: moat invite --member --replace %s",
                        g.member, g.member);
     ca_key_hash(g.issuer_key, hash);
     const struct event note = {.key = hash, .owner = m->key, .peer_url = g.peer_url};
-    enum rc rc = ca_key_note(ca, note, s->err);
+    enum rc rc = ca_key_note(ca, note, t->err);
     if (rc == RC_OK)
-        rc = grant_issue_issuer(ca, &g, s->err);
+        rc = grant_issue_issuer(ca, &g, t->err);
     if (rc == RC_OK)
-        rc = grant_add_host(ca, &g, false, s->err);
+        rc = grant_add_host(ca, &g, false, t->err);
     if (rc == RC_OK)
-        rc = ca_finish(ca, s->err);
+        rc = ca_finish(ca, t->err);
     if (rc != RC_OK)
         return rc;
     grant_append_chain(ca, ca_find(ca, g.member), &pem);
-    out->issuer_cert = arena_string(&s->a->kept, buf_slice(&pem));
+    out->issuer_cert = arena_string(&t->a->kept, buf_slice(&pem));
     buf_clear(&pem);
     server_certs_append(ca, ca_find(ca, g.member), &pem);
-    out->server_cert = arena_string(&s->a->kept, buf_slice(&pem));
-    out->route = forwarding_offer(ca, ca_find(ca, g.member), NULL, &s->a->kept);
+    out->server_cert = arena_string(&t->a->kept, buf_slice(&pem));
+    out->route = forwarding_offer(ca, ca_find(ca, g.member), NULL, &t->a->kept);
     return RC_OK;
 }
 
 /* The common name shows that the certificate request was not copied from another machine. */
-static enum rc grant(struct step *s, const char *member, const struct request *r,
+static enum rc grant(struct turn *t, const char *member, const struct request *r,
                      struct request_answer *out)
 {
     struct ca_dir ca = {.record.fd = -1};
-    struct pki_template t = {0};
+    struct pki_template template = {0};
     struct pki_key *key = NULL;
     struct address peer = {0};
-    enum rc rc = pki_request_read(slice_str(r->csr), &t, &key, s->err);
-    const char *name = pki_list_find(&t.subject, PKI_COMMON_NAME);
+    enum rc rc = pki_request_read(slice_str(r->csr), &template, &key, t->err);
+    const char *name = pki_list_find(&template.subject, PKI_COMMON_NAME);
     if (rc == RC_OK && (!name || strcmp(name, member) != 0 || pki_key_type(key) != PKI_ECDSA))
-        rc = err_set(s->err, RC_INVALID, "%s can request only its own ECDSA issuer", member);
+        rc = err_set(t->err, RC_INVALID, "%s can request only its own ECDSA issuer", member);
     if (rc == RC_OK)
-        rc = grant_parse_url(r->subject, &peer, s->err);
+        rc = grant_parse_url(r->subject, &peer, t->err);
     if (rc == RC_OK)
-        rc = step_open_ca(s, &ca);
+        rc = turn_open_ca(t, &ca);
     if (rc == RC_OK)
-        rc = issuers_check_peer_url(&ca, r->subject, s->err);
+        rc = issuers_check_peer_url(&ca, r->subject, t->err);
     if (rc == RC_OK)
-        rc = check_host(s, &ca, member, peer.name);
+        rc = check_host(t, &ca, member, peer.name);
     if (rc == RC_OK)
-        rc = issue(s, &ca,
+        rc = issue(t, &ca,
                    (struct grant){.member = member,
                                   .issuer_key = key,
                                   .peer_url = r->subject,
@@ -169,35 +169,35 @@ static enum rc grant(struct step *s, const char *member, const struct request *r
                    out);
     ca_close(&ca);
     pki_key_free(key);
-    pki_template_fini(&t);
+    pki_template_fini(&template);
     return rc;
 }
 
-enum rc reissue_grant(struct step *s, const char *member, const struct request *r,
+enum rc reissue_grant(struct turn *t, const char *member, const struct request *r,
                       struct request_answer *out)
 {
-    enum rc rc = step_list_members(s);
+    enum rc rc = turn_list_members(t);
     if (rc == RC_OK)
-        rc = revoke_useless(s, *r->csr ? member : "");
+        rc = revoke_useless(t, *r->csr ? member : "");
     if (rc == RC_OK && text_is_set(r->ssh_host)) /* an older copy learns the current route */
-        rc = publish_all(s);
+        rc = publish_all(t);
     if (rc == RC_OK && *r->csr)
-        rc = grant(s, member, r, out);
-    return rc == RC_OK ? publish_all(s) : rc;
+        rc = grant(t, member, r, out);
+    return rc == RC_OK ? publish_all(t) : rc;
 }
 
 enum rc reissue_locally(struct attendant *a, const char *member, const char *alone,
                         const struct request *r, struct request_answer *out, struct err *err)
 {
-    struct step s;
-    enum rc rc = step_begin(&s, a, err);
+    struct turn t;
+    enum rc rc = turn_begin(&t, a, err);
     if (rc == RC_OK && alone && *r->csr)
-        return step_end(&s, grant(&s, member, r, out));
+        return turn_end(&t, grant(&t, member, r, out));
     if (rc == RC_OK && alone) {
-        s.cluster.endpoints = (struct texts){&alone, 1};
-        rc = step_save_cluster(&s);
+        t.cluster.endpoints = (struct texts){&alone, 1};
+        rc = turn_save_cluster(&t);
     }
     if (rc == RC_OK)
-        rc = step_connect(&s);
-    return step_end(&s, rc == RC_OK ? reissue_grant(&s, member, r, out) : rc);
+        rc = turn_connect(&t);
+    return turn_end(&t, rc == RC_OK ? reissue_grant(&t, member, r, out) : rc);
 }

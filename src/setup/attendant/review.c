@@ -50,11 +50,11 @@ static enum rc check_inviter(struct ca_dir *ca, const char *id, struct err *refu
     return RC_OK;
 }
 
-static bool is_promised(const struct step *s, const struct invitation *own, const char *name,
+static bool is_promised(const struct turn *t, const struct invitation *own, const char *name,
                         const char *admin)
 {
-    for (size_t k = 0; k < s->list.n; k++) {
-        const struct invitation *i = &s->list.v[k];
+    for (size_t k = 0; k < t->list.n; k++) {
+        const struct invitation *i = &t->list.v[k];
         if (i == own || i->state >= INVITATION_USED)
             continue;
         if ((is_in_progress(i) && strcmp(i->request.name, name) == 0) ||
@@ -65,21 +65,21 @@ static bool is_promised(const struct step *s, const struct invitation *own, cons
 }
 
 /* A member's name is also the name of its certificates, and part of its user's name. */
-static enum rc check_name_is_free(struct step *s, const struct ca_dir *ca,
+static enum rc check_name_is_free(struct turn *t, const struct ca_dir *ca,
                                   const struct invitation *i, const char *name, struct err *refusal)
 {
-    const char *admin = step_printf(s, "%s" AUTHORITY_ADMIN_SUFFIX, name);
+    const char *admin = turn_printf(t, "%s" AUTHORITY_ADMIN_SUFFIX, name);
     bool certified = ca_find_valid(ca, &ca->issued, name) || ca_find_valid(ca, &ca->issued, admin);
     bool is_user = false;
-    if (members_with_name(s, name) || is_promised(s, i, name, admin))
+    if (members_with_name(t, name) || is_promised(t, i, name, admin))
         return err_set(refusal, RC_EXISTS,
                        "the name %s is taken in this cluster: run `moat join` again with another "
                        "--name. To replace a lost member, run on the CA's machine: moat invite "
                        "--member --replace %s",
                        name, name);
-    enum rc rc = accounts_find(s->calls.client, name, &is_user, s->err);
+    enum rc rc = accounts_find(t->calls.client, name, &is_user, t->err);
     if (rc == RC_OK && !is_user)
-        rc = accounts_find(s->calls.client, admin, &is_user, s->err);
+        rc = accounts_find(t->calls.client, admin, &is_user, t->err);
     if (rc != RC_OK || (!is_user && !certified))
         return rc;
     return err_set(
@@ -90,15 +90,15 @@ static enum rc check_name_is_free(struct step *s, const struct ca_dir *ca,
         name, name);
 }
 
-static enum rc check_url_is_free(struct step *s, const struct invitation *own, const char *url,
+static enum rc check_url_is_free(struct turn *t, const struct invitation *own, const char *url,
                                  struct err *refusal)
 {
-    const struct pb_member *m = members_with_url(s, url);
+    const struct pb_member *m = members_with_url(t, url);
     const char *holder = !m              ? NULL
-                         : m->name.n > 0 ? arena_string(&s->calls.arena, m->name)
-                                         : step_printf(s, "%" PRIx64, m->id);
-    for (size_t k = 0; k < s->list.n; k++) {
-        const struct invitation *i = &s->list.v[k];
+                         : m->name.n > 0 ? arena_string(&t->calls.arena, m->name)
+                                         : turn_printf(t, "%" PRIx64, m->id);
+    for (size_t k = 0; k < t->list.n; k++) {
+        const struct invitation *i = &t->list.v[k];
         if (i != own && is_in_progress(i) && strcasecmp(i->request.peer_url, url) == 0)
             holder = i->request.name;
     }
@@ -124,7 +124,7 @@ static enum rc check_ssh_host(struct ca_dir *ca, const struct message_request *r
                    "and join with a new token from `moat invite --member`");
 }
 
-enum rc review_request(struct step *s, const struct invitation *i, const struct message_request *r,
+enum rc review_request(struct turn *t, const struct invitation *i, const struct message_request *r,
                        struct err *refusal)
 {
     if (strlen(r->from) > FROM_MAX || (i->terms.kind == TOKEN_USER && (*r->name || *r->issuer_csr)))
@@ -132,7 +132,7 @@ enum rc review_request(struct step *s, const struct invitation *i, const struct 
                        "the request does not fit the invitation: use the same release of moat on "
                        "both machines");
     AUTO(ca_close) struct ca_dir ca;
-    enum rc rc = step_read_ca(s, &ca);
+    enum rc rc = turn_read_ca(t, &ca);
     if (rc == RC_OK)
         rc = check_inviter(&ca, i->terms.inviter, refusal);
     if (rc == RC_OK)
@@ -147,10 +147,10 @@ enum rc review_request(struct step *s, const struct invitation *i, const struct 
     if (rc == RC_OK)
         rc = issuers_check_peer_url(&ca, r->peer_url, refusal);
     if (rc == RC_OK)
-        rc = check_url_is_free(s, i, r->peer_url, refusal);
+        rc = check_url_is_free(t, i, r->peer_url, refusal);
     if (rc == RC_OK)
         rc = check_ssh_host(&ca, r, refusal);
-    return rc == RC_OK ? check_name_is_free(s, &ca, i, r->name, refusal) : rc;
+    return rc == RC_OK ? check_name_is_free(t, &ca, i, r->name, refusal) : rc;
 }
 
 /* ---- New invitations ---- */
@@ -180,17 +180,17 @@ static enum rc check_patterns(struct texts patterns, struct err *err)
 
 /* Certificates from `moat pki issue` have their keys in the CA directory, where they may be in use.
  */
-static enum rc check_user_certificates(struct step *s, const char *user, bool *certified)
+static enum rc check_user_certificates(struct turn *t, const char *user, bool *certified)
 {
     struct ca_dir ca;
-    enum rc rc = step_read_ca(s, &ca);
+    enum rc rc = turn_read_ca(t, &ca);
     const struct issued *is = rc == RC_OK ? ca_find(&ca, user) : NULL;
     *certified = ca_find_valid(&ca, &ca.issued, user);
-    if (members_with_name(s, user))
-        rc = err_set(s->err, RC_EXISTS, "%s is the name of a member: choose another user name",
+    if (members_with_name(t, user))
+        rc = err_set(t->err, RC_EXISTS, "%s is the name of a member: choose another user name",
                      user);
     else if (is && ca_is_valid(&ca, is) && strcmp(is->profile, RULES_ENROLLED) != 0)
-        rc = err_set(s->err, RC_EXISTS,
+        rc = err_set(t->err, RC_EXISTS,
                      "%s already has a certificate with the profile %s: choose another user name, "
                      "or first run: moat pki revoke %s",
                      user, is->profile, user);
@@ -199,147 +199,147 @@ static enum rc check_user_certificates(struct step *s, const char *user, bool *c
 }
 
 /* A user keeps its roles, so the token would grant more than its patterns say. */
-static enum rc check_not_root(struct step *s, const char *user)
+static enum rc check_not_root(struct turn *t, const char *user)
 {
     bool root = false;
-    enum rc rc = accounts_is_root(s->calls.client, user, &root, s->err);
-    for (size_t k = 0; k < s->list.n; k++) {
-        const struct invitation *i = &s->list.v[k];
+    enum rc rc = accounts_is_root(t->calls.client, user, &root, t->err);
+    for (size_t k = 0; k < t->list.n; k++) {
+        const struct invitation *i = &t->list.v[k];
         root = root ||
                (is_in_progress(i) && i->terms.kind == TOKEN_MEMBER &&
-                strcmp(step_printf(s, "%s" AUTHORITY_ADMIN_SUFFIX, i->request.name), user) == 0);
+                strcmp(turn_printf(t, "%s" AUTHORITY_ADMIN_SUFFIX, i->request.name), user) == 0);
     }
     if (rc != RC_OK || !root)
         return rc;
     return err_set(
-        s->err, RC_EXISTS,
+        t->err, RC_EXISTS,
         "the user %s has the role root, so --read, --write and --may would not limit the token: "
         "choose another user name, or run: moat invite --user %s --root",
         user, user);
 }
 
-static void warn(const struct step *s, const char *text)
+static void warn(const struct turn *t, const char *text)
 {
-    if (s->a->opt.report)
-        s->a->opt.report(s->a->opt.arg, &(struct attendant_event){ATTENDANT_TROUBLE, "", text});
+    if (t->a->opt.report)
+        t->a->opt.report(t->a->opt.arg, &(struct attendant_event){ATTENDANT_TROUBLE, "", text});
 }
 
-static enum rc review_user(struct step *s, const struct invitation_terms *t)
+static enum rc review_user(struct turn *t, const struct invitation_terms *terms)
 {
-    bool limited = t->rights.read.n + t->rights.write.n + t->rights.may.n > 0;
+    bool limited = terms->rights.read.n + terms->rights.write.n + terms->rights.may.n > 0;
     bool certified = false;
     bool exists = false;
-    enum rc rc = authority_check_name(TOKEN_USER, t->user, s->err);
+    enum rc rc = authority_check_name(TOKEN_USER, terms->user, t->err);
     if (rc == RC_OK)
-        rc = check_patterns(t->rights.read, s->err);
+        rc = check_patterns(terms->rights.read, t->err);
     if (rc == RC_OK)
-        rc = check_patterns(t->rights.write, s->err);
+        rc = check_patterns(terms->rights.write, t->err);
     if (rc == RC_OK)
-        rc = check_user_certificates(s, t->user, &certified);
+        rc = check_user_certificates(t, terms->user, &certified);
     if (rc == RC_OK && limited)
-        rc = check_not_root(s, t->user);
+        rc = check_not_root(t, terms->user);
     if (rc == RC_OK)
-        rc = accounts_find(s->calls.client, t->user, &exists, s->err);
+        rc = accounts_find(t->calls.client, terms->user, &exists, t->err);
     if (rc == RC_OK && !exists)
-        rc = accounts_clear_role(s->calls.client, t->user, s->err);
+        rc = accounts_clear_role(t->calls.client, terms->user, t->err);
     if (rc != RC_OK || exists)
         return rc;
     if (certified)
-        warn(s, step_printf(
-                    s,
+        warn(t, turn_printf(
+                    t,
                     "warning: a deleted user %s still has a valid certificate, which will get the "
                     "new user's rights. To prevent that, run before the token is used: moat pki "
                     "revoke %s",
-                    t->user, t->user));
+                    terms->user, terms->user));
     /* This suits Prometheus or a proxy, but is often an oversight. */
-    if (!t->rights.root && !limited)
-        warn(s,
-             step_printf(s,
+    if (!terms->rights.root && !limited)
+        warn(t,
+             turn_printf(t,
                          "warning: the new user %s will have no rights on keys, and can read only "
                          "metrics. To grant rights, use --read, --write or --root, as in: moat "
                          "invite --user %s --write '/%s/*'",
-                         t->user, t->user, t->user));
+                         terms->user, terms->user, terms->user));
     return RC_OK;
 }
 
-static enum rc explain_unknown_member(struct step *s, const char *name)
+static enum rc explain_unknown_member(struct turn *t, const char *name)
 {
     AUTO(buf_fini) struct buf names = {0};
     char quoted[TEXT_QUOTED_MAX];
-    for (size_t i = 0; i < s->members.members_n; i++) {
-        struct slice known = s->members.members[i].name;
+    for (size_t i = 0; i < t->members.members_n; i++) {
+        struct slice known = t->members.members[i].name;
         buf_append_str(&names, i ? ", " : "");
         if (known.n > 0)
             buf_append_slice(&names, known);
         else
-            buf_printf(&names, "%" PRIx64, s->members.members[i].id);
+            buf_printf(&names, "%" PRIx64, t->members.members[i].id);
     }
-    return err_set(s->err, RC_NOT_FOUND, "there is no member %s to replace; the members are %.*s",
+    return err_set(t->err, RC_NOT_FOUND, "there is no member %s to replace; the members are %.*s",
                    text_quote(slice_str(name), quoted), (int)names.n, (const char *)names.p);
 }
 
 /* The member may have been removed already, by hand or by an invitation that was not used. */
-static enum rc review_replacement(struct step *s, const char *name)
+static enum rc review_replacement(struct turn *t, const char *name)
 {
     struct ca_dir ca;
-    for (size_t k = 0; k < s->list.n; k++) {
-        const struct invitation *i = &s->list.v[k];
+    for (size_t k = 0; k < t->list.n; k++) {
+        const struct invitation *i = &t->list.v[k];
         if (is_in_progress(i) && i->state != INVITATION_HELD && strcmp(i->request.name, name) == 0)
-            return err_set(s->err, RC_EXISTS,
+            return err_set(t->err, RC_EXISTS,
                            "%s is still joining. To remove it, run: moat invite --cancel %s", name,
                            i->id);
     }
-    if (members_find_replaced(s, name))
-        return members_check_lost(s, name);
-    enum rc rc = step_read_ca(s, &ca);
+    if (members_find_replaced(t, name))
+        return members_check_lost(t, name);
+    enum rc rc = turn_read_ca(t, &ca);
     const struct issued *is = rc == RC_OK ? ca_find(&ca, name) : NULL;
     if (rc == RC_OK && (!is || ca_issuer_of(&ca, is)->role != CA_ROLE_MEMBERS))
-        rc = explain_unknown_member(s, name);
+        rc = explain_unknown_member(t, name);
     ca_close(&ca);
     return rc;
 }
 
-static enum rc check_host(struct step *s, const char *host)
+static enum rc check_host(struct turn *t, const char *host)
 {
     struct address address;
     char quoted[TEXT_QUOTED_MAX];
-    const char *url = strchr(host, ':') ? step_printf(s, "https://[%s]:1", host)
-                                        : step_printf(s, "https://%s:1", host);
+    const char *url = strchr(host, ':') ? turn_printf(t, "https://[%s]:1", host)
+                                        : turn_printf(t, "https://%s:1", host);
     if (grant_parse_url(url, &address, NULL) == RC_OK)
         return RC_OK;
-    return err_set(s->err, RC_INVALID, "--host %s is not the address or name of one machine: %s",
+    return err_set(t->err, RC_INVALID, "--host %s is not the address or name of one machine: %s",
                    text_quote(slice_str(host), quoted), names_host_hint(host));
 }
 
 /* A voter in a distant site would slow down writes and change the quorum. */
-enum rc review_keep_standby(struct step *s, struct invitation_terms *t)
+enum rc review_keep_standby(struct turn *t, struct invitation_terms *terms)
 {
     enum members_past past = PAST_OTHER;
-    if (!*t->replace || t->standby || t->voter)
+    if (!*terms->replace || terms->standby || terms->voter)
         return RC_OK;
-    enum rc rc = members_find_past(s, t->replace, &past);
-    t->standby = past == PAST_STANDBY;
+    enum rc rc = members_find_past(t, terms->replace, &past);
+    terms->standby = past == PAST_STANDBY;
     if (past == PAST_STANDBY)
-        warn(s, step_printf(s,
+        warn(t, turn_printf(t,
                             "%s was a standby, so the new member will be a standby too. To invite "
                             "a voting member instead, add --standby=false",
-                            t->replace));
+                            terms->replace));
     else if (past == PAST_MAYBE_STANDBY)
-        warn(s, step_printf(s,
+        warn(t, turn_printf(t,
                             "warning: the new member will vote, but the cluster had a standby that "
                             "is no longer a member. If that standby was %s, do not use this token, "
                             "and run: moat invite --member --standby --replace %s",
-                            t->replace, t->replace));
+                            terms->replace, terms->replace));
     return rc;
 }
 
-enum rc review_terms(struct step *s, const struct invitation_terms *t)
+enum rc review_terms(struct turn *t, const struct invitation_terms *terms)
 {
-    if (t->valid_s < 1 || t->valid_s > INVITATION_VALID_S_MAX)
-        return err_set(s->err, RC_INVALID, "a token must be valid for 1 s to %ld days",
+    if (terms->valid_s < 1 || terms->valid_s > INVITATION_VALID_S_MAX)
+        return err_set(t->err, RC_INVALID, "a token must be valid for 1 s to %ld days",
                        INVITATION_VALID_S_MAX / 86400);
-    if (t->kind == TOKEN_USER)
-        return review_user(s, t);
-    enum rc rc = *t->host ? check_host(s, t->host) : RC_OK;
-    return rc == RC_OK && *t->replace ? review_replacement(s, t->replace) : rc;
+    if (terms->kind == TOKEN_USER)
+        return review_user(t, terms);
+    enum rc rc = *terms->host ? check_host(t, terms->host) : RC_OK;
+    return rc == RC_OK && *terms->replace ? review_replacement(t, terms->replace) : rc;
 }

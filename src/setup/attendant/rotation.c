@@ -4,69 +4,69 @@
 #include "pki/ca/revoke.h"
 #include "pki/ca/rotate.h"
 #include "setup/attendant/inner.h"
-#include "setup/authority/custody.h"
+#include "setup/authority/trust_update.h"
 
 #define PATIENCE_MS 10000u /* how long a command waits without progress */
 #define POLL_MS     250u
 
 /* A role may have its new CA already, from an interrupted command, from the step-by-step form or
  * from a recovery. */
-static enum rc create_cas(struct step *s, struct ca_dir *ca)
+static enum rc create_cas(struct turn *t, struct ca_dir *ca)
 {
     enum rc rc = RC_OK;
     for (enum ca_role role = 0; role < CA_ROLE_COUNT && rc == RC_OK; role++) {
         struct rotation r;
         rotation_status(ca, role, &r);
         if (!r.next && !r.old)
-            rc = rotation_begin(ca, role, s->a->opt.passphrase, s->err);
+            rc = rotation_begin(ca, role, t->a->opt.passphrase, t->err);
     }
     return rc;
 }
 
 /* An adopted member gets no new certificate, so the rotation would wait for it for ever. */
-static enum rc check_members_are_kept(struct step *s, const struct ca_dir *ca, struct texts keep,
+static enum rc check_members_are_kept(struct turn *t, const struct ca_dir *ca, struct texts keep,
                                       bool force)
 {
-    const struct machines list = machines_list(ca, &s->calls.arena);
+    const struct machines list = machines_list(ca, &t->calls.arena);
     const char *names = "";
     const char *ids = "";
     size_t voters = 0;
-    for (size_t k = 0; k < s->members.members_n; k++) {
+    for (size_t k = 0; k < t->members.members_n; k++) {
         const struct machine *found = NULL;
         bool kept = false;
         for (const struct machine *m = list.v; m < list.v + list.n && !kept; m++)
-            if (m->has_issuer && slice_is(s->members.members[k].name, m->member)) {
+            if (m->has_issuer && slice_is(t->members.members[k].name, m->member)) {
                 found = m;
                 kept = !m->adopted || texts_contain(keep, m->id);
             }
-        voters += kept && !s->members.members[k].is_learner;
+        voters += kept && !t->members.members[k].is_learner;
         if (!found || kept)
             continue;
-        names = step_printf(s, "%s%s%s", names, *names ? ", " : "", found->member);
-        ids = step_printf(s, "%s%s%s", ids, *ids ? "," : "", found->id);
+        names = turn_printf(t, "%s%s%s", names, *names ? ", " : "", found->member);
+        ids = turn_printf(t, "%s%s%s", ids, *ids ? "," : "", found->id);
     }
-    if (!*ids || (force && 2 * voters > s->a->voters))
+    if (!*ids || (force && 2 * voters > t->a->voters))
         return RC_OK;
     return err_set(
-        s->err, RC_INVALID,
+        t->err, RC_INVALID,
         "the rotation was not begun, because it cannot finish without these adopted members: %s. "
         "Remove those that are lost or unknown, or repeat the command with: --keep %s",
         names, ids);
 }
 
 /* A machine that is kept late needs the clients' phase too. */
-static enum rc keep_machines(struct step *s, struct ca_dir *ca, struct texts ids,
+static enum rc keep_machines(struct turn *t, struct ca_dir *ca, struct texts ids,
                              struct rotation_file *f, bool *changed)
 {
     const uint64_t recorded = (uint64_t)ca->record.bytes;
-    const struct machines list = machines_list(ca, &s->calls.arena);
+    const struct machines list = machines_list(ca, &t->calls.arena);
     for (const struct machine *m = list.v; m < list.v + list.n; m++)
         if (f->phase == ROTATION_RETIRE && m->adopted && texts_contain(ids, m->id))
-            return err_set(s->err, RC_INVALID,
+            return err_set(t->err, RC_INVALID,
                            "it is too late to keep the machine %s, because the old CAs are being "
                            "dropped: enrol it again with `moat invite`",
                            m->id);
-    enum rc rc = machines_keep(ca, ids, s->err);
+    enum rc rc = machines_keep(ca, ids, t->err);
     if ((uint64_t)ca->record.bytes == recorded)
         return rc;
     *changed = true;
@@ -75,7 +75,7 @@ static enum rc keep_machines(struct step *s, struct ca_dir *ca, struct texts ids
     return rc;
 }
 
-static enum rc apply_options(struct step *s, const struct rotation_options *opt,
+static enum rc apply_options(struct turn *t, const struct rotation_options *opt,
                              struct rotation_file *f, bool *changed)
 {
     AUTO(ca_close) struct ca_dir ca;
@@ -83,26 +83,26 @@ static enum rc apply_options(struct step *s, const struct rotation_options *opt,
     f->phase = prepares ? ROTATION_PREPARE : f->phase;
     f->grace_s = opt->grace_s < 0 ? f->grace_s : opt->grace_s;
     f->force = f->force || opt->force;
-    enum rc rc = step_open_ca(s, &ca);
+    enum rc rc = turn_open_ca(t, &ca);
     if (rc == RC_OK && prepares)
-        rc = check_members_are_kept(s, &ca, opt->keep, f->force);
-    const char *obstacle = rc == RC_OK && prepares ? rotation_check_members(s, &ca, f) : "";
+        rc = check_members_are_kept(t, &ca, opt->keep, f->force);
+    const char *obstacle = rc == RC_OK && prepares ? rotation_check_members(t, &ca, f) : "";
     if (*obstacle)
-        rc = err_set(s->err, RC_INVALID, "cannot create the new CAs, because %s", obstacle);
+        rc = err_set(t->err, RC_INVALID, "cannot create the new CAs, because %s", obstacle);
     if (rc == RC_OK)
-        rc = keep_machines(s, &ca, opt->keep, f, changed);
+        rc = keep_machines(t, &ca, opt->keep, f, changed);
     if (rc == RC_OK)
-        rc = rotation_file_write(s, &ca, f, changed);
+        rc = rotation_file_write(t, &ca, f, changed);
     if (rc == RC_OK && prepares)
-        rc = create_cas(s, &ca);
+        rc = create_cas(t, &ca);
     if (rc == RC_OK && prepares)
-        rc = rotation_cancel_tokens(s, &ca);
+        rc = rotation_cancel_tokens(t, &ca);
     if (rc == RC_OK && opt->key)
-        rc = custody_sign(&ca, opt->key, 0, s->err);
+        rc = trust_update_sign(&ca, opt->key, 0, t->err);
     if (rc == RC_OK)
-        rc = ca_finish(&ca, s->err);
+        rc = ca_finish(&ca, t->err);
     f->phase = prepares ? ROTATION_TRUST : f->phase;
-    return rc == RC_OK ? rotation_file_write(s, &ca, f, changed) : rc;
+    return rc == RC_OK ? rotation_file_write(t, &ca, f, changed) : rc;
 }
 
 static enum rc drive(struct attendant *a, struct err *err)
@@ -124,7 +124,7 @@ static enum rc drive(struct attendant *a, struct err *err)
             a->opt.report(a->opt.arg,
                           &(struct attendant_event){ATTENDANT_PROGRESS, "", news[f.phase]});
         a->rotation_due_ns = 0;
-        rc = attendant_step(a, &why);
+        rc = attendant_run_once(a, &why);
         int64_t grace_left_s =
             f.phase == ROTATION_CLIENTS ? f.reissued_s + f.grace_s - calls_now_s() : INT64_MIN;
         if (f.phase != before.phase || strcmp(f.confirmed, before.confirmed) != 0 ||
@@ -139,17 +139,17 @@ static enum rc drive(struct attendant *a, struct err *err)
 enum rc rotation_run(struct attendant *a, const struct rotation_options *opt, bool *changed,
                      struct err *err)
 {
-    struct step s;
+    struct turn t;
     struct rotation_file f = {0};
-    enum rc rc = step_begin(&s, a, err);
+    enum rc rc = turn_begin(&t, a, err);
     if (rc == RC_OK)
-        rc = step_connect(&s);
+        rc = turn_connect(&t);
     if (rc == RC_OK)
-        rc = step_lock(&s, true);
+        rc = turn_lock(&t, true);
     if (rc == RC_OK)
-        rc = rotation_file_read(a->opt.dir, &s.calls.arena, &f, err);
+        rc = rotation_file_read(a->opt.dir, &t.calls.arena, &f, err);
     if (rc == RC_OK && (opt->begin || f.phase != ROTATION_NONE))
-        rc = apply_options(&s, opt, &f, changed);
-    rc = step_end(&s, rc);
+        rc = apply_options(&t, opt, &f, changed);
+    rc = turn_end(&t, rc);
     return rc == RC_OK ? drive(a, err) : rc;
 }

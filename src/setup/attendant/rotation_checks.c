@@ -16,11 +16,11 @@
 
 /* ---- Members ---- */
 
-static enum rc diagnose_through(struct step *s, struct blocking_loop *loop,
+static enum rc diagnose_through(struct turn *t, struct blocking_loop *loop,
                                 const struct pb_member *m, struct slice clients_of_ca,
                                 struct pb_diagnose_response *out)
 {
-    const struct tls_options files = identity_options(&s->a->identity);
+    const struct tls_options files = identity_options(&t->a->identity);
     AUTO(calls_fini) struct calls c = {.timeout_ms = DIAGNOSE_MS};
     struct tls *tls = m->client_urls_n > 0 ? client_tls_new(&files, &(struct err){0}) : NULL;
     if (!tls)
@@ -28,52 +28,52 @@ static enum rc diagnose_through(struct step *s, struct blocking_loop *loop,
     c.client = client_new(
         loop, &(struct client_options){.endpoints = m->client_urls, .endpoints_n = 1, .tls = tls});
     enum rc rc = calls_run_in(&c, METHOD_DIAGNOSE, &(struct pb_diagnose_request){clients_of_ca},
-                              &s->calls.arena, out);
+                              &t->calls.arena, out);
     client_free(c.client);
     return rc;
 }
 
 /* A member whose host key is unknown here may have an open port. */
-enum rc rotation_diagnose(struct step *s, const struct pb_member *m, struct slice clients_of_ca,
+enum rc rotation_diagnose(struct turn *t, const struct pb_member *m, struct slice clients_of_ca,
                           struct pb_diagnose_response *out)
 {
     CA_CALLER_SCOPE;
-    struct blocking_loop *loop = route_loop(s);
-    enum rc rc = diagnose_through(s, loop, m, clients_of_ca, out);
-    return rc == RC_OK || loop == &s->a->loop
+    struct blocking_loop *loop = ssh_url_loop(t);
+    enum rc rc = diagnose_through(t, loop, m, clients_of_ca, out);
+    return rc == RC_OK || loop == &t->a->loop
                ? rc
-               : diagnose_through(s, &s->a->loop, m, clients_of_ca, out);
+               : diagnose_through(t, &t->a->loop, m, clients_of_ca, out);
 }
 
 /* Returns 0 if the member does not answer. */
-static int64_t clock_offset_s(struct step *s, const struct pb_member *m)
+static int64_t clock_offset_s(struct turn *t, const struct pb_member *m)
 {
     struct pb_diagnose_response seen;
-    enum rc rc = rotation_diagnose(s, m, SLICE_LIT(""), &seen);
+    enum rc rc = rotation_diagnose(t, m, SLICE_LIT(""), &seen);
     return rc == RC_OK ? calls_now_s() - seen.time_ns / (int64_t)NS_PER_S : 0;
 }
 
 /* A member that is down can be waited for. A member that only its peers can reach
  * would block the rotation for ever. */
-static const char *explain_silence(struct step *s, const struct pb_member *m, unsigned phase,
+static const char *explain_silence(struct turn *t, const struct pb_member *m, unsigned phase,
                                    struct slice url)
 {
     bool runs = false;
     if (phase != ROTATION_PREPARE)
-        return step_printf(
-            s, "does not answer at %.*s: start or remove it%s", (int)url.n, url.p,
-            s->a->ssh.io ? ". If it runs, restart moat-ca.service, to copy its SSH host key" : "");
-    if (members_is_connected(s, m->id, &runs) != RC_OK || !runs)
+        return turn_printf(
+            t, "does not answer at %.*s: start or remove it%s", (int)url.n, url.p,
+            t->a->ssh.io ? ". If it runs, restart moat-ca.service, to copy its SSH host key" : "");
+    if (members_is_connected(t, m->id, &runs) != RC_OK || !runs)
         return NULL;
-    return step_printf(
-        s,
+    return turn_printf(
+        t,
         "is connected to the cluster, but does not answer this machine at %.*s: "
         "open its peer and client ports, or fix the SSH login and restart moat-ca.service",
         (int)url.n, url.p);
 }
 
 /* Check the URL that verifies its clients with the CAs of this role. */
-static const char *check_url(struct step *s, const struct ca_dir *ca, const struct pb_member *m,
+static const char *check_url(struct turn *t, const struct ca_dir *ca, const struct pb_member *m,
                              unsigned phase, enum ca_role role)
 {
     AUTO(probe_fini) struct probe seen = {0};
@@ -83,15 +83,15 @@ static const char *check_url(struct step *s, const struct ca_dir *ca, const stru
     if (!to.tls)
         return NULL;
     const struct probe_options opt = {.host = to.host, .out = &seen};
-    struct blocking_loop *loop = route_loop(s);
+    struct blocking_loop *loop = ssh_url_loop(t);
     probe_server(loop, &to, &opt);
-    if (!seen.handshake_done && loop != &s->a->loop) {
+    if (!seen.handshake_done && loop != &t->a->loop) {
         probe_fini(&seen);
         seen = (struct probe){0};
-        probe_server(&s->a->loop, &to, &opt);
+        probe_server(&t->a->loop, &to, &opt);
     }
     if (!seen.handshake_done)
-        return explain_silence(s, m, phase, url);
+        return explain_silence(t, m, phase, url);
     if (phase == ROTATION_PREPARE)
         return NULL;
     for (const struct ca *one = ca->cas; one < ca->cas + ca->cas_n; one++) {
@@ -108,15 +108,15 @@ static const char *check_url(struct step *s, const struct ca_dir *ca, const stru
     return NULL;
 }
 
-static const char *check_member(struct step *s, const struct ca_dir *ca, const struct pb_member *m,
+static const char *check_member(struct turn *t, const struct ca_dir *ca, const struct pb_member *m,
                                 unsigned phase)
 {
     CA_CALLER_SCOPE;
-    const char *why = m->peer_urls_n > 0 ? check_url(s, ca, m, phase, CA_ROLE_MEMBERS) : NULL;
+    const char *why = m->peer_urls_n > 0 ? check_url(t, ca, m, phase, CA_ROLE_MEMBERS) : NULL;
     if (!why && m->client_urls_n > 0)
-        why = check_url(s, ca, m, phase, CA_ROLE_TLS);
-    if (!why && phase != ROTATION_RETIRE && llabs(clock_offset_s(s, m)) > NEWCOMER_CLOCK_S_MAX)
-        why = step_printf(s,
+        why = check_url(t, ca, m, phase, CA_ROLE_TLS);
+    if (!why && phase != ROTATION_RETIRE && llabs(clock_offset_s(t, m)) > NEWCOMER_CLOCK_S_MAX)
+        why = turn_printf(t,
                           "and the CA's machine have clocks that differ by more than %d s: correct "
                           "the wrong clock",
                           NEWCOMER_CLOCK_S_MAX);
@@ -133,23 +133,23 @@ static bool is_recorded(struct machines list, const struct pb_member *member)
 
 /* A thief of the old CA can add members. --force does not wait for those, as long as the recorded
  * members are a quorum. */
-const char *rotation_check_members(struct step *s, const struct ca_dir *ca,
+const char *rotation_check_members(struct turn *t, const struct ca_dir *ca,
                                    const struct rotation_file *f)
 {
-    const struct machines list = machines_list(ca, &s->calls.arena);
-    const struct pb_member *end = s->members.members + s->members.members_n;
+    const struct machines list = machines_list(ca, &t->calls.arena);
+    const struct pb_member *end = t->members.members + t->members.members_n;
     const char *all = "";
     size_t voters = 0;
-    for (const struct pb_member *m = s->members.members; m < end; m++)
+    for (const struct pb_member *m = t->members.members; m < end; m++)
         voters += !m->is_learner && is_recorded(list, m);
-    for (const struct pb_member *m = s->members.members; m < end; m++) {
-        if (f->force && 2 * voters > s->a->voters && !is_recorded(list, m))
+    for (const struct pb_member *m = t->members.members; m < end; m++) {
+        if (f->force && 2 * voters > t->a->voters && !is_recorded(list, m))
             continue;
-        const char *why = check_member(s, ca, m, f->phase);
-        const char *name = m->name.n > 0 ? arena_string(&s->calls.arena, m->name)
-                                         : step_printf(s, "%" PRIx64, m->id);
+        const char *why = check_member(t, ca, m, f->phase);
+        const char *name = m->name.n > 0 ? arena_string(&t->calls.arena, m->name)
+                                         : turn_printf(t, "%" PRIx64, m->id);
         if (why)
-            all = step_printf(s, "%s%sthe member %s %s", all, *all ? "; " : "", name, why);
+            all = turn_printf(t, "%s%sthe member %s %s", all, *all ? "; " : "", name, why);
     }
     return all;
 }
@@ -166,34 +166,34 @@ static bool is_confirmation(const struct ca_dir *ca, const struct issued *own, s
     return false;
 }
 
-enum rc rotation_check_clients(struct step *s, const struct ca_dir *ca, struct rotation_file *f)
+enum rc rotation_check_clients(struct turn *t, const struct ca_dir *ca, struct rotation_file *f)
 {
-    const struct rotation_clients list = rotation_list(ca, f, (struct texts){0}, &s->calls.arena);
+    const struct rotation_clients list = rotation_list(ca, f, (struct texts){0}, &t->calls.arena);
     struct pb_range_response keys = {0};
-    enum rc rc = calls_get_prefix(&s->calls, MAILBOX_RENEWED_PREFIX, false, &keys);
+    enum rc rc = calls_get_prefix(&t->calls, MAILBOX_RENEWED_PREFIX, false, &keys);
     for (const struct rotation_client *c = list.v; c < list.v + list.n && rc == RC_OK; c++) {
         if (c->confirmed || (c->fate != ROTATION_UNCONFIRMED && c->fate != ROTATION_MISSED))
             continue;
-        const char *key = step_printf(s, MAILBOX_RENEWED_PREFIX "%.*s", MACHINE_ID_LEN, c->id);
+        const char *key = turn_printf(t, MAILBOX_RENEWED_PREFIX "%.*s", MACHINE_ID_LEN, c->id);
         struct slice text = calls_find(&keys, key).value;
         bool confirmed = text.n > 0 && is_confirmation(ca, c->cert, text);
-        rc = accounts_lend_key(&s->calls, c->user, key, !confirmed);
+        rc = accounts_lend_key(&t->calls, c->user, key, !confirmed);
         if (rc == RC_OK && confirmed)
-            f->confirmed = step_printf(s, "%s%s ", f->confirmed, c->cert->key->hash);
+            f->confirmed = turn_printf(t, "%s%s ", f->confirmed, c->cert->key->hash);
     }
-    return calls_explain(&s->calls, rc, "collect the clients' confirmations", s->err);
+    return calls_explain(&t->calls, rc, "collect the clients' confirmations", t->err);
 }
 
-enum rc rotation_forget_clients(struct step *s, const struct ca_dir *ca)
+enum rc rotation_forget_clients(struct turn *t, const struct ca_dir *ca)
 {
-    const struct machines list = machines_list(ca, &s->calls.arena);
+    const struct machines list = machines_list(ca, &t->calls.arena);
     enum rc rc = RC_OK;
     for (const struct machine *m = list.v; m < list.v + list.n && rc == RC_OK; m++)
         if (m->client)
             rc = accounts_lend_key(
-                &s->calls, m->user,
-                step_printf(s, MAILBOX_RENEWED_PREFIX "%.*s", MACHINE_ID_LEN, m->id), false);
+                &t->calls, m->user,
+                turn_printf(t, MAILBOX_RENEWED_PREFIX "%.*s", MACHINE_ID_LEN, m->id), false);
     if (rc == RC_OK)
-        rc = calls_delete(&s->calls, MAILBOX_RENEWED_PREFIX, true);
-    return calls_explain(&s->calls, rc, "delete the clients' confirmations", s->err);
+        rc = calls_delete(&t->calls, MAILBOX_RENEWED_PREFIX, true);
+    return calls_explain(&t->calls, rc, "delete the clients' confirmations", t->err);
 }

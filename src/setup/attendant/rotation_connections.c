@@ -8,7 +8,7 @@
 #include <stdlib.h>
 
 struct search {
-    struct step *s;
+    struct turn *s;
     const struct ca_dir *ca;
     struct rotation_clients clients;
     const char *lines[TEXTS_MAX];
@@ -46,7 +46,7 @@ static void add_link(struct search *q, const struct pb_client_link *link)
     const struct slice host = url_split_host(link->address).name;
     if (!i || q->lines_n == ARRAY_LEN(q->lines))
         return;
-    const char *line = step_printf(q->s, "%s %s", rotation_holder(i),
+    const char *line = turn_printf(q->s, "%s %s", rotation_holder(i),
                                    host.n > 0 ? arena_string(&q->s->calls.arena, host) : "local");
     if (!texts_contain((struct texts){q->lines, q->lines_n}, line))
         q->lines[q->lines_n++] = line;
@@ -79,18 +79,18 @@ static int by_text(const void *a, const void *b)
     return strcmp(*(const char *const *)a, *(const char *const *)b);
 }
 
-const char *rotation_find_connections(struct step *s, const struct ca_dir *ca,
+const char *rotation_find_connections(struct turn *t, const struct ca_dir *ca,
                                       struct rotation_file *f)
 {
-    struct arena *arena = &s->calls.arena;
+    struct arena *arena = &t->calls.arena;
     const char *gap = "";
     f->connected = (struct texts){0};
-    struct search q = {s, ca, rotation_list(ca, f, (struct texts){0}, arena)};
-    for (size_t k = 0; k < s->members.members_n; k++) {
-        const struct pb_member *m = &s->members.members[k];
+    struct search q = {t, ca, rotation_list(ca, f, (struct texts){0}, arena)};
+    for (size_t k = 0; k < t->members.members_n; k++) {
+        const struct pb_member *m = &t->members.members[k];
         const char *why = m->client_urls_n > 0 ? ask_member(&q, m) : NULL;
         if (why && !*gap)
-            gap = step_printf(s, "the member %s %s", arena_string(arena, m->name), why);
+            gap = turn_printf(t, "the member %s %s", arena_string(arena, m->name), why);
     }
     qsort(q.lines, q.lines_n, sizeof(*q.lines), by_text);
     for (size_t k = 0; k < q.lines_n; k++)

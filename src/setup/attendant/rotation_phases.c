@@ -4,7 +4,7 @@
 #include "pki/ca/issue.h"
 #include "pki/ca/rotate.h"
 #include "setup/attendant/inner.h"
-#include "setup/authority/custody.h"
+#include "setup/authority/trust_update.h"
 
 #include <unistd.h>
 
@@ -14,10 +14,10 @@
 
 /* ---- Actions ---- */
 
-static const char *find_old_issuer(struct step *s, const struct ca_dir *ca)
+static const char *find_old_issuer(struct turn *t, const struct ca_dir *ca)
 {
-    for (size_t k = 0; k < s->members.members_n; k++) {
-        const char *name = arena_string(&s->calls.arena, s->members.members[k].name);
+    for (size_t k = 0; k < t->members.members_n; k++) {
+        const char *name = arena_string(&t->calls.arena, t->members.members[k].name);
         const struct issued *i = ca_renewable(ca, ca_find(ca, name));
         const struct ca *by = ca_is_valid(ca, i) ? ca_issuer_of(ca, i) : NULL;
         if (by && by->role == CA_ROLE_MEMBERS && !by->retired && rotation_is_old(ca, by) &&
@@ -29,28 +29,28 @@ static const char *find_old_issuer(struct step *s, const struct ca_dir *ca)
 
 /* Make the next change that the phase needs in the record. Returns RC_END if there is none. If
  * `write` is not set, only find out whether there is one. */
-static enum rc change_record(struct step *s, struct ca_dir *ca, unsigned phase, bool write)
+static enum rc change_record(struct turn *t, struct ca_dir *ca, unsigned phase, bool write)
 {
     static const unsigned signs_from[CA_ROLE_COUNT] = {ROTATION_CLIENTS, ROTATION_ISSUERS};
     for (const struct ca *one = ca->cas; one < ca->cas + ca->cas_n; one++) {
         bool old = rotation_is_old(ca, one);
         if (!old && !one->signs && phase >= signs_from[one->role])
-            return write ? rotation_switch(ca, one->role, s->err) : RC_OK;
+            return write ? rotation_switch(ca, one->role, t->err) : RC_OK;
         if (old && !one->retired && phase == ROTATION_RETIRE)
             return write ? ca_log_event(ca, &(struct event){.kind = EVENT_RETIRE, .ca = one->id},
-                                        s->err)
+                                        t->err)
                          : RC_OK;
     }
-    const char *member = phase == ROTATION_ISSUERS ? find_old_issuer(s, ca) : NULL;
+    const char *member = phase == ROTATION_ISSUERS ? find_old_issuer(t, ca) : NULL;
     if (!member)
         return RC_END;
-    return write ? ca_renew(ca, member, false, s->err) : RC_OK;
+    return write ? ca_renew(ca, member, false, t->err) : RC_OK;
 }
 
 /* Such a client is not revoked, because an operator may have given it the new CAs by hand. */
-static enum rc note_missed(struct step *s, struct ca_dir *ca, const struct rotation_file *f)
+static enum rc note_missed(struct turn *t, struct ca_dir *ca, const struct rotation_file *f)
 {
-    const struct rotation_clients list = rotation_list(ca, f, (struct texts){0}, &s->calls.arena);
+    const struct rotation_clients list = rotation_list(ca, f, (struct texts){0}, &t->calls.arena);
     enum rc rc = RC_OK;
     for (const struct rotation_client *c = list.v; c < list.v + list.n && rc == RC_OK; c++) {
         if (c->fate != ROTATION_READY && c->fate != ROTATION_UNCONFIRMED)
@@ -60,70 +60,70 @@ static enum rc note_missed(struct step *s, struct ca_dir *ca, const struct rotat
         note.key = key->hash;
         note.missed = !c->confirmed;
         if (note.missed != key->note.missed)
-            rc = ca_key_note(ca, note, s->err);
+            rc = ca_key_note(ca, note, t->err);
     }
     return rc;
 }
 
-static enum rc update_record(struct step *s, const struct rotation_file *f)
+static enum rc update_record(struct turn *t, const struct rotation_file *f)
 {
     struct ca_dir ca;
-    enum rc rc = step_open_ca(s, &ca);
+    enum rc rc = turn_open_ca(t, &ca);
     if (rc == RC_OK && f->phase == ROTATION_RETIRE)
-        rc = note_missed(s, &ca, f);
+        rc = note_missed(t, &ca, f);
     while (rc == RC_OK)
-        rc = change_record(s, &ca, f->phase, true);
-    return step_close_ca(s, &ca, rc == RC_END ? RC_OK : rc);
+        rc = change_record(t, &ca, f->phase, true);
+    return turn_close_ca(t, &ca, rc == RC_END ? RC_OK : rc);
 }
 
-enum rc rotation_cancel_tokens(struct step *s, const struct ca_dir *ca)
+enum rc rotation_cancel_tokens(struct turn *t, const struct ca_dir *ca)
 {
     enum rc rc = RC_OK;
-    for (size_t k = 0; k < s->list.n && rc == RC_OK; k++) {
-        struct invitation *i = &s->list.v[k];
+    for (size_t k = 0; k < t->list.n && rc == RC_OK; k++) {
+        struct invitation *i = &t->list.v[k];
         const struct issued *cert =
-            ca_find(ca, step_printf(s, ACCOUNTS_INVITATION_PREFIX "%s", i->id));
+            ca_find(ca, turn_printf(t, ACCOUNTS_INVITATION_PREFIX "%s", i->id));
         if (i->state != INVITATION_OPEN || i->cancelled || !cert ||
             !rotation_is_old(ca, ca_issuer_of(ca, cert)))
             continue;
         i->cancelled = true;
-        rc = step_note(s, i, "The token %s is from a CA that is being replaced: create another.",
+        rc = turn_note(t, i, "The token %s is from a CA that is being replaced: create another.",
                        i->id);
     }
     return rc;
 }
 
 /* Returns false if the directory has no signed bundle without the old CAs. */
-static bool pin_final_bundle(struct step *s, const struct ca_dir *ca)
+static bool pin_final_bundle(struct turn *t, const struct ca_dir *ca)
 {
     AUTO(buf_fini) struct buf text = {0};
-    const char *path = step_printf(s, "%s/" CUSTODY_FINAL_FILE, ca->dir);
+    const char *path = turn_printf(t, "%s/" TRUST_UPDATE_FINAL_FILE, ca->dir);
     struct trust_bundle pin;
     struct trust_bundle final;
-    if (trust_read(ca->dir, &s->calls.arena, &pin, NULL) != RC_OK || !pin.pem)
+    if (trust_read(ca->dir, &t->calls.arena, &pin, NULL) != RC_OK || !pin.pem)
         return false;
     if (strcmp(pin.members, ca_signer(ca, CA_ROLE_MEMBERS)->pem) == 0)
         return true;
     return atomic_file_read(path, &text, NULL) == RC_OK &&
-           trust_parse(buf_slice(&text), &s->calls.arena, &final, NULL) == RC_OK &&
+           trust_parse(buf_slice(&text), &t->calls.arena, &final, NULL) == RC_OK &&
            trust_check_next(&pin, SLICE_LIT(""), &final, NULL) == RC_OK &&
-           rotation_replace_file(s, ca, TRUST_FILE, buf_slice(&text)) == RC_OK;
+           rotation_replace_file(t, ca, TRUST_FILE, buf_slice(&text)) == RC_OK;
 }
 
 /* ---- Waiting ---- */
 
-static const char *check_grace(struct step *s, const struct ca_dir *ca, struct rotation_file *f)
+static const char *check_grace(struct turn *t, const struct ca_dir *ca, struct rotation_file *f)
 {
-    const struct rotation_clients list = rotation_list(ca, f, (struct texts){0}, &s->calls.arena);
+    const struct rotation_clients list = rotation_list(ca, f, (struct texts){0}, &t->calls.arena);
     const int64_t end_s = f->reissued_s + f->grace_s;
     char end[EVENT_TIME_LEN + 1];
     event_time(end_s, end);
-    f->blocked = s->now_s >= end_s;
+    f->blocked = t->now_s >= end_s;
     if (!f->blocked)
-        return step_printf(s, "the grace period lasts until %s", end);
+        return turn_printf(t, "the grace period lasts until %s", end);
     for (const struct rotation_client *c = list.v; c < list.v + list.n && f->force; c++)
         if (c->fate == ROTATION_UNCONFIRMED && !c->confirmed && c->on_member &&
-            s->now_s < end_s + ROTATION_EXTRA_S)
+            t->now_s < end_s + ROTATION_EXTRA_S)
             return "the members' own clients are about to renew";
     if (list.count[ROTATION_UNCONFIRMED] + list.count[ROTATION_BY_HAND] == 0 || f->force)
         return "";
@@ -136,80 +136,80 @@ static const char *check_grace(struct step *s, const struct ca_dir *ca, struct r
 }
 
 /* Set f->waits_for, which is "" if the phase is complete. */
-static enum rc check_phase(struct step *s, const struct ca_dir *ca, struct rotation_file *f)
+static enum rc check_phase(struct turn *t, const struct ca_dir *ca, struct rotation_file *f)
 {
     enum rc rc = RC_OK;
     f->waits_for = "";
     f->blocked = true;
-    if (f->phase == ROTATION_PREPARE || (f->phase == ROTATION_RETIRE && !pin_final_bundle(s, ca)))
+    if (f->phase == ROTATION_PREPARE || (f->phase == ROTATION_RETIRE && !pin_final_bundle(t, ca)))
         f->waits_for = REPEAT;
     else if (f->phase < ROTATION_RETIRE)
-        rc = rotation_check_clients(s, ca, f);
+        rc = rotation_check_clients(t, ca, f);
     /* `moat pki renew --keep` can add a client after the clients' phase. */
     const bool awaits_clients = f->phase == ROTATION_CLIENTS || f->phase == ROTATION_ISSUERS;
     const char *gap = "";
     if (!awaits_clients)
         f->connected = (struct texts){0};
     else
-        gap = rotation_find_connections(s, ca, f);
+        gap = rotation_find_connections(t, ca, f);
     if (awaits_clients)
-        f->waits_for = check_grace(s, ca, f);
+        f->waits_for = check_grace(t, ca, f);
     if (rc == RC_OK && f->phase == ROTATION_ISSUERS)
-        rc = rotation_cancel_tokens(s, ca);
+        rc = rotation_cancel_tokens(t, ca);
     if (rc == RC_OK && !*f->waits_for)
-        f->waits_for = rotation_check_members(s, ca, f);
+        f->waits_for = rotation_check_members(t, ca, f);
     if (!*f->waits_for && !f->force)
         f->waits_for = gap;
     return rc;
 }
 
-static enum rc finish(struct step *s, const struct ca_dir *ca)
+static enum rc finish(struct turn *t, const struct ca_dir *ca)
 {
-    enum rc rc = rotation_forget_clients(s, ca);
+    enum rc rc = rotation_forget_clients(t, ca);
     if (rc != RC_OK)
         return rc;
-    (void)unlink(step_printf(s, "%s/" ROTATION_FILE, ca->dir));
-    step_report(s, "The rotation of the CAs has finished. " ROTATION_NEW_SNAPSHOT);
+    (void)unlink(turn_printf(t, "%s/" ROTATION_FILE, ca->dir));
+    turn_report(t, "The rotation of the CAs has finished. " ROTATION_NEW_SNAPSHOT);
     return RC_OK;
 }
 
-static enum rc advance(struct step *s, struct rotation_file *f, bool *changed)
+static enum rc advance(struct turn *t, struct rotation_file *f, bool *changed)
 {
     AUTO(ca_close) struct ca_dir ca;
-    enum rc rc = step_read_ca(s, &ca);
-    if (rc == RC_OK && change_record(s, &ca, f->phase, false) == RC_OK) {
+    enum rc rc = turn_read_ca(t, &ca);
+    if (rc == RC_OK && change_record(t, &ca, f->phase, false) == RC_OK) {
         *changed = true;
-        return update_record(s, f);
+        return update_record(t, f);
     }
-    /* The clients' certificates were published earlier in this step. */
+    /* The clients' certificates were published earlier in this turn. */
     if (f->phase == ROTATION_CLIENTS && f->reissued_s == 0)
         f->reissued_s = calls_now_s();
     if (rc == RC_OK) /* under the lock, no member is added */
-        rc = step_list_members(s);
+        rc = turn_list_members(t);
     if (rc == RC_OK)
-        rc = check_phase(s, &ca, f);
+        rc = check_phase(t, &ca, f);
     if (rc != RC_OK)
         return rc;
     if (!*f->waits_for && f->phase == ROTATION_RETIRE)
-        return finish(s, &ca);
+        return finish(t, &ca);
     if (!*f->waits_for) {
         f->blocked = false;
-        step_report(s, "The rotation of the CAs enters the phase \"%s\".",
+        turn_report(t, "The rotation of the CAs enters the phase \"%s\".",
                     rotation_phases[++f->phase]);
     }
-    return rotation_file_write(s, &ca, f, changed);
+    return rotation_file_write(t, &ca, f, changed);
 }
 
-enum rc rotation_attend(struct step *s)
+enum rc rotation_attend(struct turn *t)
 {
-    struct attendant *a = s->a;
+    struct attendant *a = t->a;
     struct rotation_file f;
     bool changed = false;
-    if (s->lock_fd < 0 || blocking_now_ns() < a->rotation_due_ns)
+    if (t->lock_fd < 0 || blocking_now_ns() < a->rotation_due_ns)
         return RC_OK;
-    enum rc rc = rotation_file_read(a->opt.dir, &s->calls.arena, &f, s->err);
+    enum rc rc = rotation_file_read(a->opt.dir, &t->calls.arena, &f, t->err);
     if (rc == RC_OK && f.phase != ROTATION_NONE)
-        rc = advance(s, &f, &changed);
+        rc = advance(t, &f, &changed);
     if (rc != RC_OK || changed || f.phase == ROTATION_NONE)
         a->rotation_pause_ms = 0;
     else if (a->rotation_pause_ms < PAUSE_MS_MAX)

@@ -4,38 +4,38 @@
 #include "pki/ca/machines.h"
 #include "pki/ca/rotate.h"
 #include "setup/attendant/inner.h"
-#include "setup/authority/custody.h"
+#include "setup/authority/trust_update.h"
 
 #include <unistd.h>
 
 #define RECENT_S 600
 
-enum rc rotation_replace_file(struct step *s, const struct ca_dir *ca, const char *name,
+enum rc rotation_replace_file(struct turn *t, const struct ca_dir *ca, const char *name,
                               struct slice text)
 {
     AUTO(ca_close) struct ca_dir locked = {.record.fd = -1};
-    const char *path = step_printf(s, "%s/%s", ca->dir, name);
-    enum rc rc = ca->record.fd < 0 ? step_open_ca(s, &locked) : RC_OK;
-    return rc == RC_OK ? atomic_file_write(path, text, ATOMIC_FILE_PUBLIC, s->err) : rc;
+    const char *path = turn_printf(t, "%s/%s", ca->dir, name);
+    enum rc rc = ca->record.fd < 0 ? turn_open_ca(t, &locked) : RC_OK;
+    return rc == RC_OK ? atomic_file_write(path, text, ATOMIC_FILE_PUBLIC, t->err) : rc;
 }
 
-enum rc rotation_file_write(struct step *s, const struct ca_dir *ca, const struct rotation_file *f,
+enum rc rotation_file_write(struct turn *t, const struct ca_dir *ca, const struct rotation_file *f,
                             bool *changed)
 {
     AUTO(buf_fini) struct buf old = {0};
     AUTO(buf_fini) struct buf text = {0};
-    const char *path = step_printf(s, "%s/" ROTATION_FILE, s->a->opt.dir);
+    const char *path = turn_printf(t, "%s/" ROTATION_FILE, t->a->opt.dir);
     fields_write(rotation_file_fields, f, &text);
     if (atomic_file_read(path, &old, NULL) == RC_OK && slice_eq(buf_slice(&old), buf_slice(&text)))
         return RC_OK;
     *changed = true;
-    return rotation_replace_file(s, ca, ROTATION_FILE, buf_slice(&text));
+    return rotation_replace_file(t, ca, ROTATION_FILE, buf_slice(&text));
 }
 
 /* A rotation leaves its final bundle behind, and signing any later bundle deletes that file. */
 bool rotation_is_recent(const struct ca_dir *ca)
 {
-    AUTO(mem_free_at) char *final = ca_path(ca, CUSTODY_FINAL_FILE);
+    AUTO(mem_free_at) char *final = ca_path(ca, TRUST_UPDATE_FINAL_FILE);
     const struct ca *old = ca->cas;
     for (const struct ca *one = ca->cas; one < ca->cas + ca->cas_n; one++)
         old = rotation_is_old(ca, one) ? one : old;

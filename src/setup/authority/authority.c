@@ -14,9 +14,9 @@
 #include "pki/trust/route.h"
 #include "setup/authority/accounts.h"
 #include "setup/authority/cluster_file.h"
-#include "setup/authority/custody.h"
 #include "setup/authority/grant.h"
 #include "setup/authority/issuers.h"
+#include "setup/authority/trust_update.h"
 #include "setup/mailbox/newcomer.h"
 #include "setup/mailbox/token.h"
 #include "setup/profile/profile.h"
@@ -120,7 +120,7 @@ static enum rc check_same_cluster(const struct ca_dir *ca, const struct authorit
                        "the member %s was revoked by the CA in %s. To add this machine to that "
                        "cluster again, run: moat invite --member --ca-dir %s",
                        opt->name, opt->dir, word);
-    if (own || opt->refounded || !authority_exists(opt->dir))
+    if (own || opt->restored_cluster || !authority_exists(opt->dir))
         return RC_OK;
     return err_set(err, RC_EXISTS,
                    "%s is the CA of an existing cluster. To create another cluster, move that "
@@ -159,7 +159,7 @@ static enum rc issue_first(struct ca_dir *ca, const struct authority_options *op
     if (rc == RC_OK)
         rc = issuers_update(ca, &made, err);
     if (rc == RC_OK && opt->recovery)
-        rc = custody_sign(ca, opt->recovery, 0, err);
+        rc = trust_update_sign(ca, opt->recovery, 0, err);
     if (rc == RC_OK)
         rc = grant_add_host(ca, g, true, err);
     return rc == RC_OK ? ca_finish(ca, err) : rc;

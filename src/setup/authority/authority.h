@@ -26,8 +26,9 @@ struct authority_options {
     const char *ssh_host;
     const struct pki_key *issuer_key;
     const struct pki_key *client_key; /* the key of the user root */
-    bool refounded;     /* the directory is an earlier cluster's (setup/authority/refound.h) */
-    struct texts names; /* that all members share (setup/authority/issuers.h) */
+    bool
+        restored_cluster; /* the directory is an earlier cluster's (setup/authority/restore_ca.h) */
+    struct texts names;   /* that all members share (setup/authority/issuers.h) */
     const struct recovery_key *recovery; /* signs the first trust bundle; NULL for none */
 };
 

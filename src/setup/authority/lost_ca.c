@@ -46,7 +46,7 @@ static enum rc write_file(const char *dir, const char *name, struct slice text, 
     return atomic_file_write(path, text, ATOMIC_FILE_SECRET, err);
 }
 
-enum rc lost_ca_open(struct ca_dir *ca, const char *dir, const struct ca_remains *from,
+enum rc lost_ca_open(struct ca_dir *ca, const char *dir, const struct recovery_input *from,
                      struct err *err)
 {
     AUTO(arena_fini) struct arena arena = {0};
@@ -88,8 +88,8 @@ static enum rc mark_lost(struct ca_dir *ca, const struct ca *old, struct slice c
 }
 
 /* Servers find a CA by its name, and the names of all earlier CAs may not be known. */
-enum rc lost_ca_replace(struct ca_dir *ca, const struct ca_remains *from, const char *passphrase,
-                        struct err *err)
+enum rc lost_ca_replace(struct ca_dir *ca, const struct recovery_input *from,
+                        const char *passphrase, struct err *err)
 {
     const struct machines list = machines_list(ca, &ca->arena);
     enum rc rc = RC_OK;

@@ -1,13 +1,13 @@
 lib = static_library(folder.underscorify(), files(
   'accounts.c',
   'authority.c',
-  'ca_remains.c',
   'cluster_file.c',
-  'custody.c',
   'forwarding.c',
   'grant.c',
   'issuers.c',
   'lost_ca.c',
-  'refound.c',
+  'recovery_input.c',
+  'restore_ca.c',
   'rotation_file.c',
+  'trust_update.c',
 ), kwargs: folder_options)

@@ -4,7 +4,7 @@
 
 static enum dir_state classify_init(const struct dir_facts *f)
 {
-    switch (f->step) {
+    switch (f->progress) {
     case PLAN_NONE:
         return DIR_UNUSED;
     case PLAN_BEGUN:
@@ -17,7 +17,7 @@ static enum dir_state classify_init(const struct dir_facts *f)
         return DIR_INIT_MEMBER;
     case PLAN_JOINED:
     case PLAN_FAILED:
-    case PLAN_STEPS:
+    case PLAN_PROGRESS_COUNT:
     default:
         return DIR_IMPOSSIBLE;
     }
@@ -25,7 +25,7 @@ static enum dir_state classify_init(const struct dir_facts *f)
 
 static enum dir_state classify_join(const struct dir_facts *f)
 {
-    switch (f->step) {
+    switch (f->progress) {
     case PLAN_BEGUN:
         return DIR_JOIN_BEGUN;
     case PLAN_CONFIGURED:
@@ -38,7 +38,7 @@ static enum dir_state classify_join(const struct dir_facts *f)
     case PLAN_NONE:
     case PLAN_ADOPTING:
     case PLAN_STAGED:
-    case PLAN_STEPS:
+    case PLAN_PROGRESS_COUNT:
     default:
         return DIR_IMPOSSIBLE;
     }
@@ -69,14 +69,14 @@ static bool has_other_source(const struct init_facts *f, enum dir_state state)
         return false;
     if (f->command_restores)
         return !f->same_source;
-    return f->plan_restores && (f->dir.step == PLAN_BEGUN || f->dir.step == PLAN_ADOPTING);
+    return f->plan_restores && (f->dir.progress == PLAN_BEGUN || f->dir.progress == PLAN_ADOPTING);
 }
 
 struct dir_decision dir_decide_init(const struct init_facts *f)
 {
     const enum dir_state state = dir_classify(&f->dir);
     if (has_other_source(f, state)) {
-        bool unfinished = f->plan_restores && f->dir.step != PLAN_DONE;
+        bool unfinished = f->plan_restores && f->dir.progress != PLAN_DONE;
         return (struct dir_decision){unfinished ? DIR_REFUSE_OTHER_RESTORE
                                                 : DIR_REFUSE_RESTORE_MEMBER};
     }

@@ -9,7 +9,7 @@
 #include <stdbool.h>
 
 /* How far the setup has come, as setup.json records it. */
-enum plan_step {
+enum plan_progress {
     PLAN_NONE,       /* nothing is stored */
     PLAN_BEGUN,      /* the files in the member's directories belong to this plan */
     PLAN_ADOPTING,   /* the CA exists, and init is changing the new or adopted data */
@@ -18,11 +18,11 @@ enum plan_step {
     PLAN_JOINED,     /* the member has caught up; the inviter may not know that join has finished */
     PLAN_DONE,
     PLAN_FAILED, /* the cluster has removed the newcomer again, so its data is worthless */
-    PLAN_STEPS
+    PLAN_PROGRESS_COUNT
 };
 
 struct dir_facts {
-    enum plan_step step;
+    enum plan_progress progress;
     bool is_join;       /* the plan names an invitation, so `moat join` has written it */
     bool has_member_id; /* the plan names the member that the data belongs to */
     bool has_data;      /* the data directory has a database or a WAL */

@@ -33,7 +33,7 @@ static struct leave_decision decide_cluster(const struct leave_facts *f)
 struct leave_decision leave_decide(const struct leave_facts *f)
 {
     struct leave_decision d = decide_cluster(f);
-    const bool is_complete = f->dir.step == PLAN_JOINED || f->dir.step == PLAN_DONE;
+    const bool is_complete = f->dir.progress == PLAN_JOINED || f->dir.progress == PLAN_DONE;
     if (d.objection != LEAVE_NO_OBJECTION)
         return d;
     /* A machine with a new address looks the same as a copy whose original is switched off. */

@@ -20,7 +20,7 @@ struct leave_facts {
     bool holds_ca; /* this machine has the cluster's CA, and no other copy has superseded it */
     /* The other facts are needed only if dir_is_startable is true. */
     enum leave_listing listing;
-    enum whereabouts location;
+    enum member_location location;
     size_t other_voters, other_voters_up; /* with LEAVE_LISTED */
     bool has_lost_address;                /* this machine no longer has the member's address */
     bool knows_no_other_member;           /* according to the plan and the client directory */

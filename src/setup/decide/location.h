@@ -5,7 +5,7 @@
 #ifndef MOAT_SETUP_DECIDE_LOCATION_H
 #define MOAT_SETUP_DECIDE_LOCATION_H
 
-enum whereabouts {
+enum member_location {
     RUNS_HERE,
     RUNS_UNSEEN, /* the member is stopped or cut off, here or on another machine */
     RUNS_ELSEWHERE,

@@ -17,7 +17,7 @@ struct move_facts {
     bool over_ssh;       /* the members connect through SSH */
     bool has_ca;         /* this machine has a CA that the command can use */
     /* The other facts are needed only if another member votes. */
-    enum whereabouts location;
+    enum member_location location;
     bool is_learner;
     size_t other_voters, other_voters_up;
 };

@@ -1,5 +1,5 @@
 lib = static_library(folder.underscorify(), files(
-  'greeting.c',
+  'first_contact.c',
   'identity.c',
   'message.c',
   'newcomer.c',

@@ -8,7 +8,7 @@
 #include "core/x509/request.h"
 #include "etcd/client/calls.h"
 #include "pki/ca/event.h"
-#include "setup/mailbox/greeting.h"
+#include "setup/mailbox/first_contact.h"
 #include "setup/mailbox/identity.h"
 #include "wire/mailbox.h"
 
@@ -78,7 +78,7 @@ static struct tls *new_tls(const struct newcomer *n, const char *protocols, stru
 static enum rc greet(struct newcomer *n, size_t *answered, struct err *err)
 {
     struct tls *tls = new_tls(n, "http/1.1", err);
-    enum rc rc = tls ? greeting_send(n->loop, n->token, tls, answered, err) : RC_MALFORMED;
+    enum rc rc = tls ? first_contact_send(n->loop, n->token, tls, answered, err) : RC_MALFORMED;
     tls_destroy(tls);
     return rc;
 }
@@ -113,7 +113,7 @@ static enum rc explain(struct newcomer *n, const struct calls *c, enum rc rc, st
 {
     struct err why = {0};
     if (rc == RC_PERMISSION)
-        return greeting_explain_spent(n->token, err);
+        return first_contact_explain_spent(n->token, err);
     if (rc != RC_TIMEOUT)
         return calls_explain(c, rc, "use the invitation's mailbox", err);
     rc = reconnect(n, &why);

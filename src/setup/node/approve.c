@@ -6,7 +6,7 @@
 #include "pki/ca/owner.h"
 #include "pki/trust/install.h"
 #include "setup/node/node.h"
-#include "setup/node/siblings.h"
+#include "setup/node/user_members.h"
 #include "setup/profile/renew.h"
 
 #include <limits.h>
@@ -54,8 +54,8 @@ static enum rc find_dirs(struct setup *s, const char *cluster, struct texts *mem
                          struct texts *clients)
 {
     AUTO(pki_list_fini) struct pki_list dirs = {0};
-    struct siblings all = {0};
-    enum rc rc = siblings_list_members(s, &all);
+    struct user_members all = {0};
+    enum rc rc = user_members_select(s, &all);
     for (size_t i = 0; i < all.n && rc == RC_OK; i++) {
         AUTO(node_close) struct node n = {0};
         rc = node_find(&n, s, all.v[i].dir_name);

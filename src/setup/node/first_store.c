@@ -2,8 +2,9 @@
 
 #include "setup/authority/accounts.h"
 #include "setup/connect/connection.h"
+#include "setup/node/data.h"
+#include "setup/node/paths.h"
 #include "setup/node/preflight.h"
-#include "setup/node/store.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -38,8 +39,8 @@ enum rc first_store_fork(struct first_store *f, struct node *n)
         setup_text(s, "--initial-cluster-token=%s", p->cluster_token)};
     enum conf_action action;
     *f = (struct first_store){0};
-    store_await_unlocked(n);
-    enum rc rc = store_delete(n, staging_dir(n));
+    node_data_await_unlocked(n);
+    enum rc rc = path_delete(n, staging_dir(n));
     if (rc == RC_OK)
         rc = conf_load(ARRAY_LEN(argv), argv, (char *const[]){NULL}, &f->conf, &action, &s->err);
     if (rc != RC_OK)
@@ -118,7 +119,7 @@ static enum rc check_adoptable(struct session *c)
 
 enum rc first_store_check_adoption(struct node *n)
 {
-    const struct inspect_summary found = store_summarize(n);
+    const struct inspect_summary found = node_data_summarize(n);
     if (found.members > 1)
         return refuse_cluster(n, found.members);
     return found.auth_enabled ? refuse_auth(n) : RC_OK;
@@ -128,7 +129,7 @@ enum rc first_store_check_adoption(struct node *n)
 static enum rc check_owner(struct node *n)
 {
     struct setup *s = n->s;
-    const char *home = store_home(n);
+    const char *home = node_data_path(n);
     const char *const paths[] = {n->places.data, home, setup_text(s, "%s/db", home),
                                  setup_text(s, "%s/wal", home)};
     const char *denied = NULL;
@@ -219,6 +220,6 @@ enum rc first_store_install(struct node *n)
     bool pending = access(prepared, F_OK) == 0;
     enum rc rc = pending ? preflight_clear_data(n) : RC_OK;
     if (rc == RC_OK && pending)
-        rc = store_rename(n, prepared, store_home(n));
-    return rc == RC_OK ? store_delete(n, staging_dir(n)) : rc;
+        rc = path_rename(n, prepared, node_data_path(n));
+    return rc == RC_OK ? path_delete(n, staging_dir(n)) : rc;
 }

@@ -9,20 +9,21 @@
 #include "setup/authority/issuers.h"
 #include "setup/node/ca_home.h"
 #include "setup/node/config.h"
+#include "setup/node/data.h"
 #include "setup/node/host.h"
 #include "setup/node/image.h"
 #include "setup/node/init_key.h"
 #include "setup/node/init_steps.h"
-#include "setup/node/leftovers.h"
+#include "setup/node/leave_marker.h"
 #include "setup/node/membership.h"
 #include "setup/node/move.h"
+#include "setup/node/paths.h"
 #include "setup/node/preflight.h"
 #include "setup/node/server.h"
-#include "setup/node/siblings.h"
 #include "setup/node/ssh.h"
 #include "setup/node/ssh_publish.h"
-#include "setup/node/store.h"
 #include "setup/node/takeover.h"
+#include "setup/node/user_members.h"
 #include "setup/service/child.h"
 
 #include <fcntl.h>
@@ -53,14 +54,14 @@ static enum rc read_passphrase(struct init *c)
 
 static enum rc open_node(struct init *c)
 {
-    struct siblings all;
+    struct user_members all;
     const char *name;
     enum rc rc = host_choose_name(&c->s, &name);
     if (rc == RC_OK)
-        rc = siblings_list(&all, &c->s);
+        rc = user_members_list(&all, &c->s);
     if (rc != RC_OK)
         return rc;
-    const struct sibling *first = siblings_find(&all, "");
+    const struct user_member *first = user_members_find(&all, "");
     bool resumes = first && !c->s.options.name;
     return node_open(&c->n, &c->s, resumes ? first->dir_name : name);
 }
@@ -114,8 +115,8 @@ static enum rc decide_new_ca(struct init *c)
     const char *dir = n->plan.ca_dir;
     c->new_ca =
         dir_decide_new_ca(&(struct new_ca_facts){.has_ca = authority_exists(dir),
-                                                 .has_left = leftovers_exist(n),
-                                                 .is_retired = leftovers_name_ca(n, dir),
+                                                 .has_left = leave_marker_exists(n),
+                                                 .is_retired = leave_marker_names_ca(n, dir),
                                                  .is_container = getpid() == 1,
                                                  .restores = c->opt->restores,
                                                  .keeps_ca = c->cluster,
@@ -156,7 +157,7 @@ static enum rc check_new_cluster(struct init *c)
         rc = preflight_check_files(n, &c->decision);
     if (rc != RC_OK)
         return rc;
-    n->plan.adopt = n->plan.adopt && c->decision.data != DATA_DELETE && store_exists(n);
+    n->plan.adopt = n->plan.adopt && c->decision.data != DATA_DELETE && node_data_exists(n);
     if (c->opt->adopt && !n->plan.adopt)
         setup_say("Warning: --adopt found no data in %s, so the new cluster will be empty.",
                   n->places.data);
@@ -175,7 +176,7 @@ static enum rc begin_new_cluster(struct init *c)
 {
     struct node *n = &c->n;
     const char *ca_dir = n->plan.ca_dir;
-    const char *created = store_first_missing_dir(n, ca_dir);
+    const char *created = path_first_missing_dir(n, ca_dir);
     const struct takeover t = {c->decision, .retired_ca = c->new_ca.sets_ca_aside ? ca_dir : NULL,
                                .sets_recovery_key_aside = c->new_ca.sets_recovery_key_aside};
     enum rc rc = t.retired_ca ? RC_OK : ca_home_make(n); /* finds an unwritable --ca-dir in time */
@@ -189,7 +190,7 @@ static enum rc begin_new_cluster(struct init *c)
         rc = ca_home_make(n);
     if (rc != RC_OK) {
         first_store_close(&c->store);
-        store_remove_empty_dirs(n, ca_dir, created);
+        path_remove_empty_dirs(n, ca_dir, created);
     }
     return rc;
 }
@@ -216,7 +217,7 @@ static enum rc check_same_cluster(struct init *c)
                    c->n.dir, (int)p->members);
 }
 
-enum rc init_settle_plan(void *arg)
+enum rc init_plan(void *arg)
 {
     struct init *c = arg;
     struct node *n = &c->n;
@@ -261,7 +262,7 @@ enum rc init_create_certificates(void *arg)
                                         .passphrase = passphrase_of(c),
                                         .name = n->plan.name,
                                         .names = c->opt->names,
-                                        .refounded = c->cluster,
+                                        .restored_cluster = c->cluster,
                                         .ssh_host = ssh_host,
                                         .peer_url = plan_url(s, &n->plan, n->plan.peer_port),
                                         .client_url = plan_url(s, &n->plan, n->plan.client_port),
@@ -446,7 +447,7 @@ enum rc init_form_cluster(void *arg)
     membership_report(&c->n);
     if (list.n > 0 && service_is_unit(&c->n.server) && c->opt->no_wait)
         return STEP_LATER;
-    rc = list.n > 0 ? await_founders(c, &list) : attendant_step(c->attendant, &s->err);
+    rc = list.n > 0 ? await_founders(c, &list) : attendant_run_once(c->attendant, &s->err);
     if (rc == RC_END)
         setup_advise(s, "For new tokens, run: %s", setup_command(s, NULL, NULL));
     if (rc == RC_OK) /* before the result is printed */
@@ -530,7 +531,7 @@ int init_run(struct init *c, const struct operation *op)
 }
 
 static const struct node_step steps[] = {
-    {"plan", init_settle_plan, PLAN_BEGUN, .always = true},
+    {"plan", init_plan, PLAN_BEGUN, .always = true},
     {"open-store", init_open_store, .always = true},
     {"certificates", init_create_certificates, PLAN_ADOPTING},
     {"prepare-store", init_prepare_store, PLAN_STAGED},

@@ -21,7 +21,7 @@ struct init { /* {0} apart from opt and s is empty */
 };
 
 /* Each takes a struct init. The table in init.c shows their order. */
-MUST_USE enum rc init_settle_plan(void *arg);
+MUST_USE enum rc init_plan(void *arg);
 MUST_USE enum rc init_open_store(void *arg);
 MUST_USE enum rc init_create_certificates(void *arg);
 MUST_USE enum rc init_prepare_store(void *arg);

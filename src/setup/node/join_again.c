@@ -3,20 +3,20 @@
 #include "setup/node/move.h"
 #include "setup/node/preflight.h"
 #include "setup/node/server.h"
-#include "setup/node/siblings.h"
 #include "setup/node/ssh_publish.h"
+#include "setup/node/user_members.h"
 
 #include <unistd.h>
 
 /* Choose the only member that has joined, or else the only one of them that is stopped. */
-static enum rc open_member(struct setup *s, const struct siblings *all, struct node *n)
+static enum rc open_member(struct setup *s, const struct user_members *all, struct node *n)
 {
-    const struct sibling *chosen = NULL;
+    const struct user_member *chosen = NULL;
     size_t stopped = 0;
     for (size_t i = 0; i < all->n; i++) {
-        const struct sibling *b = &all->v[i];
+        const struct user_member *b = &all->v[i];
         bool has_joined = *b->plan.invitation;
-        bool is_stopped = all->n == 1 || !siblings_is_running(b);
+        bool is_stopped = all->n == 1 || !user_members_is_running(b);
         stopped += has_joined && is_stopped;
         if (has_joined && (is_stopped || !chosen))
             chosen = b;
@@ -56,11 +56,11 @@ static enum rc start(struct node *n)
 int join_again(struct setup *s)
 {
     struct node n = {0};
-    struct siblings all = {0};
+    struct user_members all = {0};
     enum rc rc = ssh_publish_if_running(s);
     if (rc != RC_END)
         return setup_end(s, rc);
-    rc = siblings_list_members(s, &all);
+    rc = user_members_select(s, &all);
     if (rc == RC_OK && all.n == 0) {
         setup_free(s);
         return JOIN_NO_MEMBER;

@@ -1,14 +1,15 @@
 /* join_member - `moat join` with a member's token: requests the certificates, starts the server,
  * and waits until the member has caught up. */
 #include "setup/node/config.h"
+#include "setup/node/data.h"
+#include "setup/node/join_plan.h"
 #include "setup/node/joining.h"
 #include "setup/node/move.h"
-#include "setup/node/placement.h"
+#include "setup/node/paths.h"
 #include "setup/node/preflight.h"
 #include "setup/node/server.h"
 #include "setup/node/ssh.h"
 #include "setup/node/steps.h"
-#include "setup/node/store.h"
 #include "setup/profile/renew.h"
 
 #include <inttypes.h>
@@ -105,7 +106,7 @@ static enum rc start_server(struct member_join *c, const char *granted)
         if (rc != RC_OK)
             service_disable(&n->server);
     }
-    if (rc != RC_OK && !store_exists(n))
+    if (rc != RC_OK && !node_data_exists(n))
         setup_advise(c->s, "The server must be able to connect to the members' %s ports: %s",
                      n->plan.ssh ? "SSH" : "peer", tried);
     return rc;
@@ -117,14 +118,14 @@ static enum rc accept_grant(struct member_join *c, const struct message_answer *
     enum rc rc = RC_OK;
     if (n->plan.member_id != a->member_id) {
         service_disable(&n->server); /* the cluster has removed the member, and added it again */
-        store_await_unlocked(n);
-        rc = store_delete(n, store_home(n));
+        node_data_await_unlocked(n);
+        rc = path_delete(n, node_data_path(n));
     }
     n->plan.member_id = a->member_id;
     if (rc == RC_OK)
         rc = node_install(n, a, c->j->token.standby);
     if (rc == RC_OK)
-        rc = store_exists(n) ? node_server_start(n) : start_server(c, a->initial_cluster);
+        rc = node_data_exists(n) ? node_server_start(n) : start_server(c, a->initial_cluster);
     c->started = rc == RC_OK;
     if (rc == RC_OK && a->state == ANSWER_GRANTED)
         setup_say("%s has started at %s, and is catching up.", n->plan.name,
@@ -138,8 +139,8 @@ static void give_up(struct member_join *c)
 {
     struct node *n = &c->n;
     service_disable(&n->server);
-    store_await_unlocked(n);
-    if (steps_abandon(n) != RC_OK || store_delete(n, store_home(n)) != RC_OK)
+    node_data_await_unlocked(n);
+    if (steps_abandon(n) != RC_OK || path_delete(n, node_data_path(n)) != RC_OK)
         return;
     n->plan.member_id = 0; /* any data that appears from now on is not the removed learner's */
     (void)!node_save(n);
@@ -190,7 +191,7 @@ static enum rc await_grant(struct member_join *c)
 
 /* The member's own certificate shows whether the cluster has kept it, because a removal revokes the
  * certificate. */
-static enum rc settle_without_token(struct member_join *c)
+static enum rc confirm_without_token(struct member_join *c)
 {
     struct node *n = &c->n;
     struct renew_result result;
@@ -219,7 +220,7 @@ static enum rc resume_joining(struct member_join *c)
             setup_say("Waiting: %s", c->s->err.text);
         setup_sleep_ms(NODE_POLL_MS);
     }
-    return rc == RC_PERMISSION ? settle_without_token(c) : rc;
+    return rc == RC_PERMISSION ? confirm_without_token(c) : rc;
 }
 
 static enum rc repeat_receipt(struct member_join *c)
@@ -236,15 +237,15 @@ static enum rc repeat_receipt(struct member_join *c)
 
 /* ---- The steps ---- */
 
-static enum rc settle_plan(void *arg)
+static enum rc make_or_resume_plan(void *arg)
 {
     struct member_join *c = arg;
     struct node *n = &c->n;
-    bool resumes = n->s && placement_resumes(c->j, n);
+    bool resumes = n->s && join_plan_resumes(c->j, n);
     enum rc rc = resumes ? move_if_wanted(n, NULL, NULL) : connect_to_cluster(c);
     if (rc == RC_OK && resumes)
         return plan_check_flags(c->s, n->places.config, &n->plan);
-    return rc == RC_OK ? placement_choose(c->j, n, &c->replaced) : rc;
+    return rc == RC_OK ? join_plan_make(c->j, n, &c->replaced) : rc;
 }
 
 static enum rc request_membership(void *arg)
@@ -253,7 +254,7 @@ static enum rc request_membership(void *arg)
     struct node *n = &c->n;
     enum rc rc = await_grant(c);
     for (int i = 1; i < REQUESTS_MAX && rc == RC_INVALID; i++) {
-        if (!placement_choose_again(c->j, n, c->answer.name_taken))
+        if (!join_plan_choose_again(c->j, n, c->answer.name_taken))
             break;
         rc = await_grant(c);
     }
@@ -298,7 +299,7 @@ static enum rc send_receipt(void *arg)
 }
 
 static const struct node_step steps[] = {
-    {"plan", settle_plan, PLAN_BEGUN, .always = true},
+    {"plan", make_or_resume_plan, PLAN_BEGUN, .always = true},
     {"request", request_membership, PLAN_CONFIGURED},
     {"catch-up", catch_up, PLAN_JOINED},
     {"serve", serve, .always = true},
@@ -327,7 +328,7 @@ static void print_result(struct member_join *c)
 int join_member(struct joining *j)
 {
     struct member_join c = {.j = j, .s = &j->s, .replaced = j->token.name};
-    enum rc rc = placement_find(j, &c.n);
+    enum rc rc = join_plan_find_node(j, &c.n);
     if (rc == RC_OK)
         rc = steps_run(&c.n, &(struct operation){"join", steps}, &c);
     joining_disconnect(j);

@@ -4,18 +4,19 @@
 #include "core/base/secret.h"
 #include "core/os/atomic_file.h"
 #include "pki/trust/bundle.h"
-#include "setup/attendant/dismiss.h"
+#include "setup/attendant/revocation.h"
 #include "setup/authority/authority.h"
 #include "setup/decide/leave.h"
 #include "setup/node/client_ports.h"
-#include "setup/node/leftovers.h"
+#include "setup/node/data.h"
+#include "setup/node/leave_marker.h"
+#include "setup/node/locate.h"
+#include "setup/node/paths.h"
 #include "setup/node/removal.h"
 #include "setup/node/server.h"
-#include "setup/node/siblings.h"
 #include "setup/node/ssh.h"
 #include "setup/node/steps.h"
-#include "setup/node/store.h"
-#include "setup/node/whereabouts.h"
+#include "setup/node/user_members.h"
 #include "setup/profile/renew.h"
 #include "setup/service/systemd.h"
 
@@ -47,12 +48,12 @@ struct leaving {
 static enum rc find_own_ca(struct leaving *c, const char **ca)
 {
     const struct plan *p = &c->n.plan;
-    struct siblings all;
+    struct user_members all;
     if (!*p->cluster) { /* init was interrupted before it stored the cluster's identity */
         *ca = authority_exists(p->ca_dir) ? p->ca_dir : NULL;
         return RC_OK;
     }
-    enum rc rc = siblings_list(&all, c->s);
+    enum rc rc = user_members_list(&all, c->s);
     *ca = node_find_ca(&c->n);
     for (size_t i = 0; i < all.n && !*p->ca_dir; i++)
         if (strcmp(all.v[i].plan.cluster, p->cluster) == 0 && strcmp(all.v[i].dir, c->n.dir) != 0)
@@ -77,7 +78,7 @@ static void ask_cluster(struct leaving *c, struct leave_facts *f)
     c->m = membership_ask(n, MEMBERSHIP_ASK_MS);
     const uint64_t id = c->m.self ? c->m.self->id : n->plan.member_id;
     const bool answered = c->m.why.rc == RC_OK;
-    f->location = c->m.removed || c->m.revoked ? RUNS_UNSEEN : whereabouts_find(n, id, answered);
+    f->location = c->m.removed || c->m.revoked ? RUNS_UNSEEN : locate_member(n, id, answered);
     if (c->m.self) {
         f->listing = LEAVE_LISTED;
         c->others = membership_count(n, &c->m.list, id);
@@ -106,7 +107,7 @@ static enum rc advise_force(struct leaving *c, const char *problem, const char *
 
 static enum rc refuse_unclear_location(struct leaving *c)
 {
-    enum rc rc = whereabouts_check(&c->n, RUNS_UNCLEAR);
+    enum rc rc = locate_check_not_copy(&c->n, RUNS_UNCLEAR);
     setup_advise(c->s, "To clear only this machine, without changing the cluster, run:");
     setup_advise(c->s, "  %s", setup_command(c->s, "force", NULL));
     return rc;
@@ -231,9 +232,9 @@ static enum rc stop_server(void *arg)
 {
     struct node *n = &((struct leaving *)arg)->n;
     service_disable(&n->server);
-    for (int i = 0; i < UNLOCK_POLLS && store_check_lock(n->dir, NULL) == RC_LOCKED; i++)
+    for (int i = 0; i < UNLOCK_POLLS && path_check_lock(n->dir, NULL) == RC_LOCKED; i++)
         setup_sleep_ms(NODE_POLL_MS);
-    if (store_check_lock(n->dir, NULL) != RC_LOCKED && store_await_unlocked(n))
+    if (path_check_lock(n->dir, NULL) != RC_LOCKED && node_data_await_unlocked(n))
         return node_lock(n);
     setup_advise(n->s, "Stop that process, and repeat this command.");
     return err_set(&n->s->err, RC_LOCKED, "a server, `moat init` or `moat join` still uses %s",
@@ -243,12 +244,12 @@ static enum rc stop_server(void *arg)
 /* No other attendant is left to revoke this machine. */
 static void revoke_self(struct leaving *c, const struct attendant_options *opt)
 {
-    struct dismissal d = {.name = c->n.plan.name, .arena = &c->s->arena};
+    struct revocation d = {.name = c->n.plan.name, .arena = &c->s->arena};
     struct attendant *attendant = NULL;
     struct err why = c->m.why;
     if (c->m.revoked || (c->m.self && !c->can_remove))
         return;
-    if (why.rc != RC_OK || dismiss(opt, &d, &why) != RC_OK ||
+    if (why.rc != RC_OK || revocation_run(opt, &d, &why) != RC_OK ||
         attendant_new(opt, &attendant, &why) != RC_OK ||
         attendant_publish(attendant, &why) != RC_OK)
         setup_say("Warning: the revocation of %s is pending: %s", d.name, why.text);
@@ -260,7 +261,7 @@ static void revoke_self(struct leaving *c, const struct attendant_options *opt)
 /* The original of a copied directory may run on this machine. */
 static bool is_beside_original(struct leaving *c)
 {
-    return c->only_local && *c->s->options.dir && whereabouts_port_is_served(&c->n);
+    return c->only_local && *c->s->options.dir && locate_port_is_served(&c->n);
 }
 
 static enum rc release_ca(void *arg)
@@ -268,7 +269,7 @@ static enum rc release_ca(void *arg)
     struct leaving *c = arg;
     /* The copied plan names the original's CA, which is in use. Only a copy of it is obsolete. */
     if (is_beside_original(c))
-        return leftovers_note(&c->n, c->n.places.ca);
+        return leave_marker_write(&c->n, c->n.places.ca);
     struct attendant_options opt = {.stop_fd = -1};
     if (find_own_ca(c, &opt.dir) != RC_OK)
         return c->s->err.rc;
@@ -281,7 +282,7 @@ static enum rc release_ca(void *arg)
         setup_say("To move it, run this on a member: moat pki recover --recovery-key FILE");
         revoke_self(c, &opt);
     }
-    return leftovers_note(&c->n, obsolete ? opt.dir : NULL);
+    return leave_marker_write(&c->n, obsolete ? opt.dir : NULL);
 }
 
 /* An interrupted deletion can leave a directory without a key and a certificate. */
@@ -354,9 +355,9 @@ static enum rc rename_files(void *arg)
     struct node *n = &c->n;
     enum rc rc = RC_OK;
     for (size_t i = 0; i < ARRAY_LEN(data) && rc == RC_OK; i++)
-        rc = store_set_aside(n, setup_text(c->s, "%s/%s", n->places.data, data[i]));
+        rc = path_set_aside(n, setup_text(c->s, "%s/%s", n->places.data, data[i]));
     for (size_t i = 0; i < ARRAY_LEN(files) && rc == RC_OK; i++)
-        rc = store_set_aside(n, setup_text(c->s, "%s/%s", n->dir, files[i]));
+        rc = path_set_aside(n, setup_text(c->s, "%s/%s", n->dir, files[i]));
     if (rc != RC_OK)
         return rc;
     setup_say("%s %s. The kept directories no longer contain its private keys.", n->plan.name,
@@ -425,9 +426,9 @@ static enum rc find_member(struct leaving *c)
     struct setup *s = c->s;
     const char *name = s->options.name;
     const char *dir_name = "";
-    struct siblings all;
+    struct user_members all;
     size_t matches = 0;
-    if (siblings_list(&all, s) != RC_OK)
+    if (user_members_list(&all, s) != RC_OK)
         return s->err.rc;
     for (size_t i = 0; i < all.n; i++) {
         if (name && strcmp(all.v[i].plan.name, name) != 0)
@@ -455,7 +456,7 @@ static enum rc find_member(struct leaving *c)
     if (!setup_can_write(s, c->n.dir))
         return err_set(&s->err, RC_PERMISSION, "cannot write to %s; run the command as its owner",
                        c->n.dir);
-    rc = store_check_lock(c->n.dir, &s->err); /* find a broken lock before the member is removed */
+    rc = path_check_lock(c->n.dir, &s->err); /* find a broken lock before the member is removed */
     return rc == RC_LOCKED ? RC_OK : rc;
 }
 

@@ -10,14 +10,14 @@
 #include "setup/decide/move.h"
 #include "setup/mailbox/newcomer.h"
 #include "setup/node/config.h"
+#include "setup/node/data.h"
 #include "setup/node/host.h"
+#include "setup/node/locate.h"
 #include "setup/node/membership.h"
 #include "setup/node/preflight.h"
 #include "setup/node/server.h"
 #include "setup/node/ssh.h"
 #include "setup/node/steps.h"
-#include "setup/node/store.h"
-#include "setup/node/whereabouts.h"
 #include "setup/profile/renew.h"
 
 #define ARRIVAL_MS 20000u /* for the other members to connect to the new address */
@@ -151,7 +151,7 @@ static struct move_facts read_facts(struct move *m)
                            .is_learner = m->self.is_learner};
     if (m->alone)
         return f;
-    f.location = whereabouts_find(m->n, m->self.id, true);
+    f.location = locate_member(m->n, m->self.id, true);
     if (f.location == RUNS_ELSEWHERE || f.location == RUNS_UNCLEAR)
         return f;
     if (m->client.routed) /* the client directory may lack the host key of a newer member */
@@ -183,7 +183,7 @@ static enum rc check_move(struct move *m)
                        "reject it: choose an address of the same kind as %s",
                        m->next.name, m->n->plan.address);
     case MOVE_NOT_HERE:
-        return whereabouts_check(m->n, facts.location);
+        return locate_check_not_copy(m->n, facts.location);
     case MOVE_LOSES_QUORUM:
         return err_set(&m->s->err, RC_INVALID,
                        "moving %s would cost the quorum, which needs %zu of the %zu voters: %s",
@@ -400,7 +400,7 @@ enum rc move_if_wanted(struct node *n,
     enum rc rc = plan_apply_flags(s, &m.next);
     bool differs = strcmp(m.next.address, p->address) != 0;
     if (rc == RC_OK && !p->behind_nat) /* behind NAT, every start would wait for the answer */
-        rc = whereabouts_check(n, whereabouts_find(n, p->member_id, false));
+        rc = locate_check_not_copy(n, locate_member(n, p->member_id, false));
     if (rc != RC_OK || (!differs && !steps_are_pending(p, operation.name)))
         return rc;
     struct plan moved = *p;
@@ -408,7 +408,7 @@ enum rc move_if_wanted(struct node *n,
     rc = plan_check_flags(s, n->places.config, &moved);
     if (rc == RC_OK)
         rc = preflight_require_data(n);
-    if (rc == RC_OK && !service_is_unit(&n->server) && !store_await_unlocked(n))
+    if (rc == RC_OK && !service_is_unit(&n->server) && !node_data_await_unlocked(n))
         rc = node_server_start(n); /* refuses, and names the server to stop */
     if (rc == RC_OK)
         rc = profile_read(&m.client, n->client_dir, &s->err);

@@ -12,9 +12,10 @@
 #include "pki/trust/route_files.h"
 #include "setup/authority/authority.h"
 #include "setup/mailbox/token.h"
+#include "setup/node/data.h"
+#include "setup/node/paths.h"
 #include "setup/node/renew_timer.h"
 #include "setup/node/steps.h"
-#include "setup/node/store.h"
 #include "setup/profile/profile.h"
 #include "setup/profile/renew.h"
 
@@ -72,7 +73,7 @@ static enum rc refuse_running(struct node *n)
 enum rc node_lock(struct node *n)
 {
     struct err *err = &n->s->err;
-    n->created = store_first_missing_dir(n, n->dir);
+    n->created = path_first_missing_dir(n, n->dir);
     enum rc rc = atomic_file_make_dir(n->dir, err);
     if (rc != RC_OK)
         return advise_other_dir(n, rc);
@@ -137,7 +138,7 @@ void node_close(struct node *n)
 {
     if (!n->s)
         return;
-    store_remove_empty_dirs(n, n->dir, n->created);
+    path_remove_empty_dirs(n, n->dir, n->created);
     if (n->lock >= 0)
         close(n->lock);
     places_fini(&n->places);
@@ -163,7 +164,7 @@ void node_choose_service(struct node *n)
 struct dir_facts node_read_facts(struct node *n)
 {
     struct dir_facts facts = plan_facts(&n->plan);
-    facts.has_data = store_exists(n);
+    facts.has_data = node_data_exists(n);
     facts.has_ca = text_is_set(n->plan.ca_dir) && authority_exists(n->plan.ca_dir);
     return facts;
 }

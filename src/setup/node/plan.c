@@ -15,11 +15,11 @@
 #include <errno.h>
 #include <unistd.h>
 
-static const char *const steps[PLAN_STEPS + 1] = {"none",       "begun",  "adopting", "staged",
-                                                  "configured", "joined", "done",     "failed"};
+static const char *const progress_names[PLAN_PROGRESS_COUNT + 1] = {
+    "none", "begun", "adopting", "staged", "configured", "joined", "done", "failed"};
 
 static const struct field plan_fields[] = {
-    {"step", FIELD_WORD, offsetof(struct plan, step), steps},
+    {"step", FIELD_WORD, offsetof(struct plan, progress), progress_names},
     {"operation", FIELD_TEXT, offsetof(struct plan, operation)},
     {"finished", FIELD_TEXT, offsetof(struct plan, finished)},
     {"invitation", FIELD_TEXT, offsetof(struct plan, invitation)},
@@ -81,7 +81,8 @@ static const char *find_contradiction(struct setup *s, const struct plan *p)
     if (!plan_exists(p))
         return *p->name ? "it records no step" : NULL;
     if (dir_classify(&facts) == DIR_IMPOSSIBLE)
-        return setup_text(s, "a member %s never reaches the step \"%s\"", kind, steps[p->step]);
+        return setup_text(s, "a member %s never reaches the step \"%s\"", kind,
+                          progress_names[p->progress]);
     if (!has_operation(p, p->operation))
         return setup_text(s, "a member %s has no operation %s", kind,
                           text_quote(slice_str(p->operation), (char[TEXT_QUOTED_MAX]){0}));
@@ -114,32 +115,32 @@ enum rc plan_save(struct setup *s, const char *dir, const struct plan *p)
 
 struct dir_facts plan_facts(const struct plan *p)
 {
-    return (struct dir_facts){p->step, text_is_set(p->invitation), p->member_id != 0};
+    return (struct dir_facts){p->progress, text_is_set(p->invitation), p->member_id != 0};
 }
 
 bool plan_exists(const struct plan *p)
 {
-    return p->step != PLAN_NONE;
+    return p->progress != PLAN_NONE;
 }
 
 bool plan_is_preparing_data(const struct plan *p)
 {
-    return p->step == PLAN_ADOPTING;
+    return p->progress == PLAN_ADOPTING;
 }
 
 bool plan_has_prepared_data(const struct plan *p)
 {
-    return p->step == PLAN_STAGED || plan_is_startable(p);
+    return p->progress == PLAN_STAGED || plan_is_startable(p);
 }
 
 bool plan_has_joined(const struct plan *p)
 {
-    return p->step == PLAN_JOINED || p->step == PLAN_DONE;
+    return p->progress == PLAN_JOINED || p->progress == PLAN_DONE;
 }
 
 bool plan_is_done(const struct plan *p)
 {
-    return p->step == PLAN_DONE;
+    return p->progress == PLAN_DONE;
 }
 
 /* ---- Flags ---- */

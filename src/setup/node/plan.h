@@ -15,7 +15,7 @@ struct setup;
 #define PLAN_PEER_PORT   2380
 
 struct plan {               /* no string of a loaded plan is NULL */
-    unsigned step;          /* enum plan_step */
+    unsigned progress;      /* enum plan_progress */
     const char *operation;  /* the unfinished operation (steps.h), or "" */
     const char *finished;   /* its last finished step */
     const char *invitation; /* the token's ID; "" for `moat init` */

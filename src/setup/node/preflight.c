@@ -5,10 +5,11 @@
 #include "server/datadir/volume.h"
 #include "setup/connect/connection.h"
 #include "setup/node/config.h"
+#include "setup/node/data.h"
 #include "setup/node/host.h"
 #include "setup/node/install.h"
+#include "setup/node/paths.h"
 #include "setup/node/ports.h"
-#include "setup/node/store.h"
 #include "setup/profile/profile.h"
 #include "setup/service/systemd.h"
 #include "ssh/client/bastion.h"
@@ -66,7 +67,7 @@ static enum rc check_files(struct node *n)
 static void advise_move_data(struct node *n)
 {
     const char *member = setup_text(n->s, "%s/member", n->places.data);
-    advise_move(n, "the data", access(member, F_OK) == 0 ? member : store_home(n));
+    advise_move(n, "the data", access(member, F_OK) == 0 ? member : node_data_path(n));
 }
 
 static enum rc refuse_unreadable(struct node *n, enum rc rc)
@@ -100,10 +101,10 @@ static enum rc refuse_data(struct node *n)
 /* The directory is deleted as a whole, but an operator may keep a backup in it. */
 static enum rc check_no_other_file(struct node *n)
 {
-    const char *path = store_find_other_file(n);
+    const char *path = node_data_find_other_file(n);
     if (!path)
         return RC_OK;
-    advise_move(n, "the files", store_home(n));
+    advise_move(n, "the files", node_data_path(n));
     return err_set(&n->s->err, RC_EXISTS,
                    "%s is in the way of the member's data, and is not deleted", path);
 }
@@ -138,22 +139,22 @@ static enum rc stop_package(struct node *n)
 static enum rc check_existing(struct node *n)
 {
     struct setup *s = n->s;
-    enum store_state state = STORE_NONE;
+    enum node_data_state state = NODE_DATA_NONE;
     enum rc rc = check_files(n);
     if (rc == RC_OK && service_is_unit(&n->server))
         rc = stop_package(n);
     if (rc != RC_OK)
         return rc;
-    rc = store_examine(n, &state);
+    rc = node_data_examine(n, &state);
     if (rc != RC_OK)
         return refuse_unreadable(n, rc);
-    if (state == STORE_RUNNING) {
+    if (state == NODE_DATA_RUNNING) {
         const char *owner = ports_owner(s, PLAN_CLIENT_PORT);
         setup_advise(s, "Stop that server%s%s, and repeat this command.",
                      owner ? ", probably " : "", owner ? owner : "");
         return err_set(&s->err, RC_LOCKED, "a server is already running on %s", n->places.data);
     }
-    if (state == STORE_WRITTEN)
+    if (state == NODE_DATA_WRITTEN)
         return n->plan.adopt ? RC_OK : refuse_data(n);
     n->plan.adopt = false;
     return check_no_other_file(n);
@@ -162,9 +163,9 @@ static enum rc check_existing(struct node *n)
 /* If a server has been used since an attempt that left no data, the directory is the operator's. */
 static enum rc check_existing_if_used(struct node *n)
 {
-    enum store_state state = STORE_NONE;
-    enum rc rc = store_examine(n, &state);
-    return rc == RC_OK && state > STORE_UNWRITTEN ? check_existing(n) : rc;
+    enum node_data_state state = NODE_DATA_NONE;
+    enum rc rc = node_data_examine(n, &state);
+    return rc == RC_OK && state > NODE_DATA_UNWRITTEN ? check_existing(n) : rc;
 }
 
 enum rc preflight_check_files(struct node *n, const struct dir_decision *d)
@@ -175,7 +176,7 @@ enum rc preflight_check_files(struct node *n, const struct dir_decision *d)
     if (rc != RC_OK || !d->stops_server)
         return rc;
     rc = stop_server(n);
-    store_await_unlocked(n);
+    node_data_await_unlocked(n);
     return rc;
 }
 
@@ -288,23 +289,23 @@ static enum rc check_ssh(struct node *n)
 
 static enum rc check_unwritten(struct node *n)
 {
-    enum store_state state = STORE_NONE;
-    enum rc rc = store_examine(n, &state);
+    enum node_data_state state = NODE_DATA_NONE;
+    enum rc rc = node_data_examine(n, &state);
     if (rc != RC_OK)
         return rc;
-    return state > STORE_UNWRITTEN ? refuse_data(n) : check_no_other_file(n);
+    return state > NODE_DATA_UNWRITTEN ? refuse_data(n) : check_no_other_file(n);
 }
 
 enum rc preflight_clear_data(struct node *n)
 {
     enum rc rc = check_unwritten(n);
-    return rc == RC_OK ? store_delete(n, store_home(n)) : rc;
+    return rc == RC_OK ? path_delete(n, node_data_path(n)) : rc;
 }
 
 enum rc preflight_require_data(struct node *n)
 {
     struct setup *s = n->s;
-    if (store_exists(n))
+    if (node_data_exists(n))
         return RC_OK;
     setup_advise(s, "Mount the data's volume, and repeat this command. If the data is lost, run "
                     "this where the CA is,");
@@ -318,7 +319,7 @@ static enum rc check_space(struct node *n, enum dir_data action)
 {
     const char *data = n->places.data;
     /* Data that is adopted or deleted already has the space that the new member needs. */
-    if ((action != DATA_SET_ASIDE && store_exists(n)) ||
+    if ((action != DATA_SET_ASIDE && node_data_exists(n)) ||
         volume_check(data, data, 0, &n->s->err) == RC_OK)
         return RC_OK;
     setup_advise(n->s, "Free some space and repeat the command, or use --dir on another disk.");

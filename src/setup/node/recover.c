@@ -13,11 +13,11 @@
 #include "setup/authority/authority.h"
 #include "setup/node/approve.h"
 #include "setup/node/ca_home.h"
+#include "setup/node/ca_search.h"
 #include "setup/node/membership.h"
-#include "setup/node/remains.h"
-#include "setup/node/siblings.h"
+#include "setup/node/paths.h"
 #include "setup/node/ssh.h"
-#include "setup/node/store.h"
+#include "setup/node/user_members.h"
 #include "setup/profile/profile.h"
 #include "setup/service/systemd.h"
 
@@ -31,7 +31,7 @@ struct recovery {
     struct recover_options opt;
     struct setup *s;
     struct node n;
-    struct remains remains;
+    struct ca_search search;
     struct recovery_key key;
     struct buf passphrase; /* NUL-terminated; empty if there is none */
     const char *dir;
@@ -46,14 +46,14 @@ struct recovery {
 static enum rc find_member(struct recovery *r)
 {
     struct setup *s = r->s;
-    struct siblings all = {0};
-    if (siblings_list_members(s, &all) != RC_OK)
+    struct user_members all = {0};
+    if (user_members_select(s, &all) != RC_OK)
         return s->err.rc;
-    const struct sibling *chosen = all.n > 0 ? all.v : NULL;
+    const struct user_member *chosen = all.n > 0 ? all.v : NULL;
     for (size_t i = 1; i < all.n && chosen; i++)
         if (strcmp(all.v[i].plan.cluster, chosen->plan.cluster) != 0)
             chosen = NULL;
-        else if (!siblings_is_running(chosen))
+        else if (!user_members_is_running(chosen))
             chosen = &all.v[i];
     if (!chosen) {
         setup_advise(s, "Run the command on a member, as the account that ran `moat join` there. "
@@ -76,8 +76,8 @@ static enum rc find_member(struct recovery *r)
 
 static enum rc move_up(struct recovery *r, const char *name)
 {
-    return store_rename(&r->n, setup_text(r->s, "%s/%s", r->committed, name),
-                        setup_text(r->s, "%s/%s", r->dir, name));
+    return path_rename(&r->n, setup_text(r->s, "%s/%s", r->committed, name),
+                       setup_text(r->s, "%s/%s", r->dir, name));
 }
 
 static enum rc install_committed(struct recovery *r)
@@ -107,7 +107,7 @@ static enum rc open_dir(struct recovery *r)
                        r->dir);
     if (rc != RC_OK)
         return rc;
-    store_remove_tree(r->draft);
+    path_remove_tree(r->draft);
     rc = install_committed(r);
     if (rc != RC_OK || authority_is_of(r->dir, r->n.plan.cluster) ||
         os_disk_count_entries(r->lock, ".") == (faccessat(r->lock, "lost+found", F_OK, 0) == 0))
@@ -122,7 +122,7 @@ static enum rc open_dir(struct recovery *r)
 static enum rc set_aside(struct recovery *r)
 {
     const char *old = setup_free_path(r->s, r->dir);
-    if (store_rename(&r->n, r->dir, old) != RC_OK) {
+    if (path_rename(&r->n, r->dir, old) != RC_OK) {
         setup_advise(r->s, "That CA is superseded. Move its files away, and repeat the command.");
         return r->s->err.rc;
     }
@@ -139,7 +139,7 @@ static enum rc read_bundle(struct recovery *r, struct trust_bundle *out, struct 
 /* After --new-ca, the directory may have a key that the member has not approved yet. */
 static bool has_current_ca(struct recovery *r)
 {
-    const struct ca_remains *known = &r->remains.ca;
+    const struct recovery_input *known = &r->search.ca;
     struct trust_bundle newest = known->copy.bundle.pem ? known->copy.bundle : known->pin;
     struct trust_bundle own;
     if (!authority_exists(r->dir) || read_bundle(r, &own, NULL) != RC_OK)
@@ -161,17 +161,17 @@ static enum rc ask_passphrase(struct recovery *r, const char *dir, bool fresh)
 /* Call ca_close afterwards, even on failure. */
 static enum rc open_draft(struct recovery *r, struct ca_dir *ca, struct err *err)
 {
-    store_remove_tree(r->draft);
+    path_remove_tree(r->draft);
     CA_OWNER_SCOPE(r->dir);
-    const struct ca_remains *from = &r->remains.ca;
+    const struct recovery_input *from = &r->search.ca;
     enum rc rc = r->opt.new_ca ? atomic_file_make_dir(r->draft, err)
                                : sealed_unpack(&from->copy, &r->key, r->draft, err);
     if (rc == RC_OK)
         rc = r->opt.new_ca ? lost_ca_open(ca, r->draft, from, err)
                            : ca_open(ca, r->draft, CHAIN_LOG_WRITE, calls_now_s(), err);
     if (rc == RC_OK)
-        rc = ca_remains_check(from, ca, err);
-    return rc == RC_OK ? ca_remains_merge(from, ca, err) : rc;
+        rc = recovery_input_check(from, ca, err);
+    return rc == RC_OK ? recovery_input_merge(from, ca, err) : rc;
 }
 
 static enum rc take_over(struct recovery *r, struct ca_dir *ca)
@@ -179,10 +179,11 @@ static enum rc take_over(struct recovery *r, struct ca_dir *ca)
     CA_OWNER_SCOPE(r->dir);
     const char *passphrase = (const char *)r->passphrase.p;
     struct err *err = &r->s->err;
-    enum rc rc = r->opt.new_ca ? lost_ca_replace(ca, &r->remains.ca, passphrase, err)
+    enum rc rc = r->opt.new_ca ? lost_ca_replace(ca, &r->search.ca, passphrase, err)
                                : ca_unlock(ca, passphrase, err);
-    return rc == RC_OK ? custody_take_over(ca, &r->key, r->opt.new_ca ? CUSTODY_NEW_KEY : 0, err)
-                       : rc;
+    return rc == RC_OK
+               ? trust_update_take_over(ca, &r->key, r->opt.new_ca ? TRUST_UPDATE_NEW_KEY : 0, err)
+               : rc;
 }
 
 static enum rc build_draft(struct recovery *r, bool checks_clock)
@@ -190,14 +191,14 @@ static enum rc build_draft(struct recovery *r, bool checks_clock)
     AUTO(ca_close) struct ca_dir ca = {.record.fd = -1};
     struct setup *s = r->s;
     enum rc rc = open_draft(r, &ca, &s->err);
-    if (rc != RC_OK && r->opt.new_ca && r->remains.ca.copy.record.n > 0) {
+    if (rc != RC_OK && r->opt.new_ca && r->search.ca.copy.record.n > 0) {
         setup_say("Warning: ignoring the lost CA's record: %s.", s->err.text);
         setup_forget(s);
         ca_close(&ca);
-        r->remains.ca.copy.record.n = 0;
+        r->search.ca.copy.record.n = 0;
         rc = open_draft(r, &ca, &s->err);
     }
-    const char *doubt = rc == RC_OK && checks_clock ? ca_remains_doubt_clock(&ca) : NULL;
+    const char *doubt = rc == RC_OK && checks_clock ? recovery_input_doubt_clock(&ca) : NULL;
     if (doubt)
         return err_set(&s->err, RC_INVALID, "%s: set the clock, or add --force if it is right",
                        doubt);
@@ -215,19 +216,19 @@ static enum rc build_draft(struct recovery *r, bool checks_clock)
 /* If the member's own certificate is unusable, the copy on its disk can issue one. */
 static enum rc survey(struct recovery *r)
 {
-    struct remains *found = &r->remains;
+    struct ca_search *found = &r->search;
     struct err why = {0};
-    enum rc rc = remains_read_disk(found);
-    if (rc == RC_OK && remains_ask_cluster(found, r->n.client_dir, &why) == RC_PERMISSION &&
+    enum rc rc = ca_search_disk(found);
+    if (rc == RC_OK && ca_search_cluster(found, r->n.client_dir, &why) == RC_PERMISSION &&
         found->ca.copy.bundle.pem && !r->opt.new_ca && (rc = build_draft(r, false)) == RC_OK) {
         CA_OWNER_SCOPE(r->dir);
         why = (struct err){0};
-        (void)!remains_ask_cluster(found, setup_text(r->s, "%s/issued/" AUTHORITY_USER, r->draft),
-                                   &why);
+        (void)!ca_search_cluster(found, setup_text(r->s, "%s/issued/" AUTHORITY_USER, r->draft),
+                                 &why);
     }
-    store_remove_tree(r->draft);
+    path_remove_tree(r->draft);
     if (rc != RC_OK || found->keys.header)
-        return rc == RC_OK ? remains_check_clock(found) : rc;
+        return rc == RC_OK ? ca_search_check_clock(found) : rc;
     if (why.rc != RC_PERMISSION || r->opt.force) {
         setup_say("Warning: using only this member's disk, because no member answers: %s",
                   why.text);
@@ -241,8 +242,8 @@ static enum rc survey(struct recovery *r)
 
 static enum rc check_copy(struct recovery *r)
 {
-    if (r->remains.ca.copy.bundle.pem)
-        return trust_check_key(&r->remains.ca.copy.bundle, &r->key, &r->s->err);
+    if (r->search.ca.copy.bundle.pem)
+        return trust_check_key(&r->search.ca.copy.bundle, &r->key, &r->s->err);
     setup_advise(r->s, "Try another member. If none has a copy, or `moat pki seal` was never run:");
     setup_advise(r->s, "  " NEW_CA);
     return err_set(&r->s->err, RC_NOT_FOUND, "found no current sealed copy of the CA");
@@ -282,7 +283,7 @@ static enum rc confirm(struct recovery *r)
 
 static enum rc make_key(struct recovery *r)
 {
-    const struct trust_bundle *old = &r->remains.ca.copy.bundle;
+    const struct trust_bundle *old = &r->search.ca.copy.bundle;
     enum rc rc = recovery_key_ensure(r->opt.key_file, &r->key, &(bool){0}, &r->s->err);
     if (rc != RC_OK || !old->pem || trust_check_key(old, &r->key, NULL) != RC_OK)
         return rc;
@@ -299,22 +300,22 @@ static enum rc create(struct recovery *r)
     if (rc == RC_OK)
         rc = confirm(r);
     if (rc == RC_OK && !r->opt.force)
-        rc = remains_check_unattended(&r->remains);
+        rc = ca_search_check_unattended(&r->search);
     if (rc == RC_OK && r->opt.new_ca)
         rc = make_key(r);
     if (rc == RC_OK && authority_exists(r->dir))
         rc = set_aside(r);
     if (rc != RC_OK)
         return rc;
-    rc = build_draft(r, !r->opt.force && !r->remains.keys.header);
-    if (rc == RC_OK && r->remains.keys.header) /* the new attendant knows no invitations */
-        (void)!accounts_remove_tokens(&r->remains.link.calls, (struct texts){0}, &(struct err){0});
+    rc = build_draft(r, !r->opt.force && !r->search.keys.header);
+    if (rc == RC_OK && r->search.keys.header) /* the new attendant knows no invitations */
+        (void)!accounts_remove_tokens(&r->search.link.calls, (struct texts){0}, &(struct err){0});
     if (rc == RC_OK &&
         service_is_unit(&r->n.server)) /* its sandbox would keep showing it the former directory */
         (void)systemd_try(r->s, ARGV("stop", "moat-ca.service"));
     if (rc == RC_OK)
-        rc = store_rename(&r->n, r->draft, r->committed);
-    store_remove_tree(r->draft);
+        rc = path_rename(&r->n, r->draft, r->committed);
+    path_remove_tree(r->draft);
     return rc == RC_OK ? install_committed(r) : rc;
 }
 
@@ -329,11 +330,11 @@ static enum rc publish(struct recovery *r)
         setup_advise(r->s, "If %s is damaged, move it away and repeat the command.", r->dir);
         return r->s->err.rc;
     }
-    enum rc rc = r->remains.keys.header && !r->opt.new_ca ? attendant_publish(a, &why) : RC_OK;
+    enum rc rc = r->search.keys.header && !r->opt.new_ca ? attendant_publish(a, &why) : RC_OK;
     attendant_free(a);
     if (rc == RC_FOREIGN)
         return err_set(&r->s->err, rc, "%s", why.text);
-    if (rc != RC_OK || !r->remains.keys.header)
+    if (rc != RC_OK || !r->search.keys.header)
         setup_say("Warning: the former attendant and its tokens stay valid until the new attendant "
                   "reaches a quorum%s%s.",
                   *why.text ? ": " : "", why.text);
@@ -397,7 +398,7 @@ static enum rc start(struct recovery *r)
 
 enum rc recover_ca(struct setup *s, const struct recover_options *opt)
 {
-    struct recovery r = {.opt = *opt, .s = s, .remains.n = &r.n, .lock = -1};
+    struct recovery r = {.opt = *opt, .s = s, .search.n = &r.n, .lock = -1};
     enum rc rc = find_member(&r);
     bool had_dir = !r.dir || access(r.dir, F_OK) == 0;
     if (rc == RC_OK && !opt->key_file)
@@ -410,7 +411,7 @@ enum rc recover_ca(struct setup *s, const struct recover_options *opt)
         rc = survey(&r);
     if (rc == RC_OK && !has_current_ca(&r))
         rc = create(&r);
-    connect_close(&r.remains.link);
+    connect_close(&r.search.link);
     if (rc == RC_OK)
         rc = start(&r);
     if (!had_dir)
@@ -419,7 +420,7 @@ enum rc recover_ca(struct setup *s, const struct recover_options *opt)
     if (rc == RC_OK)
         membership_report(&r.n);
     close(r.lock);
-    ca_remains_fini(&r.remains.ca);
+    recovery_input_fini(&r.search.ca);
     recovery_key_fini(&r.key);
     secret_buf_fini(&r.passphrase);
     node_close(&r.n);
@@ -433,7 +434,7 @@ void recover_explain_theft(struct setup *s, const char *dir)
         "would renew them. Revoke those in `moat pki list` that you do not know, then run:");
     setup_say("  moat pki rotate-ca --recovery-key FILE --grace 0 --again");
     if (access(setup_text(s, "%s/" ROTATION_FILE, dir), F_OK) == 0 ||
-        access(setup_text(s, "%s/" CUSTODY_FINAL_FILE, dir), F_OK) == 0)
+        access(setup_text(s, "%s/" TRUST_UPDATE_FINAL_FILE, dir), F_OK) == 0)
         setup_say("That disk also has the new keys of an unfinished rotation, so repeat the "
                   "command when that rotation has finished.");
 }

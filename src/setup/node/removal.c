@@ -1,7 +1,7 @@
 #include "setup/node/removal.h"
 
 #include "net/io/blocking.h"
-#include "setup/node/store.h"
+#include "setup/node/data.h"
 #include "setup/profile/renew.h"
 
 #define PAUSE_MS 100u
@@ -15,7 +15,7 @@ static bool peers_reject(struct node *n)
     const struct membership_call ask = {METHOD_DIAGNOSE, &(struct pb_diagnose_request){0}, &seen,
                                         MEMBERSHIP_ASK_MS};
     const uint64_t deadline_ns = blocking_deadline(MEMBERSHIP_ASK_MS);
-    while (blocking_now_ns() < deadline_ns && store_is_in_use(n)) {
+    while (blocking_now_ns() < deadline_ns && node_data_is_in_use(n)) {
         if (membership_call(n, &url, ask, NULL) != RC_OK)
             break;
         for (size_t k = 0; k < seen.peers_n; k++)
@@ -30,7 +30,7 @@ static bool peers_reject(struct node *n)
  * member's server is also rejected, or has exited. */
 bool removal_is_shown(struct node *n, const struct membership *m)
 {
-    return m->removed || (m->revoked && (peers_reject(n) || !store_is_in_use(n)));
+    return m->removed || (m->revoked && (peers_reject(n) || !node_data_is_in_use(n)));
 }
 
 enum rc removal_check(struct node *n)

@@ -5,10 +5,10 @@
 #include "core/os/notify.h"
 #include "core/os/process.h"
 #include "pki/trust/sealed.h"
+#include "setup/node/data.h"
 #include "setup/node/ports.h"
 #include "setup/node/removal.h"
 #include "setup/node/steps.h"
-#include "setup/node/store.h"
 #include "setup/profile/profile.h"
 #include "setup/profile/renew.h"
 #include "setup/service/child.h"
@@ -46,8 +46,8 @@ static enum rc refuse_second_server(struct node *n)
 enum rc node_server_start(struct node *n)
 {
     if (service_is_unit(&n->server))
-        n->s->changed |= !store_is_in_use(n);
-    else if (!service_is_running(&n->server) && !store_await_unlocked(n))
+        n->s->changed |= !node_data_is_in_use(n);
+    else if (!service_is_running(&n->server) && !node_data_await_unlocked(n))
         return refuse_second_server(n);
     enum rc rc = service_enable(&n->server);
     if (rc == RC_OK)

@@ -4,15 +4,15 @@
 #include "core/text/url_split.h"
 #include "pki/trust/route_files.h"
 #include "setup/attendant/ssh_host.h"
+#include "setup/node/data.h"
 #include "setup/node/host.h"
+#include "setup/node/locate.h"
 #include "setup/node/membership.h"
 #include "setup/node/ports.h"
-#include "setup/node/siblings.h"
 #include "setup/node/ssh.h"
 #include "setup/node/ssh_reach.h"
 #include "setup/node/steps.h"
-#include "setup/node/store.h"
-#include "setup/node/whereabouts.h"
+#include "setup/node/user_members.h"
 
 #define FIRST_RELEASE "0.5.0" /* whose servers follow a route */
 
@@ -268,7 +268,7 @@ static enum rc publish(struct node *n)
     if (rc == RC_OK)
         rc = profile_read(&p.client, n->client_dir, &p.s->err);
     if (rc == RC_OK) /* a copy of the machine must not replace the original's host key */
-        rc = whereabouts_check(n, whereabouts_find(n, n->plan.member_id, false));
+        rc = locate_check_not_copy(n, locate_member(n, n->plan.member_id, false));
     if (rc == RC_OK && moves)
         rc = find_quorum(&p);
     if (rc == RC_OK && moves)
@@ -305,10 +305,10 @@ static bool is_ready(struct node *n)
 enum rc ssh_publish_if_running(struct setup *s)
 {
     AUTO(node_close) struct node n = {0};
-    struct siblings all = {0};
+    struct user_members all = {0};
     if (!s->options.ssh)
         return RC_END;
-    if (siblings_list_members(s, &all) != RC_OK ||
+    if (user_members_select(s, &all) != RC_OK ||
         (all.n > 0 && node_find(&n, s, all.v->dir_name) != RC_OK))
         return s->err.rc;
     if (all.n == 0)
@@ -317,7 +317,7 @@ enum rc ssh_publish_if_running(struct setup *s)
     struct plan wanted = n.plan;
     if (plan_apply_flags(s, &wanted) != RC_OK)
         return s->err.rc;
-    if (!is_ready(&n) || strcmp(wanted.address, n.plan.address) != 0 || !store_is_in_use(&n))
+    if (!is_ready(&n) || strcmp(wanted.address, n.plan.address) != 0 || !node_data_is_in_use(&n))
         return RC_END;
     s->options.has_ssh = false; /* here, --ssh may differ from the plan */
     enum rc rc = plan_check_flags(s, n.places.config, &n.plan);

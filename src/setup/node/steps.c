@@ -8,7 +8,8 @@ static bool is_finished(const struct plan *p, const struct operation *op,
     for (; step->name; step++) {
         if (steps_are_pending(p, op->name) && strcmp(p->finished, step->name) == 0)
             return true;
-        if (step->reaches != PLAN_NONE && step->reaches <= p->step && p->step != PLAN_FAILED)
+        if (step->reaches != PLAN_NONE && step->reaches <= p->progress &&
+            p->progress != PLAN_FAILED)
             return true;
     }
     return false;
@@ -43,7 +44,7 @@ enum rc steps_commit(struct node *n)
     const struct node_step *step = n->running;
     bool is_last = !step[1].name;
     if (step->reaches != PLAN_NONE)
-        n->plan.step = step->reaches;
+        n->plan.progress = step->reaches;
     n->plan.operation = is_last ? "" : n->operation->name;
     n->plan.finished = is_last ? "" : step->name;
     n->s->changed = true;
@@ -52,7 +53,7 @@ enum rc steps_commit(struct node *n)
 
 enum rc steps_abandon(struct node *n)
 {
-    n->plan.step = PLAN_FAILED;
+    n->plan.progress = PLAN_FAILED;
     n->plan.operation = n->plan.finished = "";
     return node_save(n);
 }

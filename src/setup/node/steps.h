@@ -11,10 +11,10 @@
 #define STEP_LATER RC_AGAIN
 
 struct node_step {
-    const char *name;          /* stored in setup.json; NULL ends the table */
-    enum rc (*run)(void *arg); /* a failure is described in the node's struct setup */
-    enum plan_step reaches;    /* the member's state afterwards; PLAN_NONE if it is unchanged */
-    bool always;               /* the step also runs when a later step is resumed */
+    const char *name;           /* stored in setup.json; NULL ends the table */
+    enum rc (*run)(void *arg);  /* a failure is described in the node's struct setup */
+    enum plan_progress reaches; /* the member's state afterwards; PLAN_NONE if it is unchanged */
+    bool always;                /* the step also runs when a later step is resumed */
 };
 
 struct operation {

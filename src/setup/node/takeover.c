@@ -1,10 +1,11 @@
 #include "setup/node/takeover.h"
 
 #include "pki/trust/recovery_key.h"
-#include "setup/node/leftovers.h"
+#include "setup/node/data.h"
+#include "setup/node/leave_marker.h"
+#include "setup/node/paths.h"
 #include "setup/node/preflight.h"
 #include "setup/node/steps.h"
-#include "setup/node/store.h"
 
 #include <errno.h>
 #include <unistd.h>
@@ -21,20 +22,20 @@ static enum rc make_data_dir(struct node *n)
 
 static enum rc retire_ca(struct node *n, const struct takeover *t)
 {
-    enum rc rc = t->retired_ca ? store_set_aside(n, t->retired_ca) : RC_OK;
+    enum rc rc = t->retired_ca ? path_set_aside(n, t->retired_ca) : RC_OK;
     if (rc != RC_OK && t->ca_may_stay) {
         setup_forget(n->s);
         rc = RC_OK;
     }
     if (rc == RC_OK && t->sets_recovery_key_aside)
-        rc = store_set_aside(n, setup_text(n->s, "%s/" RECOVERY_KEY_FILE, n->dir));
+        rc = path_set_aside(n, setup_text(n->s, "%s/" RECOVERY_KEY_FILE, n->dir));
     return rc;
 }
 
 static enum rc set_data_aside(struct node *n, const char *member)
 {
-    const char *kept = setup_free_path(n->s, store_home(n));
-    enum rc rc = store_rename(n, store_home(n), kept);
+    const char *kept = setup_free_path(n->s, node_data_path(n));
+    enum rc rc = path_rename(n, node_data_path(n), kept);
     if (rc == RC_OK)
         setup_say("The data of the earlier member %s is kept in %s, as after `moat leave`.", member,
                   kept);
@@ -44,7 +45,7 @@ static enum rc set_data_aside(struct node *n, const char *member)
 static enum rc clear_data(struct node *n, const struct takeover *t)
 {
     if (t->decision.data == DATA_DELETE)
-        return store_delete(n, store_home(n));
+        return path_delete(n, node_data_path(n));
     if (t->decision.data == DATA_SET_ASIDE)
         return set_data_aside(n, t->earlier_name);
     return n->plan.adopt ? RC_OK : preflight_clear_data(n);
@@ -68,6 +69,6 @@ enum rc takeover_run(struct node *n, const struct takeover *t)
         return rc;
     if (t->decision.drops_keys)
         node_drop_keys(n);
-    leftovers_forget(n);
+    leave_marker_remove(n);
     return steps_commit(n);
 }

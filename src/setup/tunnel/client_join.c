@@ -6,7 +6,7 @@
 #include "setup/node/host.h"
 #include "setup/service/systemd.h"
 #include "setup/tunnel/exchange.h"
-#include "setup/tunnel/route.h"
+#include "setup/tunnel/hub_path.h"
 #include "ssh/client/url.h"
 
 #include <unistd.h>
@@ -39,10 +39,10 @@ static const char *removal_command(struct setup *s)
                            : line;
 }
 
-/* Apply --address and the proxy variables to t, and return its route as a value of --ssh-url. */
+/* Apply --address and the proxy variables to t, and return its hub path as a value of --ssh-url. */
 static enum rc choose_url(struct setup *s, struct tunnel_token *t, const char **out)
 {
-    if (route_choose(s, t) != RC_OK)
+    if (hub_path_choose(s, t) != RC_OK)
         return s->err.rc;
     if (strchr(t->proxy, '@'))
         return err_set(&s->err, RC_UNSUPPORTED,
@@ -54,7 +54,8 @@ static enum rc choose_url(struct setup *s, struct tunnel_token *t, const char **
     return RC_OK;
 }
 
-/* Read the route of a client directory into t. Returns false if the client does not use a hub. */
+/* Read the hub path of a client directory into t. Returns false if the client does not use a hub.
+ */
 static bool read_url(struct setup *s, const struct profile *p, struct tunnel_token *t)
 {
     const struct tunnel_url stored = {p->settings.ssh_url, p->settings.ssh_hostkey};
@@ -67,10 +68,10 @@ static bool read_url(struct setup *s, const struct profile *p, struct tunnel_tok
     t->proxy = host->proxy_url ? host->proxy_url : "";
     /* Root writes these values into ssh_config, and another account may own the directory. */
     return t->hub.key && enrol_address_parse(t->hub.address, &(struct address){0}) &&
-           route_proxy_is_valid(t->proxy);
+           hub_path_proxy_is_valid(t->proxy);
 }
 
-/* Store the route of --address, if the hub accepts the directory's key there. */
+/* Store the hub path of --address, if the hub accepts the directory's key there. */
 static enum rc change_url(struct setup *s, const struct profile *p, struct tunnel_token *t)
 {
     const struct device owner = {s, .account = account_owning(p->dir)};
@@ -81,7 +82,7 @@ static enum rc change_url(struct setup *s, const struct profile *p, struct tunne
         return rc;
     rc = device_read_key(&owner, p->settings.ssh_id, &key);
     if (rc == RC_OK)
-        rc = exchange_run(s, &(struct exchange){route_config(s, t), &t->hub, .signer = key});
+        rc = exchange_run(s, &(struct exchange){hub_path_config(s, t), &t->hub, .signer = key});
     pki_key_free(key);
     if (rc == RC_OK)
         rc = profile_set_ssh_url(p->dir, url, &s->err);

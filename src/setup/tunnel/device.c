@@ -4,10 +4,10 @@
 #include "core/base/secret.h"
 #include "core/base/text.h"
 #include "core/os/atomic_file.h"
-#include "setup/node/store.h"
+#include "setup/node/paths.h"
 #include "setup/profile/places.h"
 #include "setup/service/service.h"
-#include "setup/tunnel/route.h"
+#include "setup/tunnel/hub_path.h"
 #include "ssh/proto/private.h"
 
 #include <errno.h>
@@ -63,7 +63,7 @@ enum rc device_open(struct setup *s, const char *name, struct device *d)
                        "%s belongs to another tunnel, which `moat join` did not set up",
                        has_config ? d->config : d->key);
     if (has_config)
-        route_read_config(s, d->config, &d->token);
+        hub_path_read_config(s, d->config, &d->token);
     return RC_OK;
 }
 
@@ -127,7 +127,7 @@ const char *device_config(const struct device *d, const char *forwards)
              "UserKnownHostsFile \"%s\"\nGlobalKnownHostsFile none\n"
              "StrictHostKeyChecking yes\nUpdateHostKeys no\nExitOnForwardFailure yes\n"
              "SessionType none\n\n%s%s",
-        d->name, d->key, d->known_hosts, route_config(s, &d->token), forwards ? forwards : "");
+        d->name, d->key, d->known_hosts, hub_path_config(s, &d->token), forwards ? forwards : "");
     /* Keep the lines with other keywords, which the user has added. */
     const char *replaced = setup_text(s, "%sIgnoreUnknown \nProxyURL \n%s", text,
                                       forwards ? "LocalForward \nRemoteForward " : "");
@@ -156,10 +156,10 @@ enum rc device_write(struct device *d, const char *forwards)
     const char *config = device_config(d, forwards);
     bool is_secret = strchr(d->token.proxy, '@');
     struct setup *s = d->s;
-    const char *hosts = route_known_hosts(s, &d->token);
-    if (*d->text && !strstr(d->text, "HostKeyAlias " ROUTE_HUB_ALIAS)) {
+    const char *hosts = hub_path_known_hosts(s, &d->token);
+    if (*d->text && !strstr(d->text, "HostKeyAlias " HUB_PATH_ALIAS)) {
         struct tunnel_token old = d->token; /* its configuration must survive an interruption */
-        route_read_config(s, d->config, &old);
+        hub_path_read_config(s, d->config, &old);
         hosts = setup_text(s, "%s%s", hosts, tunnel_token_known_hosts(&old, &s->arena));
     }
     d->token.seed = "";
@@ -184,7 +184,7 @@ enum rc device_write(struct device *d, const char *forwards)
 enum rc device_delete(const struct device *d)
 {
     const char *const paths[] = {d->home, d->config, d->known_hosts, d->record};
-    store_remove_tree(d->home);
+    path_remove_tree(d->home);
     for (size_t i = 0; i < ARRAY_LEN(paths); i++)
         if (remove(paths[i]) != 0 && errno != ENOENT)
             return err_set(&d->s->err, RC_IO, "cannot delete %s: %s", paths[i],

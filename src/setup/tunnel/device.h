@@ -18,7 +18,7 @@ struct device {
     const char *dir, *config, *known_hosts, *record;
     const char *home, *key;
     const char *share;         /* the state directory of the hub that `moat share` runs */
-    struct tunnel_token token; /* from `record`, with the route of `config` */
+    struct tunnel_token token; /* from `record`, with the hub path of `config` */
     const char *text;          /* of `config`; "" if there is none */
 };
 

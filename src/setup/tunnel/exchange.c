@@ -5,7 +5,7 @@
 #include "core/base/wr.h"
 #include "net/io/blocking.h"
 #include "net/io/loop.h"
-#include "setup/tunnel/route.h"
+#include "setup/tunnel/hub_path.h"
 #include "ssh/client/keyring.h"
 #include "ssh/client/link.h"
 #include "ssh/client/url.h"
@@ -80,7 +80,7 @@ static enum rc resolve(struct setup *s, const struct exchange *x, struct sshconf
     const char *options[] = {"BatchMode=yes",           "IdentityAgent=none",
                              "ClearAllForwardings=yes", "StrictHostKeyChecking=yes",
                              "UpdateHostKeys=no",       "ControlPath=none"};
-    const struct sshconf_query query = {x->jump ? "inner" : ROUTE_HUB,
+    const struct sshconf_query query = {x->jump ? "inner" : HUB_PATH_HOST,
                                         .file = memory_file(s, slice_str(x->config), &fd),
                                         .options = {options, ARRAY_LEN(options)}};
     return query.file ? sshconf_host_resolve(&query, &s->arena, out, &s->err) : RC_IO;

@@ -8,7 +8,7 @@
 #include "ssh/enrol/request.h"
 
 struct exchange {
-    const char *config; /* the text of the tunnel's ssh_config, with the route */
+    const char *config; /* the text of the tunnel's ssh_config, with the hub path */
     const struct token_hub *hub;
     const struct token_hub *jump;  /* the hub through which `hub` is reached, or NULL */
     const struct pki_key *signer;  /* logs in to `hub` */

@@ -6,7 +6,7 @@
 #include "setup/node/host.h"
 #include "setup/node/ports.h"
 #include "setup/tunnel/exchange.h"
-#include "setup/tunnel/route.h"
+#include "setup/tunnel/hub_path.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -48,7 +48,7 @@ static bool has_other_host_key(struct inviter *v)
     t.hub.account = v->store.account;
     struct pki_key *key = tunnel_token_key(&t);
     enum rc rc = exchange_run(
-        &scratch, &(struct exchange){route_config(&scratch, &t), &t.hub, .signer = key});
+        &scratch, &(struct exchange){hub_path_config(&scratch, &t), &t.hub, .signer = key});
     pki_key_free(key);
     setup_free(&scratch);
     return rc == RC_FOREIGN;
@@ -74,7 +74,7 @@ static enum rc refuse_sshd(struct inviter *v, const struct inviter_terms *terms)
 
 enum rc hub_address_check(struct inviter *v, const struct inviter_terms *terms)
 {
-    enum rc rc = route_parse_address(v->s, terms->address, 1, &v->token.hub.address);
+    enum rc rc = hub_path_parse_address(v->s, terms->address, 1, &v->token.hub.address);
     return rc == RC_OK ? refuse_sshd(v, terms) : rc;
 }
 
@@ -95,7 +95,7 @@ enum rc hub_address_choose(struct inviter *v, const struct inviter_terms *terms)
     host = terms->address ? terms->address : host;
     v->is_detected = strcmp(host, "0.0.0.0") == 0 || strcmp(host, "::") == 0;
     if ((v->is_detected && host_choose_address(s, &host) != RC_OK) ||
-        route_parse_address(s, host, server->listens[0].port, out) != RC_OK)
+        hub_path_parse_address(s, host, server->listens[0].port, out) != RC_OK)
         return s->err.rc;
     struct address a = tunnel_address(*out);
     bool listens = false;

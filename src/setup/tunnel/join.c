@@ -7,12 +7,12 @@
 #include "core/os/lock.h"
 #include "core/text/json_write.h"
 #include "setup/node/install.h"
+#include "setup/node/paths.h"
 #include "setup/node/ports.h"
-#include "setup/node/store.h"
 #include "setup/node/unused_server.h"
 #include "setup/profile/profile.h"
 #include "setup/tunnel/exchange.h"
-#include "setup/tunnel/route.h"
+#include "setup/tunnel/hub_path.h"
 #include "setup/tunnel/service.h"
 #include "ssh/hub/keygen.h"
 #include "ssh/proto/key.h"
@@ -99,7 +99,7 @@ static enum rc check_enrolled(struct join *j)
                    j->token.name, j->device.dir);
 }
 
-/* An enrolled device keeps its route unless --address is given. */
+/* An enrolled device keeps its hub path unless --address is given. */
 static enum rc choose_route(struct join *j)
 {
     struct device next = j->device;
@@ -107,7 +107,7 @@ static enum rc choose_route(struct join *j)
         j->token.proxy = next.token.proxy;
     if (j->is_repeated)
         j->token.hub.address = next.token.hub.address;
-    if ((!j->is_repeated || j->s->options.address) && route_choose(j->s, &j->token) != RC_OK)
+    if ((!j->is_repeated || j->s->options.address) && hub_path_choose(j->s, &j->token) != RC_OK)
         return j->s->err.rc;
     next.token = j->token;
     j->config = device_config(&next, "");
@@ -293,7 +293,7 @@ static enum rc store_files(struct join *j)
     if (d->token.name && !j->is_repeated) {
         if (tunnel_service_stop(d) != RC_OK)
             return j->s->err.rc;
-        store_remove_tree(d->share); /* the hub has revoked the former key's guests */
+        path_remove_tree(d->share); /* the hub has revoked the former key's guests */
     }
     d->token = j->token;
     return device_write(d, j->forwards);
@@ -333,7 +333,7 @@ static enum rc enrol(struct join *j)
     s->changed |= is_pending;
     account_enter(&d->account);
     if (rc == RC_OK || is_new)
-        store_remove_tree(dir);
+        path_remove_tree(dir);
     (void)rmdir(setup_text(s, "%s/.ssh", d->home)); /* only if they are empty */
     account_leave(&d->account);
     (void)rmdir(d->home);
@@ -457,7 +457,7 @@ enum rc tunnel_check(struct setup *s, const struct tunnel_token *token,
 
 enum rc tunnel_enrol(struct setup *s, const struct tunnel_token *token, const char *file)
 {
-    struct join j = {s, *token, {s}, .config = route_config(s, token)};
+    struct join j = {s, *token, {s}, .config = hub_path_config(s, token)};
     struct pki_key *key = NULL;
     bool is_new = access(file, F_OK) != 0;
     if (put_key(&j.device, NULL, file) == RC_OK &&

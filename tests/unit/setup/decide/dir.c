@@ -52,15 +52,16 @@ static void nothing_begins_or_resumes_in_an_impossible_state(void **state)
 static struct dir_decision released_init(const struct init_facts *all)
 {
     const struct dir_facts *f = &all->dir;
-    const bool exists = f->step != PLAN_NONE;
-    const bool failed = f->step == PLAN_FAILED;
-    const bool same =
-        all->command_restores ? all->same_source : !all->plan_restores || f->step >= PLAN_STAGED;
+    const bool exists = f->progress != PLAN_NONE;
+    const bool failed = f->progress == PLAN_FAILED;
+    const bool same = all->command_restores ? all->same_source
+                                            : !all->plan_restores || f->progress >= PLAN_STAGED;
     if (exists && !failed && !same)
-        return (struct dir_decision){all->plan_restores && f->step != PLAN_DONE
+        return (struct dir_decision){all->plan_restores && f->progress != PLAN_DONE
                                          ? DIR_REFUSE_OTHER_RESTORE
                                          : DIR_REFUSE_RESTORE_MEMBER};
-    const bool unused = !exists || failed || (f->step == PLAN_BEGUN && (f->is_join || !f->has_ca));
+    const bool unused =
+        !exists || failed || (f->progress == PLAN_BEGUN && (f->is_join || !f->has_ca));
     if (!unused)
         return (struct dir_decision){f->is_join ? DIR_REFUSE_JOINED : DIR_RESUME};
     struct dir_decision d = {DIR_BEGIN, .drops_keys = f->is_join};
@@ -94,29 +95,30 @@ static void init_decides_as_released(void **state)
 
 static bool released_is_gone(const struct join_facts *f)
 {
-    return f->same_cluster && f->dir.step >= PLAN_CONFIGURED &&
-           (f->dir.step == PLAN_FAILED || !f->is_listed);
+    return f->same_cluster && f->dir.progress >= PLAN_CONFIGURED &&
+           (f->dir.progress == PLAN_FAILED || !f->is_listed);
 }
 
 static struct dir_decision released_join(const struct join_facts *all)
 {
     const struct dir_facts *f = &all->dir;
-    const bool failed = f->step == PLAN_FAILED;
-    const bool awaits = f->step == PLAN_CONFIGURED;
-    const bool never_started = f->is_join && (f->step == PLAN_BEGUN || (awaits && !f->has_data));
+    const bool failed = f->progress == PLAN_FAILED;
+    const bool awaits = f->progress == PLAN_CONFIGURED;
+    const bool never_started =
+        f->is_join && (f->progress == PLAN_BEGUN || (awaits && !f->has_data));
     if (all->same_token && (has_joined(f) || (awaits && f->has_data)))
         return (struct dir_decision){DIR_RESUME};
-    if (f->step == PLAN_NONE)
+    if (f->progress == PLAN_NONE)
         return (struct dir_decision){DIR_BEGIN, FILES_OF_OPERATOR};
     if (!failed && !never_started && !released_is_gone(all))
         return (struct dir_decision){DIR_REFUSE_OCCUPIED};
     struct dir_decision d = {DIR_BEGIN, .stops_server = true, .drops_keys = !all->same_token,
                              .repeats_request = never_started && all->same_token};
-    if (f->step == PLAN_BEGUN || (failed && !f->has_member_id))
+    if (f->progress == PLAN_BEGUN || (failed && !f->has_member_id))
         d.files = FILES_OF_OPERATOR_IF_USED;
     if (failed && f->has_member_id)
         d.data = DATA_DELETE;
-    else if (f->step >= PLAN_CONFIGURED && f->has_data)
+    else if (f->progress >= PLAN_CONFIGURED && f->has_data)
         d.data = DATA_SET_ASIDE;
     return d;
 }
@@ -136,7 +138,7 @@ static void join_decides_as_released(void **state)
         assert_int_equal(dir_member_is_removed(&f), released_is_gone(&f));
         assert_int_equal(dir_may_have_left_learner(&f),
                          f.dir.is_join && !f.same_token && !has_joined(&f.dir) &&
-                             f.dir.step != PLAN_FAILED && f.same_cluster);
+                             f.dir.progress != PLAN_FAILED && f.same_cluster);
     }
 }
 
@@ -148,7 +150,7 @@ static void only_the_data_of_a_removed_learner_is_deleted_unexamined(void **stat
         const struct dir_facts f = take_dir(&rest);
         const struct init_facts init = {f, rest & 1, rest & 2, rest & 4};
         const struct join_facts join = {f, rest & 1, rest & 2, rest & 4};
-        const bool worthless = f.is_join && f.step == PLAN_FAILED && f.has_member_id;
+        const bool worthless = f.is_join && f.progress == PLAN_FAILED && f.has_member_id;
         assert_int_equal(dir_decide_init(&init).data == DATA_DELETE, worthless);
         assert_int_equal(dir_decide_join(&join).data == DATA_DELETE, worthless);
     }

@@ -4,7 +4,7 @@
 
 #include "setup/decide/dir.h"
 
-#define DIR_COMBINATIONS (PLAN_STEPS * 16u)
+#define DIR_COMBINATIONS (PLAN_PROGRESS_COUNT * 16u)
 
 /* Take the next digit, which is below `base`. */
 static inline unsigned take(unsigned *counter, unsigned base)
@@ -17,7 +17,7 @@ static inline unsigned take(unsigned *counter, unsigned base)
 static inline struct dir_facts take_dir(unsigned *counter)
 {
     struct dir_facts f;
-    f.step = take(counter, PLAN_STEPS);
+    f.progress = take(counter, PLAN_PROGRESS_COUNT);
     f.is_join = take(counter, 2);
     f.has_member_id = take(counter, 2);
     f.has_data = take(counter, 2);
@@ -28,20 +28,20 @@ static inline struct dir_facts take_dir(unsigned *counter)
 /* The steps that the tables of `moat init` and `moat join` reach. */
 static inline bool is_written_by_a_release(const struct dir_facts *f)
 {
-    if (f->step == PLAN_NONE || f->step == PLAN_ADOPTING || f->step == PLAN_STAGED)
+    if (f->progress == PLAN_NONE || f->progress == PLAN_ADOPTING || f->progress == PLAN_STAGED)
         return !f->is_join;
-    return f->is_join || (f->step != PLAN_JOINED && f->step != PLAN_FAILED);
+    return f->is_join || (f->progress != PLAN_JOINED && f->progress != PLAN_FAILED);
 }
 
 /* The conditions of release 0.5.0. The tests compare the decisions with them. */
 static inline bool has_joined(const struct dir_facts *f)
 {
-    return f->step == PLAN_JOINED || f->step == PLAN_DONE;
+    return f->progress == PLAN_JOINED || f->progress == PLAN_DONE;
 }
 
 static inline bool is_startable(const struct dir_facts *f)
 {
-    return f->step >= PLAN_CONFIGURED && f->step != PLAN_FAILED;
+    return f->progress >= PLAN_CONFIGURED && f->progress != PLAN_FAILED;
 }
 
 #endif

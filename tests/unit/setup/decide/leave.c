@@ -21,13 +21,14 @@ static bool take_facts(unsigned counter, struct leave_facts *f)
     f->holds_ca = take(&counter, 2);
     f->has_lost_address = take(&counter, 2);
     f->knows_no_other_member = take(&counter, 2);
-    return is_written_by_a_release(&f->dir) && f->dir.step != PLAN_NONE &&
+    return is_written_by_a_release(&f->dir) && f->dir.progress != PLAN_NONE &&
            f->other_voters_up <= f->other_voters;
 }
 
 static struct leave_decision released_cluster_check(const struct leave_facts *f)
 {
-    struct leave_decision d = {.ends_cluster = !f->dir.is_join && f->dir.step < PLAN_CONFIGURED};
+    struct leave_decision d = {.ends_cluster =
+                                   !f->dir.is_join && f->dir.progress < PLAN_CONFIGURED};
     if (!is_startable(&f->dir))
         return d;
     if (f->location == RUNS_ELSEWHERE || f->location == RUNS_UNCLEAR) {
@@ -44,7 +45,7 @@ static struct leave_decision released_cluster_check(const struct leave_facts *f)
             d.objection = LEAVE_ADDRESS_LOST;
         return d;
     }
-    const bool never_ran = f->dir.is_join && f->dir.step == PLAN_CONFIGURED && !f->dir.has_data;
+    const bool never_ran = f->dir.is_join && f->dir.progress == PLAN_CONFIGURED && !f->dir.has_data;
     if (never_ran || f->listing == LEAVE_REMOVED)
         return d;
     d.objection = f->listing == LEAVE_NAME_REUSED ? LEAVE_OTHER_MEMBER : LEAVE_NO_QUORUM;

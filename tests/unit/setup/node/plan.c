@@ -42,7 +42,7 @@ static void the_sample_is_read_and_written_unchanged(void **state)
     struct plan p;
     AUTO(buf_fini) struct buf saved = {0};
     assert_int_equal(load(&s, slice_str(sample), &p, &saved), RC_OK);
-    assert_int_equal(p.step, PLAN_CONFIGURED);
+    assert_int_equal(p.progress, PLAN_CONFIGURED);
     assert_int_equal(p.member_id, 0x8e9e05c52164694dULL);
     assert_string_equal(plan_url(&s, &p, p.peer_port), "https://[fd00::2]:2380");
     assert_true(slice_is(buf_slice(&saved), sample));
@@ -55,7 +55,7 @@ static void a_missing_file_is_no_plan_and_a_truncated_one_is_damaged(void **stat
     struct setup s = {0};
     struct plan p;
     assert_int_equal(load(&s, (struct slice){0}, &p, NULL), RC_OK);
-    assert_int_equal(p.step, PLAN_NONE);
+    assert_int_equal(p.progress, PLAN_NONE);
     assert_string_equal(p.invitation, "");
     for (size_t n = 0; n < strlen(sample) - 1; n += 7)
         assert_int_equal(load(&s, slice_of(sample, n), &p, NULL), RC_CORRUPT);

@@ -1,4 +1,4 @@
-#include "access/cluster/remains.h"
+#include "access/cluster/prune_advice.h"
 
 #include "access/rights/key_text.h"
 #include "core/base/mem.h"
@@ -31,7 +31,7 @@ static void add_keys(struct access_proposal *p, struct key_interval keys,
         access_remark(out, "  # and %s", key_text_interval_str(a, keys));
 }
 
-void access_remains(struct access_proposal *p, struct access_remarks *out)
+void access_prune_advice(struct access_proposal *p, struct access_remarks *out)
 {
     AUTO(access_remarks_fini) struct access_remarks keys = {0};
     size_t deleted = 0;

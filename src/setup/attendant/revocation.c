@@ -1,4 +1,4 @@
-#include "setup/attendant/dismiss.h"
+#include "setup/attendant/revocation.h"
 
 #include "pki/ca/revoke.h"
 #include "setup/attendant/inner.h"
@@ -14,7 +14,7 @@ static bool is_admin_of(const char *user, const char *member)
 
 /* A member's keys can appear as further machines: its user after it was enrolled again, and an
  * issuer that an older copy of the directory has adopted. */
-static bool is_chosen(const struct dismissal *d, const struct machine *m)
+static bool is_chosen(const struct revocation *d, const struct machine *m)
 {
     if (d->machine && machine_has_id(m, d->machine))
         return true;
@@ -23,12 +23,12 @@ static bool is_chosen(const struct dismissal *d, const struct machine *m)
     return d->member && strcmp(m->member, d->member) == 0 && (d->name || !*m->user);
 }
 
-static bool loses_access(const struct dismissal *d, const struct machine *m)
+static bool loses_access(const struct revocation *d, const struct machine *m)
 {
     return is_chosen(d, m) || (d->name && strcmp(m->user, d->name) == 0);
 }
 
-static bool was_invited(const struct dismissal *d, struct machines all, const char *inviter)
+static bool was_invited(const struct revocation *d, struct machines all, const char *inviter)
 {
     for (size_t k = 0; inviter && *inviter && k < all.n; k++)
         if (machine_has_id(&all.v[k], inviter) && loses_access(d, &all.v[k]))
@@ -36,50 +36,50 @@ static bool was_invited(const struct dismissal *d, struct machines all, const ch
     return false;
 }
 
-static enum rc check_not_member(struct step *s, const struct machine *m)
+static enum rc check_not_member(struct turn *t, const struct machine *m)
 {
     if (!m->has_issuer)
         return RC_OK;
-    if (!s->members.header)
-        return err_set(s->err, RC_TIMEOUT,
+    if (!t->members.header)
+        return err_set(t->err, RC_TIMEOUT,
                        "nothing was revoked, because %s may still be a member, and the cluster "
                        "does not answer. Run `moat doctor`, or add --force to risk the quorum",
                        m->member);
-    const struct pb_member *listed = departures_find(&s->members, m);
+    const struct pb_member *listed = removed_members_find(&t->members, m);
     if (!listed)
         return RC_OK;
-    return err_set(s->err, RC_EXISTS,
+    return err_set(t->err, RC_EXISTS,
                    "%s is a member of the cluster, so revoking it could cost the quorum, and needs "
                    "--force. Remove the member instead, which also revokes it: "
                    "moat ctl member remove %" PRIx64,
                    m->member, listed->id);
 }
 
-static enum rc choose(struct step *s, struct dismissal *d, struct machines *all)
+static enum rc choose(struct turn *t, struct revocation *d, struct machines *all)
 {
     AUTO(ca_close) struct ca_dir ca;
-    enum rc rc = step_read_ca(s, &ca);
+    enum rc rc = turn_read_ca(t, &ca);
     if (rc != RC_OK)
         return rc;
     *all = machines_list(&ca, d->arena);
     const struct issued *known = d->serial ? ca_find_serial(&ca, d->serial) : NULL;
     const struct machine *m = known ? machines_with_key(*all, known->key) : NULL;
     if (d->machine)
-        rc = machines_find(*all, d->machine, &m, s->err);
+        rc = machines_find(*all, d->machine, &m, t->err);
     d->machine = m ? m->key : NULL;
     d->member = m && m->client && m->has_issuer ? m->member : NULL;
     for (size_t k = 0; k < all->n && rc == RC_OK; k++) {
         if (d->name && all->v[k].issuer && strcmp(all->v[k].member, d->name) == 0)
             d->member = d->name;
         if (is_chosen(d, &all->v[k]) && !d->force)
-            rc = check_not_member(s, &all->v[k]);
+            rc = check_not_member(t, &all->v[k]);
         all->v[k].client = all->v[k].issuer = NULL;
     }
     return rc;
 }
 
 /* A joining user gets no second certificate, but a joining member's token can become open again. */
-static bool must_cancel(const struct dismissal *d, struct machines all, const struct invitation *i)
+static bool must_cancel(const struct revocation *d, struct machines all, const struct invitation *i)
 {
     const char *name = i->terms.kind == TOKEN_MEMBER ? i->request.name : i->terms.user;
     if (i->cancelled || i->state >= INVITATION_HELD ||
@@ -92,7 +92,7 @@ static bool must_cancel(const struct dismissal *d, struct machines all, const st
            was_invited(d, all, i->terms.inviter);
 }
 
-static bool is_for_chosen(const struct dismissal *d, const struct invitation *i)
+static bool is_for_chosen(const struct revocation *d, const struct invitation *i)
 {
     char hash[CA_KEY_HASH_LEN + 1] = "";
     struct pki_key *key = message_csr_key(i->request.client_csr);
@@ -103,35 +103,35 @@ static bool is_for_chosen(const struct dismissal *d, const struct invitation *i)
                    : d->machine && strcmp(d->machine, hash) == 0;
 }
 
-static void delete_admin(struct step *s, struct dismissal *d, struct machines all,
+static void delete_admin(struct turn *t, struct revocation *d, struct machines all,
                          const struct machine *m)
 {
     for (size_t k = 0; k < all.n; k++)
         if (!all.v[k].revoked && !is_chosen(d, &all.v[k]) && strcmp(all.v[k].user, m->user) == 0)
             return;
     if (is_admin_of(m->user, m->member))
-        (void)!accounts_remove(s->calls.client, m->user, &d->incomplete);
+        (void)!accounts_remove(t->calls.client, m->user, &d->incomplete);
 }
 
-static enum rc revoke_chosen(struct step *s, struct dismissal *d, struct machines all)
+static enum rc revoke_chosen(struct turn *t, struct revocation *d, struct machines all)
 {
     struct ca_dir ca;
-    enum rc rc = step_open_ca(s, &ca);
+    enum rc rc = turn_open_ca(t, &ca);
     for (size_t k = 0; k < all.n && rc == RC_OK && d->name && d->cancelled == 0; k++)
         if (machine_has_id(&all.v[k], d->name) && !ca_find(&ca, d->name))
-            rc = err_set(s->err, RC_NOT_FOUND, "%s is a machine's ID, not a name: use --machine %s",
+            rc = err_set(t->err, RC_NOT_FOUND, "%s is a machine's ID, not a name: use --machine %s",
                          d->name, d->name);
     if (rc == RC_OK && d->name &&
         (d->cancelled + d->with_ssh.n == 0 || ca_can_revoke(&ca, d->name)))
-        rc = ca_revoke(&ca, d->name, &d->revoked, s->err);
+        rc = ca_revoke(&ca, d->name, &d->revoked, t->err);
     const char *admin =
-        d->name && d->member ? step_printf(s, "%s" AUTHORITY_ADMIN_SUFFIX, d->name) : "";
+        d->name && d->member ? turn_printf(t, "%s" AUTHORITY_ADMIN_SUFFIX, d->name) : "";
     size_t more = 0;
     if (rc == RC_OK && ca_can_revoke(&ca, admin))
-        rc = ca_revoke(&ca, admin, &more, s->err);
+        rc = ca_revoke(&ca, admin, &more, t->err);
     d->revoked += more;
     if (rc == RC_OK && d->serial && !d->machine)
-        rc = ca_revoke_serial(&ca, d->serial, d->force, &d->revoked, s->err);
+        rc = ca_revoke_serial(&ca, d->serial, d->force, &d->revoked, t->err);
     d->invited.v = arena_alloc(d->arena, (all.n + 1) * sizeof(*all.v));
     for (size_t k = 0; k < all.n && rc == RC_OK; k++) {
         const struct machine *m = &all.v[k];
@@ -139,45 +139,46 @@ static enum rc revoke_chosen(struct step *s, struct dismissal *d, struct machine
             !texts_contain(d->with_ssh, m->hub_key))
             texts_add(&d->with_ssh, d->arena, m->hub_key); /* a recovered CA has no invitations */
         if (is_chosen(d, m))
-            rc = machine_revoke(&ca, m, &d->revoked, s->err);
+            rc = machine_revoke(&ca, m, &d->revoked, t->err);
         else if (ca_key_is_in_use(ca_key_find(&ca, m->key)) && was_invited(d, all, m->inviter))
             d->invited.v[d->invited.n++] = *m;
     }
-    return step_close_ca(s, &ca, rc);
+    return turn_close_ca(t, &ca, rc);
 }
 
-/* The keys are revoked last. Until then, an attendant repeats an interrupted dismissal. */
-enum rc dismiss_in_step(struct step *s, struct dismissal *d)
+/* The keys are revoked last. Until then, an attendant repeats an interrupted revocation. */
+enum rc revocation_run_in_turn(struct turn *t, struct revocation *d)
 {
     struct machines all = {0};
-    enum rc rc = choose(s, d, &all);
-    for (size_t k = 0; k < s->list.n && rc == RC_OK; k++) {
-        struct invitation *i = &s->list.v[k];
+    enum rc rc = choose(t, d, &all);
+    for (size_t k = 0; k < t->list.n && rc == RC_OK; k++) {
+        struct invitation *i = &t->list.v[k];
         if (*i->hub_key && is_for_chosen(d, i))
             texts_add(&d->with_ssh, d->arena, i->hub_key);
         if (!must_cancel(d, all, i))
             continue;
         i->cancelled = true;
-        d->cancelled += invitation_save(s->a->opt.dir, i, &d->incomplete) == RC_OK;
+        d->cancelled += invitation_save(t->a->opt.dir, i, &d->incomplete) == RC_OK;
     }
-    for (size_t k = 0; k < all.n && rc == RC_OK && s->members.header; k++)
+    for (size_t k = 0; k < all.n && rc == RC_OK && t->members.header; k++)
         if (is_chosen(d, &all.v[k]))
-            delete_admin(s, d, all, &all.v[k]);
-    return rc == RC_OK ? revoke_chosen(s, d, all) : rc;
+            delete_admin(t, d, all, &all.v[k]);
+    return rc == RC_OK ? revoke_chosen(t, d, all) : rc;
 }
 
 /* A copy of the directory cannot adopt what a CA from a later rotation has signed. */
-static void check_published(struct step *s, struct dismissal *d, struct slice pem)
+static void check_published(struct turn *t, struct revocation *d, struct slice pem)
 {
     AUTO(pki_chain_fini) struct pki_chain certs = {0};
     AUTO(ca_close) struct ca_dir ca;
-    if (step_read_ca(s, &ca) != RC_OK || pki_chain_read(pem, &certs, NULL) != RC_OK)
+    if (turn_read_ca(t, &ca) != RC_OK || pki_chain_read(pem, &certs, NULL) != RC_OK)
         return;
     for (size_t k = 0; k < certs.n; k++) {
-        AUTO(pki_template_fini) struct pki_template t = {0};
+        AUTO(pki_template_fini) struct pki_template template = {0};
         struct pki_key *key = pki_cert_key(certs.v[k]);
-        if (key && !ca_key_of(&ca, key) && pki_cert_template(certs.v[k], &t, NULL) == RC_OK &&
-            pki_list_contains(&t.subject, d->name))
+        if (key && !ca_key_of(&ca, key) &&
+            pki_cert_template(certs.v[k], &template, NULL) == RC_OK &&
+            pki_list_contains(&template.subject, d->name))
             err_set(&d->incomplete, RC_FOREIGN,
                     "the cluster has a certificate of %s from an unknown CA, so either that is "
                     "forged, or %s is an outdated copy: use the current CA directory",
@@ -187,50 +188,50 @@ static void check_published(struct step *s, struct dismissal *d, struct slice pe
 }
 
 /* No failure here holds up the revocation of what the directory knows. */
-static void prepare(struct step *s, struct dismissal *d)
+static void prepare(struct turn *t, struct revocation *d)
 {
-    const char *key = step_printf(s, MAILBOX_CERT_PREFIX "%s", d->name ? d->name : "");
+    const char *key = turn_printf(t, MAILBOX_CERT_PREFIX "%s", d->name ? d->name : "");
     struct pb_range_response published = {0};
     struct err why = {0};
-    struct err *err = s->err;
-    s->err = &why;
-    enum rc rc = step_connect(s);
+    struct err *err = t->err;
+    t->err = &why;
+    enum rc rc = turn_connect(t);
     if (rc == RC_OK && d->name)
-        rc = calls_explain(&s->calls, calls_get_prefix(&s->calls, key, false, &published),
+        rc = calls_explain(&t->calls, calls_get_prefix(&t->calls, key, false, &published),
                            "read the published certificates", &why);
     if (rc == RC_OK)
-        rc = publish_all(s);
+        rc = publish_all(t);
     if (rc != RC_OK)
         err_set(&d->incomplete, rc, "the revocation is not in effect in the cluster yet: %s",
                 why.text);
     else if (d->name)
-        check_published(s, d, calls_find(&published, key).value);
+        check_published(t, d, calls_find(&published, key).value);
     /* Members accept a revoked key from a list with any number, so --machine needs no check. */
     if (rc == RC_OK && !d->machine)
-        (void)copies_check_current(s, &d->incomplete);
-    rc = step_lock(s, true);
+        (void)copies_check_current(t, &d->incomplete);
+    rc = turn_lock(t, true);
     if (rc != RC_OK)
         err_set(&d->incomplete, rc, "an invitation for %s may still be open: %s",
                 d->name ? d->name : "the machine", why.text);
-    s->err = err;
+    t->err = err;
 }
 
-enum rc dismiss(const struct attendant_options *opt, struct dismissal *d, struct err *err)
+enum rc revocation_run(const struct attendant_options *opt, struct revocation *d, struct err *err)
 {
     struct attendant *a = NULL;
-    struct step s;
+    struct turn t;
     enum rc rc = attendant_new(opt, &a, err);
     if (rc != RC_OK)
         return rc;
-    rc = step_begin(&s, a, err);
+    rc = turn_begin(&t, a, err);
     if (rc == RC_OK) {
-        prepare(&s, d);
-        rc = dismiss_in_step(&s, d);
+        prepare(&t, d);
+        rc = revocation_run_in_turn(&t, d);
     }
-    for (size_t k = 0; k < s.list.n && rc == RC_OK && d->incomplete.rc == RC_OK; k++)
-        if (s.list.v[k].cancelled && (rc = step_list_members(&s)) == RC_OK)
-            rc = admit_one(&s, &s.list.v[k]);
-    step_end(&s, rc);
+    for (size_t k = 0; k < t.list.n && rc == RC_OK && d->incomplete.rc == RC_OK; k++)
+        if (t.list.v[k].cancelled && (rc = turn_list_members(&t)) == RC_OK)
+            rc = admit_one(&t, &t.list.v[k]);
+    turn_end(&t, rc);
     attendant_free(a);
     return rc;
 }

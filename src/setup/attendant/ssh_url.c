@@ -1,4 +1,4 @@
-/* route - reaches the members of a cluster that was set up with --ssh-url. A command uses the
+/* ssh_url - reaches the members of a cluster that was set up with --ssh-url. A command uses the
  * settings of its account's client directory, and moat-ca.service uses those of the member. */
 #include "core/cli/environment.h"
 #include "core/os/atomic_file.h"
@@ -23,48 +23,48 @@ static bool is_service(void)
     return home && strcmp(home, ATTENDANT_HOME) == 0;
 }
 
-static bool find_url(struct step *s, struct tunnel_url *out)
+static bool find_url(struct turn *t, struct tunnel_url *out)
 {
     AUTO(profile_fini) struct profile p = {0};
     AUTO(buf_fini) struct buf text = {0};
     if (is_service())
         return atomic_file_read(ATTENDANT_SSH_FILE, &text, NULL) == RC_OK &&
-               fields_read(attendant_ssh_fields, buf_slice(&text), &s->calls.arena, out) == RC_OK;
+               fields_read(attendant_ssh_fields, buf_slice(&text), &t->calls.arena, out) == RC_OK;
     if (profile_read(&p, NULL, NULL) != RC_OK || !*p.settings.ssh_url ||
-        strcmp(p.settings.cluster, s->cluster.id) != 0)
+        strcmp(p.settings.cluster, t->cluster.id) != 0)
         return false;
     *out = tunnel_url_copy(
         &(struct tunnel_url){p.settings.ssh_url, p.settings.ssh_hostkey, p.settings.ssh_id},
-        &s->calls.arena);
+        &t->calls.arena);
     return true;
 }
 
-static bool open_ssh(struct step *s)
+static bool open_ssh(struct turn *t)
 {
-    struct blocking_loop *loop = &s->a->ssh;
+    struct blocking_loop *loop = &t->a->ssh;
     struct bastion_options ssh = {.try_names = true, .unattended = true};
     struct err why = {0};
-    if (loop->io || !find_url(s, &ssh.url))
+    if (loop->io || !find_url(t, &ssh.url))
         return loop->io;
     if (blocking_loop_init(loop, &why) != RC_OK || bastion_open(loop->io, &ssh, &why) != RC_OK) {
         blocking_loop_fini(loop);
         loop->io = NULL;
     }
-    loop->stop_fd = s->a->loop.stop_fd;
+    loop->stop_fd = t->a->loop.stop_fd;
     return loop->io;
 }
 
 /* The copied files may not suffice, for example if an agent has the member's key. The service then
  * keeps connecting directly, which works while the ports are open. */
-static bool ssh_has_worked(struct step *s)
+static bool ssh_has_worked(struct turn *t)
 {
-    struct attendant *a = s->a;
+    struct attendant *a = t->a;
     if (a->ssh_has_worked || blocking_now_ns() < a->ssh_retry_ns)
         return a->ssh_has_worked;
-    for (size_t i = 0; i < s->cluster.endpoints.n && !a->ssh_has_worked; i++) {
+    for (size_t i = 0; i < t->cluster.endpoints.n && !a->ssh_has_worked; i++) {
         AUTO(probe_fini) struct probe seen = {0};
         AUTO(fetch_endpoint_fini) struct fetch_endpoint to = {0};
-        fetch_endpoint_parse(slice_str(s->cluster.endpoints.v[i]), &to);
+        fetch_endpoint_parse(slice_str(t->cluster.endpoints.v[i]), &to);
         probe_server(&a->ssh, &to, &(struct probe_options){.host = to.host, .out = &seen});
         a->ssh_has_worked = seen.handshake_done;
     }
@@ -73,12 +73,12 @@ static bool ssh_has_worked(struct step *s)
     return a->ssh_has_worked;
 }
 
-struct blocking_loop *route_loop(struct step *s)
+struct blocking_loop *ssh_url_loop(struct turn *t)
 {
-    return open_ssh(s) && (!is_service() || ssh_has_worked(s)) ? &s->a->ssh : &s->a->loop;
+    return open_ssh(t) && (!is_service() || ssh_has_worked(t)) ? &t->a->ssh : &t->a->loop;
 }
 
-struct blocking_loop *route_cluster_loop(struct step *s)
+struct blocking_loop *ssh_url_cluster_loop(struct turn *t)
 {
-    return is_service() && s->a->first_endpoint % 2 == 1 ? route_loop(s) : &s->a->loop;
+    return is_service() && t->a->first_endpoint % 2 == 1 ? ssh_url_loop(t) : &t->a->loop;
 }

@@ -1,9 +1,9 @@
-#include "setup/node/whereabouts.h"
+#include "setup/node/locate.h"
 
 #include "setup/attendant/attendant.h"
+#include "setup/node/data.h"
 #include "setup/node/host.h"
 #include "setup/node/membership.h"
-#include "setup/node/store.h"
 
 /* A member keeps its connection to a silent peer for up to 6 s (server/peer/sender.h). */
 #define STALE_CONNECTION_MS 7000u
@@ -40,7 +40,7 @@ static enum rc ask_is_connected(struct node *n, uint64_t id, bool *out)
 
 /* The members send their messages only to the listed peer URL, so a copy's server never learns of a
  * leader. */
-enum whereabouts whereabouts_find(struct node *n, uint64_t id, bool has_quorum)
+enum member_location locate_member(struct node *n, uint64_t id, bool has_quorum)
 {
     const bool own_address = host_is_own(n->plan.address);
     const uint64_t deadline_ns = blocking_deadline(STALE_CONNECTION_MS);
@@ -49,7 +49,7 @@ enum whereabouts whereabouts_find(struct node *n, uint64_t id, bool has_quorum)
     for (;; setup_sleep_ms(POLL_MS)) {
         struct pb_status_response local;
         const bool is_last = blocking_now_ns() >= deadline_ns;
-        const bool runs = store_is_in_use(n);
+        const bool runs = node_data_is_in_use(n);
         const bool answers = runs && ask_locally(n, &local);
         if (answers && local.leader)
             return RUNS_HERE;
@@ -68,7 +68,7 @@ enum whereabouts whereabouts_find(struct node *n, uint64_t id, bool has_quorum)
     }
 }
 
-enum rc whereabouts_check(struct node *n, enum whereabouts where)
+enum rc locate_check_not_copy(struct node *n, enum member_location where)
 {
     struct setup *s = n->s;
     if (where == RUNS_ELSEWHERE) {
@@ -91,7 +91,7 @@ enum rc whereabouts_check(struct node *n, enum whereabouts where)
                    n->plan.name);
 }
 
-bool whereabouts_port_is_served(struct node *n)
+bool locate_port_is_served(struct node *n)
 {
     return ask_locally(n, &(struct pb_status_response){0});
 }

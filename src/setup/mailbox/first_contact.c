@@ -1,4 +1,4 @@
-#include "setup/mailbox/greeting.h"
+#include "setup/mailbox/first_contact.h"
 
 #include "core/base/mem.h"
 #include "etcd/client/calls.h"
@@ -21,7 +21,7 @@
 /* What an endpoint has shown, from the least to the most conclusive. */
 enum outcome { SILENT, SSH_FOREIGN, SSH_REFUSED, FOREIGN, DISTRUSTED, SPENT, EXPIRED, ANSWERED };
 
-struct greeting {
+struct contact {
     struct blocking_loop *loop;
     const struct token *token;
     struct tls *tls;
@@ -68,7 +68,7 @@ static enum rc explain_expired(const struct token *t, struct err *err)
                    invite_command(t), invite_argument(t));
 }
 
-enum rc greeting_explain_spent(const struct token *t, struct err *err)
+enum rc first_contact_explain_spent(const struct token *t, struct err *err)
 {
     if (calls_now_s() >= t->expires_s)
         return explain_expired(t, err);
@@ -79,27 +79,27 @@ enum rc greeting_explain_spent(const struct token *t, struct err *err)
                    t->id, invite_command(t), invite_argument(t));
 }
 
-static enum rc check_clock(const struct greeting *g, struct err *err)
+static enum rc check_clock(const struct contact *c, struct err *err)
 {
     char span[SPAN_TEXT];
-    if (llabs(g->offset_s) <= NEWCOMER_CLOCK_S_MAX)
+    if (llabs(c->offset_s) <= NEWCOMER_CLOCK_S_MAX)
         return RC_OK;
     return err_set(err, RC_INVALID,
                    "this machine's clock is %s %s the clock of %s, so certificates would be "
                    "rejected: " SET_CLOCK ", and run the command again",
-                   span_text(llabs(g->offset_s), span), g->offset_s > 0 ? "ahead of" : "behind",
-                   g->token->endpoints[g->best]);
+                   span_text(llabs(c->offset_s), span), c->offset_s > 0 ? "ahead of" : "behind",
+                   c->token->endpoints[c->best]);
 }
 
-static enum rc explain_silence(const struct greeting *g, struct err *err)
+static enum rc explain_silence(const struct contact *c, struct err *err)
 {
-    const struct token *t = g->token;
+    const struct token *t = c->token;
     AUTO(buf_fini) struct buf list = {0};
     char at[EVENT_TIME_LEN + 1];
     for (size_t i = 0; i < t->endpoints_n; i++)
         buf_printf(&list, "%s%s (%.*s)", i ? ", " : "", t->endpoints[i],
                    (int)(200 / t->endpoints_n),
-                   *g->to[i].why.text ? g->to[i].why.text : "no answer");
+                   *c->to[i].why.text ? c->to[i].why.text : "no answer");
     buf_append_u8(&list, '\0');
     event_time(t->expires_s, at);
     if (calls_now_s() > t->expires_s)
@@ -116,28 +116,28 @@ static enum rc explain_silence(const struct greeting *g, struct err *err)
                                        "first machine, and use a new token");
 }
 
-static enum rc explain(const struct greeting *g, struct err *err)
+static enum rc explain(const struct contact *c, struct err *err)
 {
-    const struct token *t = g->token;
-    const char *endpoint = t->endpoints[g->best];
-    switch (g->to[g->best].outcome) {
+    const struct token *t = c->token;
+    const char *endpoint = t->endpoints[c->best];
+    switch (c->to[c->best].outcome) {
     case ANSWERED:
-        return check_clock(g, err);
+        return check_clock(c, err);
     case EXPIRED:
         return explain_expired(t, err);
     case SPENT:
-        return greeting_explain_spent(t, err);
+        return first_contact_explain_spent(t, err);
     case DISTRUSTED:
         return err_set(err, RC_FOREIGN,
                        "%s does not trust the CA that signed this token (%.80s): copy the CA "
                        "directory's ca.pem to the members, or create a new token: %s%s",
-                       endpoint, g->to[g->best].why.text, invite_command(t), invite_argument(t));
+                       endpoint, c->to[c->best].why.text, invite_command(t), invite_argument(t));
     case FOREIGN:
         return err_set(err, RC_FOREIGN,
                        "this token is from another cluster than the server at %s (%.160s). Nothing "
                        "was sent to that server. Create a token on the machine that has the "
                        "cluster's CA: %s%s",
-                       endpoint, g->to[g->best].why.text, invite_command(t), invite_argument(t));
+                       endpoint, c->to[c->best].why.text, invite_command(t), invite_argument(t));
     case SSH_REFUSED:
         if (calls_now_s() >= t->expires_s)
             return explain_expired(t, err);
@@ -155,7 +155,7 @@ static enum rc explain(const struct greeting *g, struct err *err)
     case SILENT:
         break;
     }
-    return explain_silence(g, err);
+    return explain_silence(c, err);
 }
 
 /* ---- Asking ---- */
@@ -191,65 +191,65 @@ static int64_t clock_offset_s(const struct fetch_request *r)
     return strptime(date, "%a, %d %b %Y %H:%M:%S GMT", &tm) ? calls_now_s() - timegm(&tm) : 0;
 }
 
-static void begin_attempt(struct greeting *g, size_t i)
+static void begin_attempt(struct contact *c, size_t i)
 {
     struct fetch_endpoint at;
     const struct fetch_request_options opt = {.method = "GET",
                                               .target = SLICE_LIT("/version"),
                                               .response_max = RESPONSE_MAX,
-                                              .tls = g->tls};
-    fetch_endpoint_parse(slice_str(g->token->endpoints[i]), &at);
-    g->to[i].request = fetch_request_new(g->loop->io, &at, &opt);
+                                              .tls = c->tls};
+    fetch_endpoint_parse(slice_str(c->token->endpoints[i]), &at);
+    c->to[i].request = fetch_request_new(c->loop->io, &at, &opt);
     fetch_endpoint_fini(&at);
 }
 
 /* A silent endpoint is tried again: its server may be starting, or its alert may have been lost. */
-static void advance(struct greeting *g, size_t i)
+static void advance(struct contact *c, size_t i)
 {
-    struct attempt *a = &g->to[i];
+    struct attempt *a = &c->to[i];
     if (!a->request && a->outcome == SILENT && blocking_now_ns() >= a->retry_ns)
-        begin_attempt(g, i);
+        begin_attempt(c, i);
     if (!a->request || a->request->rc == RC_AGAIN)
         return;
     a->outcome = outcome_of(a->request);
     a->why = a->request->why;
     a->retry_ns = blocking_deadline(RETRY_MS);
-    if (a->outcome > g->to[g->best].outcome)
-        g->best = i;
-    if (a->outcome == ANSWERED && g->best == i)
-        g->offset_s = clock_offset_s(a->request);
+    if (a->outcome > c->to[c->best].outcome)
+        c->best = i;
+    if (a->outcome == ANSWERED && c->best == i)
+        c->offset_s = clock_offset_s(a->request);
     fetch_request_free(a->request);
     a->request = NULL;
 }
 
 /* One member's refusal is final only if no other member is about to accept: its clock may be
  * wrong. */
-static bool is_decided(const struct greeting *g)
+static bool is_decided(const struct contact *c)
 {
-    enum outcome best = g->to[g->best].outcome;
+    enum outcome best = c->to[c->best].outcome;
     bool waiting = false;
-    for (size_t i = 0; i < g->token->endpoints_n; i++)
-        waiting = waiting || (g->to[i].outcome == SILENT && (best == SILENT || !g->to[i].retry_ns));
+    for (size_t i = 0; i < c->token->endpoints_n; i++)
+        waiting = waiting || (c->to[i].outcome == SILENT && (best == SILENT || !c->to[i].retry_ns));
     return best == ANSWERED || best == SPENT || !waiting;
 }
 
-enum rc greeting_send(struct blocking_loop *loop, const struct token *token, struct tls *tls,
-                      size_t *answered, struct err *err)
+enum rc first_contact_send(struct blocking_loop *loop, const struct token *token, struct tls *tls,
+                           size_t *answered, struct err *err)
 {
-    struct greeting g = {.loop = loop, .token = token, .tls = tls};
+    struct contact c = {.loop = loop, .token = token, .tls = tls};
     /* An SSH login triples the number of round trips. */
     uint64_t factor = token->ssh_cert.n > 0 && io_loop_is_tunneled(loop->io) ? 3 : 1;
     uint64_t deadline_ns = blocking_deadline(factor * NEWCOMER_CONNECT_MS);
     bool stopped = false;
     while (!stopped) {
         for (size_t i = 0; i < token->endpoints_n; i++)
-            advance(&g, i);
-        if (is_decided(&g) || blocking_now_ns() >= deadline_ns)
+            advance(&c, i);
+        if (is_decided(&c) || blocking_now_ns() >= deadline_ns)
             break;
         stopped = blocking_loop_wait(loop, blocking_deadline(RETRY_MS), loop->stop_fd);
     }
     for (size_t i = 0; i < token->endpoints_n; i++)
-        fetch_request_free(g.to[i].request);
-    *answered = g.best;
-    return stopped ? err_set(err, RC_CANCELED, "interrupted") : explain(&g, err);
+        fetch_request_free(c.to[i].request);
+    *answered = c.best;
+    return stopped ? err_set(err, RC_CANCELED, "interrupted") : explain(&c, err);
 }

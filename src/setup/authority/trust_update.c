@@ -1,4 +1,4 @@
-#include "setup/authority/custody.h"
+#include "setup/authority/trust_update.h"
 
 #include "core/base/value.h"
 #include "core/os/atomic_file.h"
@@ -40,8 +40,8 @@ static enum rc write_bundle(struct ca_dir *ca, struct trust_bundle *b,
                              ATOMIC_FILE_PUBLIC, err);
 }
 
-enum rc custody_sign(struct ca_dir *ca, const struct recovery_key *key, unsigned flags,
-                     struct err *err)
+enum rc trust_update_sign(struct ca_dir *ca, const struct recovery_key *key, unsigned flags,
+                          struct err *err)
 {
     struct cluster_file cluster;
     struct trust_bundle old;
@@ -50,7 +50,7 @@ enum rc custody_sign(struct ca_dir *ca, const struct recovery_key *key, unsigned
     enum rc rc = trust_read(ca->dir, &ca->arena, &old, err);
     if (rc == RC_OK)
         rc = cluster_file_read(ca->dir, &ca->arena, &cluster, err);
-    if (rc == RC_OK && old.pem && !(flags & CUSTODY_NEW_KEY))
+    if (rc == RC_OK && old.pem && !(flags & TRUST_UPDATE_NEW_KEY))
         rc = trust_check_key(&old, key, err);
     if (rc != RC_OK)
         return rc;
@@ -58,12 +58,12 @@ enum rc custody_sign(struct ca_dir *ca, const struct recovery_key *key, unsigned
     next.cluster = cluster.id;
     next.number += !old.pem || strcmp(old.servers, next.servers) != 0 ||
                    !verify_key_eq(&old.key, &key->trust.verify);
-    if (!old.pem || flags & CUSTODY_CLAIM) {
+    if (!old.pem || flags & TRUST_UPDATE_CLAIM) {
         os_random(random, sizeof(random));
         value_hex_write(slice_of(random, sizeof(random)), holder);
         next.holder = holder;
         next.generation++;
-        if (flags & CUSTODY_LEAP && next.generation < ca->now_s)
+        if (flags & TRUST_UPDATE_LEAP && next.generation < ca->now_s)
             next.generation = ca->now_s;
     } else if (next.number == old.number) {
         return RC_OK;
@@ -71,14 +71,14 @@ enum rc custody_sign(struct ca_dir *ca, const struct recovery_key *key, unsigned
     struct trust_bundle final = with_cas(ca, next, true);
     final.number++;
     if (strcmp(final.servers, next.servers) != 0)
-        rc = write_bundle(ca, &final, key, CUSTODY_FINAL_FILE, err);
+        rc = write_bundle(ca, &final, key, TRUST_UPDATE_FINAL_FILE, err);
     else
-        unlink(arena_printf(&ca->arena, "%s/" CUSTODY_FINAL_FILE, ca->dir));
+        unlink(arena_printf(&ca->arena, "%s/" TRUST_UPDATE_FINAL_FILE, ca->dir));
     return rc == RC_OK ? write_bundle(ca, &next, key, TRUST_FILE, err) : rc;
 }
 
-enum rc custody_take_over(struct ca_dir *ca, const struct recovery_key *key, unsigned flags,
-                          struct err *err)
+enum rc trust_update_take_over(struct ca_dir *ca, const struct recovery_key *key, unsigned flags,
+                               struct err *err)
 {
     const struct issue_request own = {
         .name = AUTHORITY_USER, .profile = RULES_ENROLLED, .replace = true};
@@ -86,17 +86,17 @@ enum rc custody_take_over(struct ca_dir *ca, const struct recovery_key *key, uns
     bool made = false;
     /* The cluster may have lost its sealed copy, and a restore deletes that copy. */
     enum rc rc = sealed_mark_unpublished(ca->dir, err);
-    if (rc == RC_OK && flags & CUSTODY_SNAPSHOT)
+    if (rc == RC_OK && flags & TRUST_UPDATE_SNAPSHOT)
         rc = foreign_note_gap(ca, err);
     if (rc == RC_OK && foreign_has_gap(ca))
         rc = foreign_note_doubt(
             ca->dir,
-            flags & CUSTODY_SNAPSHOT
+            flags & TRUST_UPDATE_SNAPSHOT
                 ? "the cluster was restored from a snapshot, which lacks later certificates"
-                : CUSTODY_RECORD_LOST,
+                : TRUST_UPDATE_RECORD_LOST,
             err);
     if (rc == RC_OK)
-        rc = custody_sign(ca, key, CUSTODY_CLAIM | flags, err);
+        rc = trust_update_sign(ca, key, TRUST_UPDATE_CLAIM | flags, err);
     for (size_t k = 0; k < ca->issued.n && rc == RC_OK; k++) {
         const struct issued *i = &ca->issued.v[k];
         if (i->name && !i->revoked_s &&

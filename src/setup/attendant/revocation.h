@@ -1,11 +1,11 @@
-/* dismiss - revokes machines of a cluster, with their users and their open invitations. */
-#ifndef MOAT_SETUP_ATTENDANT_DISMISS_H
-#define MOAT_SETUP_ATTENDANT_DISMISS_H
+/* revocation - revokes machines of a cluster, with their users and their open invitations. */
+#ifndef MOAT_SETUP_ATTENDANT_REVOCATION_H
+#define MOAT_SETUP_ATTENDANT_REVOCATION_H
 
 #include "pki/ca/machines.h"
 #include "setup/attendant/attendant.h"
 
-struct dismissal {
+struct revocation {
     /* Exactly one of these three is not NULL. A member's name stands for its whole machine. */
     const char *name;
     const char *machine;
@@ -22,6 +22,7 @@ struct dismissal {
 };
 
 /* Update the CA directory from the cluster, and revoke. The caller then publishes. */
-MUST_USE enum rc dismiss(const struct attendant_options *opt, struct dismissal *d, struct err *err);
+MUST_USE enum rc revocation_run(const struct attendant_options *opt, struct revocation *d,
+                                struct err *err);
 
 #endif

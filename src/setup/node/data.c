@@ -1,25 +1,19 @@
-#include "setup/node/store.h"
+#include "setup/node/data.h"
 
-#include "core/base/fd.h"
 #include "core/base/mem.h"
-#include "core/os/atomic_file.h"
 #include "core/os/dir_names.h"
-#include "core/os/lock.h"
 #include "net/io/loop.h"
 #include "server/datadir/recover.h"
+#include "setup/node/paths.h"
 
 #include <errno.h>
-#include <fcntl.h>
-#include <ftw.h>
-#include <stdlib.h>
 #include <unistd.h>
 
 #define UNLOCK_TRIES    200
 #define UNLOCK_QUIET    10 /* tries before the wait is reported */
 #define UNLOCK_PAUSE_MS 50
-#define WALK_FDS        8
 
-const char *store_home(struct node *n)
+const char *node_data_path(struct node *n)
 {
     return setup_text(n->s, "%s/moat", n->places.data);
 }
@@ -28,8 +22,8 @@ const char *store_home(struct node *n)
 static enum rc check_locks(const struct datadir *dir, struct err *err)
 {
     AUTO(mem_free_at) char *wal_lock = mem_printf("%s/lock", dir->wal);
-    enum rc rc = store_check_lock(dir->db, err);
-    return rc == RC_OK ? store_check_lock(wal_lock, err) : rc;
+    enum rc rc = path_check_lock(dir->db, err);
+    return rc == RC_OK ? path_check_lock(wal_lock, err) : rc;
 }
 
 /* A member that has its WAL repairs a missing database. */
@@ -46,7 +40,7 @@ static bool has_wal(const struct datadir *dir)
     return found;
 }
 
-bool store_exists(struct node *n)
+bool node_data_exists(struct node *n)
 {
     struct datadir dir = {0};
     bool exists = datadir_find(n->places.data, "", &dir, &(struct err){0}) != RC_OK || !dir.fresh ||
@@ -55,28 +49,28 @@ bool store_exists(struct node *n)
     return exists;
 }
 
-static enum rc examine(const struct datadir *dir, struct env *env, enum store_state *out,
+static enum rc examine(const struct datadir *dir, struct env *env, enum node_data_state *out,
                        struct err *err)
 {
     AUTO(inspect_close) struct inspection found = {0};
     enum rc rc = check_locks(dir, err);
     if (rc == RC_LOCKED) {
-        *out = STORE_RUNNING;
+        *out = NODE_DATA_RUNNING;
         return RC_OK;
     }
     if (rc != RC_OK)
         return rc;
     if (dir->fresh) {
-        *out = datadir_has_log(dir, env->disk) ? STORE_WRITTEN : STORE_NONE;
+        *out = datadir_has_log(dir, env->disk) ? NODE_DATA_WRITTEN : NODE_DATA_NONE;
         return RC_OK;
     }
     rc = inspect_open_read_only(&found, env, dir, err);
     bool unwritten = found.unwritten && found.single && dir->layout == LAYOUT_MOAT;
-    *out = unwritten ? STORE_UNWRITTEN : STORE_WRITTEN;
+    *out = unwritten ? NODE_DATA_UNWRITTEN : NODE_DATA_WRITTEN;
     return rc;
 }
 
-static enum rc examine_dir(const char *data, const char *wal, enum store_state *out,
+static enum rc examine_dir(const char *data, const char *wal, enum node_data_state *out,
                            struct err *err)
 {
     struct log quiet = {.level = LOG_FATAL};
@@ -93,14 +87,14 @@ static enum rc examine_dir(const char *data, const char *wal, enum store_state *
     return rc;
 }
 
-enum rc store_examine(struct node *n, enum store_state *out)
+enum rc node_data_examine(struct node *n, enum node_data_state *out)
 {
-    return store_examine_dir(n->places.data, "", out, &n->s->err);
+    return node_data_examine_dir(n->places.data, "", out, &n->s->err);
 }
 
 struct examination {
     enum rc rc;
-    enum store_state state;
+    enum node_data_state state;
     struct err why;
 };
 
@@ -112,7 +106,8 @@ static void examine_as_owner(void *arg, struct buf *out)
     buf_append_slice(out, slice_of(&r, sizeof(r)));
 }
 
-enum rc store_examine_dir(const char *data, const char *wal, enum store_state *out, struct err *err)
+enum rc node_data_examine_dir(const char *data, const char *wal, enum node_data_state *out,
+                              struct err *err)
 {
     static const char *const below[] = {".", "moat", "member", "moat/."};
     struct account owner = {0};
@@ -131,11 +126,11 @@ enum rc store_examine_dir(const char *data, const char *wal, enum store_state *o
         return err_set(err, RC_IO, "cannot examine the data in %s as its owner", data);
     if (r.rc != RC_OK && r.rc != RC_PERMISSION)
         return err_set(err, r.rc, "%.*s", ERR_TEXT_MAX - 1, r.why.text);
-    *out = r.rc == RC_OK ? r.state : STORE_WRITTEN; /* files that root has left may have data */
+    *out = r.rc == RC_OK ? r.state : NODE_DATA_WRITTEN; /* files that root has left may have data */
     return RC_OK;
 }
 
-struct inspect_summary store_summarize(struct node *n)
+struct inspect_summary node_data_summarize(struct node *n)
 {
     struct log quiet = {.level = LOG_FATAL};
     struct io_loop *loop = NULL;
@@ -160,18 +155,18 @@ static bool is_other_file(const char *name)
     return true;
 }
 
-const char *store_find_other_file(struct node *n)
+const char *node_data_find_other_file(struct node *n)
 {
-    AUTO(dir_names_fini) struct dir_names names = dir_names_read(store_home(n));
+    AUTO(dir_names_fini) struct dir_names names = dir_names_read(node_data_path(n));
     if (names.rc != RC_OK && errno == ENOTDIR)
-        return store_home(n);
+        return node_data_path(n);
     for (size_t i = 0; i < names.n; i++)
         if (is_other_file(names.v[i]))
-            return setup_text(n->s, "%s/%s", store_home(n), names.v[i]);
+            return setup_text(n->s, "%s/%s", node_data_path(n), names.v[i]);
     return NULL;
 }
 
-bool store_is_in_use(struct node *n)
+bool node_data_is_in_use(struct node *n)
 {
     struct datadir dir = {0};
     bool locked = datadir_find(n->places.data, "", &dir, &(struct err){0}) == RC_OK &&
@@ -180,93 +175,15 @@ bool store_is_in_use(struct node *n)
     return locked;
 }
 
-bool store_await_unlocked(struct node *n)
+bool node_data_await_unlocked(struct node *n)
 {
-    bool locked = store_is_in_use(n);
+    bool locked = node_data_is_in_use(n);
     for (int i = 0; i < UNLOCK_TRIES && locked; i++) {
         if (i == UNLOCK_QUIET)
             setup_say("A server is running on %s. Waiting up to %d s for it to exit.",
                       n->places.data, UNLOCK_TRIES * UNLOCK_PAUSE_MS / 1000);
         setup_sleep_ms(UNLOCK_PAUSE_MS);
-        locked = store_is_in_use(n);
+        locked = node_data_is_in_use(n);
     }
     return !locked;
-}
-
-const char *store_first_missing_dir(struct node *n, const char *path)
-{
-    const char *missing = NULL;
-    while (lstat(path, &(struct stat){0}) != 0 && errno == ENOENT && strchr(path, '/')) {
-        missing = path;
-        path = setup_text(n->s, "%.*s", (int)(strrchr(path, '/') - path), path);
-    }
-    return missing;
-}
-
-void store_remove_empty_dirs(struct node *n, const char *path, const char *outermost)
-{
-    while (outermost && strlen(path) >= strlen(outermost) && (rmdir(path) == 0 || errno == ENOENT))
-        path = setup_text(n->s, "%.*s", (int)(strrchr(path, '/') - path), path);
-}
-
-static int remove_entry(const char *path, const struct stat *st, int kind, struct FTW *at)
-{
-    (void)st;
-    (void)kind;
-    (void)at;
-    (void)remove(path);
-    return 0;
-}
-
-void store_remove_tree(const char *path)
-{
-    struct stat st;
-    if (lstat(path, &st) != 0) /* root must not enter a tree that another account creates now */
-        return;
-    const struct account owner = account_of(&st);
-    account_enter(&owner);
-    /* NOLINTNEXTLINE(concurrency-mt-unsafe): safe without FTW_CHDIR */
-    (void)nftw(path, remove_entry, WALK_FDS, FTW_DEPTH | FTW_PHYS | FTW_MOUNT);
-    account_leave(&owner);
-    (void)rmdir(path);
-}
-
-enum rc store_delete(struct node *n, const char *path)
-{
-    const char *trash = setup_text(n->s, "%s/deleted-by-setup", n->places.data);
-    store_remove_tree(trash);
-    if (access(path, F_OK) != 0)
-        return RC_OK;
-    enum rc rc = store_rename(n, path, trash);
-    store_remove_tree(trash);
-    return rc;
-}
-
-enum rc store_rename(struct node *n, const char *from, const char *to)
-{
-    if (atomic_file_commit(AT_FDCWD, from, to))
-        return RC_OK;
-    enum rc rc = rc_of_errno(errno);
-    return err_set(
-        &n->s->err, rc, "cannot rename %s to %s: %s", from, to,
-        errno == EBUSY
-            ? "it is a mount point; move its contents to another directory, and repeat this command"
-            : strerrordesc_np(errno));
-}
-
-enum rc store_set_aside(struct node *n, const char *path)
-{
-    if (lstat(path, &(struct stat){0}) != 0 && errno == ENOENT)
-        return RC_OK;
-    const char *kept = setup_free_path(n->s, path);
-    enum rc rc = store_rename(n, path, kept);
-    if (rc == RC_OK)
-        setup_say("%s is kept as %s.", path, kept);
-    return rc;
-}
-
-enum rc store_check_lock(const char *path, struct err *err)
-{
-    AUTO(fd_close_at) int fd = open(path, O_RDONLY | O_NONBLOCK | O_CLOEXEC);
-    return fd < 0 ? RC_OK : lock_take(fd, path, LOCK_SHARED, LOCK_NO_WAIT, err);
 }

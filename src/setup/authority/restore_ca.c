@@ -1,4 +1,4 @@
-#include "setup/authority/refound.h"
+#include "setup/authority/restore_ca.h"
 
 #include "core/base/secret.h"
 #include "core/os/atomic_file.h"
@@ -8,8 +8,8 @@
 #include "pki/ca/owner.h"
 #include "setup/authority/authority.h"
 #include "setup/authority/cluster_file.h"
-#include "setup/authority/custody.h"
 #include "setup/authority/forwarding.h"
+#include "setup/authority/trust_update.h"
 #include "setup/connect/connection.h"
 #include "setup/mailbox/identity.h"
 
@@ -19,14 +19,15 @@
 
 /* ---- Checks ---- */
 
-enum rc refound_check_key(const struct refound *r, const struct trust_bundle *b, struct err *err)
+enum rc restore_ca_check_key(const struct restore_ca *r, const struct trust_bundle *b,
+                             struct err *err)
 {
     return r->key->path ? trust_check_key(b, r->key, err)
                         : err_set(err, r->no_key.rc, "%s", r->no_key.text);
 }
 
 /* A record that has lines of its own is never replaced, because they may be revocations. */
-enum rc refound_choose(struct refound *r, struct err *err)
+enum rc restore_ca_choose(struct restore_ca *r, struct err *err)
 {
     CA_OWNER_SCOPE(r->dir);
     AUTO(arena_fini) struct arena arena = {0};
@@ -47,11 +48,11 @@ enum rc refound_choose(struct refound *r, struct err *err)
                        "directory away, or choose "
                        "another one with --ca-dir",
                        r->dir);
-    return pin.pem ? refound_check_key(r, &pin, err) : RC_OK;
+    return pin.pem ? restore_ca_check_key(r, &pin, err) : RC_OK;
 }
 
 /* Without a sealed copy, only the published CRLs connect a directory with the backup. */
-static bool has_signed_last_crl(const struct refound *r, struct ca_dir *ca, enum ca_role role)
+static bool has_signed_last_crl(const struct restore_ca *r, struct ca_dir *ca, enum ca_role role)
 {
     struct slice last = {0};
     struct pki_crl crl;
@@ -130,7 +131,8 @@ static enum rc check_no_leader(const struct identity *id, const struct identity 
         url, status.leader ? " and has a leader" : "");
 }
 
-enum rc refound_check(struct refound *r, const char *dir, struct arena *arena, struct err *err)
+enum rc restore_ca_check(struct restore_ca *r, const char *dir, struct arena *arena,
+                         struct err *err)
 {
     CA_OWNER_SCOPE(dir);
     AUTO(ca_close) struct ca_dir ca;
@@ -140,7 +142,7 @@ enum rc refound_check(struct refound *r, const char *dir, struct arena *arena, s
     char now[EVENT_TIME_LEN + 1];
     enum rc rc = ca_open(&ca, dir, CHAIN_LOG_READ, calls_now_s(), err);
     if (rc == RC_OK)
-        rc = ca_remains_check(&r->from, &ca, err);
+        rc = recovery_input_check(&r->from, &ca, err);
     if (rc == RC_OK)
         rc = ca_unlock(&ca, r->passphrase, err);
     if (rc == RC_OK)
@@ -162,8 +164,8 @@ enum rc refound_check(struct refound *r, const char *dir, struct arena *arena, s
                        "--new-ca if the CA has expired",
                        now);
     r->from.cluster = f.id;
-    r->clock_doubt = ca_remains_doubt_clock(&ca);
-    const struct route route = ca_remains_find_route(&r->from, &ca);
+    r->clock_doubt = recovery_input_doubt_clock(&ca);
+    const struct route route = recovery_input_find_route(&r->from, &ca);
     r->over_ssh = route.active;
     rc = make_identity(&ca, &route, &id, &ssh, err);
     for (size_t i = 0; i < f.endpoints.n && rc == RC_OK; i++)
@@ -173,8 +175,8 @@ enum rc refound_check(struct refound *r, const char *dir, struct arena *arena, s
 
 /* ---- Taking over ---- */
 
-enum rc refound_take_over(const struct refound *r, const char *name, const char *client_url,
-                          struct err *err)
+enum rc restore_ca_take_over(const struct restore_ca *r, const char *name, const char *client_url,
+                             struct err *err)
 {
     CA_OWNER_SCOPE(r->dir);
     AUTO(ca_close) struct ca_dir ca = {.record.fd = -1};
@@ -185,7 +187,7 @@ enum rc refound_take_over(const struct refound *r, const char *name, const char 
     if (rc == RC_OK)
         rc = ca_unlock(&ca, r->passphrase, err);
     if (rc == RC_OK)
-        rc = ca_remains_merge(&r->from, &ca, err);
+        rc = recovery_input_merge(&r->from, &ca, err);
     const struct machines all = machines_list(&ca, &ca.arena);
     for (size_t i = 0; i < all.n && rc == RC_OK; i++)
         if (*all.v[i].member)
@@ -197,6 +199,6 @@ enum rc refound_take_over(const struct refound *r, const char *name, const char 
     f.founded = false;
     if (rc == RC_OK)
         rc = cluster_file_write(&ca, &f, err);
-    const unsigned flags = CUSTODY_LEAP | (r->is_snapshot ? CUSTODY_SNAPSHOT : 0);
-    return rc == RC_OK ? custody_take_over(&ca, r->key, flags, err) : rc;
+    const unsigned flags = TRUST_UPDATE_LEAP | (r->is_snapshot ? TRUST_UPDATE_SNAPSHOT : 0);
+    return rc == RC_OK ? trust_update_take_over(&ca, r->key, flags, err) : rc;
 }

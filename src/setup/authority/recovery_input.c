@@ -1,4 +1,4 @@
-#include "setup/authority/ca_remains.h"
+#include "setup/authority/recovery_input.h"
 
 #include "core/os/atomic_file.h"
 #include "pki/ca/merge.h"
@@ -15,14 +15,14 @@ static void add_part(struct buf *parts, struct slice text)
     buf_append_u8(parts, '\0');
 }
 
-void ca_remains_add(struct ca_remains *r, struct slice key, struct slice value)
+void recovery_input_add(struct recovery_input *r, struct slice key, struct slice value)
 {
     if (slice_is(key, MAILBOX_ROUTE))
         add_part(&r->routes, value);
     if (slice_is(key, MAILBOX_CRL_CLIENTS))
-        ca_remains_add_crls(r, CA_ROLE_TLS, value);
+        recovery_input_add_crls(r, CA_ROLE_TLS, value);
     if (slice_is(key, MAILBOX_CRL_MEMBERS))
-        ca_remains_add_crls(r, CA_ROLE_MEMBERS, value);
+        recovery_input_add_crls(r, CA_ROLE_MEMBERS, value);
     if (value.n > 0 && slice_has_prefix(key, SLICE_LIT(MAILBOX_CERT_PREFIX)) &&
         !slice_has_prefix(key, SLICE_LIT(MAILBOX_CERT_PREFIX ACCOUNTS_INVITATION_PREFIX))) {
         add_part(&r->certs, slice_skip(key, strlen(MAILBOX_CERT_PREFIX)));
@@ -30,7 +30,7 @@ void ca_remains_add(struct ca_remains *r, struct slice key, struct slice value)
     }
 }
 
-void ca_remains_add_crls(struct ca_remains *r, enum ca_role role, struct slice pem)
+void recovery_input_add_crls(struct recovery_input *r, enum ca_role role, struct slice pem)
 {
     for (const uint8_t *end; pem.n > 0 && (end = memmem(pem.p, pem.n, CRL_END, strlen(CRL_END)));) {
         size_t n = (size_t)(end - pem.p) + strlen(CRL_END);
@@ -39,7 +39,7 @@ void ca_remains_add_crls(struct ca_remains *r, enum ca_role role, struct slice p
     }
 }
 
-void ca_remains_fini(struct ca_remains *r)
+void recovery_input_fini(struct recovery_input *r)
 {
     buf_fini(&r->certs);
     buf_fini(&r->routes);
@@ -49,7 +49,7 @@ void ca_remains_fini(struct ca_remains *r)
 
 /* A step-by-step rotation changes the members' files, but not the bundle. A backup has no such
  * files, so its CAs cannot be checked. */
-static bool is_approved(const struct ca_remains *r, const struct ca *one)
+static bool is_approved(const struct recovery_input *r, const struct ca *one)
 {
     const char *listed = one->role == CA_ROLE_TLS ? r->copy.bundle.ca : r->copy.bundle.members;
     const struct slice file = r->cas[one->role];
@@ -57,7 +57,8 @@ static bool is_approved(const struct ca_remains *r, const struct ca *one)
            memmem(file.p, file.n, one->pem, strlen(one->pem));
 }
 
-enum rc ca_remains_check(const struct ca_remains *r, const struct ca_dir *ca, struct err *err)
+enum rc recovery_input_check(const struct recovery_input *r, const struct ca_dir *ca,
+                             struct err *err)
 {
     if (r->copy.bundle.pem && !authority_is_of(ca->dir, r->copy.bundle.cluster))
         return err_set(err, RC_FOREIGN, "the CA in %s belongs to another cluster", ca->dir);
@@ -73,7 +74,7 @@ enum rc ca_remains_check(const struct ca_remains *r, const struct ca_dir *ca, st
     return RC_OK;
 }
 
-const char *ca_remains_doubt_clock(const struct ca_dir *ca)
+const char *recovery_input_doubt_clock(const struct ca_dir *ca)
 {
     const int64_t until_s = ca_signer(ca, CA_ROLE_TLS)->crl_until_s;
     for (size_t i = 0; i < ca->issued.n; i++)
@@ -84,7 +85,7 @@ const char *ca_remains_doubt_clock(const struct ca_dir *ca)
     return NULL;
 }
 
-struct route ca_remains_find_route(const struct ca_remains *r, struct ca_dir *ca)
+struct route recovery_input_find_route(const struct recovery_input *r, struct ca_dir *ca)
 {
     struct route best = route_read(ca->dir, &ca->arena);
     for (struct slice rest = buf_slice(&r->routes); rest.n > 0;) {
@@ -96,7 +97,7 @@ struct route ca_remains_find_route(const struct ca_remains *r, struct ca_dir *ca
     return best;
 }
 
-enum rc ca_remains_merge(const struct ca_remains *r, struct ca_dir *ca, struct err *err)
+enum rc recovery_input_merge(const struct recovery_input *r, struct ca_dir *ca, struct err *err)
 {
     struct merge m = {.ca = ca, .write = true, .err = err};
     if (!merge_record(&m, r->copy.record, AUTHORITY_USER))
@@ -108,7 +109,7 @@ enum rc ca_remains_merge(const struct ca_remains *r, struct ca_dir *ca, struct e
     for (enum ca_role role = 0; role < CA_ROLE_COUNT; role++)
         for (struct slice rest = buf_slice(&r->crls[role]); rest.n > 0;)
             merge_crl(&m, role, slice_take_until(&rest, '\0'));
-    const struct route route = ca_remains_find_route(r, ca);
+    const struct route route = recovery_input_find_route(r, ca);
     if (m.rc != RC_OK || !route.pem)
         return m.rc;
     return atomic_file_write(arena_printf(&ca->arena, "%s/" ROUTE_FILE, ca->dir),

@@ -1,4 +1,4 @@
-#include "setup/tunnel/route.h"
+#include "setup/tunnel/hub_path.h"
 
 #include "core/base/ip.h"
 #include "core/base/text.h"
@@ -8,7 +8,7 @@
 #include "setup/node/host.h"
 #include "ssh/config/client.h"
 
-enum rc route_parse_address(struct setup *s, const char *given, unsigned port, const char **out)
+enum rc hub_path_parse_address(struct setup *s, const char *given, unsigned port, const char **out)
 {
     char text[ADDRESS_TEXT_MAX];
     struct address a;
@@ -28,25 +28,25 @@ static const char *read_variable(const char *upper, const char *lower)
     return value ? value : "";
 }
 
-bool route_proxy_is_valid(const char *proxy)
+bool hub_path_proxy_is_valid(const char *proxy)
 {
     return !*proxy || (!strpbrk(proxy, "\"\\") && !text_hidden(slice_str(proxy)) &&
                        proxy_connect_parse(proxy, &(struct proxy_connect_url){0}, NULL) == RC_OK);
 }
 
-enum rc route_choose(struct setup *s, struct tunnel_token *t)
+enum rc hub_path_choose(struct setup *s, struct tunnel_token *t)
 {
     const char *proxy = read_variable("HTTPS_PROXY", "https_proxy");
     unsigned port = tunnel_address(t->hub.address).port;
     if (s->options.address &&
-        route_parse_address(s, s->options.address, port, &t->hub.address) != RC_OK)
+        hub_path_parse_address(s, s->options.address, port, &t->hub.address) != RC_OK)
         return s->err.rc;
     struct address a = tunnel_address(t->hub.address);
     if (no_proxy_matches(slice_str(read_variable("NO_PROXY", "no_proxy")), a.name, a.port))
         t->proxy = "";
     else if (*proxy && !host_is_loopback(a.name))
         t->proxy = setup_text(s, "%s%s", strstr(proxy, "://") ? "" : "http://", proxy);
-    if (!route_proxy_is_valid(t->proxy))
+    if (!hub_path_proxy_is_valid(t->proxy))
         return err_set(&s->err, RC_INVALID,
                        "HTTPS_PROXY must have the form http://[USER:PASSWORD@]HOST:PORT; correct "
                        "it, or connect directly with NO_PROXY=%s",
@@ -54,9 +54,9 @@ enum rc route_choose(struct setup *s, struct tunnel_token *t)
     return RC_OK;
 }
 
-void route_read_config(struct setup *s, const char *path, struct tunnel_token *t)
+void hub_path_read_config(struct setup *s, const char *path, struct tunnel_token *t)
 {
-    const struct sshconf_query query = {ROUTE_HUB, .file = path, .is_dry = true};
+    const struct sshconf_query query = {HUB_PATH_HOST, .file = path, .is_dry = true};
     struct sshconf_host *host;
     if (sshconf_host_resolve(&query, &s->arena, &host, &(struct err){0}) != RC_OK)
         return;
@@ -73,19 +73,20 @@ static const char *hub_lines(struct setup *s, const struct token_hub *hub, const
                       hub->account);
 }
 
-const char *route_config(struct setup *s, const struct tunnel_token *t)
+const char *hub_path_config(struct setup *s, const struct tunnel_token *t)
 {
-    const char *text = hub_lines(s, &t->hub, ROUTE_HUB_ALIAS);
+    const char *text = hub_lines(s, &t->hub, HUB_PATH_ALIAS);
     if (text_is_set(t->inviter))
-        text = setup_text(
-            s, "Host " ROUTE_HUB "\n%s\nHost * !" ROUTE_HUB "\nProxyJump " ROUTE_HUB "\n%s", text,
-            hub_lines(s, &t->inner, setup_text(s, "%s.share", t->inviter)));
+        text = setup_text(s,
+                          "Host " HUB_PATH_HOST "\n%s\nHost * !" HUB_PATH_HOST
+                          "\nProxyJump " HUB_PATH_HOST "\n%s",
+                          text, hub_lines(s, &t->inner, setup_text(s, "%s.share", t->inviter)));
     if (text_is_set(t->proxy))
         text = setup_text(s, "IgnoreUnknown ProxyURL\nProxyURL \"%s\"\n%s", t->proxy, text);
     return text;
 }
 
-const char *route_known_hosts(struct setup *s, const struct tunnel_token *t)
+const char *hub_path_known_hosts(struct setup *s, const struct tunnel_token *t)
 {
-    return setup_text(s, ROUTE_HUB_ALIAS "%s", strchr(tunnel_token_known_hosts(t, &s->arena), ' '));
+    return setup_text(s, HUB_PATH_ALIAS "%s", strchr(tunnel_token_known_hosts(t, &s->arena), ' '));
 }

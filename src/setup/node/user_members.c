@@ -1,22 +1,22 @@
-#include "setup/node/siblings.h"
+#include "setup/node/user_members.h"
 
 #include "core/base/mem.h"
 #include "core/os/atomic_file.h"
 #include "core/os/dir_names.h"
 #include "core/os/disk.h"
 #include "core/os/lock.h"
-#include "setup/node/store.h"
+#include "setup/node/paths.h"
 #include "setup/profile/places.h"
 
 #include <stdlib.h>
 #include <unistd.h>
 
-static void list_members(struct siblings *all, struct setup *s, const char *state)
+static void list_members(struct user_members *all, struct setup *s, const char *state)
 {
     AUTO(dir_names_fini) struct dir_names names = dir_names_read(state);
     all->v = arena_zalloc(&s->arena, names.n * sizeof(*all->v));
     for (size_t i = 0; i < names.n; i++) {
-        struct sibling *next = &all->v[all->n];
+        struct user_member *next = &all->v[all->n];
         next->dir_name = setup_text(s, "%s", names.v[i]);
         next->dir = setup_text(s, "%s/%s", state, next->dir_name);
         if (*next->dir_name != '.' && plan_load(s, next->dir, &next->plan, NULL) == RC_OK &&
@@ -25,9 +25,9 @@ static void list_members(struct siblings *all, struct setup *s, const char *stat
     }
 }
 
-static enum rc open_state_dir(struct siblings *all, struct setup *s, bool creates)
+static enum rc open_state_dir(struct user_members *all, struct setup *s, bool creates)
 {
-    *all = (struct siblings){.lock = -1};
+    *all = (struct user_members){.lock = -1};
     if (geteuid() == 0 || *s->options.dir)
         return RC_OK;
     AUTO(mem_free_at) char *state = places_state_dir();
@@ -40,26 +40,26 @@ static enum rc open_state_dir(struct siblings *all, struct setup *s, bool create
     return rc;
 }
 
-enum rc siblings_open(struct siblings *all, struct setup *s)
+enum rc user_members_open(struct user_members *all, struct setup *s)
 {
     return open_state_dir(all, s, true);
 }
 
-void siblings_close(struct siblings *all)
+void user_members_close(struct user_members *all)
 {
     if (all->lock >= 0)
         close(all->lock);
     all->lock = -1;
 }
 
-enum rc siblings_list(struct siblings *all, struct setup *s)
+enum rc user_members_list(struct user_members *all, struct setup *s)
 {
     enum rc rc = open_state_dir(all, s, false);
-    siblings_close(all);
+    user_members_close(all);
     return rc;
 }
 
-const struct sibling *siblings_find(const struct siblings *all, const char *invitation)
+const struct user_member *user_members_find(const struct user_members *all, const char *invitation)
 {
     for (size_t i = 0; i < all->n; i++)
         if (strcmp(all->v[i].plan.invitation, invitation) == 0)
@@ -67,16 +67,16 @@ const struct sibling *siblings_find(const struct siblings *all, const char *invi
     return NULL;
 }
 
-bool siblings_is_running(const struct sibling *b)
+bool user_members_is_running(const struct user_member *b)
 {
-    return store_check_lock(b->dir, NULL) != RC_OK;
+    return path_check_lock(b->dir, NULL) != RC_OK;
 }
 
-enum rc siblings_check_new_data_dir(const char *data_dir, struct err *err)
+enum rc user_members_check_new_data_dir(const char *data_dir, struct err *err)
 {
     struct setup s = {0};
-    struct sibling own = {.dir = data_dir};
-    struct siblings all = {&own, 1, -1};
+    struct user_member own = {.dir = data_dir};
+    struct user_members all = {&own, 1, -1};
     enum rc rc = RC_OK;
     bool in_own = access(setup_text(&s, "%s/data/moat", data_dir), F_OK) == 0 &&
                   plan_load(&s, data_dir, &own.plan, NULL) == RC_OK;
@@ -95,24 +95,24 @@ enum rc siblings_check_new_data_dir(const char *data_dir, struct err *err)
     return rc;
 }
 
-enum rc siblings_list_members(struct setup *s, struct siblings *all)
+enum rc user_members_select(struct setup *s, struct user_members *all)
 {
     const char *dir = s->options.dir;
     const char *name = s->options.name;
     AUTO(mem_free_at) char *system_dir = os_disk_parent(PLACES_SYSTEM_CONFIG);
     size_t kept = 0;
-    if (siblings_list(all, s) != RC_OK)
+    if (user_members_list(all, s) != RC_OK)
         return s->err.rc;
     if (*dir || geteuid() == 0) {
         all->v = arena_zalloc(&s->arena, sizeof(*all->v));
         all->n = 1;
-        *all->v = (struct sibling){.dir_name = "", .dir = *dir ? dir : NULL};
+        *all->v = (struct user_member){.dir_name = "", .dir = *dir ? dir : NULL};
         if (plan_load(s, *dir ? dir : system_dir, &all->v->plan, &s->err) != RC_OK)
             return s->err.rc;
         name = NULL; /* plan_check_flags explains another name */
     }
     for (size_t i = 0; i < all->n; i++) {
-        const struct sibling *b = &all->v[i];
+        const struct user_member *b = &all->v[i];
         if (name && strcmp(b->plan.name, name) != 0)
             continue;
         if (plan_check_possible(s, b->dir ? b->dir : system_dir, &b->plan) != RC_OK)

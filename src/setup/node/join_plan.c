@@ -1,15 +1,15 @@
-#include "setup/node/placement.h"
+#include "setup/node/join_plan.h"
 
 #include "core/text/url_split.h"
 #include "setup/attendant/attendant.h"
 #include "setup/node/config.h"
 #include "setup/node/host.h"
-#include "setup/node/leftovers.h"
+#include "setup/node/leave_marker.h"
+#include "setup/node/locate.h"
 #include "setup/node/preflight.h"
-#include "setup/node/siblings.h"
 #include "setup/node/ssh.h"
 #include "setup/node/takeover.h"
-#include "setup/node/whereabouts.h"
+#include "setup/node/user_members.h"
 
 #include <stdlib.h>
 #include <unistd.h>
@@ -17,17 +17,17 @@
 #define PORT_SLOTS    46 /* 2379, 22379 to 62379, then 22381 to 62381, and so on */
 #define REMOVAL_S_MAX (2 * ATTENDANT_UNREACHABLE_S)
 
-struct placing {
+struct planning {
     struct joining *j;
     struct setup *s;
     struct node *n;
-    struct siblings siblings;
+    struct user_members user_members;
     struct pb_member_list_response members;
     struct plan earlier; /* the plan that was in the node's directory */
     struct dir_decision decision;
 };
 
-static const struct pb_member *member_at(struct placing *c, const struct plan *p, int64_t port)
+static const struct pb_member *member_at(struct planning *c, const struct plan *p, int64_t port)
 {
     const char *url = plan_url(c->s, p, port);
     for (size_t i = 0; i < c->members.members_n; i++) {
@@ -39,13 +39,13 @@ static const struct pb_member *member_at(struct placing *c, const struct plan *p
     return NULL;
 }
 
-static bool is_of_cluster(const struct placing *c, const struct plan *p)
+static bool is_of_cluster(const struct planning *c, const struct plan *p)
 {
     return strcmp(p->cluster, c->j->token.cluster) == 0;
 }
 
 /* A member's URL, ID or name may have changed, but not all of them. */
-static bool is_listed(struct placing *c, const struct plan *p)
+static bool is_listed(struct planning *c, const struct plan *p)
 {
     bool listed = member_at(c, p, p->peer_port);
     for (size_t i = 0; i < c->members.members_n; i++) {
@@ -55,19 +55,19 @@ static bool is_listed(struct placing *c, const struct plan *p)
     return listed;
 }
 
-static struct join_facts read_facts(struct placing *c, const struct plan *p, struct dir_facts dir)
+static struct join_facts read_facts(struct planning *c, const struct plan *p, struct dir_facts dir)
 {
     return (struct join_facts){dir, .same_token = strcmp(p->invitation, c->j->token.id) == 0,
                                .same_cluster = is_of_cluster(c, p), .is_listed = is_listed(c, p)};
 }
 
-static bool is_removed(struct placing *c, const struct plan *p)
+static bool is_removed(struct planning *c, const struct plan *p)
 {
     const struct join_facts facts = read_facts(c, p, plan_facts(p));
     return dir_member_is_removed(&facts);
 }
 
-static bool is_other_sibling(struct placing *c, const struct sibling *b)
+static bool is_other_member(struct planning *c, const struct user_member *b)
 {
     const char *own = c->n->s ? strrchr(c->n->dir, '/') + 1 : "";
     return strcmp(b->dir_name, own) != 0;
@@ -75,11 +75,11 @@ static bool is_other_sibling(struct placing *c, const struct sibling *b)
 
 /* ---- The name ---- */
 
-static bool name_is_taken(struct placing *c, const char *name)
+static bool name_is_taken(struct planning *c, const char *name)
 {
-    for (size_t i = 0; i < c->siblings.n; i++) {
-        const struct sibling *b = &c->siblings.v[i];
-        if (is_other_sibling(c, b) &&
+    for (size_t i = 0; i < c->user_members.n; i++) {
+        const struct user_member *b = &c->user_members.v[i];
+        if (is_other_member(c, b) &&
             (strcmp(b->dir_name, name) == 0 || strcmp(b->plan.name, name) == 0))
             return true;
     }
@@ -91,7 +91,7 @@ static bool name_is_taken(struct placing *c, const char *name)
 
 /* Returns the first free name of HOST, HOST-2, and so on. `after`, unless NULL, is a name that
  * was refused; it may come from an earlier command's --name. */
-static enum rc choose_name(struct placing *c, const char *after, const char **out)
+static enum rc choose_name(struct planning *c, const char *after, const char **out)
 {
     const char *base;
     enum rc rc = host_choose_name(c->s, &base);
@@ -114,14 +114,14 @@ static enum rc choose_name(struct placing *c, const char *after, const char **ou
 
 /* ---- The address and the ports ---- */
 
-static const char *peer_host(struct placing *c, const struct pb_member *m)
+static const char *peer_host(struct planning *c, const struct pb_member *m)
 {
     struct slice url = m->peer_urls_n > 0 ? m->peer_urls[0] : SLICE_LIT("");
     (void)url_take_scheme(&url);
     return arena_string(&c->s->arena, url_split_host(url).name);
 }
 
-static bool has_remote_members(struct placing *c)
+static bool has_remote_members(struct planning *c)
 {
     for (size_t i = 0; i < c->members.members_n; i++)
         if (!host_is_own(peer_host(c, &c->members.members[i])))
@@ -129,7 +129,7 @@ static bool has_remote_members(struct placing *c)
     return false;
 }
 
-static enum rc choose_address(struct placing *c, struct plan *p)
+static enum rc choose_address(struct planning *c, struct plan *p)
 {
     struct setup *s = c->s;
     const char *bound = c->j->token.host;
@@ -145,16 +145,16 @@ static enum rc choose_address(struct placing *c, struct plan *p)
 }
 
 /* Members on different loopback addresses can share a port, but others also use 127.0.0.1. */
-static bool port_is_of_member(struct placing *c, const struct plan *p, int64_t peer_port)
+static bool port_is_of_member(struct planning *c, const struct plan *p, int64_t peer_port)
 {
     const char *suffix = setup_text(c->s, ":%d", (int)peer_port);
     const struct pb_member *same = member_at(c, p, peer_port);
-    for (size_t i = 0; i < c->siblings.n; i++) {
-        const struct sibling *b = &c->siblings.v[i];
+    for (size_t i = 0; i < c->user_members.n; i++) {
+        const struct user_member *b = &c->user_members.v[i];
         bool apart = host_is_loopback(p->address) && host_is_loopback(b->plan.address) &&
                      strcmp(p->address, b->plan.address) != 0;
-        if (is_other_sibling(c, b) && is_of_cluster(c, &b->plan) &&
-            b->plan.peer_port == peer_port && !apart)
+        if (is_other_member(c, b) && is_of_cluster(c, &b->plan) && b->plan.peer_port == peer_port &&
+            !apart)
             return true;
     }
     /* A learner may be about to start here. A voter that does not listen has lost its data. */
@@ -176,7 +176,7 @@ static int64_t slot_offset(int slot)
     return slot == 0 ? 0 : (2 + (slot - 1) % 5) * 10000 + (slot - 1) / 5 * 2;
 }
 
-static void choose_ports(struct placing *c, struct plan *p)
+static void choose_ports(struct planning *c, struct plan *p)
 {
     int slot = 0;
     if (c->s->options.has_client_port && c->s->options.has_peer_port)
@@ -194,40 +194,42 @@ static void choose_ports(struct placing *c, struct plan *p)
 
 /* ---- The directory ---- */
 
-enum rc placement_find(struct joining *j, struct node *n)
+enum rc join_plan_find_node(struct joining *j, struct node *n)
 {
-    struct siblings all;
+    struct user_members all;
     if (geteuid() == 0 || *j->s.options.dir)
         return node_open(n, &j->s, "");
-    if (siblings_list(&all, &j->s) != RC_OK)
+    if (user_members_list(&all, &j->s) != RC_OK)
         return j->s.err.rc;
-    const struct sibling *own = siblings_find(&all, j->token.id);
+    const struct user_member *own = user_members_find(&all, j->token.id);
     return own ? node_open(n, &j->s, own->dir_name) : RC_OK;
 }
 
-bool placement_resumes(const struct joining *j, struct node *n)
+bool join_plan_resumes(const struct joining *j, struct node *n)
 {
     const struct join_facts facts = {node_read_facts(n),
                                      .same_token = strcmp(n->plan.invitation, j->token.id) == 0};
     return dir_decide_join(&facts).action == DIR_RESUME;
 }
 
-static enum rc open_sibling(struct placing *c)
+static enum rc open_user_member(struct planning *c)
 {
     const char *name = "";
-    for (size_t i = 0; i < c->siblings.n; i++) /* the same command, started at the same moment */
-        if (strcmp(c->siblings.v[i].plan.invitation, c->j->token.id) == 0)
-            return node_open(c->n, c->s, c->siblings.v[i].dir_name);
-    for (size_t i = 0; !c->s->options.name && i < c->siblings.n; i++) {
-        const struct plan *p = &c->siblings.v[i].plan;
-        if (is_removed(c, p) && (p->step == PLAN_FAILED || strcmp(p->name, c->j->token.name) == 0))
-            return node_open(c->n, c->s, c->siblings.v[i].dir_name);
+    for (size_t i = 0; i < c->user_members.n;
+         i++) /* the same command, started at the same moment */
+        if (strcmp(c->user_members.v[i].plan.invitation, c->j->token.id) == 0)
+            return node_open(c->n, c->s, c->user_members.v[i].dir_name);
+    for (size_t i = 0; !c->s->options.name && i < c->user_members.n; i++) {
+        const struct plan *p = &c->user_members.v[i].plan;
+        if (is_removed(c, p) &&
+            (p->progress == PLAN_FAILED || strcmp(p->name, c->j->token.name) == 0))
+            return node_open(c->n, c->s, c->user_members.v[i].dir_name);
     }
     enum rc rc = choose_name(c, NULL, &name);
     return rc == RC_OK ? node_open(c->n, c->s, name) : rc;
 }
 
-static enum rc refuse_occupied(struct placing *c)
+static enum rc refuse_occupied(struct planning *c)
 {
     struct setup *s = c->s;
     struct node *n = c->n;
@@ -235,8 +237,8 @@ static enum rc refuse_occupied(struct placing *c)
     bool ours = is_of_cluster(c, p);
     if (ours && preflight_require_data(n) != RC_OK)
         return RC_NOT_FOUND;
-    if (ours && whereabouts_find(n, p->member_id, false) == RUNS_ELSEWHERE)
-        return whereabouts_check(n, RUNS_ELSEWHERE);
+    if (ours && locate_member(n, p->member_id, false) == RUNS_ELSEWHERE)
+        return locate_check_not_copy(n, RUNS_ELSEWHERE);
     if (ours) {
         setup_advise(s, "Use this token on another machine. To replace the member instead, run "
                         "this where the CA is:");
@@ -251,7 +253,7 @@ static enum rc refuse_occupied(struct placing *c)
 }
 
 /* A learner that an attempt with another token has left would take the name and the address. */
-static enum rc await_removal(struct placing *c)
+static enum rc await_removal(struct planning *c)
 {
     const struct plan *p = &c->earlier;
     const struct join_facts facts = read_facts(c, p, plan_facts(p));
@@ -273,7 +275,7 @@ static enum rc await_removal(struct placing *c)
 
 /* ---- The plan ---- */
 
-static enum rc make_plan(struct placing *c, struct plan *p)
+static enum rc make_plan(struct planning *c, struct plan *p)
 {
     const struct plan *was = &c->earlier;
     const struct token *t = &c->j->token;
@@ -301,12 +303,12 @@ static enum rc make_plan(struct placing *c, struct plan *p)
     return rc == RC_OK ? choose_address(c, p) : rc;
 }
 
-static enum rc decide(struct placing *c)
+static enum rc decide(struct planning *c)
 {
     struct node *n = c->n;
     enum rc rc = newcomer_list_members(c->j->newcomer, &c->s->arena, &c->members, &c->s->err);
     if (rc == RC_OK && !n->s)
-        rc = open_sibling(c);
+        rc = open_user_member(c);
     if (rc != RC_OK)
         return rc;
     c->earlier = n->plan;
@@ -318,7 +320,7 @@ static enum rc decide(struct placing *c)
 }
 
 /* Leaves the new plan in the node, but does not store it. */
-static enum rc check(struct placing *c)
+static enum rc check(struct planning *c)
 {
     struct node *n = c->n;
     struct plan plan;
@@ -344,19 +346,19 @@ static enum rc check(struct placing *c)
     return rc == RC_OK ? preflight_check_takeover(n, &c->decision) : rc;
 }
 
-static enum rc take_over(struct placing *c)
+static enum rc take_over(struct planning *c)
 {
     struct node *n = c->n;
-    const bool retired = leftovers_name_ca(n, n->places.ca);
+    const bool retired = leave_marker_names_ca(n, n->places.ca);
     const struct takeover t = {c->decision, .earlier_name = c->earlier.name,
                                .retired_ca = retired ? n->places.ca : NULL, .ca_may_stay = true};
     return takeover_run(n, &t);
 }
 
-enum rc placement_choose(struct joining *j, struct node *n, const char **replaced)
+enum rc join_plan_make(struct joining *j, struct node *n, const char **replaced)
 {
-    struct placing c = {.j = j, .s = &j->s, .n = n};
-    enum rc rc = siblings_open(&c.siblings, c.s);
+    struct planning c = {.j = j, .s = &j->s, .n = n};
+    enum rc rc = user_members_open(&c.user_members, c.s);
     if (rc == RC_OK)
         rc = decide(&c);
     if (rc == RC_OK)
@@ -365,18 +367,18 @@ enum rc placement_choose(struct joining *j, struct node *n, const char **replace
         rc = take_over(&c);
     if (rc == RC_OK && c.decision.drops_keys)
         *replaced = c.earlier.name;
-    siblings_close(&c.siblings);
+    user_members_close(&c.user_members);
     if (rc != RC_OK && n->s)
         preflight_undo(n);
     return rc;
 }
 
-bool placement_choose_again(struct joining *j, struct node *n, bool name_taken)
+bool join_plan_choose_again(struct joining *j, struct node *n, bool name_taken)
 {
-    struct placing c = {.j = j, .s = &j->s, .n = n};
+    struct planning c = {.j = j, .s = &j->s, .n = n};
     struct plan *p = &n->plan;
     const struct plan before = *p;
-    enum rc rc = siblings_open(&c.siblings, c.s);
+    enum rc rc = user_members_open(&c.user_members, c.s);
     if (rc == RC_OK)
         rc = newcomer_list_members(j->newcomer, &c.s->arena, &c.members, &(struct err){0});
     if (rc == RC_OK && name_taken && !c.s->options.name)
@@ -388,6 +390,6 @@ bool placement_choose_again(struct joining *j, struct node *n, bool name_taken)
         setup_forget(c.s);
         changed = preflight_check_ports(n) == RC_OK && node_save(n) == RC_OK;
     }
-    siblings_close(&c.siblings);
+    user_members_close(&c.user_members);
     return changed;
 }

@@ -1,4 +1,4 @@
-#include "setup/node/remains.h"
+#include "setup/node/ca_search.h"
 
 #include "core/base/text.h"
 #include "core/os/atomic_file.h"
@@ -13,7 +13,7 @@
 #define SILENT_S 20 /* an attendant renews its lease every 5 s */
 
 /* `why` has the result of reading the copy. One recovery key may serve several clusters. */
-static void add_copy(struct remains *r, const struct sealed_copy *c, const char *where,
+static void add_copy(struct ca_search *r, const struct sealed_copy *c, const char *where,
                      struct err *why)
 {
     if (c->bundle.pem && strcmp(c->bundle.cluster, r->ca.cluster) != 0)
@@ -36,7 +36,7 @@ static struct slice read_file(struct setup *s, const char *dir, const char *name
     return arena_copy(&s->arena, buf_slice(&text));
 }
 
-enum rc remains_read_disk(struct remains *r)
+enum rc ca_search_disk(struct ca_search *r)
 {
     static const char *const kinds[CA_ROLE_COUNT] = {"client", "peer"};
     const struct node *n = r->n;
@@ -55,15 +55,15 @@ enum rc remains_read_disk(struct remains *r)
     account_enter(&n->account);
     for (enum ca_role k = 0; k < CA_ROLE_COUNT; k++) {
         r->ca.cas[k] = read_file(s, n->places.pki, ca_names[k].trusted);
-        ca_remains_add_crls(&r->ca, k, read_file(s, n->places.pki, ca_names[k].revoked));
-        ca_remains_add_crls(
+        recovery_input_add_crls(&r->ca, k, read_file(s, n->places.pki, ca_names[k].revoked));
+        recovery_input_add_crls(
             &r->ca, k,
             read_file(s, n->places.pki, setup_text(s, "published-%s-crl.pem", kinds[k])));
-        ca_remains_add_crls(
+        recovery_input_add_crls(
             &r->ca, k,
             read_file(s, n->places.data, setup_text(s, "fixtures/%s/crl.pem", kinds[k])));
     }
-    ca_remains_add(&r->ca, SLICE_LIT(MAILBOX_ROUTE), read_file(s, n->places.pki, ROUTE_FILE));
+    recovery_input_add(&r->ca, SLICE_LIT(MAILBOX_ROUTE), read_file(s, n->places.pki, ROUTE_FILE));
     r->ca.issuer = read_file(s, n->places.pki, "cert.pem");
     enum rc rc = trust_read(n->places.pki, &s->arena, &r->ca.pin, &s->err);
     (void)!sealed_load(path, &s->arena, &copy, &why);
@@ -72,7 +72,7 @@ enum rc remains_read_disk(struct remains *r)
     return rc;
 }
 
-enum rc remains_ask_cluster(struct remains *r, const char *dir, struct err *why)
+enum rc ca_search_cluster(struct ca_search *r, const char *dir, struct err *why)
 {
     struct setup *s = r->n->s;
     struct calls *c = &r->link.calls;
@@ -101,13 +101,13 @@ enum rc remains_ask_cluster(struct remains *r, const char *dir, struct err *why)
     if (rc != RC_OK)
         return err_set(why, rc, "%s", (c->lost.rc ? c->lost : calls_failure(c)).text);
     for (size_t k = 0; k < r->keys.kvs_n; k++)
-        ca_remains_add(&r->ca, r->keys.kvs[k].key, r->keys.kvs[k].value);
+        recovery_input_add(&r->ca, r->keys.kvs[k].key, r->keys.kvs[k].value);
     (void)!sealed_fetch((struct sealed_source){calls_value, &r->keys}, &s->arena, &copy, why);
     add_copy(r, &copy, "the cluster", why);
     return RC_OK;
 }
 
-enum rc remains_check_clock(struct remains *r)
+enum rc ca_search_check_clock(struct ca_search *r)
 {
     struct pb_diagnose_response seen;
     if (calls_run(&r->link.calls, METHOD_DIAGNOSE, &(struct pb_diagnose_request){0}, &seen) !=
@@ -123,7 +123,7 @@ enum rc remains_check_clock(struct remains *r)
 }
 
 /* A new leader also extends every lease, so only a rise within one term is a renewal. */
-enum rc remains_check_unattended(struct remains *r)
+enum rc ca_search_check_unattended(struct ca_search *r)
 {
     struct setup *s = r->n->s;
     const struct pb_key_value alive = calls_find(&r->keys, MAILBOX_ALIVE);

@@ -7,7 +7,7 @@
 #include "setup/profile/renew.h"
 #include "wire/mailbox.h"
 
-struct custody {
+struct ca_copies {
     const struct exam *e;
     bool alive;
     struct trust_bundle pin;
@@ -18,21 +18,21 @@ struct custody {
 
 static bool is_unsealed(const void *subject, struct rule_values *w)
 {
-    const struct custody *c = subject;
+    const struct ca_copies *c = subject;
     WORD(w->want, "%s", c->alive ? "" : "; no attendant reports that it is running");
     return c->fault.rc == RC_NOT_FOUND && !c->pin.pem;
 }
 
 static bool is_unusable(const void *subject, struct rule_values *w)
 {
-    const struct custody *c = subject;
+    const struct ca_copies *c = subject;
     WORD(w->got, "%s", c->fault.text);
     return !is_unsealed(c, w) && c->fault.rc != RC_OK;
 }
 
 static bool has_other_cas(const void *subject, struct rule_values *w)
 {
-    const struct custody *c = subject;
+    const struct ca_copies *c = subject;
     const struct ca_dir *dir = c->e->context->ca;
     for (size_t i = 0; dir && i < dir->cas_n; i++) {
         const struct ca *ca = &dir->cas[i];
@@ -45,7 +45,7 @@ static bool has_other_cas(const void *subject, struct rule_values *w)
 
 static bool is_unattended(const void *subject, struct rule_values *w)
 {
-    const struct custody *c = subject;
+    const struct ca_copies *c = subject;
     int64_t due_s = (c->crl.life.from_s + c->crl.life.to_s) / 2;
     bool overdue = due_s > 0 && c->e->r->now_s > due_s + RENEW_GRACE_S;
     WORD(w->got, "%s", overdue ? ", and a renewal is more than a week overdue" : "");
@@ -77,7 +77,7 @@ static const struct diag_rule rules[] = {
 };
 
 /* The attendant seals a revocation before it publishes the list. */
-static void compare_with_list(struct custody *c)
+static void compare_with_list(struct ca_copies *c)
 {
     AUTO(pki_chain_fini) struct pki_chain cas = {0};
     AUTO(buf_fini) struct buf revoked = {0};
@@ -94,9 +94,9 @@ static void compare_with_list(struct custody *c)
     }
 }
 
-void examine_custody(struct exam *e)
+void examine_ca_copies(struct exam *e)
 {
-    struct custody c = {.e = e};
+    struct ca_copies c = {.e = e};
     if (!e->r->ca_keys)
         return;
     c.alive = calls_find(e->r->ca_keys, MAILBOX_ALIVE).lease != 0;
