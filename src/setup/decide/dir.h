@@ -2,7 +2,7 @@
  *
  * A command reads the facts, gets a decision here, runs its checks, and only then changes the
  * directory. These functions do no I/O, so unit tests cover every combination of facts.
- * docs/internals/formats/setup.md has the table of states. */
+ * docs/internals/formats/setup.md describes the stored plan. */
 #ifndef MOAT_SETUP_DECIDE_DIR_H
 #define MOAT_SETUP_DECIDE_DIR_H
 
