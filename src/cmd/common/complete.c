@@ -29,8 +29,8 @@ void complete_script(const char *shell, struct buf *out)
     completion_program(&all, "ctl", &ctl2_program);
     completion_program(&all, "etcd-ca", &etcdca_program);
     completion_program(&all, "etcdutl", &etcdutl_program);
-    /* Skip the last name, ssh, so that the shell keeps OpenSSH's completion, which knows the user's
-     * hosts. */
+    /* moat_names lists the names that moat can be invoked as. Leave out the last one, ssh, so that
+     * the shell keeps OpenSSH's completion, which knows the user's hosts. */
     must(completion_script(&all, shell, moat_names, moat_names_n - 1, out));
     completion_fini(&all);
 }
