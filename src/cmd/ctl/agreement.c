@@ -35,7 +35,7 @@ bool agreement_check(struct ctl *ctl, const struct slice *endpoints, size_t n)
         return true;
     options.connect.endpoints = endpoints;
     options.connect.endpoints_n = n;
-    /* do not wait for --command-timeout again if an endpoint is unresponsive */
+    /* Do not let an unresponsive endpoint delay this extra check by a full --command-timeout. */
     options.connect.timeout_ms = 0;
     struct survey *survey = survey_new(&ctl->loop, &options);
     bool differs = find_difference(survey_run(survey, SURVEY_STATUS), &difference);

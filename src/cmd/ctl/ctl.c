@@ -35,8 +35,9 @@ struct slice ctl_arg(const struct ctl *ctl, size_t i)
 
 /* ---- Settings ---- */
 
-/* Apply the ETCDCTL_ environment variables, then resolve the connection settings. The variables are
- * checked here because flags unrelated to connecting, such as --write-out, also have variables. */
+/* Apply the ETCDCTL_ environment variables to the flags, then resolve the connection settings.
+ * Applying the variables is a separate step because they also set flags that are unrelated to
+ * connecting, such as --write-out. */
 static int choose_settings(struct ctl *ctl)
 {
     const struct connect_sources sources = {.flags = ctl->flags, .all_members = ctl->all_members};
@@ -53,8 +54,9 @@ static int choose_settings(struct ctl *ctl)
     return rc == RC_OK ? EXIT_OK : cli_fail(EXIT_ERROR, "%s", err.text);
 }
 
-/* After a connection failure, tell the user which settings came from the client directory, or why
- * the directory was not used. Prints at most once. */
+/* After a connection failure, tell the user which settings came from the client directory, which
+ * holds the user's saved endpoints and certificate. If that directory was not used, say why. Prints
+ * at most once. */
 static void explain_directory(struct ctl *ctl, const char *failure)
 {
     const struct connect_directory *use = &ctl->choice.directory;
@@ -148,7 +150,9 @@ static int resolve_route(struct ctl *ctl)
     struct err err = {0};
     enum rc rc = bastion_open(ctl->loop.io, &ctl->settings.ssh, &err);
     bool rejected = rc == RC_INVALID || rc == RC_PERMISSION || rc == RC_FOREIGN;
-    if (rc == RC_OK || (ctl->patient && !rejected)) /* each new connection tries to log in */
+    /* A long-running command (`patient`) continues while the SSH host is down. It retries the SSH
+     * login for each new connection. */
+    if (rc == RC_OK || (ctl->patient && !rejected))
         return EXIT_OK;
     int code = cli_fail(rc == RC_INVALID ? EXIT_BAD_ARGS : EXIT_BAD_CONNECTION, "%s", err.text);
     explain_directory(ctl, err.text);
@@ -170,11 +174,11 @@ int ctl_setup(struct ctl *ctl)
 /* ---- Clients ---- */
 
 /* If the connection to `url` was lost, ask the server's /health page for the reason and print it.
- * Returns true if a reason was printed. A server whose member is not ready closes gRPC connections
- * and reports the reason only over HTTP.
+ * Returns true if a reason was printed. A server that is not ready closes gRPC connections and
+ * reports the reason only over HTTP.
  *
- * This function is called from inside the command's event loop, so it needs a second loop. The
- * second loop cannot connect through SSH. */
+ * This function is called from inside the command's event loop, so it makes the request on a second
+ * loop. That loop cannot connect through SSH, so nothing is printed if SSH is in use. */
 static bool warn_if_waiting(const struct ctl *ctl, struct slice url, const char *trouble)
 {
     static const struct field fields[] = {{"reason", FIELD_TEXT, 0}, {NULL}};

@@ -22,7 +22,8 @@ struct observer {
     struct slice prefix;
 };
 
-/* The result of one round of watching. */
+/* Why a watch ended: the leader changed (NEXT), a signal stopped the command (STOPPED), or the
+ * watch failed (LOST). */
 enum observed { OBSERVED_NEXT, OBSERVED_STOPPED, OBSERVED_LOST };
 
 /* Print each new value of the leader's key until the key is deleted. */

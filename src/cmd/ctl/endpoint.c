@@ -112,8 +112,9 @@ static void explain_failures(const struct ctl *ctl, const struct answers *all)
                         (int)a->explain.n, (const char *)a->explain.p);
 }
 
-/* Return whether the endpoints that answered belong to the same cluster. Also check the endpoints
- * in --endpoints, because with --cluster one of them supplied the member list. */
+/* Return whether the endpoints that answered belong to the same cluster. With --cluster, those
+ * endpoints come from a member list. The servers in --endpoints are then compared too, because one
+ * of them supplied that list. */
 static bool is_one_cluster(struct ctl *ctl, const struct answers *all)
 {
     const struct slice *given = ctl->settings.endpoints;
@@ -144,7 +145,8 @@ static void print_box(const struct ctl *ctl, struct text_table *b)
     print_buf(&out);
 }
 
-/* Print `[{"Endpoint":...,"NAME":response},...]` for the endpoints that answered. */
+/* Print a JSON array with one object per endpoint that answered. Each object has the field
+ * "Endpoint", and the response in a field called `name`. */
 static void print_json(const struct answers *all, const char *name, const struct wire_message *m)
 {
     struct buf out = {0};

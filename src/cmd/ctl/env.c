@@ -1,4 +1,5 @@
-/* env - `moat ctl env` prints the client directory's settings as etcdctl's variables. */
+/* env - `moat ctl env` prints the user's saved connection settings (the client directory) as
+ * ETCDCTL_ environment variables. */
 #include "cmd/ctl/print.h"
 #include "core/base/mem.h"
 #include "core/cli/environment.h"
@@ -61,8 +62,8 @@ static int no_directory(const struct connect_directory *use)
                     use->profile.dir);
 }
 
-/* This command ignores the ETCDCTL_ variables, because they may have been set from its own output
- * for a different client directory. */
+/* This command ignores the ETCDCTL_ variables. They may come from an earlier `moat ctl env` for a
+ * different cluster. */
 int cmd_env(struct ctl *ctl)
 {
     const char *format = flag_string(ctl->flags, "write-out");
@@ -89,7 +90,8 @@ int cmd_env(struct ctl *ctl)
                          "do; forward their ports with `moat tunnel`, or add --listen PORT to the "
                          "`moat join` command from `moat invite --ssh`");
     if (uses_ssh)
-        /* skip certificate renewal: this command has no SSH session */
+        /* Clearing this flag skips the automatic certificate renewal after the command. The renewal
+         * would need an SSH session, which this command has not opened. */
         ctl->choice.directory.identity = false;
     return EXIT_OK;
 }

@@ -109,7 +109,8 @@ static void put_fields(struct json_writer *w, const struct wire_message *m, cons
 void gojson_message(const struct wire_message *m, const void *msg, bool hex_ids, struct buf *out)
 {
     struct json_writer w = json_begin(out, JSON_GO);
-    if (m == &wire_response_op) /* the Go struct wraps the oneof in a field named Response */
+    /* etcd's Go struct for ResponseOp holds its protobuf oneof in a field named Response. */
+    if (m == &wire_response_op)
         json_begin_object(&w, "Response");
     put_fields(&w, m, msg, hex_ids);
     json_finish(&w);

@@ -12,9 +12,9 @@
 #include <stdio.h>
 #include <unistd.h>
 
-#define DU_GROUPS       10000 /* number of groups to request; the server's maximum */
+#define DU_GROUPS       10000 /* number of key prefixes to request; the server's maximum */
 #define DU_LINES        20u   /* default --limit for the simple and table formats */
-#define TOP_LINES_MAX   100   /* maximum number of entries that a server returns per list */
+#define TOP_LINES_MAX   100   /* maximum number of entries in each list of a `top` response */
 #define TOP_SECONDS     2
 #define TOP_SECONDS_MAX 86400
 
@@ -62,7 +62,8 @@ static int64_t churn(struct pb_weight w)
     return w.revisions - w.keys;
 }
 
-/* Add up the groups that are not printed. */
+/* Return the usage of the key prefixes that get no row of their own: the total minus everything
+ * that is printed. */
 static struct pb_weight rest_of(const struct pb_usage_response *r)
 {
     struct pb_weight rest = weight_of(r->total);
@@ -313,7 +314,7 @@ static void top_head(const struct ctl *ctl, const struct pb_top_response *r, str
 {
     uint64_t now = blocking_now_ns();
     const struct flag_value *endpoints = flag_strings(&ctl->choice.values, "endpoints");
-    /* older servers do not report these figures */
+    /* Older servers do not report the figures for the heading; `connections` is then 0. */
     if (!isatty(STDOUT_FILENO) || r->connections == 0)
         return;
     buf_printf(out, "%s%s, revision %" PRId64 "\nsize ", endpoints->list[0],
@@ -373,8 +374,8 @@ static void top_fields(const struct ctl *ctl, const void *reply)
         user_usage_fields(&r->users[i]);
 }
 
-/* Write the response as JSON. Users have the same format as in the `limits` command, with their
- * names as text. */
+/* Write the response as JSON. The list of users is written separately, so that it has the same
+ * format as in the `limits` command, where user names are plain text. */
 static void top_json(const void *reply, struct buf *out)
 {
     const struct pb_top_response *r = reply;
@@ -383,7 +384,7 @@ static void top_json(const void *reply, struct buf *out)
     gojson_message(&wire_top_response, &others, false, out);
     if (r->users_n == 0)
         return;
-    out->n--; /* reopen the object */
+    out->n--; /* remove the closing brace, to append another field */
     struct json_writer w = {out, JSON_GO, .comma = true, .depth = 1};
     user_usage_json(&w, r->users, r->users_n);
     json_finish(&w);

@@ -62,8 +62,9 @@ static void fill_box(const struct pb_member_list_response *r, struct text_table 
     for (size_t i = 0; i < r->members_n; i++) {
         const struct pb_member *m = &r->members[i];
         buf_printf(table_cell(b), "%" PRIx64, m->id);
-        /* A member without a name has not started. The exception is a member with client URLs,
-         * because the server hides names from clients that have not logged in. */
+        /* An empty name normally means that the member has not started. But the server also hides
+         * names from clients that have not logged in, so a member with client URLs counts as
+         * started too. */
         buf_append_str(table_cell(b), m->name.n || m->client_urls_n ? "started" : "unstarted");
         buf_append_slice(table_cell(b), m->name);
         const struct slice *lists[] = {m->peer_urls, m->client_urls};

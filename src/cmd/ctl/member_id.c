@@ -13,8 +13,8 @@ enum rc member_id_check(const struct ctl *ctl, const char *text, struct err *err
     uint64_t id;
     if (cli_is_etcdctl(ctl->caller->name))
         return go_uint_parse(text, 16, &id, err);
-    /* Unstarted members have an empty name, but an empty argument most likely comes from an unset
-     * shell variable, so reject it. */
+    /* Reject an empty argument, which most likely comes from an unset shell variable. It would
+     * otherwise match a member that has not started, because such a member has an empty name. */
     return *text ? RC_OK : err_set(err, RC_INVALID, "the member's ID or name is empty");
 }
 

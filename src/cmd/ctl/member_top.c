@@ -14,7 +14,8 @@
 #include <unistd.h>
 
 #define EVERY_MS  1000u
-#define SAMPLE_MS 500u /* interval between the two samples for the rates of a one-time printout */
+#define SAMPLE_MS 500u /* A single printout takes two samples this far apart, to calculate rates.  \
+                        */
 
 #define NO_LOGIN_NOTE "the password or token was not sent, because the URL is not https"
 
@@ -41,8 +42,8 @@ struct cluster_view {
 
 /* ---- Querying the members ---- */
 
-/* Find a given endpoint that answered but has no leader. A member that has had no leader since it
- * started reports its status, but not the member list. */
+/* Find one of the user's endpoints that answered but knows no leader. If a member has had no leader
+ * since it started, it answers Status but not MemberList. */
 static const struct survey_server *find_leaderless(const struct survey_result *r)
 {
     for (const struct survey_server *s = r->servers; s < r->servers + r->servers_n; s++)
@@ -70,8 +71,8 @@ static enum rc run_survey(struct ctl *ctl, struct cluster_view *v, uint64_t *beg
     return rc;
 }
 
-/* Add a row for the member. The row shows any status received from the member's URL, even from a
- * gRPC proxy or a suspended member. */
+/* Add a row for the member. The row shows any status received from the member's URL, even if a gRPC
+ * proxy answered, or if the member is suspended during a switch from etcd to moat. */
 static void add_row(struct cluster_view *v, const struct survey_member *m, uint64_t now_ns)
 {
     const struct survey_server *s = m->server;
@@ -138,7 +139,8 @@ static uint64_t lag(const struct cluster_view *v, const struct row *row)
     return last > row->status->raft_applied_index ? last - row->status->raft_applied_index : 0;
 }
 
-/* Every server reports the alarms of all members. */
+/* Return whether the row's member has this alarm. Every server reports the alarms of all members,
+ * so search all responses. */
 static bool has_alarm(const struct cluster_view *v, const struct row *row, int32_t type)
 {
     for (const struct row *other = v->rows; other < v->rows + v->n; other++)
@@ -308,7 +310,8 @@ int cmd_member_top(struct ctl *ctl)
     int code = ctl_setup(ctl);
     if (code == EXIT_OK)
         code = ctl_split_user(ctl, "Password: ", &ctl->settings);
-    if (code == EXIT_OK) /* connect here to report a failed login like other commands */
+    /* Connect now, so that a failed login is reported in the same way as by other commands. */
+    if (code == EXIT_OK)
         ctl->calls.client = ctl_client_as(ctl, &ctl->settings, &code);
     if (code != EXIT_OK)
         return code;

@@ -38,8 +38,8 @@ static int resolve_destination(struct ctl *ctl, struct mirror *m)
     };
     who.secure = !flag_bool(ctl->flags, "dest-insecure-transport") || *who.tls.cacert ||
                  *who.tls.cert || *who.tls.key;
-    /* The source cluster's SSH route reaches only that cluster's members, so connect directly to
-     * any other destination. */
+    /* The SSH servers that are saved for the source cluster forward only to that cluster's members.
+     * So bypass SSH unless the destination is one of the source's endpoints. */
     who.direct = ctl->settings.ssh.refresh &&
                  !endpoints_contain(ctl->settings.endpoints, ctl->settings.endpoints_n, endpoint);
     int code = ctl_split_user(ctl, "Destination Password: ", &who);

@@ -19,12 +19,13 @@ struct part {
     struct pb_compare *compares;
     struct pb_request_op *ops;
     size_t n;
-    struct err why; /* extra detail for an error that etcdctl also reports, but does not explain */
+    /* Cause of a parse error, printed after etcdctl's own error message, which gives no cause. */
+    struct err why;
 };
 
-/* Read the next line and trim white space. An empty result with EXIT_OK ends the part. If
- * p->may_end is set, end of input also ends the part, because editors remove trailing empty lines.
- * On a terminal, end of input always cancels the transaction. */
+/* Read the next line and trim white space. An empty line ends the current list of comparisons or
+ * requests. If p->may_end is set, end of input counts as an empty line, because editors remove
+ * trailing empty lines. On a terminal, end of input always cancels the transaction. */
 static int read_line(struct part *p, struct slice *out)
 {
     struct buf line = {0};
@@ -63,7 +64,8 @@ static int build(struct ctl *sub, struct pb_request_op *op)
         op->request_case = PB_OP_PUT;
         if (sub->args.n == 1 && !flag_bool(sub->flags, "ignore-value"))
             return cli_fail(EXIT_BAD_ARGS, "put command needs 1 argument and input from stdin or 2 "
-                                           /* stdin holds the transaction, not the value */
+                                           /* stdin holds the transaction, so put cannot read a
+                                            * value from it */
                                            "arguments");
         return ctl_put_request(sub, op->request_put);
     }
@@ -120,7 +122,8 @@ static int add_op(struct part *p, struct slice line)
         code = build(&sub, &p->ops[p->n]);
     flag_args_fini(&sub.args);
     flag_values_fini(&flags);
-    p->ctl->arena = sub.arena; /* sub allocated from its copy of the arena */
+    /* `sub` allocated from a copy of the arena struct, so copy the updated struct back. */
+    p->ctl->arena = sub.arena;
     p->n += code == EXIT_OK;
     return code;
 }

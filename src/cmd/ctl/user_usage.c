@@ -11,7 +11,8 @@
 
 /* Properties of each kind of limit, indexed by enum pb_limit_kind. */
 static const struct {
-    const char *name; /* the limit's name in the access file */
+    /* the limit's name in an access file (the YAML list of users and their rights) */
+    const char *name;
     const char *field;
     bool bytes;
     bool rate;
@@ -236,8 +237,8 @@ static void limits_json(const void *reply, struct buf *out)
     json_finish(&w);
 }
 
-/* Fetch all pages of the response. Append a struct pb_user_usage to `users` for each user, or only
- * for the user named in the argument. */
+/* Call LimitsUsage until all pages of results are read. Append a struct pb_user_usage to `users`
+ * for each user. If the command line names a user, append only that user. */
 static enum rc ask_pages(struct ctl *ctl, struct pb_limits_usage_response *page, struct buf *users)
 {
     struct pb_limits_usage_request request = {0};

@@ -133,7 +133,7 @@ static int handle_response(struct ctl *ctl, const struct target *t,
     if (r->events_n == 0 && !r->canceled && r->compact_revision == 0 && revision != 0)
         printf("progress notify: %" PRId64 "\n", revision);
     struct pb_watch_response shown = *r;
-    shown.watch_id = 0; /* etcdctl's protobuf output has neither watch_id nor fragment */
+    shown.watch_id = 0; /* etcdctl's protobuf output omits the fields `watch_id` and `fragment`. */
     shown.fragment = false;
     if (ctl->format == FORMAT_PROTOBUF)
         shown.cancel_reason = (struct slice){0};

@@ -13,8 +13,8 @@
 #include <stdio.h>
 #include <unistd.h>
 
-/* The URL is printed when the first sample is complete, or after this delay, whichever comes
- * first. */
+/* The page's URL is printed once the cluster has been queried for the first time, but no later than
+ * after this delay. */
 #define ANNOUNCE_MS 600u
 
 struct announcement {
@@ -53,7 +53,8 @@ static int serve(struct ctl *ctl, struct sampler *sampler, uint16_t port)
                         "cannot serve the status page: %s; choose another --port, or omit --port "
                         "to get a free one",
                         err.text);
-    /* A reader of the URL, such as head(1), may close the pipe. */
+    /* Keep serving if standard output is a pipe whose reader, such as head(1), exits after reading
+     * the URL. */
     (void)signal(SIGPIPE, SIG_IGN);
     (void)ctl_catch_stop(ctl);
     struct announcement a = {.timer.fire = announce, .site = site};
@@ -76,7 +77,7 @@ static int write_once(struct sampler *sampler, const char *path)
     AUTO(buf_fini) struct buf page = {0};
     struct err err = {0};
     if (sampler_next(sampler) && v->answering > 0)
-        (void)sampler_next(sampler); /* rates need a second sample */
+        (void)sampler_next(sampler); /* query the cluster again, because rates need two samples */
     warn_if_unreachable(v);
     page_render(v, PAGE_FILE, v->sampled_s, &page);
     if (strcmp(path, "-") == 0 || strcmp(path, "/dev/stdout") == 0)

@@ -79,14 +79,17 @@ static size_t quoted_len(struct slice s)
     return 0;
 }
 
-/* Set out->odd if the word looks like a mistake: text directly follows its closing quote, or an
- * unquoted word fails text_check. `behind` is the rest of the line. */
+/* Store a warning in out->odd if the word looks like a typing mistake. For a quoted word, that
+ * means text directly after the closing quote. For an unquoted word, it means a stray quotation
+ * mark or an invisible character. `behind` is the rest of the line. */
 static void note_odd(struct slice word, bool quoted, struct slice behind, struct words *out)
 {
     if (quoted && behind.n > 0 && !text_is_space(behind.p[0]))
         err_set(&out->odd, RC_INVALID, "unexpected text directly after a closing quotation mark");
     while (!quoted && word.n > 0 && (word.p[word.n - 1] == '"' || word.p[word.n - 1] == '\''))
-        word.n--; /* trailing quotes are literal characters here, unlike in a shell */
+        /* Do not warn about quotes at the end of an unquoted word. They are ordinary characters
+         * here, unlike in a shell. */
+        word.n--;
     struct err why = {0};
     if (!quoted && text_check(word, &why) != RC_OK)
         err_set(&out->odd, RC_INVALID, "%.*s: %.*s; to use it literally, write '%.*s'", (int)word.n,
@@ -152,8 +155,9 @@ static bool take_quoted(struct slice *s, struct buf *out)
     return true;
 }
 
-/* Parse `"key") op "value"`. Returns false if the text is incomplete; `c` then holds the parts that
- * were parsed. */
+/* Parse the part of a comparison that follows the opening parenthesis. For `value("k") = "v"`, that
+ * part starts at "k". Returns false if the text is incomplete; `c` then holds what was parsed so
+ * far. */
 static bool take_comparison(struct slice s, struct comparison *c)
 {
     if (!take_quoted(&s, &c->key) || s.n == 0 || s.p[0] != ')')
@@ -262,7 +266,9 @@ enum rc words_compare(struct slice line, struct arena *arena, struct pb_compare 
     enum rc rc = RC_OK;
     if (!take_comparison(slice_skip(line, c.target.n + 1), &c)) {
         rc = incomplete(line, &c, err);
-    } else if (c.rest.n > 0) { /* etcdctl ignores trailing text, but it may be a second condition */
+        /* etcdctl ignores text after the comparison. Reject it, because the user may have meant it
+         * as a second condition. */
+    } else if (c.rest.n > 0) {
         rc = err_set(err, RC_INVALID,
                      "malformed comparison: %.*s (only one comparison is allowed per line)",
                      (int)line.n, (const char *)line.p);
