@@ -34,7 +34,8 @@ static int check_args_and_connect(struct ctl2 *c, const struct kind *kind)
         return ctl2_print_error(EXIT2_ERROR, "%s", takes ? kind->usage : "No arguments accepted");
     int code = ctl2_connect(c, true);
     if (code == EXIT2_OK)
-        ctl2_show_endpoints(c); /* etcdctl prints the endpoints twice */
+        /* With --debug, etcdctl prints the endpoints twice. ctl2_connect has printed them once. */
+        ctl2_show_endpoints(c);
     return code;
 }
 
@@ -212,7 +213,8 @@ int ctl2_user_get(struct ctl2 *c)
         return code;
     if (get_names(c, &(struct ask){&users, "GET", slice_str(c->args[0])}, &roles, &names) != RC_OK)
         return ctl2_failed(c, "");
-    /* etcdctl prints an empty name for each role before the real ones. */
+    /* The padding copies a quirk of etcdctl, which prints one extra space per role before the role
+     * names. */
     printf("User: %s\nRoles: %*s", c->args[0], (int)names.n, "");
     ctl2_print_list(names, " ");
     putchar('\n');

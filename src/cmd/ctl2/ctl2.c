@@ -35,7 +35,8 @@ static void apply_environment(struct ctl2 *c)
         buf_append_u8(&name, 0);
         const char *value = environment_get((const char *)name.p);
         if (!given && value && *value && flag_value_set(v, value, NULL) != RC_OK)
-            v->boolean = true; /* etcdctl treats any text as true */
+            /* etcdctl treats any non-empty value of a boolean variable as true. */
+            v->boolean = true;
     }
 }
 
@@ -97,7 +98,8 @@ static int find_endpoints(struct ctl2 *c, struct client_endpoints *all)
         struct buf warnings = {0};
         client_drop_insecure(all, &warnings);
         cli_print(&warnings, stderr);
-        /* a forger of SRV records has no certificate for this domain */
+        /* Require the servers' certificates to be valid for the discovery domain. An attacker who
+         * forges the SRV records has no such certificate. */
         c->options.server_name = domain.name;
     }
     if (all->n > 0)

@@ -5,9 +5,9 @@
  * command. After the first argument, a word that is not a known option is an argument, so that `set
  * key -1` works.
  *
- * Global options belong before the command. This parser also accepts them after the command,
- * wherever they cannot be an argument. etcdctl would reject them there, or ignore them and contact
- * the wrong server. */
+ * etcdctl accepts global options only before the command. After the command, it rejects them, or
+ * ignores them and contacts the wrong server. This parser accepts them there too, except where the
+ * word could be one of the command's arguments. */
 #include "cmd/ctl/ctl.h"
 #include "cmd/ctl2/inner.h"
 #include "core/base/mem.h"

@@ -94,7 +94,8 @@ static void print_extended(const struct client_v2_event *e, bool deleted)
     }
 }
 
-/* Write a node as the Go client's struct encodes it, which differs from the server's JSON. */
+/* Write a node as JSON in the format of etcd's Go client, which differs from the JSON that the
+ * server sends. */
 /* NOLINTNEXTLINE(misc-no-recursion): the depth is at most CLIENT_V2_DEPTH_MAX */
 static void append_node(const struct client_v2_node *n, struct buf *out)
 {
