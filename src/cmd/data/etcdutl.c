@@ -350,7 +350,8 @@ static const struct flag restore_flags[] = {
     {"initial-advertise-peer-urls", FLAG_STRING, "http://localhost:2380",
      "List of this member's peer URLs to advertise to the rest of the cluster"},
     {"name", FLAG_STRING, "default", "Human-readable name for this member"},
-    {"salvage", FLAG_BOOL, NULL, NULL}, /* hidden, so that the help text matches etcdutl's */
+    /* An option of moat only. It is hidden, so that the help text matches etcdutl's. */
+    {"salvage", FLAG_BOOL, NULL, NULL},
     {"from-wal-dir", FLAG_STRING, NULL, NULL},
     {"skip-hash-check", FLAG_BOOL, NULL,
      "Ignore snapshot integrity hash value (required if copied from data directory)"},

@@ -20,7 +20,8 @@ static void show_progress(void *arg, uint64_t done, uint64_t bytes)
 
 enum rc import_bump(const struct flag_values *flags, struct restore_options *opt, struct err *err)
 {
-    /* Call flag_changed first, because `etcdctl snapshot restore` defines neither flag. */
+    /* `etcdctl snapshot restore` defines neither flag, and reading an undefined flag aborts.
+     * flag_changed is safe to call, so call it first. */
     bool bump = flag_changed(flags, "bump-revision") && flag_uint(flags, "bump-revision") > 0;
     bool mark = flag_changed(flags, "mark-compacted") && flag_bool(flags, "mark-compacted");
     if (mark != bump)

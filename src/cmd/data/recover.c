@@ -74,8 +74,8 @@ static enum rc become_owner(const struct account *owner, const char *path, struc
                    (unsigned)owner->uid);
 }
 
-/* Create the recovery report of the local member. Afterwards, the process runs with the privileges
- * of the member's account only. */
+/* Create the recovery report, which describes the local member's data. If run as root, this
+ * function also switches the process to the account that owns the data. */
 static enum rc report_local(const struct cli *cli, bool stop, struct local_member *m,
                             struct arena *arena, struct pb_recover_report *out, struct err *err)
 {
@@ -282,9 +282,10 @@ static void append_table(const struct reports *r, struct buf *out)
     table_fini(&b);
 }
 
-/* Advise which members to start first. If the data directories are copies, a quorum of older
- * members could elect a leader without the newest member. If exactly a quorum is started, a leader
- * needs every vote, so the newest member wins. */
+/* Advise which members to start first if their data directories are copies of different ages. If
+ * all members start together, the older ones could form a quorum and elect a leader that lacks the
+ * newest data. So the advice is to start exactly a quorum, including the newest member. A leader
+ * then needs every vote, and only the newest member can win. */
 static void append_start_order(const struct reports *r, struct buf *out)
 {
     const struct pb_recover_comparison *c = &r->found;
@@ -508,7 +509,8 @@ static void print_next_steps(const struct pb_recover_report *own, const struct l
                             "--renew` on each client.\n");
 }
 
-/* Discard the report files of this member, because r->v[0] holds its current report. */
+/* r->v[0] is the report that was just created for this member. Discard any other report of this
+ * member that was read from a file. */
 static void drop_own_files(struct reports *r)
 {
     size_t kept = 1;
@@ -518,11 +520,14 @@ static void drop_own_files(struct reports *r)
     r->n = kept;
 }
 
-/* Return the amount by which to raise the revision, or 0 if this member is known to have every
- * acknowledged write. Each such write is stored on a quorum, so the newest member has all of them
- * unless a quorum of reports is missing. Completeness is also unknown if any member has lost data
- * (the others may be older copies too, which no report shows), and after an interrupted `take`,
- * which does not save its comparison. */
+/* Return the amount by which to raise the revision, so that clients never see a revision number
+ * reused. Returns 0 if this member is known to have every acknowledged write.
+ *
+ * Each acknowledged write is stored on a quorum, so the member with the newest report normally has
+ * them all. That is not certain in these cases:
+ *   - The members that sent no report could form a quorum.
+ *   - A member has lost data. The others may then be old copies too, which no report shows.
+ *   - An interrupted `take` is repeated (`again`), and its comparison was not saved. */
 static uint64_t choose_bump(const struct cli *cli, const struct reports *r, bool again)
 {
     const struct pb_recover_comparison *c = &r->found;
@@ -542,10 +547,13 @@ static int take_over(const struct cli *cli, struct reports *r)
     AUTO(buf_fini) struct buf why = {0};
     struct buf out = {0};
     r->n = 1;
-    /* read before switching to the member's account, which may lack access */
+    /* Read the files first. report_local switches to the member's account, which may not be allowed
+     * to read them. */
     enum rc reading = read_files(cli, r, &unread);
     enum rc rc = report_local(cli, false, &local, &r->arena, own, &err);
-    bool again = own->left_cluster_id != 0; /* an interrupted `take` was already confirmed */
+    /* `again` means that an earlier `recover take` was interrupted. The operator confirmed that
+     * run, so the checks and the prompt are skipped. */
+    bool again = own->left_cluster_id != 0;
     drop_own_files(r);
     if (rc == RC_OK && !again && reading != RC_OK)
         return fail(&unread, reading);

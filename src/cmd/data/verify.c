@@ -109,7 +109,9 @@ static enum rc open_ours(struct connection *c, const struct flag_values *flags, 
                                       .cert = connect_given(choice, "cert"),
                                       .key = connect_given(choice, "key")};
     struct connect_settings with = connect_settings_of(connect_given(choice, "user"), files);
-    if (choice->directory.applies) { /* the SSH flags apply only to the --against server */
+    /* Use the SSH settings saved in the client directory. The SSH flags on the command line apply
+     * only to the --against server. */
+    if (choice->directory.applies) {
         with.ssh =
             (struct bastion_options){.url = choice->directory.profile.ssh, .try_names = true};
         follow_route(&choice->directory.profile, &with.ssh);
