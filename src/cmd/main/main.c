@@ -30,7 +30,7 @@ int main(int argc, char **argv)
     const char *slash = argc > 0 ? strrchr(argv[0], '/') : NULL;
     const char *name = slash ? slash + 1 : argc > 0 ? argv[0] : "moat";
     char process[16] = "";
-    /* started through /proc/self/exe */
+    /* A process that was started through /proc/self/exe is named "exe". Restore its real name. */
     if (prctl(PR_GET_NAME, process) == 0 && strcmp(process, "exe") == 0)
         (void)prctl(PR_SET_NAME, name);
     struct cli cli = {.name = name, .args = {.v = argv + 1, .n = (size_t)argc - 1}};

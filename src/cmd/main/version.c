@@ -39,7 +39,8 @@ static void print_libraries(void)
 int moat_version(struct cli *cli)
 {
     printf("moat %s\n", MOAT_VERSION);
-    if (cli->command && flag_bool(&cli->flags, "libraries")) /* `moat --version` has no command */
+    /* cli->command is NULL for `moat --version`. */
+    if (cli->command && flag_bool(&cli->flags, "libraries"))
         print_libraries();
     return 0;
 }
