@@ -1,5 +1,5 @@
-/* attend - `moat pki attend`, which runs the CA's attendant as a service. The attendant answers
- * join requests and renews certificates (setup/attendant/attendant.h). */
+/* attend - `moat pki attend`, which runs the attendant as a service. The attendant acts for the
+ * cluster's CA: it answers join requests and renews certificates (setup/attendant/attendant.h). */
 #include "cmd/pki/pki.h"
 #include "core/os/process.h"
 #include "daemon/life/daemon.h"
@@ -9,7 +9,9 @@
 #include <sys/prctl.h>
 #include <unistd.h>
 
-#define EXIT_SUPERSEDED 3 /* systemd does not restart moat-ca.service after this status */
+/* Exit status if another copy of the CA directory has taken over from this one. systemd then does
+ * not restart moat-ca.service. */
+#define EXIT_SUPERSEDED 3
 
 struct service {
     struct pki pki;
@@ -32,7 +34,8 @@ static void on_event(void *arg, const struct attendant_event *e)
         log_info(log, "ca.recovered", "what", STR(e->text));
 }
 
-/* Block the stop signals before any thread starts, so that all threads inherit the signal mask. */
+/* Block SIGINT and SIGTERM before any thread starts, so that all threads inherit the signal
+ * mask. */
 static enum rc prepare(void *arg, struct err *err)
 {
     struct service *s = arg;
@@ -42,7 +45,7 @@ static enum rc prepare(void *arg, struct err *err)
     return RC_OK;
 }
 
-/* Start the attendant. The service reports readiness even if the cluster is down, because the
+/* Start the CA service. It reports that it is ready even if the cluster is down, because the
  * cluster may start later. */
 static enum rc start(void *arg, struct err *err)
 {

@@ -5,8 +5,8 @@
 
 #include <stdio.h>
 
-/* Return the invitation's current state. The stored state may be stale, because only a running
- * attendant updates it. */
+/* Return the invitation's current state. The stored state may be stale, because it is updated only
+ * while the CA service (the attendant) is running. */
 static const char *state_of(const struct invitation *i, int64_t now_s)
 {
     if (i->cancelled && i->state < INVITATION_HELD)

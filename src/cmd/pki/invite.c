@@ -23,7 +23,9 @@ struct invite {
     struct attendant_options options;
     struct attendant *attendant;
     const char *id; /* the invitation whose progress is shown; NULL until its token is printed */
-    const char *printed; /* output already printed by the command that ran on the CA's machine */
+    /* If the command was forwarded to the CA's machine: its output, kept so that no progress line
+     * is printed twice. */
+    const char *printed;
     int stop_fd;
 };
 
@@ -64,8 +66,8 @@ static const char *find_misuse(const struct flag_values *f)
     return NULL;
 }
 
-/* Return the name of a flag that was given with an empty value, or NULL. Otherwise an unset shell
- * variable could make an invitation broader than intended. */
+/* Return the name of a flag that was given with an empty value, or NULL. Such flags are rejected,
+ * because an unset shell variable could make an invitation broader than intended. */
 static const char *find_empty(const struct flag_values *f)
 {
     static const char *const texts[] = {"user",   "host",    "replace", "cancel",
@@ -150,7 +152,7 @@ static void on_event(void *arg, const struct attendant_event *e)
 }
 
 /* Append the SSH flags that `moat init` was given, because a new member needs them too. `moat init`
- * stored them in the client directory. */
+ * saved them with this user's connection settings. */
 static void append_ssh_flags(const struct invite *v, struct buf *out)
 {
     AUTO(profile_fini) struct profile p = {0};
@@ -255,8 +257,8 @@ static void print_members(const struct invite *v, size_t voters, size_t learners
             "%zu voters tolerate no more failures than %zu. To add another member, run: moat "
             "invite --member\n",
             voters, voters - 1);
-    /* After a quorum recovery, more members may be lost. Their certificates are revoked only if
-     * each is replaced with --replace. */
+    /* A user who replaces one member may have lost others too, for example after a loss of quorum.
+     * A lost member's certificates are revoked only if the invitation names it with --replace. */
     if (flag_changed(&v->pki.cli->flags, "replace"))
         fprintf(progress_stream(v),
                 "If another member was lost too, run this instead, which revokes its "
@@ -277,8 +279,8 @@ static enum rc open_attendant(struct invite *v)
     return rc == RC_OK ? attendant_new(&v->options, &v->attendant, &v->pki.err) : rc;
 }
 
-/* Poll the remote attendant until the invitation is finished. Timeouts are retried, so the wait
- * survives a restart of the attendant or the cluster. */
+/* Poll the CA service on the CA's machine until the invitation is finished. Timeouts are retried,
+ * so the wait survives a restart of that service or of the cluster. */
 static enum rc await_remotely(struct invite *v, size_t *voters, size_t *learners)
 {
     struct request r = {REQUEST_PROGRESS, .subject = v->id};
@@ -339,8 +341,9 @@ static enum rc invite_at_hub(struct invite *v, struct inviter *hub, struct invit
     return err_set(&v->pki.err, rc, "%s", hub->s->err.text);
 }
 
-/* Reject the hub flags if clients reach the cluster through the members' own sshd. Every token then
- * contains the SSH route, and no hub is used. */
+/* Reject the flags that configure access through a hub (moat's SSH server) if `has_route` is set.
+ * Clients of such a cluster connect through the members' own sshd, and every join token already
+ * lists those servers. */
 static enum rc check_route(struct invite *v, bool has_route)
 {
     const struct flag_values *f = &v->pki.cli->flags;
@@ -432,11 +435,14 @@ static enum rc forward(struct invite *v)
     struct flag_values *f = &v->pki.cli->flags;
     AUTO(token_fini) struct token token = {0};
     const char *output = "";
-    if (flag_changed(f, "cancel")) /* send the ID, never a token: requests are not encrypted */
+    /* --cancel may hold a secret token. Replace it with the invitation's ID, because the request to
+     * the CA's machine is not encrypted. */
+    if (flag_changed(f, "cancel"))
         (void)!flag_value_set(flag_find(f, SLICE_LIT("cancel")), read_id(v), NULL);
     AUTO(profile_fini) struct profile own = {0};
     if (profile_read(&own, NULL, NULL) == RC_OK && route_read(own.dir, &v->arena).active)
-        /* the token always contains the SSH route */
+        /* Clients of this cluster connect through the members' sshd. Every join token lists those
+         * servers anyway, so do not forward --ssh. */
         flag_find(f, SLICE_LIT("ssh"))->changed = false;
     enum rc rc = pki_forward(&v->pki, REQUEST_INVITE, &output);
     if (rc != RC_OK || v->pki.exit_status || flag_bool(f, "no-wait") || flag_bool(f, "list"))

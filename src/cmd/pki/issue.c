@@ -7,7 +7,8 @@
 
 #include <stdio.h>
 
-/* attempts to publish while other commands update the CA's record in the cluster */
+/* Maximum attempts to publish a certificate in the cluster. An attempt fails if another command is
+ * publishing at the same time. */
 #define PUBLISH_ROUNDS_MAX 20u
 
 /* ---- issue ---- */
@@ -51,9 +52,9 @@ static int refuse_without_profile(struct pki *p)
                            (int)names.n, (const char *)names.p);
 }
 
-/* Publish the new certificate in the cluster, because other copies of the CA directory can revoke
- * only published certificates. A failure is only a warning, because the certificate may be needed
- * to restart the cluster. */
+/* Publish the new certificate in the cluster. Other copies of the CA directory can revoke a
+ * certificate only after it is published. A failure is only a warning, because the cluster may be
+ * down and need this certificate to restart. */
 static void publish_issued(struct pki *p)
 {
     struct err why = {0};
@@ -186,7 +187,8 @@ int moat_pki_renew(struct cli *cli)
         warn_of_adopted(&p);
     }
     buf_fini(&r.out);
-    if (rc != RC_OK && p.publish && p.of_cluster) { /* publish the renewals that succeeded */
+    /* Some renewals may have succeeded before the error. Publish those in the cluster. */
+    if (rc != RC_OK && p.publish && p.of_cluster) {
         (void)!pki_publish_and_report(&p);
         p.of_cluster = false;
     }

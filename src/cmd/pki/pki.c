@@ -33,8 +33,8 @@ static int refuse_arguments(const struct cli *cli, size_t args_max)
                            cli->args.v[args_max], hint);
 }
 
-/* Choose the CA directory. `moat invite` calls its flag --ca-dir, because in `moat init` --dir
- * means the member's directory. */
+/* Choose the CA directory. The flag is --dir, except in `moat invite`, where it is --ca-dir. That
+ * avoids confusion with `moat init --dir`, which names the member's directory. */
 static void choose_directory(struct pki *p)
 {
     struct flag_values *flags = &p->cli->flags;

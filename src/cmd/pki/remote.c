@@ -1,11 +1,13 @@
-/* remote - on a machine without the CA, sends a command to the CA's attendant, which runs it. */
+/* remote - on a machine without the CA, forwards a command to the CA service (the attendant), which
+ * runs the command on the CA's machine. */
 #include "cmd/pki/pki.h"
 
 #include <stdio.h>
 #include <unistd.h>
 
-/* The CA is elsewhere if this machine has joined a cluster but has no CA directory. `moat pki init`
- * would not help here, because the cluster does not trust a new CA. */
+/* The CA is on another machine if this machine has joined a cluster but has no CA directory.
+ * Running `moat pki init` would not help in that case, because the cluster would not trust the new
+ * CA. */
 bool pki_ca_is_elsewhere(const struct pki *p)
 {
     AUTO(profile_fini) struct profile client = {0};

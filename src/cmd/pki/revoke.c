@@ -12,8 +12,8 @@
 #include <stdio.h>
 #include <unistd.h>
 
-/* Return whether the cluster stores a copy of the CA's record, which is true only after `moat pki
- * seal`. */
+/* Return whether the cluster stores a copy of the CA's list of issued and revoked certificates. It
+ * does so only after `moat pki seal`. */
 static bool shares_record(const struct pki *p)
 {
     AUTO(mem_free_at) char *path = mem_printf("%s/" TRUST_FILE, p->dir);
@@ -112,7 +112,9 @@ static enum rc revoke_in_cluster(struct pki *p, struct revocation *d)
     ca_close(&p->a);
     enum rc rc = revocation_run(&opt, d, &p->err);
     int output = pki_pause(p);
-    for (size_t k = 0; k < d->with_ssh.n; k++) /* a failure here must not prevent publishing */
+    /* Also revoke the SSH keys that came with the revoked machines or invitations. A failure only
+     * sets the exit status, so that the revocation lists are still published. */
+    for (size_t k = 0; k < d->with_ssh.n; k++)
         p->exit_status |= client_revoke(&opt, d->with_ssh.v[k]);
     pki_resume(p, output);
     return rc == RC_OK ? pki_open(p, CHAIN_LOG_READ) : rc;
@@ -142,7 +144,7 @@ static void print_revoked(const struct pki *p, const struct revocation *d, const
                 d->serial);
     for (size_t i = 0; i < p->a.cas_n; i++)
         listed = listed && !p->a.cas[i].crl_outdated;
-    if (listed || p->of_cluster) /* print the new lists even if another step failed */
+    if (listed || p->of_cluster) /* print the new revocation lists even if another step failed */
         print_lists(p, d, what);
     pki_warn_of_valid(p, known ? known->name : what);
 }
@@ -178,7 +180,8 @@ int moat_pki_revoke(struct cli *cli)
         fprintf(stderr, "moat: %s\n", d.incomplete.text);
     else if (d.incomplete.rc != RC_OK)
         rc = err_set(&p.err, d.incomplete.rc, "%s. Then run this command again", d.incomplete.text);
-    p.of_cluster = p.of_cluster && rc != RC_TIMEOUT; /* publishing would time out again */
+    /* After a timeout, keep pki_end from publishing in the cluster, which would time out too. */
+    p.of_cluster = p.of_cluster && rc != RC_TIMEOUT;
     return pki_end(&p, rc);
 }
 

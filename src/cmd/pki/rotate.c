@@ -24,8 +24,9 @@ static void print_state(const struct pki *p, const struct rotation_server *s, st
                BOOL(s->ready));
 }
 
-/* Print the next manual steps for a cluster that `moat init` created. The CA files must be copied
- * by hand, because a trust bundle cannot be signed without the recovery key. */
+/* Print the next manual steps for a cluster that `moat init` created. The operator must copy the CA
+ * files by hand. Automatic distribution needs a signed list of trusted CAs, and signing that list
+ * requires the recovery key (--recovery-key). */
 static void print_next_for_cluster(const struct pki *p, const struct rotation_check *w,
                                    struct buf *out)
 {
@@ -111,7 +112,9 @@ static void print(const struct pki *p, struct rotation_check *w)
             JSON_PUT(&json, "next", STR(w->r.next->id));
         if (w->r.old)
             JSON_PUT(&json, "old", STR(w->r.old->id));
-        if (authority_exists(p->dir)) /* no automatic rotation is running */
+        /* For a cluster's CA, the phase "none" says that no automatic rotation (--recovery-key) is
+         * running. */
+        if (authority_exists(p->dir))
             JSON_PUT(&json, "phase", STR("none"));
         JSON_PUT(&json, "left", U64(w->r.left));
         JSON_PUT_RAW(&json, "servers", "[%.*s]", (int)servers.n, (const char *)servers.p);
@@ -155,7 +158,9 @@ int moat_pki_rotate(struct cli *cli)
               stderr);
     if (rc == RC_OK) {
         rotation_status(&p.a, w.role, &w.r);
-        if (look_only || w.r.next || w.r.old) /* the first step does not involve the servers */
+        /* Check that the servers are ready, except before the first step of a rotation, which does
+         * not depend on them. */
+        if (look_only || w.r.next || w.r.old)
             rc = rotation_check_servers(&p.a, &w, &p.err);
     }
     if (rc == RC_OK && !look_only)
@@ -163,8 +168,8 @@ int moat_pki_rotate(struct cli *cli)
     else if (rc == RC_OK && w.behind > 0)
         rc = err_set(&p.err, RC_INVALID,
                      "%zu servers are not ready for the next step of the CA rotation", w.behind);
-    /* Call ca_finish even if this step was refused, because the previous step may have been
-     * interrupted. */
+    /* ca_finish updates the revocation lists and the other generated files. Call it even if this
+     * step was refused, because an interrupted earlier run may have left them outdated. */
     if (!look_only && unlocked) {
         enum rc finished = ca_finish(&p.a, rc == RC_OK ? &p.err : NULL);
         rc = rc == RC_OK ? finished : rc;

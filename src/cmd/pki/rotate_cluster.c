@@ -1,4 +1,5 @@
-/* rotate_cluster - `moat pki rotate-ca --recovery-key`, and the status of such a rotation. */
+/* rotate_cluster - `moat pki rotate-ca --recovery-key`, which rotates a cluster's CA automatically,
+ * and the status output for such a rotation. */
 #include "cmd/pki/pki.h"
 #include "core/base/mem.h"
 #include "core/cli/prompt.h"
@@ -60,8 +61,8 @@ static enum rc look(struct pki *p, struct view *v)
 
 /* ---- Output ---- */
 
-/* Print the clients that have the given fate. If `heading` is NULL, use the default heading from
- * `groups`. */
+/* Print the clients whose state in the CA rotation is `fate`, such as ready or unconfirmed. If
+ * `heading` is NULL, use the default heading from `groups`. */
 static void print_group(const struct rotation_clients *list, enum rotation_fate fate,
                         const char *heading, FILE *to)
 {

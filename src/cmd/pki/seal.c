@@ -1,5 +1,5 @@
-/* seal - `moat pki seal`, which stores a copy of the CA in the cluster, encrypted for the recovery
- * key (setup/attendant/upgrade.h). */
+/* seal - `moat pki seal`, which stores an encrypted copy of the CA in the cluster. The operator's
+ * recovery key decrypts that copy (setup/attendant/upgrade.h). */
 #include "cmd/pki/pki.h"
 #include "core/base/mem.h"
 #include "core/cli/prompt.h"

@@ -18,8 +18,9 @@
 
 const char *pki_state(const struct pki *p, const struct issued *i)
 {
-    /* A user has one current certificate per machine, so the newest certificate of a machine's key
-     * does not count as replaced. */
+    /* i->replaced means that a newer certificate has the same name. But a user with several
+     * machines has one current certificate on each, all with the same name. So ignore the flag for
+     * the newest certificate of each machine's key. */
     bool replaced = i->replaced && !(i->key && i->key->newest == i->order && !i->key->is_issuer &&
                                      strcmp(i->key->name, MACHINE_ATTENDANT) != 0);
     return i->revoked_s             ? "revoked"
@@ -62,8 +63,9 @@ void pki_issued_json(const struct pki *p, const struct issued *i, struct buf *ou
 
 /* ---- list ---- */
 
-/* Return the certificate that represents a machine: normally its client certificate, or its issuer
- * certificate if the client certificate is missing or revoked. May return NULL. */
+/* Return the certificate to show for a machine, or NULL. This is normally its client certificate.
+ * If that is missing or revoked, prefer the intermediate CA certificate (`issuer`) with which a
+ * member renews its own certificates. */
 static const struct issued *machine_certificate(const struct machine *m)
 {
     return m->client && (!m->client->revoked_s || !m->issuer) ? m->client : m->issuer;
@@ -107,8 +109,8 @@ void pki_machines_json(const struct pki *p, struct machines list, const char *na
     json_end(w);
 }
 
-/* List the enrolled machines. A CA that `moat init` did not create has none; its issuers are listed
- * as ordinary certificates. */
+/* List the machines that have joined the cluster. The list is empty unless `moat init` created this
+ * CA. For other CAs, the members' intermediate CAs are listed as ordinary certificates. */
 static struct machines list_machines(const struct pki *p, struct arena *arena)
 {
     return ca_find(&p->a, MACHINE_ATTENDANT) ? machines_list(&p->a, arena) : (struct machines){0};

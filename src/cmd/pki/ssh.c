@@ -180,8 +180,8 @@ static enum rc sign(struct pki *p, struct ssh_request *r)
     return rc == RC_OK ? ca_ssh_issue(&p->a, r, &p->err) : rc;
 }
 
-/* Sign the request. Unlock only the key of this SSH CA, because the other CAs' keys may be stored
- * elsewhere. */
+/* Sign the request. Decrypt only the key of the SSH CA that signs, because the keys of the other
+ * CAs may be stored elsewhere. */
 static enum rc unlock_and_sign(struct pki *p, struct ssh_request *r)
 {
     enum rc rc = RC_OK;
@@ -271,8 +271,8 @@ int moat_pki_ssh_revoke(struct cli *cli)
         return status;
     enum rc rc = pki_open(&p, CHAIN_LOG_WRITE);
     if (rc == RC_OK && authority_exists(p.dir)) {
-        /* Publishing also imports the certificates in the cluster's record, which an older copy of
-         * the CA directory may lack. */
+        /* Synchronize with the cluster first. This CA directory may be an older copy, and
+         * pki_publish also imports the certificates that it lacks. */
         compared = pki_publish(&p, &(struct err){0}) == RC_OK;
         rc = pki_open(&p, CHAIN_LOG_WRITE);
     }
