@@ -21,7 +21,8 @@ int moat_gateway_start(struct cli *cli)
                                         .insecure = flag_bool(&cli->flags, "insecure-discovery"),
                                         .health_checks = flag_bool(&cli->flags, "health-checks"),
                                         .retry_ns = flag_duration(&cli->flags, "retry-delay")};
-    if (*flags.ca && (!*domain || flags.insecure)) /* see CVE-2020-15136 */
+    /* Users may wrongly assume that this flag authenticates all endpoints (CVE-2020-15136). */
+    if (*flags.ca && (!*domain || flags.insecure))
         fprintf(stderr, "moat: warning: --trusted-ca-file has no effect here: it only verifies "
                         "endpoints found by --discovery-srv without --insecure-discovery; the "
                         "gateway does not terminate TLS\n");

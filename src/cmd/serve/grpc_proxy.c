@@ -231,8 +231,9 @@ static enum rc read_tls(const struct flag_values *flags, struct arena *arena,
                                  .automatic = flag_bool(flags, "auto-tls")};
     read_suites(flags, &l->suites);
     setup->clients =
-        (struct tls_config_options){/* a metrics URL with TLS also requires a TLS listener */
-                                    .enabled = conf_url_is_tls(&l->url),
+        /* TLS is enabled only if the main listener's URL uses it. An https metrics URL therefore
+         * requires TLS on the main listener too. */
+        (struct tls_config_options){.enabled = conf_url_is_tls(&l->url),
                                     .tls = {.cacert = tls.ca,
                                             .cert = tls.cert,
                                             .key = tls.key,
@@ -302,8 +303,8 @@ static enum rc find_endpoints(const struct flag_values *flags, struct arena *are
                : err_set(err, RC_INVALID, "--endpoints is empty: give at least one member address");
 }
 
-/* Return the address to advertise. The default is derived from --listen-addr, because the flag's
- * fixed default is wrong for a proxy that listens on another address. */
+/* Return the address to advertise. Without --advertise-client-url, derive it from --listen-addr.
+ * The fixed default, 127.0.0.1:23790, would be wrong for a proxy that listens elsewhere. */
 static const char *advertised(const struct flag_values *flags, const struct conf_url *at,
                               struct arena *arena)
 {

@@ -64,10 +64,11 @@ static enum rc run(struct conf *conf, const char *called, bool only_proxy, struc
     if (rc != RC_OK)
         return rc;
     rc = server_run(conf, called, err);
-    /* discovery_join sets the proxy mode if the cluster is full */
+    /* If discovery finds that the cluster is full, server_run returns with conf->proxy.mode set.
+     * The process then continues as a proxy. */
     if (dir != PROXY_DIR_NEW || conf->proxy.mode == CONF_PROXY_OFF)
         return rc;
-    conf_notes_fini(&conf->notes); /* the server has already logged these notes */
+    conf_notes_fini(&conf->notes); /* the server has already logged these configuration messages */
     conf_note(&conf->notes, LOG_WARN, "discovery cluster is full, falling back to proxy");
     *err = (struct err){0};
     return proxy_run(conf, called, err);
@@ -104,8 +105,8 @@ static int serve(struct cli *cli, bool proxy)
     if (rc != RC_OK) {
         const char *sentence = err.text[0] ? err.text : rc_text(rc);
         const struct logger_options log = conf_options_log(&conf);
-        /* If the directory holds etcd's data, log at error level. Bitnami's script deletes the data
-         * directory after a fatal log line. */
+        /* Bitnami's container script deletes the data directory after a fatal log line. So if the
+         * directory holds etcd's data, log the failure as an error instead. */
         bool etcds = switch_dir_kind(conf.data_dir, conf.wal_dir) != SWITCH_DIR_NONE;
         alarm(FAILURE_WAIT_S); /* terminate even if writing to the log blocks */
         logger_failure(&log, etcds ? LOG_ERROR : LOG_FATAL, sentence);
