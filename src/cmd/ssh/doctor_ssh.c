@@ -1,5 +1,5 @@
-/* doctor_ssh - `moat doctor ssh`. It parses OpenSSH's files in the same way as the hub and the
- * tunnel client, and reports the parsers' warnings and errors. */
+/* doctor_ssh - `moat doctor ssh`. It reads OpenSSH's files with the parsers of `moat hub` (moat's
+ * SSH server) and `moat tunnel` (its SSH client), and reports their warnings and errors. */
 #include "cmd/common/cmd.h"
 #include "core/base/mem.h"
 #include "core/os/account.h"
@@ -106,8 +106,8 @@ static bool keys_are_in_place(const struct examination *e)
     return real && slice_has_prefix(slice_str(real), slice_str(folder));
 }
 
-/* Report the hub's findings about the authorized_keys file as a whole. There are such findings only
- * if the configuration uses this file for the account. */
+/* Report the problems that concern the whole authorized_keys file instead of one line. They are
+ * detected only if the server configuration uses this file for the account. */
 static void report_file(struct examination *e, const struct permit_keys *keys)
 {
     AUTO(mem_free_at) char *given = realpath(e->paths[KEYS], NULL);
@@ -119,7 +119,7 @@ static void report_file(struct examination *e, const struct permit_keys *keys)
     }
 }
 
-/* Test each line of authorized_keys with the hub's own login code. */
+/* Test each line of authorized_keys with the code that `moat hub` uses for real logins. */
 static void try_logins(struct examination *e, struct sshconf_lines lines)
 {
     AUTO(sshconf_files_fini) struct sshconf_files files = {0};

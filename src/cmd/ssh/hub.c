@@ -10,8 +10,8 @@
 #include <getopt.h>
 #include <stdio.h>
 
-/* sshd's options are parsed with getopt, not with the command table, because -h names a host key
- * and commas do not separate values. */
+/* `moat hub` accepts sshd's options. They are parsed with getopt, because moat's usual parser would
+ * treat -h (a host key) as help, and would split values at commas. */
 #define SWITCHES ":46C:DE:TVc:def:g:h:o:p:qt"
 enum { POLICY = 256, STRICT, STATE_DIR, CONTROL, METRICS, HELP };
 static const struct option words[] = {
@@ -191,7 +191,8 @@ static int admin_request(const struct cli *cli, const char *verb, const char *na
     if (hub_admin_request(opt.control, verb, name, &answer, &err) != RC_OK)
         return cli_fail(1, "%s", err.text);
     struct slice rest = buf_slice(&answer);
-    /* lines after the first are warnings */
+    /* In the answer to `release`, the lines after the first are warnings. Print them to standard
+     * error. */
     if (strcmp(verb, "release") == 0 && slice_take_until(&rest, '\n').n > 0) {
         fwrite(rest.p, 1, rest.n, stderr);
         answer.n -= rest.n;

@@ -12,7 +12,8 @@
 struct selection {
     int64_t since_ms;
     const char *key; /* NULL selects all keys */
-    /* --key is a key comment; false for a fingerprint, so that a comment cannot imitate one */
+    /* Whether --key is matched against key comments. It is false if --key is a fingerprint, because
+     * anyone could put that fingerprint in the comment of another key. */
     bool is_comment;
     struct buf fingerprints; /* NUL-terminated fingerprints of the keys that match --key */
 };
@@ -34,8 +35,9 @@ static bool is_selected(void *arg, const struct audit_summary *event)
 {
     struct selection *s = arg;
     int64_t at_ms = 0;
-    /* Only some events include the key's comment. Remember their fingerprints, so that --key also
-     * finds keys that are no longer in authorized_keys. */
+    /* Only some events include the key's comment. When a comment matches --key, remember the key's
+     * fingerprint, so that later events of that key match too. This works even if the key is no
+     * longer in authorized_keys. */
     bool is_named = s->is_comment && slice_is(event->comment, s->key);
     if (is_named && event->key.n > 0 && !has_fingerprint(s, event->key)) {
         buf_append_slice(&s->fingerprints, event->key);

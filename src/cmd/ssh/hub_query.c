@@ -16,8 +16,8 @@
 
 enum { YES, NO, TROUBLE }; /* exit statuses, like those of grep */
 
-/* Collect the -o settings. The flag parser splits values at commas, even in "Ciphers=a,b", so
- * rejoin each part that is not a setting with the previous part. */
+/* Collect the -o settings. The flag parser splits values at commas, so "Ciphers=a,b" arrives as
+ * "Ciphers=a" and "b". Join such pieces again. */
 static void take_settings(const struct flag_value *given, struct hub_options *opt)
 {
     const char **settings = arena_alloc(&opt->arena, (given->list_n + 1) * sizeof(*settings));
@@ -95,8 +95,9 @@ int moat_hub_check(struct cli *cli)
 
 /* ---- hub explain ---- */
 
-/* Read a public key from the file WORD.pub, the file WORD, or `word` itself, and return its
- * fingerprint. If no key is found, return `word`. */
+/* Return the fingerprint of the public key that `word` specifies. Try `word` as a file name with
+ * ".pub" appended, then as a file name, then as the text of a key. If no key is found, return
+ * `word`. */
 static const char *read_key(const char *word, struct buf *blob, char out[SSH_FINGERPRINT_MAX])
 {
     struct ssh_key key;
@@ -135,8 +136,9 @@ bool hub_find_keys(const struct cli *cli, const char *word, struct buf *out)
     return true;
 }
 
-/* Return whether the key matches the command line. `word` is NULL if the query is about a
- * certificate; a line for the certificate's plain key then does not match. */
+/* Return whether `k` is the key that the user asked about, in the account given by --user, if any.
+ * `word` is a fingerprint or a key name. It is NULL if the user gave a certificate. Only the entry
+ * for that certificate then matches, not an authorized_keys line with the same public key. */
 static bool matches_query(const struct cli *cli, const struct permit_survey_key *k,
                           const char *word)
 {
@@ -167,8 +169,8 @@ static const char *cause_of(const struct permit_survey_key *k)
 }
 
 /* Append the answers for keys that cannot log in. Accounts that are refused for the same reason
- * share one line, because a key file common to all accounts would otherwise give one answer per
- * system account. Entries of `keys` that were grouped are set to NULL. */
+ * share one line. Otherwise an authorized_keys file that applies to all accounts would produce an
+ * answer for every system account. Grouped entries of `keys` are set to NULL. */
 static void add_shut_out(const struct permit_survey *s, const struct permit_survey_key **keys,
                          size_t n, struct buf *out)
 {
@@ -179,8 +181,8 @@ static void add_shut_out(const struct permit_survey *s, const struct permit_surv
         size_t alike = 0;
         if (!k)
             continue;
-        /* Do not group if the output is still empty, so that it always begins with a full
-         * verdict. */
+        /* The output must begin with a detailed answer, so group accounts only once `out` is not
+         * empty. */
         for (size_t j = i; out->n > 0 && j < n; j++) {
             if (!keys[j] || !sshconf_at_eq(keys[j]->refused_at, k->refused_at) ||
                 strcmp(cause_of(keys[j]), cause_of(k)) != 0)

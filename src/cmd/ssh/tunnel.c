@@ -25,8 +25,9 @@ struct call {
     struct sshconf_switches switches;
     struct flag_values flags;
     struct tunnel_options opt;
-    int parent;            /* with -f, the pipe that tells the parent that the tunnel is ready */
-    const char *seed_host; /* replaces %h in --ssh-url; NULL if there is none */
+    int parent; /* with -f, the pipe that tells the parent that the tunnel is ready */
+    /* the host in the --seeds URLs, which replaces %h in --ssh-url; may be NULL */
+    const char *seed_host;
 };
 
 static void call_fini(struct call *c)
@@ -85,8 +86,9 @@ static int usage_error(const struct call *c, const char *why)
                c->name);
 }
 
-/* If --ssh-url contains %h, use the seed's host as the SSH host. The forward's target then becomes
- * localhost on that host. */
+/* `seed` is the address of an etcd server from --seeds. If --ssh-url contains %h, the tunnel logs
+ * in to that server's machine. So save the host name for %h, and change the forwarding target to
+ * localhost. */
 static enum rc take_seed_host(struct call *c, struct address *seed, struct err *err)
 {
     if (seed->is_path || !host_pattern_in_url(flag_string(&c->flags, "ssh-url")))
@@ -102,8 +104,9 @@ static enum rc take_seed_host(struct call *c, struct address *seed, struct err *
     return RC_OK;
 }
 
-/* Add a local forward for each --seeds URL. Without --listen, the local port is the seed's port, or
- * the previous local port plus one if that is higher. */
+/* Add a local forward for each etcd URL in --seeds. Without --listen, the local port is the URL's
+ * port, raised if necessary to exceed the previous local port. For example, three URLs with port
+ * 2379 get 2379, 2380 and 2381. */
 static enum rc add_seeds(struct call *c, struct err *err)
 {
     const struct flag_value *seeds = flag_strings(&c->flags, "seeds");
@@ -170,8 +173,8 @@ static enum rc set_command(const struct call *c, struct sshconf_host *host, stru
     return RC_OK;
 }
 
-/* Resolve an --also destination. HOST:PORT specifies a port, unless ssh_config defines it as an
- * alias for another host name. */
+/* Resolve a destination given with --also. A destination with a colon is read as HOST:PORT, unless
+ * ssh_config maps that whole text to another host name. */
 static enum rc resolve_also(struct call *c, const char *destination, struct sshconf_host **out,
                             struct err *err)
 {
@@ -203,7 +206,8 @@ static enum rc resolve_hosts(struct call *c, struct err *err)
 static enum rc take_permissions(struct call *c, struct err *err)
 {
     const struct flag_value *given = flag_strings(&c->flags, "permit-remote-open");
-    /* an empty shell variable must not permit all targets */
+    /* An empty value may come from an unset shell variable. Treat it as "none", because an empty
+     * list would permit all targets. */
     if (given->changed && given->list_n == 0)
         sshconf_texts_add(&c->opt.permitted, &c->arena, "none");
     for (size_t i = 0; i < given->list_n; i++) {
@@ -229,7 +233,8 @@ static enum rc take_options(struct call *c, struct err *err)
             "-W forwards a single connection and cannot be used with --reconnect or --also");
     if (opt->n_hosts > 1 && !opt->reconnect)
         return err_set(err, RC_INVALID, "--also cannot be used with --reconnect=false");
-    /* In these modes the caller expects an immediate failure if the host is unreachable. */
+    /* When run as ssh, with -f, or with ExitOnForwardFailure, the caller expects an immediate
+     * failure if the host is unreachable. */
     bool is_awaited = (c->as_ssh || host->background || host->exit_on_forward_failure) &&
                       opt->n_hosts == 1 && !flag_changed(&c->flags, "reconnect");
     opt->first_attempts = host->attempts ? host->attempts : is_awaited || !opt->reconnect;
@@ -298,9 +303,9 @@ static bool redirect(int fd, const char *path, int flags)
     return file >= 0 && dup2(file, fd) >= 0 && close(file) == 0;
 }
 
-/* Called when the tunnel is ready. With -f, detach from the terminal and notify the parent. Close
- * the output unless a remote command needs it, because a caller that reads until EOF would
- * otherwise block until the tunnel exits. */
+/* Called when the tunnel is ready. With -f, detach from the terminal and notify the parent. Also
+ * redirect the output to /dev/null, unless it is still needed, for example by a remote command.
+ * Otherwise a caller that reads the output until EOF would block until the tunnel exits. */
 static void on_ready(void *arg)
 {
     const struct call *c = arg;
