@@ -5,7 +5,7 @@
 
 #include <stdlib.h>
 
-#define LOOK_AT 64u /* maximum number of flows that fair_excess examines */
+#define LOOK_AT 64u /* maximum number of flows that fair_excess compares to find the largest */
 
 struct fair_flow {
     uint64_t origin;
@@ -27,7 +27,8 @@ void fair_init(struct fair *f)
         list_init(&f->classes[i]);
 }
 
-/* Set the flow's size, and move the flow to the matching size class. */
+/* Set the number of bytes queued in the flow, and move the flow to the list for that size. There is
+ * one list per power of two. */
 static void resize(struct fair *f, struct fair_flow *flow, size_t bytes)
 {
     list_remove(&flow->in_class);
@@ -35,7 +36,8 @@ static void resize(struct fair *f, struct fair_flow *flow, size_t bytes)
     list_add_tail(&f->classes[63 - __builtin_clzll(bytes | 1)], &flow->in_class);
 }
 
-/* Use Fibonacci hashing, because origins are pointers, which differ mostly in their middle bits. */
+/* `origin` identifies a sender and is typically a pointer. Pointers differ mostly in their middle
+ * bits, so mix the bits with Fibonacci hashing. */
 static struct list *bucket_of(struct fair *f, uint64_t origin)
 {
     _Static_assert(FAIR_BUCKETS == 64, "the six highest bits choose");
@@ -78,7 +80,9 @@ struct fair_item *fair_first(struct fair *f)
         struct fair_item *item = CONTAINER_OF(flow->items.next, struct fair_item, link);
         if (flow->credit >= item->size)
             return item;
-        flow->credit += FAIR_QUANTUM; /* credit accumulates until it covers the flow's first item */
+        /* The flow's first item is larger than its credit. Add credit, and move the flow to the end
+         * of the round-robin queue. */
+        flow->credit += FAIR_QUANTUM;
         list_remove(&flow->active);
         list_add_tail(&f->active, &flow->active);
     }

@@ -7,7 +7,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define SIZE_BASE     8u /* the blocks of stack i hold SIZE_BASE + i * RECYCLE_SIZE_STEP bytes */
+/* Freed blocks are cached in one stack per size. The blocks in stack i have SIZE_BASE + i *
+ * RECYCLE_SIZE_STEP bytes. */
+#define SIZE_BASE     8u
 #define CACHE_LINE    64u
 #define STACK_CAP_MIN 16u /* initial capacity of a stack, in blocks */
 
@@ -23,8 +25,9 @@ static size_t size_of_stack(size_t i)
     return SIZE_BASE + i * RECYCLE_SIZE_STEP;
 }
 
-/* Return the mark that is stored at the start of each cached block. The mark makes double-free
- * detection cheap: the stack is searched only if a freed block already has the mark. */
+/* Return the marker value that is written at the start of each block cached in `s`. The marker
+ * makes double-free detection cheap: recycle_free searches the stack only if the block being freed
+ * already starts with it. */
 static uintptr_t mark_of(const struct recycle_stack *s)
 {
     return ~(uintptr_t)s;

@@ -38,7 +38,8 @@ static enum rc parse_uint(struct slice text, unsigned base, bool underscores, ui
 {
     struct slice s = text;
     base = base ? base : literal_base(&s);
-    bool digit_before = s.n < text.n; /* an underscore may follow only a digit or a prefix */
+    /* an underscore may follow only a digit or a base prefix such as 0x */
+    bool digit_before = s.n < text.n;
     bool any = false;
     bool over = false;
     uint64_t v = 0;
