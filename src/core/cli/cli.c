@@ -109,8 +109,8 @@ static void show_help(const struct cli *cli, const struct command *about)
     cli_print(&text, stdout);
 }
 
-/* Return whether `c` requires a subcommand, so that any other word is an error. etcdctl instead
- * prints the help and exits with status 0. */
+/* Return whether `c` requires a subcommand, so that any other word is an error. Always false when
+ * invoked as etcdctl, which prints the help and exits with status 0 in that case. */
 static bool wants_subcommand(const struct cli *cli, const struct command *c)
 {
     return command_is_parent(cli->program, c) && !cli_is_etcdctl(cli->name);
@@ -184,8 +184,8 @@ bool cli_open(struct cli *cli, int argc, char *const *argv, int *status)
         return true;
     }
     bool incomplete = wants_subcommand(cli, cli->command);
-    /* Report an unknown subcommand before parsing the options, because they belong to the
-     * subcommand that the user intended. */
+    /* Check for an unknown subcommand before parsing the options. Otherwise the error would be
+     * about an unknown option, although the real mistake is the mistyped subcommand. */
     if (incomplete && (word = command_first_word(cli->program, cli->command, argc, cli->words))) {
         *status = cli_unknown_command(cli, word);
         return false;
@@ -195,7 +195,9 @@ bool cli_open(struct cli *cli, int argc, char *const *argv, int *status)
     cli->flags.one_dash = cli->program->one_dash;
     cli->flags.pass_on = cli->command && cli->command->reads == READS_KNOWN;
     enum rc rc = flag_values_parse(&cli->flags, argc, cli->words, &cli->args, &err);
-    if (rc == RC_OK && incomplete && cli->args.n > 0) { /* the argument is empty, or follows "--" */
+    /* A word is left where a subcommand was expected. The check above misses it only if it is empty
+     * or follows "--". */
+    if (rc == RC_OK && incomplete && cli->args.n > 0) {
         *status = *cli->args.v[0] ? cli_usage_error(cli, "the command must come before --")
                                   : cli_unknown_command(cli, "");
         return false;
@@ -220,12 +222,15 @@ int cli_close(struct cli *cli, int status)
     bool flushed = fflush(stdout) == 0;
     if (flushed && !ferror(stdout))
         return status;
-    /* If an earlier write has failed, errno may have changed since. */
+    /* If an earlier write failed instead of this flush, errno may have been overwritten since.
+     * Print errno only if it is a typical write error. */
     if (!flushed || errno == ENOSPC || errno == EDQUOT || errno == EFBIG || errno == EPIPE)
         perror("moat: standard output");
     else
         fputs("moat: standard output: a write failed, so the output is incomplete\n", stderr);
-    clearerr(stdout); /* so that an outer cli_close does not report the error again */
+    /* Commands can be nested. Keep the outer command's cli_close from reporting this error
+     * again. */
+    clearerr(stdout);
     return status == 0 ? 1 : status;
 }
 

@@ -104,7 +104,8 @@ static void quote(struct slice text, const char *apostrophe, struct buf *out)
     buf_append_u8(out, '\'');
 }
 
-/* Append the node's words without their help texts, separated by `after` followed by `before`. */
+/* Append the node's words without their help texts. Each word except the first is preceded by
+ * `before`, and each word except the last is followed by `after`. */
 static void words(const struct completion_node *node, const char *before, const char *after,
                   struct buf *out)
 {
@@ -228,7 +229,9 @@ bool completion_script(const struct completion *s, const char *shell,
         powershell(s, names, names_n, out);
     else
         return false;
-    if (zsh) /* when autoloaded from $fpath, the script must also perform the first completion */
+    /* zsh may load this script from $fpath at the first press of Tab. The script must then also
+     * perform that completion. */
+    if (zsh)
         buf_append_str(out, "[[ $funcstack[1] == _* ]] && _bash_complete -o default -F _moat\n");
     return true;
 }

@@ -59,8 +59,8 @@ static void list_set(struct flag_value *v, const char *text)
     }
 }
 
-/* Parse a value with moat's more lenient rules, which accept unambiguous text that Go's parsers
- * reject. */
+/* Parse a value that is not valid in Go's syntax. moat's own parsers accept more spellings, as long
+ * as the meaning is unambiguous. */
 static enum rc read_widely(struct flag_value *v, struct slice text, struct err *err)
 {
     switch (v->flag->type) {
@@ -230,8 +230,9 @@ static enum rc parse_letters(struct parser *p, char *word)
     return RC_OK;
 }
 
-/* Reject an option typed with a typographic dash. Otherwise `del a --prefix` with an en dash would
- * treat the option as range_end, and delete an unintended range. */
+/* Reject an option that starts with a typographic dash, as inserted by word processors. For
+ * example, if "--prefix" in `del a --prefix` started with an en dash, it would be read as
+ * range_end, and the wrong keys would be deleted. */
 static enum rc check_word(const struct parser *p, const char *word)
 {
     struct slice name = slice_before(text_behind_long_dash(slice_str(word)), '=');

@@ -133,7 +133,9 @@ static size_t suggestion_distance(const struct command *c, const struct command 
 {
     const char *name = command_name(c);
     size_t n = parent ? strlen(parent->path) : 0;
-    if (!command_is_below(c, parent)) { /* the parent may be missing: `revoke` for `pki revoke` */
+    /* Also suggest a nested command with exactly this name. The user may have typed `revoke`
+     * instead of `pki revoke`. */
+    if (!command_is_below(c, parent)) {
         bool within = !parent || (strncmp(c->path, parent->path, n) == 0 && c->path[n] == ' ');
         return within && strcmp(name, word) == 0 ? 0 : SIZE_MAX;
     }

@@ -27,7 +27,9 @@ static ssize_t read_answer(int fd, const struct termios *shown, const char *prom
     if (secret)
         hidden.c_lflag &= ~(tcflag_t)ECHO;
     tcsetattr(fd, TCSAFLUSH, &hidden);
-    dprintf(fd, "%s", prompt); /* prompt last: earlier input would be echoed and discarded */
+    /* Print the prompt only after tcsetattr. Anything typed before that call is echoed and then
+     * discarded. */
+    dprintf(fd, "%s", prompt);
     struct pollfd ready[] = {{.fd = fd, .events = POLLIN}, {.fd = signals, .events = POLLIN}};
     ssize_t got =
         poll(ready, ARRAY_LEN(ready), -1) > 0 && !ready[1].revents ? read(fd, text, max) : -1;

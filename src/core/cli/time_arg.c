@@ -10,7 +10,8 @@
 #include <time.h>
 
 #define DAY_MS INT64_C(86400000)
-/* A time that was rounded up to a whole second does not count as being in the future. */
+/* Tolerance of the check that rejects times in the future, because the user may have rounded up to
+ * a whole second. */
 #define ROUNDING_MS  1000
 #define UTC_TEXT_MAX 64
 
@@ -43,7 +44,8 @@ static bool take_date(struct slice *s, int64_t *out_ms)
         return false;
     struct tm tm = {.tm_year = year - 1900, .tm_mon = month - 1, .tm_mday = day};
     *out_ms = (int64_t)timegm(&tm) * 1000;
-    /* timegm turns a day that does not exist, such as February 30, into another day. */
+    /* timegm normalizes a date that does not exist, such as February 30. Reject the date if timegm
+     * changed it. */
     return tm.tm_mon == month - 1 && tm.tm_mday == day;
 }
 
@@ -111,7 +113,8 @@ enum rc time_arg_parse(const char *text, int64_t now_ms, int64_t *out_ms, struct
     int64_t ago_ns = 0;
     if (time_arg_absolute(s, out_ms) || parse_recent_time_of_day(s, now_ms, out_ms))
         return RC_OK;
-    (void)take(&s, "-"); /* journalctl writes "one hour ago" as -1h */
+    /* Ignore a leading minus sign: as in journalctl, -1h means one hour ago. */
+    (void)take(&s, "-");
     if (value_duration(s, &ago_ns, NULL) != RC_OK || ago_ns < 0)
         return err_set(err, RC_INVALID,
                        "%s is not a time; expected a duration such as 90m or 2d, or a UTC time "
