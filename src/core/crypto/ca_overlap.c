@@ -12,8 +12,8 @@ static bool is_or_has_signed(X509 *ca, X509 *x)
             X509_verify(x, X509_get0_pubkey(ca)) == 1);
 }
 
-/* Decode all certificates in a PEM text. Decoding once matters, because a system's CA bundle has
- * over a hundred certificates. */
+/* Decode all certificates in a PEM text up front, so that each is decoded only once. A system's CA
+ * bundle has over a hundred certificates. */
 static STACK_OF(X509) *read_all(struct slice text)
 {
     AUTO(pem_text_fini) struct pem_text reader = {.rest = text};

@@ -60,8 +60,8 @@ static void append_part(struct buf *out, struct slice in)
 
 static enum rc read_part(struct slice in, struct buf *out)
 {
-    /* Reject characters that base64_decode accepts but base64url forbids. strchr also matches a
-     * zero byte. */
+    /* Reject characters that base64_decode accepts but base64url forbids. A zero byte is rejected
+     * too, because strchr matches the string's terminator. */
     for (size_t i = 0; i < in.n; i++)
         if (strchr("+/=\r\n", in.p[i]))
             return RC_MALFORMED;

@@ -40,9 +40,9 @@ bool paths_is_trusted(X509_STORE *trusted, X509 *x)
     return found;
 }
 
-/* Return whether the store rejects this CA for `use`. The rejection is recorded on the store's own
- * certificate, and the peer may send a different certificate of the same CA, so compare subject
- * names and public keys. */
+/* Return whether the trust store marks the CA `x` as rejected for the purpose `use`. The mark is
+ * attached to the store's copy of the CA certificate. A peer may send a different certificate for
+ * the same CA, so match by subject name and public key. */
 static bool is_rejected(X509_STORE *trusted, const X509 *x, int use)
 {
     STACK_OF(X509) *named = trusted_named(trusted, X509_get_subject_name(x));
@@ -64,8 +64,9 @@ int paths_find_rejected(X509_STORE *trusted, const STACK_OF(X509) *path, int use
     return at;
 }
 
-/* Return false if the key identifiers differ. This affects only the search order, because a
- * reissued CA certificate may have a new identifier for the same key. */
+/* Return false if the authority key ID of `x` differs from the subject key ID of `issuer`. Such an
+ * issuer is still tried, but later, because a reissued CA certificate may have a new ID for the
+ * same key. */
 static bool is_likely_issuer(X509 *issuer, X509 *x)
 {
     const ASN1_OCTET_STRING *wanted = X509_get0_authority_key_id(x);
@@ -123,9 +124,10 @@ bool paths_search(const struct paths_search *search, X509 *leaf)
 
 /* ---- Validating paths ---- */
 
-/* Verification callback that makes OpenSSL validate a given path, for which it has no API. OpenSSL
- * receives only the leaf, and reports that the issuer is missing. This callback then appends the
- * rest of the path and lets verification continue. All other errors still fail the verification. */
+/* OpenSSL has no API to validate a certificate path that the caller has built, so this verification
+ * callback works around that. OpenSSL receives only the leaf, and reports that the issuer is
+ * missing. The callback then appends the rest of the path and lets verification continue. All other
+ * errors still fail the verification. */
 static int supply_path(int ok, X509_STORE_CTX *ctx)
 {
     STACK_OF(X509) *path = X509_STORE_CTX_get_app_data(ctx);
@@ -145,8 +147,8 @@ static int supply_path(int ok, X509_STORE_CTX *ctx)
 
 int paths_validate(STACK_OF(X509) *path, int security_level, int *depth)
 {
-    /* X509_get_extension_flags also makes OpenSSL parse the extensions, which it normally does
-     * while building a path. */
+    /* OpenSSL normally parses the extensions while it builds a path, but this path is already
+     * built. X509_get_extension_flags triggers the parsing. */
     for (*depth = 0; *depth < sk_X509_num(path); ++*depth)
         if (X509_get_extension_flags(sk_X509_value(path, *depth)) & EXFLAG_INVALID)
             return X509_V_ERR_INVALID_EXTENSION;

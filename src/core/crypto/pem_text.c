@@ -134,7 +134,7 @@ static void check_stray_line(struct pem_text *t, struct slice line)
     bool end = resembles_marker(line, SLICE_LIT("END"));
     if (has(line, SLICE_LIT("-\0-\0-\0-\0")))
         note(t, FLAW_UTF16);
-    /* DER header of a long SEQUENCE (X.690) */
+    /* a typical DER file starts with these bytes: a SEQUENCE with a two-byte length (X.690) */
     else if (slice_has_prefix(line, SLICE_LIT("\x30\x82")))
         note(t, FLAW_DER);
     else if (has(line, BEGIN_BASE64))
@@ -278,7 +278,8 @@ bool pem_text_label_ends(const struct pem_text_block *b, const char *suffix)
 X509 *pem_text_certificate(const struct pem_text_block *b)
 {
     const unsigned char *p = b->der.p;
-    /* A TRUSTED CERTIFICATE is followed by OpenSSL's trust settings. */
+    /* In a TRUSTED CERTIFICATE block, OpenSSL's trust settings follow the certificate. d2i_X509_AUX
+     * reads both. */
     X509 *x = b->der.n ? d2i_X509_AUX(NULL, &p, (long)b->der.n) : NULL;
     ERR_clear_error();
     if (x && p == b->der.p + b->der.n)

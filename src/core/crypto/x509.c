@@ -8,7 +8,8 @@
 
 #define DAY_S 86400
 
-/* Convert with OpenSSL's functions, to avoid time.h, which gives access to the system clock. */
+/* Use OpenSSL's time functions, so that this file does not need time.h and cannot read the system
+ * clock by accident. */
 int64_t x509_seconds(const ASN1_TIME *t)
 {
     int days = 0;
