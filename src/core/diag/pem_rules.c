@@ -71,7 +71,8 @@ static bool is_empty(const void *subject, struct rule_values *w)
 
 /* ---- File format ---- */
 
-/* Return whether the file has the flaw, and set the placeholder {who} to its line number. */
+/* Return whether the file has the flaw. Also store the flaw's line number in w->who, which replaces
+ * {who} in the error message. */
 static bool has_flaw(const struct file_subject *s, enum pem_text_flaw flaw, struct rule_values *w)
 {
     WORD(w->who, "%u", pem_text_line_of(&s->file->flaws, flaw));
@@ -283,8 +284,8 @@ static bool is_outdated(const void *subject, struct rule_values *w)
     return false;
 }
 
-/* Format rules. Each violation is an error and skips the remaining rules. These rules also run
- * whenever a file is loaded (pem_load.h). */
+/* Rules for a file's format. The first rule that fails is reported as an error, and the remaining
+ * rules are skipped. These rules also run whenever a file is loaded (pem_load.h). */
 static const struct diag_rule form_rules[] = {
     {"file-missing", is_missing, "the file does not exist",
      "each file must exist, as seen from the user and working directory of the program that reads "

@@ -108,7 +108,8 @@ void rule_report_add(struct rule_report *r, const struct diag_rule *rule, const 
     r->v[r->n++] = finding;
 }
 
-/* Takes ownership of both texts. */
+/* Record that `what` was checked, or that it was skipped for the reason `why_not`. Takes ownership
+ * of both strings. */
 static void add_scope(struct rule_report *r, char *what, char *why_not)
 {
     for (size_t i = 0; i < r->scope_n; i++) {
