@@ -18,8 +18,9 @@ uint64_t log_window_due(struct log_window *w, uint64_t now_ns)
 {
     if (window_count(w, now_ns) > 1)
         return 0;
-    /* Unlogged events: all of the previous window except its first event, plus the current
-     * event. */
+    /* Only the first event of each time window is logged. Return the number of events since the
+     * last logged one. That equals the previous window's count: its first event was already logged,
+     * but the current event takes its place. */
     return w->previous ? w->previous : 1;
 }
 
@@ -50,8 +51,8 @@ static void report_counts(struct log_limit *r)
                  STR("other users and methods"));
 }
 
-/* Log the counts. Remove the (user, method) pairs that had no repeated events, so that their next
- * event is logged immediately. */
+/* Log how often each (user, method) pair repeated its event since the last tick. Forget the pairs
+ * with no repeats, so that their next event is logged immediately. */
 static void tick(struct timer *t)
 {
     struct log_limit *r = CONTAINER_OF(t, struct log_limit, tick);

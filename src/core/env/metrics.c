@@ -2,7 +2,7 @@
 
 #include <stdlib.h>
 
-/* A row of the table: a number or a histogram. */
+/* Describes one metric, which is a number or a histogram. */
 struct row {
     const char *name;
     const char *help;
@@ -50,7 +50,8 @@ void metrics_write(const struct metrics *m, struct buf *out)
         metric_family(out, r->name, r->type, r->help);
         if (r->type == METRIC_HISTOGRAM)
             metric_sample_histogram(out, r->name, "", at);
-        else if (r->type == METRIC_GAUGE) /* signed, because etcd reports -1 for "none" */
+        /* gauges are signed, because etcd uses the value -1 for "none" */
+        else if (r->type == METRIC_GAUGE)
             metric_sample_signed(out, r->name, "", *(const int64_t *)at);
         else
             metric_sample(out, r->name, "", *(const uint64_t *)at);
