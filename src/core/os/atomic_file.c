@@ -25,14 +25,14 @@ static enum rc failed(const char *what, const char *path, int error, struct err 
 static int copy_owner_and_mode(int fd, const struct stat *old, enum atomic_file_kind kind)
 {
     mode_t mode = old->st_mode & 0777;
-    /* Only root can change a file's owner. Other users keep the new file, and try to preserve only
-     * the group. */
+    /* Only root can change a file's owner. If that fails, the caller stays the owner, and only the
+     * group is copied. */
     bool same_group =
         fchown(fd, old->st_uid, old->st_gid) == 0 || fchown(fd, (uid_t)-1, old->st_gid) == 0;
     if (!same_group && errno != EPERM)
         return -1;
-    /* A secret keeps its group permissions only if the old file denied access to others, which
-     * shows that group access was intentional. */
+    /* For a secret file, copy the group permissions only if the old file was not accessible to
+     * everyone. Group access was then granted on purpose. */
     if (kind == ATOMIC_FILE_SECRET)
         mode &= same_group && !(mode & 0007) ? 0660 : 0600;
     return fchmod(fd, mode);

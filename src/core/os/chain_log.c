@@ -143,7 +143,8 @@ enum rc chain_log_append(struct chain_log *r, struct slice json, struct err *err
         return rc;
     if (fd_write_all(r->fd, buf_slice(&line)) != RC_OK || fsync(r->fd) != 0) {
         rc = failed(r, "write", err);
-        (void)!trim(r, NULL); /* if this also fails, the next append truncates */
+        /* Remove the partly written line. If that fails too, the next append removes it. */
+        (void)!trim(r, NULL);
         return rc;
     }
     memcpy(r->hash, hash, sizeof(hash));
@@ -191,8 +192,8 @@ size_t chain_log_begin_line(struct buf *out)
 void chain_log_end_line(struct digest *d, char hash[CHAIN_LOG_HASH_LEN + 1], size_t start,
                         struct buf *out)
 {
-    /* Temporarily copy the previous hash in front of the JSON, because hashing one contiguous
-     * buffer is faster. */
+    /* A line's hash covers the previous line's hash and this line's JSON. Hashing one contiguous
+     * buffer is faster, so temporarily copy the previous hash in front of the JSON. */
     uint8_t *line = out->p + start;
     memcpy(line + 1, hash, CHAIN_LOG_HASH_LEN);
     digest_add(d, slice_skip(buf_slice(out), start + 1 + (hash[0] ? 0 : CHAIN_LOG_HASH_LEN)));

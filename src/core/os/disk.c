@@ -56,8 +56,8 @@ static const char *advice(enum rc rc)
     return texts[rc] ? texts[rc] : "check the path";
 }
 
-/* Set err to "cannot <verb> <path>: <reason>; <advice>". If the result code covers many errno
- * values, the reason is the system's error text. */
+/* Set err to "cannot <verb> <path>: <reason>; <advice>". The reason is normally the text of the
+ * result code. For a vague code such as RC_IO, it is the strerror text instead. */
 static enum rc fail(struct err *err, int errnum, const char *verb, const char *path)
 {
     enum rc rc = disk_rc(errnum);
@@ -68,9 +68,9 @@ static enum rc fail(struct err *err, int errnum, const char *verb, const char *p
     return err_set(err, rc, "cannot %s %s: %s; %s", verb, path, reason, advice(rc));
 }
 
-/* For a DISK_UNCACHED file, evict the range [0, end) from the page cache. The range begins at 0
- * because the kernel evicts only folios that are entirely inside it. Later pages stay cached,
- * because a writer may be appending to them. */
+/* For a DISK_UNCACHED file, evict the range [0, end) from the page cache. The kernel evicts a folio
+ * (a group of pages) only if it is entirely inside the range, so always start at 0. Pages after
+ * `end` stay cached, because a writer may be appending to them. */
 static void drop_if_uncached(struct file *f, uint64_t end)
 {
     if (CONTAINER_OF(f, struct posix_file, file)->uncached)

@@ -21,9 +21,9 @@ void nss_restrict(void)
     is_restricted = true;
 }
 
-/* Return whether a word in nsswitch.conf names a source that the static build cannot use. "compat"
- * and "systemd" do not count, because most systems list them but get no further accounts from
- * them. */
+/* Return whether a word in nsswitch.conf names a source, such as "ldap", that a statically linked
+ * moat cannot use. "compat" and "systemd" are not reported, because most systems list them but get
+ * no additional accounts from them. */
 static bool is_excluded(const char *word)
 {
     return !strpbrk(word, "[=]") && strcmp(word, "files") != 0 && strcmp(word, "dns") != 0 &&

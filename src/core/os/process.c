@@ -95,7 +95,8 @@ uint64_t process_raise_fd_limit(void)
     struct rlimit raised = {.rlim_cur = rl.rlim_max, .rlim_max = rl.rlim_max};
     if (rl.rlim_cur < rl.rlim_max && setrlimit(RLIMIT_NOFILE, &raised) == 0)
         return raised.rlim_cur;
-    return rl.rlim_cur; /* keep the old limit if the hard limit exceeds the kernel's maximum */
+    /* setrlimit fails if the hard limit exceeds the kernel's maximum. The old limit then stays. */
+    return rl.rlim_cur;
 }
 
 /* Read the start of a file as a C string. Returns false if the file is empty or cannot be read. */

@@ -4,7 +4,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-/* reserved by RFC 1112, so only a default route matches it */
+/* 255.255.255.254 is reserved by RFC 1112, so only a default route matches it. */
 #define UNASSIGNED_ADDRESS 0xfffffffeu
 #define DISCARD_PORT       9
 
