@@ -89,7 +89,8 @@ void address_tidy(struct address *p)
     bool rooted = ends_in_dot(p->name);
     size_t end = strlen(p->name) - rooted;
     p->name[end] = '\0';
-    for (char *c = p->name; *c && *c != '%'; c++) /* an interface's name is case-sensitive */
+    /* Stop at '%': the IPv6 zone after it is an interface name, which is case-sensitive. */
+    for (char *c = p->name; *c && *c != '%'; c++)
         *c = (char)tolower((unsigned char)*c);
     size_t n = ip_parse(p->name, bytes);
     if (n > 0)

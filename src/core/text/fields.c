@@ -99,7 +99,8 @@ static int64_t read_number(struct reader *r)
     struct slice text = json_number(&r->lex);
     bool negative = false;
     uint64_t n = 0;
-    /* The limit leaves room for callers to add times without overflow. */
+    /* The number may be a time. Limit it, so that callers can add several such values without
+     * overflow. */
     if (r->lex.failed == RC_OK && json_number_whole(text, &negative, &n) && !negative &&
         n < INT64_MAX / 4)
         return (int64_t)n;

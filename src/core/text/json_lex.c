@@ -87,8 +87,9 @@ static bool is_utf16(struct slice s)
     return s.n > 1 && (s.p[0] == 0 || s.p[1] == 0 || (s.p[0] >= 0xfe && s.p[1] >= 0xfe));
 }
 
-/* Record an error that describes the input, if quoting the input would show nothing readable.
- * Returns true if an error is recorded. */
+/* A syntax error normally quotes the unexpected input. If that input is unreadable (UTF-16, an
+ * invisible character or an invalid byte), record an error that describes it instead. Returns true
+ * if an error is recorded. */
 static bool fail_unseen(struct json_lex *l, size_t pos, struct slice rest)
 {
     size_t n = utf8_len(rest);

@@ -9,7 +9,8 @@
 
 /* ---- Strings ---- */
 
-/* Return true for a byte that no dialect escapes. */
+/* Return true for a byte that needs no escaping in any of the JSON output styles (enum
+ * json_dialect). */
 static bool is_plain(uint8_t c)
 {
     return c >= ' ' && c < 0x7f && c != '"' && c != '\\' && c != '<' && c != '>' && c != '&';
@@ -17,9 +18,9 @@ static bool is_plain(uint8_t c)
 
 #define EACH(byte) (UINT64_MAX / 255 * (byte)) /* repeats the byte in all 8 bytes of a uint64_t */
 
-/* Like is_plain, for eight bytes at once, except that DEL counts as plain. Each subtraction sets
- * the high bit of any byte that is below a space, or that the XOR with a special character has made
- * zero. */
+/* Like is_plain, for eight bytes at once, except that DEL counts as plain. A byte that is not plain
+ * ends up with its high bit set. Subtracting a space sets that bit for control characters. A
+ * special character is first turned into zero by XOR, and subtracting 1 then sets the bit. */
 static bool are_eight_plain(const uint8_t *p)
 {
     uint64_t v = load_u64(p);
@@ -76,14 +77,17 @@ void json_quote(struct buf *out, enum json_dialect dialect, struct slice s)
         size_t n = 0;
         while (dialect != JSON_LOG && n + 8 <= s.n && are_eight_plain(s.p + n))
             n += 8;
-        /* check the tail with an overlapping load */
+        /* Fewer than 8 bytes remain. Check them at once by loading the last 8 bytes of the
+         * string. */
         if (n > 0 && n + 8 > s.n && are_eight_plain(s.p + s.n - 8))
             n = s.n;
         while (n < s.n && is_plain(s.p[n]))
             n++;
         if (n > 0) {
             buf_append(out, s.p, n < max - out->n ? n : max - out->n);
-        } else if (s.p[0] == '"' || s.p[0] == '\\') { /* fast path for values that contain JSON */
+            /* Fast path for quotes and backslashes, which are frequent if the string itself
+             * contains JSON. */
+        } else if (s.p[0] == '"' || s.p[0] == '\\') {
             memcpy(buf_extend(out, 2), (const uint8_t[]){'\\', s.p[0]}, 2);
             n = 1;
         } else {

@@ -2,7 +2,8 @@
 
 #include <time.h>
 
-/* The attribute in the header makes the compiler check the format at each call. */
+/* The warning is not needed here: time_text is declared with a format attribute, so the compiler
+ * checks each caller's format string. */
 #pragma GCC diagnostic ignored "-Wformat-nonliteral"
 
 const char *time_text(int64_t at_s, const char *format, char *out, size_t size)

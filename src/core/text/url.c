@@ -25,7 +25,8 @@ static enum rc parse_err(struct slice in, struct err *err, const char *why)
     return err_set(err, RC_INVALID, "parse %s: %s", text_quote(in, quoted), why);
 }
 
-/* Like parse_err, with the reason `before "part" after`, which quotes the invalid part. */
+/* Like parse_err, but the reason quotes the invalid `part` of the URL, between the texts `before`
+ * and `after`. */
 static enum rc parse_err_at(struct slice in, const char *before, struct slice part,
                             const char *after, struct err *err)
 {

@@ -43,9 +43,11 @@ void yml_fini(struct yml_reader *r)
  * that loader's. */
 struct builder {
     struct yml_reader *reader;
-    struct buf nodes; /* node pointers: each open collection, followed by its children so far */
-    struct buf open;  /* for each open collection, its index in `nodes` */
-    void *anchors;    /* a search tree of struct anchor */
+    /* stack of node pointers: each unfinished mapping or sequence, followed by its children so
+     * far */
+    struct buf nodes;
+    struct buf open; /* for each unfinished mapping or sequence, its index in `nodes` */
+    void *anchors;   /* a search tree of struct anchor */
 };
 
 struct anchor {
