@@ -136,9 +136,9 @@ static void set_key(X509 *x, const struct pki_key *key)
     must(ok == 1);
 }
 
-/* A faster set_key for ECDSA keys. X509_set_pubkey encodes a provider's key and decodes it again,
- * which takes as long as several signatures. This function writes only the curve and the point (RFC
- * 5480 2), so X509_get_pubkey cannot be used on x afterwards. */
+/* A faster set_key for ECDSA keys. In OpenSSL 3, X509_set_pubkey encodes the key and decodes it
+ * again, which takes as long as several signatures. This function writes only the curve and the
+ * point (RFC 5480, section 2), so X509_get_pubkey cannot be used on x afterwards. */
 static void set_key_bytes(X509 *x, const struct pki_key *key)
 {
     char name[CURVE_NAME_MAX];
@@ -253,7 +253,9 @@ enum rc pki_cert_read(struct slice pem, struct pki_cert **out, struct err *err)
         return pki_unreadable(pem, "CERTIFICATE", err);
     X509 *x = pem_text_certificate(&b);
     unsigned line = x ? pem_text_unreadable_line(&t.flaws) : b.line;
-    if (line) { /* A damaged earlier block is also an error: the user may have meant that one. */
+    /* Fail if this block or an earlier one is damaged. The earlier block may be the certificate
+     * that the user meant. */
+    if (line) {
         X509_free(x);
         return pki_damaged("CERTIFICATE", line, err);
     }

@@ -74,8 +74,8 @@ static enum rc encode_other_attribute(const struct pki_item *item, X509_NAME *ou
                            pki_reason());
 }
 
-/* Return true if the subject also gives this kind of attribute by OID. As in Go, an attribute given
- * by OID replaces the attributes of the same type that are given by kind. */
+/* Return true if the subject also has this type of attribute in the generic form "OID=text". As in
+ * Go, such an attribute replaces those given by name: "2.5.4.3=x" replaces the common name. */
 static bool is_given_by_oid(const struct pki_list *subject, unsigned kind)
 {
     bool given = false;
@@ -94,7 +94,9 @@ enum rc pki_encode_name(const struct pki_list *subject, X509_NAME *out, struct e
     for (unsigned kind = 0; kind < PKI_OTHER_ATTRIBUTE; kind++) {
         if (is_given_by_oid(subject, kind))
             continue;
-        int set = 0; /* -1 after the first entry, so attributes of one kind share one RDN */
+        /* 0 starts a new RDN. Later attributes of the same kind pass -1, which adds them to that
+         * RDN. */
+        int set = 0;
         for (size_t i = 0; i < subject->n; i++) {
             const char *text = subject->v[i].text;
             if (subject->v[i].kind != kind || !*text)

@@ -32,7 +32,8 @@ enum rc pki_member_issue(const struct pki_issuer *by, const struct pki_key *key,
                      "the issuer certificate has expired, so certificates that it signs would not "
                      "be trusted");
     if (now_s < issuer.life.from_s)
-        now_s = issuer.life.from_s; /* the local clock must be wrong */
+        /* the issuer is not valid yet, so assume that the local clock is slow */
+        now_s = issuer.life.from_s;
     if (rc == RC_OK) {
         pki_list_add(&t.subject, PKI_COMMON_NAME, slice_str(name));
         pki_member_hosts(&issuer, &t.names);

@@ -18,7 +18,7 @@ struct walk {
 bool pki_path_is_link(const struct pki_cert *cert, const struct pki_cert *issuer)
 {
     int digest = NID_undef;
-    /* Returns 1 for a CA according to basicConstraints, and 3 for a version 1 root. */
+    /* X509_check_ca returns 1 if basicConstraints marks a CA, and 3 for an X.509 version 1 root. */
     int ca = X509_check_ca(pki_x509(issuer));
     EVP_PKEY *key = X509_get0_pubkey(pki_x509(issuer));
     bool link = (ca == 1 || ca == 3) && key &&
@@ -33,8 +33,8 @@ bool pki_path_same(const struct pki_cert *a, const struct pki_cert *b)
     return X509_cmp(pki_x509(a), pki_x509(b)) == 0;
 }
 
-/* Record why a path failed. The first reason is kept, except that an error in a complete path
- * replaces "no issuer", which is less informative. */
+/* Record why a candidate certificate chain was rejected. Only the first reason is kept. The
+ * exception is "no issuer", which says little, so any other reason replaces it. */
 static void note(struct walk *w, enum pki_path_result result, const X509_NAME *name,
                  const char *reason)
 {

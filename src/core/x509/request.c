@@ -1,6 +1,7 @@
-/* OpenSSL's own request type decodes a public key by trying every decoder, which takes longer than
- * verifying the signature. This file parses requests with the same ASN.1 functions, but decodes the
- * key directly as its declared type. */
+/* Writes and reads certificate signing requests. OpenSSL's X509_REQ tries every decoder on a
+ * request's public key, which takes longer than verifying the signature. This file therefore
+ * defines its own ASN.1 types for reading, and decodes the key only as the type that the request
+ * declares. */
 #include "core/x509/request.h"
 
 #include "core/base/must.h"
@@ -141,7 +142,9 @@ static EVP_PKEY *read_usual_key(const struct public_key *from)
 static EVP_PKEY *read_key(const struct public_key *from)
 {
     if (ASN1_STRING_length(from->bits) <= 1)
-        return NULL; /* This is the point at infinity (SEC 1 2.3.4), for which anyone can sign. */
+        /* A key this short can only be the EC point at infinity (SEC 1 2.3.4). Anyone can forge
+         * signatures for that key. */
+        return NULL;
     EVP_PKEY *key = read_usual_key(from);
     unsigned char *der = NULL;
     if (key)
