@@ -11,7 +11,8 @@
 
 #define YEAR_S (365 * 86400LL)
 
-/* The member's issuer certificate and key. All zero if the generated certificate is self-signed. */
+/* The member's own intermediate CA (its "issuer"), which signs the generated certificate. All
+ * fields are zero if that certificate is self-signed. */
 struct signer {
     struct buf pem; /* the issuer's certificate chain, which is sent to peers */
     struct pki_cert *cert;
@@ -52,9 +53,10 @@ static void signer_fini(struct signer *by)
     pki_key_free(by->key);
 }
 
-/* Returns true if the certificate needs no renewal. A member's certificate is renewed long before
- * it expires, unless its issuer expires at the same time. If the issuer is not valid yet, the local
- * clock is probably wrong, so the certificate is kept. */
+/* Return true if the certificate needs no renewal yet. A certificate signed by the member's
+ * intermediate CA is renewed long before it expires, with two exceptions. If the CA expires at the
+ * same time, a renewal gains nothing. If the CA is not valid yet, the local clock is probably
+ * wrong. */
 static bool lasts(const struct pki_template *t, const struct signer *by, int64_t now_s)
 {
     if (!by->cert)
@@ -100,10 +102,10 @@ static enum rc sign_itself(const struct auto_tls_options *opt, const struct pki_
     return rc;
 }
 
-/* Return the existing peer key if the renewed certificate should reuse it, or NULL to generate a
- * new key. Other members may have pinned the peer key (--peer-identity=tofu), so it is normally
- * reused. It is replaced only when the issuer's key has changed: both keys are on the same machine,
- * and the issuer's key is replaced after a theft. */
+/* Return the existing private key for a renewed peer certificate, or NULL if a new key is needed.
+ * The key is normally reused, because other members may have pinned it (--peer-identity=tofu). It
+ * is replaced if the key of the member's intermediate CA has changed. That change may follow a
+ * theft, and both keys are stored on the same machine. */
 static struct pki_key *key_to_keep(const struct auto_tls *s, const struct auto_tls_options *opt,
                                    const struct signer *by, struct slice old_chain)
 {

@@ -55,8 +55,8 @@ static void deferred_close(struct layer *l, enum rc why)
     free(d);
 }
 
-/* Forward the end of input. No bytes are buffered in `early`: a connection with buffered bytes is
- * paused, so its end would not be seen. */
+/* Pass the end of input to the next protocol layer. No received bytes are waiting to be passed on:
+ * while any are buffered, the connection is not read, so its end cannot be detected. */
 static void deferred_ended(struct layer *l)
 {
     struct deferred *d = of(l);

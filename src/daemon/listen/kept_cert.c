@@ -43,7 +43,7 @@ enum rc kept_cert_update(const struct auto_tls_options *opt, struct slice publis
     AUTO(pki_chain_fini) struct pki_chain cas = {0};
     struct pki_cert *issuer = NULL;
     struct err why = {0};
-    /* net/tls would split the path at the comma */
+    /* Certificate and key paths are passed to net/tls as comma-separated lists. */
     if (strchr(opt->dir, ',') || strchr(opt->issuer, ','))
         return err_set(err, RC_UNSUPPORTED,
                        "the path of --data-dir or --pki contains a comma: rename the directory");

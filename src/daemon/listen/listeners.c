@@ -38,9 +38,9 @@ static enum rc make_spec(enum listeners_role role, const char *flag, const struc
     return RC_OK;
 }
 
-/* Return true if a socket with the role `that` can also serve the connections of `role`. Client
- * URLs serve everything that metrics URLs do. `apart` means that HTTP clients have their own listen
- * URLs. */
+/* Return true if a listener with the role `that` serves everything that `role` needs. Equal roles
+ * do. A metrics URL can also share the listener for HTTP clients. That listener has the role
+ * LISTENERS_CLIENT_HTTP if `apart` is set, and LISTENERS_CLIENT otherwise. */
 static bool finds_all(enum listeners_role role, enum listeners_role that, bool apart)
 {
     return role == that || (role == LISTENERS_METRICS &&

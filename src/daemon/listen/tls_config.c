@@ -25,8 +25,9 @@ struct arrival {
 
 /* ---- Connections ---- */
 
-/* As in etcd, a certificate identifies a user only if client certificates are required. A proxy
- * forwards every verified name, and the members decide whether to trust it. */
+/* As in etcd, the name in a client certificate identifies a user only if client certificates are
+ * required. In proxy mode, a verified name is always passed on, and the cluster members decide
+ * whether to trust it. */
 static struct layer *on_ready(void *arg, const struct tls_peer *peer)
 {
     struct arrival a = *(struct arrival *)arg;
@@ -79,8 +80,9 @@ struct layer *tls_config_accept(struct tls_config *s, const struct http_peer *pe
 
 /* ---- Files ---- */
 
-/* Warn once at 30 days, 7 days and 1 day before a file expires, and once when it has expired. A
- * threshold longer than a quarter of the file's validity period is skipped. */
+/* Warn once at 30 days, 7 days and 1 day before the certificate or CRL in a file expires, and once
+ * after it has expired. A short-lived certificate gets fewer warnings: none comes before the last
+ * quarter of its validity period. */
 static void warn_if_expiring(const struct tls_config *s, struct tls_config_file *f, bool silent)
 {
     static const unsigned steps[] = {0, 1, 7, 30};
@@ -101,8 +103,8 @@ static void warn_if_expiring(const struct tls_config *s, struct tls_config_file 
     }
 }
 
-/* Return the expiry of the issuer certificate. It is reported instead of the generated
- * certificate's expiry, because that certificate is renewed automatically. */
+/* Return the expiry of the member's intermediate CA. The certificate that this CA signs is renewed
+ * automatically, so warnings and metrics show the CA's expiry instead. */
 static struct tls_expiry issuer_end(const struct tls_config *s)
 {
     const struct pki_life *life = &s->own.issuer_life;
@@ -178,7 +180,8 @@ void tls_config_reload(struct tls_config *s)
 
 void tls_config_rescan(struct tls_config *s)
 {
-    s->upkeep_wanted = true; /* the issuer may have been renewed */
+    /* also check the generated certificate, because the CA that signs it may have been renewed */
+    s->upkeep_wanted = true;
     tls_rescan_request(&s->rescan);
 }
 
@@ -203,8 +206,9 @@ static void warn_not_renewed(struct tls_config *s, const struct err *why)
              STR(why->text), "effect", STR("the old certificate remains in use until it expires"));
 }
 
-/* Apply the result of renewing the generated certificate. A failed renewal is logged immediately,
- * and again at each rotation of the session ticket keys. */
+/* Handle the result of an attempt to renew the generated certificate. The first failure is logged
+ * at once. Repeated failures are logged only every TLS_CONFIG_RENEW_H hours, when the session
+ * ticket keys rotate. */
 static void adopt_own(struct tls_config *s, struct tls_config_scan *scan)
 {
     bool failed = scan->own_rc != RC_OK;
@@ -215,7 +219,8 @@ static void adopt_own(struct tls_config *s, struct tls_config_scan *scan)
         warn_not_renewed(s, &scan->own_err);
     if (failed != s->renewal_failed) {
         s->renewal_failed = failed;
-        record_expiry(s); /* Report the certificate's own expiry only while renewal fails. */
+        /* While renewal fails, report the expiry of the certificate instead of its CA's. */
+        record_expiry(s);
     }
 }
 
@@ -228,8 +233,9 @@ static void warn_of_fallback(const struct tls_config *s, const struct err *why)
                  "grpcio) and Java may reject"));
 }
 
-/* Start to serve the server certificate from the CA, if there is a valid one. The generated
- * certificate is also served, for clients that do not support the issuer's key type. */
+/* Offer clients two certificates, if possible. The first is signed directly by the cluster's CA
+ * (kept_cert.h). The second is the one that this member generated; it serves clients that do not
+ * support the key type of the first. */
 static void begin_kept(struct tls_config *s)
 {
     AUTO(mem_free_at) char *path = kept_cert_path(&s->opt.auto_tls);
@@ -253,9 +259,10 @@ static void switch_kept(struct tls_config *s)
     }
 }
 
-/* Apply a scan when the server certificate from the CA may be in use. After the issuer is replaced,
- * the new key does not match the stored server certificate, so loading fails. Update or drop that
- * certificate and retry, and report the failure only if it persists. */
+/* Apply the reloaded TLS files on a member that may also serve a certificate signed directly by the
+ * cluster's CA (kept_cert.h). That certificate shares its key with the member's intermediate CA.
+ * When the intermediate CA is replaced, certificate and key no longer match, and loading fails. In
+ * that case, update or drop the certificate and reload. Report only a failure that persists. */
 static void adopt_with_kept(struct tls_config *s, struct tls_config_scan *scan)
 {
     bool switches = scan->renews && s->serves_both != (scan->kept_rc == RC_OK);
@@ -379,8 +386,8 @@ static enum rc load(struct tls_config *s, struct err *err)
     s->renew_ns = env_now_ns(s->env) + TLS_CONFIG_RENEW_H * 3600ull * NS_PER_S;
     env_after(s->env, &s->check, TLS_CONFIG_CHECK_S * (uint64_t)NS_PER_S);
     record_expiry(s);
-    /* With an issuer, do not warn yet: a revocation list published in the cluster may soon
-     * supersede the file. */
+    /* With --pki, do not warn about expiry yet: the cluster may soon supply a newer revocation list
+     * than the one in the local file. */
     if (s->opt.reviewed || !s->issuer)
         check_expiry(s, s->opt.reviewed);
     if (!s->opt.reviewed)
@@ -451,7 +458,9 @@ enum rc tls_config_begin(struct tls_config *s, struct err *err)
     s->renewal_failed = rc != RC_OK;
     if (s->renewal_failed && !s->own.usable)
         return err_set(err, rc, "%s", why.text);
-    if (s->renewal_failed) /* for example, a partly copied issuer or a full disk */
+    /* Continue with the old certificate, which is still valid. The disk may be full, or the
+     * operator may still be copying the CA's files. */
+    if (s->renewal_failed)
         warn_not_renewed(s, &why);
     if (s->issuer && !s->opt.peers)
         begin_kept(s);

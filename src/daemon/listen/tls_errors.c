@@ -4,7 +4,8 @@
 
 #include <stdio.h>
 
-/* For each kind of failure: the flag that sets the violated rule, and the default advice. */
+/* For each kind of handshake failure: the command-line flag that is responsible for the rejection,
+ * and the default advice to log. */
 static const struct {
     const char *flag; /* without the prefix "--" or "--peer-"; NULL: no flag applies */
     const char *help;
