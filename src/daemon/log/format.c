@@ -84,8 +84,8 @@ static void format_text(struct buf *b, enum log_level level, const char *event,
 }
 
 /* Return true for fatal errors and cluster ID mismatches, which are logged as JSON even in text
- * mode. JSON is etcd's default format, so start scripts search for these lines as JSON without
- * setting the format. Bitnami's script would otherwise wait forever. */
+ * mode. Start scripts written for etcd expect its default format, JSON, and search the log for
+ * these lines. Bitnami's script would wait forever without them. */
 static bool is_awaited_as_json(enum log_level level, const struct log_pair *pairs)
 {
     for (; pairs->name; pairs++)
