@@ -17,13 +17,13 @@ _Static_assert(SIMPLE_TOKEN_DIGEST_LEN == DIGEST_SHA256_LEN, "the digest is SHA-
 struct token {
     struct list age; /* node in simple_tokens.ages, least recently used first */
     struct map_node node;
-    /* Monotonic times. For a loaded token they may be before the clock's zero and wrap around, so
-     * only their differences from now are used. */
+    /* Times on the monotonic clock. A token loaded from the database may have been last used before
+     * that clock started. The value then wraps around, so use it only as `now - value`. */
     uint64_t used_ns;
     uint64_t reported_ns;
     struct simple_token record;
-    /* The token's letters are cached once they have matched the digest, so that later requests need
-     * no hashing. */
+    /* The random part of the token. It is cached here once a client has sent it and its SHA-256 has
+     * matched the stored digest, so that later requests need no hashing. */
     bool has_letters;
     uint8_t letters[SIMPLE_TOKEN_LETTERS];
     uint8_t user[];
@@ -115,7 +115,8 @@ bool simple_token_digest(struct slice carried, uint8_t out[SIMPLE_TOKEN_DIGEST_L
 
 /* ---- Token table ---- */
 
-/* A simple multiplicative hash is enough, because clients cannot choose the log indexes. */
+/* Hash the Raft log index that identifies a token. A simple multiplicative hash is enough, because
+ * clients cannot choose the index. */
 static uint64_t hash_of(uint64_t index)
 {
     uint64_t h = index * 0x9e3779b97f4a7c15u;
