@@ -28,7 +28,7 @@ static enum rc read_meta(struct slice file, uint64_t at, struct meta *out)
     struct meta m = {.page_bytes = rd_u32(&r)};
     (void)rd_u32(&r);
     m.root = rd_u64(&r);
-    (void)rd_u64(&r); /* sequence */
+    (void)rd_u64(&r); /* the root bucket's sequence number */
     (void)rd_u64(&r); /* freelist page, which the reader does not need */
     m.pages = rd_u64(&r);
     m.txid = rd_u64(&r);

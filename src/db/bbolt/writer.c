@@ -10,7 +10,8 @@
 
 #define FIRST_PAGE 2u /* the first page after the two meta pages */
 
-/* Rows that would leave much of a page empty are combined in a node of several pages. */
+/* Large key-value pairs would leave much of a single page empty, so they share a node that spans
+ * several pages. */
 #define LARGE_ROW_BYTES  (BBOLT_PAGE_BYTES / 4)
 #define LARGE_NODE_BYTES (16 * BBOLT_PAGE_BYTES)
 
@@ -20,7 +21,7 @@ struct level {
     struct buf heads;
     struct buf data;
     struct buf first; /* key of the first element */
-    size_t bytes;     /* size of heads and data; also tracked in the counting pass */
+    size_t bytes; /* combined size of heads and data; also set when the writer only counts pages */
     unsigned n;
 };
 
@@ -32,7 +33,7 @@ struct tree {
 };
 
 struct bbolt_writer {
-    struct buf *out; /* NULL in the counting pass */
+    struct buf *out; /* NULL if the writer only counts pages and writes nothing */
     struct bbolt_shape shape;
     enum rc rc;
     uint64_t page;    /* the next page's number */
