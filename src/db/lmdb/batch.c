@@ -15,7 +15,9 @@ struct run {
      * an append needs no search. Any other operation closes it. */
     MDB_cursor *cursor;
     enum table table;
-    struct btree trees[TABLE_COUNT]; /* the tables as of the last commit, with updated digests */
+    /* each table as of the last commit; its digest (a checksum of all rows) also includes this
+     * batch */
+    struct btree trees[TABLE_COUNT];
 };
 
 static void run_end(struct run *run)
@@ -150,8 +152,9 @@ static bool add_to_digest(void *arg, struct slice key, struct slice value)
     return true;
 }
 
-/* Compute the first digest of a table. Reading all of table `key` would stall writes, so its digest
- * covers only future revisions. */
+/* Compute the digest (a checksum of all rows) of a table that has none yet. Table `key` is an
+ * exception: reading all of it would stall writes, so its digest covers only revisions written from
+ * now on. */
 static enum rc start_digest(struct btree *t)
 {
     struct btree_cursor c;
@@ -202,10 +205,10 @@ bool batch_rewrites(const struct storage_op *ops, size_t n)
     return false;
 }
 
-/* Return an upper bound of the bytes that the batch needs, assuming that no free page can be
- * reused. Large values get their own pages. Small key-value pairs share pages that may be half
- * full. Each operation other than an append may copy a leaf and its parent branch, but never more
- * pages than the table has. */
+/* Return an upper bound of the disk space that the batch needs if no free page can be reused. Large
+ * values get their own pages. Small key-value pairs share pages that may be half full. Each
+ * operation other than an append may copy a leaf and its parent branch, up to the number of pages
+ * in the table. */
 uint64_t batch_need(const struct store *s, const struct storage_op *ops, size_t n)
 {
     uint64_t page = s->page_bytes;

@@ -7,9 +7,12 @@
 
 #include <inttypes.h>
 
-/* page_reader slot for large values; lower slots hold the cursor's pages */
+/* Index of the page_reader buffer that holds a large value. The buffers before it hold one page for
+ * each tree level. */
 #define VALUE_SLOT DEPTH_MAX
-#define SIBLINGS   2u /* sibling pages to check on each side; a merged page may be merged again */
+/* How many neighboring pages to validate on each side before a delete. LMDB may merge a page with
+ * its neighbor, and the result with the next one. */
+#define SIBLINGS 2u
 
 enum rc btree_damage(const struct btree *t, uint64_t page, const char *fault)
 {
@@ -226,15 +229,15 @@ enum rc btree_run_pages(const struct btree *t, const struct page_row *row, uint6
     return RC_OK;
 }
 
-/* Return true if the current row has this key and the next row has a greater key. A damaged key
- * could be equal to the next key. */
+/* Return true if the current row has this key and the next row has a greater key. The second test
+ * detects a key that was corrupted into a duplicate of the next one. */
 static bool is_only_match(const struct btree *t, const struct btree_level *l, struct slice key)
 {
     return is_at(l, key) && (l->at + 1 == l->n || is_below(t, l, l->at, l, l->at + 1));
 }
 
-/* A row that is found is verified by its checksum, so whole pages are validated only if the first
- * search fails. */
+/* Search first without validating whole pages, because a row that is found has its own checksum. If
+ * that finds no unique match, search again with validation. */
 enum rc btree_find(const struct btree *t, struct slice key, struct page_row *out)
 {
     struct btree_cursor c;
@@ -285,8 +288,9 @@ enum rc btree_scan(const struct btree *t, struct slice from,
 
 /* ---- Checks that span several pages ---- */
 
-/* For table `key`, only the key is hashed, because the value of a revision never changes. CRCs are
- * linear, so each CRC is squared to keep differences from cancelling each other in the sum. */
+/* Return one row's share of the table's digest, which is the sum over all rows. In table `key`,
+ * only the row's key is hashed, because the value of a revision never changes. The CRC is squared
+ * because CRCs are linear: two errors could otherwise cancel out in the sum. */
 uint64_t btree_digest(const struct btree *t, struct slice key, struct slice value)
 {
     uint64_t crc = 0;

@@ -10,7 +10,9 @@
 
 /* LMDB reuses the oldest free pages first, so only the start of a long free list is checked. */
 #define FREE_LIST_BYTES (256u << 10)
-#define RETIRE_PAGES    16u /* one call of map_retire is enough for this many adjacent pages */
+/* One map_retire call (advice to the kernel that a page will become free) covers this many adjacent
+ * pages. */
+#define RETIRE_PAGES 16u
 
 /* Load the state of commit `txn` into *out. On entry, *out must hold the same or an earlier
  * commit. */
@@ -40,8 +42,9 @@ enum rc commit_report_change(struct store *s)
                                               "differs from what the last commit wrote");
 }
 
-/* The next commit begins only after this function has loaded the last commit, so LMDB cannot
- * overwrite the header page while it is being read. */
+/* Begin a read transaction, and load the state of the commit that it sees. LMDB cannot overwrite
+ * that commit's header page meanwhile, because the next commit does not begin until the state has
+ * been loaded. */
 enum rc commit_hold(struct store *s, MDB_txn **txn, struct commit *out)
 {
     store_lock(&s->last_lock);
@@ -59,9 +62,10 @@ enum rc commit_hold(struct store *s, MDB_txn **txn, struct commit *out)
     return rc;
 }
 
-/* Validate the number of overflow pages of a row, because LMDB frees as many pages as their header
- * says. A value that was replaced within its transaction may have more pages than it needs. In that
- * case, compare the sum over all rows with the tree's recorded total. */
+/* Validate the page count in the header of a large value, because LMDB trusts the count when it
+ * frees the value. The count may exceed what the value needs if the value was replaced within one
+ * transaction. Such a count is accepted if the counts of all rows add up to the total that LMDB
+ * recorded for the table. */
 static enum rc check_run(const struct btree *t, const struct page_row *row)
 {
     struct btree_cursor c;
@@ -104,8 +108,10 @@ enum rc commit_sum_free_list(const struct commit *last, uint32_t *crc)
 /* The most recently visited pages. Consecutive operations mostly use the same pages, so repeated
  * work can be skipped. */
 struct visited {
-    uint64_t leaf;         /* the last leaf whose siblings were checked */
-    uint64_t retired_leaf; /* This field and the next are page numbers divided by RETIRE_PAGES. */
+    uint64_t leaf; /* the last leaf whose siblings were checked */
+    /* The last leaf page and (in the next field) the last value page that were passed to
+     * map_retire, each divided by RETIRE_PAGES. */
+    uint64_t retired_leaf;
     uint64_t retired_value;
 };
 

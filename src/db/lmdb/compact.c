@@ -62,7 +62,8 @@ enum rc store_compact(const char *path, struct err *err)
     if (rc != RC_OK)
         return rc;
     struct store *s = CONTAINER_OF(storage, struct store, storage);
-    /* Free the reserved disk space for the copy. No commit will need it. */
+    /* Release the disk space that is reserved for future commits, so that the copy can use it. No
+     * commit follows. */
     (void)reserve_release(&s->reserve);
     rc = write_copy(s, path);
     if (rc == RC_NO_SPACE) {

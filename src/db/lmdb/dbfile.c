@@ -10,9 +10,10 @@
 #define LMDB_VERSION 1u
 #define BBOLT_MAGIC  0xED0CDAEDu /* at the same offset as LMDB's magic number */
 
-#define MAGIC_AT     16
-#define VERSION_AT   20
-#define FREE_AT      40 /* offset of the free tree's record, which begins with the page size */
+#define MAGIC_AT   16
+#define VERSION_AT 20
+/* offset of the descriptor of LMDB's free list; its first field holds the page size */
+#define FREE_AT      40
 #define TABLES_AT    88
 #define LAST_PAGE_AT 136
 

@@ -29,8 +29,8 @@ static enum rc read_file(struct store *s, uint8_t *out, size_t n, uint64_t at)
     return storage_damage(&s->storage) ? RC_CORRUPT : rc;
 }
 
-/* Open a view, and read its header page. Commits are locked out meanwhile, because a view does not
- * protect its header page from being overwritten. */
+/* Open a read transaction, and read the header page of the commit that it sees. Block commits
+ * meanwhile, because a read transaction does not keep LMDB from overwriting header pages. */
 static enum rc hold_commit(struct image *image)
 {
     struct store *s = image->store;
@@ -44,8 +44,9 @@ static enum rc hold_commit(struct image *image)
     return rc;
 }
 
-/* Build the image's two header pages. Both refer to the trees of the view's commit, because the
- * pages of the previous commit count as free and are not copied. */
+/* Build the two header pages for the copy of the database. Normally one of them describes the
+ * previous commit. Here both describe the copied commit, because the copy omits pages that only the
+ * previous commit used. */
 static void make_headers(struct image *image)
 {
     size_t page_bytes = image->store->page_bytes;

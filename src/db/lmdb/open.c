@@ -23,8 +23,7 @@
 #define FILE_MODE 0600
 /* size of one read-ahead request; the kernel truncates larger ones */
 #define AHEAD_BYTES (512u << 10)
-#define AHEAD_PAGES 16u /* reading this many pages sequentially costs as much as one random read   \
-                         */
+#define AHEAD_PAGES 16u /* one random read costs as much as this many sequential pages */
 
 static enum rc fail(struct store *s, int code, struct err *err, const char *doing)
 {
@@ -59,9 +58,10 @@ static enum rc open_locked(struct store *s, const char *path, int flags, struct 
     return RC_OK;
 }
 
-/* Open and verify the file. Then release the disk space that an earlier run reserved beyond the end
- * of the file; open_room reserves it again. On a full disk, this leaves space for the files that
- * are created in between. Also, XFS counts such blocks only when they are newly allocated. */
+/* Open and verify the file. Then release the disk space that an earlier process preallocated beyond
+ * its end; open_room allocates it again later. On a full disk, this leaves space for the other
+ * files that startup creates. Also, XFS counts preallocated blocks only when they are newly
+ * allocated. */
 static enum rc open_file(struct store *s, const struct store_options *opt, struct err *err)
 {
     struct stat st;
@@ -70,8 +70,9 @@ static enum rc open_file(struct store *s, const struct store_options *opt, struc
         return rc;
     if (fstat(s->fd, &st) || !S_ISREG(st.st_mode))
         return err_set(err, RC_INVALID, "%s is not a regular file", s->path);
-    /* The SIGBUS handler leaves a marker file. If it exists, verify the whole database with plain
-     * reads, which report a bad sector as damage instead of raising SIGBUS again. */
+    /* If an earlier process got SIGBUS while reading the mapped file, it left a marker file. In
+     * that case, verify the whole database without the mapping, so that a bad sector is reported as
+     * damage instead of raising SIGBUS again. */
     AUTO(mem_free_at) char *suspect = mem_printf("%s" MAP_SUSPECT_SUFFIX, s->path);
     bool is_suspect = access(suspect, F_OK) == 0;
     rc = verify_file(s->fd, s->path, opt->verifies_all || is_suspect, err);
@@ -119,8 +120,9 @@ static int try_map(struct store *s, const char *path, uint64_t bytes)
         return code;
     code = mdb_env_set_mapsize(s->env, bytes);
     if (!code)
-        code = mdb_env_set_maxdbs(s->env, TABLE_COUNT + 1); /* + 1 for TABLE_OWN */
-    /* One extra reader slot is for count_txn. */
+        /* + 1 for the metadata table, TABLE_OWN */
+        code = mdb_env_set_maxdbs(s->env, TABLE_COUNT + 1);
+    /* The extra reader is count_txn, which reads the page counts after each commit. */
     if (!code)
         code = mdb_env_set_maxreaders(s->env, STORE_VIEWS_MAX + 1);
     unsigned sync = s->bulk_load ? MDB_NOSYNC : MDB_NOMETASYNC;
@@ -294,8 +296,9 @@ static enum rc open_tables(struct store *s, const struct store_options *opt, str
     return code ? fail(s, code, err, "commit the database tables") : RC_OK;
 }
 
-/* In read-only mode, open only TABLE_OWN. Only commits need handles for the other tables, and a
- * file from an older release may lack some of them. */
+/* In read-only mode, open only the table with the file's format and owner (TABLE_OWN). Only commits
+ * need LMDB handles for the other tables, and a file from an older release may lack some of
+ * them. */
 static enum rc open_own_table(struct store *s, struct err *err)
 {
     MDB_txn *txn;
@@ -407,11 +410,10 @@ static enum rc open_room(struct store *s, const struct store_options *opt, struc
                    rc_text(rc));
 }
 
-/* Read the file sequentially into the page cache, using up to half of the machine's memory. The
- * scan at startup reads each page of table `key` and the first page of each large value. Read-ahead
- * is disabled for the map, which suits later reads, so the scan would otherwise wait for one random
- * disk read per page. Do nothing if large values make up most of the file, because the scan needs
- * little of them. */
+/* Prefetch the file into the page cache, using up to half of the machine's memory. Startup scans
+ * every page of table `key` and the first page of each large value. The mapping has kernel
+ * read-ahead disabled, so each of these pages would otherwise cost a random disk read. Skip the
+ * prefetch if most of the file is large values, because the scan reads little of them. */
 static void read_ahead(struct store *s)
 {
     const struct tree_record *keys = &s->keys.record;
@@ -472,7 +474,8 @@ void store_renamed(struct storage *storage, const char *path)
     AUTO(mem_free_at) char *from = mem_printf("%s-lock", s->path);
     AUTO(mem_free_at) char *to = mem_printf("%s-lock", path);
     must(!s->former_path);
-    (void)rename(from, to); /* a failure is harmless: this file only keeps LMDB's tools out */
+    /* a failure is harmless: the lock file only keeps LMDB's tools from opening the database */
+    (void)rename(from, to);
     s->former_path = atomic_exchange(&s->path, mem_strdup(path));
 }
 

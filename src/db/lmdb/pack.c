@@ -7,8 +7,10 @@
 #include <inttypes.h>
 #include <string.h>
 
-#define SEAL "pack" /* used instead of a table name in the checksums */
-/* A reference begins with a zero byte, which cannot begin a KeyValue. */
+/* Row checksums include the table's name. The checksums in this file use this string instead. */
+#define SEAL "pack"
+/* Layout of a reference: a row that points to a value inside a pack (pack.h). It begins with a zero
+ * byte, which distinguishes it from an encoded KeyValue. */
 #define REF_PACK_AT   1
 #define REF_OFFSET_AT (REF_PACK_AT + PACK_KEY_LEN)
 #define REF_SIZE_AT   (REF_OFFSET_AT + 4)

@@ -38,9 +38,9 @@ struct candidate {
     bool superseded; /* the batch has a later revision of the same key */
 };
 
-/* Mark the values for which the batch has a later revision of the same key. The next compaction
- * deletes them, so packing them separately avoids moving other values. The mark is only a hint, so
- * hash collisions are ignored. */
+/* Mark each value whose key is written again later in the same batch. The next compaction deletes
+ * these values, and deleting a value from a pack (pack.h) means moving the rest of that pack. So
+ * marked values get packs of their own. The mark is only a hint, so hash collisions are ignored. */
 static void mark_superseded(struct candidate *v, size_t n)
 {
     size_t slots = SLOTS_PER_KEY * n + 1;
@@ -53,9 +53,9 @@ static void mark_superseded(struct candidate *v, size_t n)
     }
 }
 
-/* Choose the members of a pack that begins with v[0], and return their number. Stop as soon as the
- * pack wastes little space; otherwise choose the number that saves the most. Returns 0 if packing
- * saves nothing. */
+/* Choose the values to store together with v[0] in one pack (pack.h), and return their count. Add
+ * values until the pack wastes little space. If it never does, choose the count that saves the
+ * most. Returns 0 if packing saves nothing. */
 static size_t choose_members(size_t page, const struct candidate *v, size_t n,
                              struct storage_op *members[MEMBERS_MAX])
 {
@@ -91,7 +91,8 @@ static void add(struct buf *list, struct storage_op op)
     buf_append(list, &op, sizeof(op));
 }
 
-/* Replace the members' values with references, and return the operation that writes their pack. */
+/* Combine the values of `members` into one row, called a pack, and return the operation that writes
+ * it. Each original operation then writes only a reference into the pack. */
 static struct storage_op make_pack(struct arena *arena, struct storage_op **members, size_t n)
 {
     uint8_t keys[MEMBERS_MAX][REVISION_KEY_LEN];
@@ -120,7 +121,8 @@ static struct storage_op make_pack(struct arena *arena, struct storage_op **memb
                                .parts = parts};
 }
 
-/* Add the operations in `list` to the plan, and pack the values of those whose change is `kind`. */
+/* Add the operations in `list` to the plan. Where it saves space, combine the values of operations
+ * of type `kind` into shared rows (packs). */
 static void add_packed(struct pack_plan *p, size_t page, struct buf *list, enum storage_change kind)
 {
     struct storage_op *ops = (void *)list->p;
@@ -137,7 +139,8 @@ static void add_packed(struct pack_plan *p, size_t page, struct buf *list, enum 
         struct storage_op *members[MEMBERS_MAX];
         size_t count = 0;
         if (next->op == &ops[i]) {
-            /* Check again: a value that an earlier pack included is now a small reference. */
+            /* Check again: an earlier iteration may have moved this value into a pack, leaving only
+             * a small reference. */
             count = is_candidate(page, next->op) ? choose_members(page, next, left, members) : 0;
             next++;
             left--;
@@ -155,7 +158,7 @@ static void add_packed(struct pack_plan *p, size_t page, struct buf *list, enum 
 
 /* ---- Deleting members ---- */
 
-/* A packed value that the batch deletes or replaces. */
+/* A value that is stored in a pack (pack.h), and that the batch deletes or replaces. */
 struct removal {
     struct slice pack;
     struct slice key;
@@ -186,8 +189,9 @@ static enum rc find_removals(const struct btree *t, const struct storage_op *ops
     return RC_OK;
 }
 
-/* Add a put to `moves` for each member of the pack that is not in `removals`, which must be sorted.
- * The values keep their checksums, so moving a damaged value does not hide the damage. */
+/* For each value that remains in a pack after `removals`, add a put to `moves` that stores the
+ * value again. `removals` must be sorted. The values keep their checksums, so moving a damaged
+ * value does not hide the damage. */
 static enum rc find_remaining(const struct btree *t, struct slice pack_key,
                               const struct removal *removals, size_t n, struct buf *moves)
 {
@@ -210,7 +214,8 @@ static enum rc find_remaining(const struct btree *t, struct slice pack_key,
     return RC_OK;
 }
 
-/* Delete each pack from which a member is removed, and move its remaining members to new packs. */
+/* A pack (a row that holds several values) is never modified. To remove a value, delete its whole
+ * pack and move the remaining values to new packs. */
 static enum rc plan_removals(struct pack_plan *p, const struct btree *t, struct buf *list,
                              bool may_move)
 {

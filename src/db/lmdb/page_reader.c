@@ -19,7 +19,8 @@ void page_reader_fini(struct page_reader *r)
     *r = (struct page_reader){.fd = r->fd, .storage = r->storage};
 }
 
-/* Read up to n bytes into the window, so that it includes the byte at offset `at`. */
+/* Read up to n bytes of the file into the buffer w, starting with the block that contains offset
+ * `at`. */
 static enum rc fill(struct page_reader *r, struct page_window *w, uint64_t at, size_t n)
 {
     n = (n + BLOCK_BYTES - 1) / BLOCK_BYTES * BLOCK_BYTES;
@@ -31,7 +32,8 @@ static enum rc fill(struct page_reader *r, struct page_window *w, uint64_t at, s
     /* turn O_DIRECT off: the file system needs a different alignment */
     if (got < 0 && errno == EINVAL)
         (void)fcntl(r->fd, F_SETFL, 0);
-    /* Retry with one block, because the bad sector may be in a page that is not needed. */
+    /* A read error may come from a bad sector that the caller does not need, so retry with only the
+     * first block. */
     if (got < 0)
         got = pread(r->fd, p, BLOCK_BYTES, (off_t)w->at);
     if (got < 0 && errno != EIO && errno != EBADMSG && errno != EUCLEAN)
@@ -45,8 +47,8 @@ static enum rc fill(struct page_reader *r, struct page_window *w, uint64_t at, s
     return RC_OK;
 }
 
-/* Find a window that would contain offset `at` if its length were multiplied by `times` and
- * extended by `more` bytes. */
+/* Find a cached part of the file that contains offset `at`, or ends shortly before it. A part
+ * matches if `at` is within (times * its length + more) bytes of its start. */
 static struct page_window *find(struct page_reader *r, uint64_t at, size_t times, size_t more)
 {
     for (struct page_window *w = r->windows; w < r->windows + ARRAY_LEN(r->windows); w++)

@@ -10,8 +10,8 @@
 
 #define HOLES_MAX 1024u /* holes punched per call, which takes a few milliseconds */
 
-/* Callback for mdb_reader_list: lower *kept to the reader's transaction ID + 1. A line has the form
- * "process thread transaction", where the transaction is "-" for an idle reader. */
+/* Callback for mdb_reader_list: set *kept to min(*kept, the reader's transaction ID + 1). A line
+ * has the form "process thread transaction", where the transaction is "-" for an idle reader. */
 static int note_reader(const char *line, void *arg)
 {
     uint64_t *kept = arg;
@@ -42,11 +42,12 @@ enum rc holes_mark(const struct commit *c, uint64_t kept, uint8_t *marks)
     return rc == RC_END ? RC_OK : rc;
 }
 
-/* Mark the free pages whose disk blocks can be released. A page that a transaction freed still
- * belongs to the trees of earlier transactions, so no reader and no header page may refer to those
- * transactions. LMDB itself also waits for readers of the transaction that freed the page. This
- * function does not, because the event loop's view is such a reader until the next commit, which
- * may not come soon on an idle server. */
+/* Mark the free pages whose disk blocks can be released. A page freed by transaction T is still
+ * part of the data as of earlier transactions. It can be released once no reader and no header page
+ * refers to a transaction before T.
+ *
+ * LMDB is stricter, and also waits for readers of T itself. That would not work here: the event
+ * loop reads T until the next commit, which may take long on an idle server. */
 static enum rc mark_free(struct store *s, uint8_t *marks)
 {
     /* Keep the pages that were freed by this transaction or a later one. */

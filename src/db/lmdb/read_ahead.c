@@ -61,12 +61,13 @@ size_t read_ahead_scan(const struct btree *t, int fd, struct slice from, size_t 
     struct extent e = {.tree = t, .fd = fd};
     struct btree_cursor c;
     struct page_row row;
-    /* Wait only for the first half of the leaves. The rest arrive during the scan. */
+    /* The loop below blocks on the leaves that it visits, so visit only the first half. The rest
+     * arrive from disk while the caller scans. */
     size_t leaves = request_leaves(&e, from, ahead) / 2;
     size_t rows = 0;
     size_t bytes = 0;
     enum rc rc = btree_seek(&c, t, from);
-    c.checks = false; /* the scan validates the pages */
+    c.checks = false; /* the caller's own scan validates the pages */
     for (; rc == RC_OK; rc = btree_next(&c)) {
         const struct btree_level *leaf = &c.path[c.depth - 1];
         if (btree_row(&c, &row) != RC_OK)

@@ -11,8 +11,9 @@
 #include <unistd.h>
 
 #define FILE_MODE 0600
-/* Descriptor number for the in-memory reader table, or the highest one allowed. Other programs do
- * not start with such a high descriptor open. */
+/* The in-memory file for LMDB's reader table gets this descriptor number, or the highest one
+ * allowed. The number is high so that its /proc/self/fd path is unlikely to exist in other
+ * processes. */
 #define MEMORY_FD 1000
 
 /* Lock the first byte of the reader table file, as LMDB does in every program that uses the table.
@@ -36,7 +37,8 @@ static int table_open(const char *table)
 static int guard_open(const char *table, int *guard)
 {
     int fd = table_open(table);
-    /* The file may belong to another user, or be a symlink left by a killed start. */
+    /* If the lock file cannot be opened, replace it. It may belong to another user, or be a symlink
+     * that readers_open left behind when the process was killed. */
     if (fd < 0 && unlink(table) == 0)
         fd = table_open(table);
     if (fd < 0)
@@ -51,9 +53,9 @@ static int guard_open(const char *table, int *guard)
     return code;
 }
 
-/* Create an in-memory file, and write its /proc/self path to `name`. In other processes, this path
- * must not resolve to any file, because LMDB would use that file as its reader table and write to
- * it. */
+/* Create an in-memory file for LMDB's reader table, and write its path, /proc/self/fd/N, to `name`.
+ * N is high so that other processes have no such descriptor. If another LMDB program followed this
+ * path, it would otherwise overwrite one of its own open files. */
 static int memory_open(char *name, size_t n)
 {
     long last = sysconf(_SC_OPEN_MAX) - 1;

@@ -95,7 +95,8 @@ static bool add_row(void *arg, struct slice key, struct slice value)
     return true;
 }
 
-/* Add the node at this offset if it belongs to the table. Returns the node's size, or else 0. */
+/* Collect the key-value pair (an LMDB node) at this offset of the page, if it belongs to the table
+ * that is being salvaged. Returns the node's size, or 0 if it was not collected. */
 static size_t add_node(struct search *s, struct slice page, size_t at)
 {
     const struct btree *file = &s->commit.file;
@@ -116,8 +117,8 @@ static size_t add_node(struct search *s, struct slice page, size_t at)
     return bytes + bytes % 2;
 }
 
-/* Add the nodes in the page's offset table that start at or after `from`. Returns true if the nodes
- * fill the end of the page without a gap. */
+/* Collect the rows that the page's offset table points to, ignoring offsets below `from`. Returns
+ * true if the rows fill the end of the page without a gap, as they do in an intact page. */
 static bool add_listed(struct search *s, struct slice page, size_t from)
 {
     size_t lower = min_u64(load_u16(page.p + PAGE_LOWER_AT), page.n);
@@ -138,8 +139,8 @@ static void search_leaf(struct search *s, struct slice page)
     size_t upper = load_u16(page.p + PAGE_UPPER_AT);
     size_t before = s->rows.n;
     size_t packs_before = s->packs.n;
-    /* A damaged offset table may point to deleted rows in the unused space, so retry without that
-     * space. */
+    /* The offset table seems damaged, and may point to deleted rows in the page's unused space.
+     * Start again, and ignore offsets below `upper`, where the live rows begin. */
     if (!add_listed(s, page, 0)) {
         s->rows.n = before;
         s->packs.n = packs_before;
@@ -196,8 +197,9 @@ static size_t sort_rows(struct buf *list)
     return kept;
 }
 
-/* Find packs by their headers, so that one damaged node does not cause the loss of all values in
- * its pack. The size of such a pack is unknown, but each value has its own checksum. */
+/* Scan the file for packs (rows that hold several values, see pack.h) by their headers. Otherwise,
+ * damage to the leaf entry that points to a pack would lose all of its values. A pack found this
+ * way has no known size, but each value has its own checksum. */
 static void search_packs(const struct search *s, struct arena *arena, struct buf *packs)
 {
     const struct btree *file = &s->commit.file;
@@ -232,7 +234,8 @@ static bool find_member(const struct buf *packs, const struct pack_ref *ref,
            stored_row(row->key, row->value, &row->value) == RC_OK;
 }
 
-/* Resolve the references to packs, and verify all revisions. */
+/* Verify the checksum of each salvaged revision. If its row only points into a pack (pack.h), first
+ * get the value from there. */
 static void check_revisions(struct search *s, struct remaining_table *t)
 {
     AUTO(arena_fini) struct arena arena = {0};
@@ -269,8 +272,9 @@ static void find_rows(struct search *s, struct remaining_table *t)
         buf_clear(&s->rows);
         buf_clear(&s->packs);
     }
-    /* Without the free list, search only for table `key`. For other tables, rows on free pages
-     * could restore a removed user or permission. */
+    /* If the table is damaged, scan the file's pages for its rows. Without the free list, that scan
+     * also finds deleted rows, which could bring back a removed user or permission. So in that
+     * case, scan only for table `key`. */
     if (t->damaged && (s->free || s->table == TABLE_KEY))
         search_pages(s);
     if (s->table == TABLE_KEY)
@@ -312,8 +316,8 @@ static enum rc read_open_file(int fd, const char *path, const char *scratch, str
         return err_set(err, rc, "%s is not a moat database, so --salvage cannot read it", path);
     if (rc == RC_VERSION)
         return err_set(err, rc, "%s", why.text);
-    /* Damage that no table accounts for may mean that intact pages of an earlier commit were
-     * read. */
+    /* If verification failed but no table turns out to be damaged, the tables that are read may be
+     * intact but belong to an earlier commit. */
     bool unexplained = rc != RC_OK;
     rc = map_copy(fd, scratch, r);
     if (rc != RC_OK)

@@ -9,8 +9,8 @@
 #include <sys/statvfs.h>
 #include <unistd.h>
 
-/* The reserve is allocated in pieces of this size. btrfs frees the blocks of an allocation only
- * when none of them is used. */
+/* Disk space is preallocated in pieces of this size, because btrfs frees an allocation only when
+ * none of its blocks is in use. */
 #define PIECE_BYTES (1u << 20)
 
 static enum rc allocate(const struct reserve *r, uint64_t to)
@@ -42,8 +42,9 @@ enum rc reserve_ensure(struct reserve *r, uint64_t used, uint64_t free, uint64_t
     must(r->max > 0 && r->ahead > 0);
     if (r->end < used)
         r->end = used;
-    /* Make the reserve at least twice the live data plus `need`. Deleting all keys can need as much
-     * space as the keys occupy, and the next commit may be as large as this one. */
+    /* Grow the reserve (r->ahead >> shift) until it is at least 2 * (live data + need), or has its
+     * full size. Deleting all keys can need as much space as the keys occupy, and the next commit
+     * may be as large as this one. */
     unsigned shift = r->shift;
     while (shift > 0 && r->ahead >> shift < 2 * (used - min_u64(used, free + r->holes) + need))
         shift--;
@@ -56,13 +57,14 @@ enum rc reserve_ensure(struct reserve *r, uint64_t used, uint64_t free, uint64_t
                                                     : reserve_grow(r, to);
     if (rc != RC_OK && rc != RC_NO_SPACE)
         return rc;
-    /* `hand` is the space reserved beyond the file's end. Free pages also count towards `low`, but
-     * cannot replace the reserve, because a large value needs adjacent pages. */
+    /* `hand` is the space that is preallocated beyond the end of the file. Free pages inside the
+     * file can make up for part of a shortage. They cannot replace all of `hand`, because a large
+     * value needs adjacent pages. */
     uint64_t hand = r->end - used;
     r->tight = rc == RC_NO_SPACE && r->end < wanted;
-    /* Use a lower threshold for a small database. A compaction keeps the tombstones of the last
-     * delete, and they can be removed only after another write, so they must not keep the database
-     * in the full state. */
+    /* A small database counts as full only below three quarters of its reserve. After a delete and
+     * a compaction, the delete's tombstones remain until there has been another write. If they kept
+     * the database full, that write would be refused. */
     uint64_t least = shift > 0 ? ahead - ahead / 4 : ahead;
     r->low = r->tight && (hand < ahead / 4 || hand + free < need + least);
     if (!r->tight)

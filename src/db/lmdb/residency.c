@@ -6,7 +6,8 @@
 #include <sys/resource.h>
 #include <unistd.h>
 
-#define GROUPS 65536u /* the groups take at most 1 MB, and cover 16 GiB of the file */
+#define GROUPS 65536u /* this many page_group entries take 1 MB, and describe 16 GiB of the file   \
+                       */
 
 struct page_group {
     uint64_t present; /* one bit for each of MAP_GROUP_PAGES pages */
@@ -49,8 +50,8 @@ static bool has_page(struct residency *r, const struct map *m, uint64_t page, ui
     r->queries++;
     if (g->number != number || g->epoch != r->epoch)
         *g = (struct page_group){.number = (uint32_t)number, .epoch = r->epoch};
-    /* After a recent miss, cached results expire quickly, so query only the needed pages instead of
-     * the whole group. */
+    /* If a page was recently found not to be in memory, cached answers will expire soon. Then ask
+     * the kernel only about the pages that are needed, not the whole group. */
     bool narrow = r->missed || r->missed_before;
     uint64_t first = narrow ? page : number * MAP_GROUP_PAGES;
     uint64_t end = (number + 1) * MAP_GROUP_PAGES;

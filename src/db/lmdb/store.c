@@ -50,9 +50,9 @@ static int txn_commit_code(struct store *s, MDB_txn *txn)
 static enum rc txn_commit(struct store *s, MDB_txn *txn)
 {
     enum rc rc = store_rc(txn_commit_code(s, txn));
-    /* A write that failed for lack of space changed nothing, but a sync that failed for lack of
-     * space may also have lost the previous commit. Linux reports a failed sync once for each open
-     * file, so a sync of the store's own descriptor shows which of the two happened. */
+    /* Find out whether LMDB's write or its sync ran out of space. A failed write changed nothing,
+     * but a failed sync may also have lost the previous commit. Linux reports a sync error once to
+     * each open file, so fdatasync on a separate descriptor fails only in the second case. */
     if (rc == RC_NO_SPACE && (fault_hit(s->faults, "store.resync") || fdatasync(s->fd)))
         return RC_IO;
     return rc;
@@ -97,17 +97,19 @@ static enum rc commit_batch(struct store *s, const struct storage_op *ops, size_
     return rc;
 }
 
-/* Return true if there is enough disk space to write packs. A pack needs adjacent pages, so it may
- * use the reserve even though other pages are free. Moving packed values may use more of the
- * reserve than packing new values, because moves free space when the reserve is low. */
+/* Return true if there is enough disk space to write packs (rows that combine several values, see
+ * pack.h). A pack needs adjacent pages, so it may use up preallocated space even while scattered
+ * pages are free. New packs must leave half of that space. Rewriting packs after a delete (`moves`)
+ * frees space, so it needs to leave only an eighth. */
 static bool has_room_to_pack(const struct store *s, bool moves, uint64_t need)
 {
     return (!moves && s->free_bytes < need) ||
            reserve_covers(&s->reserve, s->end, need, moves ? 8 : 2);
 }
 
-/* Plan and commit a batch. If may_pack is set, RC_AGAIN means that the caller should retry without
- * packing. */
+/* Commit a batch. With may_pack, large values may be combined into shared rows to save space
+ * (pack.h). RC_AGAIN then means that the disk is too full for that, and the caller should retry
+ * without may_pack. */
 static enum rc plan_and_commit(struct store *s, const struct storage_op *ops, size_t n,
                                bool may_pack, bool *released)
 {
@@ -143,8 +145,9 @@ static enum rc store_commit(struct storage *base, const struct storage_op *ops, 
     if (n == 0)
         return RC_OK;
     store_lock(&s->commit_lock);
-    /* An import packs at any feature level. Otherwise, the data of a packed database could exceed
-     * the quota when it is restored. */
+    /* An import (bulk_load) may always combine values into packs, whatever the cluster's feature
+     * level. Otherwise, data that fit within the quota because of packing could exceed it after a
+     * restore. */
     bool may_pack = batch_format(s, ops, n) >= STORE_FORMAT_PACKS || s->bulk_load;
     bool released = false;
     enum rc rc = plan_and_commit(s, ops, n, may_pack, &released);
@@ -152,7 +155,8 @@ static enum rc store_commit(struct storage *base, const struct storage_op *ops, 
         rc = plan_and_commit(s, ops, n, false, &released);
     if (rc == RC_OK)
         rc = store_count(s);
-    /* Reserve the released disk space again, so that later deletes have space. */
+    /* The commit had to use the preallocated disk space. Preallocate it again, so that later
+     * deletes have space. */
     if (rc == RC_OK && released)
         rc = reserve_ensure(&s->reserve, s->end, s->free_bytes, s->page_bytes);
     /* Start writeback now, so that the disk works while the next batch is prepared. The final sync
@@ -177,8 +181,8 @@ static enum rc store_sync(struct storage *base)
     return final(s, mdb_env_sync(s->env, 1) ? RC_IO : RC_OK);
 }
 
-/* Punch holes for free pages, and then refill the reserve from the released blocks. Returns true if
- * more pages remain. */
+/* Return the disk blocks of free pages to the file system, and then top up the space that is
+ * preallocated for future commits. Returns true if more pages remain. */
 static bool store_shrink(struct storage *base)
 {
     struct store *s = store_of(base);
@@ -263,15 +267,17 @@ enum rc store_renew_view(struct store *s)
     s->keys = commit_tree(&s->view_commit, TABLE_KEY);
     rc = btree_last(&c, &s->keys);
     s->keys.residency = &s->residency;
-    /* rewrite_txn may name a commit that is still running. The cache is then invalidated now, and
-     * again when that commit becomes visible. */
+    /* Invalidate the value cache if a commit since the previous view has changed or deleted
+     * revisions. If that commit is still running, the cache is invalidated now and again when the
+     * commit becomes visible. */
     value_cache_renew(&s->cache, atomic_load(&s->rewrite_txn) > previous,
                       rc == RC_OK ? c.path[c.depth - 1].page : (struct slice){0});
     return rc == RC_END ? RC_OK : rc;
 }
 
-/* Reopen the LMDB environment if no worker has a view open. LMDB makes the environment unusable
- * when it cannot write a header page, even if the disk was only full and no data was lost. */
+/* Reopen the LMDB environment, unless a worker still has a read transaction. LMDB makes the
+ * environment unusable when it cannot write a header page, even if the disk was only full and no
+ * data was lost. */
 static void revive(struct store *s)
 {
     store_lock(&s->lock);
@@ -299,8 +305,9 @@ static void store_refresh(struct storage *base)
     struct store *s = store_of(base);
     if (atomic_load(&s->ended))
         revive(s);
-    /* If the environment was not reopened yet, the current view is still valid and shows the last
-     * commit. If reopening failed, there is no view. */
+    /* Do not renew the read transaction of an unusable environment. If the environment has not been
+     * reopened yet, the old transaction still shows the last commit. If reopening failed, s->view
+     * is NULL. */
     if (atomic_load(&s->ended) || !s->view)
         return;
     finish_reads();
@@ -418,8 +425,9 @@ static void store_view_close(struct storage_view *v)
     if (!v)
         return;
     finish_reads();
-    /* LMDB clears the reader's slot and marks it as free, without a barrier in between. The lock
-     * keeps a new view from taking the slot before it is cleared. */
+    /* When a read transaction ends, LMDB clears its slot in the reader table and marks the slot as
+     * free, with no memory barrier in between. The lock keeps a new transaction from taking the
+     * slot before it is cleared. */
     store_lock(&v->store->lock);
     mdb_txn_abort(v->txn);
     v->store->views--;

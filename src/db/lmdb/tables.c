@@ -109,9 +109,10 @@ static enum rc refuse_format(uint32_t format, const char *path, struct err *err)
                    path, format, STORE_FORMAT);
 }
 
-/* Validate the format version. It has no checksum, so compare it with the version that the feature
- * level implies. A file of another version must not be repaired, so an unsupported version counts
- * as damage only if it differs from the implied one in a single bit. */
+/* Validate the file's format version. The version has no checksum, so compare it with the one
+ * expected for the stored cluster feature level. An unsupported version that differs from the
+ * expected one in a single bit is reported as damage. Any other unsupported version is taken to
+ * come from another release, whose file must not be repaired. */
 static enum rc check_format(const struct tables *t, const struct btree *file, const char *path,
                             struct err *err)
 {
@@ -119,8 +120,8 @@ static enum rc check_format(const struct tables *t, const struct btree *file, co
     uint32_t implied = t->records[TABLE_V2].rows > 0 ? STORE_FORMAT_V2 : STORE_FORMAT;
     meta.has_digest = false;
     enum rc rc = btree_scan(&meta, (struct slice){0}, note_level, &implied);
-    /* An import that wrote packs has the format of packs, which includes digests, at any feature
-     * level. */
+    /* An import can write a newer format than the feature level implies. Recognize such a file by
+     * its table digests, which older formats lack. */
     if (implied < STORE_FORMAT_DIGESTS && (t->digests.of[TABLE_KEY] || t->digests.of[TABLE_META]))
         implied = STORE_FORMAT_DIGESTS;
     bool supported = t->format >= STORE_FORMAT && t->format <= STORE_FORMAT_NEWEST;
@@ -140,8 +141,9 @@ enum rc tables_check(const struct tables *t, const struct btree *file, const cha
 {
     if (t->header.txn == 0) /* the creation of the file was interrupted */
         return RC_OK;
-    /* Distinguish another program's file from damage: if the list of tables was overwritten by a
-     * page of another table, it names no table at all. */
+    /* If moat's main tables are missing, decide whether the file is damaged or belongs to another
+     * program. It belongs to another program if it has data in an unknown table, or too few tables.
+     * A list of tables that was overwritten by another page does not name any table. */
     if (!has_table(t, OWN_TREE) && !has_table(t, TABLE_AUTH_ROLE) &&
         (t->unknown[0] || t->header.tables.rows < TABLE_COUNT))
         return err_set(err, RC_FOREIGN,
@@ -154,8 +156,9 @@ enum rc tables_check(const struct tables *t, const struct btree *file, const cha
             rc = storage_report_damage(file->storage, "table %s is missing", store_tables[i]);
     if (rc == RC_OK && t->sealed_rows + 1 != t->records[OWN_TREE].rows)
         rc = storage_report_damage(file->storage, "table " TABLE_OWN " has a damaged row");
-    /* A newer release creates its tables when it starts, but writes to them only after the feature
-     * level was raised. So only a table with rows prevents a rollback. */
+    /* Refuse an unknown table only if it has rows. A newer release creates its tables at startup,
+     * but leaves them empty until the cluster's feature level is raised. Until then, a downgrade
+     * must remain possible. */
     if (rc != RC_OK || !t->unknown[0])
         return rc;
     return err_set(err, RC_VERSION,

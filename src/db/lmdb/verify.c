@@ -12,7 +12,8 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#define SMALL_TABLE_PAGES 1024u /* a table `key` up to this size is always verified at startup */
+/* at startup, table `key` is always verified if it has at most this many pages */
+#define SMALL_TABLE_PAGES 1024u
 
 struct storage_check {
     struct store *store;       /* NULL when verifying a file that is not open as a store */
@@ -29,7 +30,9 @@ struct storage_check {
     bool in_tree;
     struct btree tree;
     struct btree_cursor cursor;
-    struct btree pack_tree; /* a copy of `tree` with separate reader slots, for looking up packs */
+    /* a copy of `tree` with its own read buffers, for looking up values that are stored in packs
+     * (pack.h) */
+    struct btree pack_tree;
     struct pack_reader packs;
     struct tree_record found;
     uint64_t digest;
@@ -111,13 +114,14 @@ static enum rc report_truncation(struct storage_check *c)
 static enum rc check_free_totals(struct storage_check *c)
 {
     const struct dbfile_header *h = &c->tables.header;
-    /* A page that one transaction allocates at the end and frees is never written. So a healthy
-     * file may end before its last page, if all missing pages are free. */
+    /* LMDB never writes a page that one transaction both adds at the end of the file and frees. So
+     * an intact file may be shorter than its header says, provided that all missing pages are
+     * free. */
     for (uint64_t page = c->file_bytes / h->page_bytes; page <= h->last_page; page++)
         if (!page_is_marked(c->marks, page))
             return report_truncation(c);
-    /* Each commit frees the previous list of tables, so the free list must end with this commit's
-     * ID. */
+    /* The free list is keyed by transaction ID. Every commit frees at least the old list of tables,
+     * so the last key must be the ID of this commit. */
     if (c->found.rows > 0 && c->freed_by != h->txn)
         return btree_damage(&c->tree, h->free.root, "the page belongs to another commit");
     if (tables_used_pages(&c->tables) + c->free_pages != c->file.pages)
@@ -167,8 +171,8 @@ static enum rc begin(struct storage_check *c, const struct dbfile_header *header
     c->file = (struct btree){
         .storage = c->reader.storage, .reader = &c->reader, .pages = header->last_page + 1};
     c->tables.header = *header;
-    /* Even a page beyond the end of the file takes space in the free list, so a valid file has more
-     * bytes than pages. This check limits the size of the bitmap. */
+    /* Reject an absurd page count before allocating a bitmap for it. A valid file has more bytes
+     * than pages, because even a page that was never written takes up bytes in the free list. */
     if (header->last_page > c->file_bytes)
         return report_truncation(c);
     c->marks = mem_zalloc((size_t)(c->file.pages / 8 + 1));
@@ -199,7 +203,8 @@ enum rc verify_file(int fd, const char *path, bool all, struct err *err)
 
 /* ---- Verifying an open store ---- */
 
-/* A view does not protect the header pages, so no commit may run while they are read. */
+/* Verify the header pages while commits are blocked. A read transaction does not keep LMDB from
+ * overwriting them. */
 static enum rc check_headers(struct storage_check *c)
 {
     struct store *s = c->store;
