@@ -45,7 +45,7 @@ static const char *cause_of(enum divergence divergence, bool restored)
 void advise_divergence(struct err *out, uint64_t self, uint64_t peer, enum divergence divergence,
                        bool restored)
 {
-    /* The doctor command locates this advice by its first three words, so keep them. */
+    /* `moat doctor` searches the message for "Stop the members", so do not change these words. */
     static const char choose[] =
         "Stop the members whose data you do not want. If the rest are a quorum, wait until they "
         "are healthy, then run `moat ctl member remove` and `member add` for each stopped one and "

@@ -12,7 +12,8 @@ struct compactor {
     uint64_t wait_ns;      /* time from the last success to the next compaction */
     uint64_t succeeded_ns; /* time of the last compaction, or of startup */
     int64_t last;          /* the revision of the last requested compaction */
-    struct buf revisions;  /* one int64_t revision per step for the last period, oldest first */
+    /* the revision (an int64_t) at each timer tick of the last retention period, oldest first */
+    struct buf revisions;
     size_t revisions_max;
 };
 

@@ -10,8 +10,8 @@
 
 #include <stdlib.h>
 
-/* Free a contact slot, because peers can present any number of IDs. Forget the non-member that has
- * been silent longest, and return its slot. Returns NULL if all contacts are members. */
+/* Make room in the full table of peers (a peer may claim any ID). Forget the non-member that has
+ * been silent longest, and return its entry. Returns NULL if all peers are members. */
 static struct contact *evict(struct conflict *c)
 {
     struct contact *oldest = NULL;
@@ -66,7 +66,7 @@ static void describe(const struct conflict *c, struct lineage *out)
                             .raise = state_level_mark(c->member->state).mark,
                             .history = c->history,
                             .runs = c->runs.durable.own};
-    if (c->member->opt.repairs) { /* the damaged database held the history */
+    if (c->member->opt.repairs) { /* the damaged database held the history, so report none */
         out->unused = true;
         return;
     }
@@ -138,9 +138,9 @@ static bool is_outsider(const struct member *m, uint64_t id)
     return member_has_left(m, id) || (m->serving.all && !is_listed(m, id));
 }
 
-/* Record the peer's current run and the highest index known to be on its disk (runs.h). A leader
- * also uses the peer's match index, but only up to the commit index, because a later leader may
- * remove uncommitted entries. */
+/* Record the peer's current process start and the highest log index known to be on its disk, to
+ * detect later data loss (runs.h). A leader also uses the peer's match index, but only up to the
+ * commit index, because a later leader may remove uncommitted entries. */
 static void note_sighting(struct conflict *c, const struct contact *p)
 {
     const struct consensus *q = c->member->consensus;
@@ -149,7 +149,9 @@ static void note_sighting(struct conflict *c, const struct contact *p)
         is_outsider(c->member, p->id))
         return;
     struct sighting was = runs_sighting(&c->runs.now, p->id);
-    if (c->member->opt.repairs && was.number == 0) /* an unknown peer may be a former member */
+    /* A repair has no member list, so a peer that was never seen before could be a removed
+     * member. */
+    if (c->member->opt.repairs && was.number == 0)
         return;
     uint64_t match = consensus_match(q, p->id);
     uint64_t index = match < consensus_committed(q) ? match : consensus_committed(q);
@@ -173,21 +175,20 @@ static bool has_unsaved_sightings(const struct conflict *c)
 
 /* ---- Detecting conflicts and data loss ---- */
 
-/* Return true if the peer has seen a later state of this member than this member has, which
- * indicates data loss. Only reports from cluster members count, except that a joining member, which
- * has no member list yet, accepts any. */
+/* Return true if the peer remembers a process start or a log index of this member that this member
+ * has no record of. That suggests that this member has lost data. Only cluster members are
+ * believed. A joining member has no member list yet, so it believes any peer. */
 static bool has_seen_more(const struct conflict *c, const struct contact *p)
 {
     bool member = state_members(c->member->state)->n == 0 || is_listed(c->member, p->id);
-    if (c->member->opt.repairs) /* no member list, so use the runs file instead */
+    if (c->member->opt.repairs) /* no member list, so believe only peers seen before */
         member = !p->lost && runs_sighting(&c->runs.now, p->id).number != 0;
     return member && p->reported && !run_list_contains(&c->runs.durable.own, p->report.seen);
 }
 
-/* Return true if the peer belongs to the cluster from before this member's restore. A cluster
- * created by moat 0.2 records no origin to compare. But if the peer has seen this member before the
- * restore, and this member has never seen the peer, the peer was not restored. Treating its report
- * as proof of data loss would permanently stop a restored quorum. */
+/* Return true if this member was restored from a snapshot, but the peer is from the old cluster.
+ * moat 0.2 stores no history ID that would show this. The sign is that the peer remembers this
+ * member, which has never seen the peer. Taking that for data loss would stop a restored quorum. */
 static bool predates_restore(const struct conflict *c, const struct contact *p)
 {
     return is_restored(c) && p->report.history.origin == HISTORY_UNKNOWN && has_seen_more(c, p) &&
@@ -224,7 +225,7 @@ static void advise_self(const struct conflict *c, struct err *out)
 {
     const struct member *m = c->member;
     enum loss loss = LOSS_OLDER;
-    /* too few runs for an old copy */
+    /* At a data directory's first start, it was empty or restored, so it is not an old copy. */
     bool first_run = c->runs.now.own.first + c->runs.now.own.n <= 2;
     if (first_run || c->runs.now.seen_n == 0 ||
         consensus_last_index(m->consensus) <= LINEAGE_FOUNDING_ENTRIES)
@@ -278,11 +279,11 @@ static bool check_contact(struct conflict *c, struct contact *p, const struct li
     return p->divergence != was;
 }
 
-/* Return true if this member must stop serving while the peer is present, even if this member has a
- * quorum. A peer that has seen a later state of this member has the older history. The member with
- * the newer history stops serving in two cases. First, the peer also has a quorum: two histories
- * must not both be served. Second, empty members have bootstrapped the cluster again: unlike a
- * restore, that is not the operator's choice. */
+/* Return true if a conflict with this peer must stop this member from serving, even with a quorum.
+ * If the peer remembers a state of this member that this member lacks, the peer's history is the
+ * older one. This member then stops if the peer also has a quorum, because two histories must not
+ * both be served. It also stops if its own history began when empty members bootstrapped the
+ * cluster again, because unlike a restore, that was not the operator's choice. */
 static bool yields_to(const struct conflict *c, const struct contact *p)
 {
     bool founded_again =
@@ -335,7 +336,7 @@ static void forget_former_members(struct conflict *c)
     for (size_t i = seen_n; i-- > 0;)
         if (is_outsider(m, c->runs.now.seen[i].member))
             runs_note(&c->runs.now, (struct sighting){.member = c->runs.now.seen[i].member});
-    if (c->runs.now.seen_n < seen_n) /* save now, so that no repair uses a former member */
+    if (c->runs.now.seen_n < seen_n) /* so that no repair fetches data from a removed member */
         save(c);
     for (size_t i = c->n; i-- > 0;) {
         struct contact *p = c->contacts[i];
@@ -362,8 +363,8 @@ static void on_tick(struct timer *t)
         env_after(env, t, CONFLICT_REPORT_MS * (uint64_t)NS_PER_MS);
 }
 
-/* Return the contact for a peer. On the first contact, start the report timer and write the runs
- * file; a member without peers needs neither. */
+/* Return the record for a peer. The first peer also starts the timer for history reports, and
+ * causes this process start to be saved (runs.h). A member without peers needs neither. */
 static struct contact *meet(struct conflict *c, uint64_t id)
 {
     if (!timer_active(&c->tick))
@@ -378,8 +379,9 @@ static struct contact *meet(struct conflict *c, uint64_t id)
 void conflict_applied(struct conflict *c, const struct wal_entry *e)
 {
     uint64_t nonce = consensus_mark_of(e);
-    /* Detect the first entry of a new history: entry 1 of term 1, or the takeover from etcd. A
-     * restored log begins in a later term, so it does not match. */
+    /* Detect the entry with which a new cluster's history begins: entry 1 of term 1, or the entry
+     * with which moat takes over from etcd. A restored log begins in a later term, so it does not
+     * match. */
     bool founding = c->member->delegate ? e->index == state_level_mark(c->member->state).index
                                         : e->index == 1 && e->term == 1;
     if (nonce == 0 && !founding)
@@ -424,8 +426,8 @@ void conflict_connected(struct conflict *c, uint64_t to, bool up)
     report_to(c, p, &own);
 }
 
-/* Reset the peer's state on each new connection. Otherwise a peer that cannot send history reports
- * would stay excluded forever. */
+/* Forget earlier conflicts when a peer reconnects. Otherwise, a peer whose release sends no history
+ * reports could never show that a conflict is resolved, and would be ignored forever. */
 void conflict_accepted(struct conflict *c, uint64_t from)
 {
     struct contact *p = meet(c, from);
@@ -480,8 +482,8 @@ struct conflict *conflict_new(struct member *m, bool restored,
         history_load(m->storage, &c->history);
         return c;
     }
-    /* The origin is the hash of the data, so members restored from the same file agree on it. A
-     * single member uses a random number instead, which avoids reading all its data. */
+    /* `origin` identifies the history that a restore begins. Members restored from one file must
+     * agree on it, so it is the data's hash. A sole member skips hashing and picks it at random. */
     bool alone = state_members(m->state)->n <= 1;
     c->history.origin = (alone ? rng_u64(m->env->rng) : state_hash(m->state)) | 2;
     history_store(m->state, &c->history);
@@ -506,7 +508,7 @@ enum rc conflict_start(struct conflict *c, struct err *err)
         advise_self(c, err);
         return RC_FOREIGN;
     }
-    c->runs.now.witness = 0; /* the operator chose this data and removed the other members */
+    c->runs.now.witness = 0; /* the operator chose to keep this data, so forget any data loss */
     if (c->runs.durable.own.n > 0)
         save(c);
     c->started = true;

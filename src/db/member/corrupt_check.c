@@ -30,14 +30,15 @@ struct corrupt_check {
     struct timer first;       /* check of this member's own data after startup */
     struct timer round;
     void (*on_differs)(void *member, const char *sentence);
-    bool unproven;      /* this member's own data has not been checked yet */
+    bool unproven;      /* this member's hash has not been compared with its peers' since startup */
     int64_t compared;   /* the last compaction revision that was compared */
     bool at_compaction; /* the current check is at revision `compared` */
     uint64_t number;    /* ID of the pending hash request; 0 if there is none */
     unsigned rounds;    /* times that the request has been sent */
     size_t members;     /* number of members in the check, including this one */
     struct kv_hash ours;
-    uint64_t v2_index; /* the v2 index in the pending request */
+    /* the index of the v2 store at which the pending request asks for a digest */
+    uint64_t v2_index;
     bool hashing;
     struct answer answers[MEMBERS_MAX];
     size_t n;
@@ -142,8 +143,8 @@ static bool differ(const struct answer *a, const struct answer *b)
            (a->has_v2 && b->has_v2 && a->v2 != b->v2);
 }
 
-/* Return true if a peer's v2 digest differs from this member's. Members that sent no v2 digest then
- * do not count towards a majority. */
+/* Return true if a peer's digest of the v2 store differs from this member's. In that case,
+ * majority_answer ignores the members that sent no such digest. */
 static bool is_v2_disputed(const struct corrupt_check *c)
 {
     for (size_t i = 1; i < c->n; i++)
@@ -210,9 +211,9 @@ static size_t find_answer(const struct corrupt_check *c, uint64_t id)
     return i;
 }
 
-/* Return true if the member must be asked (again). A member that is still compacting answers with
- * the hash of a different revision range. Each compaction is checked only once, so such a member is
- * asked again. */
+/* Return true if a hash request must be sent to member `id`, because it has not answered or its
+ * answer is unusable. A member that is still compacting hashes a different range of revisions. It
+ * is asked again, because each compaction is checked only once. */
 static bool needs_answer(const struct corrupt_check *c, uint64_t id)
 {
     size_t i = find_answer(c, id);
@@ -336,7 +337,9 @@ static enum rc receive_hash(struct corrupt_check *c, uint64_t from, struct rd *r
         return RC_OK;
     if (i == c->n)
         c->answers[c->n++] = a;
-    else /* keep the first v2 digest: the member may no longer have the history for it */
+    /* A repeated answer. Keep the first digest of the v2 store, because the member may no longer be
+     * able to compute it for the requested index. */
+    else
         c->answers[i].hash = a.hash;
     return RC_OK;
 }
@@ -368,7 +371,7 @@ struct corrupt_check *corrupt_check_new(struct member *m,
                                         void (*on_differs)(void *member, const char *sentence))
 {
     struct corrupt_check *c = mem_zalloc(sizeof(*c));
-    /* The switch from etcd has its own data comparison. */
+    /* Skip the startup check during a migration from etcd, which compares the data itself. */
     bool verifies = m->opt.verify && !m->delegate;
     *c = (struct corrupt_check){.member = m,
                                 .all = {.fire = on_all},

@@ -2,8 +2,9 @@
 
 #include "db/member/inner.h"
 
-/* Use the delegate even if the database ends exactly with the takeover entry, because moat's own
- * WAL may not exist yet. */
+/* Decide whether the member runs on etcd's Raft log, as it does during a migration from etcd
+ * (delegate.h). It does so until its database has an entry after the one with which moat takes
+ * over. If the database ends exactly at that entry, moat's own WAL may not exist yet. */
 bool delegate_begin(struct member *m, const struct state_restored *restored)
 {
     uint64_t takeover = state_level_mark(m->state).index;
@@ -55,7 +56,8 @@ enum rc member_take_over(struct member *m, uint64_t term, struct err *err)
     m->members_seen--; /* force voters_follow to pass the member list to libraft */
     voters_follow(m);
     forward_resend_all(m);
-    /* A proposal for etcd 3.4 has the password as plain text, which must not enter moat's log. */
+    /* Reject queued requests that set a password. If they were built for etcd 3.4, they contain the
+     * password as plain text, which must not enter moat's log. */
     for (struct waiter *w; (w = waiting_pick(&m->waiting, sets_password));)
         propose_refused(m, CONTAINER_OF(w, struct member_proposal, waiter), ETCD_LEADER_CHANGED,
                         MEMBER_WHY_ERROR);

@@ -88,7 +88,9 @@ static void resend_before(struct member *m, uint64_t term)
         struct member_proposal *p = CONTAINER_OF(item, struct member_proposal, link);
         if (!p->forwarded || p->term >= term)
             continue;
-        if (m->delegate && !p->stays) /* etcd may still commit the proposal in a later term. */
+        /* During a migration, the proposal went into etcd's Raft, which may still commit it in a
+         * later term. */
+        if (m->delegate && !p->stays)
             continue;
         take_back(m, p);
         propose_again(m, p);
@@ -133,8 +135,9 @@ static enum rc receive_refusal(struct member *m, struct rd *r)
 
 /* ---- After a broken connection ---- */
 
-/* A proposal that was pending when this member asked the leader about lost proposals. If the
- * proposal's term has changed since then, it was already sent again. */
+/* A forwarded proposal that may have been lost with a broken connection, and that this member has
+ * asked the leader about. If the proposal's term has changed since then, it was already sent
+ * again. */
 struct doubted {
     uint64_t id;
     uint64_t term;
@@ -190,7 +193,7 @@ void forward_check_lost(struct member *m)
 struct remote_proposal {
     struct member_proposal proposal;
     struct list link; /* in member.remote */
-    uint64_t number;  /* from member.next_id, so it can be compared with leader_rpc.number */
+    uint64_t number;  /* arrival order; leader_rpc.number comes from the same counter */
     uint64_t from;
     bool applied;
 };

@@ -1,6 +1,6 @@
-/* Starts every leadership transfer. This file collects the input for placement.h, waits until the
- * same choice has held long enough, and reports the reason for the transfer to the other
- * members. */
+/* Starts every leadership transfer. This file gathers the measurements from which placement.h picks
+ * the best leader, waits until that choice is stable, and tells the other members the reason for
+ * the transfer. */
 #include "core/base/compare.h"
 #include "db/member/inner.h"
 
@@ -8,11 +8,13 @@
 #include <stdio.h>
 
 /* The next three limits are in election timeouts. */
-#define STALL_TIMEOUTS 3u /* a shorter WAL write counts as hung only if it blocks clients */
+#define STALL_TIMEOUTS 3u /* a WAL write counts as hung after lagging the followers for this long  \
+                           */
 #define HUNG_TIMEOUTS  5u /* a WAL write that takes this long always counts as hung */
 #define RETRY_TIMEOUTS 3u /* pause before retrying a failed transfer, which blocks writes */
 
-#define STEP_MS_MAX    1000u /* the most that one pause of this process adds to outranked_ms */
+/* the most that one tick adds to outranked_ms, even after a long pause of this process */
+#define STEP_MS_MAX    1000u
 #define RECENT_SYNC_NS ((uint64_t)PLACEMENT_PREFERENCE_MS / 2 * NS_PER_MS)
 
 /* ---- Starting a transfer ---- */
@@ -62,7 +64,8 @@ static enum rc start_transfer(struct member *m, const struct leader_choice *p)
     enum rc rc = under_way ? RC_OK : consensus_transfer(m->consensus, p->to);
     if (rc != RC_OK)
         return rc;
-    if (has_attempted(m)) /* after the second attempt in a term, restart the waiting periods */
+    /* Repeated attempt in this term: the next one must wait for the full time again. */
+    if (has_attempted(m))
         h->reach_ms = h->outranked_ms = 0;
     h->retry_ns = env_now_ns(m->env) + RETRY_TIMEOUTS * member_election_ns(m);
     moves_record(m, &move);
@@ -73,11 +76,12 @@ static enum rc start_transfer(struct member *m, const struct leader_choice *p)
 
 /* ---- Collecting the input for placement ---- */
 
-/* Return the duration of the WAL write in progress if it counts as hung, or else 0. When the
- * followers have committed entries that this member has not synced, the write counts as hung after
- * half an election timeout if it blocks applying, and after STALL_TIMEOUTS otherwise. Followers
- * that need old entries from this disk cannot get ahead, so after HUNG_TIMEOUTS the write always
- * counts as hung. */
+/* Return how long the current WAL write has been running if it counts as hung, or else 0.
+ *
+ * The usual sign is that the followers have committed entries that this leader has not synced. The
+ * write counts as hung once that has lasted for STALL_TIMEOUTS, or for half an election timeout if
+ * entries cannot be applied meanwhile. That sign is missing if the followers need old entries from
+ * this disk, so any write counts as hung after HUNG_TIMEOUTS. */
 static uint64_t measure_wal_hang(struct member *m)
 {
     struct handover *h = &m->monitor.handover;
@@ -133,8 +137,8 @@ static struct leader_choice choose(struct member *m, bool leaving)
                                             m->monitor.handover.pinned_term == consensus_term(q)};
     member_condition(m, m->id.member, &own);
     own.disk = disk_as_leader(m, own.disk, view.wal_hung_us > 0);
-    /* Count the delay twice: a write needs the leader's CPU once to be replicated and once to be
-     * committed. */
+    /* Count the mean scheduling delay twice, because a write needs the leader's CPU twice: to be
+     * replicated and to be committed. */
     own.late_us = (uint32_t)min_u64(2ull * samples_mean(&m->monitor.lateness), own.late_us);
     for (struct condition_link *l = own.links; l < own.links + own.link_n; l++)
         l->rtt_high_us = monitor_suffered_us(m, monitor_link_to(m, l->peer));
@@ -158,8 +162,9 @@ static uint32_t accumulate(uint32_t ms, bool holds, uint64_t step_ms)
                             : ms - min_u64(ms, 2 * step_ms));
 }
 
-/* Return true if the transfer should start now. The load test begins after half of the waiting
- * time, so that it adds no delay. */
+/* Return true if the transfer should start now. A transfer for lower latency first needs a test of
+ * the candidate's links under load (load_test.h). The test starts halfway through the waiting time,
+ * so that it does not delay the transfer. */
 static bool is_due(struct member *m, const struct leader_choice *p)
 {
     const struct handover *h = &m->monitor.handover;
@@ -178,7 +183,8 @@ static bool is_due(struct member *m, const struct leader_choice *p)
 static void move_if_due(struct member *m, const struct leader_choice *p)
 {
     struct leader_choice move = *p;
-    /* A merely slow disk can also exceed the time limit for a hung write, so report it as slow. */
+    /* A write to a disk that is only slow can also exceed the limit for a hung write. If the disk
+     * is known to be slow, give that as the reason. */
     if (p->reason == MOVE_DISK_HUNG && m->monitor.logged_disk == DISK_SLOW)
         move.reason = MOVE_DISK_SLOW;
     if (is_due(m, p))
@@ -196,12 +202,14 @@ void handover_tick(struct member *m, bool late)
         return;
     }
     if (h->postponed.reason != MOVE_NONE && !lease_handover_is_pending(m)) {
-        /* On failure, the requester's wait for a new leader times out. */
+        /* The error is ignored: whoever requested the transfer will time out waiting for a new
+         * leader. */
         (void)start_transfer(m, &h->postponed);
         h->postponed.reason = MOVE_NONE;
     }
-    /* Skip the check after a late tick, because a pause of this process also pauses its WAL write.
-     * Skip at most every second tick, so that a process that is always late is still checked. */
+    /* If this timer fired late, the whole process may have been paused, which makes a WAL write
+     * look hung. So skip the check, but never twice in a row, or a process that is always late
+     * would never be checked. */
     h->excused = late && !h->excused;
     if (h->excused)
         return;
@@ -243,8 +251,9 @@ enum rc member_transfer(struct member *m, uint64_t to, enum move_reason reason)
         return consensus_transfer(m->consensus, to);
     to = to ? to : transferee;
     const struct leader_choice p = {.reason = reason, .to = to ? to : choose(m, true).to};
-    /* Postpone the transfer while this leader is still fetching lease times. It would otherwise
-     * hand over full TTLs, and repeated transfers would keep leases alive forever. */
+    /* Postpone the transfer while this leader is still fetching the leases' remaining times from
+     * the previous leader. Until then, every lease has its full TTL here. Passing that on in
+     * repeated transfers would keep leases alive forever. */
     if (!lease_handover_is_pending(m) || !consensus_is_voter(m->consensus, p.to))
         return start_transfer(m, &p);
     h->postponed = p;

@@ -1,8 +1,9 @@
 /* --initial-auth: creates the root user and enables authentication before the member serves
  * clients.
  *
- * The next step is derived from the auth revision, so any leader can continue after a crash. After
- * any other auth change, including `auth disable`, no step matches and nothing is done. */
+ * This takes three log entries: add the user, grant the role, and enable authentication. The auth
+ * revision shows which comes next, so any leader can continue after a crash. After any other auth
+ * change, including `auth disable`, the revision does not match and nothing is done. */
 #include "db/member/conflict_inner.h"
 #include "db/member/inner.h"
 #include "db/state/auth_table.h"
@@ -23,9 +24,9 @@ uint32_t initial_auth_next(const struct member *m)
     const struct auth_record *root = auth_table_find(auth_users(state_auth(m->state)), ROOT);
     if (!root)
         return revision == 1 && is_empty_or_restored(m) ? RAFT_REQUEST_AUTH_USER_ADD : 0;
-    /* Recognize the root user that --initial-auth created: it has neither a password hash nor
-     * no_password, whereas a user created by a client has one of them. It can be given a password
-     * later. */
+    /* Continue only if --initial-auth created this root user. Such a user has neither a password
+     * hash nor the no_password option, whereas a user created by a client has one of the two. Root
+     * can be given a password later. */
     const struct pb_user *u = &root->user;
     if (u->password.n > 0 || (u->options && u->options->no_password) || revision != 2 + u->roles_n)
         return 0;
@@ -51,7 +52,8 @@ bool initial_auth_step(struct member *m)
                  STR("authentication is disabled, and the cluster already has data or users; "
                      "every client has all rights until you run `moat ctl auth enable`"));
     m->auth_warned = open;
-    /* A member with an outdated state could undo a later `auth disable`. */
+    /* Only a leader that has caught up may propose the step. With an outdated state, it could
+     * enable authentication again after `auth disable`. */
     if (!field || !consensus_is_caught_up_leader(m->consensus))
         return false;
     AUTO(buf_fini) struct buf body = {0};

@@ -9,7 +9,7 @@
 
 #include <stdlib.h>
 
-/* A renewal without an answer is sent once more after this time. */
+/* An unanswered lease renewal is sent a second time after this delay. */
 #define COPY_NS (250ull * NS_PER_MS)
 
 /* The errors that can accompany RC_PERMISSION. An answer to a peer carries the index into this
@@ -17,9 +17,9 @@
 static const enum etcd_error denials[] = {ETCD_PERMISSION_DENIED, ETCD_NOT_CAPABLE, ETCD_USER_EMPTY,
                                           ETCD_INVALID_AUTH_TOKEN, ETCD_AUTH_OLD_REVISION};
 
-/* Send a message on the connection that the peer opened, if possible, so that a lease does not
- * expire because its renewal is queued after large entries. Returns false if the normal connection
- * was used instead. */
+/* Send a lease message on the connection that the peer opened, if possible. The normal connection
+ * may have large log entries queued, and a lease could expire while its renewal waits behind them.
+ * Returns false if the normal connection was used. */
 static bool send_urgent(struct member *m, uint64_t to, struct slice message)
 {
     if (m->opt.send_back && m->opt.send_back(m->opt.arg, to, message))
@@ -52,14 +52,15 @@ static void renewed(struct lessor_renewal *r, enum rc rc, int64_t ttl)
         finish_rpc(a, rc, ttl);
 }
 
-/* Called when all entries that were committed before the request are applied. The permissions are
- * therefore current, and a missing lease cannot be one whose grant is merely not applied yet
- * (etcd#13932). */
+/* Authorize and perform a lease renewal, after a linearizable read has finished. All entries
+ * committed before the renewal are now applied. So the permissions are current, and a lease that
+ * was just granted is not reported as missing (etcd#13932). */
 static void authorize_and_renew(struct member_read *r, enum rc rc)
 {
     struct leader_rpc *a = CONTAINER_OF(r, struct leader_rpc, confirmation);
     struct state *s = a->member->state;
-    /* A disk stall times out all reads early, but the renewal is still valid, so retry it. */
+    /* When the disk stalls, all reads are failed before their deadline. The renewal itself has not
+     * timed out, so retry it. */
     if (rc == RC_TIMEOUT) {
         a->asked = 0;
         return;
@@ -155,8 +156,9 @@ static void forward_renewal(struct member *m, struct leader_rpc *a)
     a->copy_ns = send_urgent(m, a->asked, buf_slice(&message)) ? env_now_ns(m->env) + COPY_NS : 0;
 }
 
-/* Resend an unanswered renewal on the other connection. After an outage, TCP can leave one
- * connection idle for seconds while the other one works. */
+/* Resend an unanswered lease renewal on the normal connection. The first attempt used the
+ * connection that the peer opened. After an outage, TCP can leave one connection idle for seconds
+ * while the other one works. */
 static void send_copy_if_due(struct member *m, struct leader_rpc *a, uint64_t now)
 {
     AUTO(buf_fini) struct buf message = {0};
@@ -168,8 +170,9 @@ static void send_copy_if_due(struct member *m, struct leader_rpc *a, uint64_t no
     consensus_send(m->consensus, a->asked, buf_slice(&message));
 }
 
-/* Choose the member to send the request to. Without a connected leader, a renewal goes to the last
- * known leader, so that it arrives as soon as the link returns. A former leader forwards it. */
+/* Choose the member to send the request to, normally the leader. If no leader is connected, a lease
+ * renewal goes to the last known leader, so that it arrives as soon as the link is back. If that
+ * member is no longer the leader, it forwards the renewal. */
 static uint64_t choose_addressee(const struct member *m, const struct leader_rpc *a)
 {
     uint64_t leader = consensus_connected_leader(m->consensus);
@@ -187,7 +190,8 @@ static void send_if_due(struct member *m, struct leader_rpc *a)
         return;
     a->asked = leader;
     a->copy_ns = 0;
-    /* Cancel any local read: a slow disk on this former leader must not delay the renewal. */
+    /* If this member began to handle the renewal while it was the leader, cancel the read that it
+     * waits for. A slow local disk must not delay the renewal. */
     member_read_cancel(&a->confirmation);
     if (leader == m->id.member)
         answer_here(m, a);
@@ -199,8 +203,8 @@ static void send_if_due(struct member *m, struct leader_rpc *a)
         put_question(m, a);
 }
 
-/* Starting a read can finish and free other requests, so the iterator is kept in m->next_rpc, where
- * `unlist` updates it. */
+/* Send all requests that are due. Sending one can complete and free others, so the next list item
+ * is kept in m->next_rpc, which `unlist` updates when it removes that item. */
 void leader_rpc_step(struct member *m)
 {
     for (struct list *item = m->leader_rpcs.next; item != &m->leader_rpcs; item = m->next_rpc) {
@@ -295,8 +299,9 @@ void leader_rpc_refuse_all(struct member *m)
 
 /* ---- Requests from other members ---- */
 
-/* A request from another member. It is answered only after a quorum has confirmed that this member
- * is still the leader, because a new leader would expire the lease by its own clock. */
+/* A request from another member, such as a lease renewal. It is answered only after a quorum has
+ * confirmed that this member is still the leader. Otherwise, a new leader that knows nothing of the
+ * renewal could expire the lease. */
 struct remote_rpc {
     struct member_read leading;
     struct leader_rpc ask;
@@ -326,7 +331,8 @@ static void send_answer(struct member *m, const struct remote_rpc *f, enum rc rc
     buf_append_u64(&message, rc == RC_PERMISSION ? denial_number(value) : (uint64_t)value);
     if (f->ask.caller && member_speaks_protocol_4(m, f->from))
         (void)send_urgent(m, f->from, buf_slice(&message));
-    /* A renewal from a peer that has since restarted with an older release gets no answer. */
+    /* Send other answers normally. The answer to a lease renewal is dropped if the peer has since
+     * restarted with an older release. */
     else if (!f->ask.caller)
         consensus_send(m->consensus, f->from, buf_slice(&message));
     buf_fini(&message);

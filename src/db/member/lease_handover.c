@@ -6,8 +6,9 @@
 #include "db/member/inner.h"
 #include "db/member/lease_messages.h"
 
-/* Minimum grace period for a lease that is about to expire after a transfer. A client whose renewal
- * failed during the fault or the transfer retries within a second. */
+/* A lease that is about to expire after a leadership transfer gets at least this much time. A
+ * client whose renewal failed during the transfer, or during the fault that caused it, retries
+ * within a second. */
 #define GRACE_MIN_NS (1500ull * NS_PER_MS)
 
 struct kept_deadline {
@@ -60,8 +61,9 @@ bool member_has_handed_over(const struct member *m)
     return !m->expires_leases && m->lease_handover.kept.deadlines.n == 0;
 }
 
-/* Send the remaining times, starting at `position`. A request for the position after the last lease
- * acknowledges all of them, so the saved deadlines are freed. */
+/* Send the new leader the remaining time of each lease, starting at index `position`. A request for
+ * the index after the last lease confirms that all have arrived, so the saved deadlines are then
+ * freed. */
 static void answer(struct member *m, uint64_t to, uint64_t term, uint64_t position)
 {
     AUTO(buf_fini) struct buf rows = {0};
@@ -100,8 +102,9 @@ static void ask(struct member *m)
     h->fetch.again_ns = env_now_ns(m->env) + member_election_ns(m);
 }
 
-/* Start fetching if a transfer made this member the leader. This is also called on each tick,
- * because the report of the transfer can arrive after the election. */
+/* If a leadership transfer made this member the leader, start fetching the leases' remaining times
+ * from the former leader. This is also called on each tick, because this member may learn of the
+ * transfer only after winning the election. */
 static void begin_if_due(struct member *m)
 {
     struct lease_handover *h = &m->lease_handover;
@@ -138,8 +141,8 @@ static void inherit(struct member *m, uint64_t from, struct lease_times times)
         h->fetch.from = 0;
 }
 
-/* This does not check whether any lease exists, because a leader that has not caught up may not
- * know of the leases yet. */
+/* Return true even if no lease is known here: a new leader that has not caught up may not have
+ * applied the lease grants yet. */
 bool lease_handover_is_pending(const struct member *m)
 {
     const struct lease_handover *h = &m->lease_handover;

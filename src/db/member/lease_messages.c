@@ -79,7 +79,8 @@ enum rc lease_times_decode(struct slice in, struct lease_times *out)
     t.rows = r.in;
     while (!r.failed && lease_time_take(&r.in, &time))
         n++;
-    /* A message must hold all remaining rows, or LEASE_TIMES_MAX if more remain. */
+    /* The list of leases is sent in parts. Each part must be full (LEASE_TIMES_MAX leases), except
+     * the last. */
     uint64_t left = t.total - t.position;
     if (rd_done(&r) != RC_OK || t.position > t.total ||
         n != (left < LEASE_TIMES_MAX ? left : LEASE_TIMES_MAX))

@@ -7,7 +7,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 
-#define RETRY_MS 100u /* delay before retrying a failed automatic raise */
+#define RETRY_MS 100u /* delay before retrying a failed automatic raise of the feature level */
 
 /* ---- Checking a member's feature level ---- */
 
@@ -109,8 +109,9 @@ bool level_allows(const struct member *m, const struct member_proposal *p)
                RC_OK;
     }
     unsigned needed = entry_level(p->field);
-    /* A follower may apply a raise before the leader does, so accept a forwarded proposal if the
-     * raise is already in the leader's log. */
+    /* A follower may apply an increase of the feature level before the leader does, and then
+     * forward a proposal that needs the new level. Accept such a proposal if the increase is
+     * already in this leader's log. */
     return needed <= state_level(m->state) || (p->remote && needed <= m->level.logged);
 }
 
@@ -138,7 +139,7 @@ static void on_raised(struct member_proposal *p, struct state_reply *reply, enum
     m->level.retry_ns = env_now_ns(m->env) + (uint64_t)RETRY_MS * NS_PER_MS;
 }
 
-/* Return the level to which a new cluster can be raised automatically now, or 0 if there is
+/* Return the feature level to which a new cluster can be raised automatically now, or 0 if there is
  * none. */
 static unsigned due_level(const struct member *m)
 {

@@ -4,7 +4,7 @@
 
 enum { FLAG_UNUSED = 1, FLAG_LOST = 2, FLAG_HAS_LEADER = 4 };
 
-/* Index of the first leader's term mark, which follows the two bootstrap entries. */
+/* Log index of the first leader's first entry, which follows the two bootstrap entries. */
 #define FOUNDING_MARK_INDEX 3u
 
 void lineage_encode(const struct lineage *l, struct buf *out)
@@ -42,9 +42,10 @@ enum rc lineage_decode(struct slice in, struct lineage *out)
     return rd_done(&r);
 }
 
-/* Return true if two term marks cannot belong to one history. A term has one leader, and so only
- * one mark, committed or not. An index may have had several marks, but only one of them is ever
- * applied. */
+/* Return true if two term marks cannot come from the same Raft log. A mark is the random number
+ * that a leader puts in the first entry of its term. A term has only one leader, so different marks
+ * for one term always conflict. Different marks at one index conflict only if both are applied,
+ * because an uncommitted entry can be overwritten. */
 static bool contradict(const struct history_mark *a, const struct history_mark *b, bool applied)
 {
     bool same = a->index == b->index && a->term == b->term && a->nonce == b->nonce;
@@ -58,8 +59,8 @@ struct position {
 
 #define POSITIONS_MAX (2 * HISTORY_MARKS_MAX + 1)
 
-/* List the first and last applied entry of each term, as far as the term marks show them. Returns
- * the count. */
+/* List the index and term of the first and last applied entry of each term, for the terms whose
+ * start the report records. Returns the count. */
 static size_t list_positions(const struct lineage *l, struct position out[POSITIONS_MAX])
 {
     size_t n = 0;

@@ -50,9 +50,9 @@ static void on_fatal(void *arg, const char *sentence)
 
 /* ---- WAL callbacks ---- */
 
-/* Report that entries up to `index` are durable. A follower whose database is congested withholds
- * its acknowledgement, so it applies no more entries and the leader sends no more. member_turn
- * retries until the congestion ends. */
+/* Report to Raft that entries up to `index` are durable. A follower that has too much data waiting
+ * for a database commit withholds the report. It then applies no more entries, and the leader sends
+ * no more. member_turn calls this again until the backlog has shrunk. */
 static void on_durable(void *arg, uint64_t index)
 {
     struct member *m = arg;
@@ -74,7 +74,7 @@ static void note_space(struct member *m, bool *full, const char *sentence)
                  STR(m->delegate ? "free disk space" : "free disk space, or delete keys"));
     else
         log_info(m->env->log, "server.room_again");
-    /* Monitoring that was written for release 0.1 expects these names. */
+    /* Also log the event under its name from release 0.1, which existing monitoring may expect. */
     bool is_wal = full == &m->log_full;
     if (sentence)
         log_warn(m->env->log, is_wal ? "wal.no_space" : "store.no_space", is_wal ? "what" : "file",
@@ -125,9 +125,10 @@ static bool on_apply(void *arg, const struct wal_entry *e, void *ctx)
 }
 
 /* Return true if a committed entry may be applied before it is durable in this member's WAL.
- * Membership and permission changes may not, because a member that restarts without a quorum serves
- * what its own disk has. On a nearly full disk no entry may: the WAL needs database commits to free
- * space, so those commits must not wait for the WAL. */
+ * Changes to membership or permissions must wait, because a member that restarts without a quorum
+ * serves only what is on its own disk. On a nearly full disk, every entry must wait. The WAL can
+ * free space only after a database commit, and entries applied early would make that commit wait
+ * for the WAL. */
 static bool may_apply_early(void *arg, struct slice body)
 {
     const struct member *m = arg;
@@ -240,8 +241,9 @@ static enum rc open_state(struct member *m, struct state_restored *restored, str
     return m->opt.loaded ? m->opt.loaded(m->opt.arg, rc, restored->index, err) : rc;
 }
 
-/* Check that this version supports an entry from a peer or from the WAL. db/member/level.h explains
- * why level_max is used, and not the cluster's current level. */
+/* Check that this release supports an entry from a peer or from the WAL. The cluster's current
+ * feature level is not the limit, because an entry may arrive before this member has applied the
+ * level increase that allows it. */
 static enum rc check_entry(void *arg, struct slice body, struct err *err)
 {
     struct member *m = arg;
@@ -326,8 +328,8 @@ static enum rc open_wal(struct member *m, const struct state_restored *restored,
                         struct wal_recovered *found, struct err *err)
 {
     uint64_t from = conflict_lacks_marks(m->conflict, restored->term) ? 1 : restored->index + 1;
-    /* A repair accepts a WAL that starts at any index, and later fetches a database that reaches
-     * that index. */
+    /* During a repair, the database is an empty placeholder, so accept a WAL that starts at any
+     * index. The database that is fetched later must reach that index. */
     uint64_t optional = m->opt.repairs ? UINT64_MAX : restored->index;
     m->unmarked = (struct unmarked){.applied = restored->index, .applied_term = restored->term};
     enum rc rc = wal_open(&(struct wal_options){.env = m->env,
@@ -370,7 +372,8 @@ enum rc member_open_log(struct member *m, const struct state_restored *restored,
         return storage_report_damage(
             m->storage, "the WAL begins at entry %llu, but the database ends at entry %llu",
             (unsigned long long)found.first_index, (unsigned long long)restored->index);
-    /* Term 1 is the term of the bootstrap entries, so the cluster has never had a leader. */
+    /* For a new cluster, record the feature level that this member supports. A cluster is new if it
+     * was just restored, or has never had a leader (the bootstrap entries have term 1). */
     if (rc == RC_OK && m->opt.raises_new_cluster && !m->opt.joins && !m->opt.delegate &&
         (restored->restored || found.hard.term <= 1))
         state_set_founding_level(m->state, m->opt.level_max);
@@ -432,7 +435,8 @@ enum rc member_open(const struct member_options *opt, struct member **out, struc
     struct member *m = mem_zalloc(sizeof(*m));
     struct state_restored restored = {0};
     *m = (struct member){.opt = *opt, .env = opt->env, .leader = NOBODY_TOLD};
-    if (opt->delegate) /* the takeover changes the database's path */
+    /* In a migration from etcd, the database's path changes, so messages do not name it. */
+    if (opt->delegate)
         m->opt.storage_name = "moat's database";
     m->opt.level_max = opt->level_max ? opt->level_max : LEVEL_NEWEST;
     own_address_set(m, mem_strdup(opt->address));
@@ -451,11 +455,14 @@ enum rc member_open(const struct member_options *opt, struct member **out, struc
         list_add_tail(&m->observers, &opt->observer->link);
     *out = m;
     enum rc rc = open_state(m, &restored, err);
-    /* With a delegate, restored data continues etcd's log instead of starting a new one. */
+    /* In a migration from etcd, the imported data continues etcd's Raft log, so do not treat it as
+     * a restore. */
     restored.restored = restored.restored && !opt->delegate;
     if (rc == RC_CORRUPT)
         err_set(&m->repair.open_failure, rc, "%s", err ? err->text : rc_text(rc));
-    if (rc == RC_OK && opt->changes) /* a switch from etcd rebuilds the database, like a repair */
+    /* Like a repair, a migration from etcd rebuilds the database, and the observer must be told
+     * so. */
+    if (rc == RC_OK && opt->changes)
         rc =
             changes_observe(m->state, opt->changes, &restored, opt->repaired || opt->delegate, err);
     if (rc == RC_OK) {
@@ -485,8 +492,8 @@ void member_observe(struct member *m, struct member_observer *o)
         o->led(o, m->leader);
 }
 
-/* The order matters: start the next WAL write first. Then state_turn continues any long-running
- * entry and deletes compacted revisions. */
+/* The order of the steps matters. consensus_flush starts the next WAL write, and must come before
+ * state_turn, which spends time on long-running entries and on deleting compacted revisions. */
 bool member_turn(struct member *m)
 {
     if (m->opt.repairs || repair_halt_if_damaged(m)) {
@@ -505,7 +512,8 @@ bool member_turn(struct member *m)
     expiry_step(m);
     scrub_turn(m->scrub);
     background_renew_tokens(m);
-    /* Try to transfer leadership first, before refusing writes that another leader could accept. */
+    /* If the disk has just filled up, try to transfer leadership before refusing writes that
+     * another leader could accept. */
     if (m->filled)
         handover_consider(m);
     propose_waiting(m);

@@ -11,8 +11,9 @@
  * all data twice, in large batches that delay other syncs. */
 #define REPLAY_WAL_BYTES_MAX (64u << 20)
 
-/* Update the lease role first, because this member may have lost leadership earlier in the same
- * event loop iteration. */
+/* Handle a message that passes the leases' remaining times between leaders. First update whether
+ * this member manages leases, because it may have lost leadership earlier in this event loop
+ * iteration. */
 static enum rc receive_lease_times(struct member *m, uint64_t from, unsigned kind,
                                    struct slice body)
 {
@@ -43,7 +44,9 @@ enum rc member_receive(struct member *m, uint64_t from, struct slice message, st
     else if (kind == MEMBER_MESSAGE_LOAD_TEST)
         rc = monitor_receive_load_test(m, from, r.in);
     else if (m->opt.repairs || storage_damage(m->storage))
-        rc = RC_OK; /* the sender repeats its request to the next leader */
+        /* Drop the request while the database is damaged or being repaired. The sender repeats it
+         * to the next leader. */
+        rc = RC_OK;
     else if (kind == MEMBER_MESSAGE_FORWARD || kind == MEMBER_MESSAGE_REFUSED)
         rc = forward_receive(m, from, kind, r.in, &why);
     else if (kind == MEMBER_MESSAGE_HASH || kind == MEMBER_MESSAGE_HASHED)
@@ -72,8 +75,9 @@ void member_receiving(struct member *m, uint64_t from, size_t bytes, struct slic
         return;
     if (part.p[0] == MESSAGE_APPEND && advances)
         consensus_heard_leader(m->consensus, from, term);
-    /* Many small writes can also fill the link, so count each as contact. If `before` is 0, one has
-     * just been completed. */
+    /* Count forwarded writes as a sign that the follower is alive, because they can fill the link
+     * and delay its Raft messages. Small writes count too: if `before` is 0, the previous message
+     * has just been completed. */
     if (part.p[0] == MEMBER_MESSAGE_FORWARD && (advances || before == 0))
         consensus_heard_follower(m->consensus, from, term);
 }
@@ -94,7 +98,8 @@ void member_accepted(struct member *m, uint64_t from)
     leader_rpc_repeat(m, from);
     conflict_accepted(m->conflict, from);
     consensus_accepted(m->consensus, from);
-    forward_check_lost(m); /* the old stream may have lost the leader's refusal of a proposal */
+    /* the peer's previous connection may have lost the leader's refusal of a forwarded write */
+    forward_check_lost(m);
 }
 
 void member_unreachable(struct member *m, uint64_t id)

@@ -95,7 +95,8 @@ static void on_tick(struct timer *t)
     samples_add(&m->monitor.lateness, samples_us(late_ns));
     m->monitor.ticks++;
     monitor_links_tick(m);
-    /* After a pause of this process, a healthy disk write would look hung. */
+    /* Skip the disk check if this timer fired late: after a pause of the whole process, a healthy
+     * write would look hung. */
     if (late_ns <= MONITOR_TICK_NS)
         monitor_disk_tick(m);
     m->monitor.quorum_full = is_quorum_full(m);
@@ -104,9 +105,9 @@ static void on_tick(struct timer *t)
     handover_tick(m, late_ns > MONITOR_TICK_NS);
 }
 
-/* Schedule the next tick. A single member needs no timer, so it can sleep while idle. The period is
- * randomized, because a CPU quota has the same period, and ticks in step with it would never be
- * late. */
+/* Schedule the next tick of the monitor. A single member needs no timer, so it can sleep while
+ * idle. Late ticks reveal a shortage of CPU time. The interval is randomized, because CPU quotas
+ * use the same period, and ticks in step with it would never be late. */
 void monitor_turn(struct member *m)
 {
     struct monitor *o = &m->monitor;

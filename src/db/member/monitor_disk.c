@@ -74,7 +74,8 @@ static void detect_stall(struct member *m, enum disk_state state)
             o->stalled_ms >= (state == DISK_FULL ? MONITOR_STALLED_FULL_MS : MONITOR_STALLED_MS);
         /* Time out the waiting requests, so that their clients try another member. */
         if (o->stalled) {
-            /* Subtract 1, so that requests that the callbacks resubmit do not time out too. */
+            /* A request submitted now gets the deadline member_due(m). Use an earlier time, so that
+             * requests that the timeout callbacks submit again are not timed out too. */
             uint64_t due = member_due(m) - 1;
             propose_time_out(m, due);
             read_time_out(m, due);

@@ -6,9 +6,12 @@
 #include <stdlib.h>
 
 #define REVIEW_TICKS 10u /* the statistics are updated once in this many ticks */
-/* a link counts as loaded for this long, so that the next report says so */
-#define LOAD_TICKS      3u
-#define LATE_PERCENTILE 97u /* percentile of tick lateness; ignores one late tick */
+/* A link counts as busy for this many ticks after heavy traffic, so that the next status report to
+ * the peer includes that fact. */
+#define LOAD_TICKS 3u
+/* The scheduling delay is this percentile of how late the recent ticks fired, which ignores a
+ * single outlier. */
+#define LATE_PERCENTILE 97u
 
 struct monitor_link *monitor_link_to(const struct member *m, uint64_t id)
 {
@@ -49,9 +52,9 @@ void monitor_heard(struct member *m, uint64_t from)
             max_u64(member_election_ns(m) / MONITOR_TICK_NS, MONITOR_SILENT_MS / MONITOR_TICK_MS);
 }
 
-/* Measure the load as the bytes between two of the peer's reports, which is what the peer sent in
- * one tick. Arrival times would be misleading, because after a retransmission the bytes of several
- * ticks arrive together. */
+/* Measure a link's traffic as the bytes received between two of the peer's status reports, which it
+ * sends once per tick. Measuring by arrival time would mislead, because after a retransmission the
+ * bytes of several ticks arrive together. */
 void monitor_count_traffic(struct member *m, uint64_t from, size_t bytes, bool complete)
 {
     struct monitor_link *l = monitor_link_to(m, from);
@@ -91,7 +94,9 @@ static void follow_members(struct member *m)
 static enum link_state classify(const struct member *m, uint64_t peer)
 {
     const struct condition *report = monitor_report_of(m, peer);
-    if (!report) { /* After startup, the leader's first report may be queued after many entries. */
+    /* No status report from the peer. Other messages may still be arriving: after startup, the
+     * leader's first report can be queued behind many entries. */
+    if (!report) {
         bool heard = monitor_link_to(m, peer)->heard_ticks > 0 && !monitor_is_older(m, peer);
         return heard ? LINK_ONE_WAY : LINK_DOWN;
     }
@@ -102,7 +107,7 @@ static enum link_state classify(const struct member *m, uint64_t peer)
 static void set_state(const struct member *m, struct monitor_link *l, enum link_state state)
 {
     bool expected =
-        /* no warning if the peer was stopping or sends no reports */
+        /* do not warn if the peer was stopping, or runs a release that sends no status reports */
         l->report.unready || monitor_is_older(m, l->own.peer);
     if (l->own.state == LINK_UP && state != LINK_UP && !expected) {
         log_warn(m->env->log, "peer.link_down", "remote-peer-id", HEX64(l->own.peer), "what",

@@ -22,9 +22,9 @@ static bool can_test_links(const struct member *m)
     return true;
 }
 
-/* Return true if another link carries the same entries much faster. Returns false if leadership was
- * already transferred because of this peer: the bottleneck is then at the peer, and no transfer
- * will help. */
+/* Return true if another follower's link carries the same entries much faster than link l. Returns
+ * false if leadership was already transferred because of a slow link to this peer. The bottleneck
+ * is then at the peer, and another transfer would not help. */
 static bool is_slower_than_others(const struct member *m, const struct monitor_link *l)
 {
     const struct leader_move *made = &m->monitor.handover.made;
@@ -38,9 +38,10 @@ static bool is_slower_than_others(const struct member *m, const struct monitor_l
     return false;
 }
 
-/* Return the part of the delay that is certainly due to the link, for use when no load test is
- * possible. The leader's own traffic could explain all extra delay on a loaded link, and occasional
- * delays on other links. Only retransmissions on an idle link are certainly the link's fault. */
+/* Return the part of a link's delay that another leader could avoid, for use when the links cannot
+ * be tested under load. Delay that this leader's own traffic may cause does not count. A busy link
+ * counts with its shortest round trip, unless it is much slower than the others. Any other link
+ * counts with its median, unless it shows retransmissions while idle. */
 static uint32_t certain_delay_us(const struct member *m, const struct monitor_link *l)
 {
     if (env_now_ns(m->env) < l->loaded_ns)
@@ -49,8 +50,9 @@ static uint32_t certain_delay_us(const struct member *m, const struct monitor_li
     return (uint32_t)min_u64(l->usual_us, lost_us >= RETRANSMIT_US ? lost_us : l->own.rtt_us);
 }
 
-/* During a snapshot transfer, count only the base round trip. The snapshot's sender does not change
- * with the leader, so a leadership transfer would not remove these delays. */
+/* While a snapshot is being sent, use the link's shortest round trip instead of its current delay.
+ * The snapshot would continue from the same sender after a leadership transfer, so a transfer would
+ * not remove that delay. */
 uint32_t monitor_suffered_us(const struct member *m, const struct monitor_link *l)
 {
     if (m->hold_n > 0)

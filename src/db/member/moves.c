@@ -22,8 +22,8 @@ void moves_note_success(struct member *m)
         return;
     h->made = h->latest;
     h->made_ns = h->latest_ns;
-    /* Count only transfers made by this process. A record with a nonzero age came from a peer, so
-     * it predates a restart. */
+    /* Count only transfers made by this process. If this member's own transfer has a nonzero
+     * age_ms, it was made before a restart, and was learned back from a peer. */
     h->counts[h->made.reason] += h->made.from == m->id.member && h->made.age_ms == 0;
 }
 
@@ -44,8 +44,9 @@ struct leader_move moves_latest(const struct member *m)
     return with_age(m, m->monitor.handover.latest, m->monitor.handover.latest_ns);
 }
 
-/* A leader may try several transfers in one term, so for the same term prefer that leader's own
- * report, which has the last one. */
+/* Record a leadership transfer that a peer reports. A leader may attempt several transfers in one
+ * term, and only that leader is sure to know the last one. So for a term that is already recorded,
+ * accept only that leader's report. */
 void moves_learn(struct member *m, uint64_t from, const struct leader_move *move)
 {
     uint64_t known = m->monitor.handover.latest.term;

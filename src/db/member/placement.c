@@ -51,9 +51,9 @@ static uint64_t delay_us(const struct placement_view *view, const struct placeme
         return (a == leader ? forth : back)->rtt_high_us;
     uint64_t us = max_u64(forth->rtt_high_us, forth->rtt_peak_us);
     us = max_u64(us, back ? back->rtt_peak_us : 0);
-    /* A link that loses packets gets worse under load. Count it as better than the leader's link to
-     * the same member only if even its worst round trip is far below the median of the leader's
-     * link. */
+    /* A link that loses packets gets worse under load. So treat such a link as no better than the
+     * leader's link to the same member, unless even its worst round trip is at most half the median
+     * of the leader's link. */
     const struct condition_link *current = working_link(leader->condition, b->id);
     if (current && us >= (uint64_t)forth->rtt_us + PLACEMENT_LOSSY_US && 2 * us > current->rtt_us)
         return max_u64(us, current->rtt_high_us);
@@ -95,14 +95,16 @@ static bool can_take_over(const struct placement_view *view, const struct rank *
 
 /* ---- Ranking ---- */
 
-/* Score the voter's disk and its quorum's disks. A disk that is using its reserve counts as full,
- * because it would soon fill up and leadership would move again. The exception is when the leader's
- * disk is also using its reserve but is not yet full. */
+/* Score which writes the cluster could store with this voter as the leader, judging by its own disk
+ * and the disks of a quorum. A nearly full disk counts as full, because leadership would soon have
+ * to move again. That rule does not apply while the current leader's disk is also nearly full, but
+ * not yet full. */
 static void rank_disks(const struct placement_view *view, struct rank *r)
 {
     const struct condition *leader = view->voters[0].condition;
     const struct condition *c = r->voter->condition;
-    size_t able[STORING_COUNT] = {0}; /* for each level, the reachable voters that can store it */
+    /* able[s]: how many reachable voters can store the writes of class s */
+    size_t able[STORING_COUNT] = {0};
     for (const struct placement_voter *v = view->voters; v < view->voters + view->n; v++)
         for (enum storing s = STORES_NOTHING; s <= storing_of(view, v); s++)
             able[s] += reaches(view, r->voter, v);
@@ -221,7 +223,8 @@ static struct leader_choice explain(const struct placement_view *view, const str
                               .patience_ms = PLACEMENT_PREFERENCE_MS};
     if (c.reason == MOVE_DISK_FULL || c.reason == MOVE_DISK_HUNG)
         c.patience_ms = 0;
-    /* Use the short wait only without packet loss, because lossy links are often down briefly. */
+    /* Transfer after only PLACEMENT_REACH_MS if a link to a voter is down. If the candidate's links
+     * lose packets, keep the longer wait, because such links are often down only briefly. */
     if (c.reason == MOVE_LINK_DOWN && criterion != LEARNERS && !next->lossy)
         c.patience_ms = PLACEMENT_REACH_MS;
     if (c.reason == MOVE_LINK_DOWN || c.reason == MOVE_LINK_SLOW)
@@ -246,9 +249,9 @@ struct leader_choice placement_choose_leader(const struct placement_view *view)
     return explain(view, &best, advantage_of(&best, &leader));
 }
 
-/* A flapping link causes repeated transfers only if leadership returns to the affected member. So
- * the pause delays only such a return, and never a transfer away from a failed link or a bad
- * disk. */
+/* Back off after repeated transfers, which a flapping link can cause. A transfer away from a failed
+ * link or a bad disk is never delayed. Delaying the other transfers is enough, because the cycle
+ * repeats only if leadership returns to the affected member. */
 uint32_t placement_pause_ms(enum move_reason reason, unsigned streak)
 {
     if (streak <= 1 || reason == MOVE_LINK_DOWN || move_reason_is_disk(reason))

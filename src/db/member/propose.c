@@ -108,8 +108,9 @@ static bool is_handing_over(const struct member *m)
     return !m->delegate && consensus_transferee(m->consensus) != 0;
 }
 
-/* Return true if the leader, or the target of a running transfer, has disk space. A member with a
- * full disk then lets that member decide whether to accept a write. */
+/* Return true if the leader has disk space. During a leadership transfer, check the next leader
+ * instead. If it has, a member whose own disk is full does not refuse writes, but leaves the
+ * decision to the leader. */
 static bool relies_on_leader(const struct member *m)
 {
     uint64_t leader = is_handing_over(m) ? consensus_transferee(m->consensus)
@@ -128,8 +129,8 @@ static bool lacks_room_for(const struct member *m, const struct member_proposal 
 }
 
 /* Return true if this member has applied every acknowledged write. Only then may it refuse a
- * request because of the user's limits, because the user may just have deleted keys. Otherwise the
- * limits are checked when the entry is applied. */
+ * request for exceeding a per-user limit, since an unapplied entry might have deleted some of the
+ * user's keys. Otherwise the limits are checked when the request's entry is applied. */
 static bool has_all_writes(const struct member *m)
 {
     return consensus_is_caught_up_leader(m->consensus) &&
@@ -181,8 +182,8 @@ static enum etcd_error refusal(struct member *m, const struct member_proposal *p
         return ETCD_NO_SPACE;
     }
     if (new_bytes > 0 && state_has_alarm(m->state, PB_ALARM_TYPE_NOSPACE)) {
-        /* The alarm is active now, so reset the rate limit: after a disarm, it may be raised again
-         * immediately. */
+        /* The alarm is active, so clear the rate limit on raising it. If an operator disarms it
+         * while the quota is still exceeded, it can then be raised again at once. */
         m->next_alarm_ns = 0;
         *why = MEMBER_WHY_QUOTA;
         return ETCD_NO_SPACE;
@@ -212,14 +213,15 @@ static enum etcd_error refusal(struct member *m, const struct member_proposal *p
 
 static struct waiting_load load_of(const struct member *m)
 {
-    /* The buffers of a member with a full disk may never drain, so count only the forwarded
-     * bytes. */
+    /* This member's disk is full, but the leader's is not. The local write buffers may never drain,
+     * so limit new writes only by the bytes that are forwarded to the leader. */
     if (!member_has_room(m) && relies_on_leader(m))
         return (struct waiting_load){m->forwarded_bytes, 0};
     size_t withheld = state_is_tight(m->state) ? m->waiting.limits->withheld : 0;
-    /* Accepted writes must fit in the reserved disk space. For a small reserve, scale the load up
-     * so that only half of the reserve is used. The other half is for the requests that exceed the
-     * limits, and for deletes. */
+    /* Accepted writes must fit in the disk space that the database has preallocated. A small
+     * database preallocates less, so multiply the pending bytes to reach the queue's limits sooner,
+     * when half of that space is used. The other half is for deletes, and for requests that
+     * overshoot the limits. */
     unsigned shift = state_reserve_shift(m->state);
     shift += shift > 0;
     return (struct waiting_load){(consensus_pending_bytes(m->consensus) + m->forwarded_bytes)
@@ -255,7 +257,8 @@ static void propose(struct member *m, struct member_proposal *p)
         forward_send(m, p);
 }
 
-/* Propose now, or queue until there is room. */
+/* Propose now if possible. Otherwise queue the proposal until there is a leader and fewer writes
+ * are pending. */
 static void propose_or_queue(struct member *m, struct member_proposal *p)
 {
     p->due_ns = member_due(m);
@@ -398,8 +401,8 @@ static void report_outcome(struct member *m, struct member_proposal *p, struct s
     p->ops->done(p, reply, MEMBER_WHY_ERROR);
 }
 
-/* Count a learner's promotion on the leader, whichever member received the request. Call this
- * before voters_follow. */
+/* Increment the metric of learner promotions on the leader, whichever member received the request.
+ * Call this before voters_follow, which marks the change of the member list as seen. */
 static void count_promotion(struct member *m, struct slice entry)
 {
     struct raft_request r;
@@ -421,7 +424,8 @@ static bool is_observed(const struct member *m)
  * proposer. p is NULL for entries that were in the log when the process started. */
 bool propose_applied(struct member *m, const struct wal_entry *e, struct member_proposal *p)
 {
-    /* A stopped member may have skipped an entry, so apply no more. They all remain in the log. */
+    /* A member that has stopped after a fatal error may have skipped an entry, so it must not apply
+     * later ones. The entries remain in the log. */
     if (m->stopped[0])
         return true;
     if (repair_halt_if_damaged(m))
@@ -500,7 +504,8 @@ void propose_refused(struct member *m, struct member_proposal *p, enum etcd_erro
 
 void propose_swept(struct member *m)
 {
-    /* If so, the compaction will never finish. */
+    /* If the deletion of compacted revisions has stopped at damaged data, requests that wait for it
+     * must fail. */
     bool damaged = kv_sweep_is_damaged(state_kv(m->state));
     list_each (item, &m->sweeping) {
         struct member_proposal *p = CONTAINER_OF(item, struct member_proposal, link);

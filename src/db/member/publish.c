@@ -1,5 +1,6 @@
-/* Proposes an entry with this member's name and client URLs whenever the member list has different
- * ones. A member that has always been alone is not in the member list yet and proposes nothing. */
+/* Publishes this member's name and client URLs through Raft whenever the member list shows
+ * different ones. A member that has never had peers is not in the member list yet, and publishes
+ * nothing. */
 #include "core/base/must.h"
 #include "db/member/inner.h"
 #include "db/state/members.h"

@@ -11,7 +11,8 @@ static void ready(struct read_waiter *w, enum rc rc)
     list_remove(&r->link);
     if (rc != RC_OK)
         env_count(r->member->env, read_indexes_failed, 1);
-    /* A sole voter confirms its own reads even during a history conflict, so fail the read here. */
+    /* Fail the read if this member's Raft history conflicts with a peer's (conflict.h). Raft would
+     * not prevent it, because a sole voter confirms its own reads. */
     if (rc == RC_OK && *member_conflict(r->member))
         r->done(r, RC_TIMEOUT);
     else

@@ -51,9 +51,9 @@ bool member_needs_snapshot(const struct member *m, uint64_t index)
     return m->opt.repairs ? index >= member_repair_index(m) : index > state_applied(m->state);
 }
 
-/* The member list was lost with the database, so use the runs file (runs.h) instead. It lists only
- * current members, and proves that the peer still has the history that it shared with this
- * member. */
+/* The member list was lost with the database, so rely on the record of peers that is stored next to
+ * the WAL (runs.h). That record lists only current members. It also shows whether a peer still has
+ * the data that this member last saw it with. */
 bool member_can_repair_from(const struct member *m, uint64_t id)
 {
     const struct conflict *c = m->conflict;
@@ -69,7 +69,8 @@ void repair_note_message(struct member *m, uint64_t from, unsigned kind)
         m->repair.leader = from;
 }
 
-/* Return the usable peer with the next higher ID after the last one asked, or else the lowest. */
+/* Choose the next peer to fetch the database from: round-robin, in order of member ID, among the
+ * usable peers. */
 static uint64_t next_in_turn(const struct member *m)
 {
     uint64_t first = m->repair.asked + 1;

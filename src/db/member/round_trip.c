@@ -4,8 +4,9 @@
 
 #define NS_PER_US       1000u
 #define HIGH_PERCENTILE 95u
-#define HIGH_PERIODS    4u /* a delay must occur in this many periods to count as repeated */
-#define PEAK_PERIODS    2u
+/* a delay counts as recurring if it is seen in this many measurement periods */
+#define HIGH_PERIODS 4u
+#define PEAK_PERIODS 2u
 
 uint32_t samples_us(uint64_t ns)
 {
@@ -77,7 +78,7 @@ void round_trip_receive(struct round_trip *r, const struct condition_ping *ping,
     r->maxima_us[0] = (uint32_t)max_u64(r->maxima_us[0], us);
 }
 
-/* A period without a sample is extended instead of ended. */
+/* Start a new measurement period, unless the current one has no sample yet. */
 void round_trip_end_period(struct round_trip *r)
 {
     if (r->maxima_us[0] == 0)
@@ -92,8 +93,9 @@ static uint32_t reached_in(const struct round_trip *r, size_t periods)
     return select_value(r->maxima_us, ROUND_TRIP_PERIODS, ROUND_TRIP_PERIODS - periods);
 }
 
-/* Subtract the members' scheduling delay twice, because each may be late both when it sends and
- * when it receives. */
+/* Remove the time that the two members spent waiting for a CPU from a round trip. late_us is the
+ * sum of their scheduling delays. It counts twice, because each member may be late both when it
+ * sends and when it receives. */
 static uint32_t without_lateness(const struct round_trip *r, uint64_t us, uint64_t late_us)
 {
     return (uint32_t)max_u64(r->base_us, us - min_u64(us, 2 * late_us));

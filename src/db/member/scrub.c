@@ -9,14 +9,16 @@
 
 #define TRIM_POLL_NS (100ull * NS_PER_MS)
 
-/* The state of one scrub pass. While a step is running, only the worker thread may use it. */
+/* The state of one scrub: a background verification of the database and then the WAL, done in small
+ * steps. While a step is running, only the worker thread may use this state. */
 struct pass {
     bool begun;
     bool in_wal; /* the database is done, and the WAL is being verified */
     uint64_t begun_ns;
     uint64_t safe_index;   /* the database's durable index when the pass began */
     uint64_t unused_bytes; /* free space in the database file when the pass began */
-    uint64_t damaged_seq;  /* the damaged WAL segment that was known when the pass began */
+    /* sequence number of the WAL segment known to be damaged when the pass began, or 0 */
+    uint64_t damaged_seq;
     struct storage_check *database;
     struct wal_check wal;
     enum rc rc; /* result of the last step */
@@ -30,12 +32,12 @@ struct scrub {
     struct job job;
     bool busy;
     bool yielding;        /* a defragmentation waits for the running step */
-    bool shrink_hindered; /* the scrub's view has prevented the release of free pages */
+    bool shrink_hindered; /* the scrub's read transaction has kept free pages from being released */
     uint64_t retry_ns;    /* no scrub begins before this time */
     struct timer trim;
     uint64_t damaged_seq; /* the damaged WAL segment that was reported, or 0 */
-    /* Entries up to this index are durable in a database that was verified after the WAL damage was
-     * reported. */
+    /* The database contains all entries up to this index, and has passed a scrub since the WAL
+     * damage was reported. These entries can therefore be removed from the WAL. */
     uint64_t verified_index;
 };
 
@@ -59,8 +61,8 @@ static void close_database(struct scrub *s)
 static void end_pass(struct scrub *s, uint64_t next_ns)
 {
     close_database(s);
-    /* Release the free pages that the scrub was holding. On a nearly full disk, do so only if a
-     * defragmentation was requested. */
+    /* The scrub's read transaction kept free pages from being returned to the file system, so
+     * return them now. On a nearly full disk, do so only if a defragmentation was requested. */
     if (s->yielding || (s->shrink_hindered && !state_is_tight(s->m->state)))
         state_shrink(s->m->state);
     s->shrink_hindered = s->yielding = false;
@@ -116,8 +118,9 @@ static uint64_t pause_ns(const struct scrub *s)
     struct storage_stats stats;
     storage_stats(s->m->storage, &stats);
     uint64_t allowed = s->pass.unused_bytes + SCRUB_GROWTH_BYTES + stats.used_bytes / 4;
-    /* Do not pause if the file is growing too much, or if a WAL segment is damaged: a follower may
-     * be waiting for its entries. */
+    /* Skip the pause between steps if the scrub must finish soon. That is so if the file has grown
+     * too much, because free pages cannot be reused during a scrub. It is also so if a WAL segment
+     * is damaged, because a follower may be waiting for its entries. */
     if (s->damaged_seq || unused_bytes(&stats) > allowed)
         return 0;
     uint64_t ms = s->pass.step_ns * SCRUB_PAUSE_FACTOR / NS_PER_MS;
@@ -158,8 +161,8 @@ static void begin_step(struct timer *t)
                                 .safe_index = m->safe_index,
                                 .unused_bytes = unused_bytes(&stats),
                                 .damaged_seq = s->damaged_seq};
-    /* The scrub's view prevents the reuse of freed pages, and may hold at most half of the free
-     * space. room_bytes counts the held pages as free. */
+    /* Pages freed during the scrub cannot be reused until it ends. Give up if they amount to more
+     * than half of the free space. room_bytes includes these pages. */
     bool fills_disk = unused_bytes(&stats) > s->pass.unused_bytes + stats.room_bytes / 2;
     if (is_halted(m)) {
         abandon(s, "the member has stopped");

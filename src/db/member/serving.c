@@ -4,8 +4,9 @@
 #include "db/member/inner.h"
 #include "db/state/members.h"
 
-/* Return true if this member is the only voter. Its log is then complete, so it need not wait for a
- * read or for publishing its URLs before it serves. On a full disk, neither would finish. */
+/* Return true if this member is the only voter. Its log is then complete, so it can serve clients
+ * at once. Other members first wait for a linearizable read and for their client URLs to be
+ * published, and on a full disk neither would finish. */
 static bool is_only_voter(const struct member *m)
 {
     return consensus_is_leader(m->consensus) && consensus_quorum(m->consensus).voters == 1;
@@ -77,7 +78,8 @@ static enum member_service possible_service(const struct member *m)
     if (storage_damage(m->storage) || (m->opt.repaired && !m->serving.all) ||
         member_is_suspended(m) || initial_auth_next(m))
         return MEMBER_SERVES_NOTHING;
-    /* A database that was rebuilt from etcd's files may be weeks old. */
+    /* During a migration from etcd, the database is rebuilt from etcd's files and may be weeks old.
+     * Serve nothing until it has caught up. */
     if (m->delegate && !m->serving.all &&
         state_applied(m->state) < consensus_committed(m->consensus))
         return MEMBER_SERVES_NOTHING;
@@ -95,7 +97,8 @@ enum member_service member_service(const struct member *m)
     return m->serving.restricted && service > m->serving.most ? MEMBER_SERVES_NOTHING : service;
 }
 
-/* During a leader election, renewals are accepted too, and wait for the next leader. */
+/* Lease renewals are also accepted while there is no leader. They then wait for the election to
+ * finish. */
 bool member_forwards_renewals(const struct member *m)
 {
     uint64_t leader = consensus_leader(m->consensus);

@@ -5,8 +5,9 @@
 #include "wire/field.h"
 #include "wire/raft_request.h"
 
-/* Return a request ID of the size that etcd would use: the low 16 bits of the member ID, followed
- * by 48 bits of time. */
+/* Return a dummy request ID whose varint encoding is as long as that of etcd's ID, so that request
+ * sizes match etcd's. etcd's IDs are the low 16 bits of the member ID, followed by 48 bits of
+ * time. */
 static uint64_t typical_id(uint64_t member)
 {
     return (member & UINT16_MAX) << 48 | 1ull << 47;

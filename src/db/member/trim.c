@@ -1,9 +1,9 @@
-/* Decides when the log is trimmed, and how many entries it keeps.
+/* Decides when the Raft log is trimmed, and how many entries it keeps.
  *
- * The log is limited both in entries and in bytes. A leader exceeds the byte limit for a lagging
- * follower if a snapshot would be larger than the missing entries. Every member exceeds both limits
- * while a member receives a snapshot, so that a leader change does not make another snapshot
- * necessary. */
+ * The log is limited both in entries and in bytes, with two exceptions. A leader keeps more bytes
+ * for a lagging follower if the missing entries are smaller than a snapshot. And while any member
+ * is receiving a snapshot, all members ignore both limits, so that a new leader does not have to
+ * send another snapshot. */
 #include "core/base/compare.h"
 #include "core/env/metrics.h"
 #include "db/member/conflict_inner.h"
@@ -18,7 +18,8 @@ static void count_snapshot(struct env *env, uint64_t trim_ns)
 
 /* ---- Members that receive a snapshot ---- */
 
-/* Return the last entry that the member is known to have. Only the leader gets acknowledgements. */
+/* Return the last entry that member `id` is known to have. Only the leader has a match index, so
+ * also use the applied index that the member reports to all peers. */
 static uint64_t last_confirmed(const struct member *m, uint64_t id)
 {
     const struct contact *p = find_contact(m->conflict, id);
@@ -47,8 +48,9 @@ static uint64_t confirmed_since(const struct member *m, const struct log_hold *h
     return match > h->match ? match : 0;
 }
 
-/* Extend the hold on the log, or return false if it should end. It also ends if the member's lag is
- * not decreasing, because the member would never catch up. */
+/* The log is kept for a member that received a snapshot, until that member has caught up. Return
+ * true if it must still be kept. Give up if the member's lag is not decreasing, because it would
+ * never catch up. */
 static bool renew_hold(const struct member *m, struct log_hold *h)
 {
     uint64_t confirmed = confirmed_since(m, h);
@@ -92,8 +94,8 @@ static uint64_t index_for_followers(const struct member *m, uint64_t limit)
     return index;
 }
 
-/* Trim the log to its byte limit. With large entries, trim_step alone would let the log grow to
- * gigabytes. */
+/* Trim the log to its byte limit. With large entries, the limit on the number of entries alone
+ * would let the log grow to gigabytes. */
 static void limit_log_bytes(struct member *m, uint64_t safe_index)
 {
     uint64_t steps = min_u64(max_u64(m->opt.trim_step / MEMBER_LOG_STEP, 1), UINT32_MAX);
@@ -134,9 +136,9 @@ void trim_log(struct member *m, uint64_t safe_index)
     limit_log_bytes(m, safe_index);
 }
 
-/* Commit an entry of a new WAL segment to the database early. The WAL itself cannot show that its
- * newest segment is missing; startup detects that only if the database has an entry from that
- * segment. */
+/* When the WAL starts a new segment, commit one of its entries to the database without delay. If
+ * the newest segment file is lost, the remaining WAL looks complete. Startup can detect the loss
+ * only if the database has an entry from that segment. */
 static void record_new_segment(struct member *m)
 {
     uint64_t before = wal_index_beyond(m->wal, 0);
@@ -156,12 +158,13 @@ void trim_turn(struct member *m)
         return;
     renew_holds(m);
     record_new_segment(m);
-    /* Trim now if the WAL is low on space. The next database commit waits for the WAL, so the WAL
-     * cannot wait for that commit to free space. */
+    /* If the WAL is low on space, trim it now instead of after the next database commit. That
+     * commit waits for a WAL write, which may itself be waiting for space. */
     if (wal_is_tight(m->wal) && state_applied(m->state) > wal_durable_index(m->wal))
         trim_log(m, m->safe_index);
-    /* On a full disk, a commit may release the database's reserved space. Use small segments, so
-     * that one segment cannot take all of it. */
+    /* On a full disk, the database may give up its preallocated space so that a commit can use it.
+     * If that space is small, use small WAL segments, so that a new segment cannot take all of
+     * it. */
     wal_set_small(m->wal, state_reserve_shift(m->state) > 0);
     if (is_trim_due(m, state_applied(m->state)))
         /* Commit now, so that --snapshot-count is also honored for short bursts. */
