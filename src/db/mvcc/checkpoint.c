@@ -10,8 +10,9 @@
 #define MAGIC          "moatindx"
 #define FORMAT         1u
 #define CRC_LEN        4
-#define BLOCK_HEAD_LEN 8                   /* length and checksum */
-#define VERSION_LIMIT  ((uint64_t)1 << 62) /* a base record cannot hold a larger version */
+#define BLOCK_HEAD_LEN 8 /* length and checksum */
+/* a key's version must be below this value to fit in the in-memory index */
+#define VERSION_LIMIT ((uint64_t)1 << 62)
 
 enum tag { TAG_END, TAG_KEY, TAG_PUT, TAG_LATER_PUT, TAG_TOMBSTONE, TAG_DISCARD };
 
@@ -46,7 +47,8 @@ static void encode_key(struct checkpoint_encoder *e, struct slice key)
     e->last = (struct revision){0};
 }
 
-/* Encode a put or a tombstone. `base` is the base record before it, or NULL. */
+/* Encode a put or a tombstone. If compaction removed the earlier puts of the key, `base` holds
+ * their count and the key's create_revision. Otherwise it is NULL. */
 static void encode_record(struct checkpoint_encoder *e, const struct record *r,
                           const struct record *base)
 {
@@ -77,8 +79,10 @@ static bool stop_at(struct step *s, struct slice key)
     return false;
 }
 
-/* Tell the loader to discard the partly encoded key. A compaction has removed the revision at which
- * the last step ended, and perhaps later ones, so the loader could not tell what is missing. */
+/* Write a tag that makes the loader discard the key that was being encoded. A key's revisions can
+ * be encoded over several steps. If a compaction removes the last encoded revision between two
+ * steps, it may have removed later ones too, which would leave a gap that the loader cannot
+ * detect. */
 static void discard_key(struct checkpoint_encoder *e)
 {
     buf_append_u8(&e->out, TAG_DISCARD);
@@ -177,9 +181,10 @@ struct loader {
     bool ended;
 };
 
-/* Add the held revision to the history, unless a compaction may drop it (index_sweep). The database
- * may still contain such revisions; the sweep deletes rows that are not in the index. Returns false
- * if the revision contradicts the history. */
+/* Add the revision that was read last (l->held) to the key's history, unless compaction has made it
+ * obsolete. An obsolete revision may still be in the database; the background deletion of compacted
+ * rows removes any row that is not in the index. Returns false if the revision contradicts the
+ * history. */
 static bool keep_held(struct loader *l, const struct change *next)
 {
     const struct change *c = &l->held;

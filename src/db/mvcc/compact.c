@@ -1,12 +1,12 @@
-/* Compaction of the key space. A compaction takes effect for readers at once. The sweep then
- * deletes the compacted revisions in short time slices, in revision order (key order would cost
- * twenty times as much). One pass over storage deletes the revisions and removes them from the
- * index. A second compaction that arrives meanwhile waits until the pass ends.
+/* Compaction of the key space. A compaction takes effect for readers at once. A background task,
+ * called the sweep, then deletes the compacted revisions from storage and from the index. It makes
+ * one pass in short time slices, in revision order (key order would cost twenty times as much). A
+ * second compaction that arrives meanwhile waits until the pass ends.
  *
  * While clients write, the sweep is throttled ("gentle"), because writes compete with it for the
- * event loop and the disk. The slices are then shorter, the deletes go into the regular flushes,
- * and rows that are not in memory are read in small parts with pauses. The sweep returns to full
- * speed if it would otherwise not keep up with the writes. */
+ * event loop and the disk. The time slices are then shorter, the deletes wait for the regular
+ * database commits, and rows that are not in memory are read in small parts with pauses. The sweep
+ * returns to full speed if it would otherwise not keep up with the writes. */
 #include "core/base/compare.h"
 #include "core/base/must.h"
 #include "core/env/metrics.h"
@@ -14,14 +14,17 @@
 #include "db/mvcc/range.h"
 #include "db/mvcc/watch.h"
 
-#define SWEEP_CLOCK_EVERY   64u /* revisions between checks of the clock */
-#define GENTLE_SLICE_NS     (KV_SWEEP_SLICE_NS / 10)
-#define GENTLE_AFTER_NS     NS_PER_S /* how long after a write the sweep stays throttled */
-#define GENTLE_LEAD         4u       /* rows that a throttled sweep must visit per row written */
-#define GENTLE_PAUSE_FACTOR 2u /* a pause lasts this many times as long as the load before it */
+#define SWEEP_CLOCK_EVERY 64u /* revisions between checks of the clock */
+#define GENTLE_SLICE_NS   (KV_SWEEP_SLICE_NS / 10)
+#define GENTLE_AFTER_NS   NS_PER_S /* how long after a write the sweep stays throttled */
+/* stay throttled only while scanning at least this many rows per row that clients write */
+#define GENTLE_LEAD 4u
+/* after a disk read, pause for this multiple of the time that the read took */
+#define GENTLE_PAUSE_FACTOR 2u
 
-/* When the database deletes a large value, it may move the large values that remain next to it.
- * Their bytes therefore count as additional deletes, which keeps commits short. */
+/* The database stores large values together, so deleting one may rewrite its neighbors. To keep
+ * commits short, every BYTES_PER_DELETE of such neighbors count as one more delete towards the
+ * limit per commit. */
 #define LARGE_ROW_BYTES  1024u
 #define MOVED_BYTES_MAX  (32u << 10) /* the most bytes that one delete is assumed to move */
 #define BYTES_PER_DELETE 4096u
@@ -45,8 +48,8 @@ bool kv_sweep_needs_flush(const struct kv *kv)
 {
     if (kv->sweep.delete_n == 0)
         return kv->sweep.state == SWEEP_SCANNED;
-    /* Flush at once if there is a kv_hold, which takes effect only after the pending deletes are
-     * stored. */
+    /* Flush at once if a caller has asked to suspend the deletion of compacted rows (kv_hold). The
+     * suspension takes effect only after the pending deletes are stored. */
     return kv->sweep.delete_n >= KV_SWEEP_DELETES_MAX || kv->sweep.state != SWEEP_SCANNING ||
            !list_empty(&kv->holds) || !is_gentle(kv);
 }
@@ -99,9 +102,9 @@ static void note_delete(struct kv *kv, struct slice key)
     env_count(kv->env, compacted_keys, 1);
 }
 
-/* Return true if the row is a live value stored under a damaged sub-revision, which a plain
- * checksum does not cover. The index does not know such a row, although reads need it. Deleting the
- * row would lose the key and hide the damage. */
+/* Return true if the row holds a key's live value, but its sub-revision is corrupted. If row->plain
+ * is set, the checksum does not cover the revision, so it misses such damage. The row is then not
+ * found in the index and looks obsolete. Deleting it would lose the key and hide the damage. */
 static bool is_misplaced(const struct kv *kv, const struct scanned_row *row)
 {
     struct index_hit hit;
@@ -121,8 +124,8 @@ static bool sweep_one(void *arg, struct slice key, struct slice stored)
     struct kv *kv = p->kv;
     struct row_scan scan = {kv->storage, kv->sweep.next, kv->compacted, kv->revision};
     struct scanned_row row;
-    /* Stop the sweep at a damaged revision. Its key is unknown, so any later revision could belong
-     * to the same key and must not be dropped before it. */
+    /* Stop deleting at a damaged row. The key that it belongs to is unknown, and a key's revisions
+     * must be deleted oldest first. So no later revision can safely be deleted. */
     p->damaged = row_scan_next(&scan, key, stored, &row) != RC_OK;
     if (p->damaged || row.rev.main > kv->sweep.target)
         return false;
@@ -148,7 +151,8 @@ static bool sweep_one(void *arg, struct slice key, struct slice stored)
     return !p->more;
 }
 
-/* Only readers of a revision below the sweep's target can need the rows that the sweep deletes. */
+/* Return true if the deletion of compacted rows must wait for a reader. Only readers of a revision
+ * below the compaction revision (sweep.target) can need those rows. */
 bool kv_sweep_is_pinned(const struct kv *kv)
 {
     if (!list_empty(&kv->holds) || watches_need_before(&kv->watches, kv->sweep.target))
@@ -169,8 +173,9 @@ bool kv_sweep(struct kv *kv)
     if (kv->watches.postponed_n > 0 &&
         env_now_ns(kv->env) - kv->sweep.begun_ns >= (uint64_t)WATCH_SWEEP_HOLD_S * NS_PER_S)
         watches_abandon_before(&kv->watches, kv->sweep.target);
-    /* Wait until every revision up to the target is in storage, where the scan can see it. Also
-     * wait during a planned delete, because no key may be removed from the index then. */
+    /* Wait until all revisions up to the compaction revision are in storage, where the scan can see
+     * them. Also wait while a delete is being prepared in steps (kv_plan_delete), because no key
+     * may be removed from the index then. */
     if (kv->flushed < kv->sweep.target || kv_sweep_is_pinned(kv) || kv_is_planned(kv))
         return false;
     if (kv->sweep.delete_n >= KV_SWEEP_DELETES_MAX)
@@ -188,7 +193,7 @@ bool kv_sweep(struct kv *kv)
     enum rc rc =
         kv_scan_cached(kv, &kv->sweep.load, slice_of(from, REVISION_KEY_LEN), sweep_one, &p);
     kv->sweep.scanned += p.visited;
-    if (rc == RC_AGAIN) { /* the sweep continues when the load finishes */
+    if (rc == RC_AGAIN) { /* the rows are being read from disk; continue when they have arrived */
         kv->sweep.load_ns = env_now_ns(kv->env);
         return false;
     }
@@ -202,7 +207,8 @@ bool kv_sweep(struct kv *kv)
         stop_at_damage(kv);
     else if (!p.more)
         kv->sweep.state = SWEEP_SCANNED;
-    /* After damage, ask for another call, so that requests waiting for the sweep are notified. */
+    /* Also return true (more work to do) after finding damage, so that requests waiting for the
+     * compaction are notified. */
     return p.more || p.damaged;
 }
 

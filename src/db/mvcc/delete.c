@@ -1,8 +1,10 @@
-/* Deletes keys and ranges in two steps. First, each key of the range gets a tombstone in the index
- * and in the write buffer, which readers cannot see yet. Then all tombstones take effect at once,
- * which takes almost no time. The first step can therefore be done incrementally before the
- * transaction begins (kv_plan_delete). A deferred delete takes the two steps in the opposite order.
- */
+/* Deletes keys and ranges in two steps. First, each key gets a tombstone in the index and in the
+ * write buffer, which readers cannot see yet. Then all tombstones take effect at once, which takes
+ * almost no time. The first step can therefore be done incrementally before the transaction begins
+ * (kv_plan_delete).
+ *
+ * kv_delete_deferred reverses the order: the keys disappear for readers at once, and their
+ * tombstones are written afterwards. */
 #include "core/base/mem.h"
 #include "core/base/must.h"
 #include "db/mvcc/inner.h"
@@ -177,7 +179,8 @@ void kv_plan_keys(struct kv *kv)
 {
     must(kv->plan.n == 0);
     add_deletion(kv, 0)->first = (struct revision){kv->revision + 1, 0};
-    kv->plan.ready = 1; /* kv_prepare has nothing to do */
+    /* mark the delete as prepared: kv_stage_key adds its tombstones, not kv_prepare */
+    kv->plan.ready = 1;
     kv_update_visible(kv);
 }
 

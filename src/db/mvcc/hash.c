@@ -120,7 +120,8 @@ bool kv_hash_turn(struct kv *kv)
     if (list_empty(&kv->hashing))
         return false;
     struct kv_hash *h = CONTAINER_OF(kv->hashing.next, struct kv_hash, link);
-    /* Wait until the revision is in storage; kv_flush_urgent requests the flush. */
+    /* Wait until the revision to be hashed is in storage. A waiting hash makes kv_flush_urgent
+     * request a commit. */
     if (kv->flushed < h->rows.revision)
         return false;
     struct slice_of_work w = {
@@ -128,7 +129,7 @@ bool kv_hash_turn(struct kv *kv)
     uint8_t from[REVISION_TOMBSTONE_LEN];
     revision_key_store(from, h->scan.next, false);
     enum rc rc = kv_scan_cached(kv, &kv->hash_load, slice_of(from, REVISION_KEY_LEN), hash_row, &w);
-    if (rc == RC_AGAIN) /* hashing continues when the load finishes */
+    if (rc == RC_AGAIN) /* the rows are being read from disk; continue when they have arrived */
         return false;
     if (rc != RC_OK)
         h->rc = rc;

@@ -18,7 +18,8 @@ struct history_run {
     uint32_t n;
     uint32_t cap;
     uint32_t newest; /* index in r of the newest generation's first record */
-    uint32_t bases;  /* number of base records */
+    /* number of base records, each of which stands in for puts that compaction removed */
+    uint32_t bases;
     struct record r[];
 };
 
@@ -218,8 +219,8 @@ enum rc history_restore_put(struct history *h, struct revision rev, int64_t crea
     return RC_OK;
 }
 
-/* Return the generation before the one that starts at index `begin`, which must not be the
- * oldest. */
+/* Return the generation that precedes the one starting at index `begin`. The generation at `begin`
+ * must not be the oldest. */
 static struct generation generation_before(const struct history_run *run, uint32_t begin)
 {
     must(begin > run->head);
@@ -234,8 +235,8 @@ static struct generation generation_newest(const struct history_run *run)
     return (struct generation){run->newest, run_end(run)};
 }
 
-/* Return the index of the last record in g with main <= at. The first record of g must satisfy
- * this. */
+/* Return the index of the last record in g whose main revision is <= at. g must contain such a
+ * record. */
 static uint32_t last_at(const struct history_run *run, struct generation g, int64_t at)
 {
     uint32_t lo = g.begin;
@@ -279,8 +280,9 @@ enum rc history_at(const struct history *h, int64_t at, struct index_hit *hit)
     const struct record *first = &run->r[g.begin];
     bool based = first->kind == RECORD_BASE;
     hit->mod = record_rev(r);
-    /* A base record has no sub-revision, because the stored KeyValue has only the main revision of
-     * the creation. */
+    /* If compaction removed the put that created the key, a base record holds the creation
+     * revision. Its sub-revision is unknown, because a stored KeyValue has only the main
+     * revision. */
     hit->create = based ? (struct revision){first->main, 0} : record_rev(first);
     hit->version = (int64_t)((based ? history_base_puts(first) - 1 : 0) + (i - g.begin) + 1);
     hit->size = r->note;
@@ -301,8 +303,8 @@ void history_prefetch_ends(const struct history *h)
     __builtin_prefetch(&h->run->r[run_end(h->run) - 1]);
 }
 
-/* Return the index of rev in the array, or run_end if it is missing. Few records share a main
- * revision, so those are searched linearly. */
+/* Return the index of rev in the array, or run_end() if it is missing. A binary search finds the
+ * main revision. The few records with that main revision are then searched linearly. */
 static uint32_t run_find(const struct history_run *run, struct revision rev)
 {
     struct generation all = {run->head, run_end(run)};
@@ -341,8 +343,8 @@ bool history_find(const struct history *h, struct revision rev, size_t *at)
     return true;
 }
 
-/* Return the number of records that are older than rev. A base record counts as part of the put
- * that follows it. */
+/* Return the number of records that are older than rev. A base record (a placeholder for compacted
+ * puts) is compared using the revision of the put that follows it. */
 static size_t count_older(const struct record *r, size_t n, struct revision rev)
 {
     size_t lo = 0;
@@ -361,9 +363,9 @@ bool history_may_drop(const struct history *h, struct revision rev, int64_t c)
     size_t n = 0;
     const struct record *r = history_records(h, &n);
     size_t older = count_older(r, n, rev);
-    /* The sweep has already passed the previous put. If that put is still in the history, its row
-     * is damaged or missing, and rev may be that same row with a damaged revision number, so keep
-     * it. */
+    /* Compaction visits the stored rows in revision order, so it should already have removed the
+     * put before rev. If that put is still here, its row is damaged or missing. The row for rev may
+     * be that very row with a damaged revision number, so keep rev. */
     if (rev.main > c || (older > 0 && r[older - 1].kind == RECORD_PUT))
         return false;
     size_t i = older + (older < n && r[older].kind == RECORD_BASE);
@@ -371,12 +373,13 @@ bool history_may_drop(const struct history *h, struct revision rev, int64_t c)
         return true;
     if (r[i].kind == RECORD_TOMBSTONE)
         return older == 0 && r[i].main < c;
-    /* A generation other than the newest ends with a tombstone, so the record after a put belongs
-     * to the same generation. */
+    /* A put can be dropped if the next record, also at or below revision c, supersedes it. That
+     * record is always in the same generation, because older generations end with a tombstone. */
     return i + 1 < n && r[i + 1].main <= c;
 }
 
-/* Remove record i by shifting the earlier records forward. Later records keep their indexes. */
+/* Remove record i by moving each earlier record up by one index. Later records keep their
+ * indexes. */
 static void run_remove(struct history_run *run, uint32_t i)
 {
     must(i >= run->head && i < run_end(run));
@@ -401,7 +404,8 @@ static struct generation generation_led_by(const struct history_run *run, uint32
     return (struct generation){begin, g.end};
 }
 
-/* Drop the put at i: a base record replaces it if further puts of its generation follow. */
+/* Remove the put at index i. If its generation has further puts, leave a base record in its place,
+ * which preserves the key's create_revision and version. */
 static void drop_put(struct history_run *run, uint32_t i)
 {
     struct generation g = generation_led_by(run, i);
@@ -457,7 +461,7 @@ bool history_drop(struct history *h, struct revision rev)
     if (!run || i == run_end(run))
         return false;
     if (run->r[i].kind == RECORD_TOMBSTONE) {
-        /* The sweep proceeds in revision order, so all earlier records are already removed. */
+        /* Compaction proceeds in revision order, so all earlier records are already removed. */
         must(i == run->head && i < run->newest);
         run_remove(run, i);
     } else {
@@ -467,8 +471,8 @@ bool history_drop(struct history *h, struct revision rev)
     return true;
 }
 
-/* Check one generation: an optional base record, then puts, then a tombstone, which only the newest
- * generation may lack. */
+/* Check that a generation consists of an optional base record, then puts, then a tombstone. Only
+ * the newest generation may lack the tombstone. */
 static void generation_check(const struct history_run *run, struct generation g)
 {
     must(g.begin < g.end && g.begin >= run->head && g.end <= run_end(run));

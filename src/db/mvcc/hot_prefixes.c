@@ -59,7 +59,9 @@ void hot_prefixes_rotate(struct hot_prefixes *h, uint64_t now_ns)
         h->window_ns = now_ns;
     if (now_ns - h->window_ns < HOT_PREFIXES_WINDOW_NS)
         return;
-    /* False if a whole window has passed without changes. */
+    /* `next` is true if the new counting window directly follows the one that has just ended.
+     * Otherwise a whole window without changes lies between them, and the old counts are
+     * discarded. */
     bool next = now_ns - h->window_ns < 2 * HOT_PREFIXES_WINDOW_NS;
     unsigned kept = 0;
     for (unsigned i = 0; i < h->n; i++) {
@@ -87,7 +89,8 @@ static int compare(const void *left, const void *right)
     return slice_cmp(a->prefix, b->prefix);
 }
 
-/* Return true if the last complete window had changes. Otherwise the current window is reported. */
+/* Return true if reports should use the last complete counting window. If that window had no
+ * changes, they use the current window instead. */
 static bool reports_previous(const struct hot_prefixes *h)
 {
     for (unsigned i = 0; i < h->n; i++)

@@ -10,7 +10,7 @@
 
 struct index {
     struct tree tree;
-    struct tree_path recent; /* the path to the key that got the last tombstone */
+    struct tree_path recent; /* the tree path to the most recently deleted key */
     uint64_t changes;        /* `recent` is valid only while tree.changes equals this */
     struct index_deferred deferred;
 };
@@ -47,7 +47,7 @@ static bool is_pending(const struct index *x, const struct entry *e)
 struct change {
     struct revision rev;
     enum { CHANGE_PUT, CHANGE_TOMBSTONE, CHANGE_RESTORE_PUT } what;
-    int64_t create_main; /* this field and the following ones are as in index_restore_put */
+    int64_t create_main; /* create_main, version and size: see index_restore_put */
     int64_t version;
     uint32_t size;
 };
@@ -97,8 +97,9 @@ void index_put(struct index *x, struct slice key, struct revision rev, uint32_t 
     must(rc == RC_OK);
 }
 
-/* Prefetch for upcoming entries in three stages: the entry, its record array, and the array's first
- * and last records. Each address is known only after the previous stage has loaded. */
+/* Prefetch the entries that follow `slot`, in three stages: the entry, the array with its history,
+ * and the records in that array that a lookup reads. Each address is known only after the previous
+ * stage has loaded. */
 static void prefetch_ahead(const struct leaf *leaf, unsigned slot)
 {
     struct entry *const *of = leaf->keys.of;
@@ -110,8 +111,9 @@ static void prefetch_ahead(const struct leaf *leaf, unsigned slot)
         history_prefetch_ends(&of[slot + ITER_AHEAD / 3]->history);
 }
 
-/* Find the key, and store its path in x->recent. Keys are often deleted in order, by a range or
- * with their lease, so first try the entry after the previous one, which needs no search. */
+/* Find the key, and store its path in x->recent. A range delete or a lease revocation often deletes
+ * keys in sorted order. So first try the entry after the one found last, which avoids a tree
+ * search. */
 static bool find_next(struct index *x, struct slice key)
 {
     struct tree_path *p = &x->recent;
@@ -185,7 +187,8 @@ bool index_sweep(struct index *x, struct slice key, struct revision rev, int64_t
 
 /* ---- Lookups ---- */
 
-/* Look up an entry as of revision `at`. Pending keys count as deleted, and hidden tombstones are
+/* Look up an entry as of revision `at`. A key that is deleted but has no tombstone yet
+ * (index_defer) is not found. A tombstone that is not yet visible to readers (index_set_visible) is
  * ignored. */
 static enum rc entry_at(const struct index *x, const struct entry *e, int64_t at,
                         struct index_hit *hit)
@@ -208,8 +211,9 @@ enum rc index_get(const struct index *x, struct slice key, int64_t at, struct in
 
 static struct weight pending_weight(const struct index *x, const struct index_range *r);
 
-/* Compute the totals of all keys before the range's start, and of all keys before its end. Pending
- * keys count as existing. */
+/* Sum the key counts, bytes and revisions of all keys before the range's start (*from), and of all
+ * keys before its end (*to). Deleted keys that have no tombstone yet (index_defer) count as
+ * existing. */
 static void range_ranks(const struct index *x, const struct index_range *r, struct weight *from,
                         struct weight *to)
 {
@@ -405,14 +409,16 @@ void index_commit_deletes(struct index *x, const struct index_range *r)
         tree_recount(&x->tree, &r->from, r->open_end ? NULL : &r->to);
 }
 
-/* A pending change to the totals of one tree node. */
+/* A change to one tree node's totals (keys, bytes, revisions) that is not yet applied. */
 struct recount {
     struct weight *weight;
     struct weight change;
 };
 
-/* Record a pending change to a node's totals. The buffer begins with one open recount for each tree
- * level, which accumulates consecutive keys under the same node. Finished recounts follow. */
+/* Record a change to a node's totals, for index_commit_staged to apply later. `recounts` starts
+ * with one accumulator per tree level, which sums consecutive changes to the same node. When a
+ * change is for another node, the accumulated sum is appended to the buffer, and the accumulator
+ * starts again. */
 static void defer_recount(struct buf *recounts, unsigned level, struct weight *weight,
                           struct weight change)
 {
@@ -460,7 +466,8 @@ void index_defer(struct index *x, const struct index_deferred *d)
     x->deferred = *d;
 }
 
-/* Find the part of r that can have pending keys. Returns false if there is none. */
+/* Intersect r with the range of the deleted keys that have no tombstone yet (index_defer). Returns
+ * false if the intersection is empty. */
 static bool find_overlap(const struct index *x, const struct index_range *r,
                          struct index_range *out)
 {
@@ -494,8 +501,9 @@ static struct weight pending_weight(const struct index *x, const struct index_ra
     return sum;
 }
 
-/* Return how many pending keys of r must be skipped to reach the key that would have this rank in
- * the tree if r had no pending keys. */
+/* The tree still counts deleted keys that have no tombstone yet (index_defer). `rank` is the
+ * position of a key if such keys in r are not counted. Return how many of them precede that key,
+ * which is the amount to add to `rank` for a lookup in the tree. */
 static uint64_t pending_before_nth(const struct index *x, const struct index_range *r,
                                    uint64_t rank)
 {

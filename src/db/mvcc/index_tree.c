@@ -15,7 +15,7 @@ _Static_assert(NODE_JOIN_MAX < NODE_CAP && NODE_MIN * 2 <= NODE_JOIN_MAX, "joins
 struct split {
     union child child;
     struct weight weight;
-    struct entry *bound; /* separates the two halves; the parent takes ownership */
+    struct entry *bound; /* the separator key between the two halves; the parent takes ownership */
 };
 
 static struct slice leaf_key(const struct leaf *leaf, unsigned i)
@@ -131,7 +131,7 @@ static unsigned inner_find(const struct inner *inner, struct slice key)
     return i + found;
 }
 
-/* Move n children with their weights, without their bounds. */
+/* Move n children and their subtree totals. The separator keys are not moved. */
 static void inner_move(struct inner *to, unsigned at, struct inner *from, unsigned i, unsigned n)
 {
     must(at + n <= NODE_CAP && i + n <= NODE_CAP);
@@ -149,8 +149,8 @@ static void inner_put(struct inner *inner, unsigned at, const struct split *s)
     inner->n++;
 }
 
-/* Remove child `at`, which the caller has freed, and return the bound that is removed with it: the
- * lower one, or the upper one for the first child. */
+/* Remove child `at`, which the caller has freed. Also remove and return the separator key on its
+ * left, or on its right if it is the first child. */
 static struct entry *inner_take(struct inner *inner, unsigned at)
 {
     must(at < inner->n);
@@ -252,8 +252,8 @@ const struct entry *tree_select(const struct tree *t, uint64_t rank)
 
 /* ---- Deleting many keys ---- */
 
-/* Recompute the weight of a node after all keys in [from, to) were deleted. A NULL bound means
- * unbounded. */
+/* Recompute a subtree's totals (keys, bytes, revisions) after all keys in [from, to) were deleted.
+ * If `from` or `to` is NULL, the range is unbounded on that side. */
 static struct weight recount(struct tree *t, union child node, unsigned depth, struct weight before,
                              const struct slice *from, const struct slice *to)
 {
@@ -294,7 +294,7 @@ static struct split leaf_split(struct tree *t, struct leaf *leaf, unsigned at, s
                           .bound = bound_new(t, leaf, right)};
 }
 
-/* Split a full inner node, and insert the child in s at position `at`. */
+/* Split a full inner node, and insert s->child at position `at`. */
 static struct split inner_split(struct tree *t, struct inner *inner, unsigned at,
                                 const struct split *s, bool edge)
 {
@@ -361,8 +361,8 @@ void tree_insert(struct tree *t, const struct tree_path *p, struct slice key,
 
 /* ---- Removal ---- */
 
-/* Return how many of the n items of two siblings go to the left one: all if they can be merged,
- * otherwise half. */
+/* Two sibling nodes hold n items in total. Return how many the left node should get: all if the
+ * nodes can be merged, otherwise half. */
 static unsigned left_share(unsigned n)
 {
     return n <= NODE_JOIN_MAX ? n : n / 2;

@@ -60,7 +60,7 @@ static void set_skip(struct keys *k, size_t skip)
         k->head[i] = head_of(entry_key(k->of[i]), k->skip);
 }
 
-/* Return the first slot whose head value is at least `head`. */
+/* Return the first slot i with k->head[i] >= head. */
 static unsigned find_head(const struct keys *k, uint32_t head)
 {
     unsigned lo = 0;
@@ -83,8 +83,8 @@ unsigned keys_find(const struct keys *k, struct slice key, bool *found)
     bool reaches = key.n >= k->skip;
     uint32_t head = reaches ? head_of(key, k->skip) : 0;
     unsigned lo = reaches ? find_head(k, head) : 0;
-    /* Comparing heads is valid only if the key has the node's common prefix, so check that prefix
-     * against one of the node's keys. */
+    /* find_head compared only the four bytes after the prefix that all keys of this node share. Its
+     * result is valid only if `key` also starts with that prefix, so check this now. */
     const struct entry *near = k->of[lo < k->n ? lo : lo - 1];
     struct slice front = {key.p, reaches ? k->skip : key.n};
     int c = slice_cmp(front, slice_of(near->key, k->skip));
@@ -114,7 +114,9 @@ void keys_put(struct keys *k, unsigned at, struct entry *e)
     struct slice key = entry_key(e);
     if (k->n == 0)
         k->skip = e->key_len;
-    /* Any key has the common prefix; this one is in the CPU cache from the preceding search. */
+    /* Shorten the prefix that the node's keys share if the new key differs from it. Any key of the
+     * node would do for the comparison, but the search has just brought this neighbor into the CPU
+     * cache. */
     const struct entry *near = k->n ? k->of[at < k->n ? at : at - 1] : e;
     size_t common = common_len(key, slice_of(near->key, k->skip));
     if (common < k->skip)

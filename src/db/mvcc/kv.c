@@ -113,7 +113,7 @@ static enum rc restore_from(struct restore *r, const struct kv_marks *marks, str
     kv->revision = kv->flushed = marks->revision;
     kv->compacted = marks->compacted;
     kv->swept = marks->swept;
-    if (kv->compacted > kv->swept) { /* a sweep was interrupted, so start it again */
+    if (kv->compacted > kv->swept) { /* restart an interrupted compaction */
         kv->sweep.begun_ns = env_now_ns(kv->env);
         kv->sweep.target = kv->compacted;
     }
@@ -126,8 +126,9 @@ enum rc kv_restore(struct kv *kv, const struct kv_marks *marks, struct err *err)
     struct restore r = {.kv = kv, .last = marks->revision};
     r.scan = (struct row_scan){kv->storage, {0}, marks->compacted, marks->revision};
     enum rc rc = restore_from(&r, marks, (struct slice){0});
-    /* Report a contradiction between revisions as damage. kv_restore_after does not, because there
-     * the checkpoint may be the cause. */
+    /* If the stored revisions contradict each other, report the storage as damaged.
+     * kv_restore_after does not do this: it starts from an index checkpoint, which may itself be
+     * wrong. */
     if (rc == RC_CORRUPT)
         storage_report_damage(kv->storage, "revision %lld contradicts the other revisions",
                               (long long)r.scan.next.main);
@@ -186,9 +187,10 @@ void kv_end(struct kv *kv)
     kv->revision = kv_open_revision(kv);
     kv->open = false;
     if (kv->plan.done < kv->plan.n) {
-        /* Storage damage has aborted the transaction. The remaining deletes stay planned, and
-         * therefore hidden, until kv_free. Adjust their positions, because kv_free locates their
-         * tombstones relative to the end of the write buffer. */
+        /* The transaction was aborted because storage is damaged. Its remaining deletes have
+         * tombstones prepared after the end of the write buffer. Those stay invisible to readers
+         * until kv_free discards them. kv_free needs their offsets from the end of the buffer, so
+         * subtract the entries that this transaction has added. */
         must(storage_damage(kv->storage) != NULL);
         for (size_t i = kv->plan.done; i < kv->plan.n; i++)
             kv->plan.v[i].first.sub -= kv->sub;

@@ -15,14 +15,16 @@ struct loader {
     unsigned running;
 };
 
-/* A job is separate from its load, so that a canceled load can be freed while the job runs. */
+/* A worker thread's job that reads values into the page cache for one struct kv_load. It is
+ * allocated separately, so that a canceled kv_load can be freed while the job still runs. */
 struct load_job {
     struct job job;
     struct list link;   /* in loader.waiting, or in another job's `merged` */
     struct list merged; /* jobs that were merged into this one; not used by the worker */
     struct loader *loader;
     struct kv_load *load; /* NULL if canceled; not used by the worker */
-    struct buf revisions; /* the values to read; if empty, scan the rows from the key `from` */
+    /* revisions whose values to read; if empty, scan rows starting at `from` */
+    struct buf revisions;
     struct buf from;
     bool small;
     size_t bytes; /* size of the values to read, or of the rows scanned so far */
@@ -80,7 +82,8 @@ static bool read_row(void *arg, struct slice key, struct slice stored)
            j->bytes < (j->small ? LOAD_SMALL_BYTES : LOAD_BYTES_MAX / 2);
 }
 
-/* Failures are ignored, because the reader finds them when it reads the values itself. */
+/* Read the job's rows into the page cache. Errors are ignored, because the requester gets the same
+ * errors when it reads the rows itself. */
 static void run(struct job *job)
 {
     struct load_job *j = CONTAINER_OF(job, struct load_job, job);
@@ -155,7 +158,7 @@ static void done(struct job *job)
     j->loader->running--;
     submit_waiting(j->loader);
     end_load(j->load);
-    while (!list_empty(&j->merged)) { /* a callback may cancel the later loads */
+    while (!list_empty(&j->merged)) { /* `done` callbacks may cancel the remaining loads */
         struct load_job *next = CONTAINER_OF(j->merged.next, struct load_job, link);
         struct kv_load *l = next->load;
         free_job(next);
@@ -228,8 +231,9 @@ bool kv_load_note(struct kv *kv, struct kv_load *l, struct revision rev, size_t 
     return !is_full(l);
 }
 
-/* Add the value to the load if it is not in memory. That test takes a system call, so all values
- * after the first missing one are added without it. Returns false if the load is full. */
+/* If the value is not in memory, add it to the values that l will read from disk. The check costs a
+ * system call, so once one value is missing, all later values are added unchecked. Returns false if
+ * l is full. */
 static bool check_value(struct kv *kv, struct kv_load *l, const struct index_hit *hit)
 {
     struct slice stored;

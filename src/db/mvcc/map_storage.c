@@ -38,9 +38,9 @@ struct image {
 
 struct map_storage {
     struct storage storage;
-    struct image *seen; /* the image that the event loop reads */
+    struct image *seen; /* the snapshot that the event loop reads */
     struct image *last;
-    struct image *safe; /* the image that survives a power loss */
+    struct image *safe; /* the snapshot that survives a power loss */
     uint64_t capacity;
     uint64_t file_bytes; /* the peak size since the last shrink */
     unsigned holders;
@@ -56,7 +56,7 @@ struct map_storage {
 struct storage_view {
     struct map_storage *m;
     struct image *image;
-    uint64_t waits; /* evicted rows that the view has read */
+    uint64_t waits; /* simulated page cache misses of this view */
 };
 
 struct storage_check {
@@ -212,7 +212,7 @@ static void image_set(struct image **to, struct image *i)
     image_release(old);
 }
 
-/* Return a new image that can be changed. It shares all tables with i until they are written. */
+/* Return a writable copy of snapshot i. Its tables are shared with i until they are written. */
 static struct image *image_copy(const struct image *i)
 {
     struct image *copy = mem_alloc(sizeof(*copy));
@@ -251,7 +251,7 @@ static enum rc image_apply(struct image *i, const struct storage_op *op)
     return RC_OK;
 }
 
-/* Read a row, and count it in *waits if it was evicted. */
+/* Read a row. If it was evicted from the simulated page cache, increment *waits. */
 static struct slice row_read(struct row *r, uint64_t *waits)
 {
     *waits += r->evicted;
@@ -286,7 +286,7 @@ static enum rc image_scan(const struct image *i, enum table table, struct slice 
 
 /* ---- The storage_ops functions ---- */
 
-/* Apply all ops to next, a copy of the last image. */
+/* Apply all ops to `next`, which is a copy of the last committed state. */
 static enum rc commit_to(struct map_storage *m, struct image *next, const struct storage_op *ops,
                          size_t n)
 {

@@ -112,8 +112,8 @@ static void count_all(struct kv_range *r, int64_t at)
         r->count = (int64_t)index_count(r->kv->index, &r->range, at, NULL);
 }
 
-/* Compute the size of an unfiltered range at the current revision, using only the index's
- * counts. */
+/* Compute the size of an unfiltered range at the current revision from the index's totals. Only the
+ * range's bounds are looked up. */
 static void size_span(struct kv_range *r, int64_t limit)
 {
     struct index_range span = r->range;
@@ -132,7 +132,7 @@ static void size_span(struct kv_range *r, int64_t limit)
     r->body_len += bytes;
 }
 
-/* Size a single-key result, and save it in r->only: the key cannot change at revision `at`. */
+/* Compute a single-key result's size. Cache the lookup in r->only: revision `at` is immutable. */
 static void size_point(struct kv_range *r, int64_t at)
 {
     struct index_hit hit;
@@ -250,7 +250,7 @@ static enum rc size_rows(struct kv_range *r)
     return rc;
 }
 
-/* If only the last `limit` current keys are wanted, move the range's start to the first of them. */
+/* For a descending key sort with a limit, narrow the range to its last `limit` keys. */
 static void narrow_to_last(struct kv_range *r, const struct pb_range_request *req, int64_t at)
 {
     struct index_hit first;
@@ -351,7 +351,7 @@ static enum rc find_ahead(struct kv_range *r)
     return rc == RC_AGAIN ? RC_OK : rc;
 }
 
-/* Add the current value and the following ones to the load. */
+/* Add the current value and the following ones to r->load, which reads them from disk. */
 static void note_next_values(struct kv_range *r)
 {
     uint64_t left = r->left;
@@ -388,7 +388,7 @@ static enum rc find_current(struct kv_range *r)
     return rc;
 }
 
-/* Storage's view may have changed since the previous read, so values are looked up again. */
+/* Look up the values again: pointers into storage from the previous call may now be invalid. */
 static enum rc begin_reading(struct kv_range *r)
 {
     if (r->load && kv_load_is_running(r->load))
@@ -491,14 +491,14 @@ static void append_from(struct kv_range *r, struct slice part, size_t part_at, s
     r->offset += n;
 }
 
-/* Append the current pair and its field prefix, starting at r->offset, until out->n reaches
- * room_end. */
+/* Append the current pair with its protobuf tag and length. Skip the first r->offset bytes, which
+ * were appended earlier, and stop when out->n reaches room_end. */
 static enum rc read_pair(struct kv_range *r, struct buf *out, size_t room_end)
 {
     struct slice pair = buf_slice(&r->built);
     if (r->source != RANGE_BUILT) {
         enum rc rc = r->stored.p ? RC_OK : find_current(r);
-        if (rc == RC_OK && r->source == RANGE_VERIFIED) /* already verified with an earlier piece */
+        if (rc == RC_OK && r->source == RANGE_VERIFIED) /* an earlier call verified the CRC */
             pair = slice_of(r->stored.p, r->stored.n - STORED_CRC_LEN);
         else if (rc == RC_OK)
             rc = stored_put(r->kv->storage, r->current, r->stored, &pair);

@@ -26,8 +26,8 @@ enum rc revision_key_parse(struct slice key, struct revision *rev, bool *tombsto
     return RC_OK;
 }
 
-/* A multiplicative hash is much faster than a second CRC, which matters because a range verifies
- * every row that it returns. */
+/* This hash ties a row's checksum to its revision. A range request verifies every row that it
+ * returns, so use a multiplicative hash, which is much faster than a second CRC. */
 uint32_t revision_hash(struct revision rev, bool tombstone)
 {
     uint64_t sub = (uint64_t)rev.sub * 2 + tombstone;
@@ -85,8 +85,8 @@ enum rc stored_row_report(struct storage *s, struct revision rev, const char *wh
     return RC_CORRUPT;
 }
 
-/* Return true if the scan has seen revision `main`, or needs no row for it. Revision 1 is the empty
- * store and has no row. */
+/* Return true if the scan has passed a row of revision `main`, or if no such row is required.
+ * Compacted revisions need no row, and neither does revision 1, the empty store. */
 static bool has_reached(const struct row_scan *s, int64_t main)
 {
     return main <= 1 || main <= s->compacted ||

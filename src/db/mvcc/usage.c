@@ -49,8 +49,8 @@ static void add(struct index_weight *sum, struct index_weight w)
     sum->revisions += w.revisions;
 }
 
-/* Find the group that key belongs to. Returns false if the key has no further delimiter after the
- * prefix. */
+/* Set *group to the key up to and including the first delimiter after `prefix`. For example, key
+ * "/a/b/c" with prefix "/a/" gives "/a/b/". Returns false if there is no such delimiter. */
 static bool group_of(const struct usage_request *r, struct slice prefix, struct slice key,
                      struct slice *group)
 {
@@ -112,7 +112,7 @@ static void clear(struct usage *u)
     *u = (struct usage){.prefix = u->prefix};
 }
 
-/* Return true if all keys under the prefix are in a single group. */
+/* Return true if all keys under u->prefix also share the next path component. */
 static bool is_one_group(const struct usage *u)
 {
     return u->n == 1 && u->groups[0].weight.revisions == u->total.revisions;
@@ -168,13 +168,14 @@ static uint64_t size_of(const struct pb_key_value *pair)
     return codec_range_prefix_len(len) + len;
 }
 
-/* Return the size of a stored pair after its metadata changes from that of `old` to that of `pair`,
- * without reading its value. */
+/* For a put with ignore_value: given the pair's current size, return its size after the fields
+ * other than the value change from `old` to `pair`. The value is not read. */
 static uint64_t size_with_kept_value(uint64_t size, const struct pb_key_value *old,
                                      const struct pb_key_value *pair)
 {
     size_t len = size - codec_range_prefix_len(size);
-    /* Add one if the real length prefix is a byte shorter than assumed above. */
+    /* `size` includes the varint length prefix, so the line above may have overestimated that
+     * prefix by one byte. Correct for this. */
     len += codec_range_prefix_len(len) + len < size;
     len = len - codec_key_value_len(old) + codec_key_value_len(pair);
     return codec_range_prefix_len(len) + len;

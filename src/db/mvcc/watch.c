@@ -8,10 +8,12 @@
 
 #include <stdlib.h>
 
-/* Visiting an interval in a full traversal is about this many times faster than searching for
- * one. */
-#define WALK_GAIN  8u
-#define SHARED_MAX 8u /* maximum encoded event sets per transaction that are cached for reuse */
+/* Searching the tree of watched ranges for one key costs about as much as visiting this many ranges
+ * in a full traversal. */
+#define WALK_GAIN 8u
+/* Watchers that get the same events share one encoding of them. This is the maximum number of such
+ * encodings that are cached per transaction. */
+#define SHARED_MAX 8u
 
 _Static_assert(WATCH_LIVE_CHANGES_MAX % 64 == 0, "sets of changes are words of bits");
 
@@ -242,8 +244,8 @@ static void touch(void *arg, struct interval *interval)
         w->touched[interval->slot].set.bits[l->at / 64] |= (uint64_t)1 << l->at % 64;
 }
 
-/* State for matching many changes against the intervals in a single pass. Both are sorted by
- * key. */
+/* State for matching the keys of a large delete against all watched ranges in a single pass. The
+ * keys and the ranges are both sorted. */
 struct touching {
     struct live *live;
     size_t end;
@@ -258,8 +260,8 @@ static void touch_if_changed(void *arg, struct interval *interval)
         touch(l, interval);
 }
 
-/* Return the deletion that contains the change at l->at, if one pass over all intervals is faster
- * than a search for each of its keys. Otherwise return NULL. */
+/* If the change at l->at belongs to a delete of many keys, one pass over all watched ranges may be
+ * faster than a search for each key. Return that delete if so, and otherwise NULL. */
 static const struct deletion *worth_a_walk(const struct live *l)
 {
     const struct deletion *d =
@@ -282,8 +284,8 @@ static void touch_all(struct live *l)
     }
 }
 
-/* Encode the set's changes that pass the filters. Returns NULL if none pass, or if a read fails,
- * which sets *rc. */
+/* Encode the changes in `set` as watch events, except those that the flags in `kind` filter out.
+ * Returns NULL if no event remains. If a read fails, returns NULL and sets *rc. */
 static struct blob *encode(const struct live *l, const struct change_set *set, unsigned kind,
                            enum rc *rc)
 {
@@ -302,7 +304,7 @@ static struct blob *encode(const struct live *l, const struct change_set *set, u
     return NULL;
 }
 
-/* Like `encode`, but reuse the result for intervals with the same changes and flags. */
+/* Like `encode`, but reuse the result for watched ranges with the same changes and flags. */
 static struct blob *encode_shared(struct live *l, const struct touched *t, enum rc *rc)
 {
     for (size_t i = 0; i < l->shared_n; i++)
@@ -342,8 +344,8 @@ static void notify_members(struct kv *kv, struct interval *interval, struct blob
 static void notify_interval(struct live *l, const struct touched *t)
 {
     enum rc rc = RC_OK;
-    /* If the events cannot be read, need a disk read, or are too many, postpone the watchers. They
-     * then get the events later, like past revisions. */
+    /* If there are too many events, or encoding them fails or needs a disk read, b is NULL. The
+     * watchers then become unsynced, and later read these events from the history. */
     struct blob *b = l->n <= WATCH_LIVE_CHANGES_MAX ? encode_shared(l, t, &rc) : NULL;
     if (b || rc != RC_OK || l->n > WATCH_LIVE_CHANGES_MAX)
         notify_members(l->kv, t->interval, b);
@@ -362,8 +364,9 @@ static void notify_watchers(struct kv *kv, size_t changes)
         blob_release(l.shared[i].encoded);
 }
 
-/* Return the next change after i that may affect a listener. `heard` means that change i had a
- * listener. */
+/* Return the position of the next change after i that may affect a listener. `heard` says whether
+ * change i had a listener. If it had none and is part of a multi-key delete, skip the deleted keys
+ * up to the next listener's range. */
 static size_t next_change(const struct live *l, size_t i, bool heard)
 {
     const struct deletion *d = heard ? NULL : kv_deletion_of(l->kv, (int64_t)i);
@@ -434,8 +437,8 @@ void watches_hold(struct kv *kv, const struct index_deferred *d)
                        &(struct deferring){.kv = kv, .d = d});
 }
 
-/* A watcher whose range contains none of the deleted keys skips the revision instead of scanning
- * it. */
+/* The tombstones of a deferred delete are now all written, so resume the watchers that waited for
+ * them. A watcher whose range contains none of the deleted keys skips that revision. */
 void watches_release(struct kv *kv, struct revision last)
 {
     const struct revision first = {last.main, 0};

@@ -1,7 +1,8 @@
-/* Serves unsynced watchers. Each is a cursor into the revision history, which is in storage up to
- * the last flush and in the write buffer after that. One watcher is served at a time, until its
- * time slice ends, its batch is full or it has caught up. A watcher that needs the disk keeps its
- * turn for one load (db/mvcc/load.h). */
+/* Sends past events to unsynced watchers. Each watcher is a cursor into the revision history: older
+ * revisions are in storage, and those since the last flush are in the write buffer. Watchers take
+ * turns. A turn lasts until the time slice ends, the batch of events is full, or the watcher has
+ * caught up. A watcher that needs data from disk keeps its turn while one background read
+ * (db/mvcc/load.h) completes. */
 #include "core/base/must.h"
 #include "db/mvcc/inner.h"
 #include "db/mvcc/watch.h"
@@ -110,7 +111,7 @@ void unsynced_remove(struct watcher *w)
     struct watches *all = &w->kv->watches;
     if (all->batch.of == w) {
         drop_batch(all);
-        wake(w->kv); /* other watchers may have been waiting for this watcher's load */
+        wake(w->kv); /* other watchers may have been waiting for this watcher's disk read */
     }
     list_remove(&w->turn);
     all->slow_n--;
@@ -163,7 +164,9 @@ struct reading {
     unsigned visited;
     enum { READ_ON, READ_FULL, READ_LATER, READ_LOADING, READ_BAD } state;
     enum rc rc;
-    int64_t compacted; /* for READ_BAD with rc == RC_OK: the first revision after the gap */
+    /* If revisions are missing from the history (READ_BAD with rc == RC_OK), this is the first
+     * revision after the missing ones. */
+    int64_t compacted;
 };
 
 static void fail(struct reading *r, enum rc rc)
@@ -217,7 +220,8 @@ static bool visit_stored(void *arg, struct slice key, struct slice stored)
     struct scanned_row row;
     enum rc rc = row_scan_next(&scan, key, stored, &row);
     if (rc != RC_OK || row.after_gap) {
-        /* Report a gap in imported history to the client as a compaction. */
+        /* A history that was imported from a snapshot may lack some revisions. Tell the client that
+         * they were compacted. */
         r->compacted = rc == RC_OK ? row.rev.main + (row.rev.sub > 0) : 0;
         fail(r, rc);
         return false;
@@ -260,9 +264,9 @@ static void find_in_ring(struct reading *r)
     r->w->at = (struct revision){.main = r->kv->revision + 1};
 }
 
-/* Start loading the previous value that found[i] needs from disk. Remove this change and the later
- * ones from the batch, so that they are found again after the load. `last` is the batch's last
- * revision before these changes were found. */
+/* The event for found[i] needs the key's previous value (prev_kv), which is not in memory. Start
+ * reading it from disk. Remove this change and the later ones from the batch; the next scan finds
+ * them again. `last` is the batch's last revision before found[0] was added. */
 static void load_previous(struct reading *r, size_t i, int64_t last)
 {
     struct watches *all = &r->kv->watches;
@@ -277,8 +281,8 @@ static void load_previous(struct reading *r, size_t i, int64_t last)
     }
     kv_load_cancel(&all->batch.scan);
     all->batch.scan.waited =
-        /* The next scan may block, so that it reaches this change again even if its row was
-         * evicted. */
+        /* Allow the next scan to block on the disk for its first row. It then reaches this change
+         * again even if the row has left the page cache. */
         true;
     kv_load_start(r->kv, &all->batch.previous);
 }
@@ -361,8 +365,8 @@ static bool pause_unless_ready(struct watcher *w)
     return false;
 }
 
-/* Deliver the batch to w, and to other watchers of the same range that are at the same position.
- * That is common after many clients have reconnected. */
+/* Deliver the batch of events to w, and to other watchers of the same range that wait at the same
+ * revision. Such watchers are common after many clients have reconnected. */
 static void give_batch(struct watcher *w)
 {
     struct watches *all = &w->kv->watches;
