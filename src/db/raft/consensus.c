@@ -17,8 +17,8 @@
 #define CONSENSUS_KEPT       10000u
 #define CONSENSUS_KEPT_BYTES (8u << 20)
 
-/* The ID of the fake candidate in on_timeout (rule R8). Member IDs are hashes, so no real member
- * has this ID in practice. */
+/* The ID of the candidate in the fake vote request with which on_timeout starts a new term (rule
+ * R8). Member IDs are hashes, so no real member has this ID in practice. */
 #define NOBODY 1u
 
 static void apply_entries(struct consensus *q);
@@ -47,10 +47,13 @@ struct consensus *consensus_new(const struct consensus_options *opt)
                               opt->election_ms ? opt->election_ms : CONSENSUS_ELECTION_MS);
     raft_set_heartbeat_timeout(&q->raft,
                                opt->heartbeat_ms ? opt->heartbeat_ms : CONSENSUS_HEARTBEAT_MS);
-    raft_set_max_inflight_entries(&q->raft, CONSENSUS_INFLIGHT_MAX); /* rule R10 */
+    /* Rule R10: libraft's default of 32 unacknowledged entries per follower would limit
+     * throughput. */
+    raft_set_max_inflight_entries(&q->raft, CONSENSUS_INFLIGHT_MAX);
     /* Rule R18: if the leader trims its log again while a follower needs a snapshot, libraft
-     * ignores that follower's rejections until this timeout expires. A short timeout is safe,
-     * because a repeated snapshot offer does not restart a running transfer. */
+     * ignores that follower's AppendEntries rejections until this timeout expires. So keep the
+     * timeout short. When it expires, the leader offers the snapshot again, which does not restart
+     * a running transfer. */
     raft_set_install_snapshot_timeout(&q->raft, q->raft.election_timeout);
     q->timeout.fire = on_timeout;
     q->slow_sync.fire = on_slow_sync;
@@ -258,7 +261,8 @@ static void forget_applied(struct consensus *q)
 static void apply_entries(struct consensus *q)
 {
     q->applying = true;
-    if (q->phase == CONSENSUS_RUNNING) /* entries that were applied early may be durable by now */
+    /* Evict the entries that were applied before they were durable, if they are durable by now. */
+    if (q->phase == CONSENSUS_RUNNING)
         forget_applied(q);
     while (!q->failed && !q->halted && (q->unfinished || has_more(q))) {
         uint64_t index = q->applied + 1;
@@ -268,8 +272,8 @@ static void apply_entries(struct consensus *q)
             driver_commit_change(q, index);
         q->unfinished = true;
         bool finished = q->opt.on_apply(q->opt.arg, &entry, e->ctx);
-        /* Let the event loop do other work before the entry continues. During startup there is no
-         * other work, so continue at once. */
+        /* A large entry is applied in several steps. Let the event loop do other work between them.
+         * During startup there is no other work, so continue at once. */
         if (!finished && q->phase == CONSENSUS_RUNNING)
             break;
         if (!finished)
@@ -288,7 +292,7 @@ void driver_apply(struct consensus *q)
 {
     if (q->applying) /* a nested call; the outer apply loop will see the changes */
         return;
-    if (!q->unfinished) /* consensus_flush continues an unfinished entry */
+    if (!q->unfinished) /* if an entry is partly applied, consensus_flush continues it */
         apply_entries(q);
     /* The applied entries may have changed the voters. Update the Raft configuration before any
      * further entry can commit. */
@@ -326,9 +330,9 @@ static void on_timeout(struct timer *t)
     contact_widen_window(q, t->due_ns);
     forget_lost_leader(q);
     end_failed_election(q);
-    /* Rule R8: this timeout makes a sole voter the leader, which must happen in a new term. A fake
-     * vote request for the next term, which cannot be granted, makes libraft adopt and store that
-     * term first. */
+    /* Rule R8: libraft is about to make this sole voter the leader, but would not start a new term.
+     * So first pass it a fake vote request for the next term. libraft refuses the vote, but adopts
+     * and stores that term. */
     if (raft_state(&q->raft) == RAFT_FOLLOWER && driver_sole_voter(q)) {
         struct raft_message m = {
             .type = RAFT_REQUEST_VOTE, .server_id = NOBODY, .server_address = "nobody"};
@@ -351,8 +355,9 @@ static void on_timeout(struct timer *t)
 
 static void core_trim(struct consensus *q, uint64_t index, uint64_t trailing)
 {
-    /* An empty configuration is safe here. libraft uses a snapshot's configuration only if its
-     * index is higher than that of the committed configuration, and the two are equal. */
+    /* The snapshot's configuration can be left empty. libraft would use it only if
+     * configuration_index were higher than the index of the committed configuration, and here the
+     * two are equal. */
     struct raft_event event = {.type = RAFT_SNAPSHOT};
     event.snapshot.metadata.index = index;
     event.snapshot.metadata.configuration_index = q->raft.configuration_committed_index;
@@ -369,9 +374,10 @@ void consensus_trim(struct consensus *q, uint64_t index, uint64_t trailing)
     if (index == 0 || index < t->snapshot.index || index > q->applied ||
         index > q->raft.last_stored)
         return;
-    /* After a takeover from etcd or an installed snapshot, only libraft's snapshot metadata has the
-     * term of the entry just before the log. Keep that metadata, so that a follower whose log ends
-     * at that entry still receives entries instead of a snapshot. */
+    /* After a takeover from etcd or a snapshot installation, the entry just before the log's first
+     * entry exists only as libraft's snapshot metadata. Its term is needed to send entries to a
+     * follower whose log ends there. So do not replace that metadata until there are entries to
+     * trim, or such a follower would need a snapshot. */
     bool keeps_base = t->offset > 0 && t->snapshot.index == t->offset;
     if (index > t->offset + trailing || (index > t->snapshot.index && !keeps_base))
         core_trim(q, index, trailing);

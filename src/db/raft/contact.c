@@ -26,10 +26,10 @@ bool contact_is_answer_due(struct consensus *q)
     return true;
 }
 
-/* Rule R18: libraft throttles a follower that has not responded since the previous timer event,
- * even if that event was only a millisecond ago. Give followers a whole election timeout to
- * respond. The period is counted back from the timer's due time, because this process could not
- * receive responses if it was paused. */
+/* Rule R18: libraft throttles a follower that has not responded since election_timer_start, which
+ * may be only a millisecond ago. Move that time back, so that followers have a whole election
+ * timeout to respond. Count back from the timer's due time, not from now: if this process was
+ * paused, it could not receive responses meanwhile. */
 void contact_widen_window(struct consensus *q, uint64_t due_ns)
 {
     uint64_t due_ms = due_ns / NS_PER_MS;

@@ -17,8 +17,8 @@ void consensus_end_delegation(struct consensus *q)
 {
     q->delegate = NULL;
     read_index_restart(&q->reads);
-    /* Client writes are blocked until the first election is complete. Allow an early election
-     * (election.h), regardless of the configured options. */
+    /* Client writes are blocked until a leader is elected. So allow an election to start before the
+     * usual timeout (election.h), regardless of the configured options. */
     q->opt.no_pre_vote = q->opt.patient = false;
     raft_set_pre_vote(&q->raft, true);
 }

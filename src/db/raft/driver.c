@@ -75,7 +75,9 @@ static void keep_entries(struct consensus *q, const struct raft_update *u, bool 
         marked = marked || e->type == RAFT_BARRIER;
         driver_append(q, (enum wal_entry_kind)e->type, e->term, &body, ctx);
     }
-    if (!submission) /* allocated by libraft for a barrier, or by append_piece in receive.c */
+    /* libraft allocated `batch` for its own no-op entry, or append_piece in receive.c did for
+     * received entries. */
+    if (!submission)
         raft_free(u->entries.batch[0].batch);
     if (marked && q->opt.on_mark)
         q->opt.on_mark(q->opt.arg);
@@ -89,8 +91,8 @@ static void keep_hard_state(struct consensus *q)
         q->wal, (struct wal_hard_state){.term = q->raft.current_term, .vote = q->raft.voted_for});
 }
 
-/* Handle a change of the Raft role. A new leader needs an entry of its own term (a barrier) to
- * learn the commit index (Raft thesis, 6.4) and to change the configuration (rule R9). libraft
+/* Handle a change of the Raft role. A new leader needs a no-op entry ("barrier") of its own term,
+ * to learn the commit index (Raft thesis, 6.4) and to change the configuration (rule R9). libraft
  * appends a barrier only if it has entries that may be uncommitted; otherwise driver_step appends
  * one. A sole voter needs no barrier. */
 static void note_state(struct consensus *q)
@@ -104,7 +106,8 @@ static void note_state(struct consensus *q)
     q->lacks_barrier = !driver_sole_voter(q) && !(e && e->term == q->raft.current_term);
     q->leader_since = last + q->lacks_barrier;
     q->elected_ms = q->raft.now;
-    /* A sole voter can become leader before its term is durable. */
+    /* A sole voter can become leader before its term is durable. It must send nothing until
+     * then. */
     q->muted = !wal_hard_is_durable(q->wal);
 }
 
@@ -112,9 +115,9 @@ static void send(struct consensus *q, struct raft_message *m)
 {
     struct raft_append_entries_result *r = &m->append_entries_result;
     struct raft_request_vote_result *v = &m->request_vote_result;
-    /* Rule R15: libraft rejects a pre-vote with the candidate's term, so substitute this member's
-     * term. Otherwise a candidate with a longer log but an older term would never learn the newer
-     * term, and both members would request pre-votes forever. */
+    /* Rule R15: when libraft rejects a pre-vote, it puts the candidate's term in the response. Send
+     * this member's term instead. Otherwise a candidate with a longer log but an older term would
+     * never learn the newer term, and both members would request pre-votes forever. */
     if (m->type == RAFT_REQUEST_VOTE_RESULT && v->pre_vote && !v->vote_granted &&
         v->term < raft_current_term(&q->raft))
         v->term = raft_current_term(&q->raft);
@@ -126,9 +129,9 @@ static void send(struct consensus *q, struct raft_message *m)
         r->rejected = UINT64_MAX;
         r->last_log_index = 0;
     }
-    /* Rule R1: acknowledge only committed entries until the new term is durable. If a crash lost
-     * the term, an earlier leader could still overwrite this member's entries, so no commit may
-     * depend on them yet. */
+    /* Rule R1: until the new term is durable, acknowledge only entries that are already committed.
+     * If this member crashed and forgot the term, an earlier leader could still overwrite its
+     * uncommitted entries. The new leader must therefore not count them towards a quorum yet. */
     if (m->type == RAFT_APPEND_ENTRIES_RESULT && r->rejected == 0 && !wal_hard_is_durable(q->wal))
         r->last_log_index = min_u64(r->last_log_index, q->raft.commit_index);
     progress_queue(q, m);
@@ -142,7 +145,7 @@ static void carry_out(struct consensus *q, const struct raft_update *u, bool sub
         election_voted(q);
     if (u->flags & RAFT_UPDATE_ENTRIES)
         keep_entries(q, u, submission);
-    must(!(u->flags & RAFT_UPDATE_SNAPSHOT)); /* receive.c never lets libraft install one */
+    must(!(u->flags & RAFT_UPDATE_SNAPSHOT)); /* receive.c handles snapshots without libraft */
     if (u->flags & RAFT_UPDATE_MESSAGES)
         for (unsigned i = 0; i < u->messages.n; i++)
             send(q, &u->messages.batch[i]);

@@ -12,8 +12,8 @@ static bool is_in_pre_vote(const struct consensus *q)
     return q->raft.state == RAFT_CANDIDATE && q->raft.candidate_state.in_pre_vote;
 }
 
-/* Return true if this member could win an election without the vote of member `except`. A sole
- * voter is left to consensus.c, which must first increase its term (rule R8). */
+/* Return true if this member could win an election without the vote of member `except`. Returns
+ * false for a sole voter: consensus.c makes it the leader, after increasing its term (rule R8). */
 static bool can_win_without(const struct consensus *q, uint64_t except)
 {
     uint64_t ids[READ_INDEX_VOTERS_MAX];
@@ -66,8 +66,8 @@ static void on_request(struct timer *t)
         request_pre_votes(q);
 }
 
-/* Early elections require pre-vote. Without it, a candidate would increase its term and depose a
- * healthy leader. */
+/* Start an election without waiting for libraft's randomized timeout. This requires pre-vote:
+ * without it, a candidate would increase its term and could depose a healthy leader. */
 static void begin_early_election(struct consensus *q)
 {
     struct election *e = &q->election;
@@ -80,16 +80,16 @@ static void begin_early_election(struct consensus *q)
     }
     uint64_t until_ns = ms_from_now(q, timeout_ms / 2);
     e->until_ns = until_ns < e->pause_ns ? until_ns : e->pause_ns;
-    /* Send the requests from a timer, because the first message on a new connection must be this
-     * member's history report (db/member/lineage.h). */
+    /* Send the pre-vote requests from a timer, not at once. A new connection must first carry the
+     * message with which members check that they share the same history (db/member/lineage.h). */
     env_after(q->env, &e->request, 0);
 }
 
 /* ---- When an election is needed ---- */
 
-/* Forget the current leader and start an early election. While libraft knows a leader, it rejects
- * every vote request until its own randomized timeout expires, so an election would have to wait
- * for the slowest voter of a quorum. */
+/* Forget the current leader, and start an election at once. While libraft knows a leader, it
+ * rejects every vote request until its own randomized timeout expires. Without this function, an
+ * election would have to wait until that timeout had expired on a quorum of voters. */
 static void replace_leader(struct consensus *q)
 {
     uint64_t leader = q->raft.follower_state.current_leader.id;
@@ -109,7 +109,7 @@ static void on_silence(struct timer *t)
         return;
     if (now < due_ns)
         timer_start(q->env->timers, t, due_ns);
-    /* this process was paused and may have missed heartbeats */
+    /* The timer fired late, so this process was paused and may have missed heartbeats. */
     else if (now > t->due_ns + heartbeat_ns)
         env_after(q->env, t, 2 * heartbeat_ns);
     else

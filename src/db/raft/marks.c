@@ -1,4 +1,5 @@
-/* Queries that let members compare their logs: term marks and the terms of committed entries. */
+/* Queries that let members compare their logs. They use the terms of committed entries, and "term
+ * marks": the random number that each leader puts in the first entry of its term. */
 #include "core/base/rd.h"
 #include "db/raft/driver.h"
 

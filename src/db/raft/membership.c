@@ -18,11 +18,11 @@ static bool is_alone(const struct consensus *q, struct slice encoded)
 
 /* Find the latest configuration, and the last entry that is known to be committed.
  *
- * While this member is the only voter, every entry on its disk is committed. If the log later adds
- * voters, libraft cannot know that after a restart. So treat all entries before that configuration
- * change as committed. A future leader cannot lack them: it needs this member's vote, so its log
- * must be at least as long. Without this step, serializable reads after a restart would miss
- * acknowledged writes that are not yet in the database. */
+ * While this member is the only voter, every entry on its disk is committed. But if a later entry
+ * adds voters, libraft cannot tell after a restart that the earlier entries were committed. So mark
+ * all entries before that configuration change as committed. A future leader cannot lack them: it
+ * needs this member's vote, so its log must be at least as long. Without this step, serializable
+ * reads after a restart would miss acknowledged writes that are not yet in the database. */
 void membership_read(const struct consensus *q, const struct consensus_snapshot *snap,
                      struct membership *out)
 {
@@ -176,9 +176,10 @@ static bool may_change(const struct consensus *q)
            (driver_sole_voter(q) || q->applied_term == raft_current_term(&q->raft));
 }
 
-/* Return true if an unapplied entry may remove a member. A removed member that was never in the
- * Raft configuration exits permanently. A configuration after the removal entry must therefore not
- * add that member, or the cluster would wait forever for its vote. */
+/* Return true if an entry that is not yet applied may remove a member. No server should be added to
+ * the Raft configuration meanwhile, because it may be the one being removed. If it was never in the
+ * configuration, it exits permanently on its removal, and the cluster would wait forever for its
+ * vote. */
 static bool removal_is_under_way(const struct consensus *q)
 {
     for (uint64_t i = q->applied + 1; q->opt.removes && i < entry_cache_next(&q->entry_cache);
@@ -214,7 +215,8 @@ static void replace_all(struct raft_configuration *c, const struct consensus_mem
 void consensus_set_members(struct consensus *q, const struct consensus_member *v, size_t n)
 {
     must(n <= CONFIGURATION_SERVERS_MAX);
-    if (q->delegate) { /* in etcd, the member list is the configuration */
+    /* While etcd's Raft protocol is in use, the member list is itself the Raft configuration. */
+    if (q->delegate) {
         replace_all(&q->raft.configuration, v, n);
         replace_all(&q->raft.configuration_committed, v, n);
     }

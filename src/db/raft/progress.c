@@ -41,7 +41,7 @@ static void forget(struct progress *l)
     l->heartbeat_due = false;
 }
 
-/* Remove and free the progress of a peer that is no longer connected. */
+/* Remove and free the replication state of a peer that is no longer connected. */
 static void discard(struct progress *l)
 {
     struct consensus *q = l->consensus;
@@ -101,8 +101,9 @@ void progress_queue(struct consensus *q, const struct raft_message *m)
         return;
     }
     if (m->type == RAFT_APPEND_ENTRIES && a->n_entries > 0) {
-        /* libraft resends queued entries in place of a heartbeat. The heartbeat must be sent even
-         * if the send window is full. */
+        /* When a heartbeat is due, libraft sends all unacknowledged entries again instead. If these
+         * are still queued, they may be waiting for room in the send window, so request a separate
+         * heartbeat. */
         if (l->append_n > 0 && (a->prev_log_index <= l->appends[0].prev ||
                                 a->prev_log_index <= l->appends[l->append_n - 1].prev))
             l->heartbeat_due = true;
@@ -113,22 +114,23 @@ void progress_queue(struct consensus *q, const struct raft_message *m)
         wake(l);
         return;
     }
-    /* Do not queue a heartbeat after entries that may have to wait. */
+    /* This is a heartbeat, and the entries already queued may have to wait. Set a flag instead of
+     * queuing the heartbeat behind them. */
     if (m->type == RAFT_APPEND_ENTRIES && l->append_n > 0) {
         l->heartbeat_due = true;
         wake(l);
         return;
     }
     if (m->type == RAFT_APPEND_ENTRIES) {
-        /* Entries in flight are not resent. If their acknowledgement is lost, the peer repeats it
-         * only for a heartbeat that names the last of those entries. So `sent` must not move
-         * back. */
+        /* Do not let a heartbeat move `sent` back to before the entries in flight. Those entries
+         * are not resent. If their acknowledgement is lost, the peer repeats it only in response to
+         * a heartbeat whose prev_log_index is the last of them. */
         if (l->term != a->term || a->prev_log_index >= l->sent_index)
             note_sent(l, a->term, a->prev_log_index, a->prev_log_term);
         l->sent_commit = a->leader_commit;
     }
     bool is_vote = m->type == RAFT_REQUEST_VOTE || m->type == RAFT_REQUEST_VOTE_RESULT;
-    /* rule R1 */
+    /* Rule R1: hold back vote messages until this member's term and vote are durable. */
     struct buf *queue = is_vote && !wal_hard_is_durable(q->wal) ? &l->votes : &l->plain;
     size_t begun = frame_begin(queue);
     message_encode(m, queue);
@@ -171,9 +173,9 @@ void progress_confirmed(struct consensus *q, uint64_t from,
     struct progress *l = find_progress(q, from);
     if (!l)
         return;
-    /* libraft probes a follower with all entries since the last trim. Drop them if the follower
-     * needs a snapshot: it would reject them all, and they would take bandwidth from the
-     * snapshot. */
+    /* To find where a follower's log ends, libraft sends it all entries since the log was last
+     * trimmed. If the follower turns out to need a snapshot, drop the entries still queued. It
+     * would reject them all, and they would take bandwidth from the snapshot. */
     if (r->rejected > 0 && r->last_log_index < q->raft.trail.offset)
         l->append_n = 0;
     bool waits = l->append_n > 0;
@@ -303,7 +305,7 @@ static void skip_sent(const struct progress *l, struct append *a)
     if (l->term != a->term || l->sent_index <= a->prev)
         return;
     uint64_t n = l->sent_index - a->prev < a->n ? l->sent_index - a->prev : a->n;
-    /* Entries that were trimmed from the WAL are still sent from memory. */
+    /* Look in the cache first: an entry that was trimmed from the WAL may still be cached. */
     const struct cached_entry *last = entry_cache_at(&l->consensus->entry_cache, a->prev + n);
     if (!last && a->prev + n < wal_first_index(wal))
         return; /* the term of that entry is no longer known */
@@ -393,7 +395,8 @@ void consensus_emit(struct consensus *q, uint64_t to, struct buf *out, size_t ma
 {
     struct progress *l = find_progress(q, to);
     size_t end = out->n + max;
-    if (!l || !l->up || q->failed || q->muted) /* rule R1 */
+    /* muted: the leader's term is not durable yet (rule R1) */
+    if (!l || !l->up || q->failed || q->muted)
         return;
     while (out->n < end && emit_next(l, out, end - out->n))
         continue;

@@ -70,8 +70,8 @@ static bool needs_round(const struct read_index *ri)
     return !list_empty(&ri->queued) && rounds_in_progress(ri) < most;
 }
 
-/* Start a round for the queued reads. The round gets a new number, so that responses to earlier
- * rounds that are still in flight do not count for it. */
+/* Start a round: one leadership confirmation that all queued reads share. The round gets a new
+ * number, so that late responses to earlier rounds do not count for it. */
 static void begin_round(struct read_index *ri, uint64_t leader, uint64_t index)
 {
     if (rounds_in_progress(ri) == 0)
@@ -87,8 +87,8 @@ static void begin_round(struct read_index *ri, uint64_t leader, uint64_t index)
     }
 }
 
-/* Finish the rounds up to `number`. Each of their reads then waits until `index`, or its own read
- * index if that is higher, is applied. */
+/* Leadership is confirmed for all rounds up to `number`. Each read in those rounds now waits until
+ * `index`, or its own read index if that is higher, is applied. */
 static void confirm(struct read_index *ri, uint64_t number, uint64_t index)
 {
     ri->finished = number;
@@ -135,8 +135,8 @@ void read_index_step(struct read_index *ri, uint64_t term, uint64_t committed, u
                      struct read_voters voters)
 {
     must(applied <= committed);
-    /* The rounds in progress began under another leader or in another term, so their responses are
-     * no longer valid. */
+    /* If the unconfirmed reads began under another leader or in another term, the responses for
+     * them are no longer valid, so start them again. */
     if (rounds_in_progress(ri) > 0 && (ri->leader != 0 || ri->term != term))
         read_index_restart(ri);
     count_acks(ri, voters);
@@ -179,7 +179,8 @@ void read_index_answer(struct read_index *ri, uint64_t from, uint64_t number, ui
         ri->acks[at].number = number;
 }
 
-/* The reads keep their order: a lease's expiry must not overtake a renewal that came before it. */
+/* Requeue the reads in their original order. Lease renewals and expiries wait here too, and an
+ * expiry must not overtake an earlier renewal. */
 void read_index_restart(struct read_index *ri)
 {
     ri->finished = ri->number;

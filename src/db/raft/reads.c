@@ -8,9 +8,10 @@
 #define ASK_AGAIN_MS 500u
 
 /* Return the highest index whose write may have been acknowledged to a client. Normally that is the
- * commit index, because another member, even a learner, may have applied the entry already. A
- * single-member cluster acknowledges a write only after applying it. Once it has applied the
- * entries of earlier leaders, its reads need not wait for an entry that is still being applied. */
+ * commit index, because another member, even a learner, may have applied the entry already. In a
+ * single-member cluster it is the applied index, once the entries of earlier leaders are applied:
+ * the only member acknowledges a write after applying it. Reads then need not wait for an entry
+ * that is still being applied. */
 static uint64_t acknowledged(const struct consensus *q)
 {
     const struct raft *r = &q->raft;
@@ -74,8 +75,8 @@ void consensus_read_cancel(struct read_waiter *w)
     list_remove(&w->link); /* works for any of the lists in struct read_index */
 }
 
-/* Send a ReadIndex request or read heartbeat, and start the timer that repeats it until it is
- * answered. */
+/* Send a ReadIndex request (from a follower) or a request to confirm leadership (from the leader).
+ * Start the timer that repeats the request until it is answered. */
 static void send_read_request(struct consensus *q, uint64_t to, enum message_kind kind,
                               struct message_pair pair)
 {
@@ -111,7 +112,8 @@ static void ask_leader(void *arg, uint64_t leader, uint64_t number)
 
 void reads_init(struct consensus *q)
 {
-    /* Start at a random round number, so that responses from before a restart do not count. */
+    /* Start numbering requests at random, so that responses to requests from before a restart do
+     * not match. */
     uint64_t number = rng_u64(q->env->rng) >> 1;
     read_index_init(&q->reads, q->opt.member_id, number, q, ask_voters);
     q->reads.ask_leader = ask_leader;

@@ -1,5 +1,6 @@
 /* Validates messages from other members and passes them to libraft. libraft trusts its input, so
- * this file enforces the rules R5, R6, R7, R12 to R14, and R16. */
+ * this file enforces the rules R5, R6, R7, R12 to R14, and R16 of
+ * docs/internals/architecture.md. */
 #include "core/base/must.h"
 #include "db/raft/contact.h"
 #include "db/raft/progress.h"
@@ -34,10 +35,10 @@ static enum rc check_entries(const struct consensus *q, const struct raft_messag
     return RC_OK;
 }
 
-/* Rule R5: return true if the message agrees with the entries committed on this member. A leader of
- * the current or a later term has every committed entry, unless a member has lost data. libraft
- * cannot check the entries that skip_committed removes, and would terminate the process on any
- * other mismatch. */
+/* Rule R5: return true if the message agrees with the entries committed on this member. It always
+ * does, unless a member has lost data, because a current leader has every committed entry. This
+ * check cannot be left to libraft: it never sees the entries that skip_committed removes, and it
+ * terminates the process if it does find a mismatch. */
 static bool agrees_with_committed(const struct consensus *q, const struct raft_append_entries *a)
 {
     uint64_t committed = raft_commit_index(&q->raft);
@@ -63,8 +64,9 @@ static void skip_committed(const struct consensus *q, struct raft_append_entries
     a->prev_log_term = wal_term(q->wal, committed);
 }
 
-/* Remove entries that are already in the log from the message. libraft returns only the new entries
- * in its update, so the `batch` allocation of a known first entry would leak. */
+/* Remove from the message the entries that this member's log already has. Otherwise memory would
+ * leak: append_piece attaches an allocation (`batch`) to the first entry, and libraft hands back
+ * only the new entries for freeing. */
 static void skip_known(const struct consensus *q, struct raft_append_entries *a)
 {
     while (a->n_entries > 0 && a->prev_log_index + 1 < wal_next_index(q->wal) &&
@@ -76,10 +78,10 @@ static void skip_known(const struct consensus *q, struct raft_append_entries *a)
     }
 }
 
-/* Rule R14: when a new configuration change arrives, mark the previous one as committed. A leader
- * starts a change only after the previous one is committed (rule R9), but libraft does not use that
- * fact. It would undo both changes if the newer one were rolled back before this member has applied
- * the older one. */
+/* Rule R14: when a new configuration change arrives, mark the previous one as committed. This is
+ * safe, because a leader starts a change only after the previous one is committed (rule R9).
+ * Otherwise, if the newer change were rolled back before this member had applied the older one,
+ * libraft would undo both. */
 static void keep_last_change(struct consensus *q, const struct raft_append_entries *a)
 {
     uint64_t last = q->raft.configuration_uncommitted_index;
@@ -89,8 +91,8 @@ static void keep_last_change(struct consensus *q, const struct raft_append_entri
         driver_commit_change(q, last);
 }
 
-/* Pass one AppendEntries message to libraft. The first entry needs a `batch` allocation, which
- * either libraft or keep_entries frees. */
+/* Pass one AppendEntries message to libraft. libraft expects the first entry's `batch` field to be
+ * a heap allocation, so allocate a dummy. Either libraft or keep_entries frees it. */
 static void append_piece(struct consensus *q, struct raft_message *m, enum answer answer)
 {
     struct raft_append_entries *a = &m->append_entries;
@@ -170,10 +172,10 @@ static enum rc receive_append(struct consensus *q, struct raft_message *m, bool 
 /* ---- Votes ---- */
 
 /* Rule R13: if this member's log lists the candidate as the only voter, treat the candidate's log
- * as up to date. That candidate has every committed entry, even if its log is shorter. The case
- * arises when this member was the leader and never replicated the entry that removed it. Without
- * its vote, no leader could be elected, because libraft's removed servers do not campaign (unlike
- * in the Raft thesis, 4.2.2). */
+ * as up to date. That candidate has every committed entry, even if its log is shorter. This happens
+ * if this member was the leader, logged its own removal, and never replicated that entry. The
+ * candidate then still needs this member's vote. This member cannot become leader instead, because
+ * in libraft removed servers do not campaign (unlike in the Raft thesis, 4.2.2). */
 static void forgive_short_log(const struct consensus *q, struct raft_request_vote *v)
 {
     uint64_t last = wal_next_index(q->wal) - 1;
@@ -185,7 +187,7 @@ static void forgive_short_log(const struct consensus *q, struct raft_request_vot
 
 /* Rule R13: a member votes even if its own log says that it is not a voter (Raft thesis, 4.1). It
  * may lack the entry that promoted it, while a candidate that has the entry needs its vote. libraft
- * would refuse, so it temporarily gets a configuration in which this member is a voter. */
+ * would refuse to vote, so temporarily give it a configuration in which this member is a voter. */
 static void vote(struct consensus *q, struct raft_message *m)
 {
     struct raft_configuration own = q->raft.configuration;
@@ -209,9 +211,10 @@ static void vote(struct consensus *q, struct raft_message *m)
 
 /* ---- AppendEntries responses ---- */
 
-/* libraft assumes that a follower is still installing a snapshot until it has the leader's newest
- * snapshot index, which may have advanced during the transfer. So probe the follower at its last
- * entry. If the logs match there, libraft resumes replication from that entry. */
+/* libraft assumes that a follower is still installing a snapshot until the follower reaches the
+ * leader's newest snapshot index. That index may have advanced during the transfer. So send an
+ * empty AppendEntries message positioned at the follower's last entry. If the logs match there,
+ * libraft resumes replication from that entry. */
 static void meet_follower(struct consensus *q, uint64_t id,
                           const struct raft_append_entries_result *r)
 {
@@ -248,9 +251,10 @@ static void receive_answer(struct consensus *q, uint64_t from,
 
 /* ---- Leadership transfer ---- */
 
-/* A candidate's vote request names its last durable entry, and any voter with later entries rejects
- * the request. So the election waits until the whole log is durable. If the leader has changed in
- * the meantime, libraft ignores the TimeoutNow message. */
+/* Start the election for a leadership transfer (TimeoutNow), but only once this member's whole log
+ * is durable. A vote request names the candidate's last durable entry, so voters with later entries
+ * would reject an earlier request. If the leader has changed in the meantime, libraft ignores the
+ * TimeoutNow message. */
 void driver_take_lead(struct consensus *q)
 {
     struct raft_message m = q->invitation;
@@ -272,7 +276,7 @@ static enum rc receive_core(struct consensus *q, struct raft_message *m, bool an
         return receive_append(q, m, answered, err);
     case RAFT_INSTALL_SNAPSHOT:
         if (m->install_snapshot.term < raft_current_term(&q->raft))
-            return RC_OK; /* rule R7 */
+            return RC_OK; /* rule R7: ignore a stale leader's snapshot */
         rc = check_leader(q, m, m->install_snapshot.term, err);
         if (rc != RC_OK)
             return rc;

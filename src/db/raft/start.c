@@ -54,10 +54,10 @@ static bool lacks_past(const struct consensus *q)
     return wal_first_index(q->wal) == 1 && wal_next_index(q->wal) > 1 && wal_term(q->wal, 1) != 1;
 }
 
-/* On a restored database, make sure that the log has an entry 2. A joining member needs the
- * restored data, so the leader must send it a snapshot instead of the log. libraft is therefore
- * started with a snapshot and without entry 1. It cannot offer a snapshot that ends at entry 1, so
- * a second entry is needed. */
+/* If the database was restored from a snapshot, make sure that the log has at least two entries.
+ * The restored data is not in the log, so a joining member must get a snapshot. To force that,
+ * libraft is started as if entry 1 had been trimmed. libraft cannot offer a snapshot that ends at
+ * entry 1, so entry 2 must exist. */
 static enum rc add_second(struct consensus *q, uint64_t term)
 {
     struct buf nothing = {0};
@@ -67,8 +67,8 @@ static enum rc add_second(struct consensus *q, uint64_t term)
     return wal_sync(q->wal);
 }
 
-/* Raise the current term to at least `term`. The first two entries keep term 2, so that they match
- * those of members that were restored by an earlier release. */
+/* Raise the current term to at least `term` after a restore. The log's first two entries are not
+ * rewritten: they must have term 2, to match those of members that an earlier release restored. */
 static enum rc raise_term(struct consensus *q, uint64_t term, struct wal_hard_state *hard)
 {
     if (term <= hard->term)
@@ -164,8 +164,9 @@ static enum rc check_log(const struct wal *wal, const struct wal_recovered *foun
                        "entries are missing; put the matching database back (moat/db under "
                        "--data-dir), or restore a snapshot into an empty data directory",
                        (unsigned long long)found->first_index, (unsigned long long)snap->index);
-    /* Compare the terms too: if a lost WAL batch had overwritten older entries, those entries
-     * reappear, and the WAL only seems long enough. */
+    /* Compare the terms too. If a lost write to the WAL had replaced entries from an earlier term,
+     * those old entries reappear. The WAL then reaches the database's index, but with the wrong
+     * entries. */
     if (!found->created && (found->next_index <= snap->index ||
                             (snap->index > 0 && wal_term(wal, snap->index) < snap->term)))
         return err_set(
@@ -186,9 +187,10 @@ static enum rc check_log(const struct wal *wal, const struct wal_recovered *foun
     return RC_OK;
 }
 
-/* Reject a restored database next to an old WAL. A restored database starts a new log, and records
- * an applied index before it serves clients (consensus.h). So a WAL that already contains commands
- * belongs to the data from before the restore, and applying it would undo the restore. */
+/* Refuse to start if the database was restored from a snapshot but the old WAL was left in place. A
+ * restored database starts a new log, and counts as restored only until it records an applied
+ * index, before it serves clients (consensus.h). So any commands in the WAL are from before the
+ * restore, and applying them would undo it. */
 static enum rc check_restored(const struct consensus *q, const struct wal_recovered *found,
                               const struct consensus_snapshot *snap, struct err *err)
 {
@@ -216,9 +218,9 @@ static enum rc check_beginning(const struct consensus *q, const struct consensus
         "back (moat/db under --data-dir), or restore a snapshot into an empty data directory");
 }
 
-/* Check all loaded entries before libraft starts. If libraft cannot decode a configuration, it
- * frees the entries' memory, which start_core and the entry cache own. Also, an entry can no longer
- * be rejected once it is being applied. */
+/* Check that all loaded entries can be decoded before libraft starts. If libraft cannot decode a
+ * configuration, it frees memory that start_core and the entry cache still own. Other entries must
+ * be checked now because they cannot be rejected once they are being applied. */
 static enum rc check_entries(const struct consensus *q, struct err *err)
 {
     struct err why = {0};
@@ -239,9 +241,9 @@ static void forget_cached(struct consensus *q)
 }
 
 /* Adapt the WAL to a snapshot that was installed from the leader. If the WAL contains the
- * snapshot's last entry, it is kept. If it ends earlier or has another term there, it is reset. If
- * it begins later, it holds acknowledged entries, so it is left unchanged and check_log rejects
- * it. */
+ * snapshot's last entry, keep the WAL. If the WAL ends earlier or has another term at that index,
+ * reset it. If there is a gap between the snapshot and the WAL, leave the WAL unchanged, because it
+ * holds acknowledged entries; check_log then reports the error. */
 static enum rc take_installed(struct consensus *q, struct wal_recovered *found,
                               const struct consensus_snapshot *snap, struct err *err)
 {
@@ -251,7 +253,9 @@ static enum rc take_installed(struct consensus *q, struct wal_recovered *found,
     if (snap->index < found->next_index && wal_term(q->wal, snap->index) == snap->term)
         return RC_OK;
     uint64_t term = max_u64(snap->term, snap->term_min);
-    if (found->hard.term < term) { /* the member misses new terms while it repairs its database */
+    /* The stored term may be outdated, because a member misses new terms while it repairs its
+     * database. */
+    if (found->hard.term < term) {
         found->hard = (struct wal_hard_state){.term = term};
         wal_set_hard_state(q->wal, found->hard);
         rc = wal_sync(q->wal);

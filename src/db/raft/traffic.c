@@ -2,8 +2,9 @@
 
 #include "db/raft/driver.h"
 
-#define ROOT_STEPS 96 /* iterations of Heron's square root method; enough for values up to 2^128   \
-                       */
+#define ROOT_STEPS                                                                                 \
+    96 /* iterations of Heron's square root method; enough for values up to 2^128                  \
+        */
 
 const struct traffic *consensus_traffic(const struct consensus *q)
 {
@@ -52,7 +53,9 @@ void traffic_sent(struct traffic *t, uint64_t to, uint64_t index, size_t bytes, 
     struct traffic_follower *f = addressee(t, to, now_ns);
     count(&t->sent, bytes, now_ns);
     f->sent++;
-    if (f->timed_index == 0 || index <= f->timed_index) { /* or the timed entry is being resent */
+    /* Measure the latency of one message at a time. Start a measurement if none is running, or if
+     * the measured entry is being resent. */
+    if (f->timed_index == 0 || index <= f->timed_index) {
         f->timed_index = index;
         f->timed_ns = now_ns;
     }
