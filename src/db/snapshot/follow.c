@@ -26,8 +26,8 @@ static enum rc commit(struct follow *f, struct err *err)
     return RC_OK;
 }
 
-/* Add or delete the row META_FOLLOWING. While that row exists, a server refuses to start on the
- * database. */
+/* Add or delete the row META_FOLLOWING, which marks the import as incomplete. While that row
+ * exists, a server refuses to start on the database. */
 static void add_mark(struct follow *f, enum storage_change change)
 {
     kv_flush_add(&f->batch, (struct storage_op){.table = TABLE_META,
@@ -156,8 +156,9 @@ static bool note_key(void *arg, struct slice key, struct slice value)
     return true;
 }
 
-/* No RPC reports a lease's owner, so the owner is taken from the snapshot. A lease with the same ID
- * but another TTL was granted after the snapshot, perhaps to another user. */
+/* Encode a lease that the source server has reported. No RPC reports which user granted a lease, so
+ * copy the owner from the imported snapshot. Do that only if the TTL matches too: otherwise the ID
+ * was granted again after the snapshot, perhaps to another user. */
 static enum rc encode_lease(const struct follow *f, struct slice key, struct pb_lease lease,
                             struct buf *out)
 {

@@ -30,7 +30,7 @@ struct import {
     int64_t swept;
     uint64_t term;
     bool has_limits;
-    bool compacts; /* only the key rows in `live` are imported */
+    bool compacts; /* skip old revisions: import only the key rows in `live` */
     struct map live;
     struct v2_loader v2; /* validates the v2 rows as a server start would */
 };
@@ -119,9 +119,9 @@ static bool import_lease(void *arg, struct slice key, struct slice value)
      * with indexes of the new log. */
     AUTO(buf_fini) struct buf row = {0};
     lease.granted = 0;
-    /* Keep the lease's owner only if the snapshot has limits, which raise the feature level.
-     * Otherwise a member with an older release could drop the owner, and disagree with the other
-     * members. */
+    /* Keep the lease's owner only if the snapshot has per-user limits, because only then are older
+     * releases locked out (import_limits). A member with an older release could drop the owner, and
+     * then disagree with the other members. */
     if (!im->has_limits)
         lease.owner = (struct slice){0};
     wire_encode(&wire_lease, &lease, &row);
@@ -158,10 +158,10 @@ static bool import_user(void *arg, struct slice key, struct slice value)
     return import_named(im, TABLE_AUTH_USER, key, value, user.name);
 }
 
-/* Remove the role's permissions that have an empty key. etcd 3.4 stores such a permission, but
- * sorts the empty key last, so the permission allows nothing. moat sorts it first, and would allow
- * every key below range_end. moat's permission check cannot change, because members of all releases
- * must authorize entries in the same way. */
+/* Remove the role's permissions that have an empty key. etcd 3.4 can store such a permission, but
+ * it allows nothing there, because etcd sorts the empty key last. moat sorts the empty key first,
+ * so the permission would allow every key below range_end. This cannot be fixed in moat's
+ * permission check, because members of all releases must authorize entries in the same way. */
 static struct slice without_empty_keys(struct import *im, struct pb_role role, struct slice value)
 {
     AUTO(buf_fini) struct buf row = {0};
@@ -239,9 +239,9 @@ static bool import_v2(void *arg, struct slice key, struct slice value)
     return add(im, TABLE_V2, key, value);
 }
 
-/* Import the limits document, and set feature level 4, so that an older release refuses the
- * database instead of ignoring the limits. The level_mark is zero, because no log entry raised the
- * level. */
+/* Import the per-user limits. Also set the cluster's feature level (db/state/level.h) to 4, so that
+ * an older release refuses the database instead of ignoring the limits. The level_mark, which
+ * identifies the log entry that raised the level, is zero because there is no such entry. */
 static bool import_limits(void *arg, struct slice key, struct slice value)
 {
     struct import *im = arg;
@@ -304,13 +304,15 @@ static enum rc import_bucket(struct import *im, size_t which)
                                  im->bucket, rc_text(rc));
 }
 
-/* Write the state machine's own records, with applied index 0, so that a server begins a log. */
+/* Write the metadata rows, such as the current and the compacted revision. The applied index is 0,
+ * so that the server starts a new Raft log. */
 static bool import_marks(struct import *im)
 {
     struct import_result *r = &im->result;
     if (r->revision < 1)
         r->revision = 1;
-    /* The newest revisions were deletions, and a compaction removed their rows. */
+    /* If the newest revisions were deletions, a compaction may have removed their rows. The current
+     * revision is still at least the compacted one. */
     if (r->revision < r->compacted)
         r->revision = r->compacted;
     if (im->opt->bump_revision > 0) {
@@ -357,8 +359,8 @@ enum rc snapshot_import(const struct bbolt *file, const struct import_options *o
     im->err = err;
     im->result.compacted = im->swept = -1;
     im->v2.store = v2_store_new(env->rng);
-    /* --bump-revision compacts the history, so do not import the history. It could exceed the quota
-     * before the server has deleted it. */
+    /* --bump-revision marks all old revisions as compacted, so do not import them. They could
+     * exceed the quota before the server has deleted them. */
     im->compacts = opt->bump_revision > 0 && !opt->keys.each;
     if (im->compacts)
         map_init(&im->live, env->rng);

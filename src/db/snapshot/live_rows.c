@@ -23,7 +23,8 @@ bool live_rows_add(void *live, struct slice revision, struct slice value)
         return false;
     uint64_t hash = map_hash(live, pair.key);
     struct live_row *row = find(live, pair.key, hash);
-    /* A row without a key only marks a revision; etcdutl --bump-revision writes one. */
+    /* A tombstone removes its key from the set. Rows with an empty key are not added: etcdutl
+     * --bump-revision writes such a row only to record a revision. */
     if (revision.n != REVISION_KEY_LEN || pair.key.n == 0) {
         if (row)
             map_remove(live, &row->node);

@@ -51,8 +51,8 @@ static void scan(struct walk *w, enum table table,
     w->rc = w->rc == RC_OK ? rc : w->rc;
 }
 
-/* Read a row of TABLE_META. A read error fails the walk: treating it as a missing row could disable
- * authentication in the snapshot. */
+/* Read a row of TABLE_META. A read error aborts the snapshot. If it were treated as a missing row,
+ * the snapshot could have authentication disabled. */
 static enum rc meta(struct walk *w, const char *key, struct slice *value)
 {
     enum rc rc = w->src->storage->ops->view_get(w->src->view, TABLE_META, slice_str(key), value);
@@ -150,7 +150,7 @@ struct listing {
 static bool note_member(void *arg, struct slice key, struct slice stored)
 {
     struct listing *l = arg;
-    if (key.n != sizeof(uint64_t)) /* a removed member has a longer key */
+    if (key.n != sizeof(uint64_t)) /* skip removed members: their row key has a suffix */
         return true;
     if (l->n == MEMBERS_MAX)
         l->w->rc = RC_LIMIT;
@@ -161,8 +161,8 @@ static bool note_member(void *arg, struct slice key, struct slice stored)
     return l->w->rc == RC_OK;
 }
 
-/* List the stored members, sorted by ID. Unless etcd_minor is set, also add this member if it is
- * missing, and set its name and client URLs. */
+/* List the stored members, sorted by ID. For an ordinary snapshot (etcd_minor == 0), also add this
+ * member if it is missing, and set its name and client URLs. */
 static void list_members(struct walk *w, struct listing *l)
 {
     const struct snapshot_member *own = &w->src->member;
@@ -175,7 +175,7 @@ static void list_members(struct walk *w, struct listing *l)
         return;
     while (at < l->n && l->v[at].id < own->id)
         at++;
-    /* Not stored yet, so use the configured peer URLs. */
+    /* This member has no stored row yet, so add it with its configured peer URLs. */
     if (at == l->n || l->v[at].id != own->id) {
         memmove(&l->v[at + 1], &l->v[at], (l->n - at) * sizeof(*l->v));
         l->n++;
@@ -321,8 +321,9 @@ static void put_former_members(struct walk *w)
     buf_fini(&ids);
 }
 
-/* An ordinary snapshot omits the cluster version, so that an older etcd does not reject the
- * snapshot as a downgrade. The server that starts on the snapshot sets the version again. */
+/* Write the cluster version only if the database is meant for a specific etcd version. An ordinary
+ * snapshot omits it, so that an older etcd does not reject the snapshot as a downgrade. The server
+ * that starts on the snapshot sets the version again. */
 static void put_cluster(struct walk *w)
 {
     if (w->src->etcd_minor)
@@ -393,8 +394,8 @@ static bool note_row(void *any, struct slice key, struct slice value)
     return false;
 }
 
-/* If there are no limits, omit the bucket, so that the file and its hash are the same as in
- * etcd. */
+/* Write moat's own bucket for per-user limits. If there are none, omit the bucket, so that the file
+ * and its hash are the same as in etcd. */
 static void put_limits(struct walk *w)
 {
     struct slice row;
@@ -405,8 +406,8 @@ static void put_limits(struct walk *w)
     w->sink->end(w->sink->arg);
 }
 
-/* This bucket's name sorts last. If there is no v2 data, omit the bucket, so that the file and its
- * hash are the same as in etcd. */
+/* Write moat's own bucket for v2 data, whose name sorts after all other buckets. If there is no v2
+ * data, omit the bucket, so that the file and its hash are the same as in etcd. */
 static void put_v2(struct walk *w)
 {
     bool any = false;

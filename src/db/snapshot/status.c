@@ -21,8 +21,8 @@ static bool parse(struct slice key, struct slice value, struct revision *rev, bo
            codec_key_value_parse(value, pair) == RC_OK;
 }
 
-/* Add the row to the index; `last` is the revision before it. A tombstone whose put was compacted
- * is ignored. */
+/* Add the row to the index. *last is the revision of the previous row. A tombstone whose put was
+ * compacted is ignored. */
 static enum rc note_row(struct index *x, struct slice key, struct slice value,
                         struct revision *last)
 {
@@ -114,7 +114,8 @@ struct hash_kv {
     struct index *index;
     struct row_hash rows;
     struct revision last;
-    const int64_t *assumed; /* the compaction revision to assume, or NULL for the file's own */
+    /* If not NULL, compute the hash as if the file had been compacted at this revision. */
+    const int64_t *assumed;
     enum rc rc;
 };
 
@@ -140,7 +141,7 @@ static bool hash_row(void *arg, struct slice key, struct slice value)
     struct pb_key_value pair;
     if (!parse(key, value, &rev, &tombstone, &pair) || rev.main > h->rows.revision)
         return false;
-    /* The assumed compaction would have removed this row. */
+    /* Skip the row if a compaction at revision *h->assumed would have removed it. */
     if (h->assumed && rev.main <= *h->assumed && !is_visible_at(h, pair.key, rev, *h->assumed))
         return true;
     bool kept = row_hash_needs_kept(&h->rows, rev.main) && !tombstone &&

@@ -7,8 +7,9 @@
 
 #include <stdlib.h>
 
-/* The file is described by a sequence of parts. All rows are copied into memory, except those of
- * the bucket "key": PART_KEYS stands for them, and they are read from the database later. */
+/* The snapshot's contents are first recorded in memory as a sequence of parts. The rows of the
+ * bucket "key" are not copied. PART_KEYS is a placeholder for them, and they are read from the
+ * database when they are needed. */
 enum part { PART_BUCKET, PART_ROW, PART_KEYS, PART_END };
 
 struct part_head {
@@ -18,7 +19,7 @@ struct part_head {
 };
 
 struct snapshot_stream {
-    struct snapshot_source src; /* src.view is open only during a step */
+    struct snapshot_source src; /* src.view is open only during snapshot_stream_step */
     /* Each part is a struct part_head, followed by its key and value. Empty before the first
      * step. */
     struct buf parts;
@@ -30,15 +31,15 @@ struct snapshot_stream {
 
     struct buf *out;
 
-    /* The position of the current pass. The first pass computes the file's size; the second writes
-     * it. */
+    /* The file is generated twice: first only to compute its size, then to write it. These fields
+     * track the progress. */
     struct bbolt_writer *writer;
     size_t at; /* offset in `parts` */
     struct row_scan keys;
     struct bbolt_shape shape;
     bool counted;
 
-    /* The state of the current step. */
+    /* The state of the current call of snapshot_stream_step. */
     size_t rows;
     bool full;
     enum rc rc;
@@ -200,8 +201,8 @@ static void put(struct snapshot_stream *s, struct slice key, struct slice value)
     s->full = s->counted ? s->out->n >= SNAPSHOT_PIECE_BYTES : s->rows >= SNAPSHOT_COUNT_ROWS;
 }
 
-/* Only the writing pass verifies a row. The counting pass needs only its revision and its
- * length. */
+/* Process one row of the bucket "key". The row is verified only when the file is written. Computing
+ * the file's size beforehand needs only the row's revision and length. */
 static bool put_key(void *arg, struct slice key, struct slice stored)
 {
     struct snapshot_stream *s = arg;
@@ -218,7 +219,8 @@ static bool put_key(void *arg, struct slice key, struct slice stored)
     return !s->full;
 }
 
-/* Continue with the rows of the bucket "key". Returns false if the step is full before the end. */
+/* Continue with the rows of the bucket "key". Returns false if this step's limit is reached before
+ * the last row. */
 static bool put_keys(struct snapshot_stream *s)
 {
     uint8_t from[REVISION_TOMBSTONE_LEN];
@@ -250,7 +252,8 @@ static void put_parts(struct snapshot_stream *s)
         s->rc = bbolt_writer_rc(s->writer);
 }
 
-/* End the current pass. After the counting pass, start the writing pass. */
+/* End a pass over the data. If it was the first pass, which only computes the file's size, start
+ * the second, which writes the file. */
 static void finish(struct snapshot_stream *s)
 {
     s->rc = bbolt_writer_finish(s->writer, &s->shape);
