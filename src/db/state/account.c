@@ -29,7 +29,7 @@ static struct account *account_of(struct state *s, struct auth_record *u)
     return a;
 }
 
-/* Return the user's record with an up-to-date account, or NULL. */
+/* Return the user's record with its cached limits refreshed, or NULL if there is no such user. */
 static struct auth_record *find(struct state *s, struct slice user)
 {
     struct auth_record *u = auth_table_find_again(&s->auth->users, user);
@@ -103,8 +103,9 @@ static bool ends_after(const struct key_range *r, struct slice key)
     return r->to.n == 0 || slice_cmp(r->to, key) > 0;
 }
 
-/* Set `alone` for each account whose key ranges overlap no other account's ranges. The writes of
- * such a user raise only that user's own bound. The ranges of a single user never overlap. */
+/* Among the users with a space limit, set `alone` for each one whose writable key ranges overlap
+ * nobody else's. Writes by such a user cannot increase the others' usage, so they are added only to
+ * that user's own usage estimate. The ranges of a single user never overlap each other. */
 static void find_those_alone(struct state *s)
 {
     AUTO(buf_fini) struct buf claims = {0};
@@ -130,9 +131,11 @@ static void find_those_alone(struct state *s)
     }
 }
 
-/* Measure the user's exact usage and make it the new bound. find_those_alone visits every user, so
- * to amortize its cost it runs only after one measurement per user has been made since the last
- * change of a user, a role or the limits document. */
+/* Replace the upper estimate of the user's usage (account.bound) with an exact measurement.
+ *
+ * Also call find_those_alone, once after each change of a user, a role or the limits. That function
+ * visits every user, so to amortize its cost, wait until there have been as many measurements as
+ * there are users. */
 static void reweigh(struct state *s, struct auth_record *u)
 {
     struct limits *l = &s->limits;
@@ -175,12 +178,13 @@ struct write {
 struct change {
     struct state *s;
     struct range_set deleted;
-    struct space added; /* upper bound of the growth of any set of keys */
+    struct space added; /* total growth, without subtracting what shrinks or is deleted */
     int64_t bytes;      /* net growth */
     int64_t keys;
     /* Net growth in bytes, ignoring the encoded size of revision numbers. Replacing a value with
      * one of the same length must be allowed, even if the new revision needs another byte. The
-     * lease ID does count; otherwise a user could repeatedly trade its bytes for a longer value. */
+     * lease ID does count. Otherwise a user could grow a value without limit, by repeatedly
+     * attaching a lease and then replacing the lease with value bytes. */
     int64_t data_bytes;
 };
 
@@ -236,8 +240,9 @@ static struct change measure(struct state *s, const struct write *w)
     return c;
 }
 
-/* Return an upper bound of a write's growth. The quota cost of a put covers its key, its value, and
- * an overhead that is larger than the rest of the encoded pair. */
+/* Return an upper bound of the bytes and keys that a write adds. `cost` is what the write is
+ * charged against the quota. For each put, that is the key, the value, and an overhead that exceeds
+ * the rest of the encoded pair. `single` means that the write is a single put. */
 static struct space most_growth(size_t cost, bool single)
 {
     return (struct space){cost, single ? 1 : cost / STATE_QUOTA_OVERHEAD};
@@ -248,8 +253,9 @@ static bool exceeds(struct state *s, struct auth_record *u, const struct change 
 {
     struct account *a = &u->account;
     if (c->data_bytes <= 0 && c->keys <= 0) {
-        /* Refresh the bound now and then for a user who only overwrites keys. With a loose bound,
-         * each of that user's writes would need to be measured. */
+        /* This write adds no data, so it is allowed. Still measure the user's exact usage now and
+         * then. If the estimate stayed too high, every write by a user who only overwrites keys
+         * would need this slower check. */
         if (!a->weighed || ++a->rewrites % REWRITES_PER_WEIGHING == 0)
             reweigh(s, u);
         return false;

@@ -239,9 +239,10 @@ static enum etcd_error status(struct applying *p, const void *request)
     return ETCD_OK;
 }
 
-/* Apply a login. The password was checked before the entry was proposed, and the proposer compares
- * auth revisions to see whether that check is still valid (server/v3/auth.c). From feature level 4
- * on, the entry has only the token's digest, and the proposer adds the token to the response. */
+/* Apply a login. The member that proposed the entry has already checked the password. That member
+ * also compares auth revisions, to see whether the check is still valid (server/v3/auth.c). From
+ * feature level 4 on (db/state/level.h), the entry has only the token's digest, and the proposing
+ * member adds the token itself to the response. */
 static enum etcd_error authenticate(struct applying *p, const void *request)
 {
     const struct pb_internal_authenticate_request *r = request;
@@ -256,8 +257,9 @@ static enum etcd_error authenticate(struct applying *p, const void *request)
     if (p->a->tokens && r->simple_token.n > 0) {
         struct simple_token made = {.index = state_applied(p->s), .user = r->name};
         bool has_letters = simple_token_digest(r->simple_token, made.digest);
-        /* Since etcd 3.5.3, a token contains the index of the preceding entry instead of its own.
-         * In an etcd 3.5 cluster, register the token under both indexes. */
+        /* A simple token contains a Raft index. Since etcd 3.5.3 that is the index before the login
+         * entry, and in earlier versions the entry's own. While running in an etcd 3.5 cluster,
+         * register the token under both indexes. */
         if (p->s->etcd_version == 5)
             simple_tokens_add(p->a->tokens, &made);
         if (p->s->etcd_version >= 5)
@@ -465,9 +467,8 @@ enum etcd_error auth_check_permission(const struct pb_permission *perm)
     return perm->key.n > 0 && ordered ? ETCD_OK : ETCD_INVALID_AUTH_MGMT;
 }
 
-/* As in etcd, an existing permission is replaced only if it has the same range and is the first
- * permission with that key. Otherwise the new permission is inserted after all those with that
- * key. */
+/* As in etcd, look only at the first existing permission with the same key, and replace it if
+ * range_end matches too. Otherwise insert the new permission after all those with that key. */
 static enum etcd_error role_grant_permission(struct applying *p, const void *request)
 {
     const struct pb_auth_role_grant_permission_request *r = request;

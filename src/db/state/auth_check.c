@@ -1,12 +1,14 @@
 /* Checks permissions (etcd's server/auth/range_perm_cache.go and server/etcdserver/apply/auth.go).
  *
- * A user's permissions are merged at the first check after a change. */
+ * The permissions of a user's roles are merged into cached key ranges, at the first check after a
+ * change. */
 #include "core/base/must.h"
 #include "db/mvcc/usage.h"
 #include "db/state/auth_inner.h"
 #include "wire/admin_roles.h"
 
-/* If a lease has more unchecked keys than this, first try a single check of their common prefix. */
+/* Access to a lease requires permission for all its keys. If more than this many keys need
+ * checking, first try a single check of their common prefix. */
 #define LEASE_KEYS_FEW 64u
 
 bool auth_is_enabled(const struct auth *a)
@@ -132,8 +134,9 @@ enum etcd_error auth_may_know_lease(struct auth *a, const struct auth_who *who,
     return ETCD_PERMISSION_DENIED;
 }
 
-/* Return how many of the lease's newest keys have not yet been checked for this user with the
- * current permissions. */
+/* Each lease remembers its last successful permission check. If that check was for this user and
+ * access type, and permissions have not changed, return the number of keys attached since.
+ * Otherwise all keys must be checked. */
 static uint64_t count_unchecked_keys(const struct auth *a, const struct auth_record *u,
                                      enum auth_need need, const struct lease *l)
 {
@@ -164,7 +167,7 @@ enum etcd_error auth_may_lease(struct auth *a, const struct auth_who *who, enum 
     if (left > LEASE_KEYS_FEW && may_touch_prefix(a, who, need, l))
         return ETCD_OK;
     const struct leased_key *k = lease_key_before(l, NULL);
-    do { /* Check at least one key, because the auth revision may have changed. */
+    do { /* Always check one key, because auth_may also detects an outdated auth revision. */
         e = auth_may(a, who, need, leased_key_bytes(k), (struct slice){0}, why);
         k = lease_key_before(l, k);
     } while (e == ETCD_OK && k && left-- > 1);

@@ -1,6 +1,6 @@
-/* Changes of keys are reported while they are made, because the executed branch and the deleted
- * keys are known only then. Other changes are reported from the request's fields, after the request
- * has succeeded. */
+/* Reports changes to the audit log. Key changes are reported while they are made, because only then
+ * is it known which transaction branch runs and which keys are deleted. Other changes are reported
+ * from the request's fields, after the request has succeeded. */
 #include "db/state/changes.h"
 
 #include "core/base/must.h"
@@ -71,7 +71,7 @@ static struct state_change describe_grant(const struct pb_auth_role_grant_permis
                                  .range_end = r->perm->range_end, .detail = slice_str(access)};
 }
 
-/* Returns a change without `op` for a request that only reads or logs in. */
+/* Describe an Auth request for the audit log. For a read or a login, the result's `op` is empty. */
 static struct state_change describe_auth(const struct raft_request *r, struct arena *a)
 {
     union {
@@ -186,8 +186,8 @@ static void report_alarm(struct state *s, struct slice body, struct arena *a)
                                      .detail = slice_str(alarm)});
 }
 
-/* The report lists the users who are audited from now on, so that the audit log shows when the
- * auditing of a user stopped. */
+/* Report a change of the per-user limits. The report lists the users who are audited from now on,
+ * so that the audit log shows when the auditing of a user stopped. */
 static void report_limits(struct state *s)
 {
     const struct pb_limits_document *d = limits_document(s);
@@ -220,8 +220,9 @@ static void report_grant(struct state *s, struct slice body, struct arena *a)
     report_number(s, (struct state_change){OP("lease-grant"), .lease = (uint64_t)m.id}, m.ttl);
 }
 
-/* Return a number that changes if a request of this kind modifies the state. Returns 0 for the
- * kinds of request that always modify the state when they succeed. */
+/* Return a number that summarizes the state which this kind of request can modify. Comparing it
+ * before and after the request shows whether anything changed. Returns 0 for the kinds of request
+ * that always modify the state when they succeed. */
 static uint64_t summarize_settings(const struct state *s, uint32_t field)
 {
     if (field >= RAFT_REQUEST_AUTH_ENABLE && field <= RAFT_REQUEST_AUTH_ROLE_REVOKE_PERMISSION)
@@ -350,7 +351,8 @@ bool changes_audits_lease(const struct state *s, const struct lease *l, bool exp
     if (!s->changes.observer)
         return false;
     struct slice owner = lease_owner(l);
-    /* A lease without an owner may hold the keys of any audited user. */
+    /* A lease without an owner may hold anyone's keys, so report its expiry if any user is
+     * audited. */
     return s->changes.audited ||
            (owner.n > 0 ? limits_audits(s, owner) : expired && changes_audit_anybody(s));
 }
@@ -404,7 +406,7 @@ void changes_v2(struct state *s, const struct v2_request *r, const struct v2_out
                              .size = r->value.n,
                              .has_size = !deletes && !r->refresh && !r->dir,
                              .dir = r->dir || (deletes && r->recursive)};
-    if (r->method == V2_POST) { /* the new node is named after the index */
+    if (r->method == V2_POST) { /* POST names the new node after the v2 store's index */
         buf_append_slice(&created, r->path);
         buf_printf(&created, "/%020" PRIu64, outcome->index);
         c.key = buf_slice(&created);

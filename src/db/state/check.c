@@ -79,7 +79,7 @@ static enum etcd_error check_ops(const struct pb_txn_request *r, unsigned ops_ma
 
 struct put_key {
     struct slice key;
-    size_t owner; /* the operation that puts the key; one for a whole nested transaction */
+    size_t owner; /* the operation that puts the key; a nested transaction counts as one */
 };
 
 /* A deleted key (`point`) or range of keys. Lists of spans are sorted and disjoint. */
@@ -183,7 +183,7 @@ static void join_spans(struct arena *a, struct touched *t, const struct touched 
 }
 
 /* Merge two sorted lists of puts. Sorting them again at each level of a deeply nested transaction
- * could take a second. */
+ * would be too slow: it could take as long as one second. */
 static void join_puts(struct arena *a, struct touched *t, const struct touched *more)
 {
     size_t n = t->put_n;

@@ -11,11 +11,11 @@
 enum phase {
     PHASE_IDLE,
     PHASE_ENCODING,
-    PHASE_WRITING,    /* the job writes a block */
-    PHASE_RECORDING,  /* the ID waits for the next database batch */
-    PHASE_COMMITTING, /* the ID is in the batch that is being committed */
-    PHASE_RENAMING,   /* the job gives the file its name */
-    PHASE_REMOVING    /* the job removes the unfinished file */
+    PHASE_WRITING,    /* a worker writes one block to the temporary file */
+    PHASE_RECORDING,  /* the checkpoint's ID waits for the next database commit */
+    PHASE_COMMITTING, /* the commit that stores the ID is in progress */
+    PHASE_RENAMING,   /* a worker renames the temporary file to its final name */
+    PHASE_REMOVING    /* a worker removes the unfinished temporary file */
 };
 
 struct checkpointer {
@@ -34,7 +34,7 @@ struct checkpointer {
     } current;            /* the checkpoint that the next start would find */
     uint64_t newer_bytes; /* size of the revisions since the last checkpoint began */
     uint64_t retry_ns;    /* no checkpoint begins before this time */
-    uint64_t replace_ns;  /* a compaction causes no checkpoint before this time */
+    uint64_t replace_ns;  /* earliest time to replace a checkpoint outdated by compaction */
     struct timer wake;    /* wakes the event loop at retry_ns or replace_ns */
     bool failing;         /* the last attempt failed, and that was logged */
 
@@ -117,7 +117,7 @@ static void give_up(struct checkpointer *c, enum rc rc)
                  STR(rc_text(rc)), "effect", STR("no data is lost; the next start may be slower"));
     c->failing = true;
     c->retry_ns = env_now_ns(c->env) + (uint64_t)CHECKPOINT_RETRY_S * NS_PER_S;
-    /* Make sure that a checkpoint stays due. */
+    /* Inflate the count of new bytes, so that the checkpoint is tried again at retry_ns. */
     c->newer_bytes += c->current.bytes * CHECKPOINT_GROWTH + c->opt.bytes;
     checkpoint_encoder_fini(&c->encoder);
     submit(c, PHASE_REMOVING);

@@ -95,7 +95,7 @@ enum rc downgrade_restore(struct state *s, struct err *err)
         return RC_OK;
     if (rc == RC_OK && downgrade_parse(v, &major, &minor) == ETCD_OK)
         set_target(s, major, minor);
-    /* not in the form that set_target writes */
+    /* The stored version is damaged unless it has exactly the form "MAJOR.MINOR.0". */
     if (rc == RC_OK && !slice_eq(v, slice_str(s->downgrade)))
         rc = RC_CORRUPT;
     return rc == RC_OK

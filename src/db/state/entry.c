@@ -8,7 +8,7 @@
 
 static const struct kind {
     uint32_t field;
-    unsigned since;                     /* the feature level that the entry needs */
+    unsigned since; /* the lowest cluster feature level that allows this entry */
     const struct wire_message *message; /* NULL if the body is not protobuf */
 } kinds[] = {
     {RAFT_REQUEST_PUT, 1, &wire_put_request},
@@ -31,7 +31,8 @@ static const struct kind {
     {RAFT_REQUEST_V2, 3, NULL},
     {RAFT_REQUEST_TOKEN_RENEW, LEVEL_4, NULL},
     {RAFT_REQUEST_LIMITS_SET, LEVEL_4, &wire_limits_set_request},
-    {RAFT_REQUEST_LEVEL_RAISE, LEVEL_BASE, NULL}, /* check_raise checks the level in the body */
+    /* The feature level to raise to is in the entry's body, and check_raise checks it. */
+    {RAFT_REQUEST_LEVEL_RAISE, LEVEL_BASE, NULL},
     /* As in etcd, this entry changes nothing. Tests use it to verify the feature level check. */
     {RAFT_REQUEST_DOWNGRADE_VERSION_TEST, LEVEL_NEWEST, NULL},
 };

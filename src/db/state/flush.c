@@ -7,9 +7,9 @@
 #include "db/state/meta.h"
 #include "db/v2store/rows.h"
 
-/* After a batch, release free pages to the file system for up to STATE_SHRINK_MS. If the batch
- * failed for lack of space, this may make room for it. Returns true if more pages can be
- * released. */
+/* After a database commit, return free pages to the file system for up to STATE_SHRINK_MS. If the
+ * commit failed for lack of space, this may make room for a retry. Returns true if more pages can
+ * be released. */
 static bool shrink(struct state *s)
 {
     uint64_t end = env_now_ns(s->env) + (uint64_t)STATE_SHRINK_MS * NS_PER_MS;
@@ -36,9 +36,9 @@ static void run(struct job *job)
     s->flush.shrink_more = shrink(s);
 }
 
-/* Submit the batch once all its entries are durable in the WAL. The database must never be ahead of
- * the WAL, or the member could not restart. Index checkpoints and WAL trims depend on committed
- * batches, so they wait too. */
+/* Start the database commit only when all entries that it covers are durable in the WAL. The
+ * database must never be ahead of the WAL, or the member could not restart. Index checkpoints and
+ * WAL trims depend on database commits, so they wait too. */
 static void release_if_logged(struct state *s)
 {
     s->flush.held = min_u64(s->flush.index, s->flush.early) > s->flush.logged;
@@ -57,9 +57,9 @@ static void submit(struct state *s)
     release_if_logged(s);
 }
 
-/*~ 11. Long after the response was sent, everything applied since the last batch is written to the
- * database, in one transaction that also records the applied index. After two batches, the entry
- * may be trimmed from the WAL (on_flushed). */
+/*~ 11. Long after the response was sent, everything applied since the last database commit is
+ * written in one transaction, which also records the applied index. A commit is certain to survive
+ * a power loss after the next one, so the entry may then be trimmed from the WAL (on_flushed). */
 static void begin(struct state *s)
 {
     struct meta meta = {.applied_index = s->applied, .applied_term = s->applied_term};
@@ -90,10 +90,11 @@ static bool is_sweeping(const struct state *s)
            !kv_sweep_is_damaged(s->kv);
 }
 
-/* After a commit, decide whether to release free pages to the file system. Without a request, they
- * are released when there are many, not counting those that the last attempt could not release.
- * While disk space is short they are kept, because reusing them needs no new space. But when the
- * database's reserved space is used up, free pages are released to restore the reserve. */
+/* After a commit, decide whether to return free database pages to the file system. This is done on
+ * request (state_shrink), or when there are many free pages beyond those that the last attempt
+ * could not release. While disk space is short, free pages are normally kept, because reusing them
+ * needs no new space. The exception is when the database has used up its disk space reserve: pages
+ * are then released to restore the reserve. */
 static void plan_shrink(struct state *s, const struct storage_stats *stats)
 {
     uint64_t free_bytes = stats->file_bytes - stats->used_bytes;
@@ -115,7 +116,8 @@ static void plan_shrink(struct state *s, const struct storage_stats *stats)
     }
 }
 
-/* Return the delay until the next batch is due even if nothing more is applied, or 0 for never. */
+/* Return the milliseconds until the next database commit is due, assuming that no more entries are
+ * applied. Returns 0 if no commit is needed. */
 static uint64_t next_ms(const struct state *s)
 {
     if (s->flush.shrink == SHRINK_ON)
@@ -138,9 +140,9 @@ static void report_space(struct state *s, bool was_low)
     s->opt.on_storage(s->opt.arg, full ? RC_NO_SPACE : RC_OK);
 }
 
-/* Handle a successful commit. The previous commit now survives a power loss, because this commit's
- * sync has made its meta page durable. This commit does too if it was fully synced
- * (flush.syncing). */
+/* Handle a successful commit. A commit syncs its data pages but not its LMDB meta page, which
+ * becomes durable with the next commit's sync. So only the previous commit is now certain to
+ * survive a power loss, unless this one was fully synced (flush.syncing). */
 static void committed(struct state *s)
 {
     struct storage_stats stats;
@@ -165,9 +167,9 @@ static void committed(struct state *s)
     s->opt.on_flushed(s->opt.arg, s->flush.safe);
 }
 
-/* Update the shrink state after a batch has failed for lack of space and the job has released free
- * pages. If the retry fits, work continues as usual. If it does not, nothing more can be
- * released. */
+/* A commit has failed for lack of space, and the worker has then released free pages. If no more
+ * pages can be released, update the state of the requested shrink. If this commit was already part
+ * of the shrink, the shrink ends. Otherwise it starts now, and is repeated once afterwards. */
 static void shrink_after_no_space(struct state *s)
 {
     if (s->flush.shrink == SHRINK_IDLE || s->flush.shrink_more)
@@ -221,16 +223,17 @@ static void report_synced(struct state *s)
     s->opt.on_flushed(s->opt.arg, s->flush.safe);
 }
 
-/* Return false while a v2 directory removal or the tombstones of a lease are only partly done. A
- * batch must contain all of their rows or none. */
+/* Removing a large v2 directory, or writing the tombstones for the keys of a large lease, takes
+ * several event loop iterations. Return false while either is in progress, because a database
+ * commit must contain all of its rows or none. */
 static bool has_all_rows(const struct state *s)
 {
     return v2_is_tidy(s->v2) && !kv_is_deferring(s->kv);
 }
 
-/* Return true if the next batch should wait for more changes. Only the frequent changes, such as
- * those of keys and leases, may wait. A member that restarts without a quorum serves what its
- * database has, so changes of members and permissions must be written promptly. */
+/* Return true if the next database commit should wait for more changes. Only frequent changes, such
+ * as those of keys and leases, may wait. Changes of members and permissions must be written
+ * promptly, because a member that restarts without a quorum serves only what its database has. */
 static bool should_delay(struct state *s)
 {
     const uint64_t delay_ns = (uint64_t)STATE_DELAY_MS * NS_PER_MS;
@@ -346,7 +349,8 @@ bool state_is_flushing(const struct state *s)
 void state_shrink(struct state *s)
 {
     s->flush.refill = false;
-    /* If a shrink is running, repeat it afterwards for the pages that were freed since it began. */
+    /* If free pages are already being released, do so again afterwards, for the pages that were
+     * freed in the meantime. */
     if (s->flush.shrink == SHRINK_ON)
         s->flush.shrink_again = true;
     else
@@ -376,15 +380,17 @@ static bool is_batch_full(const struct state *s)
 bool state_turn(struct state *s)
 {
     bool deferring = deferred_turn(s);
-    bool pending = kv_is_deferring(s->kv); /* the lease table still identifies the pending keys */
+    /* While the keys of a revoked lease still await their tombstones, the lease table is needed to
+     * identify them, so it must not be cleaned up. */
+    bool pending = kv_is_deferring(s->kv);
     bool more = !pending && leases_tidy(&s->leases);
     more = kv_tidy(s->kv) || more;
     bool sweeping = kv_sweep(s->kv);
     more = kv_hash_turn(s->kv) || more;
     bool applying = state_v2_turn(s) || kv_is_planned(s->kv) || deferring;
     bool encoding = !pending && checkpointer_turn(s->checkpointer, state_is_tight(s));
-    /* The end of the job wakes the event loop. Until then, a compaction keeps collecting deletes
-     * for the next batch. */
+    /* If a commit is in progress, its completion wakes the event loop. Until then, a compaction can
+     * keep collecting deletes for the next commit. */
     if (s->flush.out || s->flush.retry || s->flush.broken)
         return applying || encoding || (s->flush.out && sweeping && !kv_flush_urgent(s->kv));
     if (checkpointer_awaits_batch(s->checkpointer))

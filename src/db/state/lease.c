@@ -125,8 +125,9 @@ static void apply_grant(struct state *s, const struct pb_lease_grant_request *r,
         reply->error = ETCD_LEASE_EXIST;
     if (reply->error != ETCD_OK || !account_admit_grant(s, reply))
         return;
-    /* During a switch from etcd, record no grant index. A member that still runs etcd imports this
-     * lease later without the index, and all members must agree. */
+    /* During a live migration from etcd, do not record the Raft index of the grant. A member that
+     * still runs etcd will import this lease later without that index, and all members must have
+     * the same state. */
     uint64_t granted = s->etcd_version != 0 ? 0 : s->applied;
     struct lease *l = leases_add(&s->leases, r->id, r->ttl > 0 ? r->ttl : 1, granted);
     if (limits_are_active(s))
@@ -153,13 +154,15 @@ static void delete_keys_at_once(struct state *s, const struct lease *l, bool exp
     }
 }
 
-/* Delete the lease's keys, in key order, at one revision. Returns false if the deletion must first
- * be prepared in steps (db/state/plan.h). That is allowed only if the entry has changed nothing yet
- * (`may_wait`). */
+/* Delete the lease's keys, in key order, at one revision. Returns false if there are so many keys
+ * that the deletion is first prepared over several event loop iterations (db/state/plan.h). The
+ * entry is then applied again, so `may_wait` allows this only if the entry has changed nothing
+ * yet. */
 static bool delete_keys(struct state *s, struct lease *l, bool expired, bool may_wait)
 {
-    /* The tombstones of an audited lease cannot be deferred, because the audit log needs the sorted
-     * keys before the entry ends. */
+    /* For a large lease, try to delete the keys now and write their tombstones later. That is not
+     * possible if the deletion goes to the audit log, which needs the sorted keys while the entry
+     * is applied. */
     if (!changes_audits_lease(s, l, expired) && deferred_begin(s, l)) {
         leases_detach_all(&s->leases, l);
         return true;
@@ -201,16 +204,17 @@ static void apply_revoke(struct state *s, const struct pb_lease_revoke_request *
     codec_header(&h, &reply->body);
 }
 
-/* Find the lease with this ID, unless it was granted after the index as_of. In that case a client
- * has revoked and granted the ID again, and the entry does not refer to the new lease. */
+/* Find the lease with this ID, but return NULL if it was granted after Raft index as_of. A client
+ * has then revoked the lease that the entry refers to, and reused its ID. */
 static struct lease *find_as_of(struct state *s, int64_t id, uint64_t as_of)
 {
     struct lease *l = leases_find(&s->leases, id);
     return l && l->granted <= as_of ? l : NULL;
 }
 
-/* Only the first lease that the entry ends can be prepared in steps (db/state/plan.h). That is
- * enough, because the lessor proposes a lease with many keys in an entry of its own. */
+/* Only for the entry's first lease can the deletion of the keys be spread over several event loop
+ * iterations (db/state/plan.h). That is enough, because the leader expires a lease with many keys
+ * in an entry of its own. */
 static void apply_expire(struct state *s, const struct pb_lease_expire_request *r)
 {
     bool first = true;

@@ -17,8 +17,8 @@ static bool is_large(const struct state *s, const struct lease *l)
     return l && s->opt.keys_at_once > 0 && l->key_n > s->opt.keys_at_once;
 }
 
-/* Nothing is deferred while per-user limits are active. They often need the total size of a key
- * range, which is slow to compute while tombstones are pending. */
+/* Do not defer tombstones while per-user limits are active. Limit checks often need the total size
+ * of a key range, which is slow to compute while deleted keys still lack their tombstones. */
 bool deferred_begin(struct state *s, const struct lease *l)
 {
     if (!is_large(s, l) || kv_is_deferring(s->kv) || kv_is_planned(s->kv) || limits_are_active(s))
@@ -51,7 +51,7 @@ bool deferred_turn(struct state *s)
 {
     if (!kv_is_deferring(s->kv))
         return s->deferred.entry_waits;
-    if (!s->deferred.entry_waits) /* otherwise deferred_holds_entry does the work */
+    if (!s->deferred.entry_waits) /* if an entry waits, deferred_holds_entry calls step */
         step(s, s->opt.keys_at_once);
     return true;
 }
@@ -64,7 +64,8 @@ void deferred_finish(struct state *s)
 
 /* ---- Which requests wait ---- */
 
-/* State for deciding whether one request must wait. Both branches of a transaction are examined. */
+/* State for deciding whether a request must wait until the keys of a revoked lease have their
+ * tombstones. Both branches of a transaction are examined. */
 struct examining {
     const struct state *s;
     uint64_t keys; /* number of keys that the request may have to visit */
@@ -86,7 +87,8 @@ static bool put_waits(const struct examining *e, const struct pb_put_request *r)
     return kv_has_pending(e->s->kv, r->key, (struct slice){0});
 }
 
-/* A delete that is large enough to be planned (db/state/plan.h) waits too. */
+/* A delete waits if it would visit too many keys, or if its range has keys that are already deleted
+ * but have no tombstone yet. */
 static bool delete_waits(struct examining *e, const struct pb_delete_range_request *r)
 {
     return read_waits(e, r->key, r->range_end) || exceeds_slice(e, plan_keys_of(e->s->kv, r)) ||
@@ -141,8 +143,8 @@ static bool expiry_waits(const struct state *s, const struct pb_lease_expire_req
     return false;
 }
 
-/* Return true if the entry must wait for the pending tombstones. An entry that cannot be decoded
- * waits too, and state_apply handles it later. */
+/* Return true if the entry must wait until all keys of a revoked lease have their tombstones. An
+ * entry that cannot be decoded waits too, and state_apply handles it later. */
 static bool entry_waits(const struct state *s, const struct raft_request *r)
 {
     AUTO(arena_fini) struct arena a = {0};
@@ -169,7 +171,7 @@ static bool entry_waits(const struct state *s, const struct raft_request *r)
     case RAFT_REQUEST_LEASE_EXPIRE:
         return wire_decode(&wire_lease_expire_request, r->body, &a, &m.expire) != RC_OK ||
                expiry_waits(s, &m.expire);
-    case RAFT_REQUEST_COMPACTION: /* would cancel the watchers that wait for the tombstones */
+    case RAFT_REQUEST_COMPACTION: /* could cancel watchers still waiting for the delete events */
     case RAFT_REQUEST_LIMITS_SET: /* this case and the next can activate per-user limits */
     case RAFT_REQUEST_AUTH_ENABLE:
         return true;

@@ -1,5 +1,6 @@
-/* A bottom-up merge sort. Keys are compared by an abbreviation that is stored in the array, so most
- * comparisons do not read the keys. Keys that were attached in order are only collected. */
+/* Sorts the keys of a lease with a bottom-up merge sort. The array stores 8 bytes of each key, so
+ * most comparisons need not read the key itself. If the keys were attached in sorted order, the
+ * sort is skipped. */
 #include "db/state/lease_order.h"
 
 #include "core/base/compare.h"
@@ -9,7 +10,7 @@
 
 #include <stdlib.h>
 
-#define MOVES_PER_KEY  16u /* merge moves that take about as long as visiting one key */
+#define MOVES_PER_KEY  16u /* moving this many elements costs about as much as reading one key */
 #define PREFETCH_AHEAD 8u
 
 struct ordered_key {
@@ -92,7 +93,7 @@ static size_t merge(struct lease_order *o, size_t max)
     return moves;
 }
 
-/* Every key has been handled once: begin the next phase or merge pass. */
+/* Called at the end of a pass over all keys. Begin the next phase, or the next merge pass. */
 static void next_pass(struct lease_order *o)
 {
     o->at = 0;

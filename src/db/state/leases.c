@@ -8,8 +8,8 @@
 
 struct leased_key {
     struct map_node node;
-    struct list link;    /* in its lease's keys, or in leases.taken */
-    struct lease *lease; /* NULL after leases_take */
+    struct list link;    /* in its lease's key list, or in leases.taken until it is freed */
+    struct lease *lease; /* NULL once leases_take has detached the key */
     size_t n;
     uint8_t bytes[];
 };
@@ -38,7 +38,7 @@ void leases_init(struct leases *ls, struct rng *rng)
     *ls = (struct leases){0};
     map_init(&ls->ids, rng);
     map_init(&ls->keys, rng);
-    ls->owners = ls->ids; /* empty, with the same hash key */
+    ls->owners = ls->ids; /* copy the empty map, so that both use the same hash seed */
     for (size_t i = 0; i < LEASE_SIZES; i++)
         list_init(&ls->sizes[i]);
     list_init(&ls->taken);
@@ -48,7 +48,8 @@ void leases_init(struct leases *ls, struct rng *rng)
 void leases_fini(struct leases *ls)
 {
     for (struct lease *l = leases_after(ls, NULL), *next; l; l = next) {
-        /* Restarting from the first lease would rescan all empty buckets. */
+        /* Get the next lease before removing this one. Starting from the first lease each time
+         * would rescan the emptied hash buckets. */
         next = leases_after(ls, l);
         leases_remove(ls, l);
     }
@@ -264,8 +265,8 @@ static void expect(const struct leased_key *k)
     __builtin_prefetch(&k->lease->sized, 1);
 }
 
-/* Prefetch the list neighbors of the key's lease. Their addresses are available once the lease is
- * in the CPU cache. */
+/* Second prefetch stage, once the key's lease is in the CPU cache: prefetch that lease's neighbors
+ * in the list of leases of similar size. */
 static void expect_more(const struct leased_key *k)
 {
     __builtin_prefetch(k->lease->sized.prev, 1);
@@ -297,8 +298,8 @@ const struct lease *leases_of_key(const struct leases *ls, struct slice key)
     return k ? k->lease : NULL;
 }
 
-/* Free up to *max keys of a list, and subtract their number. The buckets of the hash table are
- * prefetched first, so that the cache misses overlap. */
+/* Free up to *max keys of a list, and subtract the number freed from *max. The hash table's buckets
+ * are prefetched first, so that the cache misses overlap. */
 static void free_detached(struct leases *ls, struct list *keys, size_t *max)
 {
     size_t n = 0;

@@ -10,13 +10,14 @@
 
 #define RETRY_NS ((uint64_t)LESSOR_RETRY_MS * NS_PER_MS)
 
-/* A proposed entry that clears a lease's checkpoint, which restores the full TTL. */
+/* A proposed entry that renews a lease by clearing its checkpoint (the stored remaining TTL), which
+ * restores the full TTL. */
 struct clear {
     struct lessor_proposal proposal;
     struct list link;
     struct lessor *lessor;
     int64_t id;
-    uint64_t granted; /* identifies the lease, in case its ID is reused in the meantime */
+    uint64_t granted; /* Raft index of the grant; detects that the lease ID was reused */
 };
 
 static void run(struct lessor *l);
@@ -235,7 +236,7 @@ void lessor_revoked(struct lessor *l, struct lease *lease)
     timer_stop(&l->terms, &lease->term.timer);
     arm(l);
     l->counts.expired += lease->term.expiring;
-    lease->term.over = true; /* a renewal callback may try to renew the lease again */
+    lease->term.over = true; /* set first, because a callback may try to renew the lease again */
     finish_renewals(lease, RC_NOT_FOUND, 0);
 }
 
@@ -255,7 +256,8 @@ static size_t batch_count(const struct lessor_batch *b)
     return b->ids.n / sizeof(int64_t);
 }
 
-/* Return true if the lease, which is the next one due, can be added to the batch. */
+/* Return true if the lease fits into the entry that is being built. An entry holds either expiries
+ * (`ends`) or checkpoints, up to a size limit. */
 static bool batch_takes(struct lessor_batch *b, const struct lease *lease, bool ends, size_t keys)
 {
     size_t n = batch_count(b);
@@ -316,7 +318,8 @@ static bool propose_checkpoint(struct lessor *l)
     for (size_t i = 0; i < request.checkpoints_n; i++) {
         const struct lease *lease = leases_find(l->leases, ids[i]);
         uint64_t left = (lessor_left_ns(l, lease) + NS_PER_S - 1) / NS_PER_S;
-        /* Otherwise the extensions of successive leaders would add up. */
+        /* Each new leader extends the deadlines. Cap the stored time at the TTL, so that the
+         * extensions of successive leaders do not add up. */
         if (left > (uint64_t)lease->ttl)
             left = (uint64_t)lease->ttl;
         request.checkpoints[i] =
@@ -330,15 +333,16 @@ static bool propose_checkpoint(struct lessor *l)
     return taken;
 }
 
-/* Called when the batch's entry was applied or dropped. Leases that are still due are retried
- * later. */
+/* Called when an entry with lease expiries or checkpoints was applied or dropped. Leases that are
+ * still due are retried later. */
 static void finish_batch(struct lessor *l, bool applied)
 {
     const int64_t *ids = (const int64_t *)(const void *)l->batch.ids.p;
     uint64_t again = env_now_ns(l->env) + RETRY_NS;
     for (size_t i = 0; i < batch_count(&l->batch); i++) {
         struct lease *lease = leases_find(l->leases, ids[i]);
-        /* The batch or a client has revoked the lease, and its ID may have been reused. */
+        /* Skip a lease that this entry or a client has revoked, even if its ID has been granted
+         * again since. */
         if (!lease || lease->granted > l->batch.as_of)
             continue;
         lease->term.expiring = lease->term.checkpointing = false;

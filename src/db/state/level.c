@@ -6,7 +6,7 @@
 #include "db/state/inner.h"
 #include "db/state/meta.h"
 
-#define SORTS_ROLES 1 /* the optional last byte of a raise entry */
+#define SORTS_ROLES 1 /* optional last byte of an entry that raises the feature level */
 
 void level_raise_encode(const struct level_raise *r, struct buf *out)
 {
@@ -120,7 +120,8 @@ static enum rc restore_current(struct state *s)
     return rd_done(&r) == RC_OK && s->level.current > LEVEL_BASE ? RC_OK : RC_CORRUPT;
 }
 
-/* Ignore the row if it has another member's ID, as in a snapshot that was received from the
+/* Load the feature level that this member supported when the cluster was bootstrapped. Ignore the
+ * row if it has another member's ID, which happens if the database is a snapshot from the
  * leader. */
 static enum rc restore_founding(struct state *s)
 {

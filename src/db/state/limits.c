@@ -1,5 +1,5 @@
-/* Applies, stores and queries the limits document. It is one row of TABLE_META, which is absent
- * while the document is empty. */
+/* Applies, stores and queries the limits document, which holds the per-user limits. It is one row
+ * of TABLE_META, which is absent while the document is empty. */
 #include "db/state/limits.h"
 
 #include "core/base/must.h"
@@ -186,9 +186,10 @@ enum rc limits_restore(struct state *s, struct err *err)
     return err_set(err, rc, "the stored limits are damaged (%s)", rc_text(rc));
 }
 
-/* The new version is normally the entry's index, so that no version is reused after the document
- * was emptied. A restored document may have a higher version than the new log's indexes; its
- * version is then incremented instead. */
+/* Apply an entry that sets the limits document. The document's new version is normally the entry's
+ * Raft index, so that no version is reused even after the document was emptied. After a restore
+ * from a snapshot, the old version may be higher than the new log's indexes. The version is then
+ * incremented instead. */
 enum rc limits_dispatch(struct state *s, const struct raft_request *r, struct state_reply *reply)
 {
     struct pb_limits_set_request set;

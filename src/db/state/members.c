@@ -289,7 +289,8 @@ enum rc member_dispatch(struct state *s, const struct raft_request *r, struct st
         return RC_MALFORMED;
     if (r->field == RAFT_REQUEST_MEMBER_ALONE)
         drop_others(s, change.self->id);
-    /* This is the first membership change, or a removed member is forcing a new cluster. */
+    /* If no member is stored, add the proposing member. This happens at the first membership
+     * change, and when a removed member uses --force-new-cluster. */
     if (s->members.n == 0)
         put(s, change.self);
     if (r->field == RAFT_REQUEST_MEMBER_ALONE)

@@ -3,8 +3,8 @@
 #include "core/base/rd.h"
 #include "core/base/wr.h"
 
-/* This time is only shown to operators, and older releases did not store it. So a missing or
- * invalid value is returned as 0. */
+/* Load the time at which an entry was last applied. It is only shown to operators, and older
+ * releases did not store it, so a missing or invalid value is returned as 0. */
 static uint64_t load_applied_ns(struct storage *storage)
 {
     struct slice v;

@@ -50,8 +50,8 @@ static bool covers(const struct pb_delete_range_request *r, struct slice key)
 }
 
 /* Return true if the transaction puts a key and later deletes it. That can be valid
- * (db/state/check.h), but such a delete cannot be planned. Also returns true if the check would
- * take too long. */
+ * (db/state/check.h), but the delete then cannot be prepared before the transaction runs. Also
+ * returns true if this check would take too long. */
 static bool deletes_own_put(const struct pb_request_op *const *writes, size_t n)
 {
     size_t pairs = 0;
@@ -83,9 +83,9 @@ bool plan_delete(struct state *s, const struct pb_delete_range_request *r, bool 
     return true;
 }
 
-/* Read the next previous pairs (prev_kv) of the planned deletes, and return true when finished. The
- * planned tombstones show which keys each delete removes, even if the ranges overlap. Reading stops
- * once the response is known to be too large. */
+/* Read some more of the pairs that the prepared deletes must return as prev_kv. Returns true when
+ * all are read, or when the response is known to be too large. The keys are taken from each
+ * delete's prepared tombstones, which are exact even if the ranges overlap. */
 static bool read_previous(struct state *s)
 {
     struct previous *p = &s->previous;

@@ -26,7 +26,8 @@ struct state *state_new(const struct state_options *opt)
     limits_init(s);
     s->v2 = v2_store_new(opt->env->rng);
     flush_init(s);
-    if (opt->verify) /* verification reads all values, so a checkpoint is useless */
+    /* Verification reads all values anyway, so an index checkpoint would not speed up the start. */
+    if (opt->verify)
         s->opt.checkpoints.path = NULL;
     s->checkpointer = checkpointer_new(s, &s->opt.checkpoints);
     return s;
@@ -99,10 +100,13 @@ enum rc state_restore(struct state *s, struct state_restored *out, struct err *e
                                                            SLICE_LIT(META_APPLIED), &mark) == RC_OK;
     out->installed =
         storage_get(s->opt.storage, TABLE_META, SLICE_LIT(META_INSTALLED), &mark) == RC_OK;
-    if (out->installed) /* after the next batch, the WAL continues from this database */
+    /* Clear the "snapshot from the leader" flag with the next database commit. By then the WAL
+     * continues from this database. */
+    if (out->installed)
         pending_delete(&s->pending, TABLE_META, SLICE_LIT(META_INSTALLED));
-    /* Writing a checkpoint causes a commit, and the first commit records that the WAL continues
-     * from this database. That is certain only after an entry has been applied, so wait for one. */
+    /* For a new, restored or installed database, write no index checkpoint until an entry has been
+     * applied. A checkpoint causes a database commit, and the first commit declares that the WAL
+     * continues from this database. That is certain only after an entry has been applied. */
     if (out->installed || meta.applied_index == 0)
         checkpointer_wait_for(s->checkpointer, meta.applied_index + 1);
     buf_append_slice(&out->conf, meta.conf);
@@ -228,7 +232,7 @@ bool state_apply(struct state *s, uint64_t index, uint64_t term, struct slice bo
         s->author = r.username;
         answer->error = entry_level(r.field) > state_level(s)
                             ? ETCD_NOT_CAPABLE
-                            : alarm_refusal(s, r.field, 0); /* applies to every user */
+                            : alarm_refusal(s, r.field, 0); /* alarms come before auth */
         if (answer->error == ETCD_OK)
             answer->error = auth_authorize(s, &who, r.field, r.body, &answer->denial);
         if (answer->error == ETCD_OK) {
@@ -238,7 +242,8 @@ bool state_apply(struct state *s, uint64_t index, uint64_t term, struct slice bo
         }
         buf_fini(&unused.body);
     }
-    /* the entry has changed nothing and will be applied again */
+    /* If the entry must wait, for example while a large delete is prepared, it has changed nothing
+     * yet. It will be applied again later. */
     if (kv_is_planned(s->kv) || s->v2_waits) {
         s->applied = index - 1;
         s->applied_term = term_before;

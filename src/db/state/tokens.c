@@ -46,13 +46,14 @@ static void on_renewed(void *arg, const struct simple_token *token, bool used)
         tokens_save_revision(a);
     if (!used)
         return;
-    flush_note(s); /* schedule a batch, because no entry is being applied */
+    /* No entry is being applied, so nothing else would schedule a database commit for this row. */
+    flush_note(s);
     if (a->tokens_used.n < SIMPLE_TOKENS_MAX * sizeof(uint64_t))
         buf_append_u64(&a->tokens_used, token->index);
 }
 
-/* Delete the token's row, but do not schedule a batch for that. The row of an expired token is
- * harmless. */
+/* Delete the token's row with the next database commit, but do not schedule a commit just for this.
+ * The row of an expired token is harmless. */
 static void on_forgotten(void *arg, uint64_t index)
 {
     struct state *s = arg;

@@ -4,7 +4,7 @@
  * the state before the transaction. Second, every operation of the chosen branches is validated.
  * Third, all operations are executed, which can no longer fail. A transaction is therefore atomic
  * (see etcd's server/etcdserver/txn/txn.go). Reads that only fill the response are skipped if no
- * client waits for the response or it has reached its size limit. */
+ * client is waiting for it, or if the response has reached its size limit. */
 #include "core/base/must.h"
 #include "core/base/wr.h"
 #include "core/env/metrics.h"
@@ -27,8 +27,8 @@ static int compare_i64(int64_t a, int64_t b)
     return (a > b) - (a < b);
 }
 
-/* If the request sets the operand of a different target, the operand reads as zero. An unknown
- * target compares as equal. */
+/* If the request sets the wrong operand for its target, for example `version` for target MOD, the
+ * missing operand is zero. An unknown target compares as equal. */
 static int compare_pair(const struct pb_compare *c, const struct pb_key_value *pair)
 {
     switch (c->target) {
@@ -126,9 +126,9 @@ enum rc txn_decide(struct state *s, const struct pb_txn_request *r, struct path 
 
 /* ---- Validation ---- */
 
-/* Tracks which keys the operations checked so far have deleted, for a later put with ignore_value
- * or ignore_lease. Only open-ended deletes need tracking, because db/state/check.h rejects a put of
- * a key that another kind of delete covers. */
+/* A put with ignore_value or ignore_lease needs an existing key, so track what the transaction's
+ * earlier operations delete. Only open-ended deletes (range_end "\0") matter: db/state/check.h
+ * already rejects a put of a key that any other delete covers. */
 struct validating {
     struct state *s;
     struct path *path;
@@ -202,8 +202,8 @@ struct carrying {
     size_t deletes; /* number of deletes that have been executed */
 };
 
-/* Reserve n more bytes in the response. If they do not fit, mark the response as cut and return
- * false. */
+/* Reserve n more bytes in the response. If they do not fit, mark the response as too large and
+ * return false. */
 static bool take_room(struct carrying *c, size_t n)
 {
     if (c->cut || n > c->room) {
@@ -266,7 +266,8 @@ static bool add_previous(void *arg, const struct index_hit *hit, struct slice en
     return true;
 }
 
-/* Find the pairs that are about to be deleted. For a planned delete they were read before. */
+/* Collect the pairs that this delete must return as prev_kv. For a large delete that was prepared
+ * in advance (db/state/plan.h), they have already been read. */
 static enum rc find_previous(struct carrying *c, const struct pb_delete_range_request *r,
                              struct buf *pairs)
 {
@@ -408,8 +409,8 @@ static struct carrying carrying_of(struct state *s, struct path *path,
                              .room = reply->room ? reply->room : STATE_REPLY_BYTES_MAX};
 }
 
-/* Copy the outcome of a write to the reply. An error means that the database does not match the
- * index. The state machine then stops, because this member would diverge from the others, and its
+/* Copy the outcome of a write to the reply. An error in rc means that the database does not match
+ * the index, so this member would diverge from the others. The state machine then stops, and its
  * changes in memory are never written to the database. */
 static void finish_write(const struct carrying *c, enum rc rc, struct state_reply *reply)
 {

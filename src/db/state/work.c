@@ -5,8 +5,8 @@
 
 struct work {
     const struct kv *kv;
-    uint64_t dead; /* deleted keys that are still in the index, in any range */
-    uint64_t max;  /* counting stops above this number of visits */
+    uint64_t dead; /* number of deleted keys that are still in the whole index */
+    uint64_t max;  /* stop estimating once the number of visited keys exceeds this */
 };
 
 static bool has_filters(const struct pb_range_request *r)
@@ -40,7 +40,9 @@ static uint64_t op_visits(const struct work *w, const struct pb_request_op *op)
     case PB_OP_TXN:
         return visits(w, op->request_txn);
     default:
-        return 1; /* a write; all deletes together visit each key at most once */
+        /* Count a write as one visit. This includes range deletes, because all of them together
+         * visit each key at most once. */
+        return 1;
     }
 }
 
@@ -102,8 +104,9 @@ uint64_t work_deletions(const struct kv *kv, const struct pb_txn_request *r)
 
 /* ---- The cost for a user ---- */
 
-/* Return the number and size of the keys in a range. Measuring the size is slow while the
- * tombstones of a lease are pending, so the keys are then only counted. */
+/* Return the number and size of the keys in a range. If the range may have keys of a revoked lease
+ * that have no tombstones yet, computing the size is slow. The keys are then only counted, and the
+ * size is 0. */
 static struct index_weight weight_of(const struct kv *kv, struct slice key, struct slice end)
 {
     if (kv_range_is_point(end))
@@ -115,7 +118,8 @@ static struct index_weight weight_of(const struct kv *kv, struct slice key, stru
     return (struct index_weight){keys, 0, keys};
 }
 
-/* The index does not count the deleted keys of a range, so an upper bound is used. */
+/* Estimate the cost of scanning a range. The scan must also skip deleted keys. The index does not
+ * count those per range, so an upper bound is used. */
 static struct work_cost scan_cost(const struct work *in, struct index_weight w, uint64_t visits,
                                   bool reads_values)
 {
