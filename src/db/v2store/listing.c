@@ -1,6 +1,6 @@
-/* Produces directory listings. A listing visits the nodes in name order, parents first. It skips
- * nodes created after it began, and uses the saved JSON of nodes that have changed or been removed
- * since. */
+/* Produces v2 directory listings piece by piece, in name order with parents first. A listing shows
+ * the directory as it was when the listing began. Nodes created since then are skipped. If a node
+ * changes or is removed before it is listed, its old JSON is saved and used instead. */
 #include "db/v2store/listing.h"
 
 #include "core/base/mem.h"
@@ -9,7 +9,8 @@
 
 #include <stdlib.h>
 
-/* The saved JSON of a node from before it changed, including its listed descendants. */
+/* A node's JSON, saved before the node changed. It includes the descendants that the listing
+ * shows. */
 struct kept {
     uint64_t parent; /* ID of the node's parent */
     size_t path_n;
@@ -21,7 +22,7 @@ struct walk {
     const struct node *top;
     struct node *dir;  /* the directory being listed; NULL when the walk has ended */
     struct node *next; /* dir's next child, which may be skipped; NULL at the end */
-    struct buf path;   /* path of the node that was last begun or ended */
+    struct buf path;   /* path of the node whose JSON was most recently opened or closed */
     size_t dir_n;      /* length of dir's path, which is a prefix of `path` */
     bool childless;    /* no child of dir has been listed yet */
     bool sorting;      /* dir is still being sorted, so `next` is not known yet */
@@ -75,7 +76,7 @@ static bool is_within(struct slice path, struct slice top)
     return slice_eq(path, top) || v2_path_is_below(path, top);
 }
 
-/* Return the index of the first unlisted saved node whose path sorts after `path`. */
+/* Return the index of the first node in l->kept that is not yet listed and sorts after `path`. */
 static size_t kept_after(const struct v2_listing *l, struct slice path)
 {
     size_t low = l->walk.at;
@@ -104,8 +105,8 @@ static void kept_replace(struct v2_listing *l, size_t begin, size_t end, struct 
 
 /* ---- Walks ---- */
 
-/* Return the child after `item`, or NULL. An unsorted child was created after the listing began, as
- * were all children after it. */
+/* Return the child after `item`, or NULL. Also return NULL if that child is not sorted yet: it and
+ * all later children were created after the listing began. */
 static struct node *sorted_after(struct node *dir, const struct list *item)
 {
     if (item->next == &dir->children)
@@ -151,8 +152,8 @@ static void sort_step(const struct v2_listing *l, struct walk *w)
         w->next = sorted_after(w->dir, &w->dir->children);
 }
 
-/* Return true if a walk that has produced `made` bytes is still within its budget, `room`. Sorted
- * and skipped nodes count too. */
+/* Return true if the work done so far is within the budget of `room` bytes. The work is `made`
+ * bytes of output, plus V2_NODE_WORK for each node that was sorted or skipped. */
 static bool fits(const struct walk *w, size_t made, size_t room)
 {
     return made + w->handled * V2_NODE_WORK <= room;
@@ -347,9 +348,9 @@ static void prepare(struct v2_listing *l, struct node *n, struct slice path, boo
     w->handled = 0;
     if (!w->dir)
         return;
-    /* If a directory that is being listed is about to be removed, finish listing it now. Other
-     * changes to that directory do not matter: only its indexes remain to be written, and they
-     * never change. */
+    /* If the directory that is being listed is about to be removed (`goes`), finish listing it now.
+     * Other changes to that directory do not matter: of its own fields, only createdIndex and
+     * modifiedIndex remain to be written, and they never change. */
     bool old = n->id < l->young;
     while (old && goes && is_open(w, path) && fits(w, l->text.n - l->text_at, room))
         step(l, w, &l->text);
@@ -381,7 +382,8 @@ static void make_room(struct v2_store *s)
 
 void v2_listings_prepare(struct v2_store *s, struct node *n, struct slice path, bool goes)
 {
-    size_t room = V2_LISTING_KEPT_BYTES_MAX; /* the budget of all listings for this change */
+    /* Bytes that all listings together may generate to preserve what this change overwrites. */
+    size_t room = V2_LISTING_KEPT_BYTES_MAX;
     list_each (item, &s->listings) {
         struct v2_listing *l = CONTAINER_OF(item, struct v2_listing, link);
         size_t before = bytes_of(l);

@@ -21,8 +21,8 @@ int64_t v2_expiration(int64_t now_ns, uint64_t ttl_s)
 size_t v2_request_cost(const struct v2_request *r)
 {
     bool creates = r->method == V2_POST || r->prev_exist == V2_EXIST_NO;
-    /* A TTL refresh is free, so that clients keep their locks when the database is full, as with a
-     * lease renewal. */
+    /* A TTL refresh does not count against the quota, just like a lease renewal. Clients can then
+     * keep their locks when the database is full. */
     if (r->root == V2_ADMIN || r->method == V2_DELETE || r->method == V2_EXPIRE ||
         (r->refresh && !creates))
         return 0;

@@ -130,7 +130,8 @@ static struct content read_content(struct rd *r)
     return is;
 }
 
-/* s->index starts just before the oldest event, and load_event advances it. */
+/* Load the row with the store's counters. s->index is set to just before the oldest event, and
+ * load_event advances it as the events are loaded. */
 static bool load_counters(struct v2_loader *l, struct rd *r)
 {
     struct v2_store *s = l->store;
@@ -220,7 +221,8 @@ enum rc v2_load_end(struct v2_loader *l)
     note_saved(s);
     if (l->damaged)
         return RC_CORRUPT;
-    /* The last event stores the digest that all nodes together must have. */
+    /* Each event stores a digest of all nodes at that time. The last event's digest must match the
+     * loaded nodes. */
     bool whole =
         l->index == 0 || (s->index == l->index && v2_history_at(s, s->index)->digest == s->digest);
     return whole ? RC_OK : RC_CORRUPT;
@@ -244,8 +246,8 @@ void v2_salvage_row(struct v2_loader *l, struct slice key, struct slice value)
         s->index = max_u64(s->index, n->is.modified);
 }
 
-/* Add a silent event, because a stored history must end with an event that has the digest of all
- * nodes. */
+/* A stored history must end with an event that has the digest of all nodes. So add such an event,
+ * of a kind that clients do not see. */
 void v2_salvage_end(struct v2_loader *l)
 {
     struct v2_store *s = l->store;

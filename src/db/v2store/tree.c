@@ -11,8 +11,8 @@
 
 #include <stdlib.h>
 
-/* The sign bit of expiry times is flipped, so that times before 1970 sort first in the timer
- * heap. */
+/* The timer heap orders unsigned values. Flipping the sign bit of an expiry time makes negative
+ * times (before 1970) sort first. */
 #define SIGN (1ull << 63)
 
 static struct node *node_new(struct slice name, uint64_t id)
@@ -200,7 +200,8 @@ bool v2_tree_sort_one(struct node *dir, uint64_t young)
 
 /* ---- Changing ---- */
 
-/* The sum of these digests is stored with each event (docs/internals/formats/store.md). */
+/* Return a node's digest. Each event stores the sum of the digests of all nodes
+ * (docs/internals/formats/store.md). */
 static uint64_t digest_of(const struct node *n)
 {
     const uint64_t words[] = {n->id,
@@ -317,7 +318,8 @@ void v2_tidy(struct v2_store *s, size_t nodes)
     if (!s->doomed)
         return;
     free_doomed(s, nodes);
-    /* Update the digest in the event of the removal. */
+    /* Freeing nodes changes the store's digest, so update the copy in the newest event, which is
+     * the directory's removal. */
     s->history[s->index % V2_HISTORY_EVENTS]->digest = s->digest;
 }
 

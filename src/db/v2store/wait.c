@@ -40,8 +40,8 @@ static size_t bytes_of(struct slice path)
 
 /* ---- Registering and cancelling waiters ---- */
 
-/* Return the oldest index that a watch may start from. The indexes up to V2_FIRST_INDEX count as
- * events in the history, although they are not stored. */
+/* Return the oldest index that a watch may start from. etcd uses the indexes up to V2_FIRST_INDEX
+ * for its own setup. They count as part of the history, although no events are stored for them. */
 static uint64_t history_start(const struct v2_store *s)
 {
     if (s->oldest > V2_FIRST_INDEX + 1)
@@ -158,9 +158,9 @@ static bool is_hidden(struct slice path, size_t from)
     return false;
 }
 
-/* Return true if an event in the history matches the waiter. A waiter's first event is matched as
- * in etcd's history search, which is less strict than etcd's rule for later events: it finds hidden
- * nodes, and a removal of /a also matches a watch on /ab. */
+/* Return true if an event in the history matches the waiter. Until the waiter has received an
+ * event, use the rules of etcd's history search, which are looser than those for live events.
+ * Hidden nodes match, and the removal of directory /a also matches a watch on /ab. */
 static bool has_missed(const struct v2_waiter *w, const struct event *e)
 {
     struct slice path = path_of(w->group);
@@ -197,8 +197,8 @@ bool v2_wait_resume(struct v2_waiter *w)
     return true;
 }
 
-/* Mark the matching waiters of a group for notification. As in etcd, a stream that watches the path
- * of a removed node is marked twice, and gets the event twice. */
+/* Mark the matching waiters in g for notification. As in etcd, a streaming watch on the path of a
+ * removed node is marked twice, and gets the event twice. */
 static void note(struct v2_store *s, struct v2_waiters *g, const struct event *e, bool all)
 {
     list_each (item, &g->all) {
@@ -213,8 +213,8 @@ static void note(struct v2_store *s, struct v2_waiters *g, const struct event *e
     }
 }
 
-/* When a large directory is removed, iterate over the waiters instead of over the directory's
- * nodes. */
+/* Mark the waiters that watch a removed directory or a path below it. This is used for large
+ * directories: it iterates over the waiters instead of over the directory's nodes. */
 static void note_all_within(struct v2_store *s, const struct event *e)
 {
     for (struct map_node *i = map_after(&s->waiters, NULL); i; i = map_after(&s->waiters, i)) {
