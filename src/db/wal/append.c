@@ -6,10 +6,13 @@
 
 #include <string.h>
 
-#define WRITE_BYTES   (1u << 20) /* a larger batch that must be copied is written in pieces */
+/* When a batch is copied to the output buffer, the buffer is written whenever it reaches this
+ * size. */
+#define WRITE_BYTES   (1u << 20)
 #define WITNESS_BYTES (WAL_HEAD_BYTES + WAL_ALIGN)
 #define BYTE_RECORD   (WAL_HEAD_BYTES + WAL_ALIGN) /* size of a record with a one-byte body */
-/* Every gap of at least this size can be filled with records. */
+/* The smallest padding. Any larger multiple of WAL_ALIGN can be filled exactly, too
+ * (put_padding). */
 #define GAP_MIN (2 * BYTE_RECORD + WAL_HEAD_BYTES + WAL_ITEM_BYTES)
 
 _Static_assert(WAL_PAGE_BYTES % DISK_DIRECT_ALIGN == 0, "pages can be written directly");
@@ -19,8 +22,9 @@ struct output {
     struct appender *to;
     uint8_t *p;
     size_t n;
-    uint64_t at;          /* file offset of p[0]; page-aligned */
-    struct wal_head next; /* batch and part numbers of the next record */
+    uint64_t at; /* file offset of p[0]; page-aligned */
+    /* the header of the next record: its batch number, and its number within the batch */
+    struct wal_head next;
 };
 
 static uint64_t round_up(uint64_t at)
@@ -28,8 +32,9 @@ static uint64_t round_up(uint64_t at)
     return (at + WAL_PAGE_BYTES - 1) / WAL_PAGE_BYTES * WAL_PAGE_BYTES;
 }
 
-/* Prepare a page-aligned buffer for `span` bytes. It has extra room for the page shared with the
- * previous batch, the padding and a witness record. */
+/* Prepare a page-aligned buffer for a batch of `span` bytes. Only whole pages are written, so the
+ * buffer starts with the bytes that are already in the file's last, partly filled page. It also has
+ * room for the records that may follow the batch (see put_padding and put_witness). */
 static struct output output_begin(struct appender *a, uint64_t span)
 {
     size_t shared = a->end % WAL_PAGE_BYTES;
@@ -72,8 +77,9 @@ static enum rc write_pages(struct output *o)
     return rc;
 }
 
-/* Return the size of a batch's padding. A small batch is padded only if another batch of the same
- * size would not fit into the page. */
+/* Return how many bytes of padding extend a batch of `span` bytes to the end of its last page, or 0
+ * for no padding. A batch smaller than APPEND_PAD_BYTES is padded only if the rest of the page is
+ * too small for another batch of its size. */
 static size_t padding_of(const struct appender *a, uint64_t span)
 {
     uint64_t end = a->end + span;
@@ -82,9 +88,12 @@ static size_t padding_of(const struct appender *a, uint64_t span)
     return wanted && gap >= GAP_MIN && end + gap <= a->header.size ? gap : 0;
 }
 
-/* Fill `gap` bytes. The format has no padding item, so the hard state item is repeated instead,
- * which fills multiples of 24 bytes. To fill the remainder, single bytes of those items get records
- * of their own; each such record adds 32 bytes. */
+/* Write exactly `gap` bytes of padding. The WAL format has no padding type, so the padding consists
+ * of copies of the Raft hard state (term and vote), 24 bytes each.
+ *
+ * That can leave 8 or 16 bytes unfilled. In that case, the first one or two bytes of the copies are
+ * moved into one-byte records. Each such record makes the padding 32 bytes longer, which is one
+ * copy plus 8 bytes. */
 static void put_padding(struct output *o, size_t gap, struct wal_hard_state hard)
 {
     AUTO(buf_fini) struct buf items = {0};
@@ -98,10 +107,13 @@ static void put_padding(struct output *o, size_t gap, struct wal_hard_state hard
     must(o->n % WAL_PAGE_BYTES == 0);
 }
 
-/* Add a "witness" record if one is needed, and return the offset of the last witness. If the disk
- * loses a page that holds several small batches, that would look like one torn write. A record of
- * this batch in a later page proves to recovery that the previous batch was complete. One witness
- * is enough for all batches that begin in the same page. */
+/* Write a "witness" if one is needed: a dummy record that carries this batch's number and lies in a
+ * later page than the start of the batch. Returns the offset of the newest witness.
+ *
+ * Several small batches can share a page. If the disk later loses that page, recovery could mistake
+ * the loss for an interrupted last write, and drop durable batches. The witness survives, and
+ * proves that the batches before this one had been written completely. One witness is enough for
+ * all batches that begin in the same page. */
 static uint64_t put_witness(struct output *o, bool padded)
 {
     static const uint8_t body[WAL_ALIGN];
@@ -130,8 +142,9 @@ enum rc appender_write(struct appender *a, const struct batch *b, uint64_t numbe
     must(!batch_empty(b) && append_fits(&a->header, a->end, span));
     size_t padding = padding_of(a, span);
     uint64_t end = a->end + span + padding;
-    /* A batch that starts at a page boundary needs no copy and no witness. It is written from its
-     * own memory, and in one piece, because a partial write_pages would overwrite that memory. */
+    /* A batch that starts at a page boundary shares no page with the previous batch, so it is
+     * written directly from b->records. It must then be written in one piece, because write_pages
+     * moves any unwritten bytes to the start of the buffer, which would overwrite the batch. */
     bool in_place = a->end % WAL_PAGE_BYTES == 0;
     struct output o =
         in_place ? (struct output){.to = a, .p = b->records, .at = a->end} : output_begin(a, span);

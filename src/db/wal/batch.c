@@ -69,8 +69,9 @@ static void put_bytes(struct batch *b, struct slice s)
 void batch_put_entry(struct batch *b, const struct wal_entry *e, uint64_t prev_term)
 {
     if (e->index < b->first_index) {
-        /* The entry overwrites all entries in the batch. Drop them, because a segment that starts
-         * with this batch must not contain an index below its first index. */
+        /* The new entry has a lower index than every entry in the batch, so it replaces them all.
+         * Restart the batch at the new index. Otherwise, a segment that begins with this batch
+         * would contain an index below the first index in its header. */
         struct wal_hard_state hard = b->hard;
         bool hard_changed = b->hard_changed;
         batch_begin(b, e->index, prev_term, hard);
@@ -94,7 +95,8 @@ void batch_put_hard_state(struct batch *b, struct wal_hard_state hs)
     b->hard_changed = true;
 }
 
-/* The fixed-size part of an item may continue in the next record. */
+/* Decode the item (a log entry or a hard state) at offset pos of the batch's data. Its fixed-size
+ * part may be split across two records. */
 static struct wal_item item_at(const struct batch *b, size_t pos)
 {
     uint8_t bytes[WAL_ITEM_BYTES];

@@ -82,8 +82,8 @@ enum rc cursor_record(struct cursor *c, struct wal_head *head)
     return RC_OK;
 }
 
-/* Read the next record, in which the current item continues. The record must belong to the same
- * batch. */
+/* An item (a log entry or a hard state) can span several records of one batch. Read the record that
+ * holds the next part of the current item. */
 static enum rc refill(struct cursor *c)
 {
     struct wal_head head;

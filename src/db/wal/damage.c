@@ -19,7 +19,8 @@ static enum rc check_header(struct cursor *c)
     return intact ? RC_OK : RC_CORRUPT;
 }
 
-/* Verify from *at on, and advance *at. Returns RC_END at the end of the segment. */
+/* Verify about `bytes` bytes of records, starting at file offset *at, and advance *at past them.
+ * Returns RC_END at the end of the segment. */
 static enum rc check_records(struct cursor *c, uint64_t *at, size_t bytes)
 {
     enum rc rc = *at == 0 ? check_header(c) : RC_OK;
@@ -36,8 +37,8 @@ static enum rc check_records(struct cursor *c, uint64_t *at, size_t bytes)
     return rc;
 }
 
-/* Verify a part of a segment. The file is reopened by name, to check what the next start will
- * see. */
+/* Verify a part of a segment. The file is opened again by name, because the server would also do
+ * that after a restart. */
 static enum rc check_segment(struct segments *s, const struct segments_found *found, uint64_t *at,
                              size_t bytes)
 {
@@ -66,7 +67,9 @@ enum rc wal_check_step(struct wal *w, struct wal_check *check, size_t bytes)
     uint64_t newest = segments_pin_from(s, check->seq, &found);
     if (check->last_seq == 0)
         check->last_seq = newest;
-    if (check->seq != found.segment->header.seq) /* The segment was trimmed since the last step. */
+    /* The segment that was being checked has left the log since the last call. Start at the
+     * beginning of the oldest remaining segment. */
+    if (check->seq != found.segment->header.seq)
         check->at = 0;
     check->seq = found.segment->header.seq;
     enum rc rc = check_segment(s, &found, &check->at, bytes);

@@ -1,5 +1,6 @@
 /* Reads the cluster and member IDs from the WAL, for a member whose other data is lost. The IDs
- * come from the newest segment, because older segments may predate wal_hand_over. */
+ * come from the newest segment: if wal_hand_over has assigned the WAL to another cluster, older
+ * segments may still have the old cluster ID. */
 #include "db/wal/wal.h"
 
 #include "core/base/mem.h"

@@ -12,7 +12,9 @@ struct visitor {
     bool enough;
 };
 
-/* Read from one indexed position up to the next. */
+/* Pass consecutive entries to the visitor. The offset index stores the file position of only some
+ * entries, so start reading at such a position, and skip the entries before v->next. Stop before
+ * the log index at->stop. */
 static enum rc visit_stretch(struct cursor *c, const struct segments_found *at, struct visitor *v)
 {
     enum rc rc = cursor_seek(c, &at->wal_position);
@@ -85,7 +87,8 @@ enum rc segments_read(struct segments *s, uint64_t first, size_t max_bytes, stru
     struct wal_read got = {0};
     struct collector c = {.out = &got, .bytes_max = max_bytes};
     enum rc rc = segments_visit(s, first, collect, &c);
-    /* If entries were trimmed or truncated meanwhile, part of the result is invalid. */
+    /* Another thread may have truncated the log during the read. Drop the entries that are now
+     * beyond the log's durable end. */
     uint64_t readable = segments_readable(s);
     while (got.n > 0 && got.entries[got.n - 1].index >= readable)
         got.n--;

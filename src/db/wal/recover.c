@@ -73,8 +73,8 @@ static enum rc list_dir(struct segments *s, struct listing *l, struct err *err)
     return RC_OK;
 }
 
-/* List the directory, or create it if it is missing. Its parent is synced later, when the new log
- * is created. */
+/* List the WAL directory, or create it if it is missing. The parent directory is synced later, just
+ * before the first segment is created. */
 static enum rc enter_dir(struct segments *s, struct listing *l, struct err *err)
 {
     struct err absent = {0};
@@ -100,7 +100,8 @@ static enum rc take_lock(struct segments *s, struct err *err)
             err, rc,
             "another process is using %s: stop that process, or use another data directory",
             s->dir);
-    /* NFS refuses the lock on a read-only descriptor. */
+    /* A read-only caller ignores other lock errors, because NFS refuses the lock on a read-only
+     * descriptor. */
     return rc == RC_OK || s->read_only ? RC_OK : err_set(err, rc, "lock %s: %s", path, rc_text(rc));
 }
 
@@ -117,7 +118,8 @@ static enum rc sync_parent(struct segments *s, struct err *err)
     return wal_dir_sync(s->env, parent, err);
 }
 
-/* Open the spares that an earlier run left, and delete unusable ones. */
+/* Open the spare files (preallocated files for future segments) that an earlier run left. Delete
+ * those that are unusable or not needed. */
 static enum rc adopt_spares(struct segments *s, const struct listing *l, struct err *err)
 {
     for (size_t i = 0; i < SPARES_MAX; i++) {
@@ -216,8 +218,9 @@ static bool is_damage(enum rc rc)
     return rc == RC_CORRUPT || rc == RC_IO || rc == RC_NOT_FOUND || rc == RC_PERMISSION;
 }
 
-/* Start the segment list with a placeholder for segment seq, which cannot be opened. The member
- * reports and trims it like any other damaged segment. All older files are kept until then. */
+/* Segment `seq` is missing or cannot be opened. Start the segment list with a placeholder that is
+ * marked as damaged, so that the segment is reported and later removed like any other damaged one.
+ * The files of older segments are recorded in s->unopened, and are deleted at the same time. */
 static void push_unopened(struct segments *s, const struct listing *l, uint64_t seq)
 {
     struct segment *seg = mem_alloc(sizeof(*seg));
@@ -228,16 +231,18 @@ static void push_unopened(struct segments *s, const struct listing *l, uint64_t 
         s->unopened[s->unopened_n++] = l->seqs[i];
 }
 
-/* Open the segments, newest first, back to the oldest one or to the log's last reset. The log
- * begins at the newest of the segments that have the lowest first index. That segment has
- * overwritten all entries of the older segments, which are left over from an interrupted
- * removal. */
+/* Open the segment files from newest to oldest. Stop after a segment with the flag
+ * WAL_SEGMENT_RESET, which makes all older ones obsolete.
+ *
+ * Then find the segment with which the log begins: the one with the lowest first index, or the
+ * newest of them if there is a tie. It replaces all entries of any older segments. Those still
+ * exist only if their removal was interrupted. */
 static enum rc open_segments(struct segments *s, const struct listing *l, struct err *err)
 {
     struct segment **found = mem_calloc(l->n, sizeof(struct segment *));
     struct err why = {0};
     enum rc rc = RC_OK;
-    size_t i = l->n; /* position of the oldest segment opened so far */
+    size_t i = l->n; /* index in l->seqs of the oldest segment opened so far */
     while (rc == RC_OK && i > 0 && !(i < l->n && (found[i]->header.flags & WAL_SEGMENT_RESET))) {
         if (i < l->n && l->seqs[i - 1] + 1 != l->seqs[i])
             rc = err_set(&why, RC_CORRUPT, "WAL segment %016" PRIx64 " is missing in %s" WHAT_TO_DO,
@@ -252,7 +257,9 @@ static enum rc open_segments(struct segments *s, const struct listing *l, struct
             start = k;
     if (is_damage(rc) && i < l->n && found[start]->header.first_index - 1 <= s->optional_index) {
         push_unopened(s, l, l->seqs[i] - 1);
-        start = i; /* Keep the list free of gaps. segments_recover finds where the log begins. */
+        /* Keep every opened segment, because the sequence numbers that follow the damaged segment
+         * must have no gap. segments_recover decides later where the log begins. */
+        start = i;
         rc = RC_OK;
     }
     for (size_t k = i; k < l->n; k++) {
@@ -265,8 +272,8 @@ static enum rc open_segments(struct segments *s, const struct listing *l, struct
     return rc == RC_OK ? rc : err_set(err, rc, "%s", why.text);
 }
 
-/* Remove the segments before the log's beginning: oldest first, and each durably, so that an
- * interrupted removal leaves no gap. */
+/* Delete the segment files that are older than the log's first segment. Delete the oldest first,
+ * and sync the directory after each, so that a crash leaves no gap in the sequence numbers. */
 static enum rc remove_void(struct segments *s, const struct listing *l, struct err *err)
 {
     enum rc rc = RC_OK;
@@ -298,7 +305,8 @@ static bool joins(const struct segments *s, const struct wal_header *h, const st
            h->prev_term == terms_at(&out->terms, h->first_index - 1);
 }
 
-/* Read all items of a segment whose end is known; each must be valid. */
+/* Read all entries and hard states of a segment, up to seg->end. Any invalid data before that
+ * offset is an error. */
 static enum rc replay(struct segments *s, struct segment *seg, struct recovered *out,
                       struct err *err)
 {
@@ -393,14 +401,14 @@ static enum rc replay_all(struct segments *s, struct recovered *out, struct err 
     return s->read_only ? RC_OK : repair_and_sync_tail(s, &tail, err);
 }
 
-/* Read the segments, skipping damaged ones whose entries the database already has. No hard state is
- * lost that way, because each segment's header repeats it. */
+/* Read the segments, skipping damaged ones whose entries the database already has. Skipping cannot
+ * lose the Raft hard state (term and vote), because the header of every segment has a copy. */
 static enum rc replay_needed(struct segments *s, struct recovered *out, struct err *err)
 {
     struct err why = {0};
     enum rc rc = RC_OK;
     size_t tried = SIZE_MAX;
-    for (;;) { /* each attempt begins at a later segment */
+    for (;;) { /* after a failure, try again if the damaged segment can be skipped */
         struct wal_damage d = segments_damage(s);
         if (d.seq != 0 && d.trim_index <= s->optional_index)
             segments_skip(s, max_u64(d.trim_index, s->stored_index));
@@ -466,7 +474,9 @@ enum rc wal_recover(struct segments *s, const struct wal_options *opt, struct re
     s->cluster_id = opt->cluster_id;
     s->member_id = opt->member_id;
     s->stored_index = opt->stored_index;
-    /* The newest segment, whose wal_damage.trim_index is UINT64_MAX, is always needed. */
+    /* Recovery may skip a damaged segment that has no entries above optional_index. The newest
+     * segment must never be skipped. It counts as reaching up to index UINT64_MAX, so keep the
+     * limit below that. */
     s->optional_index = min_u64(max_u64(opt->optional_index, opt->stored_index), UINT64_MAX - 1);
     enum rc rc = segments_recover(s, opt->skip_index, rec, err);
     if (rc != RC_OK)

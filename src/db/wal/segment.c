@@ -87,7 +87,8 @@ void segments_push(struct segments *s, struct segment *seg)
     unlock(s);
 }
 
-/* Return the header for a new segment. create() may increase the size. */
+/* Return the header for a new segment. Its `size` field is a minimum, which create() may
+ * increase. */
 static struct wal_header next_header(struct segments *s)
 {
     const struct segment *last = segments_last(s);
@@ -110,7 +111,7 @@ static enum rc sync_batch(struct segments *s, struct file *f)
     return wal_file_sync(s->env, f);
 }
 
-/* Make the appender write to this segment, from offset `end` on. */
+/* Direct the following batch writes to this segment, starting at offset `end`. */
 static enum rc open_appender(struct segments *s, const struct segment *seg, const char *path,
                              uint64_t end)
 {
@@ -144,8 +145,8 @@ static void choose_next_bytes(struct segments *s)
     s->created_ns = now;
 }
 
-/* Create a segment: write the header and the batch to a spare file, sync it, rename it, and sync
- * the directory. */
+/* Create a segment from a spare (preallocated) file: write the header and the batch, sync the file,
+ * rename it, and sync the directory. */
 static enum rc create(struct segments *s, struct wal_header header, struct batch *b,
                       struct err *err)
 {
@@ -246,8 +247,8 @@ enum rc segments_write(struct segments *s, struct batch *b, struct err *err)
     return RC_OK;
 }
 
-/* Return the position in v of the oldest segment that the entries after index need. The caller
- * holds the lock. */
+/* Find the oldest segment that must be kept if only the entries after `index` are needed. Returns
+ * its position in s->v. The caller holds the lock. */
 static size_t oldest_needed(const struct segments *s, uint64_t index)
 {
     size_t oldest = s->trimmed;
@@ -277,8 +278,8 @@ bool segments_void(struct segments *s, uint64_t index)
     return some;
 }
 
-/* Return true if the oldest segment is obsolete and no reader pins it. The caller holds the
- * lock. */
+/* Return true if the oldest segment is no longer part of the log and no reader is using it. The
+ * caller holds the lock. */
 static bool oldest_is_removable(const struct segments *s)
 {
     return s->trimmed > 0 && s->v[0]->readers == 0;
@@ -332,8 +333,9 @@ static enum rc remove_one(struct segments *s, struct segment *seg, struct err *e
     return wal_dir_sync(s->env, s->dir, err);
 }
 
-/* Delete the files in s->unopened. The order does not matter, because recovery stops at the damaged
- * segment that follows them. */
+/* Delete the segment files that recovery did not open because a newer segment was missing or
+ * unreadable. The order does not matter: recovery goes from newest to oldest, so after a crash it
+ * would stop at the same unreadable segment again. */
 static void remove_unopened(struct segments *s)
 {
     for (; s->unopened_n > 0; s->unopened_n--) {

@@ -26,8 +26,9 @@ bool segments_has_spare(const struct segments *s)
     return segments_spare_slot(s, true) >= 0;
 }
 
-/* An oversized file is kept if there is no other spare, because the disk may be too full to create
- * one. */
+/* Decide whether to keep a file of this size as a "spare", for reuse as a future segment. If there
+ * is no other spare, even a file above the maximum segment size is kept, because the disk may be
+ * too full to create a new one. */
 bool segments_want_spare(const struct segments *s, uint64_t size)
 {
     if (size < s->segment_bytes || segments_spare_slot(s, false) < 0)
@@ -42,8 +43,9 @@ void segments_set_spare(struct segments *s, int slot, struct spare spare)
     s->spares[slot] = spare;
 }
 
-/* Return true if disk space is short and `more` additional files would exceed the two that the log
- * needs. */
+/* While disk space is short (s->lean), the WAL may keep only two full-size files, counting both
+ * segments and preallocated spare files. Return true if adding `more` files would exceed that
+ * limit. */
 static bool exceeds_lean_limit(const struct segments *s, size_t more)
 {
     size_t files = more;
@@ -104,8 +106,8 @@ enum rc segments_prepare(struct segments *s, struct err *err)
     if (rc != RC_OK || segments_last(s)->header.size >= s->segment_bytes ||
         s->spare_bytes > s->spares[segments_spare_slot(s, true)].size)
         return rc;
-    /* The newest segment is too small to be reused. Make a second spare, so that the log still has
-     * two usable files if the disk fills up. */
+    /* The WAL needs two full-size files to keep working on a full disk. The newest segment is too
+     * small to be reused as one of them, so preallocate a second spare file. */
     struct err why = {0};
     rc = segments_make_spare(s, segments_spare_slot(s, false), s->segment_bytes, &why);
     return rc == RC_OK || rc == RC_NO_SPACE ? RC_OK : err_set(err, rc, "%s", why.text);

@@ -12,17 +12,20 @@
 
 /* Valid record headers that were found after the last complete batch. */
 struct remains {
-    uint64_t later_at; /* offset of a record of a batch after the torn one; 0 if none */
-    uint64_t end;      /* end offset of the torn batch's last record; 0 if none */
+    /* offset of a record from a later batch than the incomplete one; 0 if none */
+    uint64_t later_at;
+    uint64_t end; /* end offset of the incomplete batch's last record; 0 if none */
 };
 
-/* Search for record headers at every aligned offset in `in`, which starts at file offset `at`.
- * Consecutive windows overlap, so that no header is missed. */
+/* Search for record headers at every aligned offset in `in`, which starts at file offset `at`. The
+ * caller passes overlapping pieces of the file, so a header at the edge of a piece is not
+ * missed. */
 static void search_stretch(const struct wal_header *h, uint64_t at, struct slice in, uint64_t batch,
                            struct remains *out)
 {
     for (; in.n >= WAL_HEAD_BYTES; in = slice_skip(in, WAL_ALIGN), at += WAL_ALIGN) {
-        /* A cheap check first: zeros, and most remains of recycled segments, fail here. */
+        /* Check the batch number before the more expensive checksum. This skips zeros, and most of
+         * the old data in a reused segment file. */
         if (load_u64(in.p + 8) < batch)
             continue;
         struct wal_head head;
@@ -50,8 +53,9 @@ static enum rc search(struct cursor *c, uint64_t at, uint64_t batch, struct rema
     return rc;
 }
 
-/* Check whether the next record header's position holds only zeros. A page boundary always counts
- * as clear, because the appender writes no zeros there. */
+/* Set *clear to whether the bytes at `at`, where the next record header would be, are all zero. The
+ * writer normally zeroes them after each batch. It does not if the batch ends at a page boundary,
+ * so *clear is always true there. */
 static enum rc head_is_clear(struct cursor *c, uint64_t at, bool *clear)
 {
     static const uint8_t zeros[WAL_HEAD_BYTES];
@@ -65,8 +69,8 @@ static enum rc head_is_clear(struct cursor *c, uint64_t at, bool *clear)
     return rc;
 }
 
-/* Read up to the first invalid record. out->end and out->batch then describe the position after the
- * last complete batch. */
+/* Read up to the first invalid record. Set out->end to the end offset of the last complete batch,
+ * and out->batch to the number of the batch that would follow it. */
 static enum rc last_complete(struct cursor *c, struct tail *out)
 {
     enum rc rc;

@@ -16,8 +16,8 @@
 
 enum wal_state {
     WAL_OPEN,
-    WAL_TIGHT,   /* no disk space for another segment; trimming may free some */
-    WAL_NO_ROOM, /* trimming has not freed enough space */
+    WAL_TIGHT,   /* no disk space for another segment; removing old ones may free some */
+    WAL_NO_ROOM, /* the disk is still full after an attempt to remove old segments */
     WAL_DEAD,
     WAL_STATE_COUNT
 };
@@ -28,17 +28,17 @@ static const unsigned wal_moves[WAL_STATE_COUNT] = {
     [WAL_NO_ROOM] = TO(WAL_OPEN) | TO(WAL_DEAD),
 };
 
-/* A job for QUEUE_WAL, and its result. */
+/* A job for the WAL's worker thread (QUEUE_WAL), and its result. */
 struct task {
     struct job job;
     struct wal *wal;
     bool busy;
     enum rc rc;
     struct err err;
-    bool spare_left; /* a spare segment exists after the task */
+    bool spare_left; /* after the task, a preallocated file is ready for the next segment */
 };
 
-/* The event loop owns all fields, but QUEUE_WAL owns `segments` while a task is busy. */
+/* Owned by the event loop, except that the worker thread uses `segments` while a task is busy. */
 struct wal {
     struct wal_options opt;
     struct env *env;
@@ -53,8 +53,8 @@ struct wal {
     uint64_t durable_index;
 
     struct batch *filling;
-    struct list sealed; /* the batches before `filling` that are not durable, oldest first */
-    /* The first sealed batch, while it is being written (write.busy) or waits for disk space. */
+    struct list sealed; /* completed batches that are not durable yet, oldest first */
+    /* The first batch in `sealed`, while it is being written or waits for disk space. */
     struct batch *flying;
     struct batch *unused; /* an old batch whose memory is reused; may be NULL */
     uint64_t flying_since_ns;
@@ -62,15 +62,15 @@ struct wal {
 
     struct task write;                       /* writes the batch `flying` */
     uint64_t write_begun_ns, write_ended_ns; /* measured on the worker thread */
-    struct task chore;                       /* removes segments, and prepares a spare */
+    struct task chore;                       /* removes old segments; preallocates the next one */
     struct task reset;
     struct term_run reset_to; /* after a reset, the log continues after this entry */
-    bool chore_again;         /* another chore was requested while one was running */
-    bool needs_spare;         /* no spare segment is left */
-    bool lean;                /* set by wal_set_lean */
+    bool chore_again;         /* `chore` was requested again while it was running */
+    bool needs_spare;         /* no preallocated file is ready for the next segment */
+    bool lean;                /* disk space is short (wal_set_lean) */
     struct timer retry;
-    size_t removals_max; /* maximum segments that the running chore may remove */
-    uint64_t chore_ns;   /* how long the last chore took */
+    size_t removals_max; /* maximum number of segments that `chore` may remove */
+    uint64_t chore_ns;   /* how long the last run of `chore` took */
     struct timer removal;
 };
 
@@ -137,7 +137,8 @@ static void seal(struct wal *w)
     begin_filling(w);
 }
 
-/* Limit a batch to the smallest segment size, because a full disk has no room for a larger one. */
+/* Start a new batch if adding data_bytes would make the current batch too large for a segment of
+ * the minimum size. On a full disk, a larger segment could not be created. */
 static void make_room(struct wal *w, size_t data_bytes)
 {
     uint64_t span = wal_batch_span(batch_body_bytes(w->filling) + WAL_ITEM_BYTES + data_bytes);
@@ -180,7 +181,7 @@ enum rc wal_open(const struct wal_options *opt, uint64_t from,
     w->durable_index = rec.next_index - 1;
     w->filling = mem_zalloc(sizeof(*w->filling));
     begin_filling(w);
-    submit_chore(w); /* prepare a spare for the next segment */
+    submit_chore(w); /* preallocate the file for the next segment */
     *out = w;
     return RC_OK;
 }
@@ -202,7 +203,7 @@ void wal_close(struct wal *w)
     wal_free(w);
 }
 
-/* Make sure that the entries from index on, about to be overwritten, are not reported durable. */
+/* The entries from `index` on are about to be overwritten, so never report them as durable. */
 static void truncate_durable(struct wal *w, uint64_t index)
 {
     list_each (item, &w->sealed) {
@@ -293,7 +294,7 @@ void wal_trim(struct wal *w, uint64_t index)
     if (w->state == WAL_DEAD || !segments_void(&w->segments, index))
         return;
     terms_trim(&w->terms, segments_first_index(&w->segments) - 1);
-    bool removing = w->chore.busy || timer_active(&w->removal); /* removal resumes on a timer */
+    bool removing = w->chore.busy || timer_active(&w->removal);
     if (!removing || w->lean || wal_is_tight(w))
         submit_chore(w);
 }
@@ -337,7 +338,7 @@ enum rc wal_reset(struct wal *w, uint64_t index, uint64_t term)
     w->durable_index = index;
     w->next_index = index + 1;
     begin_filling(w);
-    w->needs_spare = true; /* the chore creates one */
+    w->needs_spare = true; /* submit_chore preallocates the file for the next segment */
     submit_chore(w);
     return RC_OK;
 }
