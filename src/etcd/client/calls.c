@@ -22,7 +22,8 @@ static bool is_denied(const struct calls *c)
     return c->status.code == GRPC_PERMISSION_DENIED || c->status.code == GRPC_UNAUTHENTICATED;
 }
 
-/* Return the time at which to repeat the failed request, or BLOCKING_FOREVER. */
+/* Return the time at which to retry the failed request, or BLOCKING_FOREVER if it must not be
+ * retried. */
 static uint64_t retry_time_ns(const struct calls *c, enum wire_method_id method,
                               struct backoff *backoff)
 {

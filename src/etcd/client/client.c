@@ -238,7 +238,9 @@ struct client_unary {
     bool answered;
     bool renewing; /* the token must be renewed before the next attempt */
     bool renewed;
-    unsigned logins; /* client->logins when the attempt began */
+    /* Value of client->logins when the attempt began. If it has changed, another call has already
+     * tried to renew the token. */
+    unsigned logins;
 };
 
 static void start_timer(struct client_unary *u, uint64_t delay_ms)
@@ -316,7 +318,8 @@ static enum rc attempt(struct client_unary *u, struct client_status *status)
     return status->code == GRPC_OK ? RC_OK : RC_CLOSED;
 }
 
-/* etcd 3.4 stores and returns names of users and roles that are not valid UTF-8. */
+/* Decode a response without checking that its strings are valid UTF-8. etcd 3.4 stores and returns
+ * user and role names that are not. */
 static enum rc decode_names(const struct wire_message *m, struct slice in, struct arena *arena,
                             void *response)
 {
@@ -363,17 +366,17 @@ static bool may_repeat(struct client_unary *u, const struct client_status *statu
     }
     if (u->method == METHOD_AUTHENTICATE || !client_status_is_stale(buf_slice(&status->text)))
         return false;
-    /* The request had no effect, because users or roles changed while it was in progress. That can
-     * happen repeatedly. It also happens with certificate authentication, where there is no token
-     * to renew. */
+    /* ETCD_AUTH_OLD_REVISION means that users or roles changed while the request was in progress,
+     * so the request had no effect. This can happen several times in a row, so allow more than one
+     * retry. Also retry with certificate authentication, which has no token to renew. */
     bool overtaken = client_status_is(status, ETCD_AUTH_OLD_REVISION) && c->opt.token.n == 0;
     u->renewing = c->user.n > 0 && (overtaken || !u->renewed);
     u->renewed |= u->renewing && !overtaken;
     return u->renewing || overtaken;
 }
 
-/* Report a timeout on the server with the same text as a timeout on the client (clientv3's
- * ContextError). */
+/* After the deadline, report "context deadline exceeded" no matter whether the server or the client
+ * noticed the timeout first, like clientv3's ContextError. */
 static void normalize_deadline(struct client_status *status, uint64_t deadline_ns)
 {
     if ((status->code == GRPC_DEADLINE_EXCEEDED || status->code == GRPC_CANCELED) &&

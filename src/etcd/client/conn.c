@@ -47,11 +47,11 @@ struct client_call {
     bool finished; /* the client will send no more messages */
     struct buf in;
     size_t taken; /* bytes of `in` that were already read */
-    size_t held;  /* bytes of the call's window that were not returned to the server yet */
+    size_t held;  /* received bytes whose flow-control credit is not returned yet */
     bool unprocessed;
     bool served;
     bool status_set;
-    bool freed; /* client_call_free was called; freed when the stream closes */
+    bool freed; /* client_call_free was called; free this when the stream closes */
     enum call_kind kind;
     void (*changed)(void *arg);
     void *changed_arg;
@@ -76,7 +76,8 @@ static void conn_free(struct client_conn *c)
     free(c);
 }
 
-/* Close a released connection that has no calls left. It is freed once its layers have closed. */
+/* Close the connection if client_conn_free was called and no calls are left. The struct is freed
+ * once the connection has finished closing. */
 static void close_if_unused(struct client_conn *c)
 {
     if (!c->freed || c->closing || !list_empty(&c->calls))
@@ -167,8 +168,8 @@ struct slice client_call_unread(const struct client_call *call)
     return slice_skip(buf_slice(&call->in), call->taken);
 }
 
-/* Replenish the flow control window while the reader waits for the rest of a message, because the
- * message may be larger than the window. */
+/* While the next message is incomplete, reopen the HTTP/2 flow-control window for the bytes
+ * received so far. Otherwise a message larger than the window could never arrive. */
 static void replenish_window(struct client_call *call)
 {
     struct slice message;
@@ -217,7 +218,7 @@ static void on_data(struct http_handler *h, void *ctx, struct slice piece)
     notify_call(conn_of(h), call);
 }
 
-/* The server has ended the call; reset is the name of the code if it was a reset, or NULL. */
+/* The server has ended the call. `reset` names the RST_STREAM error code, or is NULL if none. */
 static void call_ended(struct client_call *call, const char *reset)
 {
     if (call->kind != CALL_FOREIGN && !call->status_set) {
@@ -283,13 +284,13 @@ static enum http_pull pull(struct http_source *src, struct buf *out, size_t max)
 
 static void release(struct http_source *src)
 {
-    (void)src; /* the source is embedded in its call */
+    (void)src; /* nothing to free: `src` is a field of struct client_call */
 }
 
 /* ---- Connections ---- */
 
-/* Record that the connection has failed or closed. If the owner has already released it, free
- * it. */
+/* Record that the connection has failed or closed. If it was being closed after client_conn_free,
+ * free it now. */
 static void conn_fail(struct client_conn *c, enum rc rc, const char *who, const char *what)
 {
     if (c->closing) {

@@ -67,7 +67,9 @@ void connector_reload(struct connector *k, size_t keep)
         k->conn = NULL;
     connector_fini(k);
     connector_init(k, old.loop, old.opt);
-    k->turn = old.turn; /* calls from earlier attempts may still be open */
+    /* Keep the counter of connection attempts. Calls from earlier attempts may still be open, and
+     * their failures are recognized as outdated by this number. */
+    k->turn = old.turn;
     if (keeps) {
         k->conn = old.conn;
         k->used = old.used;
@@ -84,9 +86,9 @@ void connector_call_succeeded(struct connector *k)
     k->troubled = k->rejection_reported = false;
 }
 
-/* When a certificate is revoked, the server first closes the connection without a reason, and only
- * the next handshake gives one. So a certificate error is reported even if another failure was
- * already reported. */
+/* Report a failure through opt->trouble, normally only once until a call succeeds. A certificate
+ * error is reported even after another failure: when a certificate is revoked, the server first
+ * closes the connection without a reason, and only the next handshake shows the cause. */
 static void report_failure(struct connector *k, const char *sentence)
 {
     bool rejected = k->rejection.rc != RC_OK;
@@ -125,7 +127,9 @@ void connector_call_failed(struct connector *k, unsigned turn, bool served,
     if (turn != k->turn)
         return;
     refusal(k, status, &err);
-    if (served) /* A call that was working counts as a failure only if its retry fails too. */
+    /* The server had responded on this call, so the endpoint was working. Count a failure only if
+     * the retry fails too. */
+    if (served)
         connector_call_succeeded(k);
     else
         note_failure(k, err.text);
@@ -139,7 +143,8 @@ void connector_call_failed(struct connector *k, unsigned turn, bool served,
 
 /* ---- Connecting ---- */
 
-/* Get a new list of endpoints, and continue in it after the endpoint that was tried last. */
+/* Fetch a new list of endpoints. If it contains the endpoint that was tried last, continue with the
+ * one after that; otherwise start with the first. */
 static void update_endpoints(struct connector *k)
 {
     AUTO(arena_fini) struct arena arena = {0};
@@ -235,7 +240,8 @@ static void next_endpoint(struct connector *k, const char *sentence)
     if (++k->tried < k->count)
         return;
     k->tried = 0;
-    /* SSH adds round trips, so on a slow link a fixed timeout might never be enough. */
+    /* An endpoint timed out through an SSH tunnel, so double the connect timeout. SSH adds round
+     * trips, and on a slow link a fixed timeout might never be enough. */
     if (k->timed_out && !k->opt->direct && io_loop_is_tunneled(k->loop))
         k->doublings += k->doublings < DOUBLINGS_MAX;
     k->timed_out = false;

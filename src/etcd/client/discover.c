@@ -24,7 +24,8 @@ static void on_found(void *arg, const struct srv *all, size_t n, const struct er
         const struct srv *at = &all[k->found.n];
         k->found.v[k->found.n] =
             slice_str(arena_printf(k->arena, "%s://%s:%u", k->scheme, at->host, at->port));
-        k->found.validated = at->validated; /* the same for all records of one DNS response */
+        /* DNSSEC status; the same for all records of one response */
+        k->found.validated = at->validated;
     }
 }
 

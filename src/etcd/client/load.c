@@ -27,7 +27,7 @@ struct load {
     size_t started;
     size_t running;
     size_t room; /* capacity of out->latencies */
-    size_t next; /* the worker that may start a put first */
+    size_t next; /* index of the worker that is offered the next put first */
 };
 
 void load_result_fini(struct load_result *r)

@@ -20,7 +20,8 @@ struct client_session {
     uint64_t expires_ns;  /* when the lease must be considered lost */
     bool renewing;        /* the token must be renewed before the next request */
     bool renewed;         /* the token was renewed, but no server has accepted it yet */
-    unsigned logins;      /* client_logins when the stream was opened */
+    /* client_logins() when the stream was opened; shows if a login has happened since */
+    unsigned logins;
     bool over;
 };
 
@@ -78,7 +79,7 @@ static void request(struct client_session *s)
 {
     if (s->renewing && client_renew_next(s->client, s->logins, &s->status) == RC_AGAIN)
         return;
-    s->renewing = false; /* if the renewal failed, the next request fails too */
+    s->renewing = false; /* even if the token renewal failed; the next request then fails too */
     if (!s->call && client_ready(s->client, METHOD_LEASE_KEEP_ALIVE) == RC_OK) {
         s->logins = client_logins(s->client);
         s->call = client_open(s->client, METHOD_LEASE_KEEP_ALIVE, s->expires_ns, true, &s->status);

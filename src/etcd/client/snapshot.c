@@ -21,8 +21,8 @@ void client_snapshot_fini(struct client_snapshot *s)
     buf_fini(&s->why);
 }
 
-/* Wait for a connection, for the request timeout or the dial timeout, whichever is longer. The
- * download itself may take any time, but a server that is down must not block a backup job
+/* Wait for a connection. The time limit is the longer of the request timeout and the dial timeout.
+ * The download itself may take any time, but a server that is down must not block a backup job
  * forever. */
 static enum rc await_connection(struct client_snapshot *s)
 {
@@ -45,14 +45,16 @@ static bool await_current(struct client_snapshot *s)
     struct pb_status_response status;
     struct calls *c = s->calls;
     uint64_t now = blocking_now_ns();
-    /* Leave most of the time for the download, which works without a quorum. */
+    /* Spend at most a quarter of the remaining time on this check. The rest is for the download,
+     * which works even without a quorum. */
     uint64_t share = s->deadline_ns > now ? (s->deadline_ns - now) / 4 : 0;
     uint64_t end = now + (share < CONFIRM_NS ? share : CONFIRM_NS);
     struct client_request r = {METHOD_STATUS, &ask, end};
     if (calls_run_until(c, &r, &c->arena, &status) != RC_OK || status.leader == 0)
         return false;
-    /* Use a linearizable member list, because the user may have no permission to read keys. etcd
-     * 3.4 lacks that request, so read a key there. */
+    /* Any linearizable read proves that the member is up to date. Read the member list, because the
+     * user may have no permission to read keys. etcd 3.4 has no linearizable member list, so read a
+     * key there. */
     r = slice_has_prefix(status.version, SLICE_LIT("3.4."))
             ? (struct client_request){METHOD_RANGE, &range, end}
             : (struct client_request){METHOD_MEMBER_LIST, &members, end};
@@ -121,7 +123,8 @@ enum rc client_snapshot_receive(struct client_snapshot *s, int fd)
 
 static enum rc cannot_open(struct client_snapshot *s, const char *path)
 {
-    /* A container often has no writable directory, and no program to copy a file out. */
+    /* On a read-only file system, suggest standard output. A container often has no writable
+     * directory, and no program to copy a file out. */
     const char *tail = errno == EROFS ? "); choose another directory, or give the name - and "
                                         "redirect standard output"
                                       : ")";
@@ -160,7 +163,8 @@ static bool is_stream(const struct stat *st)
     return S_ISFIFO(st->st_mode) || S_ISCHR(st->st_mode);
 }
 
-/* In a shared directory such as /tmp, another user could create a pipe to obtain the snapshot. */
+/* Accept a pipe or a device only if it belongs to this user or to root. In a shared directory such
+ * as /tmp, another user could create a pipe at the target path to obtain the snapshot. */
 static enum rc check_stream(struct client_snapshot *s, const char *path, const struct stat *st)
 {
     if (is_stream(st) && (st->st_uid == geteuid() || st->st_uid == 0))
@@ -193,7 +197,8 @@ enum rc client_snapshot_save(struct client_snapshot *s, const char *path)
     struct stat st;
     if (client_snapshot_is_stdout(path))
         return receive_whole(s, STDOUT_FILENO);
-    /* Renaming a file to this path would replace the pipe or the device, even /dev/null. */
+    /* Write to a pipe or a device directly. The usual rename of a temporary file would replace it
+     * with a regular file, even if it is /dev/null. */
     if (stat(path, &st) == 0 && is_stream(&st))
         return save_in_place(s, path, &st);
     AUTO(mem_free_at) char *part = mem_printf("%s.part", path);

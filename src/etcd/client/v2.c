@@ -40,7 +40,7 @@ struct client_v2_call {
     size_t at; /* index of the endpoint being tried */
     size_t tried;
     unsigned redirects;
-    size_t given;      /* bytes of the body that were returned as the last line */
+    size_t given;      /* length of the line returned last, which is still in the body buffer */
     struct buf errors; /* a line for each endpoint that has failed */
     bool reached;      /* at least one endpoint accepted a connection */
 };
@@ -295,8 +295,9 @@ static enum rc redirect(struct client_v2_call *call, struct err *why)
     return RC_AGAIN;
 }
 
-/* Return true while the header timeout applies. For a 5xx response it also covers the body, which
- * explains the error. */
+/* Return true while head_timeout_ms applies. That is normally until the response headers arrive,
+ * but for a watch only until the request is sent. For a 5xx response, the timeout also covers the
+ * body, which explains the error. */
 static bool awaits_head(const struct client_v2_call *call)
 {
     if (call->exchange->status >= 500)
@@ -340,7 +341,7 @@ struct client_v2_call *client_v2_begin(struct client_v2 *c, const struct client_
     call->request.body = arena_copy(&call->arena, request->body);
     if (c->count > 0 && blocking_now_ns() < request->deadline_ns)
         try_endpoint(call);
-    /* Schedule a first `changed` callback. */
+    /* Make the event loop call the client's `changed` callback once right away. */
     timer_start(c->loop->timers, &call->timer, blocking_now_ns());
     return call;
 }

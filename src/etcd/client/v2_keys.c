@@ -218,7 +218,7 @@ struct client_v2_watch {
     struct buf target; /* the path and query fields that all requests share */
     struct timer backoff;
     uint64_t wait_index; /* index of the next event; 0 waits for the next change */
-    bool inferred;       /* wait_index was set by note_silence, not by an event or the caller */
+    bool inferred;       /* wait_index came from a response without an event (see note_silence) */
     bool stream;
 };
 
@@ -265,8 +265,9 @@ static void send_watch(struct client_v2_watch *w)
     w->target.n = fixed;
 }
 
-/* Called when a watch request has ended without an event. If it had no start index, continue from
- * the store's index at its start, so that no event between the two requests is missed. */
+/* A watch request has ended without an event, and will be sent again. `index` is the server's index
+ * when that request began. If the watch has no start index yet, continue after `index`, so that a
+ * change between the two requests is not missed. */
 static void note_silence(struct client_v2_watch *w, uint64_t index)
 {
     if (w->wait_index == 0 && index > 0) {
@@ -297,7 +298,9 @@ enum rc client_v2_watch_next(struct client_v2_watch *w, struct arena *arena,
     if (rc == RC_END) {
         note_silence(w, a.index);
     } else if (rc == RC_INVALID && f->code == CLIENT_V2_INDEX_CLEARED && w->inferred) {
-        w->wait_index = 0; /* Changes to other keys have pushed the index out of the history. */
+        /* The start index, which note_silence chose, is no longer in the server's event history
+         * because other keys have changed too often. Wait for the next change instead. */
+        w->wait_index = 0;
         w->inferred = false;
         rc = RC_END;
     }

@@ -17,8 +17,9 @@ struct client_watch {
     struct timer again; /* delay before the stream is reopened */
     bool renewing;      /* the token must be renewed before the stream is reopened */
     bool renewed;       /* the token was renewed, but no server has accepted it yet */
-    unsigned logins;    /* client_logins when the stream was opened */
-    size_t learners;    /* rejections by learners since the last response */
+    /* client_logins() when the stream was opened; shows if a login has happened since */
+    unsigned logins;
+    size_t learners; /* rejections by learners since the last response */
     bool over;
 };
 
@@ -120,9 +121,9 @@ static enum rc give_up(struct client_watch *w, struct pb_watch_response *out, st
     return RC_OK;
 }
 
-/* etcd's learners reject watches, and another endpoint may be a voting member. etcd's client
- * retries this error for other calls, but for a watch only if the code is UNAVAILABLE (etcd 3.4).
- */
+/* Return true if a learner has rejected the watch and there is another endpoint to try, which may
+ * be a voting member. etcd's client retries this error for other calls. For a watch, it does so
+ * only if the code is UNAVAILABLE, as in etcd 3.4. */
 static bool may_find_voter(struct client_watch *w)
 {
     return client_status_is(&w->status, ETCD_NOT_SUPPORTED_FOR_LEARNER) &&
@@ -155,7 +156,7 @@ static void note(struct client_watch *w, const struct pb_watch_response *r)
             w->next_revision = r->events[i].kv->mod_revision + 1;
     }
     if (r->events_n == 0 && !r->created && revision >= w->next_revision)
-        /* a progress notification: no events up to here are missing */
+        /* a progress notification: all events up to `revision` have been received */
         w->next_revision = revision + 1;
     w->learners = 0;
     w->over |= r->canceled;
