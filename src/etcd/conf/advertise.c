@@ -8,8 +8,10 @@
 #define PEER_FLAG   "initial-advertise-peer-urls"
 #define CLIENT_FLAG "advertise-client-urls"
 
-/* etcd also replaces a URL that the operator has explicitly set to the default value. moat does so
- * only when started under the name etcd; `moat server` uses such a URL as given. */
+/* Return true if the advertised URL is the default one, and may be replaced with this machine's
+ * address. etcd replaces it even if the operator has explicitly set the flag to the default value.
+ * moat does that only when started under the name etcd; `moat server` uses an explicit URL as
+ * given. */
 static bool is_default(const struct conf_values *values, const char *flag,
                        const struct conf_urls *urls)
 {
@@ -36,8 +38,9 @@ static bool replace(struct conf_values *values, const char *flag, const struct c
     return true;
 }
 
-/* Return true if --initial-cluster lists the advertised peer URL. moat then keeps the default URL,
- * whereas etcd replaces the URL and fails to start. */
+/* Return true if --initial-cluster lists the advertised peer URL. moat then does not replace a
+ * default peer URL with this machine's address. etcd does replace it, and then fails to start
+ * because the two no longer match. */
 static bool is_listed(const struct conf *conf)
 {
     struct conf_member *members = NULL;

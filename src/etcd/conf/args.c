@@ -70,8 +70,9 @@ static enum rc refuse_word(const char *word, struct err *err)
     return err_set(err, RC_INVALID, "'%s' is not a valid flag", word);
 }
 
-/* If the flag sets the data's location, reject a value that is itself a flag. The likely cause is
- * an unset shell variable, and the data would go to a directory named "--name=x". */
+/* For a flag that determines where the data is, reject a value that is itself a flag. For example,
+ * if DIR is unset, `--data-dir $DIR --name=x` would put the data in a directory named
+ * "--name=x". */
 static enum rc check_follower(const struct conf_flag *flag, const char *next, struct err *err)
 {
     struct arg arg = {0};
@@ -183,9 +184,9 @@ static void note_unknown(const struct variable *var, struct conf_values *values)
         note_misspelled_variable(var->key, near, values);
 }
 
-/* Check a variable that does not begin with exactly "ETCD_". etcd ignores names such as
- * etcd_data_dir, MOAT_DATA_DIR, or ETCD_DATA_DIR preceded by a byte-order mark. moat records such a
- * name as misspelled if it seems to set the data's location. */
+/* Catch a mistyped variable that was meant to set a data path, such as etcd_data_dir,
+ * MOAT_DATA_DIR, or ETCD_DATA_DIR preceded by a byte-order mark. etcd ignores these, because they
+ * do not begin with exactly "ETCD_". moat records them for conf_values_check_misspelled. */
 static void check_foreign_variable(const char *entry, struct conf_values *values)
 {
     const char *equals = strchr(entry, '=');
@@ -233,9 +234,10 @@ static enum rc set_variable(const struct variable *var, struct conf_values *valu
     return RC_OK;
 }
 
-/* Return true if an import must ignore the flag's variable, because the flag is on the command
- * line. ETCD_WAL_DIR is also ignored if --data-dir differs from ETCD_DATA_DIR, so that an import
- * into another directory does not use the server's WAL directory. */
+/* Return true if an import or a restore must ignore the flag's environment variable. A flag on the
+ * command line overrides its variable. In addition, ETCD_WAL_DIR is ignored if --data-dir differs
+ * from ETCD_DATA_DIR, so that an import into another directory does not use the server's WAL
+ * directory. */
 static bool is_overridden(const struct conf_flag *flag, char *const *envp,
                           struct conf_values *values)
 {

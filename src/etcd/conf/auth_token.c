@@ -93,8 +93,8 @@ enum rc conf_auth_token_parse(const char *text, struct conf_notes *notes, struct
                       text);
         return RC_OK;
     }
-    /* In etcd, an empty value disables password logins. Using the default instead would silently
-     * make unused passwords valid. */
+    /* In etcd, an empty --auth-token disables password logins. Reject it, because falling back to
+     * the default would silently enable passwords that did not work before. */
     if (n == 0)
         return err_set(err, RC_INVALID,
                        "--auth-token is empty, which disables password logins in etcd, but the "

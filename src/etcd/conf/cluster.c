@@ -113,7 +113,8 @@ enum rc conf_set_cluster(struct conf *conf, const char *text, struct err *err)
 
 /* ---- Flags ---- */
 
-/* Warn about each flag in the NULL-terminated list `names` that has a non-default value. */
+/* Warn "FLAG has no effect without ..." for each flag in the NULL-terminated list `names` that has
+ * a non-default value. */
 static void note_unused(struct conf_values *values, const char *const *names, const char *without)
 {
     for (; *names; names++) {
@@ -193,8 +194,9 @@ enum rc conf_check_discovery(struct conf_values *values, const struct conf *conf
     return *conf->members_file ? check_members_file(conf, err) : RC_OK;
 }
 
-/* If --initial-cluster is empty, derive it from --name and --initial-advertise-peer-urls. etcd uses
- * the advertised URLs here only if --name is also set, and otherwise refuses to start. */
+/* If --initial-cluster is empty, derive it from --name and --initial-advertise-peer-urls. Unlike
+ * etcd, moat does this even if --name is not set; etcd then refuses to start with non-default peer
+ * URLs. */
 static void derive_cluster(struct conf *conf)
 {
     struct buf text = {0};

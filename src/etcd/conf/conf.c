@@ -30,7 +30,8 @@ static char *find_unclear(const char *path, const struct conf_values *values, ch
 static enum rc read_file_alone(const char *path, char *const *envp, struct conf_values *values,
                                struct err *err)
 {
-    /* --switch-from-etcd still applies, so that etcd's file can be used unchanged. */
+    /* The flag --switch-from-etcd is an exception and still applies, so that an existing etcd
+     * configuration file needs no edit. */
     const struct conf_value *kept = conf_values_given(values, "switch-from-etcd");
     for (size_t i = 0; i < conf_flag_count; i++) {
         const struct conf_value *value = &values->v[i];

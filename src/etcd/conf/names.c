@@ -8,7 +8,7 @@
 #include <strings.h>
 
 #define NAME_BYTES_MAX 64 /* longer names are not checked for misspellings */
-#define PART_BYTES_MIN 3  /* minimum length of a name for a prefix match (is_part) */
+#define PART_BYTES_MIN 3  /* a shorter name does not count as an abbreviation (is_part) */
 
 const struct conf_alias conf_aliases[] = {
     {"ca-file", "trusted-ca-file", "up to 3.3"},
@@ -189,9 +189,9 @@ static size_t distance(struct slice name, const char *known)
     return edits * 2 < name.n ? edits : SIZE_MAX;
 }
 
-/* Return true if `name` abbreviates or extends the name of a flag that locates the data, such as
- * "data" or "data-directory" for data-dir. config-file is excluded, because other programs use the
- * variable ETCD_CONFIG. */
+/* Return true if `name` is a shorter or longer form of a flag that sets a data path, such as "data"
+ * or "data-directory" for --data-dir. --config-file is excluded: the variable ETCD_CONFIG, which
+ * other programs use, would otherwise count as a misspelling of it. */
 static bool is_part(struct slice name, const struct conf_flag *flag)
 {
     struct slice known = slice_str(flag->name);

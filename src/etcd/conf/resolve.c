@@ -33,7 +33,8 @@
 #define BCRYPT_COST_DEFAULT     10
 #define TOKEN_TTL_S_DEFAULT     300
 #define HOUR_NS                 (3600LL * 1000000000LL)
-/* Warn about a retention above this many hours: the user probably meant revisions. */
+/* Warn if --auto-compaction-retention exceeds this many hours: the user probably meant
+ * revisions. */
 #define RETENTION_HOURS_WARN   (10LL * 365 * 24)
 #define REQUEST_BYTES_SENSIBLE 1024
 
@@ -59,7 +60,8 @@ static void accept_etcds_spellings(struct conf_values *values)
     }
 }
 
-/* Validate the CONF_CHOICE flags that etcd validates only after it has read all flags. */
+/* Validate some of the flags that take one of a fixed set of words (CONF_CHOICE): those that etcd
+ * checks only after it has read all flags. */
 static enum rc check_choices(const struct conf_values *values, struct err *err)
 {
     for (size_t i = 0; i < conf_flag_count; i++) {
@@ -237,7 +239,8 @@ static void resolve_pki(struct conf_values *values, struct conf *conf)
                                 !conf_values_given(values, "listen-client-urls") &&
                                 !conf_values_given(values, "advertise-client-urls");
     if (verifies) {
-        /* Otherwise `auth enable` would lock out a root user who has only a certificate. */
+        /* Turn on --client-cert-auth unless it was set explicitly. Otherwise `auth enable` would
+         * lock out a root user who has only a certificate. */
         conf->implied_cert_auth = implied;
         clients->ask = clients->ask || implied;
         take_pki(conf->pki, "ca.pem", "crl.pem", clients);
@@ -249,8 +252,8 @@ static void resolve_pki(struct conf_values *values, struct conf *conf)
                   "--pki has no effect when both --cert-file and --peer-cert-file are set");
 }
 
-/* If the client certificate is automatic and no client URL is configured, make the default client
- * URLs use https. */
+/* If the server generates its own certificate for serving clients, and no client URL is configured,
+ * make the default client URLs use https. */
 static void prefer_tls(const struct conf_values *values, struct conf *conf)
 {
     struct conf_urls *const urls[] = {&conf->listen_client_urls, &conf->advertise_client_urls};
@@ -413,8 +416,8 @@ static enum rc resolve_auth(struct conf_values *values, struct conf *conf, struc
     return rc;
 }
 
-/* Parse a retention without a unit, which counts revisions or hours. As in etcd, the number is
- * decimal: 010 means ten. */
+/* Parse an --auto-compaction-retention value that has no unit. Depending on the mode, it is a
+ * number of revisions or of hours. As in etcd, the number is decimal: 010 means ten. */
 static enum rc retention_number(struct slice text, int64_t *out)
 {
     while (text.n > 1 && text.p[0] == '0' && text.p[1] >= '0' && text.p[1] <= '9')
@@ -422,8 +425,9 @@ static enum rc retention_number(struct slice text, int64_t *out)
     return value_int(text, VALUE_ONES, out, NULL);
 }
 
-/* Parse --auto-compaction-retention. In revision mode, etcd also accepts a duration, and keeps 3.6
- * trillion revisions for "1h". moat rejects that combination, except in a switch from etcd. */
+/* Parse --auto-compaction-retention. In revision mode, etcd also accepts a duration and takes its
+ * nanoseconds as the count, so "1h" keeps 3.6 trillion revisions. moat rejects a duration in that
+ * mode, except with --switch-from-etcd. */
 static enum rc resolve_compaction(struct conf_values *values, struct conf *conf, struct err *err)
 {
     struct slice text = slice_str(conf->auto_compaction_retention);
@@ -459,8 +463,8 @@ static enum rc resolve_compaction(struct conf_values *values, struct conf *conf,
     return RC_OK;
 }
 
-/* Refuse flags that ask for something that this version does not support. Clients do not
- * depend on traces, so tracing does not prevent a switch from etcd. */
+/* Reject unsupported flags, and warn about flags that have no effect. With --switch-from-etcd, the
+ * unsupported tracing flags only cause a warning, because clients do not depend on traces. */
 static enum rc check_states(struct conf_values *values, const struct conf *conf, struct err *err)
 {
     for (size_t i = 0; i < conf_flag_count; i++) {
@@ -479,9 +483,10 @@ static enum rc check_states(struct conf_values *values, const struct conf *conf,
     return RC_OK;
 }
 
-/* If no data directory is set, use NAME.etcd. However, an unset variable in a script or a file
- * truncated by a full disk also leaves the setting empty. In such a case, fail unless NAME.etcd
- * exists, so that the server does not start with an empty database instead of the real one. */
+/* If no data directory is set, use NAME.etcd. The setting may also be empty by accident, for
+ * example because a script's variable is unset or a full disk has truncated the configuration file.
+ * If that seems to be the case, fail unless NAME.etcd exists, so that the server does not start
+ * with an empty database instead of the real one. */
 static enum rc derive_data_dir(struct conf_values *values, struct conf *conf, struct err *err)
 {
     static const char *const places[] = {"data-dir", "config-file", "name"};
@@ -497,7 +502,8 @@ static enum rc derive_data_dir(struct conf_values *values, struct conf *conf, st
     }
     if (!why || access(conf->data_dir, F_OK) == 0)
         return RC_OK;
-    /* etcd.conf.yml.sample has an empty data-dir, and many files are copies of it. */
+    /* When started under the name etcd, only warn about an empty data-dir in the configuration
+     * file. Many files are copies of etcd.conf.yml.sample, where that key is empty. */
     const struct conf_value *key = conf_values_given(values, "data-dir");
     if (values->as_etcd && !values->unclear && key && key->origin == CONF_FROM_FILE) {
         conf_note(&values->notes, LOG_WARN, "%s; creating a new database in %s", why,

@@ -119,8 +119,8 @@ static enum rc check_kind(const struct conf *conf, const struct kind *kind,
     return rc;
 }
 
-/* An explicit --peer-identity=tofu or san has no effect without peer certificates, so require them
- * on every peer listener. */
+/* --peer-identity=tofu and --peer-identity=san identify a peer by its certificate. If either is set
+ * explicitly, check that every peer listener requires certificates. */
 static enum rc check_identity(const struct conf *conf, struct err *err)
 {
     const struct conf_tls *tls = &conf->peer_tls;

@@ -95,8 +95,8 @@ static enum rc check_expanded(const char *path, struct err *err)
     return RC_OK;
 }
 
-/* Reject a value that includes other parts of its line: a leading "=", or a trailing comment.
- * Environment files do not support comments after a value. */
+/* Reject a value that begins with "=" or contains " #". Both are typical mistakes in an environment
+ * file: a doubled equals sign, or a comment after the value, which such files do not support. */
 static enum rc check_remains(const char *text, struct err *err)
 {
     if (*text == '=')

@@ -17,7 +17,8 @@
 #include <stdio.h>
 #include <string.h>
 
-#define NESTING_MAX  8 /* etcd's deepest key has four levels; the rest is for merged mappings */
+/* etcd's keys are at most four levels deep; YAML merge keys (<<) add levels */
+#define NESTING_MAX  8
 #define NS_MEANT_MIN 1000000 /* warn if a duration without a unit (nanoseconds) is below this */
 
 struct reader {
@@ -177,8 +178,8 @@ static void note_unknown(struct reader *r, const char *path, const struct yml_no
                                                key->at.line, path, meant));
 }
 
-/* Look for path settings below an unknown key, and record them as misspelled. The whole
- * configuration may be nested one level too deep by mistake. */
+/* The whole configuration may be nested under an unknown key by mistake. Look one level below that
+ * key for path settings such as data-dir, and record them for conf_values_check_misspelled. */
 static void look_below(struct reader *r, const char *path, const struct yml_node *node)
 {
     if (node->kind != YML_MAPPING)
@@ -207,9 +208,10 @@ static enum rc check_key(struct reader *r, const struct yml_node *key)
     return RC_OK;
 }
 
-/* A null value normally keeps the default. A null path is treated as empty instead, because it may
- * come from a template with a missing value. The null "~" is validated as a path, because the user
- * probably meant the home directory. */
+/* Handle a key whose value is null. That normally keeps the default. For a path, it counts as an
+ * explicit empty value instead, because a template may have failed to fill it in. YAML also reads
+ * "~" as null, but the user probably meant the home directory, so "~" goes through the usual path
+ * validation. */
 static enum rc read_null(struct reader *r, const struct conf_flag *flag, const char *path,
                          const struct yml_node *node)
 {
