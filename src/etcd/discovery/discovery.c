@@ -66,7 +66,8 @@ enum rc discovery_find(const struct conf *conf, struct log *log, struct conf_url
     enum rc rc = search(&s, &text, err);
     if (rc == RC_OK)
         rc = conf_members_parse(slice_of(text.p, text.n - 1), &members, &n, err);
-    /* URLs beyond the limit can be dropped, because any one member can supply the member list. */
+    /* Stop when the URL list is full. The remaining URLs are not needed, because any one member can
+     * supply the member list. */
     for (size_t i = 0; i < n && conf_urls_merge(&urls, &members[i].peer_urls) == RC_OK; i++)
         ;
     conf_members_free(members, n);

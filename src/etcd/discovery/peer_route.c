@@ -20,8 +20,8 @@ bool peer_route_is_published(const struct conf *conf)
 }
 
 /* Connect to peers over SSH, with the host keys and the private key in the --pki directory.
- * ssh_config is ignored: that file is written for the machine's other accounts, and the quorum must
- * not depend on it. */
+ * ssh_config is ignored, because it is meant for the machine's other users, and a change to it must
+ * not cost the cluster its quorum. */
 static enum rc use_published(struct io_loop *loop, const struct conf *conf, struct err *err)
 {
     AUTO(mem_free_at) char *hosts = mem_printf("%s/" ROUTE_HOSTS_FILE, conf->pki);

@@ -30,7 +30,8 @@ static int by_order(const void *a, const void *b)
                                 : slice_cmp(x->id, y->id);
 }
 
-/* Parse an entry, which must name exactly one member. The caller frees *out. */
+/* Parse a member's entry in the discovery service. Its value has the format of --initial-cluster,
+ * and must name exactly one member. The caller frees *out. */
 static enum rc read_entry(const struct registrant *e, struct conf_member **out, struct err *err)
 {
     char quoted[2][TEXT_QUOTED_MAX];
@@ -66,8 +67,8 @@ static enum rc check_apart(const struct conf_member *a, const struct conf_member
     return RC_OK;
 }
 
-/* Reject an entry without an https URL. Anybody who knows the token can register, and a peer
- * without TLS presents no certificate. */
+/* Reject a discovery entry that has no https peer URL. Anybody who knows the discovery token can
+ * register, and without TLS such a peer would never have to present a certificate. */
 static enum rc check_tls(const struct registrant *e, const struct conf_member *m, struct err *err)
 {
     char quoted[2][TEXT_QUOTED_MAX];
@@ -100,9 +101,9 @@ static enum rc check_entries(const struct registrants *r, size_t n, const struct
     return rc;
 }
 
-/* Look for this member's entry. Returns RC_NOT_FOUND if there is no entry and the cluster is not
- * full. An identical entry is accepted: it may come from an earlier start that stopped before the
- * member had written any data. */
+/* Look for this member's entry in the discovery service. Returns RC_NOT_FOUND if there is none and
+ * the cluster is not full. An existing entry with the same ID and value is not an error: this
+ * member may have registered before, and stopped before it wrote any data. */
 static enum rc find_self(const struct registrants *r, const struct registrants_view *view,
                          const struct registrant *self, struct err *err)
 {
@@ -138,8 +139,8 @@ enum rc registrants_decide(struct registrants *r, const struct registrant *self,
     view.found = r->n < view.size ? r->n : view.size;
     rc = self ? find_self(r, &view, self, err) : RC_OK;
     bool enters = rc == RC_NOT_FOUND;
-    /* Check the member's own entry before it registers, so that a wrong name cannot make the token
-     * unusable for all members. */
+    /* Validate this member's own entry before registering it. One invalid entry, for example with a
+     * wrong name, would make the discovery token unusable for all members. */
     if (rc == RC_OK || enters)
         rc = check_entries(r, view.found, enters ? self : NULL, err);
     view.verdict = enters                   ? REGISTRANTS_REGISTER

@@ -56,9 +56,11 @@ static enum rc await_others(struct meeting *m, uint64_t index, const struct regi
     return rc == RC_OK ? search_sleep(r->search, REGISTRY_READ_INTERVAL_MS) : rc;
 }
 
-/* Write the complete member list to out. A member that has lost its data also finds its old entry.
- * In a larger cluster, the other members then reject that member (server/run/join.h). A
- * single-member cluster has no other members, so that case is checked here. */
+/* All members have registered, so write the member list to out.
+ *
+ * A member that has lost its data and starts again also gets here, because its old entry still
+ * exists. Normally the other members then reject it (server/run/join.h). In a single-member cluster
+ * nobody can, so this function rejects it. */
 static enum rc conclude(const struct meeting *m, const struct registrants *registrants, size_t size,
                         struct buf *out, struct err *err)
 {

@@ -8,15 +8,16 @@
 #include <sys/eventfd.h>
 #include <unistd.h>
 
-/* Stop the discovery. SIGHUP does not get here in a server without a terminal, which keeps that
- * signal blocked during startup (daemon/life/daemon.h). */
+/* Stop the discovery on a signal. SIGHUP stops it only if the server has a terminal; otherwise
+ * SIGHUP stays blocked during startup (daemon/life/daemon.h). */
 static void on_signal(void *arg, int signum)
 {
     const struct search *s = arg;
     char name[16];
     snprintf(name, sizeof(name), "SIG%s", sigabbrev_np(signum));
     log_info(s->log, "received signal; shutting down", "signal", STR(name));
-    /* The write fails only if the counter is full, and the descriptor is then readable anyway. */
+    /* The write fails only if the eventfd's counter is full, and stop_fd is then readable
+     * anyway. */
     (void)eventfd_write(s->loop.stop_fd, 1);
 }
 

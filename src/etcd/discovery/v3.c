@@ -90,7 +90,8 @@ static enum rc read_registrants(struct registry *r, struct registrants *out, str
     out->v = arena_alloc(&out->arena, all.kvs_n * sizeof(*out->v));
     for (size_t i = 0; i < all.kvs_n; i++) {
         const struct pb_key_value *kv = &all.kvs[i];
-        /* Skip entries without a name, as etcd does. All members must count the same entries. */
+        /* Skip entries that are not of the form NAME=URL. etcd skips them too, and all members must
+         * count the same entries. */
         if (kv->key.n > v->members.n && slice_has_byte(kv->value, '='))
             out->v[out->n++] = (struct registrant){slice_skip(kv->key, v->members.n), kv->value,
                                                    (uint64_t)kv->create_revision};
