@@ -40,8 +40,9 @@ static void admit_waiting(struct admission *in)
     }
 }
 
-/* While others wait, stop counting requests that are late, so that a slow client cannot block the
- * queue. */
+/* Large requests share a memory limit, and wait in a queue when it is reached. If an admitted
+ * request has not fully arrived by its deadline, stop counting it towards the limit, so that a slow
+ * client cannot block the queue. */
 static void expire_late(struct timer *t)
 {
     struct admission *in = CONTAINER_OF(t, struct admission, expire_late);

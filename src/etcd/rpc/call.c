@@ -67,8 +67,8 @@ static void drop_inbox(struct rpc_call *call)
     }
 }
 
-/* Free the call's memory once the method has finished, and the call itself once the transport has
- * closed it, too. */
+/* Once the method has finished, free the call's buffers. If the transport (gRPC or the JSON
+ * gateway) has also closed the call, free the struct too. */
 static void free_if_done(struct rpc_call *call)
 {
     struct call_inner *in = &call->in;
@@ -92,7 +92,7 @@ static void enter(struct rpc_call *call)
     call->in.busy++;
 }
 
-/* Undo enter. The outermost leave also runs pending work, and frees the call if it has finished. */
+/* Undo enter(). The outermost leave() also runs pending work, and frees a finished call. */
 static void leave(struct rpc_call *call)
 {
     if (call->in.busy == 1)
@@ -176,7 +176,7 @@ void rpc_reply(struct rpc_call *call, struct buf *body)
     } else {
         mark_answered(call, GRPC_OK);
         counts_send(call, body->n - RPC_FRAME_LEN);
-        if (body->cap - body->n > RPC_QUEUED_MAX) { /* shrink: the budget counts capacity */
+        if (body->cap - body->n > RPC_QUEUED_MAX) { /* unused capacity costs budget too */
             body->p = mem_realloc(body->p, body->n);
             body->cap = body->n;
         }
@@ -204,9 +204,8 @@ static void cut_short(struct rpc_call *call)
     end_source(call);
 }
 
-/* Return how many bytes of a large response may be queued. The limit starts low and grows while the
- * client keeps up. All large responses together are limited to about what fits in the CPU
- * caches. */
+/* Return how many bytes of a large response may be queued for sending. The limit starts low and
+ * grows while the client keeps up. All large responses together should fit in the CPU caches. */
 static size_t ahead(const struct rpc_call *call)
 {
     const struct rpc_server *s = call->server;
@@ -288,7 +287,7 @@ static void must_be_open(const struct rpc_call *call)
     must(call->method->stream && !call->in.finished);
 }
 
-/* Count n sent bytes, frame included. */
+/* Account for an outgoing message of n bytes, including its gRPC frame header. */
 static void count_out(struct rpc_call *call, size_t n)
 {
     counts_send(call, n - RPC_FRAME_LEN);
@@ -349,7 +348,8 @@ static bool ignores_input(const struct rpc_call *call)
     return rpc_gone(call) || in->finished || ((in->served || in->deferred) && call_takes_one(call));
 }
 
-/* Return true if messages must wait: after rpc_hold, during a deferral, or for a slow reader. */
+/* Return true if incoming messages must wait: rpc_hold was called, an earlier message is postponed,
+ * or the client has left too many response bytes unread. */
 static bool is_holding(const struct rpc_call *call)
 {
     return call->in.held || call->in.deferred || rpc_queued(call) > RPC_QUEUED_MAX;
@@ -366,7 +366,7 @@ static void deliver(struct rpc_call *call, struct buf *message)
     charge(call, in->unread + in->message.cap);
     counts_receive(call, n);
     if (opt->admit && !opt->admit(opt->arg, call, buf_slice(&in->message))) {
-        if (!call_takes_one(call)) /* the method saw the call open, so notify it */
+        if (!call_takes_one(call)) /* tell the streaming method that its call was rejected */
             call->method->stream->closed(opt->arg, call);
         return;
     }
@@ -515,8 +515,8 @@ static void call_taken(void *arg, size_t n)
     leave(call);
 }
 
-/* Handle the loss of the client. A streaming method gets its `closed` callback, which ends the
- * call. A unary method that has received the call must still finish it. */
+/* The client has gone. A streaming method gets its `closed` callback, which ends the call. A unary
+ * method that is already working on the call must still finish it. */
 static void lose_client(struct rpc_call *call)
 {
     struct call_inner *in = &call->in;
@@ -567,7 +567,7 @@ void rpc_end_streams(struct rpc_server *s, enum etcd_error error,
     }
 }
 
-/* Unary calls are skipped, because they have their own timeout or do not wait for a leader. */
+/* End only streaming calls. Unary calls have their own timeout, or do not wait for a leader. */
 void rpc_refuse_leaderless(struct rpc_server *s, enum grpc_code code, const char *text,
                            const char *explain)
 {

@@ -4,8 +4,8 @@
 
 enum { UNKNOWN, OTHER, FIRST };
 
-/* Return true for a version of the form that etcd's clients send, such as "3.4". Other values get
- * no entry, so that they cannot fill the table. */
+/* Return true for a version of the form that etcd's clients send, such as "3.4". Only such versions
+ * get their own counters, so that arbitrary strings cannot fill the table of counters. */
 static bool is_fine(struct slice version)
 {
     bool fine = version.n <= CLIENT_VERSION_LEN_MAX && slice_has_prefix(version, SLICE_LIT("3."));

@@ -75,8 +75,8 @@ void counts_handle(struct rpc_call *call, enum grpc_code code)
     uint64_t took_ns = env_now_ns(opt->env) - call->in.begun_ns;
     if (opt->method_seconds)
         metric_observe_ns(&m->seconds, took_ns);
-    /* Do not log incomplete requests, or requests that the gate holds, as slow. A client could use
-     * them to flood the log. */
+    /* Do not log a request as slow if it never fully arrived, or if the server is deliberately
+     * holding it back (etcd/rpc/gate.h). A client could use such requests to flood the log. */
     bool arrived = (call->in.served || call->in.deferred) && !call->gated.ticket;
     if (opt->slow && took_ns > opt->slow_ns && !call->method->stream && arrived)
         opt->slow(opt->arg, call, took_ns);
@@ -131,7 +131,7 @@ static void write_handled(const struct rpc_server *s, struct buf *out)
         char labels[160];
         char all[224];
         labels_of(&s->opt.methods[i], labels, sizeof(labels));
-        /* include zeros, so that rates start at 0 */
+        /* Also write counters that are zero, so that Prometheus sees their first increase. */
         for (unsigned code = 0; code < CODES; code++) {
             snprintf(all, sizeof(all), "grpc_code=\"%s\",%s", grpc_code_name((enum grpc_code)code),
                      labels);

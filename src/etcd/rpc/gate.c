@@ -6,8 +6,9 @@
 /* Memory of an idle call in bytes, including its transport and its HTTP stream. */
 #define CALL_COST 3072u
 
-/* Exclude the time spent at the gate from a unary call's duration. Otherwise every request of a
- * flood would be logged as slow. */
+/* Restart a unary call's clock, so that the time for which the server held the call back on purpose
+ * does not count towards its duration. Otherwise every request of a flood would be logged as
+ * slow. */
 static void discount_delay(struct rpc_call *call)
 {
     if (!call->method->stream)
@@ -45,8 +46,9 @@ void rpc_gate_each_stream(struct rpc_server *s, void (*fn)(void *arg, struct rpc
     }
 }
 
-/* A call closes as soon as its last response is queued. The amount recorded last then stays charged
- * to the HTTP stream. */
+/* Record the call's current memory use on its HTTP stream. A call closes as soon as its last
+ * response is queued, but the stream may still have to send that response. The last recorded amount
+ * therefore stays charged to the stream. */
 void gate_account(const struct rpc_call *call)
 {
     const struct call_inner *in = &call->in;
@@ -67,8 +69,9 @@ bool gate_announce(const struct rpc_server *s, void *call, size_t bytes)
     return !s->opt.gate->holds_large(s->opt.gate, call, bytes);
 }
 
-/* Without a gate, `call` may point to something other than a struct rpc_call
- * (rpc_options.dispatch). */
+/* Return the ID by which requests are grouped for fair scheduling; by default it identifies the
+ * connection. `call` is used only if opt.gate is set. Otherwise it may not be a struct rpc_call at
+ * all (see rpc_options.dispatch). */
 uint64_t gate_origin(const struct rpc_server *s, const void *call, struct http_stream *stream)
 {
     return s->opt.gate && call ? rpc_call_origin(call) : (uintptr_t)http_stream_conn(stream);

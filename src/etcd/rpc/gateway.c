@@ -80,8 +80,8 @@ static struct slice token_in_protocol(const struct http_request *request)
     return in;
 }
 
-/* grpc-gateway passes "Grpc-Metadata-X: v" on as metadata X, and Authorization unchanged; etcd
- * accepts the token from either. */
+/* Return the auth token. etcd accepts it in any of these headers, because grpc-gateway turns a
+ * header Grpc-Metadata-X into the gRPC metadata X, and forwards Authorization unchanged. */
 static struct slice token_of(const struct http_request *request, bool socket)
 {
     static const char *const names[] = {"grpc-metadata-token", "authorization",
@@ -111,8 +111,9 @@ static bool refuse_headers(struct rpc_server *s, struct http_stream *stream,
     return false;
 }
 
-/* Perform the WebSocket handshake, and return true if it was rejected. An unknown path does not
- * fail the handshake, because a browser shows a script only messages, not the HTTP status. */
+/* Perform the WebSocket handshake, and return true if it was rejected. The handshake succeeds even
+ * for an unknown path, because JavaScript in a browser can read an error in a WebSocket message,
+ * but not the HTTP status of a failed handshake. */
 static bool refuse_socket(struct rpc_server *s, struct http_stream *stream,
                           const struct http_request *request)
 {
@@ -226,13 +227,14 @@ static bool open_call(struct gateway *g)
                                                         .conn = conn,
                                                         .stream = g->exchange.stream,
                                                         .json = true});
-    if (g->answered) /* the service answered during open */
+    if (g->answered) /* the call was already answered while it was being opened */
         gateway_close_call(g, GRPC_OK);
     return g->call != NULL;
 }
 
-/* If the body exceeds the initial flow-control window, ask the gate and the admission queue for
- * permission to receive the rest. */
+/* If the body exceeds the initial flow-control window, ask for permission to receive the rest. Two
+ * checks can make the client wait: the limits for individual callers (gate.h), and the memory limit
+ * for all large requests (admission.h). */
 static void announce(struct gateway *g)
 {
     struct slice length = http_request_header(g->request, "content-length");
@@ -241,7 +243,8 @@ static void announce(struct gateway *g)
     if (g->large || g->socket || g->text.n <= HTTP_WINDOW_FIRST)
         return;
     if (value_uint(length, VALUE_ONES, max, &bytes, NULL) != RC_OK)
-        bytes = max < HTTP_WINDOW_DEFAULT ? max : HTTP_WINDOW_DEFAULT; /* chunked, or too large */
+        /* Content-Length is missing or too large, so assume a size. */
+        bytes = max < HTTP_WINDOW_DEFAULT ? max : HTTP_WINDOW_DEFAULT;
     g->large = admission_item_new(on_admitted, g, (size_t)bytes);
     if (!g->method->stream && gate_wants_sizes(g->server)) {
         /* Estimate the decoded size: base64 uses four characters for three bytes. */
@@ -255,7 +258,8 @@ static void announce(struct gateway *g)
 
 static void hand_over(struct gateway *g, struct buf *message)
 {
-    /* An admitted unary request counts towards the admission limit until it is answered. */
+    /* A large unary request keeps its share of the memory limit for large requests (admission.h)
+     * until it is answered. Any other request gives up its share now. */
     if (g->large && g->large->open && !g->method->stream)
         admission_arrived(g->large);
     else
@@ -266,7 +270,8 @@ static void hand_over(struct gateway *g, struct buf *message)
     g->server->opt.dispatch->message(g->call, message);
 }
 
-/* Handle a JSON value that is complete, or cut short by the body's end. */
+/* Decode the buffered JSON value, and pass it to the method. The value may be incomplete if the
+ * body ended early. */
 static void deliver(struct gateway *g)
 {
     struct buf message = {0};

@@ -12,9 +12,11 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#define COPY_MAX (4u << 10) /* a blob up to this size is copied, which is cheaper than sharing */
+/* A shared buffer (blob) up to this size is copied, which is cheaper than keeping a reference. */
+#define COPY_MAX (4u << 10)
 
-/* A queued piece of the response: text that the piece owns, followed by an optional shared blob. */
+/* A queued piece of the response: its own text, optionally followed by a reference-counted buffer
+ * (blob) that is shared with other responses. */
 struct piece {
     struct list link;
     struct buf text;
@@ -186,7 +188,8 @@ static void take(struct gateway *g, struct piece *p, struct buf *out, size_t max
     drop(g, p);
 }
 
-/* Each pull reads from only one piece, so that each piece becomes a separate HTTP/1 chunk. */
+/* Supply the next bytes of the response body. Each call reads from only one queued piece, so that
+ * each piece becomes a separate HTTP/1 chunk. */
 static enum http_pull pull(struct http_source *source, struct buf *out, size_t max)
 {
     struct gateway *g = CONTAINER_OF(source, struct gateway, source);
@@ -289,7 +292,9 @@ static void send_message(void *transport, struct buf *body, bool last)
         buf_append_str(&text, "{\"result\":");
     enum rc rc = json_encode(g->method->spec->response, message, &text);
     buf_fini(body);
-    if (rc != RC_OK) { /* a response can be nested one level deeper than its request */
+    /* Encoding can hit the nesting limit even though the request was within it, because a response
+     * can be nested one level deeper. */
+    if (rc != RC_OK) {
         buf_fini(&text);
         g->ignoring = true;
         send_error(g, rpc_method_streams(g->method), GRPC_INTERNAL,
@@ -304,8 +309,8 @@ static void send_message(void *transport, struct buf *body, bool last)
     begin(g, GRPC_OK, "", length);
 }
 
-/* Return the JSON for the shared tail of a message: a comma, the fields and the closing braces. The
- * result is cached in tail->json. */
+/* `tail` holds the last fields of a protobuf message, which are the same for many clients. Return
+ * them as JSON, with a leading comma and the closing braces. The result is cached in tail->json. */
 static struct blob *json_of(const struct gateway *g, struct blob *tail)
 {
     struct buf text = {0};
@@ -315,7 +320,7 @@ static struct blob *json_of(const struct gateway *g, struct blob *tail)
         return json;
     json_encoder_init(&e, g->method->spec->response, &text);
     buf_clear(&text);
-    e.count = 1; /* the head has already written a field, so start with a comma */
+    e.count = 1; /* other fields precede these, so make the encoder start with a comma */
     enum rc rc = json_encoder_feed(&e, blob_slice(tail), &text);
     must(rc == RC_OK && json_encoder_end(&e, &text) == RC_OK);
     json_encoder_fini(&e);
@@ -327,7 +332,8 @@ static struct blob *json_of(const struct gateway *g, struct blob *tail)
     return json;
 }
 
-/* Send a message with a shared tail. The tail is converted to JSON only once for all clients. */
+/* Send a protobuf message that consists of `head`, which is specific to this client, and `tail`,
+ * which many clients share. The tail is converted to JSON only once. */
 static void send_shared(void *transport, struct slice head, struct blob *tail)
 {
     struct gateway *g = transport;
@@ -386,8 +392,9 @@ static void send_part(void *transport, struct buf *part, bool last)
         finish(g);
 }
 
-/* Return true if the HTTP body must be aborted after an error. Scripts that save a multi-part
- * result check curl's exit status, and would not notice an error in the last line. */
+/* Return true if an error must abort the HTTP body instead of ending it normally. This applies to
+ * streams whose messages are parts of one result. A script that saves such a result checks curl's
+ * exit status, and would not notice an error in the last line. */
 static bool is_torn(const struct gateway *g)
 {
     const struct rpc_stream_ops *stream = g->method->stream;

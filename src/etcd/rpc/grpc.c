@@ -147,7 +147,8 @@ static void send_part(void *transport, struct buf *part, bool last)
         end_with(g, GRPC_OK, "", NULL);
 }
 
-/* In the middle of a message, only a stream reset can report the end to the client. */
+/* End the call with a status. If a message has been sent only partly, the status cannot follow it,
+ * so reset the stream instead. */
 static void send_end(void *transport, enum grpc_code code, const char *text, const char *explain)
 {
     struct grpc *g = transport;

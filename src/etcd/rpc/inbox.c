@@ -7,9 +7,10 @@
 #include <stdlib.h>
 
 struct inbox_item {
-    struct list link; /* entry in the call's inbox */
+    struct list link; /* entry in the call's queue of undelivered messages */
     struct buf message;
-    /* Entry in rpc_server.deferred. `call` and `since_ns` are set only for a deferred message. */
+    /* Used only if the server has postponed the message (rpc_options.defers): the entry in
+     * rpc_server.deferred, the message's call, and the time when the wait began. */
     struct list deferred;
     struct rpc_call *call;
     uint64_t since_ns;

@@ -64,8 +64,9 @@ struct slice rpc_call_peer(const struct rpc_call *call)
                                              : call->in.peer;
 }
 
-/* The strings must live as long as the call. If the client streams messages, the arena is reset
- * after each one, so a separate buffer is used. */
+/* Copy the auth token, the certificate's user name and the peer's address, so that they live as
+ * long as the call. They normally go into the call's arena. If the client streams messages, that
+ * arena is reset after each message, so a separate buffer is used. */
 void metadata_keep_names(struct rpc_call *call, const struct rpc_opening *o)
 {
     struct slice bearer = SLICE_LIT("Bearer ");

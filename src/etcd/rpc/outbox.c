@@ -5,11 +5,13 @@
 
 #include <stdlib.h>
 
-#define COPY_MAX  (4u << 10)  /* a blob up to this size is copied, which is cheaper than sharing */
+/* A shared buffer (blob) up to this size is copied, which is cheaper than keeping a reference. */
+#define COPY_MAX  (4u << 10)
 #define PIECE_MAX (16u << 10) /* small writes are merged into pieces of up to this size */
 #define KEEP_MAX  512u        /* an empty piece up to this capacity is kept for reuse */
 
-/* A piece of queued output: bytes that the piece owns, followed by an optional shared blob. */
+/* A piece of queued output: its own bytes, optionally followed by a reference-counted buffer (blob)
+ * that is shared with other responses. */
 struct piece {
     struct list link;
     struct buf own;
@@ -110,7 +112,8 @@ void outbox_attach(struct outbox *o, struct http_stream *stream)
 
 /* ---- Queueing data ---- */
 
-/* Wake the stream if the outbox was empty; otherwise it is still pulling. */
+/* Tell the HTTP stream that there is data to send. That is unnecessary if the outbox already `had`
+ * data, because the stream keeps reading until the outbox is empty. */
 static void wake_stream(struct outbox *o, bool had)
 {
     if (!had && o->source.stream)

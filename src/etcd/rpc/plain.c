@@ -85,7 +85,8 @@ static void release(struct http_source *src)
     (void)src; /* the source is part of struct plain, which on_close frees */
 }
 
-/* Send the queued bytes as one HTTP/1 chunk, because clients treat each chunk as one event. */
+/* Return the number of queued bytes. HTTP/1 then sends them as a single chunk, which matters
+ * because clients treat each chunk as one event. */
 static size_t whole(const struct http_source *src)
 {
     const struct plain *p =

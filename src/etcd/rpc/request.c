@@ -13,8 +13,9 @@
 
 #define NO_TIMEOUT    UINT64_MAX
 #define MARGIN_NS_MAX (250 * (uint64_t)NS_PER_MS)
-#define UNREAD_MAX    (64u << 10) /* bytes of messages that may wait for a method */
-/* Memory that a call costs, including that of HTTP and of the service. */
+#define UNREAD_MAX    (64u << 10) /* maximum bytes of messages that a method has not consumed yet */
+/* Approximate memory per call, including what the HTTP layer and the method's implementation
+ * allocate. */
 #define GRPC_COST (sizeof(struct grpc) + sizeof(struct rpc_call) + 1024)
 /* A stream may buffer this many bytes even when the memory budget is exhausted. */
 #define SMALL_MAX (16u << 10)
@@ -111,9 +112,10 @@ static void charge(struct grpc *g)
     http_stream_buffered(g->exchange.stream, held);
 }
 
-/* Return true if the memory budget allows the buffered request bytes. A stream is never ended for a
- * small message, because recreating its watches would cost more. A complete message (`whole`) is
- * not charged here, because the service receives and charges it immediately. */
+/* Return true if the buffered request bytes fit into the memory budget. A client stream may always
+ * buffer up to SMALL_MAX bytes, because ending it would make the client recreate its watches, which
+ * costs more. If the message is complete (`whole`), it is not charged to the budget here, because
+ * its receiver does that right afterwards. */
 static bool afford(struct grpc *g, bool whole)
 {
     const struct http_budget *budget = g->server->opt.budget;
@@ -131,7 +133,9 @@ static void deadline_passed(struct timer *t)
     struct grpc *g = CONTAINER_OF(t, struct grpc, deadline);
     const struct rpc_options *opt = &g->server->opt;
     const char *why = opt->stalled ? opt->stalled(opt->arg) : NULL;
-    if (!why && g->margin_ns > 0) { /* the call may still finish in time */
+    /* The timer fired early on purpose (see start_deadline), but no problem is known. Wait until
+     * the real deadline. */
+    if (!why && g->margin_ns > 0) {
         env_after(opt->env, &g->deadline, g->margin_ns);
         g->margin_ns = 0;
     } else if (!g->answered) {
@@ -139,9 +143,9 @@ static void deadline_passed(struct timer *t)
     }
 }
 
-/* Start the deadline timer. A client stops listening at its deadline, so the timer fires slightly
- * earlier to deliver an explanation. Go clients are not answered early, because etcd's clientv3
- * would then retry the request, even a write. */
+/* Start the timer for the call's deadline. For a unary call, the timer fires slightly early, so
+ * that a stalled server can send the reason while the client is still listening. Go clients are
+ * excluded: after an early error, etcd's clientv3 would retry the request, even a write. */
 static void start_deadline(struct grpc *g, const struct http_request *request, uint64_t timeout_ns)
 {
     const struct rpc_options *opt = &g->server->opt;
@@ -207,7 +211,7 @@ static void open_call(struct grpc *g, const struct http_request *request)
                                                  .needs_leader = leader});
     buf_fini(&name);
     g->call = call;
-    if (g->answered) /* the service answered during open */
+    if (g->answered) /* the call was already answered while it was being opened */
         grpc_close_call(g, GRPC_OK);
 }
 
@@ -307,9 +311,10 @@ static bool is_holding(const struct grpc *g)
     return g->unread > 0 && g->unread + next > UNREAD_MAX;
 }
 
-/* Update the admission state after a large message has fully arrived. If the message was never
- * admitted, remove it from the queue. That can happen because padding lets a client send more than
- * one window. */
+/* A large message has fully arrived. Normally it was first admitted under the memory limit for
+ * large requests (admission.h). HTTP/2 padding can let a client send more than the initial
+ * flow-control window, and so finish the message without being admitted. In that case, remove the
+ * message from the admission queue. */
 static void finish_admission(struct grpc *g)
 {
     struct admission_item *large = g->large;
@@ -331,7 +336,7 @@ static void hand_over(struct grpc *g)
     g->head_n = 0;
     g->head_done = false;
     finish_admission(g);
-    charge(g); /* from now on, the service accounts for the message */
+    charge(g); /* stop counting the message here; its receiver counts it from now on */
     g->server->opt.dispatch->message(g->call, &message);
 }
 
@@ -360,7 +365,8 @@ static bool unpack(struct grpc *g)
     return false;
 }
 
-/* The large message is admitted: let the client send the rest. */
+/* The memory limit for large requests now has room for this message. Open the flow-control window,
+ * so that the client can send the rest. */
 static void on_admitted(void *arg)
 {
     struct grpc *g = arg;
@@ -406,8 +412,8 @@ static struct slice take_some(struct grpc *g, struct slice piece)
         return piece;
     size_t missing = len - g->message.n;
     size_t n = piece.n < missing ? piece.n : missing;
-    /* Memory for the whole message is allocated once a quarter of it has arrived: announcing a
-     * large message must not be enough to use much memory. */
+    /* Allocate memory for the whole message only after a quarter of it has arrived. Otherwise a
+     * client could use up memory just by sending a large length prefix. */
     size_t room = g->message.n + n < len / 4 ? n : missing;
     if (g->method->spec->secret)
         secret_buf_reserve(&g->message, room);

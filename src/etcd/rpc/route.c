@@ -269,7 +269,8 @@ void route_bad_path(struct rpc_server *s, struct http_stream *stream,
     respond_text(s, stream, request, 400, "400 Bad Request: malformed escape in the path\n");
 }
 
-/* The longest matching path wins. */
+/* An exact match wins. Otherwise use a route that ends in '/' and is a prefix of the path; if there
+ * are several, the last one in opt.routes. */
 const struct rpc_route *route_find(const struct rpc_server *s, struct slice path)
 {
     const struct rpc_route *above = NULL;

@@ -18,7 +18,8 @@ static bool serves(const struct protocols_handler *d, enum rpc_protocols what)
  * means "/version". gRPC paths are never decoded. */
 struct http_exchange {
     struct exchange exchange;
-    struct exchange *inner; /* NULL if the request is already answered; its body is ignored */
+    /* the request's handler; NULL if it is already answered, so its body is ignored */
+    struct exchange *inner;
     struct http_request meant;
     struct buf path;
 };
