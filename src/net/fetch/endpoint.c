@@ -25,7 +25,8 @@ void fetch_endpoint_parse(struct slice text, struct fetch_endpoint *out)
     *out = (struct fetch_endpoint){.text = copy(text)};
     struct slice path = url_socket_path(text, &out->tls);
     if (path.p) {
-        out->bare = !out->tls; /* as in etcd's client */
+        /* As in etcd's client, the client's settings decide whether a unix: endpoint uses TLS. */
+        out->bare = !out->tls;
         out->path = copy(path);
         return;
     }

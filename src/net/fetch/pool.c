@@ -32,7 +32,7 @@ struct fetch_pool_conn {
     struct layer *handshake;
     struct layer *http;
     struct http_stream *stream;
-    struct timer timer; /* limits the handshake, a read, or the idle time */
+    struct timer timer; /* timeout for the TLS handshake, for a read, or for an idle connection */
     size_t unconsumed;
     bool reused;
     bool sent;
@@ -103,7 +103,7 @@ static void conn_close(struct fetch_pool_conn *conn)
     if (conn->stream)
         http_stream_reset(conn->stream, HTTP_RESET_CANCEL);
     if (conn->stream && conn->socket &&
-        forwards(conn->pool)) /* the server may have stopped reading */
+        forwards(conn->pool)) /* abort: the server may have stopped reading the request */
         io_conn_abort(conn->socket);
     else if (conn->http)
         http_conn_shutdown(conn->http);
@@ -159,7 +159,7 @@ static void on_close(struct http_handler *h, void *ctx, enum rc why)
     conn->sent = !http_stream_is_unprocessed(conn->stream);
     conn->stream = NULL;
     if (why != RC_OK || !conn->call)
-        return; /* on_lost follows */
+        return; /* the connection is closing, and on_lost will be called next */
     struct fetch_pool_call *call = take_call(conn);
     if (http_client_accepts_request(conn->http) && !pool->released &&
         pool->idle_count < FETCH_POOL_IDLE_MAX) {
@@ -175,7 +175,7 @@ static void on_close(struct http_handler *h, void *ctx, enum rc why)
 
 /* ---- A request and its response ---- */
 
-/* The read timeout runs only while the caller has consumed everything. */
+/* Restart the read timeout, or stop it if the caller has not yet consumed all received data. */
 static void await_bytes(struct fetch_pool_conn *conn)
 {
     set_timer(conn, conn->unconsumed == 0 ? conn->pool->opt.read_ms : 0);
@@ -202,7 +202,7 @@ static void on_data(struct http_handler *h, void *ctx, struct slice piece)
 static void on_end(struct http_handler *h, void *ctx)
 {
     (void)h;
-    (void)ctx; /* on_close follows at once */
+    (void)ctx; /* nothing to do: on_close is called right after this */
 }
 
 static enum http_pull pull_body(struct http_source *source, struct buf *out, size_t max)
@@ -217,7 +217,7 @@ static enum http_pull pull_body(struct http_source *source, struct buf *out, siz
 
 static void release_body(struct http_source *source)
 {
-    (void)source; /* embedded in the connection */
+    (void)source; /* nothing to free: `source` is a field of struct fetch_pool_conn */
 }
 
 static void send_request(struct fetch_pool_conn *conn)
@@ -403,8 +403,9 @@ bool fetch_pool_has_idle(const struct fetch_pool *pool)
                CONTAINER_OF(pool->idle.prev, struct fetch_pool_conn, in_idle)->http);
 }
 
-/* The server may have closed the connection while the loop was busy. Checking costs a system call,
- * so it is done only for a request that cannot be repeated. */
+/* Return true if the server seems to have closed this idle connection, and the event loop has not
+ * noticed yet. The check costs a system call, so it is made only before a request that cannot be
+ * retried. */
 static bool has_ended(const struct fetch_pool_conn *conn)
 {
     struct pollfd fd = {.fd = conn->socket ? io_conn_fd(conn->socket) : -1, .events = POLLIN};

@@ -10,8 +10,9 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-/* Each request has its own pool, which holds at most one connection. After fetch_request_free, the
- * struct and the pool may wait in the caller's list for the next request. */
+/* Each request has its own connection pool, which holds at most one connection. If that connection
+ * is still usable at fetch_request_free, the struct is put on the caller's list opt.kept instead of
+ * being freed, so that the next request can reuse the connection. */
 struct request {
     struct fetch_request state;
     struct fetch_request_options opt; /* its strings are valid only during fetch_request_new */
